@@ -50,3 +50,4 @@ set_source_files_properties(cli/bench_machine.cc PROPERTIES COMPILE_DEFINITIONS
 target_precompile_headers(decree_cli PRIVATE
   <CLI/CLI.hpp> <boost/json.hpp> <iostream> <string> <vector> <memory> <functional>)
 decree_program(decree SOURCES cli/main.cc DEPS decree_cli)
+decree_malloc(decree)

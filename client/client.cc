@@ -76,7 +76,7 @@ void Start(const StatePtr& state, std::uint64_t call, Result<Operation> operatio
   }
   if (operation->timeout == Duration::zero()) operation->timeout = state->timeout;
   state->backend->Start(call, std::move(*operation),
-                        [done = std::move(done), convert](OperationResult result) {
+                        [done = std::move(done), convert](OperationResult&& result) {
                           done(convert(std::move(result)));
                         });
 }

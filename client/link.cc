@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/asio/connect.hpp>
+#include <cstring>
 
 #include "client/address.h"
 #include "kv/api/hello.h"
@@ -68,6 +69,7 @@ void Link::Call(RpcRequest request, RpcReply reply) {
   pending.reply = std::move(reply);
   pending.deadline = loop_.Now() + milliseconds(request.timeout_ms);
   pending.request = std::move(request);
+  next_late_ = std::min(next_late_, pending.deadline);
   if (state_ == State::kOpen) Send(id, pending);
   if (state_ == State::kIdle) Connect();
   Sweep();
@@ -91,6 +93,7 @@ void Link::Connect() {
   ++generation_;
   state_ = State::kConnecting;
   wire_.Keep(std::exchange(in_, {}));
+  held_ = 0;
   wire_ = Wire(tcp::socket(loop_.io()));
   out_.clear();
   loop_.RunAt(loop_.Now() + options_.connect_timeout, Guard([](Link& link) {
@@ -158,11 +161,10 @@ void Link::OnConnected() {
 // ---- receiving ----
 
 void Link::Read() {
-  const std::size_t old = in_.size();
-  in_.resize(old + kReadChunk);
-  wire_.AsyncReadSome(boost::asio::buffer(in_.data() + old, kReadChunk),
-                      Guard([old](Link& link, const ErrorCode& code, std::size_t size) {
-                        link.in_.resize(old + size);
+  if (in_.size() < held_ + kReadChunk) in_.resize(held_ + kReadChunk);
+  wire_.AsyncReadSome(boost::asio::buffer(in_) + held_,
+                      Guard([](Link& link, const ErrorCode& code, std::size_t size) {
+                        link.held_ += size;
                         if (code) return link.OnEnd(code);
                         if (link.OnBytes()) link.Read();
                       }));
@@ -182,7 +184,7 @@ bool Link::OnBytes() {
   while (true) {
     Frame frame;
     std::size_t consumed = 0;
-    const FrameState state = ParseFrame(std::string_view(in_).substr(done), &frame, &consumed);
+    const FrameState state = ParseFrame({in_.data() + done, held_ - done}, &frame, &consumed);
     if (state == FrameState::kIncomplete) break;
     if (state == FrameState::kBad || !OnFrame(frame.type, frame.payload)) {
       if (generation == generation_) {
@@ -193,7 +195,8 @@ bool Link::OnBytes() {
     if (generation != generation_) return false;
     done += consumed;
   }
-  in_.erase(0, done);
+  held_ -= done;
+  if (done != 0) std::memmove(in_.data(), in_.data() + done, held_);
   return true;
 }
 
@@ -279,18 +282,33 @@ void Link::Send(std::uint64_t id, Pending& pending) {
   ScheduleFlush();
 }
 
-// Who cannot get his answer in time any more leaves his place to others. He is told at the end: to
-// ask again at once would only cost more.
-void Link::SendWaiting(Lane& lane) {
-  while (!lane.waiting.empty() && !lane.window.full()) {
+// Whoever has waited for half of his time gives way to the others: all of them would be answered at
+// the last moment else, and many too late. Where nobody else waits, it is his turn after all.
+std::uint64_t Link::NextOf(Lane& lane) {
+  while (!lane.waiting.empty()) {
     const std::uint64_t id = lane.waiting.front();
     lane.waiting.pop_front();
     const auto found = pending_.find(id);
     if (found == pending_.end()) continue;
-    Pending& pending = found->second;
-    if (!lane.window.IsWorthIt(pending.deadline - loop_.Now())) continue;
-    waiting_bytes_ -= pending.request.body.size();
-    Send(id, pending);
+    const Duration left = found->second.deadline - loop_.Now();
+    if (2 * left >= milliseconds(found->second.request.timeout_ms)) return id;
+    lane.late.push_back(id);
+  }
+  if (lane.late.empty()) return 0;
+  const std::uint64_t id = lane.late.front();
+  lane.late.pop_front();
+  return id;
+}
+
+void Link::SendWaiting(Lane& lane) {
+  while (!lane.window.full()) {
+    const std::uint64_t id = NextOf(lane);
+    if (id == 0) return;
+    const auto found = pending_.find(id);
+    if (found == pending_.end()) continue;
+    if (!lane.window.IsWorthIt(found->second.deadline - loop_.Now())) continue;
+    waiting_bytes_ -= found->second.request.body.size();
+    Send(id, found->second);
   }
 }
 
@@ -335,7 +353,8 @@ void Link::Sweep() {
   sweeping_ = true;
   loop_.RunAt(loop_.Now() + kSweepEvery, [self = shared_from_this()] {
     self->sweeping_ = false;
-    self->EndLate();
+    if (self->loop_.Now() >= self->next_late_ - kLastMoment) self->EndLate();
+    self->EndSilence();
     self->Sweep();
   });
 }
@@ -344,11 +363,17 @@ void Link::EndLate() {
   const Instant now = loop_.Now();
   const bool connected = open();
   std::vector<Pending> late;
-  for (auto it = pending_.begin(); it != pending_.end();) {
-    const bool waits = connected && !it->second.sent;
-    const bool is_late = it->second.deadline - (waits ? kLastMoment : Duration{}) <= now;
-    if (is_late) late.push_back(std::move(it->second));
-    it = is_late ? pending_.erase(it) : std::next(it);
+  next_late_ = kNever;
+  boost::unordered::erase_if(pending_, [&](auto& call) {
+    Pending& pending = call.second;
+    const bool waits = connected && !pending.sent;
+    const bool is_late = pending.deadline - (waits ? kLastMoment : Duration{}) <= now;
+    if (!is_late) next_late_ = std::min(next_late_, pending.deadline);
+    if (is_late) late.push_back(std::move(pending));
+    return is_late;
+  });
+  for (Lane* lane : {&reads_, &writes_}) {
+    std::erase_if(lane->late, [this](std::uint64_t id) { return !pending_.contains(id); });
   }
   for (const Pending& pending : late) {
     if (pending.sent && connected) silent_since_ = std::min(silent_since_, now);
@@ -363,7 +388,10 @@ void Link::EndLate() {
     pending.reply(Failure(pending.sent ? Errc::kOutcomeUnknown : Errc::kUnavailable,
                           "no answer from " + address_ + " in time"));
   }
-  if (open() && silent() && now - silent_since_ >= kGiveUpAfter) {
+}
+
+void Link::EndSilence() {
+  if (open() && silent() && loop_.Now() - silent_since_ >= kGiveUpAfter) {
     Fail(Errc::kUnavailable, address_ + " has stopped answering");
   }
 }
@@ -390,7 +418,10 @@ void Link::Fail(Errc code, const std::string& why) {
 void Link::AnswerAll(Errc unsent, const std::string& why) {
   auto pending = std::move(pending_);
   pending_.clear();
-  for (Lane* lane : {&reads_, &writes_}) lane->waiting.clear();
+  for (Lane* lane : {&reads_, &writes_}) {
+    lane->waiting.clear();
+    lane->late.clear();
+  }
   waiting_bytes_ = 0;
   for (auto& [id, call] : pending) {
     call.reply(Failure(call.sent ? Errc::kOutcomeUnknown : unsent, why));

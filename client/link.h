@@ -10,13 +10,13 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "client/io_loop.h"
 #include "client/keys.h"
 #include "client/send_window.h"
 #include "kv/api/rpc.h"
+#include "kv/base/flat_map.h"
 #include "kv/trust/wire.h"
 
 namespace decree::client {
@@ -65,6 +65,7 @@ class Link : public std::enable_shared_from_this<Link> {
   struct Lane {
     SendWindow window;
     std::deque<std::uint64_t> waiting;  // some may have been answered meanwhile
+    std::deque<std::uint64_t> late;     // of these, who gave way to the others
   };
   struct Pending {
     RpcReply reply;
@@ -89,12 +90,14 @@ class Link : public std::enable_shared_from_this<Link> {
   bool OnResponse(std::string_view payload);
   void Send(std::uint64_t id, Pending& pending);
   Lane* LaneOf(Method method);
+  std::uint64_t NextOf(Lane& lane);  // 0: nobody waits
   void SendWaiting(Lane& lane);
   void Leave(const Pending& pending, SendWindow::Outcome outcome);
   void ScheduleFlush();
   void Flush();
   void Sweep();
   void EndLate();
+  void EndSilence();
   void HangUp();
   void Fail(Errc code, const std::string& why);
   void AnswerAll(Errc unsent, const std::string& why);
@@ -121,13 +124,15 @@ class Link : public std::enable_shared_from_this<Link> {
   std::string failure_;  // the latest
   Instant silent_since_ = kNever;  // when a call timed out and nothing was heard since
   std::uint64_t next_id_ = 1;
-  std::unordered_map<std::uint64_t, Pending> pending_;
+  FlatMap<std::uint64_t, Pending> pending_;
   Lane reads_;
   Lane writes_;
   std::size_t waiting_bytes_ = 0;
   bool sweeping_ = false;
+  Instant next_late_ = kNever;  // no deadline is earlier
   std::string in_;
-  std::string out_;  // gathers while the write before is under way
+  std::size_t held_ = 0;  // of in_: the rest is room for more
+  std::string out_;       // gathers while the write before is under way
   std::string writing_;
   bool flush_scheduled_ = false;
 };

@@ -1,5 +1,6 @@
 #include "client/remote_backend.h"
 
+#include <boost/asio/post.hpp>
 #include <future>
 #include <mutex>
 #include <set>
@@ -15,6 +16,7 @@ using detail::AnswerOnce;
 using Calls = detail::CallTable<OperationResult>;
 
 constexpr Duration kAdminPause = 50ms;  // between tries of an administrative call
+constexpr char kClosing[] = "the client is closing";
 constexpr Duration kAdminAttempt = 2s;  // one node may take this long before another is asked
 
 // An administrative call and its tries.
@@ -39,7 +41,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   ~RemoteBackend() override { Close(); }
 
   void Start(std::uint64_t call, Operation operation,
-             std::function<void(OperationResult)> done) override;
+             std::function<void(OperationResult&&)> done) override;
   void Cancel(std::uint64_t call) override;
   void Admin(AdminCall call, std::function<void(Result<AdminReply>)> done) override;
   void CountShards(std::chrono::milliseconds timeout,
@@ -53,8 +55,9 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   void TryAdmin(std::shared_ptr<AdminTry> admin);
   void OnAdmin(const std::shared_ptr<AdminTry>& admin, RpcResponse response);
   // Runs later on the loop's thread with this backend still there.
-  void Later(std::function<void(RemoteBackend&)> task) {
-    loop_->Post([weak = weak_from_this(), task = std::move(task)] {
+  template <class Task>
+  void Later(Task task) {
+    boost::asio::post(loop_->io(), [weak = weak_from_this(), task = std::move(task)] {
       if (const auto self = weak.lock(); self && self->caller_) task(*self);
     });
   }
@@ -71,15 +74,17 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
 };
 
 void RemoteBackend::Start(std::uint64_t call, Operation operation,
-                          std::function<void(OperationResult)> done) {
-  OperationResult otherwise;
-  otherwise.code = Errc::kCancelled;
-  otherwise.detail = "the client is closing";
-  auto once = std::make_shared<AnswerOnce<OperationResult>>(std::move(done), std::move(otherwise));
-  auto shared = std::make_shared<Operation>(std::move(operation));
-  Later([call, shared, once](RemoteBackend& self) {
-    self.calls_->Start(call, once, [&self, &shared](OperationCallback answer) {
-      return self.caller_->Start(std::move(*shared), std::move(answer));
+                          std::function<void(OperationResult&&)> done) {
+  auto once = std::make_shared<AnswerOnce<OperationResult>>(std::move(done), [] {
+    OperationResult closing;
+    closing.code = Errc::kCancelled;
+    closing.detail = kClosing;
+    return closing;
+  });
+  Later([call, once = std::move(once),
+         given = std::make_unique<Operation>(std::move(operation))](RemoteBackend& self) {
+    self.calls_->Start(call, once, [&self, &given](OperationCallback answer) {
+      return self.caller_->Start(std::move(*given), std::move(answer));
     });
   });
 }
@@ -93,7 +98,7 @@ void RemoteBackend::Cancel(std::uint64_t call) {
 void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
                                 std::function<void(Result<std::uint32_t>)> done) {
   auto once = std::make_shared<AnswerOnce<Result<std::uint32_t>>>(
-      std::move(done), Error(Errc::kCancelled, "the client is closing"));
+      std::move(done), []() -> Result<std::uint32_t> { return Error(Errc::kCancelled, kClosing); });
   Later([timeout, once](RemoteBackend& self) {
     if (const auto map = self.caller_->map()) {
       return once->Answer(static_cast<std::uint32_t>(map->shards.size()));
@@ -114,7 +119,7 @@ void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
 
 void RemoteBackend::Admin(AdminCall call, std::function<void(Result<AdminReply>)> done) {
   auto once = std::make_shared<AnswerOnce<Result<AdminReply>>>(
-      std::move(done), Error(Errc::kCancelled, "the client is closing"));
+      std::move(done), []() -> Result<AdminReply> { return Error(Errc::kCancelled, kClosing); });
   auto admin = std::make_shared<AdminTry>();
   admin->request.method = Method::kAdmin;
   admin->request.body = Encode(AdminRequest{.method = call.method,
@@ -173,7 +178,7 @@ void RemoteBackend::CloseOnLoop() {
   const auto caller = std::move(caller_);
   const auto admin = std::move(admin_);
   admin_.clear();
-  for (const auto& one : admin) one->done(Error(Errc::kCancelled, "the client is closing"));
+  for (const auto& one : admin) one->done(Error(Errc::kCancelled, kClosing));
   courier_.Close();
 }
 

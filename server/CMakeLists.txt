@@ -23,10 +23,5 @@ decree_library(decree_daemon EDGE
   DEPS decree_net spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus)
 target_compile_definitions(decree_daemon PRIVATE DECREE_VERSION="${PROJECT_VERSION}")
 decree_program(decreed SOURCES main.cc DEPS decree_daemon)
-# With its malloc a write takes a tenth less processor time than with that of glibc.
-find_package(mimalloc QUIET)
-if(mimalloc_FOUND AND NOT DECREE_SANITIZE)
-  target_link_libraries(decreed PRIVATE -Wl,--push-state,--no-as-needed mimalloc -Wl,--pop-state)
-  target_compile_definitions(decreed PRIVATE DECREE_MIMALLOC)
-endif()
+decree_malloc(decreed)
 target_compile_definitions(decreed PRIVATE DECREE_VERSION="${PROJECT_VERSION}")

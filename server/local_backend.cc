@@ -15,6 +15,7 @@ using detail::AnswerOnce;
 using Calls = detail::CallTable<OperationResult>;
 
 constexpr char kGone[] = "the node is stopping";
+Error Gone() { return {Errc::kShuttingDown, kGone}; }
 
 class LocalBackend : public ClientBackend, public std::enable_shared_from_this<LocalBackend> {
  public:
@@ -22,7 +23,7 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   ~LocalBackend() override = default;
 
   void Start(std::uint64_t call, Operation operation,
-             std::function<void(OperationResult)> done) override;
+             std::function<void(OperationResult&&)> done) override;
   std::optional<Errc> ReadHere(std::string_view key, ReadResult& row) override;
   void Cancel(std::uint64_t call) override;
   void Admin(AdminCall call, std::function<void(Result<AdminReply>)> done) override;
@@ -75,11 +76,13 @@ bool LocalBackend::PostTo(std::size_t worker, std::function<void(const NodeGate:
 }
 
 void LocalBackend::Start(std::uint64_t call, Operation operation,
-                         std::function<void(OperationResult)> done) {
-  OperationResult otherwise;
-  otherwise.code = Errc::kShuttingDown;
-  otherwise.detail = kGone;
-  auto once = std::make_shared<AnswerOnce<OperationResult>>(std::move(done), std::move(otherwise));
+                         std::function<void(OperationResult&&)> done) {
+  auto once = std::make_shared<AnswerOnce<OperationResult>>(std::move(done), [] {
+    OperationResult gone;
+    gone.code = Errc::kShuttingDown;
+    gone.detail = kGone;
+    return gone;
+  });
   if (calls_.empty()) return;
   if (closed_ || gate_->refusing()) return AnswerElsewhere(std::move(once));
   const std::size_t worker = WorkerOf(operation);
@@ -118,7 +121,7 @@ void LocalBackend::Cancel(std::uint64_t call) {
 void LocalBackend::Admin(AdminCall call, std::function<void(Result<AdminReply>)> done) {
   using Reply = Result<AdminReply>;
   auto once =
-      std::make_shared<AnswerOnce<Reply>>(std::move(done), Error(Errc::kShuttingDown, kGone));
+      std::make_shared<AnswerOnce<Reply>>(std::move(done), []() -> Reply { return Gone(); });
   if (gate_->refusing()) return AnswerElsewhere(std::move(once));
   PostTo(0, [call = std::move(call), once](const NodeGate::Access& access) {
     const Instant deadline = access.workers[0]->Now() + call.timeout;
@@ -140,7 +143,7 @@ void LocalBackend::CountShards(std::chrono::milliseconds timeout,
                                std::function<void(Result<std::uint32_t>)> done) {
   using Count = Result<std::uint32_t>;
   auto once =
-      std::make_shared<AnswerOnce<Count>>(std::move(done), Error(Errc::kShuttingDown, kGone));
+      std::make_shared<AnswerOnce<Count>>(std::move(done), []() -> Count { return Gone(); });
   PostTo(0, [gate = gate_, timeout, once](const NodeGate::Access& access) {
     access.caller(0).RefreshMap(timeout, [gate, once](Errc code) {
       gate->Enter([&](const NodeGate::Access& inside) {
@@ -155,7 +158,7 @@ void LocalBackend::CountShards(std::chrono::milliseconds timeout,
 void LocalBackend::Post(std::function<void()> task) {
   using Nothing = std::monostate;
   auto once = std::make_shared<AnswerOnce<Nothing>>([task = std::move(task)](Nothing) { task(); },
-                                                    Nothing{});
+                                                    [] { return Nothing{}; });
   PostTo(0, [once](const NodeGate::Access&) { once->Answer({}); });
 }
 

@@ -13,9 +13,9 @@ class CountingBackend : public ClientBackend {
       : inner_(std::move(inner)), counts_(std::move(counts)) {}
 
   void Start(std::uint64_t call, Operation operation,
-             std::function<void(OperationResult)> done) override {
+             std::function<void(OperationResult&&)> done) override {
     inner_->Start(call, std::move(operation),
-                  [counts = counts_, done = std::move(done)](OperationResult result) {
+                  [counts = counts_, done = std::move(done)](OperationResult&& result) {
                     if (result.attempts > 1) counts->retries += result.attempts - 1;
                     counts->redirects += result.redirects;
                     done(std::move(result));

@@ -1,30 +1,39 @@
 #include "kv/api/alarms.h"
 
+#include <algorithm>
+
 namespace decree {
 
 void Alarms::Set(std::uint64_t id, Instant when) {
-  Clear(id);
   when_[id] = when;
-  order_.emplace(when, id);
+  heap_.push_back({when, id});
+  std::push_heap(heap_.begin(), heap_.end());
+  DropStale();
   Arm();
-}
-
-void Alarms::Clear(std::uint64_t id) {
-  const auto at = when_.find(id);
-  if (at == when_.end()) return;
-  order_.erase({at->second, id});
-  when_.erase(at);
 }
 
 void Alarms::Stop() {
   ring_ = nullptr;
-  order_.clear();
+  heap_.clear();
   when_.clear();
 }
 
+bool Alarms::IsCurrent(const Entry& entry) const {
+  const auto at = when_.find(entry.id);
+  return at != when_.end() && at->second == entry.when;
+}
+
+// Once most are: so each costs little, and the heap does not outgrow what is under way.
+void Alarms::DropStale() {
+  constexpr std::size_t kFew = 1024;
+  if (heap_.size() < kFew + 4 * when_.size()) return;
+  std::erase_if(heap_, [this](const Entry& entry) { return !IsCurrent(entry); });
+  std::make_heap(heap_.begin(), heap_.end());
+}
+
 void Alarms::Arm() {
-  if (order_.empty() || order_.begin()->first >= armed_) return;
-  armed_ = order_.begin()->first;
+  if (heap_.empty() || heap_.front().when >= armed_) return;
+  armed_ = heap_.front().when;
   executor_.RunAt(armed_, [weak = weak_from_this(), generation = ++generation_] {
     if (const auto self = weak.lock()) self->OnTimer(generation);
   });
@@ -34,11 +43,14 @@ void Alarms::OnTimer(std::uint64_t generation) {
   if (generation != generation_) return;  // an earlier alarm was set after this task
   armed_ = kNever;
   const Instant now = executor_.Now();
-  while (ring_ && !order_.empty() && order_.begin()->first <= now) {
-    const std::uint64_t id = order_.begin()->second;
-    Clear(id);
+  while (ring_ && !heap_.empty() && (heap_.front().when <= now || !IsCurrent(heap_.front()))) {
+    const Entry first = heap_.front();
+    std::pop_heap(heap_.begin(), heap_.end());
+    heap_.pop_back();
+    if (!IsCurrent(first)) continue;
+    Clear(first.id);
     const auto ring = ring_;  // Stop may come from inside
-    ring(id);
+    ring(first.id);
   }
   Arm();
 }

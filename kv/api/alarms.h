@@ -1,16 +1,16 @@
 // Alarms of many operations over an executor that knows no cancellation: one alarm an operation,
-// and one waiting task for the earliest of all, so that an operation that ends early leaves nothing
-// behind. Single-threaded; the callback never runs inside a call of Set.
+// and one waiting task for the earliest of all. Single-threaded; the callback never runs inside a
+// call of Set.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <set>
-#include <unordered_map>
-#include <utility>
+#include <tuple>
+#include <vector>
 
 #include "kv/base/executor.h"
+#include "kv/base/flat_map.h"
 
 namespace decree {
 
@@ -20,17 +20,28 @@ class Alarms : public std::enable_shared_from_this<Alarms> {
       : executor_(executor), ring_(std::move(ring)) {}
 
   void Set(std::uint64_t id, Instant when);  // replaces the alarm of this id
-  void Clear(std::uint64_t id);
+  void Clear(std::uint64_t id) { when_.erase(id); }
   void Stop();  // nothing rings any more
 
  private:
+  struct Entry {
+    Instant when;
+    std::uint64_t id;
+    // The least is on top of a heap.
+    bool operator<(const Entry& other) const {
+      return std::tie(other.when, other.id) < std::tie(when, id);
+    }
+  };
+
+  bool IsCurrent(const Entry& entry) const;
+  void DropStale();
   void Arm();
   void OnTimer(std::uint64_t generation);
 
   Executor& executor_;
   std::function<void(std::uint64_t)> ring_;
-  std::set<std::pair<Instant, std::uint64_t>> order_;
-  std::unordered_map<std::uint64_t, Instant> when_;
+  FlatMap<std::uint64_t, Instant> when_;
+  std::vector<Entry> heap_;  // also of alarms that were cleared or replaced since: most are
   Instant armed_ = kNever;
   std::uint64_t generation_ = 0;  // of the waiting task that counts
 };

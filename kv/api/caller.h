@@ -82,7 +82,8 @@ struct OperationResult {
   std::uint64_t attempts = 0;    // how often it was sent
   unsigned redirects = 0;        // of these, refused because another leads or the map was stale
 };
-using OperationCallback = std::function<void(OperationResult)>;
+// By reference, as a result is large and passes through several hands.
+using OperationCallback = std::function<void(OperationResult&&)>;
 
 struct CallerOptions {
   std::uint64_t client_id = 0;   // 0: drawn from the executor's random stream

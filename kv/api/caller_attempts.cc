@@ -12,6 +12,7 @@ namespace {
 
 constexpr unsigned kQuickAttempts = 4;  // in a row, before a pause
 constexpr unsigned kMaxPatience = 8;    // times attempt_timeout
+constexpr Duration kLastTry = 50ms;     // who is busy so shortly before the end will still be then
 
 enum class Verdict { kFinal, kFollow, kStaleMap, kBusy, kElsewhere, kAmbiguous, kSessionLost };
 
@@ -63,7 +64,7 @@ Command BuildCommand(const CallerOp& op) {
   }
   command.session.sequence = op.sequence;
   command.session.opened = op.session->opened;
-  command.session.acked_below = *op.session->outstanding.begin();
+  command.session.acked_below = op.session->sequences.oldest();
   command.kind = KindOf(op.operation);
   command.ops = op.operation.ops;
   command.key = op.operation.key;
@@ -203,6 +204,9 @@ void Caller::Impl::OnRefusal(CallerOp& op, NodeId target, const RpcResponse& res
       return NeedMap(op);
     case Verdict::kBusy:
       SOMETIMES(caller_waits_for_a_busy_node);
+      if (op.deadline - executor.Now() < std::min(kLastTry, op.operation.timeout / 4)) {
+        return FailLate(op);
+      }
       return PauseOrEnd(op);
     case Verdict::kSessionLost:
       return OnSessionLost(op);

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -32,19 +33,34 @@ inline constexpr std::uint64_t kMaxOperationBytes = std::uint64_t{256} << 20;
 // shard keeps for a session (store::SessionLimits).
 inline constexpr std::uint64_t kMaxSessionWindow = 1'024;
 
+// The sequences of a session's writes, from the oldest that has no answer.
+class Sequences {
+ public:
+  bool HasRoom() const { return answered_.size() <= kMaxSessionWindow; }
+  std::uint64_t oldest() const { return oldest_; }  // all below were answered
+  std::uint64_t Begin() {
+    answered_.push_back(false);
+    return oldest_ + answered_.size() - 1;
+  }
+  void End(std::uint64_t sequence) {
+    answered_[sequence - oldest_] = true;
+    for (; !answered_.empty() && answered_.front(); ++oldest_) answered_.pop_front();
+  }
+
+ private:
+  std::uint64_t oldest_ = 1;
+  std::deque<bool> answered_;
+};
+
 // The exactly-once identity of this caller in one shard.
 struct CallerSession {
   std::uint64_t client = 0;
   bool open = false;         // the shard answered kOpenSession
   std::uint64_t opened = 0;  // what it answered: SessionRef::opened
   bool lost = false;         // the shard does not know it any more; another takes its place
-  std::uint64_t last_sequence = 0;
-  std::set<std::uint64_t> outstanding;  // sequences without an answer
+  Sequences sequences;
 
   bool Usable() const { return open && !lost; }
-  bool HasRoom() const {
-    return outstanding.empty() || last_sequence - *outstanding.begin() < kMaxSessionWindow;
-  }
 };
 
 // Who refused an attempt, and which epoch of the shard it knew; 0: nobody, or it did not say.

@@ -22,10 +22,9 @@ std::uint64_t DrawClientId(Executor& executor) {
 bool Caller::Impl::BindSession(CallerOp& op) {
   CallerShard& shard = shards[op.operation.shard];
   const bool usable = shard.session && shard.session->Usable();
-  if (usable && shard.session->HasRoom()) {
+  if (usable && shard.session->sequences.HasRoom()) {
     op.session = shard.session;
-    op.sequence = ++shard.session->last_sequence;
-    op.session->outstanding.insert(op.sequence);
+    op.sequence = op.session->sequences.Begin();
     return true;
   }
   op.phase = CallerPhase::kNeedsSession;
@@ -101,7 +100,7 @@ void Caller::Impl::OnSessionLost(CallerOp& op) {
 void Caller::Impl::ReleaseSequence(CallerOp& op) {
   const auto shard = shards.find(op.operation.shard);
   if (shard != shards.end()) shard->second.waiting.erase(op.id);
-  if (op.session && op.sequence != 0) op.session->outstanding.erase(op.sequence);
+  if (op.session && op.sequence != 0) op.session->sequences.End(op.sequence);
 }
 
 void Caller::Impl::PumpWaiting(ShardId number) {
@@ -109,7 +108,7 @@ void Caller::Impl::PumpWaiting(ShardId number) {
   if (at == shards.end()) return;
   CallerShard& shard = at->second;
   while (!closed && !shard.waiting.empty() && shard.session && shard.session->Usable() &&
-         shard.session->HasRoom()) {
+         shard.session->sequences.HasRoom()) {
     const std::uint64_t id = *shard.waiting.begin();
     shard.waiting.erase(shard.waiting.begin());
     if (CallerOp* op = Find(id)) Advance(*op);

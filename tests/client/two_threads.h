@@ -22,7 +22,7 @@ class TwoThreads : public ClientBackend {
       : pool_(pool), answer_(std::move(answer)) {}
 
   void Start(std::uint64_t, Operation operation,
-             std::function<void(OperationResult)> done) override {
+             std::function<void(OperationResult&&)> done) override {
     Post([answer = answer_, operation = std::move(operation), done = std::move(done)] {
       done(answer(operation));
     });

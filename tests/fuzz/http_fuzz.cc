@@ -142,7 +142,8 @@ class Routes {
       } else {
         result.command.version = 4;
       }
-      later_.push_back([done, result] { done(result); });  // never inside the call
+      // Never inside the call.
+      later_.push_back([done, result]() mutable { done(std::move(result)); });
     };
   }
   // The status of the answer; 0: it comes later.

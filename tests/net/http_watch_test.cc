@@ -58,7 +58,9 @@ class WatchedShards {
     result.watch.time_ms = time;
     result.watch.reset = reset && events.empty();
     result.watch.events = std::move(events);
-    runtime_.executor(poll.worker).Post([done = poll.done, result] { done(result); });
+    runtime_.executor(poll.worker).Post([done = poll.done, result]() mutable {
+      done(std::move(result));
+    });
   }
 
   Runtime& runtime_;

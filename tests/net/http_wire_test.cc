@@ -38,7 +38,7 @@ TEST_F(HttpWireTest, PipelinedReadsRunSideBySideAndAreAnsweredInOrder) {
       for (auto last = asked.rbegin(); last != asked.rend(); ++last) {  // answered first
         OperationResult result;
         result.read = {last->first, 1, 0};
-        last->second(result);
+        last->second(std::move(result));
       }
     });
   };

@@ -32,7 +32,7 @@ class ClientBackend {
   std::uint64_t NewCall() { return next_call_.fetch_add(1, std::memory_order_relaxed); }
 
   virtual void Start(std::uint64_t call, Operation operation,
-                     std::function<void(OperationResult)> done) = 0;
+                     std::function<void(OperationResult&&)> done) = 0;
   // A linearizable read by the calling thread itself: kOk and a row, or kNotFound. Nothing: it
   // takes a Start.
   virtual std::optional<Errc> ReadHere(std::string_view /*key*/, ReadResult& /*row*/) {

@@ -15,19 +15,21 @@ namespace decree::detail {
 template <class T>
 class AnswerOnce {
  public:
-  AnswerOnce(std::function<void(T)> done, T otherwise)
-      : done_(std::move(done)), otherwise_(std::move(otherwise)) {}
-  ~AnswerOnce() { Answer(std::move(otherwise_)); }
+  AnswerOnce(std::function<void(T&&)> done, T (*otherwise)())
+      : done_(std::move(done)), otherwise_(otherwise) {}
+  ~AnswerOnce() {
+    if (done_) Answer(otherwise_());
+  }
   AnswerOnce(const AnswerOnce&) = delete;
   AnswerOnce& operator=(const AnswerOnce&) = delete;
 
-  void Answer(T value) {
+  void Answer(T&& value) {
     if (const auto done = std::exchange(done_, nullptr)) done(std::move(value));
   }
 
  private:
-  std::function<void(T)> done_;
-  T otherwise_;
+  std::function<void(T&&)> done_;
+  T (*const otherwise_)();
 };
 
 // Which operation of a Caller a client's call number stands for. One thread.
@@ -40,10 +42,11 @@ class CallTable : public std::enable_shared_from_this<CallTable<Outcome>> {
   template <class StartOperation>
   void Start(std::uint64_t call, Once once, StartOperation start) {
     started_[call] = kStarting;
-    const std::uint64_t id = start([self = this->shared_from_this(), call, once](Outcome outcome) {
-      self->started_.erase(call);
-      once->Answer(std::move(outcome));
-    });
+    const std::uint64_t id =
+        start([self = this->shared_from_this(), call, once](Outcome&& outcome) {
+          self->started_.erase(call);
+          once->Answer(std::move(outcome));
+        });
     // Answered already, inside `start`? Then there is nothing to remember.
     if (const auto found = started_.find(call); found != started_.end()) found->second = id;
   }
