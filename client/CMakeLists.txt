@@ -40,9 +40,6 @@ set_source_files_properties(${page} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 
 decree_library(decree_cli EDGE SOURCES ${cli_sources} ${page}
   DEPS decree_client decree_node Boost::json CLI11::CLI11)
-if(CMAKE_BUILD_TYPE STREQUAL "Release")  # CLI11 and JSON take most of the time, in each file anew
-  set_target_properties(decree_cli PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
-endif()
 target_compile_definitions(decree_cli PUBLIC DECREE_VERSION="${PROJECT_VERSION}")
 # Which RocksDB figures were taken with: reports of benchmarks say it.
 set_source_files_properties(cli/bench_machine.cc PROPERTIES COMPILE_DEFINITIONS

@@ -46,9 +46,11 @@ inline constexpr E kEnumMax = E::kMax;
 template <>
 inline constexpr Errc kEnumMax<Errc> = kMaxErrc;
 
-class Writer {
+// `Out` takes bytes as a std::string does: push_back and append.
+template <class Out>
+class BasicWriter {
  public:
-  explicit Writer(std::string& out) : out_(out) {}
+  explicit BasicWriter(Out& out) : out_(out) {}
   void Varint(std::uint64_t v) {
     while (v >= 0x80) {
       out_.push_back(static_cast<char>(v | 0x80));
@@ -63,8 +65,9 @@ class Writer {
   }
 
  private:
-  std::string& out_;
+  Out& out_;
 };
+using Writer = BasicWriter<std::string>;
 
 class Reader {
  public:
@@ -117,10 +120,19 @@ concept HasFields = requires(T t) {
 
 // ---- encoding ----
 
-template <class T>
-void Put(Writer& w, const T& v);
-
 namespace codec_detail {
+struct Counted {
+  std::size_t size = 0;
+  void push_back(char) { ++size; }
+  void append(std::string_view bytes) { size += bytes.size(); }
+};
+// Where there is room for as many as were counted.
+struct Placed {
+  char* at;
+  void push_back(char byte) { *at++ = byte; }
+  void append(std::string_view bytes) { at += bytes.copy(at, bytes.size()); }
+};
+
 template <class T>
 struct IsStrongId : std::false_type {};
 template <class Tag, class Rep>
@@ -154,8 +166,8 @@ template <class V, std::size_t I = 0>
 void GetVariant(Reader& r, V& v, std::size_t index);
 }  // namespace codec_detail
 
-template <class T>
-void Put(Writer& w, const T& v) {
+template <class Out, class T>
+void Put(BasicWriter<Out>& w, const T& v) {
   using namespace codec_detail;
   if constexpr (std::is_enum_v<T>) {
     w.Varint(static_cast<std::uint64_t>(v));
@@ -194,10 +206,16 @@ void Put(Writer& w, const T& v) {
   }
 }
 
+// Counts first: one allocation, and what is kept for long has no more room than it needs.
 template <class T>
 void AppendEncoded(std::string& out, const T& v) {
-  Writer w(out);
-  Put(w, v);
+  codec_detail::Counted counted;
+  BasicWriter counter(counted);
+  Put(counter, v);
+  out.resize(out.size() + counted.size);
+  codec_detail::Placed placed{out.data() + out.size() - counted.size};
+  BasicWriter writer(placed);
+  Put(writer, v);
 }
 
 template <class T>
@@ -231,7 +249,9 @@ void Get(Reader& r, T& v) {
   } else if constexpr (IsStrongId<T>::value) {
     Get(r, v.value);
   } else if constexpr (std::is_same_v<T, std::string>) {
-    v.assign(r.Sized());
+    const std::string_view bytes = r.Sized();
+    v.clear();
+    if (!bytes.empty()) v.append(bytes);
   } else if constexpr (std::is_same_v<T, Blob>) {
     const std::string_view bytes = r.Sized();
     v = bytes.empty() ? nullptr : std::make_shared<const std::string>(bytes);
@@ -249,6 +269,8 @@ void Get(Reader& r, T& v) {
   } else if constexpr (IsVector<T>::value) {
     v.clear();
     const std::size_t n = r.Count();
+    constexpr std::size_t kBelieved = 64;  // of a count, before the elements have come
+    v.reserve(n < kBelieved ? n : kBelieved);
     for (std::size_t i = 0; i < n && r.ok(); ++i) Get(r, v.emplace_back());
   } else if constexpr (IsMap<T>::value) {
     v.clear();

@@ -61,6 +61,10 @@ if(DECREE_SANITIZE)
 endif()
 # The same seed is the same run on every processor, whether or not it multiplies and adds in one.
 target_compile_options(decree_warnings INTERFACE -ffp-contract=off)
+# Position-independent code is otherwise compiled as if any function could be replaced by another at
+# run time: GCC then inlines none but those of headers and unnamed namespaces.
+target_compile_options(decree_warnings INTERFACE
+  $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)  # with its time in it, ccache keeps no precompiled header
   target_compile_options(decree_warnings INTERFACE "SHELL:-Xclang -fno-pch-timestamp")
 endif()
@@ -81,16 +85,15 @@ if(DECREE_SANITIZE)
     TSAN_OPTIONS=second_deadlock_stack=1:suppressions=${suppressions}${symbolizer})
 endif()
 
-# Half of an unoptimised compilation is the reading of these. Only for the sanitizers' builds, which
-# come last in CI: elsewhere a source that forgets an include has to be found.
+# Half of an unoptimised compilation is the reading of these. Only for the sanitizers' builds.
 function(decree_sanitizer_headers name)
   if(DECREE_SANITIZE)
     target_precompile_headers(${name} PRIVATE ${ARGN})
   endif()
 endfunction()
 
-# Sources whose local names another one of their target has, too: the sanitizers' builds compile the
-# others in bundles, which takes half the time.
+# Sources whose local names another one of their target has, too: release and sanitizers' builds
+# compile the others in bundles, which takes half the time and lets small functions be inlined.
 function(decree_alone)
   set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
@@ -104,6 +107,9 @@ function(decree_library name)
   set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE ON)
   target_link_libraries(${name} PUBLIC decree_flags ${ARG_DEPS}
     PRIVATE $<BUILD_INTERFACE:decree_warnings>)
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
+  endif()
   if(ARG_EDGE AND DECREE_SANITIZE)
     target_compile_options(${name} PRIVATE $<BUILD_INTERFACE:-O0>)
   endif()

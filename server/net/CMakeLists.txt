@@ -1,6 +1,6 @@
 # The edges of a node: threads, sockets, HTTP. Asio and Beast are compiled here once.
 file(GLOB net_sources CONFIGURE_DEPENDS *.cc)
-decree_alone(asio_impl.cc http_connection.cc)
+decree_alone(asio_impl.cc http_connection.cc server.cc)
 
 # The files of the dashboard become a source: a table with types and tags (http_ui.h).
 set(ui_source ${PROJECT_SOURCE_DIR}/server/ui)

@@ -7,6 +7,7 @@ file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sim_sources EXCLUDE REGEX "/(main|[^/]*_test|libc_ban|sim_f[^/]*|rocks_[^/]*)\\.cc$")
 # What consensus messages say, for --trace.
 list(APPEND sim_sources ${DECREE_SOURCE_DIR}/tests/consensus/describe.cc)
+decree_alone(load.cc)
 decree_library(decree_sim_world SOURCES ${sim_sources}
   DEPS decree_node_core decree_sim_fs decree_linearizability Boost::json)
 decree_program(decree-sim SOURCES main.cc DEPS decree_sim_world CLI11::CLI11)
