@@ -1,6 +1,6 @@
 #include "kv/base/frame.h"
 
-#define XXH_STATIC_LINKING_ONLY  // the state on the stack, without an allocation
+#define XXH_INLINE_ALL  // the state on the stack, and no call for a short key
 #include <xxhash.h>
 
 #include <algorithm>
@@ -32,7 +32,7 @@ std::uint64_t LoadLittle(const char* at, std::size_t bytes) {
 // The hash covers the header before it and the payload after it, which do not touch in memory.
 // Short ones are put together first: setting up the streaming state costs more than their hash.
 std::uint64_t FrameHash(const char* header, std::string_view payload) {
-  char together[240];
+  char together[1024];
   if (payload.size() <= sizeof together - kHashAt) {
     std::memcpy(together, header, kHashAt);
     payload.copy(together + kHashAt, payload.size());

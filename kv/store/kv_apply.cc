@@ -46,8 +46,9 @@ Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) 
       const Status done = ApplyCommands(**batch, &applied);
       if (!done) return done.error();
     }
+  } else {
+    facts_.config = consensus::Advance(facts_.config, chosen.slot, chosen.decree);
   }
-  facts_.config = consensus::Advance(facts_.config, chosen.slot, chosen.decree);
   facts_.applied = chosen.slot;
   return applied;
 }

@@ -6,7 +6,9 @@ namespace {
 constexpr std::size_t kWord = 8;
 
 void AppendBig(std::string& out, std::uint64_t value) {
-  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
+  char bytes[kWord];
+  for (std::size_t i = 0; i < kWord; ++i) bytes[i] = static_cast<char>(value >> (56 - 8 * i));
+  out.append(bytes, kWord);
 }
 
 std::uint64_t LoadBig(std::string_view bytes) {

@@ -96,12 +96,14 @@ std::vector<LogBook::State> LogBook::States(std::uint64_t segment) const {
     record.watermark = state.watermark;
     states.push_back({key, std::move(record), state.trimmed});
   }
+  std::ranges::sort(states, {}, &State::key);
   return states;
 }
 
 std::vector<ReplicaKey> LogBook::Replicas() const {
   std::vector<ReplicaKey> keys;
   for (const auto& [key, state] : replicas_) keys.push_back(key);
+  std::ranges::sort(keys);
   return keys;
 }
 

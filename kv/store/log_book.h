@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "consensus/output.h"
+#include "kv/base/flat_map.h"
 #include "kv/base/ids.h"
 
 namespace decree::store {
@@ -74,8 +75,8 @@ class LogBook {
   };
   bool Live(ReplicaKey key, const Share& share) const;
 
-  std::map<std::uint64_t, std::map<ReplicaKey, Share>> segments_;
-  std::map<ReplicaKey, ReplicaState> replicas_;
+  std::map<std::uint64_t, FlatMap<ReplicaKey, Share>> segments_;
+  FlatMap<ReplicaKey, ReplicaState> replicas_;
   bool recovering_ = true;
 };
 

@@ -79,7 +79,9 @@ class PosixFile : public File {
     if (error != 0 && error != EOPNOTSUPP && error != EINVAL) {
       return SystemError("allocate", path_, error);
     }
-    constexpr std::uint64_t kChunk = std::uint64_t{1} << 20;
+    // The page cache keeps a file in pieces as large as they were written, and each later write and
+    // sync walks through all blocks of its piece.
+    constexpr std::uint64_t kChunk = std::uint64_t{64} << 10;
     const std::string zeros(std::min(kChunk, to - from), '\0');
     for (std::uint64_t at = from; at < to;) {
       const std::uint64_t n = std::min<std::uint64_t>(zeros.size(), to - at);

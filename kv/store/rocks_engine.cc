@@ -28,6 +28,15 @@ Result<std::optional<std::string>> GetRow(const RocksDatabase& database,
   return std::optional<std::string>(std::move(value));
 }
 
+std::size_t SizeOf(const RowBatch& batch) {
+  constexpr std::size_t kAround = 16;
+  std::size_t bytes = kAround;
+  for (const RowWrite& row : batch) {
+    bytes += kAround + row.key.size() + (row.value ? row.value->size() : 0);
+  }
+  return bytes;
+}
+
 // Pins one moment of the database for a view and its cursors.
 class PinnedMoment {
  public:
@@ -157,7 +166,7 @@ RocksEngine::~RocksEngine() {
 }
 
 Status RocksEngine::Write(RowBatch&& batch) {
-  rocksdb::WriteBatch writes;
+  rocksdb::WriteBatch writes(SizeOf(batch));
   for (const RowWrite& write : batch) {
     const rocksdb::Status status = write.value ? writes.Put(Slice(write.key), Slice(*write.value))
                                                : writes.Delete(Slice(write.key));

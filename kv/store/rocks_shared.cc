@@ -86,6 +86,10 @@ rocksdb::Options RocksShared::RowOptions(int tables) const {
   options.compression = rocksdb::kLZ4Compression;
   options.write_buffer_manager = write_buffers_;
   options.write_buffer_size = std::size_t{16} << 20;
+  // Each write looks for the row before it, which mostly is not among the latest. 16 KiB: ten bits
+  // for each row of 256 bytes that is there when the node asks for a flush.
+  options.memtable_whole_key_filtering = true;
+  options.memtable_prefix_bloom_size_ratio = 1.0 / 1024;
   // RocksDB neither delays nor stops writes on its own: they would hold the worker, and consensus
   // with it. RocksEngine::Stalled says when it is time to turn new ones away; these are the last
   // resort before the memory ends.

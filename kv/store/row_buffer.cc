@@ -1,5 +1,6 @@
 #include "kv/store/row_buffer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/mark.h"
@@ -63,6 +64,7 @@ Status RowBuffer::HandOn() const {
   if (bytes_ == 0) return {};
   const std::lock_guard lock(mutex_);
   RowBatch batch = rows_.Take();
+  std::ranges::sort(batch, {}, &RowWrite::key);  // the engine finds each near the one before
   Status written = engine_->Write(std::move(batch));
   if (written) {
     bytes_ = 0;

@@ -1,7 +1,5 @@
 #include "kv/store/row_heads.h"
 
-#include <utility>
-
 namespace decree::store {
 namespace {
 
@@ -25,7 +23,8 @@ void RowHeads::Set(std::string_view key, const RowHead& head) {
     return;
   }
   if (recent_bytes_ > kMostBytes) {
-    former_ = std::exchange(recent_, {});
+    former_.swap(recent_);
+    recent_.clear();
     recent_bytes_ = 0;
   }
   recent_.emplace(key, head);

@@ -4,12 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 
-#include "kv/base/frame.h"
+#include "kv/base/flat_map.h"
 #include "kv/base/time.h"
 
 namespace decree::store {
@@ -31,11 +29,7 @@ class RowHeads {
   void Clear() { *this = {}; }
 
  private:
-  struct Hash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view key) const { return Hash64(key); }
-  };
-  using Heads = std::unordered_map<std::string, RowHead, Hash, std::equal_to<>>;
+  using Heads = FlatMap<std::string, RowHead>;
 
   // What was not told anew while the recent ones filled up goes with them the next time.
   Heads recent_;

@@ -30,10 +30,19 @@ void RowOverlay::Write(RowWrite&& write) {
   const auto [at, first] = changes_.try_emplace(std::move(write.key));
   if (first) at->second.fresh = write.fresh;
   if (!write.value && at->second.fresh) {
+    if (order_) order_->erase(at->first);
     changes_.erase(at);
   } else {
+    if (order_ && first) order_->insert(at->first);
     at->second.value = std::move(write.value);
   }
+}
+
+const RowOverlay::Order& RowOverlay::InOrder() const {
+  if (order_) return *order_;
+  order_.emplace();
+  for (const auto& [key, change] : changes_) order_->insert(key);
+  return *order_;
 }
 
 Status RowOverlay::Visit(std::string_view prefix, const Visitor& visit,
@@ -41,23 +50,24 @@ Status RowOverlay::Visit(std::string_view prefix, const Visitor& visit,
   from = std::max(prefix, from);
   const std::unique_ptr<RowView> view = engine_.View();
   const std::unique_ptr<RowCursor> stored = view->NewCursor();
-  auto changed = changes_.lower_bound(from);
+  const Order& order = InOrder();
+  auto changed = order.lower_bound(from);
   for (stored->Seek(from);;) {
     // What cannot be read is not absent: another replica may read it, and decide otherwise.
     if (!stored->Valid() && !stored->status()) return stored->status();
     const bool in_stored = stored->Valid() && stored->key().starts_with(prefix);
-    const bool in_changed = changed != changes_.end() && changed->first.starts_with(prefix);
+    const bool in_changed = changed != order.end() && changed->starts_with(prefix);
     if (!in_stored && !in_changed) return {};
     // A change hides the stored row of the same key.
-    const bool take_stored = in_stored && (!in_changed || stored->key() < changed->first);
+    const bool take_stored = in_stored && (!in_changed || stored->key() < *changed);
     if (take_stored) {
       if (!visit(stored->key(), stored->value())) return {};
       stored->Next();
       continue;
     }
-    if (in_stored && stored->key() == changed->first) stored->Next();
-    const std::optional<std::string>& value = changed->second.value;
-    if (value && !visit(changed->first, *value)) return {};
+    if (in_stored && stored->key() == *changed) stored->Next();
+    const Changed& value = *Find(*changed);
+    if (value && !visit(*changed, *value)) return {};
     ++changed;
   }
 }
@@ -65,10 +75,13 @@ Status RowOverlay::Visit(std::string_view prefix, const Visitor& visit,
 RowBatch RowOverlay::Take() {
   RowBatch batch;
   batch.reserve(changes_.size() + 1);
-  while (!changes_.empty()) {
-    auto node = changes_.extract(changes_.begin());
-    batch.push_back({std::move(node.key()), std::move(node.mapped().value), node.mapped().fresh});
+  for (auto& [key, change] : changes_) {
+    batch.push_back({key, std::move(change.value), change.fresh});
   }
+  constexpr std::size_t kKeptRoom = 256;  // rows
+  changes_.clear();
+  if (changes_.bucket_count() > kKeptRoom) changes_.rehash(0);
+  order_.reset();
   return batch;
 }
 

@@ -3,12 +3,13 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
+#include "kv/base/flat_map.h"
 #include "kv/store/engine.h"
 
 namespace decree::store {
@@ -31,17 +32,20 @@ class RowOverlay {
   using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
   Status Visit(std::string_view prefix, const Visitor& visit, std::string_view from = {}) const;
 
-  RowBatch Take();  // everything put and deleted, in key order; the overlay is empty afterwards
+  RowBatch Take();  // everything put and deleted, in any order; the overlay is empty afterwards
 
  private:
   struct Change {
     Changed value;
     bool fresh = false;  // the engine has no row under this key
   };
-  using Changes = std::map<std::string, Change, std::less<>>;
+  using Order = std::set<std::string, std::less<>>;
+
+  const Order& InOrder() const;
 
   const Engine& engine_;
-  Changes changes_;
+  FlatMap<std::string, Change> changes_;
+  mutable std::optional<Order> order_;  // their keys, from the first visit on: most get none
 };
 
 }  // namespace decree::store

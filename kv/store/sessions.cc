@@ -63,7 +63,8 @@ CommandResult SessionTable::Open(std::uint64_t client, ApplyMoment moment, RowOv
   }
   if (at == sessions_.end()) {
     at = sessions_.emplace(client, Session{}).first;
-    at->second.header.opened = moment.slot;
+    at->second.header.opened = at->second.header.used = moment.slot;
+    by_use_.emplace(moment.slot, client);
     bytes_ += kSessionBytes;
   }
   if (at->second.header.opened != moment.slot) SOMETIMES(session_opened_again);
@@ -153,8 +154,9 @@ void SessionTable::Touch(Sessions::iterator at, ApplyMoment moment) {
   SessionHeader& header = at->second.header;
   touched_.insert(at->first);
   if (header.used != moment.slot) {
-    by_use_.erase({header.used, at->first});
-    by_use_.emplace(moment.slot, at->first);
+    auto place = by_use_.extract({header.used, at->first});
+    place.value().first = moment.slot;
+    by_use_.insert(by_use_.end(), std::move(place));
   }
   header.used = moment.slot;
   header.used_ms = moment.time_ms;
@@ -163,12 +165,13 @@ void SessionTable::Touch(Sessions::iterator at, ApplyMoment moment) {
 void SessionTable::DropResultsBelow(Sessions::iterator at, std::uint64_t sequence,
                                     RowOverlay& rows) {
   auto& results = at->second.results;
-  while (!results.empty() && results.begin()->first < sequence) {
+  auto kept = results.begin();
+  for (; kept != results.end() && kept->first < sequence; ++kept) {
     SOMETIMES(session_result_acknowledged);
-    bytes_ -= results.begin()->second;
-    rows.Delete(ResultKey(at->first, results.begin()->first));
-    results.erase(results.begin());
+    bytes_ -= kept->second;
+    rows.Delete(ResultKey(at->first, kept->first));
   }
+  results.erase(results.begin(), kept);
   std::uint64_t& acked_below = at->second.header.acked_below;
   acked_below = std::max(acked_below, sequence);
 }

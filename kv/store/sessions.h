@@ -8,8 +8,9 @@
 // put costs no read for its session, one small row for its result and one header row a batch.
 #pragma once
 
+#include <boost/container/flat_map.hpp>
+#include <boost/container/flat_set.hpp>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
 #include <unordered_map>
@@ -67,7 +68,7 @@ class SessionTable {
  private:
   struct Session {
     SessionHeader header;
-    std::map<std::uint64_t, std::uint64_t> results;  // sequence -> bytes counted for it
+    boost::container::flat_map<std::uint64_t, std::uint64_t> results;  // sequence -> its bytes
   };
   using Sessions = std::unordered_map<std::uint64_t, Session>;
 
@@ -82,7 +83,7 @@ class SessionTable {
   Sessions sessions_;
   std::set<std::pair<Slot, std::uint64_t>> by_use_;  // (last used, client), oldest first
   std::uint64_t bytes_ = 0;
-  std::set<std::uint64_t> touched_;  // clients whose header row is behind
+  boost::container::flat_set<std::uint64_t> touched_;  // clients whose header row is behind
 };
 
 }  // namespace decree::store

@@ -243,7 +243,9 @@ FileLog::Items FileLog::TakeQueue() {
 FileLog::Items FileLog::TakeLocked() {
   work_ = false;
   queued_bytes_ = 0;
-  return std::exchange(queue_, {});
+  Items items = std::exchange(queue_, {});
+  queue_.reserve(items.size());
+  return items;
 }
 
 void FileLog::Turn(Items items) {
@@ -281,6 +283,7 @@ void FileLog::Mark() {
 void FileLog::Commit(Items& items) {
   std::size_t reported = 0;
   Places places;
+  places.reserve(items.size());
   for (std::size_t i = 0; i < items.size() && !failed_; ++i) {
     const Result<LogPlace> place = Write(items[i]);
     if (!place) {

@@ -220,7 +220,9 @@ Result<std::optional<MachineFacts>> ReadFacts(const Engine& engine) {
 }
 
 RowWrite FactsRow(const MachineFacts& facts) {
-  return {std::string(kFactsKey), kRowFormat + Encode(facts)};
+  std::string row(1, kRowFormat);
+  AppendEncoded(row, facts);
+  return {std::string(kFactsKey), std::move(row)};
 }
 
 }  // namespace decree::store

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "kv/store/mem_disk.h"
 
 namespace decree::store {
@@ -46,6 +48,17 @@ TEST_F(RowOverlayTest, VisitMergesStoredAndChangedRowsInOrder) {
   EXPECT_EQ(Visited("z"), "");
 }
 
+TEST_F(RowOverlayTest, AVisitSeesWhatChangedSinceTheLastOne) {
+  rows_.PutFresh("a/0", "n0");
+  EXPECT_EQ(Visited("a/"), "a/0=n0 a/1=s1 a/3=s3 a/5=s5 ");
+  rows_.Delete("a/0");
+  rows_.Delete("a/3");
+  rows_.Put("a/4", "n4");
+  EXPECT_EQ(Visited("a/"), "a/1=s1 a/4=n4 a/5=s5 ");
+  rows_.Take();
+  EXPECT_EQ(Visited("a/"), "a/1=s1 a/3=s3 a/5=s5 ");
+}
+
 // A visitor that stops at a changed row must not hide that stored ones before it were unreadable:
 // replicas would decide differently (77000387).
 TEST_F(RowOverlayTest, RowsThatCannotBeReadAreNotAbsent) {
@@ -65,7 +78,8 @@ TEST_F(RowOverlayTest, TakenBatchHoldsTheLastChangeOfEachRow) {
   rows_.Put("x", "1");
   rows_.Put("x", "2");
   rows_.Delete("b");
-  const RowBatch batch = rows_.Take();
+  RowBatch batch = rows_.Take();
+  std::ranges::sort(batch, {}, &RowWrite::key);
   ASSERT_EQ(batch.size(), 2u);
   EXPECT_EQ(batch[0].key, "b");
   EXPECT_EQ(batch[0].value, std::nullopt);
