@@ -51,7 +51,7 @@ Replica::Core::Core(ReplicaId self, Recovered recovered, const Options& options,
   out_ = Output{};
 }
 
-void Replica::Core::Receive(Instant now, const Member& from, Message message) {
+void Replica::Core::Receive(Instant now, const Member& from, Message&& message) {
   now_ = now;
   if (from.id == self_) return;
   if (asleep_) WakeFor(from, message);
@@ -133,6 +133,7 @@ Instant Replica::Core::NextWake() const {
 }
 
 void Replica::Core::Send(const Member& to, Message message) {
+  out_.send.reserve(lead_.peers.size());
   out_.send.push_back(Outgoing{to, std::move(message)});
 }
 

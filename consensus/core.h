@@ -21,7 +21,7 @@ class Replica::Core {
        Instant now);
 
   // ---- core.cc: the dispatch table, time, what leaves ----
-  void Receive(Instant now, const Member& from, Message message);
+  void Receive(Instant now, const Member& from, Message&& message);
   void Tick(Instant now);
   Output TakeOutput();
 
@@ -231,7 +231,7 @@ class Replica::Core {
   // What is on its way to the disk, and what is there.
   Persist pending_;
   PersistId last_persist_ = 0;
-  std::deque<InFlight> in_flight_;
+  std::vector<InFlight> in_flight_;  // few
   std::deque<HeldMessage> held_;
   std::vector<Outgoing> replies_;
   DurableState durable_;

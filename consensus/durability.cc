@@ -42,13 +42,13 @@ void Replica::Core::RouteReplies() {
 
 void Replica::Core::Persisted(Instant now, PersistId id) {
   now_ = now;
-  while (!in_flight_.empty() && in_flight_.front().id <= id) {
-    const InFlight& done = in_flight_.front();
-    durable_.promised = done.promised;
-    durable_.voted_to = done.voted_to;
-    durable_.chosen = std::max(durable_.chosen, done.watermark);
-    in_flight_.pop_front();
+  auto done = in_flight_.begin();
+  for (; done != in_flight_.end() && done->id <= id; ++done) {
+    durable_.promised = done->promised;
+    durable_.voted_to = done->voted_to;
+    durable_.chosen = std::max(durable_.chosen, done->watermark);
   }
+  in_flight_.erase(in_flight_.begin(), done);
   while (!held_.empty() && held_.front().after <= id) {
     out_.send.push_back(std::move(held_.front().out));
     held_.pop_front();

@@ -12,7 +12,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -195,7 +194,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   std::uint64_t last_id = 0;
   std::uint64_t op_bytes = 0;
   std::size_t watches = 0;  // of ops
-  std::map<ShardId, CallerShard> shards;
+  std::unordered_map<ShardId, CallerShard> shards;
 };
 
 }  // namespace decree

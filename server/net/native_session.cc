@@ -261,6 +261,7 @@ void NativeSession::OnConsensus(const Frame& frame) {
   if (!IsPeer()) return Close("a consensus message from something that is no node of this cluster");
   auto envelopes = Decode<std::vector<consensus::Envelope>>(frame.payload);
   if (!envelopes) return Close("a malformed consensus message");
+  if (envelopes_.empty()) envelopes_.reserve(envelopes->size());
   for (consensus::Envelope& envelope : *envelopes) {
     if (envelope.from.node == hello_.node) {
       envelopes_.push_back(std::move(envelope));

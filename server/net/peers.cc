@@ -15,11 +15,11 @@ using consensus::Envelope;
 using node::Channel;
 
 // One frame for all, as Encode(vector<Envelope>) would be; halves if that is too long for a frame.
-void AppendEnvelopes(std::string& out, std::span<const Envelope> envelopes, const LogSink& log) {
+void AppendEnvelopes(std::string& out, std::span<const Envelope* const> envelopes,
+                     const LogSink& log) {
   const std::size_t begin = BeginFrame(out);
-  Writer writer(out);
-  writer.Varint(envelopes.size());
-  for (const Envelope& envelope : envelopes) Put(writer, envelope);
+  Writer(out).Varint(envelopes.size());
+  for (const Envelope* envelope : envelopes) AppendEncoded(out, *envelope);
   if (out.size() - begin - kFrameHeaderBytes <= kMaxFramePayload) {
     return FinishFrame(out, begin, static_cast<std::uint16_t>(FrameType::kConsensus));
   }
@@ -160,14 +160,22 @@ void Peers::Shutdown() {
 }
 
 void Peers::Send(std::vector<Envelope> envelopes) {
-  std::map<NodeId, std::vector<Envelope>> by_node;
-  for (Envelope& envelope : envelopes) by_node[envelope.to.node].push_back(std::move(envelope));
+  constexpr std::size_t kUsualEnvelope = 256;  // bytes
   const NodeId here{impl_->identity.node.load()};
+  std::vector<Envelope> local;
+  std::map<NodeId, std::vector<const Envelope*>> by_node;
+  for (Envelope& envelope : envelopes) {
+    if (envelope.to.node == here) {
+      local.push_back(std::move(envelope));
+    } else {
+      by_node[envelope.to.node].push_back(&envelope);
+    }
+  }
+  impl_->DeliverHere(std::move(local));
   std::string frames;
-  for (auto& [to, group] : by_node) {
-    if (to == here) {
-      impl_->DeliverHere(std::move(group));
-    } else if (const auto peer = impl_->Find(to, Channel::kControl)) {
+  frames.reserve(envelopes.size() * kUsualEnvelope);
+  for (const auto& [to, group] : by_node) {
+    if (const auto peer = impl_->Find(to, Channel::kControl)) {
       frames.clear();
       AppendEnvelopes(frames, group, impl_->log);
       peer->Send(frames);

@@ -13,7 +13,7 @@ void ReadDoor::Open(const store::KvMachine& rows, Instant until) {
     if (const store::KvMachine* former = rows_) Leave(*former);
     rows_ = &rows;
   }
-  until_ns_ = until.ns;
+  if (until_ns_ != until.ns) until_ns_ = until.ns;  // a store waits for all before it
   open_ = true;
 }
 

@@ -65,18 +65,6 @@ Status ShardHost::OpenMachine(const MachineFactory& factory, const consensus::Co
   return {};
 }
 
-template <class Value>
-std::function<void(Value)> ShardHost::OnWorker(std::function<void(ShardHost&, Value)> step) {
-  return
-      [executor = &env_->executor(), weak = weak_from_this(), step = std::move(step)](Value value) {
-        auto shared = std::make_shared<Value>(std::move(value));
-        executor->Post([weak, step, shared] {
-          const auto host = weak.lock();
-          if (host && !host->closed_) step(*host, std::move(*shared));
-        });
-      };
-}
-
 void ShardHost::Start() { Tick(); }
 
 void ShardHost::Tick() {
@@ -104,17 +92,14 @@ void ShardHost::Receive(consensus::Envelope&& envelope) {
 void ShardHost::Pump() {
   if (closed_ || pumping_) return;
   pumping_ = true;
-  if (apply_at_ <= Now()) ApplyWaiting();
+  if (apply_at_ != kNever && apply_at_ <= Now()) ApplyWaiting();
   Instant wake = kNever;
   for (bool busy = true; busy && !closed_;) {
     consensus::Output output = replica_->TakeOutput();
     if (env_->config().watch) env_->config().watch->Stepped(key_, *replica_, output);
     TendDoor();
     wake = output.wake_at;
-    busy = output.persist || !output.send.empty() || !output.send_after_persist.empty() ||
-           !output.chosen.empty() || !output.reads.empty() || output.snapshot ||
-           output.leadership_changed;
-    if (busy) CarryOut(std::move(output));
+    busy = CarryOut(std::move(output));
     if (!closed_) busy |= StepChange();
     if (!closed_ && writes_.HasWaiting() && !proposals_scheduled_) busy |= ProposeOneBatch();
   }
@@ -145,16 +130,20 @@ std::uint64_t ShardHost::operations() const {
   return operations_ + (door ? door->reads() : 0);
 }
 
-// The order is demanded by consensus/output.h.
-void ShardHost::CarryOut(consensus::Output&& output) {
+// The order is demanded by consensus/output.h. True: the replica may have been told something
+// meanwhile; writing and sending tell it nothing.
+bool ShardHost::CarryOut(consensus::Output&& output) {
+  const Slot applied = replica_->applied();
   PersistOutput(output);
   SendAll(output.send);
   if (!output.chosen.empty()) TakeChosen(std::move(output.chosen));
   if (output.leadership_changed) ApplyWaiting();
-  if (closed_) return;
+  if (closed_) return false;
   if (output.leadership_changed) OnLeadershipChange();
   if (!output.reads.empty()) FinishReads(output.reads);
   if (output.snapshot) StartFetch(*output.snapshot);
+  return replica_->applied() != applied || output.leadership_changed || !output.reads.empty() ||
+         output.snapshot;
 }
 
 void ShardHost::PersistOutput(consensus::Output& output) {
@@ -163,13 +152,11 @@ void ShardHost::PersistOutput(consensus::Output& output) {
     SendAll(output.send_after_persist);
     return;
   }
-  const consensus::PersistId id = output.persist->id;
-  auto after =
-      std::make_shared<std::vector<consensus::Outgoing>>(std::move(output.send_after_persist));
-  disk_->log().Append(key_, std::move(*output.persist),
-                      OnWorker<Status>([id, after](ShardHost& host, Status status) {
-                        host.OnPersisted(id, *after, std::move(status));
-                      }));
+  auto then = OnWorker([id = output.persist->id, after = std::move(output.send_after_persist)](
+                           ShardHost& host, Status status) mutable {
+    host.OnPersisted(id, after, std::move(status));
+  });
+  disk_->log().Append(key_, std::move(*output.persist), std::move(then));
 }
 
 void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
@@ -284,13 +271,5 @@ void ShardHost::Close() {
   if (change_) change_->Abandon(answer);
   change_.reset();
 }
-
-// Explicit instantiations for the other files of this class.
-template std::function<void(Status)> ShardHost::OnWorker(std::function<void(ShardHost&, Status)>);
-template std::function<void(Result<ShardHost::SnapshotFiles>)> ShardHost::OnWorker(
-    std::function<void(ShardHost&, Result<ShardHost::SnapshotFiles>)>);
-template std::function<void(Result<bool>)> ShardHost::OnWorker(
-    std::function<void(ShardHost&, Result<bool>)>);
-template std::function<void(int)> ShardHost::OnWorker(std::function<void(ShardHost&, int)>);
 
 }  // namespace decree::node

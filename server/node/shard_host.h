@@ -117,9 +117,19 @@ class ShardHost : public std::enable_shared_from_this<ShardHost> {
 
   RpcResponse Redirect();
 
-  // A callback for other threads: runs `step` on this worker, unless the host is closed by then.
-  template <class Value>
-  std::function<void(Value)> OnWorker(std::function<void(ShardHost&, Value)> step);
+  // A callback for any thread, to be called once: runs `step` on this worker with what it is given,
+  // unless the host is closed by then.
+  template <class Step>
+  auto OnWorker(Step step) {
+    return [executor = &env_->executor(), weak = weak_from_this(),
+            step = std::move(step)](auto... given) mutable {
+      executor->Post(
+          [weak = std::move(weak), step = std::move(step), ... given = std::move(given)]() mutable {
+            const auto host = weak.lock();
+            if (host && !host->closed_) step(*host, std::move(given)...);
+          });
+    };
+  }
   Instant Now() const { return env_->executor().Now(); }
   WallMs ReadClock(WallMs floor);
   consensus::Member Self() const { return {key_.replica, env_->node()}; }
@@ -130,12 +140,11 @@ class ShardHost : public std::enable_shared_from_this<ShardHost> {
   Status CheckRows(Slot trimmed, Slot watermark) const;
 
   void Pump();
-  void CarryOut(consensus::Output&& output);
+  bool CarryOut(consensus::Output&& output);
   void PersistOutput(consensus::Output& output);
   void OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after, Status status);
   void SendAll(std::vector<consensus::Outgoing>& messages);
   void TakeChosen(std::vector<consensus::ChosenDecree>&& chosen);
-  bool MayApplyLater(const consensus::Decree& decree) const;
   bool ApplyRun(const std::vector<consensus::ChosenDecree>& run);
   void NoteFailed(const WriteSteps& steps);
   void NoteSteps(Slot slot, Instant chosen, Instant applied);

@@ -114,7 +114,7 @@ void ShardHost::WatchStall() {
 void ShardHost::ScheduleProposals() {
   if (proposals_scheduled_) return;
   proposals_scheduled_ = true;
-  OnWorker<int>([](ShardHost& host, int) { host.ProposeWaiting(); })(0);
+  OnWorker([](ShardHost& host) { host.ProposeWaiting(); })();
 }
 
 void ShardHost::ProposeWaiting() {
@@ -232,7 +232,7 @@ void ShardHost::QueueRead(std::function<RpcResponse()> serve, RpcReply&& reply) 
   waiting_reads_.push_back({std::move(serve), std::move(reply), Now()});
   if (read_round_scheduled_) return;
   read_round_scheduled_ = true;
-  OnWorker<int>([](ShardHost& host, int) { host.StartReadRound(); })(0);
+  OnWorker([](ShardHost& host) { host.StartReadRound(); })();
 }
 
 // All reads of a turn share a round; the round starts after every one of them arrived.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "consensus/slot_log.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -15,8 +16,8 @@ constexpr std::size_t kKeptDigests = 8;
 constexpr std::uint64_t kDigestPiece = std::uint64_t{1} << 20;
 constexpr std::size_t kMaxRun = 256;  // slots in one row batch
 // What a follower applies together came within this time, and is no more than so many slots.
-constexpr Duration kApplyLater = 10ms;
-constexpr std::size_t kAppliedTogether = 64;
+constexpr Duration kApplyLater = 40ms;
+constexpr std::size_t kAppliedTogether = 32;
 // The tail of the log below the flushed rows that is kept in any case, so that a member that was
 // away briefly catches up without a snapshot.
 constexpr std::uint64_t kTailSlots = 512;
@@ -25,40 +26,30 @@ constexpr std::size_t kTailBytes = std::size_t{1} << 20;
 }  // namespace
 
 // Clients wait for what a leader applies. Nobody waits for a follower: what comes within a moment
-// costs it one row batch instead of many.
+// costs it one row batch instead of many. Members, placement, and the marks that a move or a check
+// waits for are applied at once; a mark ends its batch, as rows are digested as of its slot.
 void ShardHost::TakeChosen(std::vector<consensus::ChosenDecree>&& chosen) {
-  bool later = replica_->role() == consensus::Role::kFollower;
+  bool later = kv_ && replica_->role() == consensus::Role::kFollower;
   for (consensus::ChosenDecree& decree : chosen) {
-    later = later && MayApplyLater(decree.decree);
+    const bool mark = store::HoldsMark(decree.decree);
+    later = later && decree.decree.kind == consensus::DecreeKind::kCommandBatch;
     unapplied_.push_back(std::move(decree));
+    if (mark || unapplied_.size() == kMaxRun) ApplyWaiting();
+    if (closed_) return;
   }
   if (!later || unapplied_.size() >= kAppliedTogether) return ApplyWaiting();
-  if (apply_at_ == kNever) apply_at_ = Now() + kApplyLater;
+  if (apply_at_ == kNever && !unapplied_.empty()) apply_at_ = Now() + kApplyLater;
 }
 
-// Members, placement, and the marks that a move or a check waits for are applied at once.
-bool ShardHost::MayApplyLater(const consensus::Decree& decree) const {
-  return kv_ && decree.kind == consensus::DecreeKind::kCommandBatch && !store::HoldsMark(decree);
-}
-
-// One row batch for all that is chosen, but a mark ends a batch: rows are digested as of its slot.
 void ShardHost::ApplyWaiting() {
   apply_at_ = kNever;
   if (unapplied_.empty()) return;
-  std::vector<consensus::ChosenDecree> chosen = std::exchange(unapplied_, {});
-  if (chosen.size() > 1) SOMETIMES(slots_applied_together);
-  const Slot last = chosen.back().slot;
-  std::vector<consensus::ChosenDecree> run;
-  for (consensus::ChosenDecree& decree : chosen) {
-    const bool mark = store::HoldsMark(decree.decree);
-    const bool end = mark || run.size() + 1 == kMaxRun || decree.slot == last;
-    run.push_back(std::move(decree));
-    if (!end) continue;
-    if (!ApplyRun(run)) return;
-    if (mark) DigestMark(run.back().slot);
-    run.clear();
-  }
-  replica_->Applied(Now(), last);
+  const std::vector<consensus::ChosenDecree> run = std::exchange(unapplied_, {});
+  unapplied_.reserve(std::min(run.size(), kAppliedTogether));
+  if (run.size() > 1) SOMETIMES(slots_applied_together);
+  if (!ApplyRun(run)) return;
+  if (store::HoldsMark(run.back().decree)) DigestMark(run.back().slot);
+  replica_->Applied(Now(), run.back().slot);
   ServeWatchers();
   if (!kv_) env_->HostChanged(*this);
   MaybeFlush();
@@ -76,7 +67,7 @@ bool ShardHost::ApplyRun(const std::vector<consensus::ChosenDecree>& run) {
     watch->Applied(key_, {run, *applied, *machine_, *engine_});
   }
   for (const consensus::ChosenDecree& each : run) {
-    unflushed_bytes_ += replica_->LogBytesAt(each.slot);
+    unflushed_bytes_ += consensus::SizeOf(each.decree);
   }
   const Instant ended = Now();
   env_->times().applies.Record(ended - chosen);
@@ -114,10 +105,9 @@ void ShardHost::DigestMark(Slot slot) {
 
 // Between the pieces only digesting_ holds the view: it goes when the rows do.
 void ShardHost::DigestOn(const std::shared_ptr<Digesting>& digest) {
-  auto then = OnWorker<Result<bool>>(
-      [weak = std::weak_ptr(digest)](ShardHost& host, const Result<bool>& more) {
-        if (const auto alive = weak.lock()) host.OnDigested(alive, more);
-      });
+  auto then = OnWorker([weak = std::weak_ptr(digest)](ShardHost& host, const Result<bool>& more) {
+    if (const auto alive = weak.lock()) host.OnDigested(alive, more);
+  });
   engine_->RunInBackground([held = digest, then]() mutable {
     Result<bool> more = held->rows.More(kDigestPiece);
     held.reset();
@@ -168,7 +158,7 @@ void ShardHost::Flush() {
   flushing_ = true;
   const Slot applied = facts().applied;
   const std::size_t bytes = unflushed_bytes_;
-  engine_->Flush(OnWorker<Status>([applied, bytes](ShardHost& host, Status status) {
+  engine_->Flush(OnWorker([applied, bytes](ShardHost& host, Status status) {
     host.flushing_ = false;
     if (!status && status.error() == Errc::kBusy) return;  // too many open files: later
     if (!status) return host.Fail(status.error());

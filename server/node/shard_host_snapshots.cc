@@ -37,10 +37,9 @@ void ShardHost::OpenSnapshot(ReplicaId reader, SnapshotDone done) {
   const std::uint64_t pin = reader ? pins_.Begin(reader, facts().applied) : 0;
   const std::uint64_t id = ++last_opening_;
   opening_[id] = std::move(done);
-  engine_->Checkpoint(
-      OnWorker<Result<SnapshotFiles>>([id, pin](ShardHost& host, Result<SnapshotFiles> files) {
-        host.OnFrozen(id, pin, std::move(files));
-      }));
+  engine_->Checkpoint(OnWorker([id, pin](ShardHost& host, Result<SnapshotFiles> files) {
+    host.OnFrozen(id, pin, std::move(files));
+  }));
 }
 
 void ShardHost::OnFrozen(std::uint64_t id, std::uint64_t pin, Result<SnapshotFiles> files) {

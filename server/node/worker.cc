@@ -1,5 +1,7 @@
 #include "server/node/worker.h"
 
+#include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -253,8 +255,7 @@ void Worker::ForEach(const std::function<void(ShardHost&)>& visit) const {
 // ---- consensus traffic ----
 
 void Worker::Deliver(std::vector<consensus::Envelope> envelopes) {
-  auto batch = std::make_shared<std::vector<consensus::Envelope>>(std::move(envelopes));
-  executor_->Post([this, batch] { Receive(std::move(*batch)); });
+  executor_->Post([this, batch = std::move(envelopes)]() mutable { Receive(std::move(batch)); });
 }
 
 void Worker::Receive(std::vector<consensus::Envelope>&& envelopes) {
@@ -275,13 +276,13 @@ void Worker::Send(consensus::Envelope envelope) {
 
 void Worker::FlushOutbox() {
   flush_posted_ = false;
-  std::vector<consensus::Envelope> local;
-  std::vector<consensus::Envelope> remote;
-  for (consensus::Envelope& envelope : outbox_) {
-    (envelope.to.node == node() ? local : remote).push_back(std::move(envelope));
-  }
-  outbox_.clear();
+  std::vector<consensus::Envelope> remote = std::exchange(outbox_, {});
   if (closed_) return;
+  outbox_.reserve(remote.size());
+  const auto stays = [here = node()](const auto& envelope) { return envelope.to.node == here; };
+  std::vector<consensus::Envelope> local;
+  std::ranges::copy_if(remote, std::back_inserter(local), stays);
+  std::erase_if(remote, stays);
   if (!remote.empty()) node_->transport->Send(std::move(remote));
   if (!local.empty()) Deliver(std::move(local));  // the same shard, so the same worker
 }
@@ -368,34 +369,29 @@ void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply
 }
 
 void Worker::CallHere(RpcRequest request, RpcReply reply) {
-  RpcReply here = [executor = executor_, reply = std::move(reply)](RpcResponse response) {
-    auto shared = std::make_shared<RpcResponse>(std::move(response));
-    executor->Post([reply, shared] { reply(std::move(*shared)); });
+  RpcReply here = [executor = executor_, reply = std::move(reply)](RpcResponse response) mutable {
+    executor->Post([reply = std::move(reply), response = std::move(response)]() mutable {
+      reply(std::move(response));
+    });
   };
   node_->WorkerOf(request.shard).Dispatch(node(), std::move(request), std::move(here));
 }
 
 void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
-  struct Pending {
-    RpcRequest request;
-    RpcReply reply;
-    Instant arrived;
-  };
-  auto pending =
-      std::make_shared<Pending>(Pending{std::move(request), std::move(reply), executor_->Now()});
-  if (Control::Owns(pending->request.method)) {
-    node_->workers[0]->executor_->Post([node = node_, from, pending] {
-      node->control->Handle(from, std::move(pending->request), std::move(pending->reply));
-    });
-    return;
+  if (Control::Owns(request.method)) {
+    return node_->workers[0]->executor_->Post(
+        [node = node_, from, request = std::move(request), reply = std::move(reply)]() mutable {
+          node->control->Handle(from, std::move(request), std::move(reply));
+        });
   }
-  executor_->Post([this, pending] {
-    const Method method = pending->request.method;
+  executor_->Post([this, arrived = executor_->Now(), request = std::move(request),
+                   reply = std::move(reply)]() mutable {
+    const Method method = request.method;
     const bool counts = method == Method::kWrite || method == Method::kRead;
     std::uint64_t& asked = method == Method::kWrite ? times_.writes_asked : times_.reads_asked;
     const bool timed = counts && (++asked <= kAllTimed || asked % kSampled == 0);
-    if (timed) Time(pending->arrived, method, pending->reply);
-    Handle(std::move(pending->request), std::move(pending->reply));
+    if (timed) Time(arrived, method, reply);
+    Handle(std::move(request), std::move(reply));
   });
 }
 

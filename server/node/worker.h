@@ -2,15 +2,16 @@
 // turn. Everything runs on its executor unless it says "any thread".
 #pragma once
 
+#include <boost/container/flat_map.hpp>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "kv/api/caller.h"
+#include "kv/base/flat_map.h"
 #include "server/node/catalog.h"
 #include "server/node/host_env.h"
 #include "server/node/shard_host.h"
@@ -83,9 +84,9 @@ class Worker : public HostEnv {
 
   NodeShared* node_;
   Executor* executor_;
-  std::map<ReplicaKey, std::shared_ptr<ShardHost>> hosts_;
+  boost::container::flat_map<ReplicaKey, std::shared_ptr<ShardHost>> hosts_;
   std::set<std::pair<Instant, ReplicaKey>> wakes_;
-  std::map<ReplicaKey, Instant> wake_of_;
+  FlatMap<ReplicaKey, Instant> wake_of_;
   std::set<ReplicaKey> waking_;  // that WakeSleepersOf has not woken yet
   Instant timer_ = kNever;
   std::vector<consensus::Envelope> outbox_;

@@ -1,5 +1,7 @@
 #include "server/node/write_queue.h"
 
+#include <algorithm>
+
 #include "kv/api/limits.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -17,6 +19,8 @@ bool WriteQueue::Push(Command&& command, RpcReply&& reply, Instant now) {
 std::vector<Command> WriteQueue::TakeBatch() {
   DECREE_CHECK(taken_.empty());
   std::vector<Command> commands;
+  commands.reserve(std::min(waiting_.size(), kMaxBatchCommands));
+  taken_.reserve(commands.capacity());
   std::size_t bytes = 0;
   if (!waiting_.empty()) taken_arrived_ = waiting_.front().arrived;
   while (!waiting_.empty() && commands.size() < kMaxBatchCommands) {
