@@ -36,11 +36,8 @@ class FailedView : public RowView {
 };
 
 std::uint64_t BytesOf(const RowBatch& batch) {
-  constexpr std::uint64_t kRowBytes = 100;  // around key and value, roughly
   std::uint64_t bytes = 0;
-  for (const RowWrite& row : batch) {
-    bytes += kRowBytes + row.key.size() + (row.value ? row.value->size() : 0);
-  }
+  for (const RowWrite& row : batch) bytes += RowOverlay::BytesOf(row.key, row.value);
   return bytes;
 }
 
@@ -50,25 +47,21 @@ RowBuffer::RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit)
     : engine_(std::move(engine)), limit_(limit), rows_(*engine_) {}
 
 Status RowBuffer::Write(RowBatch&& batch) {
-  const std::uint64_t bytes = BytesOf(batch);
-  if (bytes_ + bytes > limit_) {
+  if (rows_.bytes() + BytesOf(batch) > limit_) {
     if (Status handed_on = HandOn(); !handed_on) return handed_on;
   }
   const std::lock_guard lock(mutex_);
   for (RowWrite& row : batch) rows_.Write(std::move(row));
-  bytes_ += bytes;
   return {};
 }
 
 Status RowBuffer::HandOn() const {
-  if (bytes_ == 0) return {};
+  if (rows_.bytes() == 0) return {};
   const std::lock_guard lock(mutex_);
   RowBatch batch = rows_.Take();
   std::ranges::sort(batch, {}, &RowWrite::key);  // the engine finds each near the one before
   Status written = engine_->Write(std::move(batch));
-  if (written) {
-    bytes_ = 0;
-  } else {
+  if (!written) {
     SOMETIMES(buffered_rows_refused);
     for (RowWrite& row : batch) rows_.Write(std::move(row));
   }
@@ -109,7 +102,11 @@ void RowBuffer::RunInBackground(std::function<void()> job) {
   engine_->RunInBackground(std::move(job));
 }
 
-std::uint64_t RowBuffer::ApproximateBytes() const { return engine_->ApproximateBytes() + bytes_; }
-std::uint64_t RowBuffer::UnflushedBytes() const { return engine_->UnflushedBytes() + bytes_; }
+std::uint64_t RowBuffer::ApproximateBytes() const {
+  return engine_->ApproximateBytes() + rows_.bytes();
+}
+std::uint64_t RowBuffer::UnflushedBytes() const {
+  return engine_->UnflushedBytes() + rows_.bytes();
+}
 
 }  // namespace decree::store

@@ -20,7 +20,7 @@ namespace decree::store {
 class RowBuffer : public Engine {
  public:
   // Keeps no more than `limit` bytes.
-  explicit RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit = kLimit);
+  RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit);
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override { return engine_->Stalled(); }
@@ -34,8 +34,6 @@ class RowBuffer : public Engine {
   std::uint64_t UnflushedBytes() const override;
 
  private:
-  static constexpr std::uint64_t kLimit = std::uint64_t{64} << 10;
-
   Status HandOn() const;
 
   const std::unique_ptr<Engine> engine_;
@@ -43,7 +41,6 @@ class RowBuffer : public Engine {
   // Of rows_, which other threads look into. Held until what was handed on can be read there.
   mutable std::mutex mutex_;
   mutable RowOverlay rows_;
-  mutable std::uint64_t bytes_ = 0;  // written since the last time, however often the same row
 };
 
 }  // namespace decree::store

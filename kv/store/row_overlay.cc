@@ -29,11 +29,13 @@ void RowOverlay::Delete(std::string key) { Write({std::move(key), std::nullopt, 
 void RowOverlay::Write(RowWrite&& write) {
   const auto [at, first] = changes_.try_emplace(std::move(write.key));
   if (first) at->second.fresh = write.fresh;
+  if (!first) bytes_ -= BytesOf(at->first, at->second.value);
   if (!write.value && at->second.fresh) {
     if (order_) order_->erase(at->first);
     changes_.erase(at);
   } else {
     if (order_ && first) order_->insert(at->first);
+    bytes_ += BytesOf(at->first, write.value);
     at->second.value = std::move(write.value);
   }
 }
@@ -81,6 +83,7 @@ RowBatch RowOverlay::Take() {
   constexpr std::size_t kKeptRoom = 256;  // rows
   changes_.clear();
   if (changes_.bucket_count() > kKeptRoom) changes_.rehash(0);
+  bytes_ = 0;
   order_.reset();
   return batch;
 }

@@ -32,6 +32,13 @@ class RowOverlay {
   using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
   Status Visit(std::string_view prefix, const Visitor& visit, std::string_view from = {}) const;
 
+  // What the changes take in memory, roughly; 0: there are none.
+  std::size_t bytes() const { return bytes_; }
+  static std::size_t BytesOf(std::string_view key, const Changed& value) {
+    constexpr std::size_t kAround = 100;
+    return kAround + key.size() + (value ? value->size() : 0);
+  }
+
   RowBatch Take();  // everything put and deleted, in any order; the overlay is empty afterwards
 
  private:
@@ -45,6 +52,7 @@ class RowOverlay {
 
   const Engine& engine_;
   FlatMap<std::string, Change> changes_;
+  std::size_t bytes_ = 0;
   mutable std::optional<Order> order_;  // their keys, from the first visit on: most get none
 };
 

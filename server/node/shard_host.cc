@@ -23,7 +23,10 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
                                                    const MachineFactory& factory, Rows rows) {
   std::shared_ptr<ShardHost> host(new ShardHost(env, disk, key));
   if (!rows) return rows.error();
-  host->engine_ = std::make_unique<store::RowBuffer>(*std::move(rows));
+  // Usually 256 KiB: room for the results that overloaded clients acknowledge late, of which each
+  // would cost the engine two more writes.
+  const std::uint64_t buffered = env.config().flush_bytes / 16;
+  host->engine_ = std::make_unique<store::RowBuffer>(*std::move(rows), buffered);
   const Status opened = host->OpenMachine(factory, genesis);
   if (!opened) return opened.error();
   auto recovered = disk.log().Recover(key);

@@ -61,6 +61,7 @@ TEST_F(DiskScenarioTest, Scenario20_ALeaderWithASlowDiskStepsDownAndLosesNothing
 TEST_F(DiskScenarioTest, Scenario20_ALeaderWithAFullDiskIsReplacedAndNothingIsLost) {
   ClusterOptions options;
   options.disks = 2;
+  options.flush_bytes = 20'000;  // the few rows of this load need room on a disk only then
   Form(4, options);
   StartLoad();
   world_.RunFor(2 * kSeconds);

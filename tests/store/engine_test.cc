@@ -30,7 +30,7 @@ class EngineTest : public testing::TestWithParam<EngineKind> {
     auto opened = disk_->disk().OpenRows(key_);
     ASSERT_TRUE(opened) << opened.error().ToString();
     engine_ = *std::move(opened);
-    if (GetParam().buffered) engine_ = std::make_unique<RowBuffer>(std::move(engine_));
+    if (GetParam().buffered) engine_ = std::make_unique<RowBuffer>(std::move(engine_), 64 << 10);
   }
   void Crash() {
     disk_->Crash();

@@ -38,6 +38,15 @@ TEST_F(RowBufferTest, NoMoreThanItsLimitWaits) {
   EXPECT_EQ(Below(), "a=" + std::string(600, 'x') + " b=1");
 }
 
+TEST_F(RowBufferTest, WhatWasReplacedOrHasGoneTakesNoRoom) {
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_TRUE(rows_.Write({{"a", "1"}, {std::to_string(i), "result", true}}));
+    ASSERT_TRUE(rows_.Write({{std::to_string(i), std::nullopt}}));
+  }
+  EXPECT_EQ(Below(), "");
+  EXPECT_EQ(Dump(*rows_.View()), "a=1");
+}
+
 TEST_F(RowBufferTest, AViewASnapshotAndAFlushHaveEverything) {
   ASSERT_TRUE(rows_.Write({{"a", "1"}}));
   EXPECT_EQ(Dump(*rows_.View()), "a=1");
