@@ -315,7 +315,7 @@ void Link::SendWaiting(Lane& lane) {
 // Its place is free for the next one.
 void Link::Leave(const Pending& pending, SendWindow::Outcome outcome) {
   if (!pending.lane) return;
-  pending.lane->window.Ended(loop_.Now(), pending.sent_at, outcome);
+  pending.lane->window.Ended(loop_.Now(), pending.sent_at, pending.deadline, outcome);
   SendWaiting(*pending.lane);
 }
 

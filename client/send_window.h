@@ -2,8 +2,9 @@
 // them up costs nothing, instead of in the sockets and queues of a node that cannot keep up: there
 // all of them would be answered too late.
 //
-// The window shrinks by an eighth when the node turns requests away or is silent, and grows by one
-// with each window of answers. How long an answer takes says nothing: it may come from far away.
+// The window shrinks by an eighth when the node turns requests away, is silent, or lets them queue
+// for a quarter of the time that they have; it grows by one with each window of answers. What the
+// quickest answer took is no queueing: the node may be far away.
 #pragma once
 
 #include <cstddef>
@@ -26,16 +27,19 @@ class SendWindow {
   bool IsWorthIt(Duration left) const { return left > 2 * usual_ + 2ms; }
 
   void Sent() { ++open_; }
-  void Ended(Instant now, Instant sent, Outcome outcome);
+  void Ended(Instant now, Instant sent, Instant deadline, Outcome outcome);
   // The connection is another one.
   void Restart() { *this = {}; }
 
  private:
+  void Shrink(Instant now, Instant sent);
+
   std::size_t open_ = 0;
   std::size_t size_ = kFirst;
   std::size_t answers_ = 0;  // while it was full, since it grew
   Duration usual_{};         // that an answer takes, on the average of late
-  Instant rests_until_{};    // what was sent before says nothing new
+  Duration quickest_ = Duration::max();
+  Instant rests_until_{};  // what was sent before says nothing new
 };
 
 }  // namespace decree::client

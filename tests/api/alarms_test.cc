@@ -47,6 +47,15 @@ TEST_F(AlarmsTest, ClearedAndStoppedAlarmsDoNotRing) {
   EXPECT_TRUE(rung_.empty());
 }
 
+TEST_F(AlarmsTest, OneRingsAmongThousandsThatWereCleared) {
+  for (std::uint64_t id = 1; id <= 5000; ++id) {
+    alarms_->Set(id, At(milliseconds(id)));
+    if (id != 700) alarms_->Clear(id);
+  }
+  executor_.RunFor(10s);
+  EXPECT_EQ(rung_, (std::vector{std::pair(std::uint64_t{700}, At(700ms))}));
+}
+
 TEST_F(AlarmsTest, ManyAlarmsWaitAsOneTask) {
   for (std::uint64_t id = 1; id <= 1000; ++id) alarms_->Set(id, At(milliseconds(10 + id)));
   EXPECT_EQ(executor_.pending(), 1u);

@@ -15,7 +15,7 @@ void KeepFull(SendWindow& window, Instant& now, int rounds, Duration takes,
     for (; !window.full(); ++sent) window.Sent();
     const Instant then = now;
     now = now + takes;
-    for (std::size_t k = 0; k < sent; ++k) window.Ended(now, then, outcome);
+    for (std::size_t k = 0; k < sent; ++k) window.Ended(now, then, then + 500ms, outcome);
   }
 }
 
@@ -33,7 +33,7 @@ TEST(SendWindow, StaysAsItIsWhenNobodyWaitsForRoom) {
   const Instant now{1'000'000'000};
   for (std::size_t i = 0; i < 10 * SendWindow::kFirst; ++i) {
     window.Sent();
-    window.Ended(now + 1ms, now, Outcome::kDone);
+    window.Ended(now + 1ms, now, now + 1s, Outcome::kDone);
   }
   EXPECT_EQ(window.size(), SendWindow::kFirst);
 }
@@ -58,6 +58,16 @@ TEST(SendWindow, QuickRefusalsOfAMomentShrinkItOnce) {
   const std::size_t before = window.size();
   KeepFull(window, now, 20, 200us, Outcome::kTurnedAway);
   EXPECT_EQ(window.size(), before - before / 8);
+}
+
+TEST(SendWindow, ShrinksWhileRequestsQueueForMuchOfTheirTime) {
+  SendWindow window;
+  Instant now{1'000'000'000};
+  KeepFull(window, now, 10, 200ms);
+  KeepFull(window, now, 10, 300ms);
+  EXPECT_EQ(window.size(), SendWindow::kFirst) << "the node is far away";
+  KeepFull(window, now, 10, 350ms);
+  EXPECT_LT(window.size(), SendWindow::kFirst);
 }
 
 TEST(SendWindow, WhoDoesNotLeadSaysNothingOfIt) {
