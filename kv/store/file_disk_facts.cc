@@ -2,6 +2,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/iterator.h>
+#include <sys/prctl.h>
 
 namespace decree::store {
 namespace {
@@ -14,6 +15,19 @@ rocksdb::WriteOptions Synced() {
   return options;
 }
 
+// The first database of a process starts RocksDB's timer thread, which wakes for each database
+// every ten seconds, to flush a log that we do not have. A thread inherits by how much it may be
+// woken late: with this, a thousand shards wake it five times a second instead of a hundred.
+rocksdb::Status OpenWithLazyTimers(const rocksdb::Options& options, const std::string& path,
+                                   rocksdb::DB** db) {
+  constexpr unsigned long kLateNs = 200'000'000;
+  const auto usual = static_cast<unsigned long>(::prctl(PR_GET_TIMERSLACK));
+  ::prctl(PR_SET_TIMERSLACK, kLateNs);
+  rocksdb::Status status = rocksdb::DB::Open(options, path, db);
+  ::prctl(PR_SET_TIMERSLACK, usual);
+  return status;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<FileDiskFacts>> FileDiskFacts::Open(const std::string& path, bool create,
@@ -21,7 +35,7 @@ Result<std::unique_ptr<FileDiskFacts>> FileDiskFacts::Open(const std::string& pa
   rocksdb::Options options = shared->FactOptions();
   options.create_if_missing = create;
   rocksdb::DB* db = nullptr;
-  if (const auto status = rocksdb::DB::Open(options, path, &db); !status.ok()) {
+  if (const auto status = OpenWithLazyTimers(options, path, &db); !status.ok()) {
     return RocksError(status, path);
   }
   return std::unique_ptr<FileDiskFacts>(

@@ -52,12 +52,15 @@ void Peer::Send(std::string_view frames) {
 void Peer::Call(Executor& on, const RpcRequest& request, RpcReply reply) {
   const Instant deadline = worker_.Now() + milliseconds(request.timeout_ms);
   std::uint64_t id = 0;
+  bool earliest = false;
   {
     std::lock_guard lock(mutex_);
     id = next_call_++;
+    earliest = deadline < earliest_;
     earliest_ = std::min(earliest_, deadline);
     calls_.emplace(id, Pending{deadline, &on, std::move(reply)});
   }
+  if (earliest) worker_.Post([self = shared_from_this(), deadline] { self->SweepAfter(deadline); });
   std::string frame;
   const bool fits = AppendCallFrame(frame, FrameType::kRequest, id, request);
   const std::size_t size = frame.size();
@@ -136,11 +139,6 @@ void Peer::Sever() {
 
 // ---- on the worker ----
 
-bool Peer::idle() const {
-  std::lock_guard lock(mutex_);
-  return calls_.empty() && (state_ == State::kIdle || state_ == State::kBackoff);
-}
-
 void Peer::Kick() {
   switch (state_) {
     case State::kUp:
@@ -162,6 +160,7 @@ void Peer::Dial() {
   const auto address = ParseHostPort(this->address());
   state_ = State::kDialling;
   state_deadline_ = worker_.Now() + tuning_.connect_timeout;
+  SweepAfter(state_deadline_);
   const std::uint64_t attempt = ++attempt_;
   if (!address) return Down(address.error().detail());
   boost::system::error_code error;
@@ -245,6 +244,7 @@ void Peer::OnHello(const Frame& frame) {
   state_deadline_ = kNever;
   backoff_ = Duration{};
   told_ = false;
+  SweepAfter(worker_.Now());
   link_->OpenOutbox();
 }
 
@@ -318,13 +318,25 @@ void Peer::Answer(Pending pending, RpcResponse response) {
   });
 }
 
+void Peer::SweepAfter(Instant deadline) {
+  if (deadline >= sweep_for_) return;
+  sweep_for_ = deadline;
+  worker_.RunAt(deadline + tuning_.sweep_after, [weak = weak_from_this(), deadline] {
+    const auto self = weak.lock();
+    if (self && self->sweep_for_ == deadline) self->Sweep(self->worker_.Now());
+  });
+}
+
 void Peer::Sweep(Instant now) {
+  sweep_for_ = kNever;
   if (now >= state_deadline_) CloseLink("no answer to the dial");
   if (state_ == State::kUp && now >= measure_at_) {
     round_trip_ = link_->RoundTrip();
     measure_at_ = now + kMeasureEvery;
   }
   Expire(now);
+  std::lock_guard lock(mutex_);
+  SweepAfter(std::min(earliest_, state_ == State::kUp ? measure_at_ : state_deadline_));
 }
 
 void Peer::Expire(Instant now) {

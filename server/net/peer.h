@@ -26,7 +26,7 @@ struct PeerTuning {
   Duration connect_timeout = 2s;  // until the other side's Hello
   Duration backoff_first = 20ms;
   Duration backoff_max = 500ms;
-  Duration sweep_every = 20ms;
+  Duration sweep_after = 10ms;  // a deadline: one look for all that fall due meanwhile
 };
 
 class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<Peer> {
@@ -55,11 +55,6 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
 
   // What the link spoke when it was last made; 0: it was not yet.
   std::uint64_t protocol() const { return protocol_; }
-
-  // ---- on the worker ----
-  void Sweep(Instant now);
-  bool idle() const;  // nothing pending, not connected
-  Worker& worker() { return worker_; }
 
  private:
   enum class State { kIdle, kDialling, kGreeting, kUp, kBackoff, kShut };
@@ -90,6 +85,8 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   void Refuse(std::uint64_t id, const Error& error);
   bool TakeCall(std::uint64_t id, Pending* pending);
   void Answer(Pending pending, RpcResponse response);
+  void SweepAfter(Instant deadline);
+  void Sweep(Instant now);
   void Expire(Instant now);
   std::string Name() const;
   std::string address() const;
@@ -118,6 +115,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   State state_ = State::kIdle;
   std::uint64_t attempt_ = 0;  // a late completion of an earlier attempt is ignored
   Instant state_deadline_ = kNever;
+  Instant sweep_for_ = kNever;  // the deadline whose timer counts
   Instant retry_at_{};
   Instant measure_at_{};
   Duration backoff_{};

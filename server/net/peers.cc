@@ -35,7 +35,7 @@ void AppendEnvelopes(std::string& out, std::span<const Envelope* const> envelope
 
 }  // namespace
 
-struct Peers::Impl : std::enable_shared_from_this<Peers::Impl> {
+struct Peers::Impl {
   using PeerKey = std::pair<NodeId, Channel>;
 
   Impl(Runtime& r, LogSink l, const Guard* g) : runtime(r), log(std::move(l)), guard(g) {}
@@ -44,7 +44,6 @@ struct Peers::Impl : std::enable_shared_from_this<Peers::Impl> {
   std::shared_ptr<Peer> FindAddress(const std::string& address);
   std::shared_ptr<Peer> Make(NodeId node, const std::string& address, std::size_t spread,
                              std::function<void()> on_down = {});
-  void Sweep(std::size_t worker);
   void DeliverHere(std::vector<Envelope> envelopes);
   void CallHere(Executor& on, RpcRequest request, RpcReply reply);
 
@@ -59,7 +58,7 @@ struct Peers::Impl : std::enable_shared_from_this<Peers::Impl> {
   std::map<NodeId, std::string> addresses;
   std::map<PeerKey, std::shared_ptr<Peer>> peers;
   std::map<std::string, std::shared_ptr<Peer>> by_address;  // while joining
-  std::vector<std::vector<std::shared_ptr<Peer>>> swept;    // by worker
+  std::vector<std::shared_ptr<Peer>> all;
   bool shut = false;
 };
 
@@ -69,11 +68,7 @@ std::shared_ptr<Peer> Peers::Impl::Make(NodeId node, const std::string& address,
   const std::size_t index = spread % runtime.size();
   auto peer = std::make_shared<Peer>(runtime.worker(index), identity, tuning, log, guard, node,
                                      address, std::move(on_down));
-  swept.resize(runtime.size());
-  swept[index].push_back(peer);
-  if (swept[index].size() == 1) {
-    runtime.executor(index).Post([self = shared_from_this(), index] { self->Sweep(index); });
-  }
+  all.push_back(peer);
   return peer;
 }
 
@@ -97,21 +92,6 @@ std::shared_ptr<Peer> Peers::Impl::FindAddress(const std::string& address) {
   if (known != by_address.end()) return known->second;
   if (shut) return nullptr;
   return by_address[address] = Make(NodeId{}, address, by_address.size());
-}
-
-// One coarse sweep a worker looks after the time-outs of all its links.
-void Peers::Impl::Sweep(std::size_t worker) {
-  std::vector<std::shared_ptr<Peer>> mine;
-  {
-    std::lock_guard lock(mutex);
-    if (shut) return;
-    mine = swept[worker];
-  }
-  Executor& executor = runtime.executor(worker);
-  const Instant now = executor.Now();
-  for (const auto& peer : mine) peer->Sweep(now);
-  executor.RunAt(now + tuning.sweep_every,
-                 [self = shared_from_this(), worker] { self->Sweep(worker); });
 }
 
 void Peers::Impl::DeliverHere(std::vector<Envelope> envelopes) {
@@ -142,9 +122,7 @@ Peers::Peers(Runtime& runtime, LogSink log, const Guard* guard)
 
 Peers::~Peers() {
   std::lock_guard lock(impl_->mutex);
-  for (auto& worker : impl_->swept) {
-    for (auto& peer : worker) peer->Sever();
-  }
+  for (auto& peer : impl_->all) peer->Sever();
 }
 
 void Peers::SetDoor(NodeDoor* door) { impl_->door = door; }
@@ -154,9 +132,7 @@ const LinkIdentity& Peers::identity() const { return impl_->identity; }
 void Peers::Shutdown() {
   std::lock_guard lock(impl_->mutex);
   impl_->shut = true;
-  for (auto& worker : impl_->swept) {
-    for (auto& peer : worker) peer->Shutdown();
-  }
+  for (auto& peer : impl_->all) peer->Shutdown();
 }
 
 void Peers::Send(std::vector<Envelope> envelopes) {
@@ -235,9 +211,7 @@ void Peers::SetIdentity(ClusterId cluster, NodeId node) {
   impl_->identity.cluster = cluster.value;
   impl_->identity.node = node.value;
   std::lock_guard lock(impl_->mutex);
-  for (auto& worker : impl_->swept) {
-    for (auto& peer : worker) peer->IdentityChanged();
-  }
+  for (auto& peer : impl_->all) peer->IdentityChanged();
 }
 
 }  // namespace decree::net

@@ -90,8 +90,9 @@ void Reporter::Pace(const HostTimes& times) {
 
 std::vector<ReplicaReport> Reporter::DescribeReplicas(Worker& worker) {
   std::vector<ReplicaReport> reports;
-  std::map<ReplicaKey, Count>& counts = counts_.find(&worker)->second;
-  std::map<ReplicaKey, Count> next;
+  FlatMap<ReplicaKey, Count>& counts = counts_.find(&worker)->second;
+  FlatMap<ReplicaKey, Count> next(counts.size());
+  reports.reserve(counts.size());
   const Instant now = worker.executor().Now();
   worker.ForEach([&](ShardHost& host) {
     ReplicaReport report;

@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "kv/base/flat_map.h"
 #include "server/node/move_pace.h"
 #include "server/node/node_figures.h"
 #include "server/node/node_rpc.h"
@@ -39,7 +40,7 @@ class Reporter {
     Instant at;
   };
   // Only that worker touches its element.
-  std::map<const Worker*, std::map<ReplicaKey, Count>> counts_;
+  std::map<const Worker*, FlatMap<ReplicaKey, Count>> counts_;
   std::uint64_t move_rate_ = std::uint64_t{64} << 20;  // as the placement leader last said
   std::uint64_t moved_bytes_ = 0;                      // through all gates, so far
   bool moving_ = false;      // elsewhere, rows of a shard that it has a copy of
