@@ -429,7 +429,8 @@ void HttpConnection::Close() {
 }
 
 bool HttpConnection::Leave() {
-  if (phase_ != Phase::kIdle || !Quiet() || !NothingToRead()) return false;
+  const bool idle = phase_ == Phase::kIdle && Quiet() && NothingToRead();
+  if (!idle && phase_ != Phase::kLingering) return false;
   ++metrics_.gave_way;
   Close();
   return true;

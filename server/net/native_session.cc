@@ -58,18 +58,29 @@ void NativeSession::Start(Duration hello_timeout) {
   link_->OpenOutbox();
 }
 
+bool NativeSession::IsStranger() const {
+  return access_ && access_->role == Role::kNone && !IsPeer();
+}
+
+// Nothing that a stranger sends keeps his seat for him.
+void NativeSession::UseSeat() {
+  if (seat_ && !IsStranger()) seat_->Use(worker_.Now());
+}
+
 bool NativeSession::Leave() {
-  const bool asks = link_->has_part() && worker_.Now() - heard_ < kHalfFrame;
+  const bool asks = !IsStranger() && link_->has_part() && worker_.Now() - heard_ < kHalfFrame;
   if (IsPeer() || asks || !link_->NothingToRead()) return false;
   if (unanswered_ != 0 || watches_ != 0 || outbox_.size() != 0 || link_->writing()) return false;
   Close({});
   return true;
 }
 
+// What anybody can cause is no warning: the last ones are kept for `decree debug bundle`.
 void NativeSession::Close(const std::string& reason) {
   if (!link_) return;
   if (!reason.empty() && log_) {
-    log_(LogLevel::kWarn, "connection from " + remote_ + " closed: " + reason);
+    log_(IsStranger() ? LogLevel::kInfo : LogLevel::kWarn,
+         "connection from " + remote_ + " closed: " + reason);
   }
   link_->Kick();  // answers that are ready
   link_->Close();
@@ -78,7 +89,7 @@ void NativeSession::Close(const std::string& reason) {
 
 void NativeSession::OnClosed(const std::string& reason) {
   if (log_) {
-    log_(greeted_ ? LogLevel::kDebug : LogLevel::kWarn,
+    log_(greeted_ ? LogLevel::kDebug : LogLevel::kInfo,
          "connection from " + remote_ + " ended: " + reason);
   }
   End();
@@ -238,7 +249,7 @@ void NativeSession::Reply(std::uint64_t id, const RpcResponse& response) {
   worker_.PostLast([self = shared_from_this(), refused = appended.refused] {
     if (!self->link_) return;
     if (refused) return self->Close("it does not read its answers");
-    self->seat_->Use(self->worker_.Now());
+    self->UseSeat();
     self->link_->Kick();
     self->link_->Resume();
   });
@@ -274,7 +285,8 @@ void NativeSession::OnConsensus(const Frame& frame) {
 }
 
 void NativeSession::OnReadDone() {
-  if (seat_) seat_->Use(heard_ = worker_.Now());
+  heard_ = worker_.Now();
+  UseSeat();
   if (!envelopes_.empty()) door_.OnEnvelopes(std::exchange(envelopes_, {}));
 }
 

@@ -41,6 +41,8 @@ class NativeSession final : public FrameLink::Owner,
   void Reply(std::uint64_t id, const RpcResponse& response);     // any thread
   void Refuse(std::uint64_t id, Errc code, std::string detail);  // instead of asking the door
   bool IsPeer() const;
+  bool IsStranger() const;  // it may ask for nothing
+  void UseSeat();
   Status Admit(RpcRequest& request);  // whether it may ask for that
   void Recognize();                   // by the token that it has shown
   bool Leave();                       // closes, unless it is in use: then false

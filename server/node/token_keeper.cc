@@ -16,6 +16,7 @@ void TokenKeeper::Start(rebalance::TokenList told) {
     }
   }
   TellDoors();
+  if (!known_.tokens.empty()) Save();  // a disk may be new
   Offer(std::move(told));
 }
 
@@ -26,6 +27,10 @@ void TokenKeeper::Offer(rebalance::TokenList told) {
   known_ = std::move(told);
   if (!news) return;
   TellDoors();
+  Save();
+}
+
+void TokenKeeper::Save() {
   for (Catalog* catalog : catalogs_->Working()) {
     const Status saved = catalog->SaveTokens(known_);
     if (!saved) node_->control->OnDiskFailed(catalog->disk(), saved.error());

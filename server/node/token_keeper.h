@@ -17,6 +17,7 @@ class TokenKeeper {
   const rebalance::TokensVersion& version() const { return known_.version; }
 
  private:
+  void Save();
   void TellDoors() const;
 
   NodeShared* node_;

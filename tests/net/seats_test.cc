@@ -81,6 +81,16 @@ TEST_F(HttpSeatsTest, WhoAsksOrIsAnsweredKeepsItsSeat) {
   }
 }
 
+TEST_F(HttpSeatsTest, WhoWasRefusedAndStaysGivesWay) {
+  Sockets refused;
+  for (std::size_t i = 0; i < kMost; ++i) {
+    refused.push_back(std::make_unique<RawSocket>(port()));
+    refused[i]->Send("what is this\r\n\r\n");
+    refused[i]->ReadToEnd();
+  }
+  Come(1);
+}
+
 TEST_F(HttpSeatsTest, WhoWasIdleForAMomentOnlyKeepsItsSeat) {
   moment = 24h;
   const Sockets all = Come(kMost);
