@@ -24,6 +24,7 @@ _PARTS = 4  # of the overload, each measured by itself
 _WARM_UP_S = 2
 _MOST_MIB = 1024  # caches and buffers of rows are 384 of them
 _ORDINARY = 64  # in flight, beside idle and slow connections
+_IDLE_AFTER_S = 1  # until then a node takes a silent connection for one that is in use
 _VISITS_BEFORE = 100
 
 
@@ -168,6 +169,7 @@ def beside(cluster, seconds, idle):
     before = _ordinary(cluster, seconds)
     for name, (kind, *how) in crowds.items():
         with kind(*how) as them:
+            time.sleep(_IDLE_AFTER_S)
             one = _ordinary(cluster, seconds)
             held = them.held()
         after = _ordinary(cluster, seconds)

@@ -53,13 +53,13 @@ def wrk(places, connections, seconds):
     return json.loads(done.stdout.rstrip().rsplit("\n", 1)[-1])
 
 
-def _resp(*words):
+def resp(*words):
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
 
 
 def redis_set_and_wait(port, connections, seconds, keys, value):
     """SET, then WAIT until a replica has it: both sent at once, answered by +OK and :1."""
-    requests = [_resp(b"SET", key, value) + _resp(b"WAIT", b"1", b"0") for key in keys]
+    requests = [resp(b"SET", key, value) + resp(b"WAIT", b"1", b"0") for key in keys]
     poll = select.epoll()
     sockets, began, latencies, failed = {}, {}, [], 0
     for _ in range(connections):

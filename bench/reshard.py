@@ -12,14 +12,14 @@ import time
 import peer_systems
 from harness import wait_until
 
-_VALUE_BYTES = 1024
-_SLOTS = 16384
+VALUE_BYTES = 1024
+SLOTS = 16384
 _MASTERS = 3
-_PART = _SLOTS // _MASTERS  # of the slots: all that one master has
+_PART = SLOTS // _MASTERS  # of the slots: all that one master has
 
 
 class RedisCluster(peer_systems.System):
-    """Three masters and a replica of each; nothing is synced, nobody asks anything meanwhile."""
+    """Three masters and a replica of each; nothing is synced."""
     needs = ("redis-server", "redis-cli", "redis-benchmark")
 
     def start(self):
@@ -27,7 +27,8 @@ class RedisCluster(peer_systems.System):
         for port in self.ports:
             os.mkdir(self.cluster.path(str(port)))
             self.spawn(f"redis{port}", "redis-server", "--port", str(port), "--bind", "127.0.0.1",
-                       "--cluster-enabled", "yes", "--cluster-port", "0", "--save", "",
+                       "--cluster-enabled", "yes", "--save", "",
+                       "--cluster-port", str(self.cluster.free_port()),
                        "--cluster-allow-replica-migration", "no",  # a master may become empty
                        "--dir", self.cluster.path(str(port)))
         wait_until("all answer", lambda: all("PONG" in self.ask(port, "PING")
@@ -51,17 +52,17 @@ class RedisCluster(peer_systems.System):
         keys = mib * _MASTERS << 10
         # Random keys: with three times as many requests one of twenty is missed.
         subprocess.run(["redis-benchmark", "-p", str(self.ports[0]), "--cluster", "-t", "set", "-q",
-                        "-d", str(_VALUE_BYTES), "-r", str(keys), "-n", str(3 * keys), "-P", "16"],
+                        "-d", str(VALUE_BYTES), "-r", str(keys), "-n", str(3 * keys), "-P", "16"],
                        timeout=900, check=True, stdout=subprocess.DEVNULL,
                        stderr=subprocess.DEVNULL)
 
-    def reshard(self, source, target, *how):
-        """Seconds and MiB of all that the source has."""
+    def reshard(self, source, target, *how, slots=_PART):
+        """Seconds and MiB of so many of the source's slots."""
         ids = [self.ask(port, "CLUSTER", "MYID").strip() for port in (source, target)]
         keys = int(self.ask(source, "DBSIZE"))
         began = time.monotonic()
         self.manage("reshard", f"127.0.0.1:{self.ports[0]}", "--cluster-from", ids[0],
-                    "--cluster-to", ids[1], "--cluster-slots", str(_PART), *how)
+                    "--cluster-to", ids[1], "--cluster-slots", str(slots), *how)
         return time.monotonic() - began, (keys - int(self.ask(source, "DBSIZE"))) / 1024
 
 

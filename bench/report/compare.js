@@ -30,8 +30,8 @@ const FIGURES = {
       return [[group, 'operations/s', one.ops_per_s], ...latencies(group, one.all),
               ...ratiosOf(report, one.phase, group), ...movesOf(report, one.phase, group)];
     }),
-    ['filling', 'bytes, of the least', report.filling.bytes_of_least],
-    ['filling', 'replicas from the mean', report.filling.furthest_from_mean],
+    ['filling', 'bytes, of the least', report.filling?.bytes_of_least],
+    ['filling', 'replicas from the mean', report.filling?.furthest_from_mean],
     ['all phases', 'failed requests', sum(report.phases.map((phase) => phase.failed))]],
   move: (report) => [
     ['cp and sync', 'MiB/s', report.copy_mib_per_s],
@@ -48,14 +48,14 @@ const servedFigures = (report) => report.results.flatMap((one) => {
                                p999_ms: one.p999_ms.median})];
 });
 
-// Rows for table(): `cells` makes them of a figure's values, of each run that has it.
+// Rows for table(): `cells` makes them of a figure's values, each at the place of its run.
 function figureRows(reports, cells) {
   const groups = new Map();
-  for (const report of reports) {
+  for (const [run, report] of reports.entries()) {
     for (const [group, name, value] of (FIGURES[report.benchmark] ?? servedFigures)(report)) {
       if (value === undefined || value === null) continue;
       const figures = groups.get(group) ?? groups.set(group, new Map()).get(group);
-      figures.set(name, [...(figures.get(name) ?? []), value]);
+      (figures.get(name) ?? figures.set(name, []).get(name))[run] = value;
     }
   }
   return [...groups].flatMap(([group, figures]) =>
@@ -76,18 +76,19 @@ function spread(values) {
 function summaryTable(reports) {
   const cells = (values) => [short(median(values)), short(Math.min(...values)),
                              short(Math.max(...values)), spread(values)];
-  return section('Medians and spread',
-                 table(['', 'median', 'least', 'most', 'each run'], figureRows(reports, cells)));
+  const rows = figureRows(reports, (values) => cells(Object.values(values)));
+  return section('Medians and spread', table(['', 'median', 'least', 'most', 'each run'], rows));
 }
 
 const settingsThatDiffer = (a, b) =>
   Object.keys({...a.settings, ...b.settings})
     .filter((name) => a.settings[name] !== b.settings[name])
-    .map((name) => `${spaced(name)} ${a.settings[name]} and ${b.settings[name]}`);
+    .map((name) => `${spaced(name)} ${a.settings[name] ?? '–'} and ${b.settings[name] ?? '–'}`);
 
 function pairTable(a, b) {
-  const cells = ([first, second]) => (second === undefined ? [short(first), '–', '–'] :
-    [short(first), short(second), first > 0 ? times(second / first) : '–']);
+  const one = (value) => (value === undefined ? '–' : short(value));
+  const cells = ([first, second]) =>
+    [one(first), one(second), first > 0 && second !== undefined ? times(second / first) : '–'];
   return table(['', a.file, b.file, 'second, of the first'], figureRows([a, b], cells));
 }
 
@@ -106,6 +107,9 @@ function sideBySide(reports) {
     plots.length = 0;
     place.replaceChildren(make('p', {}, different.length
       ? `Their settings differ: ${different.join('; ')}.` : 'Both had the same settings.'));
+    for (const {file, system, about} of [a, b].filter((run) => run.system)) {
+      place.append(make('p', {}, `${file} is of ${system}. ${about}`));
+    }
     if (a.benchmark === 'rebalance') {
       const scale = scaleOf([a, b]);
       place.append(make('div', {class: 'pair'},

@@ -3,9 +3,9 @@
 const PAGES = {rebalance: rebalancePage, move: movePage};
 const reports = JSON.parse(document.querySelector('#reports').textContent);
 
-function origin({benchmark, version, began_ms: began}) {
+function origin({system = 'Decree', benchmark, version, began_ms: began}) {
   const day = began ? `, ${new Date(began).toISOString().slice(0, 16).replace('T', ' ')} UTC` : '';
-  return make('p', {class: 'origin'}, `Decree ${version}, bench ${benchmark}${day}`);
+  return make('p', {class: 'origin'}, `${system} ${version}, bench ${benchmark}${day}`);
 }
 
 function problemList(problems) {

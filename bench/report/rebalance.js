@@ -98,7 +98,15 @@ function targetTable(targets) {
 const problemsOf = (report) => [...(report.problems ?? []), ...(report.complaints ?? []),
                                 ...(report.control_run?.problems ?? [])];
 
+// Of another system, which is seen from outside only (bench/redis_rebalance.py).
+function peerPage(report) {
+  document.title = `${report.system}: a live rebalance`;
+  return [make('h1', {}, headline(report)), make('p', {class: 'lead'}, report.about),
+          section('Second by second', courseOf(report)), phaseTable(report)];
+}
+
 function rebalancePage(report) {
+  if (report.system) return peerPage(report);
   document.title = 'Decree: a live rebalance';
   return [
     make('h1', {}, headline(report)),
