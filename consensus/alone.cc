@@ -1,5 +1,6 @@
 #include "consensus/alone.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "consensus/replica.h"
@@ -7,16 +8,31 @@
 namespace decree::consensus {
 namespace {
 
-// The lost voters may have sealed the shard into an epoch that this one never heard of, and the map
-// may know it: ours must be a later one.
-constexpr int kEpochsOn = 4;
-
-}  // namespace
+// The lost voters may have sealed the shard into an epoch that nobody here has heard of, and a
+// map may know it: ours must be a later one.
+constexpr std::uint64_t kEpochsOn = 4;
 
 // A vote may have been chosen with the help of the lost voters, and acknowledged: all are kept, up
 // to the first hole, above which none ever counted. The Seal takes the place of one that this voter
 // voted for and does not know, which named members that are lost, too.
-std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered) {
+Slot LastKept(const Replica& replica) {
+  for (Slot slot = replica.chosen();; slot = slot.Next()) {
+    const Vote* vote = replica.VoteAt(slot.Next());
+    const bool counts = vote != nullptr && vote->ballot.epoch == replica.config().epoch &&
+                        vote->decree.kind != DecreeKind::kSeal;
+    if (!counts) return slot;
+  }
+}
+
+}  // namespace
+
+std::optional<Standing> StandingOf(ReplicaId self, Recovered recovered) {
+  const Replica replica(self, std::move(recovered), Options{}, 0, Instant{});
+  if (!replica.config().IsVoter(self)) return std::nullopt;
+  return Standing{replica.config().epoch, replica.chosen(), LastKept(replica), self};
+}
+
+std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of) {
   const Slot watermark = recovered.watermark;
   const Replica replica(self, std::move(recovered), Options{}, 0, Instant{});
   LoneEpoch lone;
@@ -30,21 +46,16 @@ std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered) {
     config = Advance(config, slot, decree);
     lone.record.chosen.push_back({slot, decree});
   };
-  for (;;) {
-    const Vote* vote = replica.VoteAt(slot.Next());
-    const bool counts = vote != nullptr && vote->ballot.epoch == config.epoch &&
-                        vote->decree.kind != DecreeKind::kSeal;
-    if (!counts) break;
-    add(vote->decree);
-    ++lone.taken;
-  }
-  lone.last = slot;
+  lone.last = LastKept(replica);
+  lone.taken = lone.last.value - slot.value;
+  while (slot < lone.last) add(replica.VoteAt(slot.Next())->decree);
   Decree seal;
   seal.kind = DecreeKind::kSeal;
   seal.next_voters = {*config.Find(self)};
   Decree start;
   start.kind = DecreeKind::kEpochStart;
-  for (int i = 0; i < kEpochsOn; ++i) {
+  const std::uint64_t behind = std::max(heard_of, config.epoch).value - config.epoch.value;
+  for (std::uint64_t i = 0; i < behind + kEpochsOn; ++i) {
     if (i > 0) add(start);
     seal.move = config.open_move;  // ended by it: its target is no member any more
     add(seal);

@@ -10,6 +10,18 @@
 
 namespace decree::consensus {
 
+// How far a voter is: of several that are left, the greatest loses least.
+struct Standing {
+  Epoch epoch;
+  Slot chosen;
+  Slot last;  // that it voted for: those may be votes that nobody else has followed
+  ReplicaId replica;
+  auto operator<=>(const Standing&) const = default;
+  DECREE_FIELDS(epoch, chosen, last, replica)
+};
+// None: it has no vote.
+std::optional<Standing> StandingOf(ReplicaId self, Recovered recovered);
+
 struct LoneEpoch {
   Config former;            // the members until now
   Slot last;                // up to there its log goes on
@@ -18,7 +30,8 @@ struct LoneEpoch {
   Persist record;  // written to its log, it makes the replica the only voter of a later epoch
 };
 
-// None: it has no vote, or is the only voter already.
-std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered);
+// None: it has no vote, or is the only voter already. `heard_of` is the latest epoch of the shard
+// that anybody knows.
+std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of = {});
 
 }  // namespace decree::consensus

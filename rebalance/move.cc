@@ -40,7 +40,11 @@ class Situation {
   }
 
   consensus::Member Target() const { return {move_.target.replica, move_.target.node}; }
-  bool TargetIsMember() const { return newest_ && newest_->config.Find(move_.target.replica); }
+  // Its node counts, too: a placement group that was recovered may give an id out again.
+  bool TargetIsMember() const {
+    const consensus::Member* known = newest_ ? newest_->config.Find(move_.target.replica) : nullptr;
+    return known != nullptr && *known == Target();
+  }
   // Step 8: the Seal is chosen; from here there is only forward.
   bool Sealed() const {
     if (!newest_ || newest_->config.epoch <= move_.epoch) return false;

@@ -243,7 +243,8 @@ struct NoteTransfer {
 };
 // A shard is in an epoch that no move of this map has begun: a person gave its lost majority up
 // (consensus/alone.h), or that of the placement group, and the map is an old one. It follows the
-// shard's log, as it does after a move; refused while one is running.
+// shard's log, as it does after a move. One that is running ends by it, unless the epoch may be its
+// own: then this is refused.
 struct FollowLog {
   ShardId shard;
   ShardEntry members;
@@ -338,7 +339,10 @@ class PlacementState {
 
   ClusterId cluster() const { return cluster_; }
   bool bootstrapped() const { return static_cast<bool>(cluster_); }
-  std::uint64_t version() const { return version_; }  // slot of the last change of the shard map
+  // Slot of the last change of the shard map. Slots come again after the placement group was
+  // recovered: the epoch in which it went on then stands above them.
+  std::uint64_t version() const { return version_; }
+  bool recovered() const { return version_ >= kSlotsOfAVersion; }
   const Settings& settings() const { return settings_; }
   const std::map<NodeId, NodeRecord>& nodes() const { return nodes_; }
   const std::vector<ShardRecord>& shards() const { return shards_; }
@@ -378,6 +382,8 @@ class PlacementState {
       const std::vector<std::pair<std::string, std::string>>& rows);
 
  private:
+  static constexpr std::uint64_t kSlotsOfAVersion = 10'000'000'000;
+
   struct Moment {
     Slot slot;
     WallMs time_ms = 0;

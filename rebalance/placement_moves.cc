@@ -268,6 +268,7 @@ Status PlacementState::Publish(const MoveRecord& move, const consensus::Config& 
   if (members.voters.empty() || members.epoch < shard.entry.epoch) {
     return Error(Errc::kConflict, "the members told are older than those published");
   }
+  if (members.epoch > move.epoch.Next()) return {};  // no move did that: FollowLog will tell
   ShardEntry entry;
   entry.epoch = members.epoch;
   for (const consensus::Member& voter : members.voters) {
@@ -289,11 +290,24 @@ Status PlacementState::Publish(const MoveRecord& move, const consensus::Config& 
 CommandResult PlacementState::On(const FollowLog& change, const Moment& now) {
   ShardRecord* shard = MutableShard(change.shard);
   if (!shard) return Refuse(Errc::kImpossible, "no " + ShardName(change.shard));
-  if (shard->active_move) {
+  MoveRecord* move = shard->active_move ? &moves_.at(shard->active_move) : nullptr;
+  if (move && change.members.epoch <= move->epoch.Next()) {
     return Refuse(Errc::kConflict, "move " + ToString(shard->active_move) + " is running");
   }
   if (change.members.replicas.empty() || change.members.epoch <= shard->entry.epoch) {
     return Refuse(Errc::kConflict, "the map knows better");
+  }
+  if (move) {
+    move->stage = Stage::kRolledBack;
+    move->paused = false;
+    move->error = "the shard was recovered meanwhile";
+    EndMove(*move, now);
+    TouchMove(move->id);
+  }
+  if (change.shard == kPlacementShard) {  // others may know of maps and moves that were lost
+    constexpr std::uint64_t kLostMoves = 1'000'000;
+    version_ = change.members.epoch.value * kSlotsOfAVersion;
+    last_move_.value += kLostMoves;
   }
   shard->entry = change.members;
   for (const ReplicaPlace& place : change.members.replicas) {  // ids that the map never gave out

@@ -123,14 +123,15 @@ CommandResult PlacementState::On(const RegisterNode& change, const Moment& now) 
     return Refuse(Errc::kInvalidArgument, "a node needs a disk with an incarnation");
   }
   NodeRecord* known = FindRegistered(change.node);
-  if (!known && change.node.id) {
+  if (!known && change.node.id && !recovered()) {  // else its decree may have been lost
     return Refuse(Errc::kImpossible, "no node " + ToString(change.node.id) + " in this cluster");
   }
   return known ? UpdateNode(*known, change.node, now) : AddNode(change.node, now);
 }
 
 CommandResult PlacementState::AddNode(const NodeRecord& node, const Moment& now) {
-  const NodeId id = nodes_.empty() ? NodeId{1} : nodes_.rbegin()->first.Next();
+  NodeId id = NodeId{1};
+  if (!nodes_.empty()) id = node.id ? node.id : nodes_.rbegin()->first.Next();
   NodeRecord& record = nodes_[id];
   record = node;
   record.id = id;

@@ -71,7 +71,7 @@ void PlacementState::TouchApproved(std::uint64_t number) {
   changed_.insert("pa" + BigEndian(number, 8));
 }
 void PlacementState::TouchMap(const Moment& now) {
-  version_ = now.slot.value;
+  version_ = version_ - version_ % kSlotsOfAVersion + now.slot.value;
   TouchHead();
 }
 void PlacementState::TouchToken(const std::string& name, const Moment& now) {

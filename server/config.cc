@@ -18,6 +18,8 @@ struct Flags {
   bool print_config = false;
   std::string recover;
   std::string lost;
+  std::string left;
+  std::string surveys;
   bool accept_loss = false;
 };
 
@@ -58,6 +60,13 @@ void AddFlags(CLI::App& app, Flags& flags, std::map<std::string, bool>& switches
                       ->type_name("all|SHARD,...");
   app.add_option("--lost", flags.lost, "with --recover: the nodes that are lost for good")
       ->type_name("NODE,...")
+      ->needs(recover);
+  app.add_option("--left", flags.left, "with --recover: all other nodes, this one too")
+      ->type_name("NODE,...")
+      ->needs(recover);
+  app.add_option("--surveys", flags.surveys,
+                 "with --recover: where the nodes that are left tell each other what they have")
+      ->type_name("FOLDER")
       ->needs(recover);
   app.add_flag("--accept-loss", flags.accept_loss, "with --recover: do it")->needs(recover);
   app.set_version_flag("--version", "decreed " DECREE_VERSION);
@@ -234,6 +243,8 @@ ConfigOutcome LoadConfig(const std::vector<std::string>& arguments,
   outcome.config = std::move(*config);
   outcome.config.recover = flags.recover;
   outcome.config.lost = flags.lost;
+  outcome.config.left = flags.left;
+  outcome.config.surveys = flags.surveys;
   outcome.config.accept_loss = flags.accept_loss;
   return outcome;
 }

@@ -24,6 +24,8 @@ struct DaemonConfig {
   LogFormat log_format = LogFormat::kLogfmt;
   std::string recover;  // shards, instead of running (recover.h)
   std::string lost;     // nodes
+  std::string left;     // nodes
+  std::string surveys;  // a folder
   bool accept_loss = false;
 };
 

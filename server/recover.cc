@@ -17,8 +17,8 @@ WARNING. This is the last resort, for voters that are lost for good.
   * The lost nodes must never run again with their old data: they would go on without this one,
     and there would be two truths. Destroy that data first.
   * While a majority can still be started, start it instead: nothing is lost then.
-  * Of several nodes that are left, each goes on with the shards that no other one does: do the same
-    on all of them, with the same --lost, before any is started.
+  * Of several nodes that are left, each goes on with the shards of which it knows most: do the same
+    on all of them, with the same flags and surveys, before any is started.
 )";
 
 constexpr char kNext[] = R"(
@@ -56,17 +56,19 @@ Result<std::optional<std::set<ShardId>>> ParseShards(const std::string& text) {
   return std::optional(std::move(shards));
 }
 
-Result<std::set<NodeId>> ParseNodes(const std::string& text) {
+Result<std::set<NodeId>> ParseNodes(const std::string& text, const std::string& which) {
   std::set<NodeId> nodes;
   for (const std::string& word : SplitList(text)) {
     const auto id = ParseId<NodeId>(word);
     if (!id || !*id) {
-      return Error(Errc::kInvalidArgument, "'" + word + "' is no node: --lost takes their numbers");
+      return Error(Errc::kInvalidArgument,
+                   "'" + word + "' is no node: --" + which + " takes their numbers");
     }
     nodes.insert(*id);
   }
   if (!nodes.empty()) return nodes;
-  return Error(Errc::kInvalidArgument, "which nodes are lost for good? Name them with --lost");
+  return Error(Errc::kInvalidArgument,
+               "which nodes are " + which + "? Name all of them with --" + which);
 }
 
 std::string NameOf(ShardId shard) {
@@ -89,15 +91,30 @@ std::string Describe(const node::LoneReplica& lone, NodeId self) {
   return line + "\n";
 }
 
+std::string WhoIsMissing(const std::set<NodeId>& unheard) {
+  std::string names;
+  for (const NodeId node : unheard) names += (names.empty() ? "node " : ", node ") + ToString(node);
+  return "no survey of " + names +
+         ", which may have newer copies; nothing was changed.\nStop every node that is left and "
+         "run "
+         "this on each, with the same --recover, --lost and --left, and with --surveys FOLDER: a "
+         "new one, "
+         "which you carry from node to node. When it has all surveys, run it on each again.";
+}
+
 }  // namespace
 
 RecoverOutcome Recover(const DaemonConfig& config) {
   const auto shards = ParseShards(config.recover);
   if (!shards) return Fail(2, shards.error().detail());
-  const auto lost = ParseNodes(config.lost);
+  const auto lost = ParseNodes(config.lost, "lost");
   if (!lost) return Fail(2, lost.error().detail());
-  const auto recovery = RecoverAlone(config.server.dirs, {*lost, *shards}, config.accept_loss);
+  const auto left = ParseNodes(config.left, "left");
+  if (!left) return Fail(2, left.error().detail());
+  const auto recovery =
+      RecoverAlone(config.server.dirs, {*lost, *shards, *left}, config.surveys, config.accept_loss);
   if (!recovery) return Fail(1, recovery.error().ToString());
+  if (!recovery->unheard.empty()) return Fail(1, WhoIsMissing(recovery->unheard));
   if (recovery->lone.empty()) {
     return Fail(1,
                 "none of these shards needs it here: they have a majority without the lost nodes, "

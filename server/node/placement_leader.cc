@@ -116,44 +116,49 @@ void PlacementLeader::Tick(std::uint64_t generation) {
 
 void PlacementLeader::OnReport(NodeReport report) {
   const NodeId node = report.node.id;
-  if (!running_ || !port_->state() || !port_->state()->nodes().count(node)) return;
+  if (!running_ || !port_->state()) return;
   CheckRegistration(report);
+  if (!port_->state() || !port_->state()->Node(node)) return;
   RemoveOrphans(report);
   const Instant now = port_->executor().Now();
   for (const ReplicaReport& replica : report.replicas) {
     if (replica.leader) led_[replica.key.shard] = now;
   }
   // Thousands of shards are looked up in it, for everybody who asks how they are.
-  std::sort(report.replicas.begin(), report.replicas.end(),
-            [](const ReplicaReport& a, const ReplicaReport& b) { return a.key < b.key; });
+  if (!std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key)) {
+    std::ranges::sort(report.replicas, {}, &ReplicaReport::key);
+  }
   const NodeReport& told = (heard_[node] = {std::move(report), now}).report;
   FollowLogs(told);
 }
 
 // A node that came back, perhaps with other addresses or a new disk, registers by its report.
+// So does one that joined by a decree which was lost with the placement group's majority.
 void PlacementLeader::CheckRegistration(const NodeReport& report) {
-  const rebalance::NodeRecord& known = port_->state()->nodes().at(report.node.id);
-  const bool back = known.dead();
-  if (known.state == NodeState::kRemoved || proposing_state_[known.id]) return;
-  if (!back && SameRegistration(known, report.node)) return;
-  proposing_state_[known.id] = true;
+  const NodeId node = report.node.id;
+  const rebalance::NodeRecord* known = port_->state()->Node(node);
+  if (known ? known->state == NodeState::kRemoved : !port_->state()->recovered()) return;
+  if (known && !known->dead() && SameRegistration(*known, report.node)) return;
+  if (std::exchange(proposing_state_[node], true)) return;
   port_->Propose(rebalance::RegisterNode{report.node},
-                 [this, node = known.id](CommandResult) { proposing_state_[node] = false; });
+                 [this, node](CommandResult) { proposing_state_[node] = false; });
 }
 
 // A replica that the map does not place on that node, and that no move is about, was left behind by
 // a node that was away when its shard moved on, or when its move was rolled back. No quorum counts
 // it: the shard's log took it out before the move could end (Seal, steps 12 and 13). An id is given
-// out once, so the same id on another node is a stranger too.
+// out once, so the same id on another node is a stranger too. But of one that is in a later epoch
+// the map knows nothing: it may be all that is left of its shard (FollowLogs).
 void PlacementLeader::RemoveOrphans(const NodeReport& report) {
+  const rebalance::PlacementState& state = *port_->state();
   for (const ReplicaReport& replica : report.replicas) {
-    const rebalance::ShardRecord* shard = port_->state()->Shard(replica.key.shard);
+    const rebalance::ShardRecord* shard = state.Shard(replica.key.shard);
     if (!shard || shard->active_move || replica.key.replica > shard->last_replica) continue;
     const auto& places = shard->entry.replicas;
     const bool known = std::any_of(places.begin(), places.end(), [&](const ReplicaPlace& place) {
       return place.replica == replica.key.replica && place.node == report.node.id;
     });
-    if (known) continue;
+    if (known || replica.epoch > shard->entry.epoch) continue;
     SOMETIMES(orphan_replica_removed);
     RpcRequest request{Method::kDestroyReplica, replica.key.shard, 3000,
                        Encode(DestroyReplica{replica.key, MoveId{}})};
@@ -165,13 +170,14 @@ void PlacementLeader::RemoveOrphans(const NodeReport& report) {
 // begun after somebody had given lost nodes up (last_resort.h). Nothing moves until the map has
 // followed.
 void PlacementLeader::FollowLogs(const NodeReport& report) {
+  const rebalance::PlacementState& state = *port_->state();
   for (const ReplicaReport& replica : report.replicas) {
     const ShardId shard = replica.key.shard;
-    const rebalance::ShardRecord* known = port_->state()->Shard(shard);
-    const bool news = replica.leader && known && !known->active_move &&
-                      replica.epoch > known->entry.epoch && !following_.contains(shard);
-    if (!news) continue;
-    following_.insert(shard);
+    const rebalance::ShardRecord* known = replica.leader ? state.Shard(shard) : nullptr;
+    if (!known) continue;
+    const rebalance::MoveRecord* move = state.Move(known->active_move);
+    const Epoch expected = move ? move->epoch.Next() : known->entry.epoch;
+    if (replica.epoch <= expected || !following_.insert(shard).second) continue;
     RpcRequest request{Method::kReplicaStatus, shard, 1000, Encode(StatusRequest{replica.key})};
     port_->CallNode(report.node.id, std::move(request),
                     [this, generation = generation_, shard](const RpcResponse& response) {
@@ -180,10 +186,15 @@ void PlacementLeader::FollowLogs(const NodeReport& report) {
   }
 }
 
-// Which disk holds a replica, its node says; who has not reported yet is waited for.
+// Which disk holds a replica, its node says; who has not reported yet is waited for, unless it
+// is dead: its replicas will be replaced, whichever disk had them.
 std::optional<ReplicaPlace> PlacementLeader::Reported(ReplicaKey key, NodeId node) const {
   const auto heard = heard_.find(node);
-  if (heard == heard_.end()) return std::nullopt;
+  if (heard == heard_.end()) {
+    const rebalance::NodeRecord* known = port_->state() ? port_->state()->Node(node) : nullptr;
+    if (!known || !known->dead()) return std::nullopt;
+    return ReplicaPlace{key.replica, node, known->disks.front().incarnation, true};
+  }
   for (const ReplicaReport& replica : heard->second.report.replicas) {
     if (replica.key == key) return ReplicaPlace{key.replica, node, replica.disk, true};
   }

@@ -41,6 +41,11 @@ void PlacementLink::Call(RpcRequest request, Repeat repeat, RpcReply reply, bool
 NodeId PlacementLink::NextCandidate() {
   if (leader_) return leader_;
   if (!map_ || map_->placement.replicas.empty()) return node_->node();
+  // After a recovery (last_resort.h) no map names the leader until it has reported to itself.
+  const auto own = node_->workers[0]->FindShard(kPlacementShard);
+  if (own && own->leading() && own->replica().config().epoch > map_->placement.epoch) {
+    return node_->node();
+  }
   const auto& replicas = map_->placement.replicas;
   return replicas[rotation_++ % replicas.size()].node;
 }

@@ -13,6 +13,8 @@ KEYS = 40
 
 
 def _recover(node, *flags):
+    if "--left" not in flags:
+        flags += ("--left", str(node.id))
     return subprocess.run([*node.command(), "--recover", *flags], stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=60, check=False)
 
@@ -38,7 +40,7 @@ def test_what_is_left_of_a_cluster_goes_on_alone(cluster):
     unnamed = _recover(left, "all")
     expect(unnamed.returncode == 2 and "--lost" in unnamed.stderr, f"who is lost? {unnamed}")
     some = _recover(left, "all", "--lost", str(lost[0].id), "--accept-loss")
-    expect(some.returncode == 1, f"two of three have a majority: {some}")
+    expect(some.returncode == 1 and "no survey of node" in some.stderr, f"one more is left: {some}")
     asked = _recover(left, "all", "--lost", gone)
     expect(asked.returncode == 0 and "WARNING" in asked.stdout, f"it warns first: {asked}")
     expect("Nothing was changed" in asked.stdout, f"it says that it did nothing: {asked.stdout}")
@@ -101,11 +103,19 @@ def test_shards_that_lost_their_majority_go_on_beside_the_others(cluster):
     for node in lost:
         shutil.rmtree(node.folder)
         cluster.nodes.remove(node)
+    question = ("all", "--lost", gone, "--surveys", cluster.path("surveys"),
+                "--left", ",".join(str(node.id) for node in left))
+    for node in left[:-1]:
+        early = _recover(node, *question, "--accept-loss")
+        expect(early.returncode == 1 and f"node {left[-1].id}" in early.stderr, f"{early}")
+    _recover(left[-1], *question)
     alone = 0
     for node in left:
-        done = _recover(node, "all", "--lost", gone, "--accept-loss")
+        done = _recover(node, *question, "--accept-loss")
         alone += done.stdout.count(" gives up ")
         expect("placement" not in done.stdout, f"it has its majority: {done.stdout}")
+    changed = _recover(last, *question)
+    expect(changed.returncode == 1 and "new folder" in changed.stderr, f"{changed}")
     expect(alone == len(dead), f"{alone} shards go on alone, of {len(dead)}")
     for node in left:
         node.spawn()
@@ -116,6 +126,9 @@ def test_shards_that_lost_their_majority_go_on_beside_the_others(cluster):
     for i in range(KEYS):
         answer = left[i % 3].call("GET", f"/v1/kv/k{i}")
         expect(answer.body == b"v%d" % i, f"k{i}: {answer}")
+    told = {decree["shard"] for decree in left[0].get_json("/v1/admin/decrees")["decrees"]
+            if decree["kind"] == "shard_recovered"}
+    expect(told == {shard["id"] for shard in dead}, f"the decree log names {told}")
     cluster.expect_equal_replicas()
 
 

@@ -7,23 +7,41 @@
 namespace decree::node {
 namespace {
 
-const Loss kBothOthers{{NodeId{2}, NodeId{3}}, std::nullopt};
-
 class LastResortTest : public ::testing::Test {
  protected:
   LastResortTest() {
-    for (const char* address : {"a:1", "b:1", "c:1"}) {
-      WorldNode& node = world_.Add(address);
-      if (!nodes_.empty()) node.config.join = {"a:1"};
-      node.Start();
-      EXPECT_TRUE(world_.RunUntilReady());
-      nodes_.push_back(&node);
-    }
-    EXPECT_TRUE(
-        world_.clock().RunUntil([&] { return Says("\"shards_under_replicated\":0"); }, 60s));
+    for (int i = 0; i < 3; ++i) Join(0);
+    AwaitCopies(0);
   }
-  bool Says(const std::string& fact) {
-    return world_.Admin(*nodes_[0], "GET", "cluster").body.find(fact) != std::string::npos;
+  void Join(std::size_t at) {
+    WorldNode& node = world_.Add("n:" + std::to_string(nodes_.size() + 1));
+    if (!nodes_.empty()) node.config.join = {nodes_[at]->config.advertise_rpc};
+    node.Start();
+    EXPECT_TRUE(world_.RunUntilReady());
+    nodes_.push_back(&node);
+  }
+  void AwaitCopies(std::size_t at) {
+    const auto says = [&](const char* fact) {
+      return world_.Admin(*nodes_[at], "GET", "cluster").body.find(fact) != std::string::npos;
+    };
+    const auto whole = [&] {
+      world_.clock().RunFor(1s);
+      return says("\"shards_under_replicated\":0") && says("\"moves_active\":0");
+    };
+    EXPECT_TRUE(world_.clock().RunUntil(whole, 120s));
+  }
+  // Node 1 is away while a fourth takes its place in every shard, and "k" is written again.
+  void LeaveTheFirstBehind() {
+    ASSERT_EQ(world_.Put(*nodes_[0], "k", "old").code, Errc::kOk);
+    world_.clock().RunFor(1s);
+    nodes_[0]->Kill();
+    Join(1);
+    ASSERT_EQ(world_.Admin(*nodes_[1], "PATCH", "settings", R"({"dead_node_delay_s":1})").status,
+              200u);
+    world_.clock().RunFor(30s);
+    AwaitCopies(1);
+    ASSERT_EQ(world_.Put(*nodes_[1], "k", "new").code, Errc::kOk);
+    world_.clock().RunFor(1s);
   }
   std::size_t Recovered() {
     const std::string log = world_.Admin(*nodes_[0], "GET", "decrees").body;
@@ -34,16 +52,35 @@ class LastResortTest : public ::testing::Test {
     }
     return count;
   }
-  // Only the first node is left, and it does not run.
-  void LoseTheOthers() {
-    for (WorldNode* node : nodes_) node->Kill();
+  // All stop; those that are not lost survey what they have.
+  Loss Lose(const std::set<std::uint32_t>& lost, std::optional<std::set<ShardId>> only = {}) {
+    Loss loss{{}, std::move(only)};
+    for (std::uint32_t id = 1; id <= nodes_.size(); ++id) {
+      nodes_[id - 1]->Kill();
+      if (lost.contains(id)) {
+        loss.nodes.insert(NodeId{id});
+        continue;
+      }
+      loss.surveys.push_back({NodeId{id}});
+      EXPECT_TRUE(AddToSurvey(nodes_[id - 1]->disk(0), loss, loss.surveys.back()));
+    }
+    return loss;
   }
-  void GoOn(const std::vector<LoneReplica>& lone) {
-    std::size_t written = 0;
-    GoOnAlone(nodes_[0]->disk(0), lone, [&](const Status& status) { written += !!status; });
-    EXPECT_TRUE(world_.clock().RunUntil([&] { return written == lone.size(); }));
-    nodes_[0]->Start();
+  // How many replicas go on alone, at each node that is left.
+  using Counts = std::vector<std::size_t>;
+  Counts GoOn(const Loss& loss) {
+    Counts counts;
+    for (const Survey& survey : loss.surveys) {
+      store::Disk& disk = nodes_[survey.node.value - 1]->disk(0);
+      const std::vector<LoneReplica> lone = FindLone(disk, loss).value();
+      std::size_t written = 0;
+      GoOnAlone(disk, lone, [&](const Status& status) { written += !!status; });
+      EXPECT_TRUE(world_.clock().RunUntil([&] { return written == lone.size(); }));
+      counts.push_back(written);
+    }
+    for (const Survey& survey : loss.surveys) nodes_[survey.node.value - 1]->Start();
     EXPECT_TRUE(world_.RunUntilReady());
+    return counts;
   }
   NodeWorld world_;
   std::vector<WorldNode*> nodes_;
@@ -53,11 +90,7 @@ TEST_F(LastResortTest, OneOfThreeServesAllShardsAndTheLogSaysSo) {
   for (const char* key : {"a", "b", "c", "d", "e"}) {
     ASSERT_EQ(world_.Put(*nodes_[0], key, key).code, Errc::kOk);
   }
-  LoseTheOthers();
-  const auto lone = FindLone(nodes_[0]->disk(0), NodeId{1}, kBothOthers);
-  ASSERT_TRUE(lone) << lone.error().ToString();
-  ASSERT_EQ(lone->size(), 5u) << "four shards and the placement group";
-  GoOn(*lone);
+  ASSERT_EQ(GoOn(Lose({2, 3})), Counts{5}) << "four shards and the placement group";
   for (const char* key : {"a", "b", "c", "d", "e"}) {
     EXPECT_EQ(world_.Get(*nodes_[0], key).read.value, key);
     EXPECT_EQ(world_.Put(*nodes_[0], key, "new").code, Errc::kOk);
@@ -65,29 +98,62 @@ TEST_F(LastResortTest, OneOfThreeServesAllShardsAndTheLogSaysSo) {
   EXPECT_TRUE(world_.clock().RunUntil([&] { return Recovered() == 5; }, 20s));
   world_.clock().RunFor(5s);
   EXPECT_EQ(Recovered(), 5u) << "once each";
-  nodes_[0]->Kill();
-  const auto again = FindLone(nodes_[0]->disk(0), NodeId{1}, kBothOthers);
-  EXPECT_TRUE(again && again->empty());
+  EXPECT_EQ(GoOn(Lose({2, 3})), Counts{0});
 }
 
 TEST_F(LastResortTest, OnlyTheShardsThatAreNamed) {
-  LoseTheOthers();
-  const auto lone = FindLone(nodes_[0]->disk(0), NodeId{1},
-                             {kBothOthers.nodes, std::set{ShardId{2}, ShardId{77}}});
+  const Loss loss = Lose({2, 3}, std::set{ShardId{2}, ShardId{77}});
+  const auto lone = FindLone(nodes_[0]->disk(0), loss);
   ASSERT_TRUE(lone);
   ASSERT_EQ(lone->size(), 1u);
   EXPECT_EQ(lone->front().key.shard, ShardId{2});
   EXPECT_EQ(lone->front().epoch.former.voters.size(), 3u);
 }
 
-TEST_F(LastResortTest, AShardThatHasAMajorityOrGoesOnElsewhereIsLeftAlone) {
-  LoseTheOthers();
-  const auto one_lost = FindLone(nodes_[0]->disk(0), NodeId{1}, {{NodeId{3}}, std::nullopt});
-  EXPECT_TRUE(one_lost && one_lost->empty()) << "two of three can choose";
-  const auto later = FindLone(nodes_[2]->disk(0), NodeId{3}, {{NodeId{1}}, std::nullopt});
-  EXPECT_TRUE(later && later->empty());
-  const auto nobody = FindLone(nodes_[0]->disk(0), NodeId{1}, {{NodeId{8}, NodeId{9}}, {}});
-  EXPECT_TRUE(nobody && nobody->empty());
+TEST_F(LastResortTest, AShardThatHasAMajorityIsLeftAlone) {
+  EXPECT_EQ(GoOn(Lose({3})), (Counts{0, 0}));
+}
+
+TEST_F(LastResortTest, EveryNodeIsLostOrHeard) {
+  Loss loss = Lose({3});
+  EXPECT_TRUE(Unheard(loss).empty());
+  loss.surveys.pop_back();
+  EXPECT_EQ(Unheard(loss), std::set{NodeId{2}});
+  loss.left = {NodeId{1}, NodeId{7}};
+  EXPECT_EQ(Unheard(loss), (std::set{NodeId{2}, NodeId{7}})) << "of which no map here knows";
+}
+
+// Each of them is the last of the three voters that it knows.
+TEST_F(LastResortTest, OfAnOldCopyAndANewOneOnlyTheNewOneGoesOn) {
+  LeaveTheFirstBehind();
+  ASSERT_EQ(GoOn(Lose({2, 3})), (Counts{0, 5}));
+  world_.clock().RunFor(30s);
+  EXPECT_EQ(world_.Get(*nodes_[3], "k").read.value, "new");
+}
+
+TEST_F(LastResortTest, ALastCopyThatTheMapHadGivenUpIsKept) {
+  LeaveTheFirstBehind();
+  Loss loss = Lose({2, 3});
+  const ShardId shard = ShardOf("k", 4);
+  loss.surveys[1].voters.erase(shard);  // as if node 4 had no copy of it
+  ASSERT_EQ(GoOn(loss), (Counts{1, 4}));
+  world_.clock().RunFor(60s);
+  EXPECT_EQ(world_.Get(*nodes_[3], "k").read.value, "old");
+  EXPECT_EQ(Recovered(), 5u);
+}
+
+// It knows neither node 4, nor the maps which that one has, nor the moves that its shards ended.
+TEST_F(LastResortTest, AnOldPlacementGroupTakesInWhatCameAfterIt) {
+  LeaveTheFirstBehind();
+  Loss loss = Lose({2, 3});
+  loss.surveys[1].voters.erase(kPlacementShard);
+  ASSERT_EQ(GoOn(loss), (Counts{1, 4}));
+  world_.clock().RunFor(60s);
+  EXPECT_EQ(world_.Get(*nodes_[0], "k").read.value, "new");
+  Join(0);
+  EXPECT_EQ(nodes_[4]->core().id(), NodeId{5});
+  AwaitCopies(0);
+  EXPECT_NE(nodes_[3]->core().caller(0).map()->Address(NodeId{5}), nullptr);
 }
 
 }  // namespace

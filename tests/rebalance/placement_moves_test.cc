@@ -321,6 +321,17 @@ TEST_F(PlacementMovesTest, PublishingFollowsTheShardsLogAndBumpsTheMap) {
   EXPECT_TRUE(cluster_.state.ActiveMoves().empty());
 }
 
+TEST_F(PlacementMovesTest, ARecoveryEndsTheMoveThatItsShardWasIn) {
+  const MoveId id = Start(cluster_.Intent(kShard, ReplicaId{1}, two_));
+  ShardEntry alone = cluster_.state.Shard(kShard)->entry;
+  alone.epoch = Epoch{2};
+  EXPECT_EQ(cluster_.Do(FollowLog{kShard, alone}).code, Errc::kConflict) << "that is the move's";
+  alone.epoch = Epoch{5};
+  EXPECT_EQ(cluster_.Do(FollowLog{kShard, alone}).code, Errc::kOk);
+  EXPECT_EQ(cluster_.state.Move(id)->stage, Stage::kRolledBack);
+  EXPECT_TRUE(cluster_.state.ActiveMoves().empty());
+}
+
 TEST_F(PlacementMovesTest, PublishingNeverGoesBackInEpochs) {
   cluster_.Finish(Start(cluster_.Intent(kShard, ReplicaId{1}, two_)));
   const MoveId id = Start(cluster_.Intent(kShard, ReplicaId{2}, three_));
