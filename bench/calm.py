@@ -12,7 +12,7 @@ import time
 import peer_systems
 from harness import Cluster, wait_until
 
-_CALM_S = 15  # until the shards sleep
+_CALM_S = 30  # until leaderships are spread, and the shards sleep
 _LOOK_S = 10
 
 
@@ -32,7 +32,9 @@ def _ready_after(node):
 def idle(build, shards):
     """Of each node: the part of a core, and memory; and the start of one that has all its rows."""
     with Cluster(build) as cluster:
-        nodes = cluster.of(3, shards)
+        nodes = [cluster.new_node("--shards", str(shards)).start(300), cluster.join(),
+                 cluster.join()]
+        cluster.wait_healthy(900)
         for i in range(64):
             nodes[0].call("PUT", f"/v1/kv/k{i}", b"v")
         time.sleep(_CALM_S)
@@ -42,6 +44,7 @@ def idle(build, shards):
         memory = [resident_mib(node.process.pid) for node in nodes]
         nodes[2].terminate()
         return {"shards": shards, "cpu_percent_of_a_core": max(spent) / _LOOK_S / 1e4,
+                "cpu_percent_of_each": [one / _LOOK_S / 1e4 for one in spent],
                 "resident_mib": max(memory), "ready_after_s": _ready_after(nodes[2])}
 
 

@@ -100,7 +100,7 @@ class Decree(System):
         self.places = {}
         for verb in ("PUT", "GET"):
             self.places[verb, "its leader"] = [self._place(verb, n, keys[n.id]) for n in nodes]
-            self.places[verb, "any node"] = [self._place(verb, n, every) for n in nodes]
+            self.places[verb, "one node"] = [self._place(verb, nodes[0], every)]
         peer_loads.send_all(self.places["PUT", "its leader"])
 
     def _tags_by_leader(self, node):

@@ -14,7 +14,7 @@ _SYSTEMS = {"decree": peer_systems.Decree, "etcd": peer_systems.Etcd, "redis": p
 _CONNECTIONS = (1, 64)
 _IN_FLIGHT = "1,64,1000"
 # What each work of a peer stands beside.
-_BESIDE = {"HTTP put": "HTTP put, at its leader", "HTTP get": "HTTP get, at its leader",
+_BESIDE = {"HTTP put": "HTTP put, at one node", "HTTP get": "HTTP get, at one node",
            "SET and WAIT 1": "native put", "GET": "native get"}
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The table of targets, each row measured on this machine, with its verdict:
-bench/table.py [--build build] [--runs 3] [--seconds 4] [--kills 10] [--json FILE]"""
+bench/table.py [--build build] [--runs 3] [--seconds 4] [--kills 10] [--all] [--json FILE]"""
 import argparse
 import json
 import os
@@ -14,6 +14,7 @@ import peer_systems
 import peers
 
 _SHARDS = (1, 16, 64, 256)
+_OF_A_ROW = ("ops_per_s", "p50_ms", "p99_ms", "cpu_us_per_op")
 _ETCD_GRPC = 15_600  # puts a second, 1,000 clients: no loader for it is packaged
 _PHXPAXOS = (63_600, 17.8)  # one group: values a second, CPU us; there is no package of it
 
@@ -36,16 +37,19 @@ class Figures:
         self.build = os.path.abspath(options.build)
         self.machine = {}
         self.of = {}
+        self.works = {}  # the names of rows, in their order
 
     def note(self, name, value):
         self.of.setdefault(name, []).append(value)
 
     def note_row(self, name, row):
-        for figure in ("ops_per_s", "cpu_us_per_op", "p50_ms", "p99_ms"):
+        self.works[name] = None
+        for figure in _OF_A_ROW:
             self.note(f"{name} {figure}", row[figure])
 
     def measure(self):
         steps = [self._peers, self._micro] * self.options.runs + [self._shards, self._calm]
+        steps += [self._untargeted] * self.options.all
         for number, step in enumerate(steps, 1):
             print(f"{number} of {len(steps)}: {step.__name__[1:]}", file=sys.stderr, flush=True)
             step()
@@ -71,16 +75,32 @@ class Figures:
             self.note(f"{name} us", 1e6 / max(1e-9, one.get("items_per_second", 0)))
             self.note(f"{name} cpu_us", one.get("cpu_us", 0))
 
-    def _put(self, *arguments):
-        return _program(self.build, "decree", "bench", "put", "--in-flight", "64", "--seconds",
-                        str(self.options.seconds), "--runs", str(self.options.runs), *arguments)
+    def _serve(self, names, *arguments):
+        """`decree bench` on its usual 50,000 keys: a row for each of its results."""
+        how = ("--runs", str(self.options.runs), "--seconds", str(self.options.seconds))
+        told = _program(self.build, "decree", "bench", *arguments, "--in-flight", "64", *how)
+        results = told["results"]
+        for name, result in zip(names, results):
+            for run in result["runs"]:
+                cpu = run["server_cpu_us_per_op"]
+                self.note_row(name, {**run, **run["all"], "cpu_us_per_op": cpu})
+        return results
 
     def _shards(self):
         for shards in _SHARDS:
-            told = self._put("--shards", str(shards))["results"][0]
-            self.of[f"{shards} shards"] = [run["ops_per_s"] for run in told["runs"]]
-        told = self._put("--value-bytes", "1024")["results"][0]
+            self._serve([f"put, {shards} shards"], "put", "--shards", str(shards))
+        told = self._serve(["put of 1024 B"], "put", "--value-bytes", "1024")[0]
         self.of["disk"] = [run["disk_bytes_per_byte_put"] / 3 for run in told["runs"]]
+
+    def _untargeted(self):
+        self._serve(["put of 128 B"], "put", "--value-bytes", "128")
+        self._serve(["put of 16384 B"], "put", "--value-bytes", "16384", "--keys", "5000")
+        self._serve([f"YCSB {letter}" for letter in "ABCDEF"], "ycsb", *"abcdef")
+        for kind in (peer_systems.Decree, peer_systems.Etcd):
+            with kind(self.build) as system:
+                for work, load in system.works(1, self.options.seconds):
+                    self.note_row(f"{kind.__name__.lower()} {work}, 1 connection",
+                                  peers.measure(system, 1, work, load))
 
     def _calm(self):
         idle = calm.idle(self.build, 1024)
@@ -95,18 +115,18 @@ class Figures:
         return [ours / theirs for ours, theirs in zip(self.of[name], self.of[other])]
 
     def shards_apart(self):
-        medians = [statistics.median(self.of[f"{shards} shards"]) for shards in _SHARDS]
+        medians = [statistics.median(self.of[f"put, {n} shards ops_per_s"]) for n in _SHARDS]
         return [100 * (1 - min(medians) / max(medians))]
 
-    def groups_apart(self):
-        return self.ratio("ChosenOnDisk/groups:64/under_way:1024/batched:1 ops_per_s",
-                          "ChosenOnDisk/groups:1/under_way:64/batched:1 ops_per_s")
+    def groups_apart(self, under_way):
+        return self.ratio(*(f"ChosenOnDisk/groups:{groups}/under_way:{under_way}/batched:1 "
+                            "ops_per_s" for groups in (64, 1)))
 
 
 def rows(figures):
     """(work, figure, wanted, its values); wanted is (">=" or "<=", number)."""
     of, ratio = figures.of, figures.ratio
-    http_put, http_get = "decree HTTP put, at its leader", "decree HTTP get, at its leader"
+    http_put, http_get = "decree HTTP put, at one node", "decree HTTP get, at one node"
     lone = "ChosenOnDisk/groups:1/under_way:64/batched:1"
     return [
         ("HTTP put, 64 connections", "times etcd's operations", (">=", 5),
@@ -132,7 +152,8 @@ def rows(figures):
         ("consensus only, batched, 1 group", "times phxpaxos (63,600/s)", (">=", 1),
          [value / _PHXPAXOS[0] for value in of[f"{lone} ops_per_s"]]),
         ("", "CPU us/value", ("<=", _PHXPAXOS[1]), of[f"{lone} cpu_us"]),
-        ("", "64 groups, times 1 group", (">=", 1), figures.groups_apart()),
+        ("", "64 groups, times 1 group, 64 under way", (">=", 1), figures.groups_apart(64)),
+        ("", "the same, 1,024 under way", (">=", 1), figures.groups_apart(1024)),
         ("native linearizable get, 64 in flight", "operations/s", (">=", 100_000),
          of["native get 64 ops_per_s"]),
         ("", "CPU us/operation", ("<=", 8), of["native get 64 cpu_us_per_op"]),
@@ -154,6 +175,8 @@ def main():
     parser.add_argument("--runs", type=int, default=3, help="of what is compared; median and range")
     parser.add_argument("--seconds", type=float, default=4, help="of each load")
     parser.add_argument("--kills", type=int, default=10)
+    parser.add_argument("--all", action="store_true",
+                        help="also what has no target: sizes of values, YCSB, one HTTP connection")
     parser.add_argument("--json", help="write the report to this file")
     figures = Figures(parser.parse_args())
     figures.measure()
@@ -169,6 +192,10 @@ def main():
                  for value in (median, min(values), max(values))]
         print(f"| {work} | {figure} | {sign} {wanted:,} | {' | '.join(cells)} "
               f"| {'yes' if met else '**no**'} |")
+    print("\n| work | operations/s | p50 ms | p99 ms | CPU us |\n| --- | --: | --: | --: | --: |")
+    for work in figures.works:
+        ops, p50, p99, cpu = (statistics.median(figures.of[f"{work} {one}"]) for one in _OF_A_ROW)
+        print(f"| {work} | {ops:,.0f} | {p50:.2f} | {p99:.2f} | {cpu:.1f} |")
     if figures.options.json:
         with open(figures.options.json, "w", encoding="utf-8") as file:
             json.dump({"benchmark": "table", "machine": figures.machine, "rows": told,
