@@ -12,7 +12,7 @@ endfunction()
 
 if(TARGET decreed AND TARGET decree)
   decree_cluster_test(cluster_test run.py --group plain)
-  add_dependencies(with_threads decreed decree)
+  add_dependencies(with_threads decreed decree-plan-sim decree)
   # Five nodes and a load that wants half of the machine: not where each is several times slower.
   if(NOT DECREE_SANITIZE STREQUAL "thread")
     decree_cluster_test(cluster_alone_test run.py --group alone)
