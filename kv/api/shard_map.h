@@ -38,7 +38,7 @@ struct NodeAddress {
 
 struct ShardMap {
   ClusterId cluster;
-  std::uint64_t version = 0;       // slot of the placement log
+  std::uint64_t version = 0;       // slot of the placement log; far more after a recovery
   std::vector<ShardEntry> shards;  // index = shard number; size is a power of two
   ShardEntry placement;            // where the placement group lives
   std::vector<NodeAddress> nodes;
