@@ -48,6 +48,11 @@ class RedisCluster(peer_systems.System):
         subprocess.run(["redis-cli", "--cluster", *words, "--cluster-yes"], timeout=900,
                        check=True, stdout=subprocess.DEVNULL)
 
+    def _agree(self):
+        """Replicas hear by gossip who has which slots; until all have, no reshard begins."""
+        return subprocess.run(["redis-cli", "--cluster", "check", f"127.0.0.1:{self.ports[0]}"],
+                              timeout=60, check=False, capture_output=True).returncode == 0
+
     def fill(self, mib):
         keys = mib * _MASTERS << 10
         # Random keys: with three times as many requests one of twenty is missed.
@@ -58,6 +63,7 @@ class RedisCluster(peer_systems.System):
 
     def reshard(self, source, target, *how, slots=_PART):
         """Seconds and MiB of so many of the source's slots."""
+        wait_until("all nodes agree about the slots", self._agree, 60)
         ids = [self.ask(port, "CLUSTER", "MYID").strip() for port in (source, target)]
         keys = int(self.ask(source, "DBSIZE"))
         began = time.monotonic()
