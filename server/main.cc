@@ -140,6 +140,7 @@ int Daemon::Serve() {
   const int code = AwaitSignal();
   notify_.Stopping();
   ::signal(kReadySignal, SIG_IGN);  // a start that is cut off here is over, too
+  ::signal(SIGHUP, SIG_IGN);        // whoever renews certificates just now means no end
   // From here on a second signal ends the process at once.
   for (const int signal : {SIGTERM, SIGINT}) ::signal(signal, [](int) { ::_exit(1); });
   const sigset_t set = OurSignals();

@@ -5,11 +5,14 @@
 #include <iostream>
 
 #include "client/cli/context.h"
+#include "client/cli/for_each.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
 #include "client/cli/restorer.h"
 #include "client/cli/window.h"
+#include "client/remote_backend.h"
 #include "decree/backup.h"
+#include "kv/api/caller.h"
 
 namespace decree::cli {
 namespace {
@@ -20,6 +23,10 @@ struct RestoreArgs {
   std::string directory;
   bool resume = false;
 };
+
+// Versions of a restored cluster begin at the microsecond of its restore. No shard takes a million
+// writes a second: so they are above all that were told before, also after the backup was made.
+std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * 1000; }
 
 class RestoreRun {
  public:
@@ -33,6 +40,9 @@ class RestoreRun {
 
   // Before anything is written: a damaged backup fills no half of a cluster.
   Status Verify();
+  // Before a restore goes on: it would set back whatever somebody else has written.
+  Status ExpectOnlyItsRecords();
+  Status SkipVersions();
   // Those of a restore that was broken off would be taken for records that stay.
   Status RemoveExpiring();
   Status WriteLasting() { return Write("restore", false); }
@@ -52,6 +62,10 @@ class RestoreRun {
   Status Visited(bool expiring, const Visit& visit) const;
   Status Write(const char* name, bool expiring);
   Result<RecordTotals> ReadShard(std::uint32_t shard) const;
+  Result<RecordTotals> ReadCluster() const;
+  // Asks the cluster for these records; `judge` is called on any thread.
+  using Judge = std::function<void(const BackupRecord&, const Result<Value>&)>;
+  Status LookUp(bool expiring, const Judge& judge) const;
 
   Context& context_;
   const Backup& backup_;
@@ -84,6 +98,65 @@ Status RestoreRun::Visited(bool expiring, const Visit& visit) const {
     if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
   }
   return {};
+}
+
+Status RestoreRun::LookUp(bool expiring, const Judge& judge) const {
+  Window window(kReadsAtOnce);
+  ReadOptions options;
+  options.timeout = timeout_;
+  std::atomic<Errc> failure{Errc::kOk};
+  const Status read = Visited(expiring, [&](const BackupRecord& record) {
+    if (failure != Errc::kOk) return;
+    window.Acquire();
+    const auto answered = [&, key = std::string(record.key), value = std::string(record.value),
+                           end = record.expires_at_ms](const Result<Value>& got) {
+      if (!got && got.error() != Errc::kNotFound) failure = got.error().code();
+      judge({key, value, end}, got);
+      window.Release();
+    };
+    context_.db().AsyncGet(record.key, options, answered);
+  });
+  window.Drain();
+  if (failure != Errc::kOk) return Error(failure, "a record could not be read from the cluster");
+  return read;
+}
+
+Status RestoreRun::ExpectOnlyItsRecords() {
+  std::atomic<std::uint64_t> restored{0}, changed{0};
+  const auto judge = [&](const BackupRecord& record, const Result<Value>& got) {
+    if (!got) return;
+    const bool later = got->version.value > VersionAt(backup_.manifest().begun_ms);
+    ++(later && got->value == record.value ? restored : changed);
+  };
+  for (const bool expiring : {false, true}) {
+    if (Status read = LookUp(expiring, judge); !read) return read;
+  }
+  const auto found = ReadCluster();
+  if (!found) return found.error();
+  if (changed == 0 && found->records <= restored) return {};
+  return Error(Errc::kPreconditionFailed,
+               "the cluster holds records that no restore of this backup wrote; none was changed");
+}
+
+// No call of the client library does that: nobody else has a use for it.
+Status RestoreRun::SkipVersions() {
+  const auto options = context_.ConnectOptions();
+  if (!options) return options.error();
+  const auto backend = client::ConnectRemote(*options);
+  if (!backend) return backend.error();
+  Operation skip;
+  skip.kind = OperationKind::kSkip;
+  skip.condition.version = VersionAt(std::max(WallMsNow(), backup_.manifest().begun_ms));
+  skip.timeout = timeout_;
+  const auto start = [&](std::uint64_t shard, const std::function<void(Status)>& done) {
+    skip.shard = ShardId{static_cast<std::uint32_t>(shard)};
+    (*backend)->Start((*backend)->NewCall(), skip, [done](const OperationResult& result) {
+      done(result.code == Errc::kOk ? Status() : Status(Error(result.code, result.detail)));
+    });
+  };
+  const Status skipped = ForEach(shards_, kReadsAtOnce, start);
+  (*backend)->Close();
+  return skipped;
 }
 
 Status RestoreRun::RemoveExpiring() {
@@ -143,7 +216,7 @@ Result<RecordTotals> RestoreRun::ReadShard(std::uint32_t shard) const {
   }
 }
 
-Status RestoreRun::CompareLasting() {
+Result<RecordTotals> RestoreRun::ReadCluster() const {
   Progress progress = Bar("compare", shards_);
   RecordTotals found;
   for (std::uint32_t shard = 0; shard < shards_; ++shard) {
@@ -153,30 +226,25 @@ Status RestoreRun::CompareLasting() {
     progress.Update(shard + 1);
   }
   progress.Finish(shards_, FormatCount(static_cast<double>(found.records)) + " records");
-  if (found == lasting_) return {};
+  return found;
+}
+
+Status RestoreRun::CompareLasting() {
+  const auto found = ReadCluster();
+  if (!found) return found.error();
+  if (*found == lasting_) return {};
   return Error(Errc::kConflict,
-               "the cluster does not hold what the backup does: " + std::to_string(found.records) +
-                   " records with digest " + found.Digest() + ", the backup has " +
+               "the cluster does not hold what the backup does: " + std::to_string(found->records) +
+                   " records with digest " + found->Digest() + ", the backup has " +
                    std::to_string(lasting_.records) + " with " + lasting_.Digest() +
                    "; did anybody else write to it?");
 }
 
 Status RestoreRun::CompareExpiring() {
-  Window window(kReadsAtOnce);
   std::atomic<std::uint64_t> wrong{0};
-  ReadOptions options;
-  options.timeout = timeout_;
-  const Status read = Visited(true, [&](const BackupRecord& record) {
-    window.Acquire();
-    const auto expected = [&wrong, &window, value = std::string(record.value),
-                           end = record.expires_at_ms](const Result<Value>& got) {
-      const bool gone = !got && got.error() == Errc::kNotFound && WallMsNow() >= end;
-      if (!gone && !(got && got->value == value)) ++wrong;
-      window.Release();
-    };
-    context_.db().AsyncGet(record.key, options, expected);
+  const Status read = LookUp(true, [&](const BackupRecord& record, const Result<Value>& got) {
+    wrong += got ? got->value != record.value : WallMsNow() < record.expires_at_ms;
   });
-  window.Drain();
   if (!read) return read;
   if (wrong == 0) return {};
   return Error(Errc::kConflict, std::to_string(wrong) +
@@ -202,7 +270,9 @@ int RestoreRun::Report() const {
 std::string NextStep(const Error& error, const std::string& directory) {
   if (error == Errc::kCorruption)
     return "`decree backup verify " + directory + "` names all damage";
-  if (error == Errc::kConflict) return "restore into a new cluster that nobody else writes to";
+  if (error == Errc::kConflict || error == Errc::kPreconditionFailed) {
+    return "restore into a new cluster that nobody else writes to";
+  }
   return "mend it and run `decree restore --resume " + directory + "`";
 }
 
@@ -210,8 +280,10 @@ std::string NextStep(const Error& error, const std::string& directory) {
 Status RunAll(RestoreRun& run, bool resume) {
   if (Status whole = run.Verify(); !whole) return whole;
   if (resume) {
+    if (Status ours = run.ExpectOnlyItsRecords(); !ours) return ours;
     if (Status removed = run.RemoveExpiring(); !removed) return removed;
   }
+  if (Status skipped = run.SkipVersions(); !skipped) return skipped;
   if (Status written = run.WriteLasting(); !written) return written;
   if (Status equal = run.CompareLasting(); !equal) return equal;
   if (Status written = run.WriteExpiring(); !written) return written;
@@ -249,7 +321,7 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
   auto* restore = app.add_subcommand(
       "restore",
       "write a backup into a new, empty cluster of any size: values and what is left of their "
-      "times to live; versions are new ones");
+      "times to live; versions are higher ones");
   restore->add_option("DIR", args->directory, "the backup")->required();
   restore->add_flag("--resume", args->resume, "go on after a restore that was broken off");
   restore->callback(

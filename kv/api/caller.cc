@@ -55,6 +55,8 @@ CommandKind KindOf(const Operation& operation) {
       return CommandKind::kBatch;
     case OperationKind::kClaim:
       return CommandKind::kClaim;
+    case OperationKind::kSkip:
+      return CommandKind::kSkip;
     default:
       return CommandKind::kMark;
   }

@@ -46,7 +46,8 @@ enum class OperationKind : std::uint8_t {
   kBatch,
   kClaim,
   kWatch,
-  kGetMany
+  kGetMany,
+  kSkip
 };
 
 struct Operation {
@@ -56,14 +57,15 @@ struct Operation {
   Condition condition;
   std::uint64_t ttl_ms = 0;
   Consistency consistency = Consistency::kLinearizable;
-  ShardId shard;  // scan, mark, watch, get many: the shard; others: computed from the key or keys
-  ScanRequest scan;               // scan
+  ShardId shard;     // scan, mark, skip, watch, get many: the shard; others: computed from the keys
+  ScanRequest scan;  // scan
   std::vector<BatchOp> ops;       // batch; keys of several shards are refused (kImpossible)
   WatchRequest watch;             // watch; it waits no longer than half of the time-out
   std::vector<std::string> keys;  // get many; all of the shard
   // put, delete, batch: whoever asks for the same under the same key within an hour gets the first
   // answer, and for something else kImpossible (kv/api/idempotency.h). Empty: none.
   std::string idempotency_key;
+  std::string tenant;  // whose idempotency key it is: the prefix of a token
   Duration timeout = 2s;
   RetryPolicy retry;
 };

@@ -38,6 +38,7 @@ bool Caller::Impl::Locate(CallerOp& op) {
     op.operation.shard = *shard;
   } else if (op.operation.kind != OperationKind::kScan &&
              op.operation.kind != OperationKind::kGetMany &&
+             op.operation.kind != OperationKind::kSkip &&
              op.operation.kind != OperationKind::kMark && !op.IsWatch()) {
     op.operation.shard = ShardOf(op.operation.key, count);
   }

@@ -22,7 +22,8 @@ enum class CommandKind : std::uint8_t {
   kBatch = 5,        // `ops`, all of them or none
   kClaim = 6,        // does nothing but remember its `once`: kv/api/idempotency.h
   kWatch = 7,        // the shard is watched: its rows keep a history (kv/api/watch.h)
-  kMax = kWatch
+  kSkip = 8,         // versions from now on are above `condition.version`: for a restore
+  kMax = kSkip
 };
 
 enum class ConditionKind : std::uint8_t {

@@ -50,7 +50,14 @@ std::optional<OnceToken> TokenOf(const Operation& operation) {
   writer.Sized(operation.key);
   writer.Raw(operation.idempotency_key);
   const XXH128_hash_t hash = XXH3_128bits(name.data(), name.size());
-  return OnceToken{hash.high64, hash.low64, Fingerprint(operation)};
+  return OfTenant({hash.high64, hash.low64, Fingerprint(operation)}, operation.tenant);
+}
+
+OnceToken OfTenant(OnceToken token, std::string_view prefix) {
+  if (prefix.empty()) return token;
+  const std::string name = Encode(OnceToken{token.name_high, token.name_low, 0}).append(prefix);
+  const XXH128_hash_t hash = XXH3_128bits(name.data(), name.size());
+  return {hash.high64, hash.low64, token.asked};
 }
 
 Operation ClaimOf(const Operation& batch) {
@@ -58,6 +65,7 @@ Operation ClaimOf(const Operation& batch) {
   claim.kind = OperationKind::kClaim;
   claim.key = batch.idempotency_key;  // which decides the shard
   claim.idempotency_key = batch.idempotency_key;
+  claim.tenant = batch.tenant;
   return claim;
 }
 

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string_view>
 
 #include "kv/api/caller.h"
 
@@ -21,6 +22,9 @@ inline constexpr std::size_t kMaxIdempotencyKeyBytes = 255;
 Status CheckIdempotencyKey(const Operation& operation);
 // Nullopt: the operation has no idempotency key.
 std::optional<OnceToken> TokenOf(const Operation& operation);
+// The same under a name that only tokens of this prefix reach: tenants do not meet each other's
+// keys. Empty: as it is.
+OnceToken OfTenant(OnceToken token, std::string_view prefix);
 // What a batch claims its idempotency key with.
 Operation ClaimOf(const Operation& batch);
 

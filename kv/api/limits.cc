@@ -7,6 +7,9 @@
 namespace decree {
 namespace {
 
+// As many again are left that a number of JSON holds exactly.
+constexpr std::uint64_t kMaxSkippedVersion = std::uint64_t{1} << 52;
+
 Status CheckSize(const char* what, const std::string& bytes, std::size_t limit) {
   if (bytes.size() <= limit) return {};
   return Error(Errc::kTooLarge, std::string("the ") + what + " has " +
@@ -48,6 +51,9 @@ Status CheckWriteLimits(CommandKind kind, const std::string& key, const std::str
   // No value over the limit can be met by a condition, but it would travel through the log.
   const Status expected = CheckSize("expected value", condition.value, kMaxValueBytes);
   if (!expected) return expected;
+  if (kind == CommandKind::kSkip && condition.version > kMaxSkippedVersion) {
+    return Error(Errc::kInvalidArgument, "no more than 2^52 versions are skipped");
+  }
   if (ttl_ms > kMaxTtlMs) {
     return Error(Errc::kInvalidArgument, "the time to live is over 100 years");
   }

@@ -147,6 +147,10 @@ Result<CommandResult> KvApply::Run(const Command& command, AppliedSlot* applied)
     history_.Watch(facts_.time_ms, facts_.last_version);
     return CommandResult();
   }
+  if (command.kind == CommandKind::kSkip) {
+    facts_.last_version = std::max(facts_.last_version, command.condition.version);
+    return CommandResult();
+  }
   if (command.kind == CommandKind::kMark) {
     applied->has_mark = true;
     CommandResult result;

@@ -61,7 +61,9 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files
     if (SSL_CTX_use_certificate_chain_file(context, files.cert.c_str()) != 1) {
       return Wrong("the certificate", files.cert);
     }
-    if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
+    // A key of another algorithm is taken without a look at the certificate.
+    if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
+        SSL_CTX_check_private_key(context) != 1) {
       return Wrong("the private key", files.key);
     }
     tls->valid_until_s_ = EndOf(SSL_CTX_get0_certificate(context));

@@ -4,6 +4,7 @@
 #include <boost/beast/core/string.hpp>
 
 #include "kv/api/command.h"
+#include "kv/api/idempotency.h"
 #include "kv/api/read_many.h"
 #include "kv/api/watch.h"
 #include "server/net/http_batch.h"
@@ -83,9 +84,13 @@ std::string NarrowBody(std::string_view allowed, RpcRequest& request) {
   return {};
 }
 
-std::string WhyNotWrite(std::string_view allowed, const RpcRequest& request) {
-  const auto command = Decode<Command>(request.body);
+std::string WhyNotWrite(std::string_view allowed, RpcRequest& request) {
+  auto command = Decode<Command>(request.body);
   if (!command) return {};
+  if (command->once) {
+    command->once = OfTenant(*command->once, allowed);
+    request.body = Encode(*command);
+  }
   bool inside = true;
   switch (command->kind) {
     case CommandKind::kPut:
@@ -105,7 +110,12 @@ std::string WhyNotWrite(std::string_view allowed, const RpcRequest& request) {
 }
 
 Role Needed(const RpcRequest& request) {
-  if (request.method == Method::kWrite) return Role::kWrite;
+  if (request.method == Method::kWrite) {
+    CommandKind kind{};  // its first field
+    Reader reader(request.body);
+    Get(reader, kind);
+    return kind == CommandKind::kSkip ? Role::kAdmin : Role::kWrite;
+  }
   if (request.method != Method::kAdmin) return Role::kRead;
   const auto admin = Decode<AdminRequest>(request.body);
   return admin && admin->method == "GET" ? NeededToAsk(admin->target) : Role::kAdmin;

@@ -150,6 +150,7 @@ Result<std::string> TakeIdempotencyKey(HttpRequest& request) {
 Status SetIdempotencyKey(HttpRequest& request, Operation* operation) {
   Result<std::string> key = TakeIdempotencyKey(request);
   if (!key) return key.error();
+  if (!key->empty()) operation->tenant = request.only_prefix;
   operation->idempotency_key = std::move(*key);
   return {};
 }

@@ -119,6 +119,28 @@ def test_the_next_one_shares_files_and_comes_back_as_it_was(cluster):
     _expect_a_flipped_byte_is_found(cluster, cluster.path("backups/second"))
 
 
+def test_a_restore_sets_no_version_and_no_living_cluster_back(cluster):
+    node, directory = cluster.first(shards=2), cluster.path("backup")
+    tags = [node.call("PUT", kv("k"), value).headers["ETag"] for value in (b"old", b"kept")]
+    _backup(cluster, directory)
+    expect(os.stat(directory).st_mode & 0o077 == 0, "it is its owner's alone")
+
+    def expect_refused(target, why):
+        before = _export(cluster, target)
+        done = cluster.cli("restore", "--resume", directory, node=target)
+        expect(done.returncode == 4 and _export(cluster, target) == before, f"{why}: {done}")
+    expect_refused(node, "the cluster that it is of")
+    for key in ("k", "another"):
+        restored = _restore(cluster, directory, 4)
+        tags.append(restored.call("GET", kv("k")).headers["ETag"])
+        restored.call("PUT", kv(key), b"newer")
+        expect_refused(restored, f"{key} was written since")
+    versions = [int(tag.strip('"')) for tag in tags]
+    expect(versions == sorted(set(versions)), f"versions only grow: {versions}")
+    told = json.loads(cluster.cli("-o", "json", "get", "k", node=restored).stdout)
+    expect(int(told["version"]) == versions[-1], f"no digit is lost: {told}")
+
+
 def _expect_a_flipped_byte_is_found(cluster, directory):
     expect(cluster.cli("backup", "verify", directory).returncode == 0, "it is whole")
     table = sorted(glob.glob(f"{directory}/shard-3/*.sst"))[0]

@@ -1,6 +1,7 @@
 """Every door with its key and without it."""
 import hashlib
 import http.client
+import json
 import os
 import select
 import signal
@@ -141,6 +142,35 @@ def test_certificates_are_read_again(cluster):
     os.kill(node.process.pid, signal.SIGHUP)
     wait_until("the log says what is wrong", lambda: "read before stays" in node.log(), 10)
     expect(serial() == renewed, "the one from before still serves")
+
+    ca.issue("node1")
+    subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", ca.path("node1.key")],
+                   check=True, timeout=30)
+    os.kill(node.process.pid, signal.SIGHUP)
+    wait_until("a key of another kind is refused", lambda: "the private key" in node.log(), 10)
+    expect(serial() == renewed, "and the one from before serves on")
+
+
+def test_a_renewal_does_not_cut_a_stop_short(cluster):
+    node = cluster.of(2, 4)[0]
+    node.process.send_signal(signal.SIGTERM)
+    wait_until("it ends", lambda: node.process.send_signal(signal.SIGHUP) or not node.alive(), 60,
+               every=0.01)
+    expect(node.ended() == 0, f"in good order: {node.log()}")
+
+
+def test_tenants_have_idempotency_keys_of_their_own(cluster):
+    def token(name):
+        return subprocess.run(
+            [cluster.program("decree"), "token", "new", name, "--role", "write", "--prefix", name,
+             "--auth-file", cluster.path("tokens")], stdin=subprocess.DEVNULL, check=True,
+            capture_output=True, text=True, timeout=20).stdout.strip()
+    tokens = {name: token(name) for name in "ab"}
+    node = cluster.new_node("--shards", "2", "--auth-file", cluster.path("tokens")).start()
+    for key, status in (("a1", 200), ("b1", 200), ("a2", 422)):
+        answer = node.call("POST", "/v1/batch", json.dumps({"ops": [{"op": "delete", "key": key}]}),
+                           {"Authorization": f"Bearer {tokens[key[0]]}", "Idempotency-Key": "1"})
+        expect(answer.status == status, f"{key}: {answer}")
 
 
 def test_an_open_address_with_tls_needs_no_insecure(cluster):

@@ -120,8 +120,8 @@ void NumbersInLogsAndRows(GoldenFile& file) {
   }
   {
     using enum CommandKind;
-    file.Says("CommandKind",
-              std::vector{kPut, kDelete, kOpenSession, kMark, kPlacement, kBatch, kClaim, kWatch});
+    file.Says("CommandKind", std::vector{kPut, kDelete, kOpenSession, kMark, kPlacement, kBatch,
+                                         kClaim, kWatch, kSkip});
   }
   {
     using enum ConditionKind;

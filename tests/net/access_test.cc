@@ -5,6 +5,7 @@
 
 #include "kv/api/backup.h"
 #include "kv/api/command.h"
+#include "kv/api/idempotency.h"
 #include "kv/api/read_many.h"
 #include "kv/api/watch.h"
 #include "tests/net/http_fixture.h"
@@ -229,9 +230,26 @@ TEST(NativeAccessTest, ARoleTakesInThoseBelowIt) {
     EXPECT_EQ(May({role}, write), writes) << RoleName(role);
     EXPECT_EQ(May({role}, look), looks) << RoleName(role);
     EXPECT_EQ(May({role}, change), changes) << RoleName(role);
+    EXPECT_EQ(May({role}, Write(CommandKind::kSkip, "")), changes) << RoleName(role);
     EXPECT_EQ(May({role}, names), changes) << RoleName(role);
     EXPECT_EQ(May({role}, backup), saves) << RoleName(role);
   }
+}
+
+TEST(NativeAccessTest, AnIdempotencyKeyIsOfItsTenantAsOverHttp) {
+  Operation batch;
+  batch.idempotency_key = "order-1";
+  Command claim;
+  claim.kind = CommandKind::kClaim;
+  claim.once = TokenOf(ClaimOf(batch));
+  const auto named = [&](const std::string& prefix) {
+    RpcRequest request = Request(Method::kWrite, claim);
+    EXPECT_EQ(WhyNot({Role::kWrite, prefix}, request), "");
+    return Decode<Command>(request.body)->once->name_low;
+  };
+  EXPECT_NE(named("a/"), named("b/"));
+  batch.tenant = "a/";
+  EXPECT_EQ(named("a/"), TokenOf(ClaimOf(batch))->name_low);
 }
 
 TEST(NativeAccessTest, APrefixIsAllThatIsSeen) {

@@ -46,6 +46,20 @@ TEST_F(StateMachineTest, VersionsAreNeverUsedAgainAfterADelete) {
   EXPECT_GT(Do(PutCommand("k", "v")).version, deleted);
 }
 
+TEST_F(StateMachineTest, VersionsAreSkippedUpwardsOnlyAndNotToTheirEnd) {
+  const auto skip = [this](std::uint64_t to) {
+    Command command;
+    command.kind = CommandKind::kSkip;
+    command.condition.version = to;
+    return Do(command).code;
+  };
+  EXPECT_EQ(skip(1000), Errc::kOk);
+  EXPECT_EQ(skip(10), Errc::kOk);
+  EXPECT_EQ(skip(~std::uint64_t{0}), Errc::kInvalidArgument);
+  Reopen();
+  EXPECT_EQ(Do(PutCommand("k", "v")).version, 1001u);
+}
+
 TEST_F(StateMachineTest, CommandsOfOneBatchSeeEachOther) {
   const auto results =
       Apply({PutCommand("k", "1"), When(PutCommand("k", "2"), {ConditionKind::kAbsent}),
