@@ -19,7 +19,8 @@ bool NotTheRecords(const Error& error) {
 void Importer::Put(std::uint64_t line, Record record) {
   window_.Acquire();
   {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
+    key_ended_.wait(lock, [&] { return keys_.insert(record.key).second; });
     open_.insert(line);
     last_line_ = line;
   }
@@ -35,11 +36,11 @@ void Importer::Start(std::uint64_t line, Record record, int tries_left) {
                  const bool again =
                      !result && tries_left > 0 && !cut_off_ && NotTheRecords(result.error());
                  if (again) return Start(line, std::move(*shared), tries_left - 1);
-                 Done(line, result);
+                 Done(line, shared->key, result);
                });
 }
 
-void Importer::Done(std::uint64_t line, const Result<Version>& result) {
+void Importer::Done(std::uint64_t line, const std::string& key, const Result<Version>& result) {
   if (result) {
     ++written_;
     const std::lock_guard lock(mutex_);
@@ -48,6 +49,11 @@ void Importer::Done(std::uint64_t line, const Result<Version>& result) {
     if (NotTheRecords(result.error())) cut_off_ = true;
     Reject(line, result.error());
   }
+  {
+    const std::lock_guard lock(mutex_);
+    keys_.erase(key);
+  }
+  key_ended_.notify_one();
   window_.Release();
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <mutex>
@@ -26,7 +27,8 @@ class Importer {
       : db_(db), window_(in_flight), timeout_(timeout) {}
   ~Importer() { window_.Drain(); }
 
-  // Waits while too many are under way. Lines must come in increasing order.
+  // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
+  // must come in increasing order.
   void Put(std::uint64_t line, Record record);
   // A line that is no record.
   void Reject(std::uint64_t line, const Error& error);
@@ -44,7 +46,7 @@ class Importer {
 
  private:
   void Start(std::uint64_t line, Record record, int tries_left);
-  void Done(std::uint64_t line, const Result<Version>& result);
+  void Done(std::uint64_t line, const std::string& key, const Result<Version>& result);
 
   Client& db_;
   Window window_;
@@ -54,6 +56,8 @@ class Importer {
   std::atomic<bool> cut_off_{false};
   mutable std::mutex mutex_;
   std::set<std::uint64_t> open_;  // lines under way, and those that failed
+  std::set<std::string> keys_;    // under way
+  std::condition_variable key_ended_;
   std::uint64_t last_line_ = 0;
   std::vector<std::string> errors_;
 };

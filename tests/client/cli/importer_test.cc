@@ -18,6 +18,17 @@ TEST(ImporterTest, ARecordThatFindsNoClusterAfterItsTriesEndsTheImport) {
   EXPECT_EQ(importer.done_up_to(), 0u) << "a resumed import begins with it";
 }
 
+TEST(ImporterTest, AKeyIsWrittenAgainWhenItsEarlierLineHasEnded) {
+  ClientOptions options;
+  options.endpoints = {"127.0.0.1:1"};
+  Result<Client> db = Client::Connect(options);
+  ASSERT_TRUE(db);
+  Importer importer(*db, 4, std::chrono::milliseconds(300));
+  importer.Put(1, {"a", "1"});
+  importer.Put(2, {"a", "2"});
+  EXPECT_GE(importer.failed(), 1u);
+}
+
 TEST(ImporterTest, ABadLineDoesNotEndTheImport) {
   ClientOptions options;
   options.endpoints = {"127.0.0.1:1"};
