@@ -267,7 +267,8 @@ void Link::Send(std::uint64_t id, Pending& pending) {
     waiting_bytes_ += pending.request.body.size();
     return lane->waiting.push_back(id);
   }
-  if (lane) lane->window.Sent();
+  pending.places = SendWindow::PlacesOf(pending.request.body.size());
+  if (lane) lane->window.Sent(pending.places);
   pending.lane = lane;
   pending.sent = true;
   pending.sent_at = now;
@@ -315,7 +316,8 @@ void Link::SendWaiting(Lane& lane) {
 // Its place is free for the next one.
 void Link::Leave(const Pending& pending, SendWindow::Outcome outcome) {
   if (!pending.lane) return;
-  pending.lane->window.Ended(loop_.Now(), pending.sent_at, pending.deadline, outcome);
+  pending.lane->window.Ended(loop_.Now(), pending.sent_at, pending.deadline, outcome,
+                             pending.places);
   SendWaiting(*pending.lane);
 }
 

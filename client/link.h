@@ -55,8 +55,9 @@ class Link : public std::enable_shared_from_this<Link> {
   bool resting() const { return state_ == State::kIdle && loop_.Now() < next_attempt_; }
   // Calls have timed out since anything was heard: somebody else may know better.
   bool silent() const { return silent_since_ != kNever; }
-  std::uint64_t protocol() const { return protocol_; }  // of all frames after Hello
-  Duration backoff() const { return backoff_; }         // the longest pause after the next failure
+  bool crowded() const { return open() && writes_.window.full(); }  // for writes
+  std::uint64_t protocol() const { return protocol_; }              // of all frames after Hello
+  Duration backoff() const { return backoff_; }  // the longest pause after the next failure
   const std::string& address() const { return address_; }
 
  private:
@@ -74,6 +75,7 @@ class Link : public std::enable_shared_from_this<Link> {
     bool sent = false;
     Instant sent_at;
     Lane* lane = nullptr;
+    std::size_t places = 0;  // of its window
   };
 
   void Refuse(RpcReply reply, Errc code, const std::string& why);

@@ -26,6 +26,12 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
   link.Call(std::move(request), std::move(reply));
 }
 
+bool RemoteCourier::IsCrowded(NodeId node) {
+  const auto map = map_ && !closed_ ? map_() : nullptr;
+  const NodeAddress* address = map ? map->Address(node) : nullptr;
+  return address && !address->rpc.empty() && LinkTo(address->rpc).crowded();
+}
+
 void RemoteCourier::Close() {
   closed_ = true;
   const auto links = links_;  // replies may come back here

@@ -4,23 +4,26 @@
 
 namespace decree::client {
 
-void SendWindow::Ended(Instant now, Instant sent, Instant deadline, Outcome outcome) {
+void SendWindow::Ended(Instant now, Instant sent, Instant deadline, Outcome outcome,
+                       std::size_t places) {
   const bool was_full = full();
-  --open_;
+  open_ -= places;
+  const Duration had = deadline - sent;
+  patience_ = patience_ == Duration{} ? had : patience_ + (had - patience_) / 128;
   switch (outcome) {
     case Outcome::kRefused:  // at once, by whoever does not lead
       return;
     case Outcome::kDone:
       usual_ += (now - sent - usual_) / 16;
       quickest_ = std::min(quickest_, now - sent);
-      if (was_full && usual_ - quickest_ > (deadline - sent) / 4) return Shrink(now, sent);
-      if (!was_full || ++answers_ < size_) return;
-      size_ = std::min(size_ + 1, kMost);
+      if (was_full && usual_ - quickest_ > patience_ / 4) return Shrink(now, sent);
+      if (!was_full || (answers_ += places) < size_) return;
+      size_ = std::min(size_ + (usual_ < patience_ / 8 ? size_ / 8 : places), kMost);
       answers_ = 0;
       return;
     case Outcome::kTurnedAway:
     case Outcome::kSilence:
-      Shrink(now, sent);
+      if (had >= patience_ / 2) Shrink(now, sent);
   }
 }
 

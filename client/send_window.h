@@ -3,10 +3,12 @@
 // all of them would be answered too late.
 //
 // The window shrinks by an eighth when the node turns requests away, is silent, or lets them queue
-// for a quarter of the time that they have; it grows by one with each window of answers. What the
-// quickest answer took is no queueing: the node may be far away.
+// for a quarter of the time that they have; it grows by one with each window of answers, by an
+// eighth if they are quick. What the quickest answer took is no queueing: the node may be far away.
+// One that is sent with little of its time left says nothing. A large request takes several places.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 
 #include "kv/base/time.h"
@@ -26,8 +28,9 @@ class SendWindow {
   // Whether an answer can be expected within the time that is left.
   bool IsWorthIt(Duration left) const { return left > 2 * usual_ + 2ms; }
 
-  void Sent() { ++open_; }
-  void Ended(Instant now, Instant sent, Instant deadline, Outcome outcome);
+  static std::size_t PlacesOf(std::size_t bytes) { return std::min(1 + bytes / 2048, kFirst / 16); }
+  void Sent(std::size_t places = 1) { open_ += places; }
+  void Ended(Instant now, Instant sent, Instant deadline, Outcome outcome, std::size_t places = 1);
   // The connection is another one.
   void Restart() { *this = {}; }
 
@@ -38,6 +41,7 @@ class SendWindow {
   std::size_t size_ = kFirst;
   std::size_t answers_ = 0;  // while it was full, since it grew
   Duration usual_{};         // that an answer takes, on the average of late
+  Duration patience_{};      // the time that a request had, likewise
   Duration quickest_ = Duration::max();
   Instant rests_until_{};  // what was sent before says nothing new
 };

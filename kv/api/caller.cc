@@ -181,6 +181,9 @@ void Caller::Impl::Fail(CallerOp& op, Error error) {
 // The deadline has passed, or the last attempt that it may have failed. Certain refusals of the
 // last attempt say more than "late".
 void Caller::Impl::FailLate(CallerOp& op) {
+  if (op.phase == CallerPhase::kQueued) {
+    return Fail(op, Error(Errc::kBusy, "the leader of its shard does not keep up"));
+  }
   Error reason = op.last;
   if (reason.code() == Errc::kOk && op.phase == CallerPhase::kNeedsMap) {
     reason = Error(fetcher->last_code(), fetcher->last_error().empty()
@@ -220,6 +223,7 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   result.attempts = op.attempt;
   result.redirects = op.redirects;
   alarms->Clear(op.id);
+  Dequeue(op);
   ReleaseSequence(op);
   op_bytes -= op.bytes;
   watches -= op.IsWatch();
@@ -238,6 +242,7 @@ void Caller::Impl::OnAlarm(std::uint64_t id) {
   if (op == nullptr) return;
   if (executor.Now() >= op->deadline) return FailLate(*op);
   if (op->phase == CallerPhase::kSent) return OnSilence(*op);
+  if (op->phase == CallerPhase::kQueued) return OnLongQueue(*op);
   if (op->phase == CallerPhase::kPaused) return Advance(*op);
   SetAlarm(*op, kNever);
 }

@@ -35,6 +35,8 @@ class Courier {
   // most once: whoever sends it again on the way answers kOutcomeUnknown, unless the log gave a
   // result.
   virtual void Call(NodeId node, RpcRequest request, RpcReply reply) = 0;
+  // Whether one more write to this node would have to wait for the answer to another.
+  virtual bool IsCrowded(NodeId /*node*/) { return false; }
 };
 
 enum class OperationKind : std::uint8_t {
@@ -91,7 +93,9 @@ struct CallerOptions {
   std::uint64_t client_id = 0;   // 0: drawn from the executor's random stream
   Duration backoff_first = 5ms;  // of fetching the map; operations bring their own
   Duration backoff_max = 200ms;
-  Duration attempt_timeout = 600ms;  // an unanswered attempt is repeated elsewhere after this
+  // An attempt is repeated elsewhere when neither it nor its like in the shard was answered so
+  // long.
+  Duration attempt_timeout = 600ms;
 };
 
 class Caller {

@@ -12,7 +12,6 @@ namespace {
 
 constexpr unsigned kQuickAttempts = 4;  // in a row, before a pause
 constexpr unsigned kMaxPatience = 8;    // times attempt_timeout
-constexpr Duration kLastTry = 50ms;     // who is busy so shortly before the end will still be then
 
 enum class Verdict { kFinal, kFollow, kStaleMap, kBusy, kElsewhere, kAmbiguous, kSessionLost };
 
@@ -105,7 +104,9 @@ void Caller::Impl::Advance(CallerOp& op) {
   if (!Locate(op)) return;
   const bool batch = op.operation.kind == OperationKind::kBatch;
   if (batch && op.once && !op.claimed) return Claim(op);
-  if (op.IsWrite() && !op.session && !BindSession(op)) return;
+  if (op.IsWrite() && !op.session) {
+    if (Enqueue(op, shards[op.operation.shard].leader) || !BindSession(op)) return;
+  }
   Send(op);
 }
 
@@ -116,7 +117,9 @@ void Caller::Impl::Send(CallerOp& op) {
     fetcher->FetchInBackground();
     return Pause(op);
   }
+  if (Enqueue(op, target)) return;
   op.phase = CallerPhase::kSent;
+  op.queued_at = {};
   op.target = target;
   ++op.attempt;
   ++op.quick;
@@ -129,7 +132,10 @@ void Caller::Impl::Send(CallerOp& op) {
       target, std::move(request),
       [weak = weak_from_this(), id = op.id, attempt = op.attempt, target](RpcResponse response) {
         const auto self = weak.lock();
-        if (self) self->OnAnswer(id, attempt, target, std::move(response));
+        if (!self) return;
+        const Errc code = response.code;
+        self->OnAnswer(id, attempt, target, std::move(response));
+        self->PumpQueue(target, code);
       });
 }
 
@@ -204,9 +210,7 @@ void Caller::Impl::OnRefusal(CallerOp& op, NodeId target, const RpcResponse& res
       return NeedMap(op);
     case Verdict::kBusy:
       SOMETIMES(caller_waits_for_a_busy_node);
-      if (op.deadline - executor.Now() < std::min(kLastTry, op.operation.timeout / 4)) {
-        return FailLate(op);
-      }
+      if (op.NearsItsEnd(executor.Now())) return FailLate(op);
       return PauseOrEnd(op);
     case Verdict::kSessionLost:
       return OnSessionLost(op);
@@ -238,6 +242,9 @@ void Caller::Impl::OnResult(CallerOp& op, std::uint64_t attempt, NodeId target,
 
 // The attempt may still be answered, and counts then; meanwhile another one tries elsewhere.
 void Caller::Impl::OnSilence(CallerOp& op) {
+  if (const Instant until = AwaitsItsTurnUntil(op); until > executor.Now()) {
+    return SetAlarm(op, until);
+  }
   SOMETIMES(caller_attempt_silent);
   op.silent = op.target;
   op.refuser = {};

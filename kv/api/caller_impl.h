@@ -1,15 +1,16 @@
 // The inside of Caller. An operation goes through phases:
 //
-//   needs map -> (writes) needs session -> sent -> answered
-//                                          ^  |
-//                                          |  v
-//                                         paused
+//   needs map -> (writes) queued, needs session -> sent -> answered
+//                                                  ^  |
+//                                                  |  v
+//                                                 paused
 //
 // caller.cc holds start and end, caller_attempts.cc what answers and silence mean,
 // caller_routing.cc where an attempt goes, caller_sessions.cc the sessions, caller_claims.cc what a
-// batch with an idempotency key needs before its session.
+// batch with an idempotency key needs before its session, caller_queues.cc who waits for room.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -70,7 +71,9 @@ struct Refuser {
 
 // What is known of one shard.
 struct CallerShard {
-  NodeId leader;  // whom to ask first; 0: unknown
+  NodeId leader;                    // whom to ask first; 0: unknown
+  std::optional<Instant> read_at;   // when a leader last served a read
+  std::optional<Instant> wrote_at;  // and a write, which may be stuck while reads are not
   std::shared_ptr<CallerSession> session;
   bool opening = false;             // an operation that opens the session is on its way
   unsigned reopened = 0;            // sessions lost in a row without a write going through
@@ -79,9 +82,17 @@ struct CallerShard {
   Refuser refuser;                  // who said so
 };
 
+// Who waits for room on the way to one node.
+struct CallerQueue {
+  std::set<std::uint64_t> waiting;  // operations in phase kQueued, in their order
+  std::set<std::uint64_t> begun;    // or here, with a sequence: it holds up its session
+  Instant heard_at;                 // its last answer
+};
+
 enum class CallerPhase : std::uint8_t {
   kNeedsMap,
   kNeedsClaim,
+  kQueued,
   kNeedsSession,
   kSent,
   kPaused,
@@ -108,6 +119,7 @@ struct CallerOp {
 
   std::uint64_t attempt = 0;  // number of the latest one; only its answer steers what comes next
   NodeId target;              // of the latest attempt
+  NodeId queued_at;           // for which it has waited since
   NodeId silent;              // did not answer an attempt in time; hints to it are not followed
   unsigned unanswered = 0;    // attempts that may have been executed, as far as we know
   unsigned silences = 0;      // attempts that went unanswered
@@ -120,6 +132,10 @@ struct CallerOp {
   Refuser refuser;                // who said so
   bool located = false;           // operation.shard is a shard of the map
 
+  // Who is busy so shortly before the end will still be then.
+  bool NearsItsEnd(Instant now) const {
+    return deadline - now < std::min<Duration>(50ms, operation.timeout / 4);
+  }
   bool IsWatch() const { return operation.kind == OperationKind::kWatch && !opens_session; }
   bool IsWrite() const {
     return opens_session ||
@@ -166,6 +182,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   NodeId ChooseTarget(const CallerOp& op);
   std::vector<NodeId> Candidates(const CallerOp& op) const;
   void NoteAnswer(const CallerOp& op, NodeId target, const RpcResponse& response);
+  Instant AwaitsItsTurnUntil(const CallerOp& op);
   void ForgetLeader(const CallerOp& op, NodeId node);
   void NeedMap(CallerOp& op);
   void OnMap(std::shared_ptr<const ShardMap> map);
@@ -174,6 +191,13 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   // ---- idempotency keys of batches (caller_claims.cc) ----
   void Claim(CallerOp& op);
   void OnClaimed(std::uint64_t id, const OperationResult& result);
+
+  // ---- crowded nodes (caller_queues.cc) ----
+  bool Enqueue(CallerOp& op, NodeId node);  // false: there is room
+  void Dequeue(const CallerOp& op);
+  CallerOp* NextOf(const CallerQueue& queue);  // null: nobody waits
+  void PumpQueue(NodeId node, Errc answer);
+  void OnLongQueue(CallerOp& op);
 
   // ---- sessions (caller_sessions.cc) ----
   bool BindSession(CallerOp& op);  // false: it waits for one
@@ -195,6 +219,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   std::uint64_t op_bytes = 0;
   std::size_t watches = 0;  // of ops
   std::unordered_map<ShardId, CallerShard> shards;
+  std::unordered_map<NodeId, CallerQueue> queues;
 };
 
 }  // namespace decree

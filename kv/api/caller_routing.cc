@@ -68,6 +68,7 @@ NodeId Caller::Impl::ChooseTarget(const CallerOp& op) {
   const bool stale = !op.IsWrite() && op.operation.consistency == Consistency::kStale;
   const NodeId leader = shard == shards.end() ? NodeId{} : shard->second.leader;
   if (leader && !stale) return leader;
+  if (op.queued_at) return op.queued_at;
   const std::vector<NodeId> nodes = Candidates(op);
   if (nodes.empty()) return leader;
   const auto last = std::find(nodes.begin(), nodes.end(), op.target);
@@ -80,9 +81,20 @@ void Caller::Impl::NoteAnswer(const CallerOp& op, NodeId target, const RpcRespon
   const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
   // A node that forwarded the call is no leader: the one that held the shard is.
   if (served && !stale) {
-    shards[op.operation.shard].leader = response.served_by ? response.served_by : target;
+    CallerShard& shard = shards[op.operation.shard];
+    shard.leader = response.served_by ? response.served_by : target;
+    (op.IsWrite() ? shard.wrote_at : shard.read_at) = executor.Now();
   }
   if (map && response.map_version > map->version) fetcher->FetchInBackground();
+}
+
+// While its node leads and serves the like, that is busy, not gone. Others would only point to it,
+// and a second attempt would lengthen the queue in which the first one waits.
+Instant Caller::Impl::AwaitsItsTurnUntil(const CallerOp& op) {
+  const CallerShard& shard = shards[op.operation.shard];
+  const std::optional<Instant> served = op.IsWrite() ? shard.wrote_at : shard.read_at;
+  if (op.IsWatch() || shard.leader != op.target || !served) return executor.Now();
+  return *served + options.attempt_timeout;
 }
 
 void Caller::Impl::ForgetLeader(const CallerOp& op, NodeId node) {

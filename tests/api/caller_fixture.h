@@ -78,6 +78,8 @@ class ScriptedCourier : public Courier {
     Answer(opens && on_open ? on_open : on_call, call);
   }
 
+  bool IsCrowded(NodeId node) override { return crowded && crowded(node); }
+
   std::vector<SeenCall> CallsOf(CommandKind kind) const {
     std::vector<SeenCall> found;
     for (const SeenCall& call : calls) {
@@ -90,6 +92,7 @@ class ScriptedCourier : public Courier {
   Behaviour on_map;
   Behaviour on_open;  // null: as any call
   Behaviour on_call;
+  std::function<bool(NodeId)> crowded;
   Duration delay = 1ms;
   std::vector<SeenCall> calls;  // all but kGetMap
   std::vector<SeenCall> map_calls;

@@ -78,6 +78,33 @@ TEST(SendWindow, WhoDoesNotLeadSaysNothingOfIt) {
   EXPECT_TRUE(window.IsWorthIt(3ms));
 }
 
+TEST(SendWindow, FewLargeRequestsFillIt) {
+  SendWindow window;
+  const std::size_t places = SendWindow::PlacesOf(1 << 20);
+  std::size_t sent = 0;
+  for (; !window.full(); ++sent) window.Sent(places);
+  EXPECT_EQ(sent, 16u);
+  window.Ended({}, {}, Instant{} + 1s, Outcome::kRefused, places);
+  for (sent = 0; !window.full(); ++sent) window.Sent(SendWindow::PlacesOf(256));
+  EXPECT_EQ(sent, places);
+}
+
+TEST(SendWindow, WhoIsSentAtHisLastMomentDoesNotShrinkIt) {
+  SendWindow window;
+  Instant now{1'000'000'000};
+  KeepFull(window, now, 1, 10ms);
+  window.Sent();
+  window.Ended(now + 5ms, now, now + 5ms, Outcome::kSilence);
+  EXPECT_EQ(window.size(), SendWindow::kFirst);
+}
+
+TEST(SendWindow, GrowsQuicklyWhileAnswersAre) {
+  SendWindow window;
+  Instant now{1'000'000'000};
+  KeepFull(window, now, static_cast<int>(SendWindow::kFirst), 10ms);
+  EXPECT_EQ(window.size(), SendWindow::kFirst / 8 * 9);
+}
+
 TEST(SendWindow, KnowsWhenItIsTooLate) {
   SendWindow window;
   Instant now{1'000'000'000};

@@ -1,0 +1,83 @@
+// A Caller whose nodes have more to do than they can.
+#include <gtest/gtest.h>
+
+#include "tests/api/caller_fixture.h"
+
+namespace decree {
+namespace {
+
+class BusyLeaderTest : public CallerTest {
+ protected:
+  BusyLeaderTest() {
+    Do(PutOperation("k"));
+    courier_.on_call = [this](const SeenCall& call) -> std::optional<RpcResponse> {
+      if (call.request.body.find("waits") == std::string::npos) return Serves(call);
+      ++attempts_;
+      return std::nullopt;
+    };
+    Start(PutOperation("waits"));
+  }
+  void ServeForASecond(const Operation& operation) {
+    for (int i = 0; i < 10; ++i) {
+      Start(operation);
+      executor_.RunFor(100ms);
+    }
+  }
+  int attempts_ = 0;
+};
+
+TEST_F(BusyLeaderTest, AWriteIsNotRepeatedWhileOthersOfItsShardAreServed) {
+  ServeForASecond(PutOperation("k"));
+  EXPECT_EQ(attempts_, 1);
+  executor_.RunFor(600ms);
+  EXPECT_EQ(attempts_, 2) << "now the leader is silent";
+}
+
+TEST_F(BusyLeaderTest, ReadsSayNothingOfWrites) {
+  ServeForASecond(GetOperation("k"));
+  EXPECT_EQ(attempts_, 2);
+}
+
+TEST_F(CallerTest, WritesToACrowdedNodeWaitWithoutASequenceAndTheLateGiveWay) {
+  Do(PutOperation("0"));
+  courier_.delay = 450ms;
+  courier_.crowded = [this](NodeId) { return executor_.Now() < courier_.calls.back().at + 450ms; };
+  std::map<char, std::shared_ptr<std::optional<OperationResult>>> results;
+  for (char key = '1'; key <= '8'; ++key) {
+    results[key] = Start(PutOperation({key}));
+    executor_.RunFor(1ms);
+  }
+  executor_.RunFor(3s);
+  std::string sent;
+  for (const SeenCall& call : courier_.CallsOf(CommandKind::kPut)) {
+    sent += call.command().key;
+    EXPECT_EQ(call.command().session.acked_below, sent.size());
+  }
+  EXPECT_EQ(sent, "012387");
+  EXPECT_EQ(results['4']->value().code, Errc::kBusy) << "certainly not applied";
+}
+
+TEST_F(CallerTest, NobodyStaysInTheQueueOfANodeThatHangs) {
+  const NodeId hangs = Do(PutOperation("k")).node;
+  courier_.crowded = [hangs](NodeId node) { return node == hangs; };
+  const Instant elected = executor_.Now() + 650ms;
+  courier_.on_call = [&](const SeenCall& call) {
+    return call.at < elected ? Refuses(Errc::kNotLeader, hangs) : Serves(call);
+  };
+  const OperationResult result = Do(PutOperation("k"));
+  EXPECT_EQ(result.code, Errc::kOk);
+  EXPECT_NE(result.node, hangs);
+}
+
+TEST_F(CallerTest, WhoseTurnComesAtTheLastMomentIsNotSent) {
+  Do(PutOperation("k"));
+  courier_.delay = 480ms;
+  courier_.crowded = [this](NodeId) { return executor_.Now() < courier_.calls.back().at + 480ms; };
+  Start(PutOperation("k"));
+  Operation impatient = PutOperation("k");
+  impatient.timeout = 500ms;
+  EXPECT_EQ(Do(impatient).code, Errc::kBusy);
+}
+
+}  // namespace
+}  // namespace decree
