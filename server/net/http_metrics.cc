@@ -145,6 +145,8 @@ void Add(Text& text, const node::HostTimes& times) {
   text.Family("decree_requests_total", "counter", "Reads and writes that shards here were asked.");
   text.Sample("decree_requests_total{op=\"read\"}", std::to_string(times.reads_asked));
   text.Sample("decree_requests_total{op=\"write\"}", std::to_string(times.writes_asked));
+  text.Family("decree_elections_won_total", "counter", "By replicas here; hand-overs count, too.");
+  text.Sample("decree_elections_won_total", std::to_string(times.elections_won));
   text.DurationFamily("decree_commit_duration_seconds",
                       "From the proposal of a batch of writes until it is chosen.", times.commits);
   text.DurationFamily("decree_apply_duration_seconds",

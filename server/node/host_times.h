@@ -16,6 +16,7 @@ struct HostTimes {
   // All that arrived.
   std::uint64_t reads_asked = 0;
   std::uint64_t writes_asked = 0;
+  std::uint64_t elections_won = 0;
 
   void Merge(const HostTimes& others) {
     reads.Merge(others.reads);
@@ -24,6 +25,7 @@ struct HostTimes {
     applies.Merge(others.applies);
     reads_asked += others.reads_asked;
     writes_asked += others.writes_asked;
+    elections_won += others.elections_won;
   }
 };
 

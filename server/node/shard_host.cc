@@ -183,6 +183,7 @@ void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
 void ShardHost::OnLeadershipChange() {
   const bool leads = replica_->role() == consensus::Role::kLeader;
   if (leads && !led_) {
+    ++env_->times().elections_won;
     clock_.Lead(Now(), env_->executor().WallNow(), facts().time_ms);
     proposed_time_ms_ = 0;
   }

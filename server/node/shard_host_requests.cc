@@ -213,8 +213,10 @@ void ShardHost::ServeRead(Consistency consistency, std::function<RpcResponse()> 
   if (consistency == Consistency::kLinearizable || !replica_->config().epoch) {
     return QueueRead(std::move(serve), std::move(reply));
   }
+  const Instant arrived = Now();
   ApplyWaiting();  // as fresh as this replica can tell
   reply(closed_ ? Refusal() : serve());
+  env_->slow_log().NoteRead(key_.shard, {arrived, arrived, Now()});
 }
 
 void ShardHost::ReadSlot(RpcReply&& reply) {
@@ -251,8 +253,10 @@ void ShardHost::FinishReads(const std::vector<consensus::ReadReady>& ready) {
     if (open == open_reads_.end()) continue;
     std::vector<PendingRead> reads = std::move(open->second);
     open_reads_.erase(open);
-    if (!reads.empty()) env_->slow_log().NoteRead(key_.shard, reads.front().arrived, Now());
+    if (reads.empty()) continue;
+    const Instant decided = Now();
     for (PendingRead& read : reads) read.reply(round.ok && kv_ ? read.serve() : Refusal());
+    env_->slow_log().NoteRead(key_.shard, {reads.front().arrived, decided, Now(), !round.ok});
   }
 }
 

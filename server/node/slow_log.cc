@@ -53,10 +53,15 @@ void SlowLog::NoteFailed(ShardId shard, const WriteSteps& steps, Instant answere
        Text(took) + how_far + " while this node led");
 }
 
-void SlowLog::NoteRead(ShardId shard, Instant arrived, Instant answered) {
-  if (!IsTold(answered - arrived, answered, &next_)) return;
-  Tell("slow read: " + Name(shard) + ": " + Text(answered - arrived) +
-       " until a majority had confirmed its leader");
+void SlowLog::NoteRead(ShardId shard, const ReadSteps& steps) {
+  const Duration took = steps.answered - steps.arrived;
+  if (!IsTold(took, steps.answered, &next_)) return;
+  const std::string where = steps.refused
+                                ? "; no majority confirmed its leader"
+                                : ", of which " + Text(steps.decided - steps.arrived) +
+                                      " until its leader was confirmed, " +
+                                      Text(steps.answered - steps.decided) + " to read rows";
+  Tell("slow read: " + Name(shard) + ": " + Text(took) + where);
 }
 
 }  // namespace decree::node

@@ -20,6 +20,13 @@ struct WriteSteps {  // of a batch of writes
   Instant applied;
 };
 
+struct ReadSteps {  // of the reads that shared a round
+  Instant arrived;  // the first of them
+  Instant decided;  // whether this node leads
+  Instant answered;
+  bool refused = false;
+};
+
 class SlowLog {
  public:
   // `limit`: what takes longer is told; zero: nothing is.
@@ -28,8 +35,7 @@ class SlowLog {
   void Note(ShardId shard, const WriteSteps& steps);
   // Writes whose leader lost its office before they were chosen.
   void NoteFailed(ShardId shard, const WriteSteps& steps, Instant answered);
-  // A read that waited for a majority.
-  void NoteRead(ShardId shard, Instant arrived, Instant answered);
+  void NoteRead(ShardId shard, const ReadSteps& steps);
 
  private:
   bool IsTold(Duration took, Instant now, Instant* next);

@@ -31,6 +31,10 @@ RpcResponse Refuse(Errc code, std::string detail = {}) {
   return response;
 }
 
+RpcResponse Overloaded() {
+  return Refuse(Errc::kBusy, "more is asked of this node than it can do");
+}
+
 // Decodes a body and runs the handler, or refuses what does not decode.
 template <class Body, class Handler>
 void With(const RpcRequest& request, RpcReply& reply, Handler&& handler) {
@@ -143,6 +147,7 @@ Worker::Worker(NodeShared& node, Executor& executor)
     : node_(&node),
       executor_(&executor),
       slow_log_(node.config.slow_request, node.config.log),
+      gate_(node.config.consensus.election_min / 4),
       courier_(std::make_unique<NodeCourier>(*this)),
       caller_(std::make_unique<Caller>(executor, *courier_)) {}
 
@@ -213,6 +218,7 @@ void Worker::CloseReplica(ReplicaKey key) {
 
 void Worker::CloseAll() {
   closed_ = true;
+  gate_.TurnAllAway();
   snapshots_.Clear();
   backups_.Clear();
   for (auto& [key, host] : hosts_) host->Close();
@@ -387,7 +393,8 @@ void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
   executor_->Post([this, arrived = executor_->Now(), request = std::move(request),
                    reply = std::move(reply)]() mutable {
     const Method method = request.method;
-    const bool counts = method == Method::kWrite || method == Method::kRead;
+    const bool counts = method == Method::kWrite || method == Method::kRead ||
+                        method == Method::kReadMany || method == Method::kScan;
     std::uint64_t& asked = method == Method::kWrite ? times_.writes_asked : times_.reads_asked;
     const bool timed = counts && (++asked <= kAllTimed || asked % kSampled == 0);
     if (timed) Time(arrived, method, reply);
@@ -399,7 +406,8 @@ void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
 void Worker::Time(Instant arrived, Method method, RpcReply& reply) {
   reply = [this, arrived, method, inner = std::move(reply)](RpcResponse response) {
     Histogram& times = method == Method::kWrite ? times_.writes : times_.reads;
-    if (response.code == Errc::kOk) times.Record(executor_->Now() - arrived);
+    const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
+    if (served) times.Record(executor_->Now() - arrived);
     inner(std::move(response));
   };
 }
@@ -473,15 +481,48 @@ void Worker::Write(ShardHost& host, Duration patience, Command&& command, RpcRep
   const bool mine = host.replica().role() == consensus::Role::kLeader;  // else it says who leads
   const bool late = writes_under_way_ >= kFewWrites && last_write_took_ > patience / 2;
   if (mine && late && command.kind != CommandKind::kMark) {
-    return reply(Refuse(Errc::kBusy, "more is asked of this node than it can do"));
+    return reply(Overloaded());
   }
   ++writes_under_way_;
-  host.Write(std::move(command),
-             [this, began = executor_->Now(), reply = std::move(reply)](RpcResponse response) {
-               --writes_under_way_;
-               if (response.code == Errc::kOk) last_write_took_ = executor_->Now() - began;
-               reply(std::move(response));
-             });
+  RpcReply timed = [this, began = executor_->Now(),
+                    reply = std::move(reply)](RpcResponse response) {
+    --writes_under_way_;
+    if (response.code == Errc::kOk) last_write_took_ = executor_->Now() - began;
+    reply(std::move(response));
+  };
+  if (!mine || !gate_.Concerns(host.key().shard, SizeBound(command))) {
+    return host.Write(std::move(command), std::move(timed));
+  }
+  WriteInTurn(host.key().shard, patience, std::move(command), std::move(timed));
+}
+
+void Worker::WriteInTurn(ShardId shard, Duration patience, Command&& command, RpcReply&& reply) {
+  const std::size_t bytes = SizeBound(command);
+  auto turn = [this, shard, bytes, command = std::move(command),
+               reply = std::move(reply)](bool goes) mutable {
+    if (!goes) return reply(Overloaded());
+    RpcReply leave = [this, shard, bytes, entered = executor_->Now(),
+                      reply = std::move(reply)](RpcResponse response) {
+      LeaveTheGate(shard, bytes, entered);
+      reply(std::move(response));
+    };
+    const auto host = FindShard(shard);
+    if (!host) return leave(Refuse(Errc::kStaleMap, "the shard has left this node"));
+    host->Write(std::move(command), std::move(leave));
+  };
+  const Instant now = executor_->Now();
+  const Duration waits = std::clamp<Duration>(patience, 0s, std::chrono::hours(1)) / 4 * 3;
+  gate_.Enter(shard, bytes, now + waits, std::move(turn));
+  gate_.Admit(shard, now);
+}
+
+// The next ones come later: a host that is answering takes no write.
+void Worker::LeaveTheGate(ShardId shard, std::size_t bytes, Instant entered) {
+  gate_.Leave(shard, bytes, executor_->Now() - entered);
+  if (!gate_.HasWaiting(shard)) return;
+  executor_->Post([this, shard, life = std::weak_ptr(life_)] {
+    if (!life.expired()) gate_.Admit(shard, executor_->Now());
+  });
 }
 
 void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {

@@ -16,6 +16,7 @@
 #include "server/node/host_env.h"
 #include "server/node/shard_host.h"
 #include "server/node/snapshot_server.h"
+#include "server/node/write_gate.h"
 
 namespace decree::node {
 
@@ -77,6 +78,8 @@ class Worker : public HostEnv {
   void Handle(RpcRequest&& request, RpcReply&& reply);
   void Time(Instant arrived, Method method, RpcReply& reply);
   void Write(ShardHost& host, Duration patience, Command&& command, RpcReply&& reply);
+  void WriteInTurn(ShardId shard, Duration patience, Command&& command, RpcReply&& reply);
+  void LeaveTheGate(ShardId shard, std::size_t bytes, Instant entered);
   void HandleStatus(const RpcRequest& request, const RpcReply& reply);
   void FlushOutbox();
   void ArmTimer(Instant when);
@@ -98,6 +101,7 @@ class Worker : public HostEnv {
   std::size_t writes_under_way_ = 0;
   Duration last_write_took_{};  // until its answer
   SlowLog slow_log_;
+  WriteGate gate_;
   SnapshotServer snapshots_;
   std::unique_ptr<NodeCourier> courier_;
   std::unique_ptr<Caller> caller_;

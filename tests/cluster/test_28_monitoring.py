@@ -73,7 +73,7 @@ def test_metrics_keep_to_the_conventions(cluster):
                  "decree_commit_duration_seconds", "decree_apply_duration_seconds",
                  "decree_request_duration_seconds", "decree_peer_sent_bytes_total",
                  "decree_peer_round_trip_seconds", "decree_moves_total",
-                 "decree_move_duration_seconds",
+                 "decree_move_duration_seconds", "decree_elections_won_total",
                  "decree_tls_certificate_expiry_timestamp_seconds"):
         expect(any(sum(f[name][1].values()) > 0 for f in told()), f"{name} counts nothing")
     for families in told():

@@ -28,7 +28,7 @@ TEST_F(SlowLogTest, TellsHowFarWritesCameThatWereNeverChosen) {
   log_.NoteFailed(ShardId{3}, {}, At(20s));
   log_.NoteFailed(ShardId{3}, {7, At(10s), At(10'200ms)}, At(10'900ms));
   EXPECT_TRUE(lines_.empty()) << "there were none, or not for long";
-  log_.NoteRead(ShardId{3}, At(10s), At(12s));
+  log_.NoteRead(ShardId{3}, {At(10s), At(11s), At(12s)});
   lines_.clear();
   log_.NoteFailed(ShardId{3}, {7, At(10s), At(10'200ms)}, At(12s));
   log_.NoteFailed(kPlacementShard, {2, At(10s)}, At(14s));
@@ -43,18 +43,18 @@ TEST_F(SlowLogTest, TellsHowFarWritesCameThatWereNeverChosen) {
 }
 
 TEST_F(SlowLogTest, PausesBetweenLinesAndCountsWhatItLeavesOut) {
-  for (int i = 0; i < 5; ++i) log_.NoteRead(ShardId{1}, At(10s), At(15s));
+  for (int i = 0; i < 5; ++i) log_.NoteRead(ShardId{1}, {At(10s), At(11s), At(15s)});
   EXPECT_EQ(lines_.size(), 1u);
-  log_.NoteRead(ShardId{2}, At(10s), At(17s));
+  log_.NoteRead(ShardId{2}, {At(10s), At(11s), At(17s)});
   ASSERT_EQ(lines_.size(), 2u);
   EXPECT_EQ(lines_[1],
-            "slow read: shard 2: 7.00 s until a majority had confirmed its leader; 4 others "
-            "before it");
+            "slow read: shard 2: 7.00 s, of which 1.00 s until its leader was confirmed, 6.00 s to "
+            "read rows; 4 others before it");
 }
 
 TEST_F(SlowLogTest, ZeroTellsNothing) {
   SlowLog off(Duration{0}, [this](LogLevel, std::string_view line) { lines_.emplace_back(line); });
-  off.NoteRead(ShardId{1}, At(10s), At(99s));
+  off.NoteRead(ShardId{1}, {At(10s), At(11s), At(99s)});
   EXPECT_TRUE(lines_.empty());
 }
 
