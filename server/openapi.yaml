@@ -494,7 +494,7 @@ paths:
       operationId: getMoves
       summary: 'The moves, the last 10,000'
       parameters:
-        - {name: ended, in: query, description: 'of those that have ended only so many, the last', schema: {type: integer, minimum: 0}}
+        - {name: ended, in: query, description: 'of those that have ended only so many, the last to end', schema: {type: integer, minimum: 0}}
       responses:
         '200':
           description: The moves

@@ -5,6 +5,7 @@
 #include "client/cli/bench_machine.h"
 #include "client/cli/context.h"
 #include "client/cli/restorer.h"
+#include "client/node_calls.h"
 
 namespace decree::cli {
 namespace {
@@ -42,6 +43,7 @@ class Bundle {
     for (const json::value& node : List(nodes, "nodes")) {
       if (Field(node, "state") != "removed") AskNode(Field(node, "id"));
     }
+    if (nodes.is_null()) AskNodesOfTheMap();
     if (!missing_.empty()) Write("missing.txt", missing_);
     return written_ ? Status() : Error(Errc::kIo, "cannot write to " + folder_.string());
   }
@@ -54,6 +56,18 @@ class Bundle {
     return "decree " DECREE_VERSION "\nasked by way of " + context_.endpoints + "\nat " +
            std::to_string(WallMsNow()) + " ms since 1970\nfrom " +
            json::serialize(MachineJson(MeasureSync(folder_))) + '\n';
+  }
+
+  // Without a majority nobody lists the nodes, but each has the last map.
+  void AskNodesOfTheMap() {
+    const auto options = context_.ConnectOptions();
+    if (!options) return;
+    auto keys = client::LoadKeys(*options);
+    if (!keys) return;
+    client::NodeCalls calls(options->endpoints, std::move(*keys));
+    const auto map = calls.FetchMap(context_.timeout());
+    if (!map) return Miss("node-*", map.error());
+    for (const NodeAddress& node : (*map)->nodes) AskNode(ToString(node.node));
   }
 
   // What only the node itself knows. Another one carries the question to it, so that it need not be

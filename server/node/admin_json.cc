@@ -321,16 +321,18 @@ json::object MoveJson(const AdminView& view, const rebalance::MoveRecord& move) 
 }
 
 json::object MovesJson(const AdminView& view, std::size_t ended) {
-  const auto& all = view.state.moves();
-  std::vector<const rebalance::MoveRecord*> wanted;
-  for (auto it = all.rbegin(); it != all.rend(); ++it) {
-    const bool over = rebalance::IsFinal(it->second.stage);
-    if (over && ended == 0) continue;
-    ended -= over;
-    wanted.push_back(&it->second);
+  // A long move ends after many that began later.
+  std::vector<std::pair<WallMs, std::uint64_t>> ends;
+  for (const auto& [id, move] : view.state.moves()) {
+    if (rebalance::IsFinal(move.stage)) ends.emplace_back(move.finished_ms, id.value);
   }
+  std::sort(ends.rbegin(), ends.rend());
   json::array moves;
-  for (auto it = wanted.rbegin(); it != wanted.rend(); ++it) moves.push_back(MoveJson(view, **it));
+  for (const auto& [id, move] : view.state.moves()) {
+    const bool old = rebalance::IsFinal(move.stage) && ended < ends.size() &&
+                     std::pair(move.finished_ms, id.value) <= ends[ended];
+    if (!old) moves.push_back(MoveJson(view, move));
+  }
   return {{"moves", std::move(moves)}};
 }
 

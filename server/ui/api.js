@@ -20,7 +20,8 @@ async function ask(path, options) {
     cache: 'no-store', signal: AbortSignal.timeout(PATIENCE_MS), ...options,
     headers: {...options?.headers, ...shown}});
   if (response.ok || response.status === 304) return response;
-  if (response.status === 401) refuseToken(shown);
+  const blind = response.status === 403 && !options?.method;  // a token with a prefix
+  if (response.status === 401 || blind) refuseToken(shown);
   throw new Refusal(response.status, await response.json().catch(() => ({})));
 }
 

@@ -51,10 +51,9 @@ function showTrouble(facts) {
 
 const again = follow((facts) => {
   showTrouble(facts);
-  if (facts.trouble?.lost) return;
   for (const [showPanel, needs] of PANELS) {
     if (needs.every((name) => facts[name])) showPanel(facts);
   }
-  mark(find('#main'), 'aria-busy', null);
+  if (!facts.trouble?.lost) mark(find('#main'), 'aria-busy', null);
 });
 askForToken(again);

@@ -91,7 +91,8 @@ function update(row, move) {
 
 export function showMoves({moves}) {
   const active = moves.filter((move) => !isEnded(move));
-  const ended = moves.filter(isEnded).reverse().slice(0, MOST_ENDED);
+  const ended = moves.filter(isEnded).reverse().sort((a, b) => b.finished - a.finished)
+    .slice(0, MOST_ENDED);
   say(find('#moves-hint'), active.length ? `${active.length} under way` :
     ended.length ? 'nothing moves; these were the last' : 'nothing has moved yet');
   list(find('#moves ul'), [...active, ...ended], (move) => move.id, create, update);

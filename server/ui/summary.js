@@ -46,6 +46,12 @@ function update(row, figure) {
   mark(row.element, 'data-state', figure.state || null);
 }
 
+// What was true before a majority was lost is the most misleading thing to show.
+const unknown = ({name}) => (name === 'Quorum' ?
+  {name, value: 'In doubt', state: 'bad', note: 'the cluster cannot be asked'} :
+  {name, value: '–', note: 'not known now'});
+
 export function showSummary(facts) {
-  list(find('#summary dl'), figures(facts), (figure) => figure.name, create, update);
+  const shown = facts.trouble ? figures(facts).map(unknown) : figures(facts);
+  list(find('#summary dl'), shown, (figure) => figure.name, create, update);
 }

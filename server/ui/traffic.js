@@ -17,7 +17,7 @@ let endedBefore = null;
 
 // A short move may begin and end between two questions.
 function areMoving(moves) {
-  const last = Math.max(0, ...moves.filter(isEnded).map((move) => move.id));
+  const last = Math.max(0, ...moves.filter(isEnded).map((move) => move.finished));
   const unseen = endedBefore !== null && last > endedBefore;
   endedBefore = last;
   return unseen || moves.some((move) => !isEnded(move) && !isPaused(move));
@@ -54,8 +54,9 @@ const lineOf = (kind, valueOf, dashed = false) =>
 
 const orNone = (seconds) => (seconds === null || seconds === undefined ? '–' : duration(seconds));
 
-export function showTraffic({metrics, nodes, moves}) {
-  addPoint(metrics, nodes, areMoving(moves));
+export function showTraffic({metrics, nodes, moves, trouble}) {
+  if (!trouble) addPoint(metrics, nodes, areMoving(moves));
+  else if (points.length && !points.at(-1).hole) points.push({at: points.at(-1).at, hole: true});
   const now = points.at(-1);
   say(find('#traffic-hint'),
       `requests of all nodes; times of the shards that node ${metrics.node} leads`);
@@ -66,7 +67,7 @@ export function showTraffic({metrics, nodes, moves}) {
   drawChart(find('#throughput'), {
     ...common, title: 'Requests a second', logarithmic: false, format: rate,
     lines: [lineOf('all', (point) => point.rate)],
-    key: [{kind: 'all', text: `all ${rate(now?.rate ?? 0)}`}],
+    key: [{kind: 'all', text: `all ${trouble ? '–' : rate(now?.rate ?? 0)}`}],
   });
   drawChart(find('#latency'), {
     ...common, title: 'Time to answer: p50, and p99 dashed', logarithmic: true, format: duration,

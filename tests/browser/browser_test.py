@@ -200,6 +200,16 @@ def check_a_lost_node(dashboard, node):
     expect(not others, f"the browser complains: {others}")
 
 
+def check_a_lost_majority(dashboard, cluster):
+    """Nothing that was good before is still said to be."""
+    strip = "document.querySelector('#summary').innerText"
+    dashboard.wait("all is well", f"{strip}.includes('Held')")
+    for node in cluster.nodes[1:]:
+        node.kill()
+    dashboard.wait("it has noticed", f"{strip}.includes('In doubt') && !/all /.test({strip})")
+    dashboard.photograph("no-majority")
+
+
 def check_the_rows_of_the_matrix(dashboard):
     """Of many shards, some are enlarged at a time: by a click or by Enter, until Escape."""
     hint = "document.querySelector('#shards-hint').innerText"
@@ -225,11 +235,13 @@ def check_the_rows_of_the_matrix(dashboard):
 def check_the_token(dashboard, cluster):
     """A node that asks who one is: the page takes a token, and asks again for a wrong one."""
     tokens = cluster.path("tokens")
-    made = subprocess.run([cluster.program("decree"), "token", "new", "me", "--auth-file", tokens],
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=True, timeout=20)
+    made = [subprocess.run([cluster.program("decree"), "token", "new", *who, "--auth-file", tokens],
+                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=True,
+                           timeout=20).stdout.decode().strip()
+            for who in (["tenant", "--prefix", "a/"], ["me"])]
     guarded = cluster.new_node("--shards", "256", "--auth-file", tokens).start(PATIENCE_S)
     dashboard.page.call("Page.navigate", url=f"http://127.0.0.1:{guarded.http}/ui/")
-    for token in ("wrong", made.stdout.decode().strip()):
+    for token in ("wrong", *made):
         dashboard.wait("it asks for a token", "document.querySelector('#token')?.hidden === false")
         dashboard.page.value(f"document.querySelector('#token input').value = '{token}'")
         dashboard.page.click("#token button")
@@ -258,6 +270,7 @@ def run(cluster, photographs):
         check_traffic(dashboard, cluster)
         check_a_plan(dashboard, first)
         check_a_lost_node(dashboard, first)
+        check_a_lost_majority(dashboard, cluster)
         check_the_token(dashboard, cluster)
         check_the_rows_of_the_matrix(dashboard)
 

@@ -3,7 +3,7 @@ import json
 import os
 import subprocess
 
-from harness import expect
+from harness import expect, wait_until
 from load import kv
 
 SUMMARY = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "bench/summary.py")
@@ -201,6 +201,13 @@ def test_a_debug_bundle_has_all_but_keys_and_values(cluster):
     expect(text.count('# flag') >= 3 and text.count("ready = true") == 3, "its settings and state")
     expect('"shards_healthy"' in text, "the state of the cluster")
     expect("secret" not in text, "nothing of what people store")
+    for node in cluster.nodes[1:]:
+        node.kill()
+    wait_until("the majority is missed", lambda: cluster.nodes[0].call(
+        "GET", "/v1/admin/nodes?timeout=200ms").status != 200, 30)
+    done = cluster.cli("--timeout", "1s", "debug", "bundle", folder + "2", seconds=120)
+    expect(done.returncode == 0 and "node-1-log.txt" in os.listdir(folder + "2"),
+           f"who is left tells of itself: {done}")
 
 
 def test_status_pages_show_the_cluster(cluster):

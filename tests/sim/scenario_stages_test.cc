@@ -59,8 +59,8 @@ class MoveStageTest : public ScenarioTest,
     for (const consensus::Member& voter : VotersOf(kMoved.value)) {
       if (voter.node.value != leader) source_ = voter.node.value;
     }
-    const auto moves = cluster_->Admin(leader, "GET", "/v1/admin/moves?ended=1");
-    const auto last = boost::json::parse(moves->body).at("moves").at(0).at("id");
+    const auto moves = cluster_->Admin(leader, "GET", "/v1/admin/moves");
+    const auto last = boost::json::parse(moves->body).at("moves").as_array().back().at("id");
     move_ = "/v1/admin/moves/" + std::to_string(last.to_number<int>() + 1);
     leaders_ = {{kMoved, leader}, {kPlacementShard, AwaitLeader(kPlacementShard.value)}};
     cluster_->network().core_checker().on_step =
