@@ -15,6 +15,7 @@ import subprocess
 import sys
 import threading
 import time
+import zlib
 
 from harness import Cluster, Failure, expect, wait_until
 from judge import Clients
@@ -34,6 +35,8 @@ class Chaos:
         self.cluster, self.network, self.rng = cluster, network, rng
         self.survived = collections.Counter()
         self.resting = threading.Event()  # the operator, while the cluster gets well
+        self.struck = collections.Counter()  # by the stage that a move was last seen in
+        self.filling = {}  # key -> checksum
         self.clients = None
 
     # ---- the cluster ----
@@ -54,10 +57,15 @@ class Chaos:
     def fill(self):
         """Without rows a move is over before anything can break."""
         for number in range(SHARDS * SHARD_MIB * 8):
-            answer = self.cluster.nodes[number % NODES].call(
-                "PUT", kv(f"filling/{number}") + "?timeout=20s", self.rng.randbytes(128 << 10),
-                timeout=30)
+            key, value = kv(f"filling/{number}") + "?timeout=20s", self.rng.randbytes(128 << 10)
+            answer = self.cluster.nodes[number % NODES].call("PUT", key, value, timeout=30)
             expect(answer.status == 201, f"filling: {answer}")
+            self.filling[key] = zlib.crc32(value)
+
+    def expect_the_filling(self):
+        for key, checksum in self.filling.items():
+            answer = self.cluster.nodes[0].call("GET", key, timeout=30)
+            expect(zlib.crc32(answer.body) == checksum, f"{key} is lost: {answer.status}")
 
     def boot(self, node):
         others = [n for n in self.cluster.live() if n is not node]
@@ -132,6 +140,16 @@ class Chaos:
     def mute(self, node, seconds):
         self._cut([(node.number, n) for n in self._others(node)], seconds)
 
+    def one_way(self, node, seconds):
+        """It hears all and nobody hears it, or the other way round, and TCP notices nothing."""
+        way = self.rng.choice((1, -1))
+        for other in self.cluster.nodes:
+            source, target = (node, other)[::way]
+            if source is not target:
+                self.network.cut_calls(source.number, target.number, target.rpc)
+        time.sleep(seconds)
+        self.network.heal()
+
     def lose_a_link(self, node, seconds):
         self._cut([(node.number, self.rng.choice(self._others(node)))], seconds)
 
@@ -193,7 +211,7 @@ class Chaos:
         self._cut([(a, b) for a in others for b in others if a != b], seconds)
 
     FAULTS = (kill, kill_two, kill_all, restart, pause, cut_off, deaf, mute, lose_a_link, chain,
-              hub, slow_disk, wrong_clock, failing_disk, wipe, full_disk)
+              hub, one_way, slow_disk, wrong_clock, failing_disk, wipe, full_disk)
 
     # ---- the run ----
 
@@ -231,9 +249,22 @@ class Chaos:
                 operator.join()
         return time.monotonic() - began
 
+    def some_move(self):
+        answer = self.admin("GET", "moves?ended=0")
+        moves = answer.json()["moves"] if answer and answer.status == 200 else []
+        return moves[0] if moves else None
+
+    def aim(self):
+        """Waits for some moment of a move; every other time it is an end of it that breaks."""
+        time.sleep(self.rng.uniform(0, 2))
+        move = wait_until("a shard moves", self.some_move, HEALTHY_WITHIN, every=0.02)
+        self.struck[move["stage"]] += 1
+        ends = [n for n in self.cluster.nodes if n.id in (move["from"], move["to"])]
+        return self.rng.choice(ends if ends and self.rng.random() < 0.5 else self.cluster.nodes)
+
     def break_one(self, fault):
         name = fault.__name__
-        node = self.rng.choice(self.cluster.nodes)
+        node = self.aim()
         if name == "full_disk":
             node = self.cluster.nodes[-1]
         self.clients.breaks = f"{name} of node {node.number}"
@@ -241,6 +272,9 @@ class Chaos:
         fault(self, node, self.rng.uniform(0.3, 8))
         self.resting.set()
         self.cluster.wait_healthy(HEALTHY_WITHIN)
+        healthy = time.monotonic()
+        wait_until("every key is served", lambda: self.clients.all_served_since(healthy),
+                   HEALTHY_WITHIN)
         self.resting.clear()
         self.survived[name] += 1
 
@@ -251,6 +285,7 @@ def report(chaos, took):
     moves = chaos.moves()
     for name, count in sorted(chaos.survived.items()):
         print(f"  {name:14} {count:5}")
+    print("moves were struck in", ", ".join(f"{s} {n}" for s, n in chaos.struck.most_common()))
     print(f"{took / 60:.1f} minutes, {sum(chaos.survived.values())} faults survived, "
           f"{moves['done']} moves done and {moves['rolled_back']} rolled back, "
           f"{judge.operations} operations checked, "
@@ -280,6 +315,7 @@ def main():
         try:
             chaos.start()
             report(chaos, chaos.run(seconds, kinds))
+            chaos.expect_the_filling()
             cluster.expect_equal_replicas()
         except Failure as failure:
             print(f"FAILED: {failure}")

@@ -3,6 +3,7 @@
 Versions put the writes of a key in order. So a history is linearizable if that order agrees with
 real time: no operation shows or makes a version below one that had ended before it began.
 """
+import contextlib
 import http.client
 import random
 import threading
@@ -15,15 +16,25 @@ class Judge:
     def __init__(self):
         self.lock = threading.Lock()
         self.known = {}  # key -> the highest version of an operation that has ended
-        self.values = {}  # key -> {version: value}, of that version and above
+        self.values = {}  # key -> {version: value}, from the lowest floor on
+        self.floors = {}  # key -> those of the operations under way
         self.sent = {}  # key -> values whose version nobody knows yet
         self.complaints = []
         self.operations = 0
         self.unknown = 0
 
-    def floor(self, key):
+    @contextlib.contextmanager
+    def operation(self, key):
+        """Gives its floor: the version that was known as it began."""
         with self.lock:
-            return self.known.get(key, 0)
+            floor = self.known.get(key, 0)
+            self.floors.setdefault(key, []).append(floor)
+        yield floor
+        with self.lock:
+            self.floors[key].remove(floor)
+            lowest = min(self.floors[key], default=self.known.get(key, 0))
+            for old in [v for v in self.values.get(key, ()) if v < lowest]:
+                del self.values[key][old]
 
     def send(self, key, value):
         with self.lock:
@@ -31,6 +42,8 @@ class Judge:
 
     def refuse(self, key, value):
         with self.lock:
+            if value not in self.sent[key]:
+                self.complaints.append(f"{key}: {value} was refused, and somebody has read it")
             self.sent[key].discard(value)
 
     def see(self, key, floor, version, value, wrote):
@@ -43,15 +56,13 @@ class Judge:
             if versions.get(version, value) != value:
                 self.complaints.append(
                     f"{key}: version {version} is {value} and {versions[version]}")
-            if version not in versions and version > 0 and version >= self.known.get(key, 0):
-                if value not in self.sent.get(key, ()):
+            if version not in versions and version > 0 and version >= floor:
+                if value not in self.sent.setdefault(key, set()):
                     self.complaints.append(f"{key}: version {version}: {value} was never sent")
                 self.sent[key].discard(value)
                 versions[version] = value
             if version > self.known.get(key, 0):
                 self.known[key] = version
-                for old in [v for v in versions if v < version]:
-                    del versions[old]
 
 
 class Clients(Threads):
@@ -64,7 +75,6 @@ class Clients(Threads):
         self.addresses = addresses  # (host, port)
         self.keys = [f"chaos/{i}" for i in range(keys)]
         self.served = {}  # key -> when it was last
-        self.failed = set()  # keys that were asked for in vain since
         self.longest = (0.0, "")  # outage, and what was broken then
         self.breaks = ""  # told by whoever breaks things
 
@@ -83,31 +93,31 @@ class Clients(Threads):
                 return
             self._note(key, answered)
 
+    def all_served_since(self, moment):
+        return all(self.served.get(key, 0) > moment for key in self.keys)
+
     def _note(self, key, answered):
         now = time.monotonic()
         if not answered:
-            self.failed.add(key)
             time.sleep(0.02)
             return
-        if key in self.failed:
-            self.failed.discard(key)
-            self.longest = max(self.longest, (now - self.served.get(key, now), self.breaks))
+        self.longest = max(self.longest, (now - self.served.get(key, now), self.breaks))
         self.served[key] = now
 
     def _ask(self, connections, at, key, value):
         """Writes the value, or reads. True: it was done."""
-        floor = self.judge.floor(key)
-        if value:
-            self.judge.send(key, value)
-        status, version, body = _call(connections, at, "PUT" if value else "GET", key, value)
-        if status in (200, 201):
-            self.judge.see(key, floor, version, value or body, bool(value))
-        elif status == 404:
-            self.judge.see(key, floor, 0, None, False)
-        elif value and status in (None, 504):
-            self.judge.unknown += 1
-        elif value:
-            self.judge.refuse(key, value)
+        with self.judge.operation(key) as floor:
+            if value:
+                self.judge.send(key, value)
+            status, version, body = _call(connections, at, "PUT" if value else "GET", key, value)
+            if status in (200, 201):
+                self.judge.see(key, floor, version, value or body, bool(value))
+            elif status == 404:
+                self.judge.see(key, floor, 0, None, False)
+            elif value and status in (None, 504):
+                self.judge.unknown += 1
+            elif value:
+                self.judge.refuse(key, value)
         return status in (200, 201, 404)
 
 

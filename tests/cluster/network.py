@@ -34,6 +34,7 @@ class Network:
         self.name = f"decree-{os.getpid()}"
         self.hosts = [*hosts, 250]
         self.cuts = set()
+        self.rules = []
 
     def __enter__(self):
         self.home = open("/proc/self/ns/net", "rb")
@@ -80,10 +81,22 @@ class Network:
         _enter(self._path(host))
 
     def cut(self, source, target):
-        """What `source` sends to `target` is lost; the other direction works."""
+        """What `source` sends to `target` is lost, its acknowledgements too: so the other
+        direction works until TCP misses them."""
         _run("-n", self._space(source), "neigh", "replace", self.address(target),
              "lladdr", _NOBODY, "dev", "eth0", "nud", "permanent")
         self.cuts.add((source, target))
+
+    def cut_calls(self, source, target, port):
+        """Only what `source` sends to this port is lost. Each node sends its messages on
+        connections that it has dialled: so those of `target` go on to arrive, for good."""
+        space, nowhere = self._space(source), self.address(254)
+        _run("-n", space, "neigh", "replace", nowhere, "lladdr", _NOBODY, "dev", "eth0",
+             "nud", "permanent")
+        _run("-n", space, "route", "replace", "default", "via", nowhere, "table", "7")
+        rule = ("to", self.address(target), "dport", str(port), "table", "7")
+        _run("-n", space, "rule", "add", *rule)
+        self.rules.append((space, rule))
 
     def separate(self, one, other):
         """Two nodes that are called as their hosts."""
@@ -95,5 +108,8 @@ class Network:
         self.cuts.discard((source, target))
 
     def heal(self):
+        while self.rules:
+            space, rule = self.rules.pop()
+            _run("-n", space, "rule", "del", *rule)
         for source, target in list(self.cuts):
             self.mend(source, target)

@@ -167,12 +167,14 @@ def test_scenario_27_wrong_clocks_give_no_stale_read(cluster):
         wait_until("the slow one leads", lambda: takes_over(cluster, nodes[0]), 30)
         rates = {node: -drift // 2 if node is nodes[0] else drift // 2 for node in nodes}
         put(nodes[1], "k", "old")
+        expect(nodes[1].call("PUT", "/v1/kv/brief?ttl=30m", b"v").status == 201, "a time to live")
         for jump in (3600, -3600, 0):
             for node, rate in rates.items():
                 set_faults(node, wall_offset_s=jump, boot_rate_ppm=rate)
             for node in nodes:
                 put(node, "k", "old")
                 expect(leader_of(cluster, node)[0] is nodes[0], f"a jump of {jump} s deposed it")
+                expect(node.call("GET", "/v1/kv/brief").status == 200, f"{jump} s ended a key")
         reader = Reader(nodes[0], "k")
         wait_until("the holder reads", lambda: len(reader.reads) > 10, 10)
         for other in nodes[1:]:
