@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Ten times the requests that three nodes can use, for a minute; then thousands of idle and slow
-connections beside an ordinary load: bench/overload.py [--build build] [--seconds 60]
+"""Ten times the requests that three nodes can use, for a minute and in four ways; then thousands of
+idle and slow connections beside an ordinary load: bench/overload.py [--build build] [--seconds 60]
 [--idle 5000,10000] [--json FILE]"""
 import argparse
 import json
@@ -12,15 +12,12 @@ import time
 
 import calm
 import crowd
-import peer_systems
+import peer_loads
 from harness import Cluster, Failure, die_with_parent, wait_until
 from load import Threads
 
-_IN_FLIGHT = (64, 256, 1000, 4000)  # one of them gives the peak
-_LOADS = 5  # processes of the overload: ten times the most of those...
-_EACH = 8000  # ...in flight
-_PATIENCE_S = 0.5  # after which a request of the overload is given up, and the next one begins
-_PARTS = 4  # of the overload, each measured by itself
+_TIMES = 10
+_LOADS = 5  # processes of a native overload
 _WARM_UP_S = 2
 _MOST_MIB = 1024  # caches and buffers of rows are 384 of them
 _ORDINARY = 64  # in flight, beside idle and slow connections
@@ -51,13 +48,13 @@ class _Halves(Cluster):
 class _Bench:
     """`decree bench put` against the cluster."""
 
-    def __init__(self, cluster, in_flight, seconds, *flags):
+    def __init__(self, cluster, seconds, *how, timeout="5s"):
         self._name = cluster.path(f"bench{time.monotonic_ns()}")
         endpoints = ",".join(f"127.0.0.1:{node.rpc}" for node in cluster.nodes)
         with open(self._name + ".out", "wb") as out:
             self.process = subprocess.Popen(
-                [cluster.program("decree"), "--endpoints", endpoints, *flags, "bench", "put",
-                 "--in-flight", ",".join(map(str, in_flight)), "--keys", "1000",
+                [cluster.program("decree"), "--endpoints", endpoints, "--timeout", timeout,
+                 "bench", "put", *map(str, how), "--keys", "1000",
                  "--seconds", str(seconds), "--warm-up", str(_WARM_UP_S),
                  "--json", self._name + ".json"],
                 stdin=subprocess.DEVNULL, stdout=out, stderr=out, preexec_fn=self._begin)
@@ -76,7 +73,7 @@ class _Bench:
         self.process.wait()
         try:
             with open(self._name + ".json", encoding="utf-8") as file:
-                return [{"in_flight": one["in_flight"], **one["runs"][0], **one["runs"][0]["all"]}
+                return [{**one["runs"][0], **one["runs"][0]["all"]}
                         for one in json.load(file)["results"]]
         except FileNotFoundError:
             raise Failure(f"decree bench: {self.out()}") from None
@@ -95,63 +92,89 @@ class _Memory(Threads):
             self.seen.append(max(map(calm.resident_mib, self._pids)))
 
 
-def _peak(cluster, seconds):
-    """The most that any number in flight gives."""
-    results = _Bench(cluster, _IN_FLIGHT, seconds).results()
-    return max(results, key=lambda one: one["ops_per_s"])
+class _Native:
+    """Ten times as many in flight as the most that the peak is sought with. Who has no answer
+    within his patience asks for the next thing at once."""
+    levels, value_bytes = (256, 1000, 4000), 256
+
+    def __init__(self, patience):
+        self.name = f"{_TIMES * self.levels[-1]:,} in flight, patience {patience}"
+        self._patience = patience
+
+    def measure(self, cluster, seconds, level):
+        return _Bench(cluster, seconds, "--in-flight", level, "--value-bytes",
+                      self.value_bytes).results()[0]["ops_per_s"]
+
+    def _each(self, _):
+        return "--in-flight", _TIMES * self.levels[-1] // _LOADS
+
+    def overload(self, cluster, seconds, peak):
+        """Requests a second: asked, served in time, of unknown outcome."""
+        benches = [_Bench(cluster, seconds, *self._each(peak), "--value-bytes", self.value_bytes,
+                          timeout=self._patience) for _ in range(_LOADS)]
+        wait_until("all have begun", lambda: all(", run 1" in one.out() for one in benches), 60)
+        begun = time.monotonic()
+        told = [bench.results()[0] for bench in benches]
+        lasted = max(seconds, time.monotonic() - begun - _WARM_UP_S)  # an open loop may lag
+        asked, served, unknown = (sum(one[name] for one in told)
+                                  for name in ("count", "ops_per_s", "unknown"))
+        return {"asked": asked / lasted, "served": served, "unknown": unknown / lasted}
 
 
-def _add_up(benches):
-    """What all of them together had in each part."""
-    parts = zip(*[bench.results()[1:] for bench in benches])
-    return [{name: sum(one[name] for one in part)
-             for name in ("ops_per_s", "count", "failed", "unknown", "retries")} for part in parts]
+class _Rate(_Native):
+    """Ten times the rate of the peak, whatever comes back. Of large values: half of a machine does
+    not ask for small ones ten times as fast as the other half serves them."""
+    levels, value_bytes = (64, 256), 16 << 10
+
+    def __init__(self, patience):
+        super().__init__(patience)
+        self.name = f"ten times the rate, 16 KiB, patience {patience}"
+
+    def _each(self, peak):
+        return "--rate", _TIMES * peak / _LOADS
 
 
-class _Busy:
-    """How many cores the processes of nodes and load have used since then."""
+class _Http:
+    levels = (256, 640)
+    name = f"HTTP, {_TIMES * levels[-1]:,} connections"
 
-    def __init__(self, cluster, benches):
-        self._of = {"nodes": [node.process.pid for node in cluster.nodes],
-                    "load": [bench.process.pid for bench in benches]}
-        self._begun, self._before = time.monotonic(), self._spent()
+    @staticmethod
+    def _run(cluster, seconds, connections):
+        lines = [("PUT", f"/v1/kv/k{number}", "x" * 256) for number in range(1000)]
+        places = [peer_loads.Requests(node.http, cluster.path(f"wrk{node.number}"), lines)
+                  for node in cluster.nodes]
+        told = peer_loads.wrk(places, connections, seconds)
+        asked, failed = told["ops"] / told["seconds"], told["failed"] / told["seconds"]
+        return {"asked": asked, "served": asked - failed, "unknown": failed}  # wrk tells no more
 
-    def _spent(self):
-        return {name: peer_systems.cpu_us(pids) / 1e6 for name, pids in self._of.items()}
+    def measure(self, cluster, seconds, level):
+        return self._run(cluster, seconds, level)["served"]
 
-    def cores(self):
-        lasted = time.monotonic() - self._begun
-        return {name: (now - self._before[name]) / lasted for name, now in self._spent().items()}
+    def overload(self, cluster, seconds, _):
+        return self._run(cluster, seconds, _TIMES * self.levels[-1])
 
 
-def overload(cluster, seconds):
-    """Each load asks one at a time at first: by then all have written the records that they use."""
+def overload(cluster, way, seconds):
+    way.measure(cluster, seconds / 6, way.levels[-1])  # a node's first memory and files come slowly
+    before, level = max((way.measure(cluster, seconds / 12, level), level) for level in way.levels)
     ports = [node.http for node in cluster.nodes]
     with crowd.Visitor(ports) as visitor, _Memory(cluster) as memory:
         wait_until("some visits", lambda: len(visitor.visits) > _VISITS_BEFORE, 60)
-        usual_s = visitor.usual_s()
-        benches = [_Bench(cluster, [1] + [_EACH] * _PARTS, seconds / _PARTS, "--timeout",
-                          f"{_PATIENCE_S * 1e3:.0f}ms") for _ in range(_LOADS)]
-
-        def parts_begun():
-            return min(bench.out().count(f"{_EACH} in flight") for bench in benches)
-        wait_until("the overload begins", parts_begun, seconds + 60)
-        begun, memory_before, busy = time.monotonic(), len(memory.seen), _Busy(cluster, benches)
-        wait_until("its last part begins", lambda: parts_begun() == _PARTS, 2 * seconds + 60)
-        end, cores = time.monotonic() + _WARM_UP_S + seconds / _PARTS, busy.cores()
-        parts = _add_up(benches)
+        usual_s, begun = visitor.usual_s(), time.monotonic()
+        told = way.overload(cluster, seconds, before)
+        end = time.monotonic()
         served = wait_until("visitors are served as before",
                             lambda: visitor.served_within(2 * usual_s, end), 120)
-    return {"parts": parts, "cores": cores, "recovered_after_s": served - end,
-            "usual_visit_ms": usual_s * 1e3, "visits": visitor.statuses(begun, end),
-            "resident_mib": memory.seen[memory_before:]}
+    return {"way": way.name, **told, "before": before, "recovered_after_s": served - end,
+            "after": way.measure(cluster, seconds / 12, level), "resident_mib": memory.seen,
+            "visits": visitor.statuses(begun, end)}
 
 
 def _ordinary(cluster, seconds):
     """An ordinary load and visitors beside it."""
     with crowd.Visitor([node.http for node in cluster.nodes]) as visitor:
         try:
-            told = _Bench(cluster, [_ORDINARY], seconds).results()[0]
+            told = _Bench(cluster, seconds, "--in-flight", _ORDINARY).results()[0]
         except Failure as error:  # it was not let in
             print(error, file=sys.stderr)
             told = {"ops_per_s": 0, "p99_ms": 0}
@@ -182,31 +205,28 @@ def beside(cluster, seconds, idle):
         before = after
 
 
-def rows(peak, over, after):
+def rows(over):
     """(figure, measured, wanted); wanted is (">=" or "<=", number), or None."""
-    good = [part["ops_per_s"] / peak["ops_per_s"] for part in over["parts"]]
-    asked, failed, unknown = (sum(part[name] for part in over["parts"])
-                              for name in ("count", "failed", "unknown"))
-    memory = over["resident_mib"]
-    yield f"peak, puts/s, {peak['in_flight']:,} in flight", peak["ops_per_s"], None
-    yield "overload: puts/s in time, of the peak", sum(good) / len(good), (">=", 0.8)
-    yield "the same, the worst quarter", min(good), None
-    yield "requests that failed", failed / asked, None
-    yield "those of unknown outcome", unknown / asked, None
-    yield "cores that the nodes used", over["cores"]["nodes"], None
-    yield "cores that the load used", over["cores"]["load"], None
-    yield "resident, MiB, the largest node", max(memory), ("<=", _MOST_MIB)
-    yield "the same, as it begins", memory[0], None
-    yield "after it: s until visitors are served as before", over["recovered_after_s"], ("<=", 1)
-    yield "after it: puts/s, of the peak", after["ops_per_s"] / peak["ops_per_s"], (">=", 0.9)
+    peak, memory = (over["before"] + over["after"]) / 2, over["resident_mib"]
+    yield "peak before, puts/s", over["before"], None
+    yield "peak after", over["after"], None
+    yield "asked, of their mean", over["asked"] / peak, None
+    yield "served in time, of their mean", over["served"] / peak, (">=", 0.8)
+    yield "unknown outcomes, % of those asked", 100 * over["unknown"] / over["asked"], None
+    yield "visitors served, %", 100 * over["visits"].get("served", 0) / sum(
+        over["visits"].values()), None
+    yield "resident MiB of the largest node, as it begins", memory[0], None
+    yield "the same, at most", max(memory), ("<=", _MOST_MIB)
+    yield "s until visitors are served as before", over["recovered_after_s"], ("<=", 1)
 
 
-def _show(table, over, crowds):
-    print("| figure | measured | wanted | met |\n| --- | --: | --: | --- |")
-    for figure, value, wanted in table:
-        told = f"{value:,.0f}" if value >= 100 else f"{value:.2f}"
-        print(f"| {figure} | {told} | {' '.join(map(str, wanted or ()))} | {_met(value, wanted)} |")
-    print("\nVisitors during the overload:", over["visits"])
+def _show(overloads, crowds):
+    print("| |", " | ".join(over["way"] for over in overloads), "| wanted |")
+    print("| --- |" + " --: |" * (len(overloads) + 1))
+    for row in zip(*map(rows, overloads)):
+        figure, _, wanted = row[0]
+        cells = " | ".join(_cell(value, wanted) for _, value, _ in row)
+        print(f"| {figure} | {cells} | {' '.join(map(str, wanted or ()))} |")
     print("\n| beside an ordinary load | held | its puts/s, of those without | its p99, of that "
           "without | visitors turned away | no effect |\n| --- | --: | --: | --: | --: | --- |")
     for one in crowds:
@@ -217,11 +237,11 @@ def _show(table, over, crowds):
               f"| {'yes' if one['met'] else '**no**'} |")
 
 
-def _met(value, wanted):
-    if not wanted:
-        return ""
-    sign, bound = wanted
-    return "yes" if (value >= bound if sign == ">=" else value <= bound) else "**no**"
+def _cell(value, wanted):
+    """What is missed is bold."""
+    told = f"{value:,.0f}" if value >= 100 else f"{value:.2f}"
+    missed = wanted and (value < wanted[1] if wanted[0] == ">=" else value > wanted[1])
+    return f"**{told}**" if missed else told
 
 
 def main():
@@ -235,17 +255,14 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     with _Halves(os.path.abspath(options.build)) as cluster:
         cluster.of(3, shards=64)
-        each = options.seconds / 12
-        peak = _peak(cluster, each)
-        over = overload(cluster, options.seconds)
-        after = _Bench(cluster, [peak["in_flight"]], each).results()[0]
-        crowds = list(beside(cluster, each, map(int, options.idle.split(","))))
-    table = list(rows(peak, over, after))
-    _show(table, over, crowds)
+        overloads = [overload(cluster, way, options.seconds)
+                     for way in (_Native("5s"), _Native("500ms"), _Http(), _Rate("1s"))]
+        crowds = list(beside(cluster, options.seconds / 12, map(int, options.idle.split(","))))
+    _show(overloads, crowds)
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:
-            json.dump({"benchmark": "overload", "open_files": most, "peak": peak, "overload": over,
-                       "after": after, "crowds": crowds, "rows": table}, file)
+            json.dump({"benchmark": "overload", "open_files": most, "overloads": overloads,
+                       "crowds": crowds}, file)
 
 
 if __name__ == "__main__":

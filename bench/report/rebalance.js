@@ -78,11 +78,13 @@ function diskLoad(report, figure, title, format) {
     label: PHASES[phase].replace(/^a node /, '').replace(/ by hand$/, ''),
     mean: sum(disks.map((disk) => disk[figure])) / disks.filter(({state}) => state === 'up').length,
     bars: disks.map((disk) => ({
-      name: disk.node, value: disk[figure], out: disk.state !== 'up',
-      text: `node ${disk.node}, ${disk.state}: ${format(disk[figure])}, ${disk.replicas} replicas`,
+      name: disk.disk ? `${disk.node}.${disk.disk}` : disk.node,
+      value: disk[figure], out: disk.state !== 'up',
+      text: `node ${disk.node}, disk ${disk.disk ?? 0}, ${disk.state}: `
+        + `${format(disk[figure])}, ${disk.replicas} replicas`,
     })),
   }));
-  return plot(title, 'For each node’s disk as a phase ended; the line is the mean.',
+  return plot(title, 'For each disk as a phase ended; the line is the mean.',
               (width) => barGroups(groups, width, title));
 }
 
@@ -108,11 +110,13 @@ function peerPage(report) {
 function rebalancePage(report) {
   if (report.system) return peerPage(report);
   document.title = 'Decree: a live rebalance';
+  const joined = plural(report.nodes_joined_s.length, 'node');
+  const where = report.settings.running ? 'a cluster that was running' :
+    `all on one machine; ${joined} joined, and one was drained`;
   return [
     make('h1', {}, headline(report)),
     make('p', {class: 'lead'},
-         `${report.settings.nodes} nodes with ${report.settings.shards} shards, all on one `
-         + `machine; ${plural(report.nodes_joined_s.length, 'node')} joined, and one was drained. `
+         `${report.settings.nodes} nodes with ${report.settings.shards} shards, ${where}. `
          + 'Half of the operations are reads, half are writes.'),
     verdicts(report),
     section('Second by second', courseOf(report)),

@@ -190,6 +190,7 @@ json::object RebalanceBench::Report() const {
                       {"version", DECREE_VERSION},
                       {"machine", MachineJson(figures_.sync_us)},
                       {"settings", json::object{{"nodes", args_.nodes},
+                                                {"running", args_.running.has_value()},
                                                 {"grow", args_.grow},
                                                 {"shards", args_.shards},
                                                 {"keys", args_.keys},

@@ -9,6 +9,7 @@ namespace decree::cli {
 namespace {
 
 constexpr std::size_t kFillWindow = 256;
+constexpr std::chrono::seconds kFillPatience{30};  // --timeout is of what is measured
 constexpr std::size_t kDifferentValues = 4096;
 
 std::string MakeNoise(std::size_t bytes) {
@@ -39,7 +40,7 @@ std::string_view RequestLoad::ValueOf(std::uint64_t number) const {
 Status RequestLoad::Fill() {
   return ForEach(records_.loaded(), kFillWindow,
                  [this](std::uint64_t record, std::function<void(Status)> done) {
-                   db_.AsyncPut(RecordKey(record), ValueOf(record),
+                   db_.AsyncPut(RecordKey(record), ValueOf(record), {.timeout = kFillPatience},
                                 [done = std::move(done)](const Result<Version>& version) {
                                   done(OutcomeOf(version));
                                 });
@@ -104,7 +105,7 @@ void RequestLoad::Count(const WorkloadRequest& request, Clock::time_point due,
       ++figures_.completed;
       if (writes) figures_.put_bytes += RecordKey(request.record).size() + value_bytes_;
     }
-    if (!outcome) {
+    if (!outcome && complaints_.size() < kKeptComplaints) {
       KeepFirst(complaints_, std::string(workload_->mix().name) + ": " + NameOf(request.kind) +
                                  ": " + outcome.error().ToString());
     }

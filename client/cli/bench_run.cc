@@ -79,7 +79,9 @@ Status BenchRun::Enter(const std::string& phase) {
 Status BenchRun::NoteDisks() {
   const auto nodes = GetJson(*db_, "/v1/admin/nodes");
   if (!nodes) return nodes.error();
-  figures_.disks.push_back({{"phase", phase_}, {"disks", DisksJson(*nodes)}});
+  const auto shards = GetJson(*db_, "/v1/admin/shards");
+  if (!shards) return shards.error();
+  figures_.disks.push_back({{"phase", phase_}, {"disks", DisksJson(*nodes, *shards)}});
   return {};
 }
 
@@ -94,7 +96,9 @@ Status BenchRun::StartCluster() {
   auto db = ConnectCounting(options, counts_);
   if (!db) return db.error();
   db_.emplace(std::move(*db));
-  return args_.running ? Status() : AwaitLeaders(*db_, kBenchPatience);
+  if (!args_.running) return AwaitLeaders(*db_, kBenchPatience);
+  const auto move = FindMove(0);  // before anything is written to it
+  return move ? Status() : Status(move.error());
 }
 
 Status BenchRun::StartNodes(ClientOptions& options) {

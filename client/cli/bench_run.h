@@ -133,6 +133,7 @@ class BenchRun {
 
   // bench_run_moves.cc
   Status MoveShards();
+  Result<json::object> FindMove(std::uint32_t number);
   Status MoveOne(std::uint32_t number);
   Status EvenOut();
   Status AddNodes();

@@ -29,6 +29,24 @@ std::optional<json::object> SomeMove(const json::value& shard, const json::value
   return std::nullopt;
 }
 
+// Where every node holds it: to another disk of one of them.
+std::optional<json::object> MoveWithinANode(const json::value& shard, const json::value& nodes) {
+  for (const json::value& node : List(nodes, "nodes")) {
+    for (const json::value& replica : List(shard, "replicas")) {
+      if (At(replica, "node") != At(node, "id") || Field(node, "state") != "up") continue;
+      for (const json::value& disk : List(node, "disks")) {
+        if (At(disk, "id") == At(replica, "disk") || Field(disk, "state") != "ok") continue;
+        return json::object{{"shard", At(shard, "id")},
+                            {"from", At(node, "id")},
+                            {"to", At(node, "id")},
+                            {"from_disk", At(replica, "disk")},
+                            {"to_disk", At(disk, "id")}};
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 void NoteDone(const json::value& move, MoveFigures& figures) {
   const double bytes = Number(move, "bytes_total");
   ++figures.done;
@@ -70,17 +88,20 @@ Status BenchRun::MoveShards() {
   return NoteMoves(figures_.moves);
 }
 
-Status BenchRun::MoveOne(std::uint32_t number) {
+Result<json::object> BenchRun::FindMove(std::uint32_t number) {
   const auto shard = GetJson(*db_, "/v1/admin/shards/" + std::to_string(number % args_.shards));
   if (!shard) return shard.error();
   const auto nodes = GetJson(*db_, "/v1/admin/nodes");
   if (!nodes) return nodes.error();
-  const auto move = SomeMove(*shard, *nodes, number);
-  if (!move) {
-    return Error(Errc::kImpossible, args_.running
-                                        ? "every node holds every shard: nothing can move"
-                                        : "every node holds every shard: --grow 1 or more");
-  }
+  if (auto move = SomeMove(*shard, *nodes, number)) return std::move(*move);
+  if (auto move = MoveWithinANode(*shard, *nodes)) return std::move(*move);
+  const std::string remedy = args_.running ? "add a node or a disk" : "--grow 1 or more";
+  return Error(Errc::kImpossible, "every node holds every shard: " + remedy);
+}
+
+Status BenchRun::MoveOne(std::uint32_t number) {
+  const auto move = FindMove(number);
+  if (!move) return move.error();
   const auto reply = db_->Admin("POST", "/v1/admin/moves", json::serialize(*move));
   if (!reply) return reply.error();
   if (reply->status != 202) return Error(Errc::kConflict, "a move was refused: " + reply->body);

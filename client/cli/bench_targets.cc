@@ -60,21 +60,24 @@ std::vector<Target> RebalanceTargets(const json::object& report) {
   auto pause = Find(report, {"moves", "switch_pause_median_ms"});
   if (waited && *waited > 0) pause = Find(report, {"moves", "switch_pause_waited_median_ms"});
   if (!done || *done == 0) pause.reset();
-  return {
+  std::vector<Target> targets{
       Compare("throughput while shards move" + of, Find(report, {base, "moves", "throughput"}),
               Bound::kAtLeast, 0.97),
       Compare("p99 while shards move" + of, Find(report, {base, "moves", "p99"}), Bound::kAtMost,
               1.3),
       Compare("failed requests, unknown outcomes too", FailedRequests(report), Bound::kAtMost, 0),
-      Compare("median pause of a switch, ms", pause, Bound::kAtMost, 20),
-      Compare("replicas from the mean after filling",
-              Find(report, {"filling", "furthest_from_mean"}), Bound::kAtMost, 1),
-      Compare("bytes moved to fill, of the least", Find(report, {"filling", "bytes_of_least"}),
-              Bound::kAtMost, 1.1),
-      Compare("operations that break the order", Find(report, {"history", "violations"}),
-              Bound::kAtMost, 0),
-      Compare("shards with unequal replicas", Find(report, {"digests", "unequal"}), Bound::kAtMost,
-              0)};
+      Compare("median pause of a switch, ms", pause, Bound::kAtMost, 20)};
+  if (Find(report, {"settings", "grow"}) != 0.0) {  // else no node was to be filled
+    targets.push_back(Compare("replicas from the mean after filling",
+                              Find(report, {"filling", "furthest_from_mean"}), Bound::kAtMost, 1));
+    targets.push_back(Compare("bytes moved to fill, of the least",
+                              Find(report, {"filling", "bytes_of_least"}), Bound::kAtMost, 1.1));
+  }
+  targets.push_back(Compare("operations that break the order",
+                            Find(report, {"history", "violations"}), Bound::kAtMost, 0));
+  targets.push_back(Compare("shards with unequal replicas", Find(report, {"digests", "unequal"}),
+                            Bound::kAtMost, 0));
+  return targets;
 }
 
 std::vector<Target> MoveTargets(const json::object& report) {

@@ -10,6 +10,25 @@ namespace {
 // Microseconds are enough, and there are thousands of figures.
 double ShortMs(std::int64_t ns) { return std::round(Ms(ns) * 1000) / 1000; }
 
+json::object DiskJson(const json::value& node, const json::value& disk, const json::value& shards) {
+  std::uint64_t replicas = 0, bytes = 0;
+  double ops = 0;
+  for (const json::value& shard : List(shards, "shards")) {
+    for (const json::value& replica : List(shard, "replicas")) {
+      if (At(replica, "node") != At(node, "id") || At(replica, "disk") != At(disk, "id")) continue;
+      ++replicas;
+      bytes += static_cast<std::uint64_t>(Number(shard, "bytes"));
+      if (At(shard, "leader") == At(node, "id")) ops += Number(shard, "ops_per_s");
+    }
+  }
+  return {{"node", At(node, "id")},
+          {"disk", At(disk, "id")},
+          {"state", At(Field(disk, "state") == "ok" ? node : disk, "state")},
+          {"replicas", replicas},
+          {"bytes", bytes},
+          {"ops_per_s", ops}};
+}
+
 }  // namespace
 
 json::object SecondsJson(const std::vector<BenchSecond>& seconds) {
@@ -40,14 +59,12 @@ json::object MoveSpanJson(const json::value& move, double began_ms) {
           {"switch_pause_ms", At(move, "switch_pause_ms")}};
 }
 
-json::array DisksJson(const json::value& nodes) {
+json::array DisksJson(const json::value& nodes, const json::value& shards) {
   json::array disks;
   for (const json::value& node : List(nodes, "nodes")) {
-    disks.push_back({{"node", At(node, "id")},
-                     {"state", At(node, "state")},
-                     {"replicas", At(node, "replicas")},
-                     {"bytes", At(node, "bytes")},
-                     {"ops_per_s", At(node, "ops_per_s")}});
+    for (const json::value& disk : List(node, "disks")) {
+      disks.push_back(DiskJson(node, disk, shards));
+    }
   }
   return disks;
 }

@@ -13,7 +13,7 @@ namespace decree::cli {
 json::object SecondsJson(const std::vector<BenchSecond>& seconds);
 // A move as the API tells it, in seconds since `began_ms`.
 json::object MoveSpanJson(const json::value& move, double began_ms);
-// Of /v1/admin/nodes, for clusters in which every node has one disk.
-json::array DisksJson(const json::value& nodes);
+// Of /v1/admin/nodes and /v1/admin/shards. Operations count where the shard is led.
+json::array DisksJson(const json::value& nodes, const json::value& shards);
 
 }  // namespace decree::cli

@@ -7,9 +7,10 @@
 
 namespace decree::cli {
 
+inline constexpr std::size_t kKeptComplaints = 10;
+
 inline void KeepFirst(std::vector<std::string>& complaints, std::string what) {
-  constexpr std::size_t kKept = 10;
-  if (complaints.size() < kKept) complaints.push_back(std::move(what));
+  if (complaints.size() < kKeptComplaints) complaints.push_back(std::move(what));
 }
 
 }  // namespace decree::cli

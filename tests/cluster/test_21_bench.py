@@ -49,6 +49,24 @@ def test_shards_of_a_running_cluster_move_while_it_is_measured(cluster):
     expect(settings["rebalance"] == "on", f"{settings}")
 
 
+def test_where_all_nodes_hold_all_shards_they_move_between_disks(cluster):
+    bench = ("-o", "json", "bench", "rebalance", "--keys", "200", "--moves", "2", "--rate", "50",
+             "--phase-seconds", "1", "--no-control")
+    plain = cluster.first(4)
+    done = cluster.cli(*bench)
+    expect(done.returncode != 0 and b"add a node or a disk" in done.stdout + done.stderr, f"{done}")
+    expect(cluster.cli("scan").stdout == b"", "it is refused before anything is written")
+    plain.kill()
+    cluster.first(4, "--data", cluster.path("second"))
+    done = cluster.cli(*bench, seconds=120)
+    expect(done.returncode == 0, f"bench rebalance: {done}")
+    report = json.loads(done.stdout)
+    disks = report["disks"][-1]["disks"]
+    expect(report["moves"]["done"] == 2 and [disk["disk"] for disk in disks] == [0, 1] and
+           sum(disk["replicas"] for disk in disks) == 4, f"{report['moves']} {disks}")
+    expect(all(one["reached"] is not None for one in report["targets"]), f"{report['targets']}")
+
+
 def test_a_cluster_is_started_to_be_measured(cluster):
     path = cluster.path("report.json")
     done = subprocess.run(
