@@ -64,7 +64,9 @@ TEST_F(CallerTest, NobodyStaysInTheQueueOfANodeThatHangs) {
   courier_.on_call = [&](const SeenCall& call) {
     return call.at < elected ? Refuses(Errc::kNotLeader, hangs) : Serves(call);
   };
-  const OperationResult result = Do(PutOperation("k"));
+  Operation put = PutOperation("k");
+  put.timeout = 1100ms;  // too little to wait there twice
+  const OperationResult result = Do(put);
   EXPECT_EQ(result.code, Errc::kOk);
   EXPECT_NE(result.node, hangs);
 }

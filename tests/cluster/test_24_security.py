@@ -152,7 +152,9 @@ def test_certificates_are_read_again(cluster):
 
 
 def test_a_renewal_does_not_cut_a_stop_short(cluster):
-    node = cluster.of(2, 4)[0]
+    node, *others = cluster.of(3, 4)
+    for other in others:  # nobody takes over: the stop takes its time
+        other.process.send_signal(signal.SIGSTOP)
     node.process.send_signal(signal.SIGTERM)
     wait_until("it ends", lambda: node.process.send_signal(signal.SIGHUP) or not node.alive(), 60,
                every=0.01)
