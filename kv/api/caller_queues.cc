@@ -13,7 +13,8 @@ bool Caller::Impl::Enqueue(CallerOp& op, NodeId node) {
   op.queued_at = node;
   std::set<std::uint64_t>& waiting = op.session ? queues[node].begun : queues[node].waiting;
   waiting.insert(waiting.end(), op.id);
-  SetAlarm(op, executor.Now() + options.attempt_timeout);
+  // Who found it silent before sees soon whether it still is.
+  SetAlarm(op, executor.Now() + options.attempt_timeout / (node == op.silent ? 10 : 1));
   return true;
 }
 
