@@ -22,7 +22,7 @@ include(decree)  # decree_library(), decree_program(), decree_test()
 
 add_subdirectory(kv)
 add_subdirectory(consensus)
-add_subdirectory(kv/store)
+add_subdirectory(kv/engine)
 add_subdirectory(rebalance)
 add_subdirectory(server)
 add_subdirectory(client)

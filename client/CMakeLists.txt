@@ -1,5 +1,5 @@
 # The client library sees kv/api and Asio, and nothing of the store.
-file(GLOB client_sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE client_sources CONFIGURE_DEPENDS src/*.cc)
 decree_library(decree_client EDGE SOURCES ${client_sources}
   DEPS decree_api decree_trust Threads::Threads Boost::headers)
 target_include_directories(decree_client PUBLIC
@@ -27,7 +27,8 @@ add_library(decree::client_shared ALIAS decree_client_shared)
 
 # The command line is a library too, so that tests can run commands in their own process.
 find_package(CLI11 REQUIRED)
-file(GLOB cli_sources CONFIGURE_DEPENDS cli/*.cc)
+file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS cli/*.cc
+  ../bench/cluster/*.cc ../bench/demo/*.cc)
 list(FILTER cli_sources EXCLUDE REGEX "/main.cc$")
 # The page of `decree bench --html` becomes a source.
 set(page_source ${PROJECT_SOURCE_DIR}/bench/report)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Turns server/openapi.yaml into what GET /openapi.json answers.
 
-  scripts/openapi.py           says whether server/net/openapi.cc is what it makes of it
+  scripts/openapi.py           says whether server/net/http/handlers/openapi.cc is up to date
   scripts/openapi.py --write   writes that file
 Needs python3-yaml.
 """
@@ -11,11 +11,11 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SOURCE = os.path.join(ROOT, "server", "openapi.yaml")
-TARGET = os.path.join(ROOT, "server", "net", "openapi.cc")
+TARGET = os.path.join(ROOT, "server", "net", "http", "handlers", "openapi.cc")
 WIDTH = 92  # of a literal, before it is quoted
 
 HEAD = """// Made by scripts/openapi.py from server/openapi.yaml: change that, then write this anew.
-#include "server/net/openapi.h"
+#include "server/net/http/handlers/openapi.h"
 
 namespace decree::net {
 
@@ -65,7 +65,8 @@ def main():
     with open(TARGET, encoding="utf-8") as file:
         if file.read() == generated():
             return 0
-    print("server/net/openapi.cc is not what scripts/openapi.py --write makes", file=sys.stderr)
+    print("server/net/http/handlers/openapi.cc is not what scripts/openapi.py --write makes",
+          file=sys.stderr)
     return 1
 
 

@@ -1,6 +1,6 @@
 find_package(GTest REQUIRED)
-foreach(area base api consensus store rebalance node net backup client linearizability sim model
-        cluster browser install fuzz formats)
+foreach(area support base api consensus store rebalance node net backup client linearizability
+        sim model cluster browser install fuzz formats)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${area}/CMakeLists.txt)
     add_subdirectory(${area})
   endif()

@@ -7,7 +7,7 @@
 
 #include "bench/micro/fresh_disk.h"
 #include "kv/api/payload.h"
-#include "kv/store/state_machine.h"
+#include "kv/state/state_machine.h"
 
 namespace decree::store {
 namespace {

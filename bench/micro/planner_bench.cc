@@ -9,8 +9,8 @@
 
 #include "kv/base/check.h"
 #include "kv/base/random.h"
-#include "rebalance/planner.h"
-#include "rebalance/refusal.h"
+#include "rebalance/placement/refusal.h"
+#include "rebalance/planner/planner.h"
 
 namespace decree::rebalance {
 namespace {

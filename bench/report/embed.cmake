@@ -15,7 +15,7 @@ if(page MATCHES "(src|href)=")
 endif()
 
 file(WRITE ${TARGET} "// Made by bench/report/embed.cmake.
-#include \"client/cli/bench_save.h\"
+#include \"bench/cluster/results/bench_save.h\"
 
 namespace decree::cli {
 const std::string_view kBenchPage = R\"decree_file(${page})decree_file\";

@@ -4,7 +4,7 @@
 #include <fstream>
 #include <iostream>
 
-#include "client/keys.h"
+#include "client/src/transport/keys.h"
 
 namespace decree::cli {
 namespace {

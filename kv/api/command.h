@@ -20,7 +20,7 @@ enum class CommandKind : std::uint8_t {
   kMark = 3,         // changes nothing; replicas digest their rows as of its slot
   kPlacement = 4,    // placement group only: `value` is an encoded placement command
   kBatch = 5,        // `ops`, all of them or none
-  kClaim = 6,        // does nothing but remember its `once`: kv/api/idempotency.h
+  kClaim = 6,        // does nothing but remember its `once`: kv/routing/idempotency.h
   kWatch = 7,        // the shard is watched: its rows keep a history (kv/api/watch.h)
   kSkip = 8,         // versions from now on are above `condition.version`: for a restore
   kMax = kSkip
@@ -54,7 +54,7 @@ struct SessionRef {
 };
 
 // An Idempotency-Key: of all commands with the same name the first one runs, and the others get its
-// answer, or are refused if they ask for something else. How it is made: kv/api/idempotency.h.
+// answer, or are refused if they ask for something else. How it is made: kv/routing/idempotency.h.
 struct OnceToken {
   std::uint64_t name_high = 0;
   std::uint64_t name_low = 0;

@@ -1,5 +1,5 @@
 // What a watch asks of one shard: the puts and deletes it applied, in their order. While somebody
-// watches a shard, its rows hold this history (kv/store/history.h). KeyWatch (key_watch.h) makes
+// watches a shard, its rows hold this history (kv/state/history.h). KeyWatch (key_watch.h) makes
 // one stream of the answers of all shards.
 #pragma once
 

@@ -52,7 +52,7 @@
       "a read counts answers to rounds that began before it")                                     \
   BUG(READ_BEFORE_BARRIER, "reads", "consensus/reads.cc",                                         \
       "a new leader reads before its own barrier is chosen")                                      \
-  BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/shard_host_requests.cc",                 \
+  BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/shard_host_requests.cc",         \
       "a removed replica answers reads of clients with a stale map")                              \
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \
       "a leader that hands over keeps its lease")                                                 \
@@ -66,72 +66,73 @@
       "a grantor promises to others while its grant lasts")                                       \
   BUG(LEASE_FROM_ANSWER, "lease", "consensus/lease.cc",                                           \
       "a lease is counted from the answer that grants it, not from the question")                 \
-  BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/read_door.cc",                                   \
+  BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/replica/read_door.cc",                           \
       "who reads past the worker goes on when the lease was given up")                            \
-  BUG(FAILED_SYNC_IGNORED, "log", "server/node/shard_host.cc",                                    \
+  BUG(FAILED_SYNC_IGNORED, "log", "server/node/replica/shard_host.cc",                            \
       "a replica goes on after a failed fsync as if it had succeeded (P8)")                       \
-  BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/shard_host_rows.cc",                               \
+  BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/replica/shard_host_rows.cc",                       \
       "the log is trimmed above the durable rows (P10)")                                          \
-  BUG(TRIM_ONE_TOO_MANY, "log", "kv/store/log_merge.cc",                                          \
+  BUG(TRIM_ONE_TOO_MANY, "log", "kv/wal/log_merge.cc",                                            \
       "a trim of the log takes the slot above with it")                                           \
-  BUG(REPLAY_LOWEST_VOTE, "log", "kv/store/log_merge.cc",                                         \
+  BUG(REPLAY_LOWEST_VOTE, "log", "kv/wal/log_merge.cc",                                           \
       "replay keeps the vote of the lowest ballot of a slot")                                     \
-  BUG(SEGMENT_RECYCLED_EARLY, "log", "kv/store/log_recycling.cc",                                 \
+  BUG(SEGMENT_RECYCLED_EARLY, "log", "kv/wal/log_recycling.cc",                                   \
       "a segment is recycled although votes in it are live")                                      \
-  BUG(CORRUPT_IS_ABSENT, "log", "kv/store/log_recovery.cc",                                       \
+  BUG(CORRUPT_IS_ABSENT, "log", "kv/wal/log_recovery.cc",                                         \
       "a damaged record reads as the end of the log (P9)")                                        \
-  BUG(LOST_ROWS_ACCEPTED, "log", "server/node/shard_host.cc",                                     \
+  BUG(LOST_ROWS_ACCEPTED, "log", "server/node/replica/shard_host.cc",                             \
       "a replica whose rows were lost starts all the same (P9)")                                  \
-  BUG(SESSION_CHECK_AT_PROPOSE, "session", "kv/store/kv_apply.cc",                                \
+  BUG(SESSION_CHECK_AT_PROPOSE, "session", "kv/state/kv_apply.cc",                                \
       "apply runs a command again that its session has run")                                      \
-  BUG(RETRY_ANSWERED_FRESH, "session", "kv/store/sessions.cc",                                    \
+  BUG(RETRY_ANSWERED_FRESH, "session", "kv/state/sessions.cc",                                    \
       "a retry is told that its own first try failed its condition")                              \
-  BUG(EXPIRED_SESSION_EXECUTES, "session", "kv/store/kv_apply.cc",                                \
+  BUG(EXPIRED_SESSION_EXECUTES, "session", "kv/state/kv_apply.cc",                                \
       "a command of an expired session runs")                                                     \
-  BUG(CAS_AT_PROPOSE, "session", "server/node/shard_host_requests.cc",                            \
+  BUG(CAS_AT_PROPOSE, "session", "server/node/replica/shard_host_requests.cc",                    \
       "a condition is decided when it is proposed, not when it is applied")                       \
-  BUG(DELETE_FORGETS_VERSION, "session", "kv/store/kv_apply.cc",                                  \
+  BUG(DELETE_FORGETS_VERSION, "session", "kv/state/kv_apply.cc",                                  \
       "a key that was deleted begins again at its first version")                                 \
-  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/shard_host.cc",                            \
+  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/shard_host.cc",                    \
       "a write that may be chosen later is answered as not done")                                 \
-  BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/api/caller_sessions.cc",                           \
+  BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller_sessions.cc",                       \
       "a write that may have run goes again under another session when its own is lost")          \
-  BUG(IDEMPOTENCY_KEY_FORGOTTEN, "session", "kv/store/idempotency.cc",                            \
+  BUG(IDEMPOTENCY_KEY_FORGOTTEN, "session", "kv/state/idempotency.cc",                            \
       "a write that is sent again under its idempotency key runs again")                          \
-  BUG(ROW_TAKEN_FOR_FRESH, "session", "kv/store/kv_apply.cc",                                     \
+  BUG(ROW_TAKEN_FOR_FRESH, "session", "kv/state/kv_apply.cc",                                     \
       "a row is written as if its key had none: deleted soon, the old one comes back")            \
-  BUG(PURGED_ROW_REMEMBERED, "session", "kv/store/kv_apply.cc",                                   \
+  BUG(PURGED_ROW_REMEMBERED, "session", "kv/state/kv_apply.cc",                                   \
       "a key that was purged when it had expired still counts as there")                          \
-  BUG(BATCH_CHECKS_AS_IT_GOES, "batch", "kv/store/kv_batch.cc",                                   \
+  BUG(BATCH_CHECKS_AS_IT_GOES, "batch", "kv/state/kv_batch.cc",                                   \
       "a batch is done up to the operation whose condition does not hold")                        \
-  BUG(BATCH_LOSES_ITS_LAST_OP, "batch", "kv/store/kv_batch.cc",                                   \
+  BUG(BATCH_LOSES_ITS_LAST_OP, "batch", "kv/state/kv_batch.cc",                                   \
       "the last operation of a batch is answered and not done")                                   \
-  BUG(HISTORY_CUT_IN_SILENCE, "watch", "kv/store/history.cc",                                     \
+  BUG(HISTORY_CUT_IN_SILENCE, "watch", "kv/state/history.cc",                                     \
       "a watch goes on over events that were trimmed, without a reset")                           \
-  BUG(CURSOR_OF_THE_LATEST, "watch", "kv/api/key_watch.cc",                                       \
+  BUG(CURSOR_OF_THE_LATEST, "watch", "kv/routing/key_watch.cc",                                   \
       "a watch resumes from the time of its latest shard, not of its earliest")                   \
-  BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/shard_host_snapshots.cc",                       \
+  BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/replica/shard_host_snapshots.cc",               \
       "the session table is left out of a snapshot")                                              \
-  BUG(IMPORT_KEEPS_OLD_ROWS, "snapshot", "kv/store/mem_disk.cc kv/store/file_disk_rows.cc",       \
+  BUG(IMPORT_KEEPS_OLD_ROWS, "snapshot",                                                          \
+      "tests/support/mem_disk.cc kv/engine/rocksdb/file_disk_rows.cc",                            \
       "an import leaves the rows standing that were there before")                                \
-  BUG(STAGING_KEPT, "snapshot", "kv/store/file_disk_rows.cc",                                     \
+  BUG(STAGING_KEPT, "snapshot", "kv/engine/rocksdb/file_disk_rows.cc",                            \
       "a start leaves what was staged before it in the places of later imports")                  \
-  BUG(APPLIED_NOT_IN_BATCH, "snapshot", "kv/store/kv_apply.cc",                                   \
+  BUG(APPLIED_NOT_IN_BATCH, "snapshot", "kv/state/kv_apply.cc",                                   \
       "the applied slot is not in the batch of the rows it stands for")                           \
-  BUG(DIGESTS_NOT_COMPARED, "move", "rebalance/move.cc",                                          \
+  BUG(DIGESTS_NOT_COMPARED, "move", "rebalance/move/move.cc",                                     \
       "a move goes to its switch without comparing digests (step 5)")                             \
-  BUG(SOURCE_DESTROYED_EARLY, "move", "rebalance/move.cc",                                        \
+  BUG(SOURCE_DESTROYED_EARLY, "move", "rebalance/move/move.cc",                                   \
       "the old replica is destroyed before EpochStart is chosen (step 10)")                       \
-  BUG(ROLLBACK_DESTROYS_FIRST, "move", "rebalance/move.cc",                                       \
+  BUG(ROLLBACK_DESTROYS_FIRST, "move", "rebalance/move/move.cc",                                  \
       "a rollback destroys the target before RemoveLearner is chosen (step 13)")                  \
-  BUG(TOMBSTONE_FORGOTTEN, "move", "server/node/catalogs.cc",                                     \
+  BUG(TOMBSTONE_FORGOTTEN, "move", "server/node/control/catalogs.cc",                             \
       "a destroyed replica leaves no tombstone (step 12)")                                        \
-  BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control.cc",                               \
+  BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/control.cc",                       \
       "a node takes an older shard map for its own")                                              \
-  BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement_moves.cc",                             \
+  BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
-  BUG(MOVE_ID_REUSED, "placement", "rebalance/placement_moves.cc",                                \
+  BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \
       "a new move gets the id of the last one")                                                   \
-  BUG(REPLICA_ID_REUSED, "placement", "rebalance/placement_moves.cc",                             \
+  BUG(REPLICA_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a rolled-back move's replica id is given out again")
 // clang-format on

@@ -1,5 +1,5 @@
 // By what nodes know a bearer token: whose it is, what it allows, and its hash; never the token
-// itself (kv/trust/token.h). In a file each has a line:
+// itself (kv/auth/token.h). In a file each has a line:
 //
 //   NAME ROLE[,prefix=PREFIX] HASH
 //   app  write,prefix=app/    sha256:9f86...

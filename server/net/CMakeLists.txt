@@ -1,6 +1,7 @@
 # The edges of a node: threads, sockets, HTTP. Asio and Beast are compiled here once.
-file(GLOB net_sources CONFIGURE_DEPENDS *.cc)
-decree_alone(asio_impl.cc http_connection.cc server.cc)
+file(GLOB_RECURSE net_sources CONFIGURE_DEPENDS *.cc)
+list(APPEND net_sources ../embedded/server.cc)
+decree_alone(asio_impl.cc http/http_connection.cc ../embedded/server.cc)
 
 # The files of the dashboard become a source: a table with types and tags (http_ui.h).
 set(ui_source ${PROJECT_SOURCE_DIR}/server/ui)

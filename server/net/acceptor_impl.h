@@ -1,9 +1,9 @@
 // What an Acceptor hands over; apart from acceptor.h, which shows no Asio.
 #pragma once
 
-#include "kv/trust/wire.h"
+#include "kv/auth/wire.h"
 #include "server/net/acceptor.h"
-#include "server/net/guard.h"
+#include "server/net/auth/guard.h"
 #include "server/net/seats.h"
 #include "server/net/worker.h"
 

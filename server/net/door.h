@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "consensus/messages.h"
-#include "kv/api/caller.h"
 #include "kv/api/hello.h"
 #include "kv/api/rpc.h"
+#include "kv/routing/caller.h"
 #include "server/node/node_figures.h"
 
 namespace decree::net {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "server/node/control.h"
+#include "server/node/control/control.h"
 #include "server/node/node_shared.h"
 
 namespace decree::node {

@@ -16,16 +16,16 @@
 #include <vector>
 
 #include "consensus/replica.h"
-#include "kv/api/caller.h"
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
 #include "kv/base/log_sink.h"
 #include "kv/base/token_entry.h"
-#include "kv/store/disk.h"
-#include "kv/store/history.h"
-#include "kv/store/sessions.h"
-#include "server/node/host_watch.h"
+#include "kv/engine/disk.h"
+#include "kv/routing/caller.h"
+#include "kv/state/history.h"
+#include "kv/state/sessions.h"
 #include "server/node/node_figures.h"
+#include "server/node/replica/host_watch.h"
 #include "server/node/transport.h"
 
 namespace decree::node {

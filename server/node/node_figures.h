@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "kv/base/ids.h"
-#include "kv/store/disk_counts.h"
-#include "server/node/host_times.h"
+#include "kv/fs/disk_counts.h"
+#include "server/node/replica/host_times.h"
 
 namespace decree::node {
 

@@ -11,10 +11,10 @@
 #include "kv/api/rpc.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/codec.h"
-#include "kv/store/engine.h"
-#include "rebalance/move.h"
-#include "rebalance/placement.h"
-#include "server/node/move_gate.h"
+#include "kv/engine/engine.h"
+#include "rebalance/move/move.h"
+#include "rebalance/placement/placement.h"
+#include "server/node/snapshot/move_gate.h"
 
 namespace decree::node {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "kv/api/shard_map.h"
-#include "server/node/catalog.h"
+#include "server/node/control/catalog.h"
 #include "server/node/node_core.h"
 #include "server/node/worker.h"
 

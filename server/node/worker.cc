@@ -7,7 +7,7 @@
 
 #include "kv/api/limits.h"
 #include "kv/base/mark.h"
-#include "server/node/control.h"
+#include "server/node/control/control.h"
 #include "server/node/node_shared.h"
 #include "server/node/timed_reply.h"
 

@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/caller.h"
 #include "kv/base/flat_map.h"
-#include "server/node/catalog.h"
-#include "server/node/host_env.h"
-#include "server/node/shard_host.h"
-#include "server/node/snapshot_server.h"
+#include "kv/routing/caller.h"
+#include "server/node/control/catalog.h"
+#include "server/node/replica/host_env.h"
+#include "server/node/replica/shard_host.h"
+#include "server/node/snapshot/snapshot_server.h"
 #include "server/node/write_gate.h"
 
 namespace decree::node {

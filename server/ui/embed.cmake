@@ -18,7 +18,7 @@ foreach(path ${files})
 endforeach()
 
 file(WRITE ${TARGET} "// Made by server/ui/embed.cmake.
-#include \"server/net/http_ui.h\"
+#include \"server/net/http/handlers/http_ui.h\"
 
 namespace decree::net {
 namespace {

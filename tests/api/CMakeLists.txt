@@ -1,6 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
 if(sources)
-  decree_test(api_test SOURCES ${sources} DEPS decree_store)
+  decree_test(api_test SOURCES ${sources} DEPS decree_test_support)
 endif()
 # It counts allocations by replacing operator new and delete; GCC 12 takes the pair for mismatched.
 set_source_files_properties(messages_test.cc PROPERTIES COMPILE_OPTIONS

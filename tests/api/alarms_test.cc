@@ -1,4 +1,4 @@
-#include "kv/api/alarms.h"
+#include "kv/routing/alarms.h"
 
 #include <gtest/gtest.h>
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/caller.h"
 #include "kv/base/random.h"
+#include "kv/routing/caller.h"
 
 namespace decree {
 

@@ -1,4 +1,4 @@
-#include "kv/api/caller.h"
+#include "kv/routing/caller.h"
 
 #include <gtest/gtest.h>
 

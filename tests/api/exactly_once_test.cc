@@ -6,9 +6,9 @@
 #include <map>
 
 #include "kv/api/payload.h"
-#include "kv/store/mem_disk.h"
-#include "kv/store/state_machine.h"
+#include "kv/state/state_machine.h"
 #include "tests/api/caller_fixture.h"
+#include "tests/support/mem_disk.h"
 
 namespace decree {
 namespace {

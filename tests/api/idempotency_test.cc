@@ -1,5 +1,5 @@
 // What an idempotency key counts for, and what comes before a batch that has one.
-#include "kv/api/idempotency.h"
+#include "kv/routing/idempotency.h"
 
 #include <set>
 

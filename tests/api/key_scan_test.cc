@@ -1,4 +1,4 @@
-#include "kv/api/key_scan.h"
+#include "kv/routing/key_scan.h"
 
 #include <gtest/gtest.h>
 

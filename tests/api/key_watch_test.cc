@@ -1,4 +1,4 @@
-#include "kv/api/key_watch.h"
+#include "kv/routing/key_watch.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "kv/api/map_fetcher.h"
+#include "kv/routing/map_fetcher.h"
 
 #include <gtest/gtest.h>
 

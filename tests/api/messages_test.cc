@@ -15,9 +15,9 @@
 #include "kv/api/shard_map.h"
 #include "kv/base/codec.h"
 #include "kv/base/random.h"
-#include "kv/store/state_machine.h"
-#include "rebalance/move.h"
-#include "rebalance/placement.h"
+#include "kv/state/state_machine.h"
+#include "rebalance/move/move.h"
+#include "rebalance/placement/placement.h"
 #include "server/node/node_rpc.h"
 
 namespace {

@@ -1,4 +1,4 @@
-#include "server/backup_manifest.h"
+#include "server/backup/backup_manifest.h"
 
 #include <gtest/gtest.h>
 

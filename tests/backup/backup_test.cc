@@ -7,10 +7,10 @@
 #include <fstream>
 #include <future>
 
-#include "kv/store/file_disk.h"
-#include "kv/store/kv_rows.h"
-#include "kv/store/state_machine.h"
-#include "server/backup_files.h"
+#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/state/kv_rows.h"
+#include "kv/state/state_machine.h"
+#include "server/backup/backup_files.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree {

@@ -1,4 +1,4 @@
-#include "client/call.h"
+#include "client/src/call.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/link.h"
+#include "client/src/transport/link.h"
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,11 @@
 // Answers that come on several threads at once, as those of an embedded node do.
-#include "client/many_run.h"
+#include "client/src/many_run.h"
 
 #include <gtest/gtest.h>
 
 #include <future>
 
-#include "client/many_jobs.h"
+#include "client/src/many_jobs.h"
 #include "tests/client/two_threads.h"
 
 namespace decree::detail {

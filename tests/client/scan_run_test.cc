@@ -1,5 +1,5 @@
 // Pages that come on two threads at once, as those of an embedded node do.
-#include "client/scan_run.h"
+#include "client/src/scan_run.h"
 
 #include <gtest/gtest.h>
 

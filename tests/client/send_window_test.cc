@@ -1,4 +1,4 @@
-#include "client/send_window.h"
+#include "client/src/transport/send_window.h"
 
 #include <gtest/gtest.h>
 

@@ -9,7 +9,7 @@
 
 #include "decree/client.h"
 #include "decree/client_backend.h"
-#include "kv/api/caller.h"
+#include "kv/routing/caller.h"
 
 namespace decree::test {
 

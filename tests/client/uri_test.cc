@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "client/address.h"
+#include "client/src/transport/address.h"
 #include "decree/client.h"
 
 namespace decree {

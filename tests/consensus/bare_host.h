@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "consensus/invariants.h"
 #include "consensus/replica.h"
+#include "tests/support/invariants.h"
 
 namespace decree::consensus::testing {
 

@@ -1,5 +1,5 @@
 // The checker itself: each invariant, broken once, is reported.
-#include "consensus/invariants.h"
+#include "tests/support/invariants.h"
 
 #include "tests/consensus/one_replica.h"
 

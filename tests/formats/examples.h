@@ -8,7 +8,7 @@
 #include "consensus/decree.h"
 #include "kv/api/command.h"
 #include "kv/api/shard_map.h"
-#include "rebalance/placement.h"
+#include "rebalance/placement/placement.h"
 
 namespace decree::formats {
 

@@ -10,13 +10,13 @@
 #include "kv/api/hello.h"
 #include "kv/api/rpc.h"
 #include "kv/base/frame.h"
-#include "kv/store/log_format.h"
-#include "kv/store/mem_disk.h"
-#include "server/node/catalog.h"
+#include "kv/wal/log_format.h"
+#include "server/node/control/catalog.h"
 #include "tests/formats/examples.h"
 #include "tests/formats/golden_file.h"
 #include "tests/net/raw_socket.h"
 #include "tests/store/temp_dir.h"
+#include "tests/support/mem_disk.h"
 
 namespace decree::formats {
 namespace {

@@ -3,8 +3,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "kv/store/log_format.h"
-#include "kv/store/shard_log.h"
+#include "kv/wal/log_format.h"
+#include "kv/wal/shard_log.h"
 #include "tests/formats/examples.h"
 #include "tests/formats/golden_file.h"
 #include "tests/store/temp_dir.h"

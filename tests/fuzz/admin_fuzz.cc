@@ -5,11 +5,11 @@
 #include <functional>
 #include <stdexcept>
 
-#include "server/node/admin_service.h"
-#include "server/node/move_driver.h"
-#include "server/node/placement_leader.h"
+#include "server/node/admin/admin_service.h"
+#include "server/node/placement/move_driver.h"
+#include "server/node/placement/placement_leader.h"
 #include "tests/fuzz/fuzz_target.h"
-#include "tests/node/placement_world.h"
+#include "tests/node/placement/placement_world.h"
 
 namespace decree::fuzz {
 namespace {

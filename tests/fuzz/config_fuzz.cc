@@ -8,8 +8,8 @@
 #include "decree/client.h"
 #include "kv/base/token_entry.h"
 #include "kv/base/utf8.h"
-#include "server/config.h"
-#include "server/settings.h"
+#include "server/daemon/config.h"
+#include "server/daemon/settings.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/store/temp_dir.h"
 

@@ -7,13 +7,13 @@
 #include <functional>
 #include <stdexcept>
 
-#include "kv/api/key_scan.h"
 #include "kv/api/limits.h"
-#include "server/net/http_batch.h"
-#include "server/net/http_kv.h"
-#include "server/net/http_parser.h"
-#include "server/net/http_routes.h"
-#include "server/net/http_target.h"
+#include "kv/routing/key_scan.h"
+#include "server/net/http/handlers/http_batch.h"
+#include "server/net/http/handlers/http_kv.h"
+#include "server/net/http/http_parser.h"
+#include "server/net/http/http_routes.h"
+#include "server/net/http/http_target.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/net/fake_door.h"
 

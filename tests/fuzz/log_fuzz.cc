@@ -2,10 +2,10 @@
 // kCorruption that names a file. An input is a script: records of up to three segments as a writer
 // would have left them, then bytes that are damaged.
 #include "consensus/output.h"
-#include "kv/store/log_format.h"
-#include "kv/store/log_recovery.h"
+#include "kv/wal/log_format.h"
+#include "kv/wal/log_recovery.h"
 #include "tests/fuzz/fuzz_target.h"
-#include "tests/sim/sim_files.h"
+#include "tests/sim/storage/sim_files.h"
 
 namespace decree::fuzz {
 namespace {

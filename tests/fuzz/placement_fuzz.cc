@@ -2,7 +2,7 @@
 // give the same state again, and a second replica that applies the same comes to the same rows.
 #include <map>
 
-#include "rebalance/placement.h"
+#include "rebalance/placement/placement.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace decree::fuzz {

@@ -1,6 +1,6 @@
 // Descriptions of clusters for decree-plan-sim: taken or refused with words, and what is taken
 // comes to rest without a plan that the placement state refuses.
-#include "rebalance/plan_script.h"
+#include "rebalance/tools/plan_script.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace decree::fuzz {

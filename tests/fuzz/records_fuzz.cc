@@ -2,7 +2,7 @@
 // that is written out comes back as it was.
 #include <sstream>
 
-#include "client/cli/rows.h"
+#include "client/cli/bulk/rows.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace decree::fuzz {

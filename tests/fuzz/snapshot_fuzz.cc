@@ -5,11 +5,11 @@
 #include <map>
 
 #include "kv/base/frame.h"
-#include "kv/store/mem_disk.h"
-#include "kv/store/staged_file.h"
-#include "server/node/snapshot_fetch.h"
+#include "kv/fs/staged_file.h"
+#include "server/node/snapshot/snapshot_fetch.h"
 #include "tests/fuzz/fuzz_target.h"
-#include "tests/node/host_cluster.h"
+#include "tests/node/replica/host_cluster.h"
+#include "tests/support/mem_disk.h"
 
 namespace decree::fuzz {
 namespace {

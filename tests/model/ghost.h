@@ -1,6 +1,6 @@
 // What really happened, as nobody in the system can see it: the durable votes ever cast and the
 // values they chose. It is part of a state, and each fact that joins it is checked (the names are
-// those of consensus/invariants.h).
+// those of tests/support/invariants.h).
 #pragma once
 
 #include <array>

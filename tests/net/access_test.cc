@@ -1,13 +1,13 @@
 // Tokens at both doors: what each role and prefix lets through.
-#include "server/net/access.h"
+#include "server/net/auth/access.h"
 
 #include <fstream>
 
 #include "kv/api/backup.h"
 #include "kv/api/command.h"
-#include "kv/api/idempotency.h"
 #include "kv/api/read_many.h"
 #include "kv/api/watch.h"
+#include "kv/routing/idempotency.h"
 #include "tests/net/http_fixture.h"
 #include "tests/net/native_net.h"
 #include "tests/store/temp_dir.h"

@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <string>
 
-#include "kv/trust/tls_context.h"
+#include "kv/auth/tls_context.h"
 
 namespace decree {
 

@@ -1,5 +1,5 @@
 // gzip for scans: who gets it, and that it is what it says.
-#include "server/net/http_compress.h"
+#include "server/net/http/http_compress.h"
 
 #include <zlib.h>
 

@@ -1,4 +1,4 @@
-#include "server/net/http_events.h"
+#include "server/net/http/handlers/http_events.h"
 
 #include <gtest/gtest.h>
 

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "kv/api/shard_map.h"
-#include "server/net/guard.h"
-#include "server/net/http_connection.h"
-#include "server/net/http_listener.h"
+#include "server/net/auth/guard.h"
+#include "server/net/http/http_connection.h"
+#include "server/net/http/http_listener.h"
 #include "server/net/runtime.h"
 #include "tests/net/fake_door.h"
 #include "tests/net/raw_socket.h"

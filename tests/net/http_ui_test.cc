@@ -1,4 +1,4 @@
-#include "server/net/http_ui.h"
+#include "server/net/http/handlers/http_ui.h"
 
 #include "tests/net/http_fixture.h"
 

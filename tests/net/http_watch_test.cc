@@ -1,4 +1,4 @@
-#include "server/net/http_watch.h"
+#include "server/net/http/handlers/http_watch.h"
 
 #include <gtest/gtest.h>
 

@@ -7,9 +7,9 @@
 
 #include "kv/api/hello.h"
 #include "kv/base/frame.h"
-#include "server/net/guard.h"
-#include "server/net/native_listener.h"
-#include "server/net/peers.h"
+#include "server/net/auth/guard.h"
+#include "server/net/rpc/native_listener.h"
+#include "server/net/rpc/peers.h"
 #include "tests/net/fake_door.h"
 
 namespace decree::net {

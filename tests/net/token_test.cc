@@ -1,4 +1,4 @@
-#include "kv/trust/token.h"
+#include "kv/auth/token.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <thread>
 
-#include "server/net/peer.h"
+#include "server/net/rpc/peer.h"
 #include "tests/net/native_net.h"
 #include "tests/net/raw_socket.h"
 

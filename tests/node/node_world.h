@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "host_cluster.h"
-#include "kv/store/mem_disk.h"
 #include "server/node/node_core.h"
 #include "server/node/node_rpc.h"
+#include "tests/node/replica/host_cluster.h"
+#include "tests/support/mem_disk.h"
 
 namespace decree::node {
 

@@ -26,7 +26,7 @@ def operations(document):
 def admin_routes():
     """What kRoutes names. An action without an item is no target (admin_target.cc)."""
     rows = re.findall(r'\{"(\w+)", (true|false), "([\w-]*)", "(\w+)", &Impl',
-                      source("server", "node", "admin_service.cc"))
+                      source("server/node/admin/admin_service.cc"))
     assert rows
     for collection, item, action, method in rows:
         if item == "true" or not action:
@@ -36,12 +36,12 @@ def admin_routes():
 
 def node_routes():
     """What the asked node answers, or another one for it."""
-    assert 'target.action == "inspect"' in source("server", "node", "control.cc")
+    assert 'target.action == "inspect"' in source("server/node/control/control.cc")
     yield "GET", "/v1/admin/nodes/{id}:inspect"
 
 
 def door_routes():
-    text = source("server", "net", "http_routes.cc")
+    text = source("server/net/http/http_routes.cc")
     for path in re.findall(r'path == "(/[^"]+)"', text):
         yield "GET", path
     for name in ("kScanPath", "kKvPrefix", "kBatchPath", "kWatchPath", "kEventsPath", "IsUi"):
@@ -62,7 +62,7 @@ class OpenApiTest(unittest.TestCase):
         self.document = openapi.load()
 
     def test_what_is_served_is_what_was_written(self):
-        self.assertEqual(source("server", "net", "openapi.cc"), openapi.generated(),
+        self.assertEqual(source("server/net/http/handlers/openapi.cc"), openapi.generated(),
                          "run scripts/openapi.py --write")
 
     def test_routes_and_document_agree_both_ways(self):
@@ -72,7 +72,7 @@ class OpenApiTest(unittest.TestCase):
         self.assertEqual(described - served, set(), "described and not served")
 
     def test_settings_agree_both_ways(self):
-        names = set(re.findall(r'name == "(\w+)"', source("server", "node", "admin_settings.cc")))
+        names = set(re.findall(r'name == "(\w+)"', source("server/node/admin/admin_settings.cc")))
         schema = self.document["components"]["schemas"]["Settings"]
         self.assertEqual(names, set(schema["properties"]))
 

@@ -1,4 +1,4 @@
-#include "rebalance/failed_moves.h"
+#include "rebalance/planner/failed_moves.h"
 
 #include "placement_fixture.h"
 

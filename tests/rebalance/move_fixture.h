@@ -3,8 +3,8 @@
 
 #include <gmock/gmock.h>
 
-#include "rebalance/move.h"
-#include "rebalance/move_members.h"
+#include "rebalance/move/move.h"
+#include "rebalance/move/move_members.h"
 
 namespace decree::rebalance {
 

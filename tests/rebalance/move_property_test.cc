@@ -12,7 +12,7 @@
 #include "consensus/decree.h"
 #include "kv/base/random.h"
 #include "placement_fixture.h"
-#include "rebalance/move.h"
+#include "rebalance/move/move.h"
 #include "tests/base/scale.h"
 
 namespace decree::rebalance {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "rebalance/placement.h"
+#include "rebalance/placement/placement.h"
 
 namespace decree::rebalance {
 

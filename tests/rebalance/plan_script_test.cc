@@ -1,4 +1,4 @@
-#include "rebalance/plan_script.h"
+#include "rebalance/tools/plan_script.h"
 
 #include <gtest/gtest.h>
 

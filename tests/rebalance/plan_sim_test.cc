@@ -1,4 +1,4 @@
-#include "rebalance/plan_sim.h"
+#include "rebalance/tools/plan_sim.h"
 
 #include <gtest/gtest.h>
 

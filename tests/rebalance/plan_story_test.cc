@@ -10,8 +10,8 @@
 #include <ostream>
 #include <set>
 
-#include "rebalance/move_members.h"
-#include "rebalance/plan_sim.h"
+#include "rebalance/move/move_members.h"
+#include "rebalance/tools/plan_sim.h"
 
 namespace decree::rebalance {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "placement_fixture.h"
-#include "rebalance/plan_sim.h"
+#include "rebalance/tools/plan_sim.h"
 
 namespace decree::rebalance {
 

@@ -1,4 +1,4 @@
-#include "rebalance/stall_watch.h"
+#include "rebalance/move/stall_watch.h"
 
 #include <gtest/gtest.h>
 

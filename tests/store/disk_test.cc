@@ -1,5 +1,5 @@
-// The contract of Disk and Staging (kv/store/disk.h), for every kind of disk.
-#include "kv/store/disk.h"
+// The contract of Disk and Staging (kv/engine/disk.h), for every kind of disk.
+#include "kv/engine/disk.h"
 
 #include <gtest/gtest.h>
 

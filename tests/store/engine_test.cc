@@ -1,9 +1,10 @@
-// The contract of Engine (kv/store/engine.h), for every kind of disk, with a RowBuffer and without.
-#include "kv/store/engine.h"
+// The contract of Engine (kv/engine/engine.h), for every kind of disk, with a RowBuffer and
+// without.
+#include "kv/engine/engine.h"
 
 #include <gtest/gtest.h>
 
-#include "kv/store/row_buffer.h"
+#include "kv/engine/row_buffer.h"
 #include "tests/store/test_disk.h"
 
 namespace decree::store {

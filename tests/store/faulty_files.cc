@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "kv/store/posix_file.h"
+#include "kv/fs/posix_file.h"
 
 namespace decree::store {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/store/files.h"
+#include "kv/fs/files.h"
 
 namespace decree::store {
 

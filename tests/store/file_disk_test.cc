@@ -1,6 +1,6 @@
 // What only the disk in a directory has: its lock, its identity, its mark of failure, and what is
 // refused.
-#include "kv/store/file_disk.h"
+#include "kv/engine/rocksdb/file_disk.h"
 
 #include <errno.h>
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@
 #include <future>
 
 #include "kv/base/frame.h"
-#include "kv/store/log_format.h"
+#include "kv/wal/log_format.h"
 #include "tests/store/faulty_files.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"

@@ -1,4 +1,4 @@
-#include "kv/store/file_limit.h"
+#include "kv/fs/file_limit.h"
 
 #include <gtest/gtest.h>
 

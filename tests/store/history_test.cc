@@ -1,4 +1,4 @@
-#include "kv/store/history.h"
+#include "kv/state/history.h"
 
 #include <gtest/gtest.h>
 

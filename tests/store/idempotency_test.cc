@@ -1,6 +1,6 @@
 // Commands with an idempotency key at the key-value machine, then the limits, small enough to
 // reach.
-#include "kv/store/idempotency.h"
+#include "kv/state/idempotency.h"
 
 #include <gtest/gtest.h>
 

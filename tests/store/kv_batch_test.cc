@@ -1,4 +1,4 @@
-// Batches at the key-value machine: kv/store/kv_batch.cc.
+// Batches at the key-value machine: kv/state/kv_batch.cc.
 #include <gtest/gtest.h>
 
 #include "tests/store/machine_fixture.h"

@@ -1,4 +1,4 @@
-#include "kv/store/kv_rows.h"
+#include "kv/state/kv_rows.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "kv/store/log_book.h"
+#include "kv/wal/log_book.h"
 
 #include <gtest/gtest.h>
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/store/shard_log.h"
+#include "kv/wal/shard_log.h"
 #include "tests/store/power_loss.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"

@@ -1,4 +1,4 @@
-#include "kv/store/log_format.h"
+#include "kv/wal/log_format.h"
 
 #include <gtest/gtest.h>
 

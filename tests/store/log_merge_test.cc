@@ -1,4 +1,4 @@
-#include "kv/store/log_merge.h"
+#include "kv/wal/log_merge.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "kv/base/random.h"
-#include "kv/store/log_merge.h"
+#include "kv/wal/log_merge.h"
 #include "tests/base/scale.h"
 #include "tests/store/log_files.h"
 

@@ -1,5 +1,5 @@
-// The contract of Log (kv/store/log.h), for every kind of disk.
-#include "kv/store/log.h"
+// The contract of Log (kv/wal/log.h), for every kind of disk.
+#include "kv/wal/log.h"
 
 #include <gtest/gtest.h>
 

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "kv/api/payload.h"
-#include "kv/store/mem_disk.h"
-#include "kv/store/row_digest.h"
-#include "kv/store/state_machine.h"
+#include "kv/engine/row_digest.h"
+#include "kv/state/state_machine.h"
+#include "tests/support/mem_disk.h"
 
 namespace decree::store {
 

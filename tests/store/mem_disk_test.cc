@@ -1,5 +1,5 @@
 // What only the disk in memory has: deferred background work, power loss and injected faults.
-#include "kv/store/mem_disk.h"
+#include "tests/support/mem_disk.h"
 
 #include <gtest/gtest.h>
 

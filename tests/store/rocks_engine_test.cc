@@ -1,5 +1,5 @@
 // What only rows in RocksDB have: descriptors, and writes that must not wait.
-#include "kv/store/rocks_engine.h"
+#include "kv/engine/rocksdb/rocks_engine.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
@@ -8,8 +8,8 @@
 #include <filesystem>
 #include <future>
 
-#include "kv/store/file_disk.h"
-#include "kv/store/file_limit.h"
+#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/fs/file_limit.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 

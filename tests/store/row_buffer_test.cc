@@ -1,9 +1,9 @@
-#include "kv/store/row_buffer.h"
+#include "kv/engine/row_buffer.h"
 
 #include <gtest/gtest.h>
 
-#include "kv/store/mem_disk.h"
 #include "tests/store/test_disk.h"
+#include "tests/support/mem_disk.h"
 
 namespace decree::store {
 namespace {

@@ -1,4 +1,4 @@
-#include "kv/store/row_digest.h"
+#include "kv/engine/row_digest.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The heads of rows that were written lately are told right, and are few.
-#include "kv/store/row_heads.h"
+#include "kv/state/row_heads.h"
 
 #include <gtest/gtest.h>
 

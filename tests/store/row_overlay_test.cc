@@ -1,10 +1,10 @@
-#include "kv/store/row_overlay.h"
+#include "kv/engine/row_overlay.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "kv/store/mem_disk.h"
+#include "tests/support/mem_disk.h"
 
 namespace decree::store {
 namespace {

@@ -1,4 +1,4 @@
-#include "kv/store/sessions.h"
+#include "kv/state/sessions.h"
 
 #include <gtest/gtest.h>
 

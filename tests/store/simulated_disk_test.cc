@@ -6,7 +6,7 @@
 #include <map>
 
 #include "tests/base/scale.h"
-#include "tests/sim/rocks_disk.h"
+#include "tests/sim/storage/rocks_disk.h"
 #include "tests/store/test_disk.h"
 
 namespace decree::sim {

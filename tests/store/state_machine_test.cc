@@ -1,10 +1,10 @@
-#include "kv/store/state_machine.h"
+#include "kv/state/state_machine.h"
 
 #include <gtest/gtest.h>
 
 #include "kv/api/limits.h"
 #include "kv/base/random.h"
-#include "kv/store/kv_apply.h"
+#include "kv/state/kv_apply.h"
 #include "tests/store/machine_fixture.h"
 
 namespace decree::store {

@@ -6,11 +6,11 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "kv/store/file_disk.h"
-#include "kv/store/mem_disk.h"
-#include "tests/sim/rocks_disk.h"
+#include "kv/engine/rocksdb/file_disk.h"
+#include "tests/sim/storage/rocks_disk.h"
 #include "tests/store/power_loss.h"
 #include "tests/store/temp_dir.h"
+#include "tests/support/mem_disk.h"
 
 namespace decree::store {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "kv/base/spare_time.h"
-#include "kv/store/disk.h"
+#include "kv/engine/disk.h"
 
 namespace decree::store {
 

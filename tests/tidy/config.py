@@ -4,25 +4,25 @@
 LAYERS = [
     ("public", ["kv/include/decree/*"]),
     ("base", ["kv/base/*"]),
-    ("api", ["kv/api/*"]),
-    ("trust", ["kv/trust/*"]),
-    ("rocks", ["kv/store/rocks_*", "kv/store/file_disk*"]),
-    ("store", ["kv/store/*"]),
+    ("api", ["kv/api/*", "kv/routing/*"]),
+    ("trust", ["kv/auth/*"]),
+    ("rocks", ["kv/engine/rocksdb/*"]),
+    ("store", ["kv/engine/*", "kv/fs/*", "kv/state/*", "kv/wal/*"]),
     ("consensus", ["consensus/*"]),
-    ("rebalance_main", ["rebalance/*_main.cc", "rebalance/plan_script.*"]),
+    ("rebalance_main", ["rebalance/*_main.cc", "rebalance/tools/plan_script.*"]),
     ("rebalance", ["rebalance/*"]),
     ("node", ["server/node/*"]),
-    ("net", ["server/net/*"]),
+    ("net", ["server/net/*", "server/embedded/server.*"]),
     ("node_public", ["server/include/decree/*"]),
     ("client_public", ["client/include/decree/*"]),
-    ("cli", ["client/cli/*"]),
+    ("cli", ["client/cli/*", "bench/cluster/*", "bench/demo/*"]),
     ("examples", ["client/examples/*"]),
     ("client", ["client/*"]),
     ("main", ["server/*"]),
     ("bench", ["bench/*"]),
     # One keeps RocksDB from compacting; the others are its file system, its environment and its
     # disk in the simulator.
-    ("rocks_test", ["tests/store/rocks_engine_test.cc", "tests/sim/rocks_*"]),
+    ("rocks_test", ["tests/store/rocks_engine_test.cc", "tests/sim/storage/rocks_*"]),
     ("tests", ["tests/*"]),
 ]
 
@@ -55,11 +55,11 @@ EDGES = {
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
                "rocks_test", "tests"}
-# The log writers, their files, the threads of the engine, the engine in memory, and the rows that
+# The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
-EDGE_FILES = ["kv/store/shard_log*", "kv/store/log_*", "kv/store/file_*", "kv/store/posix_*",
-              "kv/store/mem_*", "kv/store/background_pool*", "kv/store/row_buffer*",
-              "server/node/read_door*"]
+EDGE_FILES = ["kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
+              "kv/fs/background_pool*", "kv/engine/row_buffer*",
+              "server/node/replica/read_door*"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).
 SYSTEM_INCLUDES = [
@@ -111,11 +111,11 @@ TEST_ANTIPATTERNS = [
 EXCEPTIONS = [
     ("tests/cluster/faults.cc", "honest-tests",
      "it is the slow disk of the chaos run, and no test waits in it"),
-    ("server/net/server.cc", "include-edges",
+    ("server/embedded/server.cc", "include-edges",
      "net::Server is the assembly of a node, for decreed and decree::Node: it opens the disks"),
     ("kv/base/mark.cc", "edge-calls",
      "marks register themselves from any thread, once each; nothing in the core waits on the lock"),
-    ("tests/sim/libc_ban*", "honest-tests",
+    ("tests/sim/env/libc_ban*", "honest-tests",
      "the ban itself names the functions that nobody may call, and its test calls each"),
 ]
 
@@ -124,33 +124,38 @@ MAX_FILE_LINES = 600
 MAX_LINE_COLUMNS = 100
 
 # Folders whose .cc files need a test of the same name.
-TESTED_FOLDERS = ["kv/base", "kv/api", "kv/store", "consensus", "rebalance", "server/node"]
+TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", "kv/state/",
+                  "kv/wal/", "consensus/", "rebalance/", "server/node/", "tests/support/")
 # source -> (the test file that covers it, why it has none of its own name)
 COVERED_BY = {
     # One suite runs against every kind of disk, so that files and memory keep the same contract.
-    "kv/store/mem_log.cc": ("tests/store/log_test.cc", "conformance suite of Log"),
-    "kv/store/mem_engine.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
-    "kv/store/mem_table.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
-    "kv/store/mem_snapshot.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
-    "kv/store/rocks_checksum.cc": ("tests/store/file_disk_test.cc", "each damaged byte"),
-    "kv/store/rocks_files.cc": ("tests/store/rocks_engine_test.cc", "too many open files"),
-    "kv/store/rocks_reader.cc": ("tests/backup/backup_test.cc", "rows of a backup"),
-    "kv/store/rocks_shared.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
-    "kv/store/rocks_snapshot.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
-    "kv/store/background_pool.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
-    "kv/store/staged_file.cc": ("tests/store/disk_test.cc", "conformance suite of Disk"),
+    "tests/support/mem_log.cc": ("tests/store/log_test.cc", "conformance suite of Log"),
+    "tests/support/mem_engine.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
+    "tests/support/mem_table.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
+    "tests/support/mem_snapshot.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
+    "kv/engine/rocksdb/rocks_checksum.cc": ("tests/store/file_disk_test.cc", "each damaged byte"),
+    "kv/engine/rocksdb/rocks_files.cc": ("tests/store/rocks_engine_test.cc", "too many open files"),
+    "kv/engine/rocksdb/rocks_reader.cc": ("tests/backup/backup_test.cc", "rows of a backup"),
+    "kv/engine/rocksdb/rocks_shared.cc":
+        ("tests/store/engine_test.cc", "conformance suite of Engine"),
+    "kv/engine/rocksdb/rocks_snapshot.cc":
+        ("tests/store/engine_test.cc", "conformance suite of Engine"),
+    "kv/fs/background_pool.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
+    "kv/fs/staged_file.cc": ("tests/store/disk_test.cc", "conformance suite of Disk"),
     # Parts of the file disk and of the file log are tested through them, with injected failures.
-    "kv/store/file_disk_facts.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
-    "kv/store/file_disk_failure.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
-    "kv/store/file_disk_identity.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
-    "kv/store/file_disk_rows.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
-    "kv/store/file_disk_staging.cc": ("tests/store/file_disk_power_test.cc", "part of the disk"),
-    "kv/store/files.cc": ("tests/store/file_disk_test.cc", "what the disk stands on"),
-    "kv/store/posix_file.cc": ("tests/store/shard_log_test.cc", "what the log stands on"),
-    "kv/store/log_appender.cc": ("tests/store/shard_log_test.cc", "part of the log"),
-    "kv/store/log_segments.cc": ("tests/store/shard_log_test.cc", "part of the log"),
-    "kv/store/log_recycling.cc": ("tests/store/shard_log_test.cc", "part of the log"),
-    "kv/store/kv_apply.cc": ("tests/store/state_machine_test.cc", "the machine's commands"),
+    "kv/engine/rocksdb/file_disk_facts.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
+    "kv/engine/rocksdb/file_disk_failure.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
+    "kv/engine/rocksdb/file_disk_identity.cc":
+        ("tests/store/file_disk_test.cc", "part of the disk"),
+    "kv/engine/rocksdb/file_disk_rows.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
+    "kv/engine/rocksdb/file_disk_staging.cc":
+        ("tests/store/file_disk_power_test.cc", "part of the disk"),
+    "kv/fs/files.cc": ("tests/store/file_disk_test.cc", "what the disk stands on"),
+    "kv/fs/posix_file.cc": ("tests/store/shard_log_test.cc", "what the log stands on"),
+    "kv/wal/log_appender.cc": ("tests/store/shard_log_test.cc", "part of the log"),
+    "kv/wal/log_segments.cc": ("tests/store/shard_log_test.cc", "part of the log"),
+    "kv/wal/log_recycling.cc": ("tests/store/shard_log_test.cc", "part of the log"),
+    "kv/state/kv_apply.cc": ("tests/store/state_machine_test.cc", "the machine's commands"),
     # The core is tested by its rules: a rule's test crosses several handlers.
     "consensus/ballot.cc": ("tests/consensus/acceptor_test.cc", "names of ballots in traces"),
     "consensus/core.cc": ("tests/consensus/seal_test.cc", "what an event makes possible next"),
@@ -162,34 +167,55 @@ COVERED_BY = {
     "consensus/replica.cc": ("tests/consensus/hostile_test.cc", "dispatch of events; copies"),
     "consensus/slot_log.cc": ("tests/consensus/learner_test.cc", "slots as all handlers see them"),
     "consensus/transfer.cc": ("tests/consensus/election_test.cc", "TransferTest stands there"),
-    "kv/api/caller_attempts.cc": ("tests/api/exactly_once_test.cc", "attempts, silence, retries"),
-    "kv/api/caller_claims.cc": ("tests/api/idempotency_test.cc", "what a keyed batch needs first"),
-    "kv/api/caller_routing.cc": ("tests/api/caller_test.cc", "hints, maps, other replicas"),
-    "kv/api/caller_sessions.cc": ("tests/api/exactly_once_test.cc", "sessions opened, replaced"),
-    "rebalance/layout.cc": ("tests/rebalance/planner_test.cc", "the planner's view of things"),
-    "rebalance/leading.cc": ("tests/rebalance/planner_transfers_test.cc", "who leads how much"),
-    "rebalance/move.cc": ("tests/rebalance/move_stages_test.cc", "a test a stage and error edge"),
-    "rebalance/placement.cc": ("tests/rebalance/placement_rows_test.cc", "apply, rows, audit log"),
-    "rebalance/planner_balance.cc": ("tests/rebalance/planner_test.cc", "the mean rule"),
-    "rebalance/planner_repair.cc": ("tests/rebalance/planner_test.cc", "fill-up, repair, drain"),
-    "server/node/admin_changes.cc": ("tests/node/admin_service_test.cc", "requests that change"),
-    "server/node/admin_json.cc": ("tests/node/admin_service_test.cc", "fields of the answers"),
-    "server/node/admin_plans.cc": ("tests/node/admin_service_test.cc", "plans shown and run"),
-    "server/node/admin_settings.cc": ("tests/node/admin_service_test.cc", "settings, problems"),
-    "server/node/shard_check.cc": ("tests/node/admin_service_test.cc", "CheckCompares..."),
+    "kv/routing/caller_attempts.cc":
+        ("tests/api/exactly_once_test.cc", "attempts, silence, retries"),
+    "kv/routing/caller_claims.cc":
+        ("tests/api/idempotency_test.cc", "what a keyed batch needs first"),
+    "kv/routing/caller_routing.cc": ("tests/api/caller_test.cc", "hints, maps, other replicas"),
+    "kv/routing/caller_sessions.cc":
+        ("tests/api/exactly_once_test.cc", "sessions opened, replaced"),
+    "rebalance/planner/layout.cc":
+        ("tests/rebalance/planner_test.cc", "the planner's view of things"),
+    "rebalance/planner/leading.cc":
+        ("tests/rebalance/planner_transfers_test.cc", "who leads how much"),
+    "rebalance/move/move.cc":
+        ("tests/rebalance/move_stages_test.cc", "a test a stage and error edge"),
+    "rebalance/placement/placement.cc":
+        ("tests/rebalance/placement_rows_test.cc", "apply, rows, audit log"),
+    "rebalance/planner/planner_balance.cc": ("tests/rebalance/planner_test.cc", "the mean rule"),
+    "rebalance/planner/planner_repair.cc":
+        ("tests/rebalance/planner_test.cc", "fill-up, repair, drain"),
+    "server/node/admin/admin_changes.cc":
+        ("tests/node/admin/admin_service_test.cc", "requests that change"),
+    "server/node/admin/admin_json.cc":
+        ("tests/node/admin/admin_service_test.cc", "fields of the answers"),
+    "server/node/admin/admin_plans.cc":
+        ("tests/node/admin/admin_service_test.cc", "plans shown and run"),
+    "server/node/admin/admin_settings.cc":
+        ("tests/node/admin/admin_service_test.cc", "settings, problems"),
+    "server/node/admin/shard_check.cc":
+        ("tests/node/admin/admin_service_test.cc", "CheckCompares..."),
     # A shard's host is tested through its front; a snapshot's two ends through each other.
-    "server/node/member_change.cc": ("tests/node/shard_host_test.cc", "ReplacementTest"),
-    "server/node/shard_host_requests.cc": ("tests/node/shard_host_test.cc", "writes and reads"),
-    "server/node/shard_host_rows.cc": ("tests/node/shard_host_test.cc", "flush, trim, snapshots"),
-    "server/node/snapshot_fetch.cc": ("tests/node/shard_host_test.cc", "LearnerInstalls..."),
+    "server/node/replica/member_change.cc":
+        ("tests/node/replica/shard_host_test.cc", "ReplacementTest"),
+    "server/node/replica/shard_host_requests.cc":
+        ("tests/node/replica/shard_host_test.cc", "writes and reads"),
+    "server/node/replica/shard_host_rows.cc":
+        ("tests/node/replica/shard_host_test.cc", "flush, trim, snapshots"),
+    "server/node/snapshot/snapshot_fetch.cc":
+        ("tests/node/replica/shard_host_test.cc", "LearnerInstalls..."),
     # Start, join, restart, reports and placement are the work of whole nodes.
-    "server/node/gathering.cc": ("tests/node/boot_test.cc", "GatherTest"),
-    "server/node/cluster_search.cc": ("tests/node/boot_test.cc", "coming back"),
-    "server/node/control_replicas.cc": ("tests/node/control_test.cc", "replicas come and go"),
-    "server/node/log_relief.cc": ("tests/sim/scenario_test.cc", "a cold shard and its disk's log"),
-    "server/node/node_core.cc": ("tests/node/control_test.cc", "whole nodes"),
-    "server/node/relay.cc": ("tests/sim/scenario_links_test.cc", "BrokenLinkTest"),
-    "server/node/placement_desk.cc": ("tests/node/control_test.cc", "the placement leader"),
-    "server/node/reporter.cc": ("tests/sim/scenario_test.cc", "reports and maps"),
-    "server/node/worker.cc": ("tests/sim/scenario_test.cc", "whole nodes"),
+    "server/node/control/gathering.cc": ("tests/node/control/boot_test.cc", "GatherTest"),
+    "server/node/control/cluster_search.cc": ("tests/node/control/boot_test.cc", "coming back"),
+    "server/node/control/control_replicas.cc":
+        ("tests/node/control/control_test.cc", "replicas come and go"),
+    "server/node/control/log_relief.cc":
+        ("tests/sim/scenarios/scenario_test.cc", "a cold shard and its disk's log"),
+    "server/node/node_core.cc": ("tests/node/control/control_test.cc", "whole nodes"),
+    "server/node/control/relay.cc":
+        ("tests/sim/scenarios/scenario_links_test.cc", "BrokenLinkTest"),
+    "server/node/placement/placement_desk.cc":
+        ("tests/node/control/control_test.cc", "the placement leader"),
+    "server/node/control/reporter.cc": ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
+    "server/node/worker.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
 }

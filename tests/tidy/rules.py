@@ -66,7 +66,7 @@ def system_includes(tree):
 
 
 def _touches_files(path, pattern):
-    """The log writers of kv/store use files, as the engine does; nothing else is opened to them."""
+    """The log writers of kv/wal use files, as the engine does; nothing else is opened to them."""
     return is_edge(path) and "fcntl" in pattern
 
 
@@ -165,24 +165,20 @@ def dead_files(tree):
 
 
 def _globbed(tree, path):
-    """Whether a GLOB in a CMakeLists.txt of the folder, or of one above, matches the path."""
-    folder = os.path.dirname(path)
-    while True:
-        lists = os.path.join(folder, "CMakeLists.txt") if folder else "CMakeLists.txt"
-        relative = os.path.relpath(path, folder) if folder else path
-        for glob in re.findall(r"file\(GLOB\w*\s+\w+([^)]*)\)", tree.files.get(lists, "")):
-            if any(fnmatch(relative, g) for g in glob.split()):
+    """Whether a GLOB in any CMakeLists.txt matches the path."""
+    for lists in tree.paths("CMakeLists.txt"):
+        for globs in re.findall(r"file\(GLOB\w*\s+\w+([^)]*)\)", tree.files[lists]):
+            if any(fnmatch(path, os.path.normpath(os.path.join(os.path.dirname(lists), glob)))
+                   for glob in globs.split()):
                 return True
-        if not folder:
-            return False
-        folder = os.path.dirname(folder)
+    return False
 
 
 def tests_mirror(tree):
     """A source of the core has a test of its name, or a stated reason why another one covers it."""
     tests = {os.path.basename(p) for p in tree.paths("_test.cc", under="tests/")}
     for path in tree.paths(".cc"):
-        if os.path.dirname(path) not in config.TESTED_FOLDERS or path.endswith("_main.cc"):
+        if not path.startswith(config.TESTED_FOLDERS) or path.endswith("_main.cc"):
             continue
         own = os.path.basename(path)[:-len(".cc")] + "_test.cc"
         cover = config.COVERED_BY.get(path, ("", ""))
@@ -282,7 +278,8 @@ def planted_bugs(tree):
         listed[name] = where.split()
     used = {}
     for path in tree.paths(*CXX):
-        if not path.startswith(("tests/", "bench/", "kv/base/bug")):
+        if path.startswith("tests/support/") \
+                or not path.startswith(("tests/", "bench/", "kv/base/bug")):
             for line, name in find_all(r"\bDECREE_BUG_\w+", cxx.strip(tree.files[path])):
                 used.setdefault(name[len("DECREE_BUG_"):], {})[path] = line
     for name, where in listed.items():

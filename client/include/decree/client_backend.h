@@ -1,6 +1,6 @@
-// What carries a Client's calls: connections to a cluster (client/remote_backend.h) or the workers
-// of an embedded node (server/public_node.cc). Programs that use Decree have no business here; the
-// header is public because the embedded node, in another library, implements it.
+// What carries a Client's calls: connections to a cluster (client/src/remote_backend.h) or the
+// workers of an embedded node (server/embedded/public_node.cc). Programs that use Decree have no
+// business here; the header is public because the embedded node, in another library, implements it.
 //
 // Every callback runs exactly once, never inside the call that takes it, on a thread of the
 // backend. All methods are thread-safe.
@@ -17,8 +17,8 @@
 
 namespace decree {
 
-struct Operation;        // kv/api/caller.h
-struct OperationResult;  // kv/api/caller.h
+struct Operation;        // kv/routing/caller.h
+struct OperationResult;  // kv/routing/caller.h
 struct ReadResult;       // kv/api/command.h
 struct AdminCall;        // decree/client.h
 struct AdminReply;       // decree/client.h

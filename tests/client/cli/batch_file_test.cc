@@ -1,4 +1,4 @@
-#include "client/cli/batch_file.h"
+#include "client/cli/bulk/batch_file.h"
 
 #include <gtest/gtest.h>
 

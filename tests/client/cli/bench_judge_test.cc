@@ -1,4 +1,4 @@
-#include "client/cli/bench_judge.h"
+#include "bench/cluster/load/bench_judge.h"
 
 #include <gtest/gtest.h>
 

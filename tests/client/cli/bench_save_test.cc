@@ -1,11 +1,11 @@
-#include "client/cli/bench_save.h"
+#include "bench/cluster/results/bench_save.h"
 
 #include <gtest/gtest.h>
 
 #include <fstream>
 #include <sstream>
 
-#include "client/cli/bench_timeline.h"
+#include "bench/cluster/results/bench_timeline.h"
 #include "client/cli/temp_dir.h"
 
 namespace decree::cli {

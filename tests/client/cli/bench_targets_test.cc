@@ -1,8 +1,8 @@
-#include "client/cli/bench_targets.h"
+#include "bench/cluster/results/bench_targets.h"
 
 #include <gtest/gtest.h>
 
-#include "client/cli/bench_run.h"
+#include "bench/cluster/bench_run.h"
 
 namespace decree::cli {
 namespace {

@@ -1,5 +1,5 @@
 // Which records a benchmark asks for, and how.
-#include "client/cli/bench_workload.h"
+#include "bench/cluster/load/bench_workload.h"
 
 #include <gtest/gtest.h>
 

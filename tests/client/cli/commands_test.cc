@@ -10,7 +10,7 @@
 
 #include "client/cli/context.h"
 #include "client/cli/temp_dir.h"
-#include "kv/trust/token.h"
+#include "kv/auth/token.h"
 #include "tests/client/fake_store.h"
 
 namespace decree::cli {

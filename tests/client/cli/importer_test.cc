@@ -1,4 +1,4 @@
-#include "client/cli/importer.h"
+#include "client/cli/bulk/importer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/cli/kernel_counts.h"
+#include "bench/cluster/kernel_counts.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

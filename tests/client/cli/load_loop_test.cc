@@ -1,4 +1,4 @@
-#include "client/cli/load_loop.h"
+#include "bench/cluster/load/load_loop.h"
 
 #include <gtest/gtest.h>
 

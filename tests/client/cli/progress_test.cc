@@ -5,7 +5,7 @@
 #include <boost/json.hpp>
 #include <sstream>
 
-#include "client/cli/move_view.h"
+#include "client/cli/commands/move_view.h"
 
 namespace decree::cli {
 namespace {

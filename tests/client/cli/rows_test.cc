@@ -1,4 +1,4 @@
-#include "client/cli/rows.h"
+#include "client/cli/bulk/rows.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,68 @@
+#include "bench/cluster/results/bench_save.h"
+
+#include <fstream>
+#include <sstream>
+#include <vector>
+
+namespace decree::cli {
+namespace {
+
+Status SaveTo(const std::string& file, const std::string& text) {
+  if (file.empty()) return {};
+  std::ofstream out(file, std::ios::binary);
+  out << text << std::flush;
+  if (out) return {};
+  return Error(Errc::kIo, "cannot write to " + file);
+}
+
+// JSON has '<' in its strings only, where it can be written so that it never ends the script.
+std::string PageOf(const json::array& reports) {
+  constexpr std::string_view kPlace = "id=\"reports\">";
+  const std::size_t place = kBenchPage.find(kPlace) + kPlace.size();
+  std::string page(kBenchPage.substr(0, place));
+  for (const char c : json::serialize(reports)) {
+    if (c == '<') {
+      page += "\\u003c";
+    } else {
+      page.push_back(c);
+    }
+  }
+  return page.append(kBenchPage.substr(place + std::string_view("[]").size()));
+}
+
+Result<json::value> ReadReport(const std::string& file) {
+  std::ifstream in(file, std::ios::binary);
+  std::ostringstream text;
+  text << in.rdbuf();
+  if (!in) return Error(Errc::kIo, "cannot read " + file);
+  boost::system::error_code bad;
+  json::value report = json::parse(text.str(), bad);
+  if (bad || Field(report, "benchmark") == "-") {
+    return Error(Errc::kInvalidArgument, file + " is no report of decree bench");
+  }
+  report.as_object()["file"] = file;
+  return report;
+}
+
+}  // namespace
+
+Status SaveReport(const json::object& report, const std::string& json_file,
+                  const std::string& html_file) {
+  if (Status saved = SaveTo(json_file, json::serialize(report) + "\n"); !saved) return saved;
+  return html_file.empty() ? Status() : SaveTo(html_file, PageOf({report}));
+}
+
+Status SavePage(const std::vector<std::string>& json_files, const std::string& html_file) {
+  json::array reports;
+  for (const std::string& file : json_files) {
+    auto report = ReadReport(file);
+    if (!report) return report.error();
+    if (!reports.empty() && At(*report, "benchmark") != At(reports.front(), "benchmark")) {
+      return Error(Errc::kInvalidArgument, file + " is of another benchmark than the first");
+    }
+    reports.push_back(std::move(*report));
+  }
+  return SaveTo(html_file, PageOf(reports));
+}
+
+}  // namespace decree::cli

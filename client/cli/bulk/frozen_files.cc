@@ -1,0 +1,142 @@
+#include "client/cli/bulk/frozen_files.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "client/cli/interrupt.h"
+#include "kv/base/frame.h"
+
+namespace decree::cli {
+namespace {
+
+constexpr std::chrono::milliseconds kMapTimeout{2000};
+constexpr std::uint64_t kSlotMs = 2000;
+constexpr std::uint64_t kOpenMs = 15'000;  // it flushes
+constexpr std::uint64_t kReadMs = 10'000;
+constexpr auto kFreezePause = std::chrono::milliseconds(50);
+constexpr int kBusyTries = 20;  // of an opening, then another replica is asked
+constexpr int kReadTries = 3;   // of a piece that did not come, or not whole
+constexpr std::size_t kHashBytes = 8;
+
+Error ToError(const RpcResponse& response) { return Error(response.code, response.detail); }
+
+std::vector<NodeId> NodesOf(const ShardEntry& entry) {
+  std::vector<NodeId> nodes;
+  for (const ReplicaPlace& place : entry.replicas) {
+    if (place.voter) nodes.push_back(place.node);
+  }
+  return nodes;
+}
+
+struct Barrier {
+  NodeId leader;
+  Slot slot;
+};
+
+// Asks one replica after the other for the leader's slot, or whom they name.
+Result<Barrier> AskLeader(client::NodeCalls& calls, ShardId shard,
+                          const std::vector<NodeId>& nodes) {
+  Error last(Errc::kUnavailable, "shard " + ToString(shard) + " has no replica");
+  NodeId hint;
+  for (std::size_t i = 0; i < 2 * nodes.size(); ++i) {
+    const NodeId node = hint ? hint : nodes[i % nodes.size()];
+    const RpcResponse response =
+        calls.Call(node, RpcRequest{Method::kBackupSlot, shard, kSlotMs, {}});
+    const auto slot = Decode<BackupSlot>(response.body);
+    if (response.code == Errc::kOk && slot) return Barrier{node, slot->slot};
+    last = ToError(response);
+    hint = response.leader != node ? response.leader : NodeId{};
+  }
+  return Error(Errc::kUnavailable,
+               "shard " + ToString(shard) + " has no leader that answers: " + last.ToString());
+}
+
+// A follower is a moment behind its leader.
+RpcResponse OpenOn(client::NodeCalls& calls, ShardId shard, NodeId node, Slot at_least) {
+  RpcResponse response;
+  for (int tries = 0; tries < kBusyTries && !Interrupted(); ++tries) {
+    response = calls.Call(
+        node, RpcRequest{Method::kBackupOpen, shard, kOpenMs, Encode(BackupOpen{at_least})});
+    if (response.code != Errc::kBusy) break;
+    std::this_thread::sleep_for(kFreezePause);
+  }
+  return response;
+}
+
+// The bytes of an answer that is whole.
+Result<std::string> Unpack(std::string body) {
+  const std::string_view bytes = std::string_view(body).substr(std::min(kHashBytes, body.size()));
+  std::uint64_t hash = 0;
+  for (std::size_t i = std::min(kHashBytes, body.size()); i-- > 0;) {
+    hash = hash << 8 | static_cast<unsigned char>(body[i]);
+  }
+  if (body.size() < kHashBytes || hash != Hash64(bytes)) {
+    return Error(Errc::kUnavailable, "a piece of a file came damaged");
+  }
+  return body.substr(kHashBytes);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls, ShardId shard,
+                                                       NodeId wanted, NodeId failed) {
+  const auto map = calls.FetchMap(kMapTimeout);
+  if (!map) return map.error();
+  const ShardEntry* entry = (*map)->Find(shard);
+  if (entry == nullptr) return Error(Errc::kNotFound, "no shard " + ToString(shard));
+  std::vector<NodeId> nodes = NodesOf(*entry);
+  const auto barrier = AskLeader(calls, shard, nodes);
+  if (!barrier) return barrier.error();
+  const auto grade = [&](NodeId node) {
+    if (node == failed) return 3;
+    if (node == wanted) return 0;
+    return node == barrier->leader ? 2 : 1;
+  };
+  std::sort(nodes.begin(), nodes.end(),
+            [&](NodeId a, NodeId b) { return std::pair(grade(a), a) < std::pair(grade(b), b); });
+  Error last;
+  for (const NodeId node : nodes) {
+    const RpcResponse response = OpenOn(calls, shard, node, barrier->slot);
+    auto frozen = Decode<FrozenShard>(response.body);
+    if (response.code == Errc::kOk && frozen) {
+      return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));
+    }
+    last = ToError(response);
+  }
+  return Error(Errc::kUnavailable,
+               "no replica of shard " + ToString(shard) + " gives its files: " + last.ToString());
+}
+
+// Should nobody hear it, the node lets go of them by itself.
+FrozenFiles::~FrozenFiles() {
+  calls_.Call(node_,
+              RpcRequest{Method::kBackupClose, shard_, 1000, Encode(BackupClose{frozen_.id})});
+}
+
+Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t offset) {
+  Error last;
+  for (int tries = 0; tries < kReadTries;) {
+    if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
+    RpcResponse response =
+        calls_.Call(node_, RpcRequest{Method::kBackupRead, shard_, kReadMs,
+                                      Encode(BackupRead{frozen_.id, file, offset})});
+    if (response.code == Errc::kBusy) {  // it carries moves; that ends, and it is alive
+      std::this_thread::sleep_for(kFreezePause);
+      continue;
+    }
+    if (response.code == Errc::kOk) {
+      Result<std::string> bytes = Unpack(std::move(response.body));
+      if (bytes) return bytes;
+      last = bytes.error();
+    } else {
+      last = ToError(response);
+    }
+    if (last == Errc::kNotFound) break;
+    ++tries;
+  }
+  return Error(Errc::kUnavailable, "node " + ToString(node_) + " gives no more of shard " +
+                                       ToString(shard_) + ": " + last.ToString());
+}
+
+}  // namespace decree::cli

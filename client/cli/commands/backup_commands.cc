@@ -1,0 +1,150 @@
+// backup, backup verify
+#include <iostream>
+
+#include "client/cli/bulk/backup_run.h"
+#include "client/cli/context.h"
+#include "client/cli/interrupt.h"
+#include "client/cli/progress.h"
+#include "decree/backup.h"
+
+namespace decree::cli {
+namespace {
+
+struct BackupArgs {
+  BackupOptions options;
+  std::string verified;  // of `backup verify`
+};
+
+std::string NextStep(const Error& error) {
+  switch (error.code()) {
+    case Errc::kPreconditionFailed:
+      return "name a directory that is not there yet, such as one with the date";
+    case Errc::kInvalidArgument:
+    case Errc::kLocked:
+    case Errc::kNotFound:
+    case Errc::kWrongCluster:
+      return {};
+    default:
+      return "give the same command again: it goes on. Until then this is no backup";
+  }
+}
+
+struct Sizes {
+  std::uint64_t records = 0;
+  std::uint64_t bytes = 0;
+};
+
+Sizes SizesOf(const BackupManifest& manifest) {
+  Sizes sizes;
+  for (const BackupShard& shard : manifest.shards) {
+    sizes.records += shard.lasting.records + shard.expiring.records;
+    for (const BackupFile& file : shard.files) sizes.bytes += file.bytes;
+  }
+  return sizes;
+}
+
+int Report(Context& context, const BackupOptions& options, const BackupManifest& manifest,
+           const std::string& base, std::uint64_t read) {
+  const Sizes sizes = SizesOf(manifest);
+  const json::object answer{{"directory", options.directory},
+                            {"shards", manifest.shards.size()},
+                            {"records", sizes.records},
+                            {"bytes", sizes.bytes},
+                            {"bytes_read", read},
+                            {"base", base},
+                            {"begun", manifest.begun_ms}};
+  Table table{{"backup", options.directory}, {}};
+  table.rows = {{"shards", std::to_string(manifest.shards.size())},
+                {"records", FormatCount(static_cast<double>(sizes.records))},
+                {"size", FormatBytes(static_cast<double>(sizes.bytes))},
+                {"read", FormatBytes(static_cast<double>(read))},
+                {"shares files with", base.empty() ? "-" : base}};
+  return context.Show(answer, table);
+}
+
+int MakeBackup(Context& context, BackupOptions options) {
+  const auto client = context.ConnectOptions();
+  if (!client) return context.Fail(client.error());
+  auto keys = client::LoadKeys(*client);
+  if (!keys) return context.Fail(keys.error());
+  client::NodeCalls calls(client->endpoints, std::move(*keys));
+  const auto map = calls.FetchMap(context.timeout());
+  if (!map) return context.Fail(map.error());
+  options.cluster = (*map)->cluster.value;
+  options.shards = static_cast<std::uint32_t>((*map)->shards.size());
+  const auto fail = [&context](const Error& error) {
+    return context.FailWith(ExitOf(error.code()), error.ToString(), NextStep(error));
+  };
+  const auto writer = BackupWriter::Begin(options);
+  if (!writer) return fail(writer.error());
+  const InterruptGuard guard;
+  BackupRun run(context, calls, **writer, options.shards);
+  if (const Status copied = run.Run(); !copied) return fail(copied.error());
+  const auto manifest = (*writer)->Finish();
+  if (!manifest) return fail(manifest.error());
+  return Report(context, options, *manifest, (*writer)->base(), run.bytes_read());
+}
+
+int Verify(Context& context, const std::string& directory) {
+  const auto backup = Backup::Open(directory);
+  if (!backup) {
+    const Error& error = backup.error();
+    return context.FailWith(ExitOf(error.code()), error.ToString());
+  }
+  const InterruptGuard guard;
+  json::array damaged;
+  const auto shards = static_cast<std::uint32_t>(backup->manifest().shards.size());
+  Progress progress(context.err, context.err_is_terminal, "verify", shards);
+  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+    if (Interrupted()) return kExitInterrupted;
+    const Status whole = backup->Verify(shard);
+    if (!whole) {
+      context.err << "error: shard " << shard << ": " << whole.error().ToString() << '\n';
+      damaged.push_back(json::object{{"shard", shard}, {"problem", whole.error().ToString()}});
+    }
+    progress.Update(shard + 1);
+  }
+  progress.Finish(shards);
+  const int exit = damaged.empty() ? kExitOk : kExitError;
+  const std::uint64_t records = SizesOf(backup->manifest()).records;
+  if (context.json_wanted()) {
+    const json::object answer{{"directory", directory},
+                              {"shards", shards},
+                              {"records", records},
+                              {"damaged", std::move(damaged)}};
+    context.out << json::serialize(answer) << '\n';
+  } else if (exit == kExitOk) {
+    context.out << FormatCount(static_cast<double>(records)) << " records in " << shards
+                << (shards == 1 ? " shard" : " shards") << ": the backup is whole\n";
+  } else {
+    context.out << damaged.size() << " of " << shards << " shards are damaged\n";
+  }
+  return exit;
+}
+
+}  // namespace
+
+void AddBackupCommand(CLI::App& app, Context& context) {
+  auto args = std::make_shared<BackupArgs>();
+  auto* backup = app.add_subcommand(
+      "backup", "copy every shard of the running cluster into a directory, each as of one slot");
+  backup->require_subcommand(0, 1);
+  auto* directory =
+      backup->add_option("DIR", args->options.directory,
+                         "a new directory; or one where a backup was broken off, which goes on");
+  auto* base = backup->add_option("--base", args->options.base,
+                                  "an earlier backup, whose files are linked where they are the "
+                                  "same; else the latest one beside DIR");
+  backup->add_flag("--full", args->options.full, "share no file with an earlier backup")
+      ->excludes(base);
+  auto* verify = backup->add_subcommand("verify", "read all of a backup and compare its digests");
+  verify->add_option("DIR", args->verified, "the backup")->required();
+  backup->callback([&context, args, directory, verify] {
+    if (!verify->parsed() && directory->count() == 0) throw CLI::RequiredError("DIR");
+    context.run = [args, verifies = verify->parsed()](Context& c) {
+      return verifies ? Verify(c, args->verified) : MakeBackup(c, args->options);
+    };
+  });
+}
+
+}  // namespace decree::cli

@@ -1,0 +1,51 @@
+// batch
+#include <iostream>
+
+#include "client/cli/bulk/batch_file.h"
+#include "client/cli/bulk/rows.h"
+#include "client/cli/context.h"
+
+namespace decree::cli {
+namespace {
+
+// JSON as the HTTP interface has it, of which the versions: of what is not there, null.
+int PrintVersions(Context& context, const BatchFile& file, const std::vector<Version>& versions) {
+  json::array results;
+  Table table{{"op", "key", "version"}, {}};
+  for (std::size_t i = 0; i < versions.size(); ++i) {
+    const bool there = versions[i] != Version{};
+    const std::string number = std::to_string(versions[i].value);
+    json::object result{{"version", nullptr}};
+    if (there) result["version"] = number;
+    results.push_back(std::move(result));
+    table.rows.push_back({file.words[i], EscapeTsv(file.batch.ops()[i].key), there ? number : "-"});
+  }
+  return context.Show(json::object{{"results", std::move(results)}}, table);
+}
+
+int Batch(Context& context, const std::string& name) {
+  const auto text = context.ReadAll(name);
+  if (!text) return context.Fail(text.error());
+  const auto file = ParseBatchFile(*text);
+  if (!file) return context.Fail(file.error());
+  const auto versions = context.db().Batch(file->batch);
+  if (!versions) return context.Fail(versions.error());
+  return PrintVersions(context, *file, *versions);
+}
+
+}  // namespace
+
+void AddBatchCommand(CLI::App& app, Context& context) {
+  auto name = std::make_shared<std::string>();
+  auto* batch = app.add_subcommand("batch", "write several keys of one shard, all of them or none");
+  batch
+      ->add_option(
+          "FILE", *name,
+          "{\"ops\":[..]} as for POST /v1/batch, or a JSON object a line; - reads standard "
+          "input")
+      ->required();
+  batch->callback(
+      [&context, name] { context.run = [name](Context& c) { return Batch(c, *name); }; });
+}
+
+}  // namespace decree::cli

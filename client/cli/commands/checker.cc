@@ -1,0 +1,62 @@
+#include "client/cli/commands/checker.h"
+
+#include <set>
+
+namespace decree::cli {
+namespace {
+
+// "node 1: ab12.., node 2: cd34.."
+std::string DigestsOf(const json::value& answer) {
+  std::string text;
+  for (const json::value& replica : List(answer, "replicas")) {
+    if (!text.empty()) text += ", ";
+    text += "node " + Field(replica, "node") + ": " + Field(replica, "digest");
+  }
+  return text.empty() ? json::serialize(answer) : text;
+}
+
+bool Differ(const json::value& answer) {
+  std::set<std::string> digests;
+  for (const json::value& replica : List(answer, "replicas")) {
+    if (Field(replica, "digest") != "-") digests.insert(Field(replica, "digest"));
+  }
+  return digests.size() > 1;
+}
+
+// "node 3 is dead", or who did not say in time.
+std::string WhoIsMissing(const json::value& answer) {
+  std::string text;
+  for (const json::value& replica : List(answer, "replicas")) {
+    if (Field(replica, "digest") != "-") continue;
+    const std::string why = Field(replica, "problem");
+    text += text.empty() ? "" : ", ";
+    text += why == "-" ? "node " + Field(replica, "node") + " did not answer in time" : why;
+  }
+  return text;
+}
+
+}  // namespace
+
+Result<ShardCheck> CheckShard(Client& db, const std::string& shard,
+                              std::chrono::milliseconds timeout) {
+  const auto reply = db.Admin("POST", "/v1/admin/shards/" + shard + ":check", {}, timeout);
+  if (!reply) return reply.error();
+  boost::system::error_code bad;
+  ShardCheck check;
+  check.shard = shard;
+  check.status = reply->status;
+  check.answer = json::parse(reply->body, bad);
+  if (bad || reply->status >= 400) {
+    check.problem = bad ? reply->body : Field(check.answer, "detail");
+    return check;
+  }
+  const json::value& equal = At(check.answer, "equal");
+  check.different = Differ(check.answer);
+  check.equal = !check.different && equal.is_bool() && equal.get_bool();
+  if (check.equal) return check;
+  check.problem = check.different ? "replicas differ: " + DigestsOf(check.answer)
+                                  : "not all replicas were compared: " + WhoIsMissing(check.answer);
+  return check;
+}
+
+}  // namespace decree::cli

@@ -1,0 +1,145 @@
+// status, node list|drain|undrain|remove
+#include <iostream>
+
+#include "client/cli/commands/who_answers.h"
+#include "client/cli/context.h"
+
+namespace decree::cli {
+namespace {
+
+std::optional<json::value> Ask(Context& context, const char* target, int* exit) {
+  auto answer = context.AdminGet(target, exit);
+  if (*exit == kExitUnreachable) TellWhoAnswers(context);
+  return answer;
+}
+
+int ShowStatus(Context& context) {
+  int exit = kExitOk;
+  const auto cluster = Ask(context, "/v1/admin/cluster", &exit);
+  if (!cluster) return exit;
+  Table table{{"cluster", Field(*cluster, "cluster_id")}, {}};
+  const auto add = [&](const char* name, const std::string& value) {
+    table.rows.push_back({name, value});
+  };
+  add("nodes up", Field(*cluster, "nodes_up") + " of " + Field(*cluster, "nodes_total"));
+  add("placement leader", Field(*cluster, "leader"));
+  add("shards", Field(*cluster, "shards"));
+  add("copies wanted", Field(*cluster, "replicas"));
+  add("shards healthy", Field(*cluster, "shards_healthy"));
+  add("under-replicated", Field(*cluster, "shards_under_replicated"));
+  if (Number(*cluster, "shards_missing_copies") > Number(*cluster, "shards_under_replicated")) {
+    add("lacking a copy", Field(*cluster, "shards_missing_copies"));
+  }
+  add("without leader", Field(*cluster, "shards_leaderless"));
+  add("moves active", Field(*cluster, "moves_active"));
+  add("rebalance", Field(*cluster, "rebalance"));
+  for (const char* other : {"repair", "drain"}) {
+    if (Field(*cluster, other) == "off") add(other, "off");
+  }
+  add("spread", Field(*cluster, "spread"));
+  for (const json::value& alarm : List(*cluster, "alarms")) {
+    add("ALARM", "shard " + Field(alarm, "shard") + ", move " + Field(alarm, "move") + ": " +
+                     Field(alarm, "reason"));
+  }
+  return context.Show(*cluster, table);
+}
+
+std::string DisksOf(const json::value& node) {
+  std::string text;
+  for (const json::value& disk : List(node, "disks")) {
+    if (!text.empty()) text += ", ";
+    text += Field(disk, "id") + ":" + Field(disk, "path");
+    if (Field(disk, "state") != "ok") {
+      text += " (" + Field(disk, "state") + ")";
+    } else if (Number(disk, "capacity_bytes") > 0) {
+      const double capacity = Number(disk, "capacity_bytes");
+      const double used = std::min(Number(disk, "used_bytes"), capacity);  // by everybody
+      text += " (" + FormatBytes(capacity - used) + " of " + FormatBytes(capacity) + " free)";
+    }
+  }
+  return text.empty() ? "-" : text;
+}
+
+// "draining (9 min left)" under maintenance.
+std::string StateOf(const json::value& node) {
+  const double until = Number(node, "maintained_until");
+  const double left =
+      until / 1000 -
+      std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count();
+  const std::string state = Field(node, "state");
+  return until > 0 && left > 0 ? state + " (" + FormatSeconds(left) + " left)" : state;
+}
+
+int NodeList(Context& context) {
+  int exit = kExitOk;
+  const auto nodes = Ask(context, "/v1/admin/nodes", &exit);
+  if (!nodes) return exit;
+  Table table{{"ID", "NAME", "STATE", "RPC", "HTTP", "ZONE", "REPLICAS", "LEADERS", "BYTES",
+               "OPS/S", "DISKS"},
+              {}};
+  for (const json::value& node : List(*nodes, "nodes")) {
+    table.rows.push_back({Field(node, "id"), Field(node, "name"), StateOf(node), Field(node, "rpc"),
+                          Field(node, "http"), Field(node, "zone"), Field(node, "replicas"),
+                          Field(node, "leaders"), FormatBytes(Number(node, "bytes")),
+                          Field(node, "ops_per_s"), DisksOf(node)});
+  }
+  return context.Show(*nodes, table);
+}
+
+struct NodeArgs {
+  std::uint32_t node = 0;
+  std::string time;  // drain: maintenance for so long; empty: for good
+};
+
+int DrainNode(Context& context, const NodeArgs& args) {
+  const std::string number = std::to_string(args.node);
+  const std::string target = "/v1/admin/nodes/" + number + ":drain";
+  if (args.time.empty()) {
+    return context.AdminDo("POST", target, json::value(), "node " + number + " is draining");
+  }
+  const auto time = DurationOf("--for", args.time);
+  if (!time) return context.Fail(time.error());
+  const auto seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
+  return context.AdminDo("POST", target, json::object{{"for_s", seconds}},
+                         "node " + number + " gives up its leaderships for " + args.time);
+}
+
+void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
+                   const std::string& help, const std::string& done) {
+  auto args = std::make_shared<NodeArgs>();
+  auto* command = group->add_subcommand(action, help);
+  command->add_option("NODE", args->node, "the node's number")->required();
+  command->callback([&context, args, action, done] {
+    context.run = [args, action, done](Context& c) {
+      const std::string number = std::to_string(args->node);
+      return c.AdminDo("POST", "/v1/admin/nodes/" + number + ":" + action, json::value(),
+                       "node " + number + " " + done);
+    };
+  });
+}
+
+void AddDrain(CLI::App* group, Context& context) {
+  auto args = std::make_shared<NodeArgs>();
+  auto* drain = group->add_subcommand("drain", "move everything off a node");
+  drain->add_option("NODE", args->node, "the node's number")->required();
+  drain->add_option("--for", args->time,
+                    "maintenance, 10m say: leaderships only, and nothing is replaced meanwhile");
+  drain->callback(
+      [&context, args] { context.run = [args](Context& c) { return DrainNode(c, *args); }; });
+}
+
+}  // namespace
+
+void AddClusterCommands(CLI::App& app, Context& context) {
+  app.add_subcommand("status", "the cluster at a glance")->callback([&context] {
+    context.run = ShowStatus;
+  });
+  auto* node = app.add_subcommand("node", "nodes");
+  node->require_subcommand(1);
+  node->add_subcommand("list", "all nodes")->callback([&context] { context.run = NodeList; });
+  AddDrain(node, context);
+  AddNodeAction(node, context, "undrain", "let a node take replicas again", "takes replicas again");
+  AddNodeAction(node, context, "remove", "forget a node for good", "is being removed");
+}
+
+}  // namespace decree::cli

@@ -1,0 +1,145 @@
+// decree debug bundle: what a maintainer asks for first, in one folder. No keys and no values.
+#include <filesystem>
+#include <fstream>
+
+#include "client/cli/bench_machine.h"
+#include "client/cli/bulk/restorer.h"
+#include "client/cli/context.h"
+#include "client/src/transport/node_calls.h"
+
+namespace decree::cli {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::pair<const char*, const char*> kFacts[] = {
+    {"cluster.json", "/v1/admin/cluster"},
+    {"nodes.json", "/v1/admin/nodes"},
+    {"shards.json", "/v1/admin/shards"},
+    {"placement.json", "/v1/admin/placement"},
+    {"moves.json", "/v1/admin/moves"},
+    {"settings.json", "/v1/admin/settings"},
+    {"decrees.json", "/v1/admin/decrees?last=10000"},
+};
+
+class Bundle {
+ public:
+  Bundle(Context& context, fs::path folder) : context_(context), folder_(std::move(folder)) {}
+
+  Status Collect() {
+    std::error_code failed;
+    if (fs::exists(folder_, failed)) {
+      return Error(Errc::kPreconditionFailed, folder_.string() + " is there already");
+    }
+    fs::create_directories(folder_, failed);
+    if (failed) return Error(Errc::kIo, folder_.string() + ": " + failed.message());
+    Write("about.txt", About());
+    json::value nodes;
+    for (const auto& [name, target] : kFacts) {
+      const auto reply = context_.db().Admin("GET", target);
+      const bool told = Take(name, reply);
+      if (told && std::string_view(name) == "nodes.json") nodes = json::parse(reply->body);
+    }
+    for (const json::value& node : List(nodes, "nodes")) {
+      if (Field(node, "state") != "removed") AskNode(Field(node, "id"));
+    }
+    if (nodes.is_null()) AskNodesOfTheMap();
+    if (!missing_.empty()) Write("missing.txt", missing_);
+    return written_ ? Status() : Error(Errc::kIo, "cannot write to " + folder_.string());
+  }
+
+  std::size_t answers() const { return answers_; }
+  const std::string& missing() const { return missing_; }
+
+ private:
+  std::string About() const {
+    return "decree " DECREE_VERSION "\nasked by way of " + context_.endpoints + "\nat " +
+           std::to_string(WallMsNow()) + " ms since 1970\nfrom " +
+           json::serialize(MachineJson(MeasureSync(folder_))) + '\n';
+  }
+
+  // Without a majority nobody lists the nodes, but each has the last map.
+  void AskNodesOfTheMap() {
+    const auto options = context_.ConnectOptions();
+    if (!options) return;
+    auto keys = client::LoadKeys(*options);
+    if (!keys) return;
+    client::NodeCalls calls(options->endpoints, std::move(*keys));
+    const auto map = calls.FetchMap(context_.timeout());
+    if (!map) return Miss("node-*", map.error());
+    for (const NodeAddress& node : (*map)->nodes) AskNode(ToString(node.node));
+  }
+
+  // What only the node itself knows. Another one carries the question to it, so that it need not be
+  // in reach from here.
+  void AskNode(const std::string& id) {
+    const std::string begin = "node-" + id + '-';
+    const auto reply = context_.db().Admin("GET", "/v1/admin/nodes/" + id + ":inspect");
+    if (!reply || reply->status != 200) return Miss(begin + "*", reply);
+    const json::value told = json::parse(reply->body);
+    Write(begin + "state.txt",
+          "version = " + Field(told, "version") + "\nready = " + Field(told, "ready") + '\n');
+    Write(begin + "settings.toml", Field(told, "settings"));
+    Write(begin + "metrics.txt", Field(told, "metrics"));
+    std::string log;
+    for (const json::value& line : List(told, "log")) {
+      log += Field(line, "time") + ' ' + Field(line, "level") + ' ' + Field(line, "line") + '\n';
+    }
+    Write(begin + "log.txt", log);
+    ++answers_;
+  }
+
+  bool Take(const std::string& name, const Result<AdminReply>& reply) {
+    const bool told = reply && reply->status == 200;
+    if (told) {
+      Write(name, reply->body);
+      ++answers_;
+    } else {
+      Miss(name, reply);
+    }
+    return told;
+  }
+  void Miss(const std::string& name, const Result<AdminReply>& reply) {
+    missing_ += name + ": " + (reply ? reply->body : reply.error().ToString()) + '\n';
+  }
+  void Write(const std::string& name, const std::string& text) {
+    std::ofstream file(folder_ / name, std::ios::binary);
+    file << text;
+    file.close();
+    written_ = written_ && file;
+  }
+
+  Context& context_;
+  const fs::path folder_;
+  std::string missing_;
+  std::size_t answers_ = 0;
+  bool written_ = true;
+};
+
+int MakeBundle(Context& context, const std::string& folder) {
+  Bundle bundle(context, folder);
+  const Status collected = bundle.Collect();
+  if (!collected) return context.Fail(collected.error());
+  if (!bundle.missing().empty()) context.err << "not got, see missing.txt:\n" << bundle.missing();
+  if (bundle.answers() == 0) return kExitUnreachable;
+  context.out << bundle.answers() << " answers in " << folder
+              << ", without keys and values; look at them, then: tar -czf " << folder << ".tar.gz "
+              << folder << '\n';
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddDebugCommand(CLI::App& app, Context& context) {
+  auto folder = std::make_shared<std::string>("decree-debug");
+  auto* debug = app.add_subcommand("debug", "what a report of a fault needs");
+  debug->require_subcommand(1);
+  auto* bundle = debug->add_subcommand(
+      "bundle", "state, settings, decrees and metrics of the cluster, in a new folder");
+  bundle->add_option("FOLDER", *folder, "to be made")->capture_default_str();
+  bundle->callback([&context, folder] {
+    context.run = [folder](Context& c) { return MakeBundle(c, *folder); };
+  });
+}
+
+}  // namespace decree::cli

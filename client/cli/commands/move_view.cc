@@ -1,0 +1,80 @@
+#include "client/cli/commands/move_view.h"
+
+#include <algorithm>
+
+namespace decree::cli {
+namespace {
+
+constexpr std::size_t kBar = 16;  // characters
+
+}  // namespace
+
+std::vector<std::string> MoveColumns() {
+  return {"ID",  "SHARD", "FROM",  "TO",      "STAGE",    "BYTES",  "DONE",
+          "ETA", "LAG",   "PAUSE", "CREATED", "FINISHED", "REASON", "ERROR"};
+}
+
+std::vector<std::string> MoveRow(const json::value& move) {
+  const std::string pause = Field(move, "switch_pause_ms");
+  const std::string eta = Field(move, "eta_s");
+  return {Field(move, "id"),
+          Field(move, "shard"),
+          EndOf(move, "from"),
+          EndOf(move, "to"),
+          Field(move, "stage"),
+          FormatBytes(Number(move, "bytes_total")),
+          FormatBytes(Number(move, "bytes_done")),
+          eta == "-" ? eta : eta + " s",
+          Field(move, "lag"),
+          pause == "-" ? pause : pause + " ms",
+          FormatMoment(At(move, "created")),
+          FormatMoment(At(move, "finished")),
+          Field(move, "reason"),
+          Field(move, "error")};
+}
+
+std::string EndOf(const json::value& move, const std::string& end) {
+  const std::string node = Field(move, end);
+  const bool none = node == "-" || node == "0";
+  if (none) return "-";
+  const bool stays = Field(move, "from") == Field(move, "to");
+  return stays ? node + ":" + Field(move, end + "_disk") : node;
+}
+
+bool MoveEnded(const json::value& move) {
+  const std::string stage = Field(move, "stage");
+  return stage == "done" || stage == "rolled_back";
+}
+
+std::string MoveLine(const json::value& move) {
+  const std::string from = EndOf(move, "from");
+  std::string line = "move " + Field(move, "id") + ": shard " + Field(move, "shard") + ", " +
+                     (from == "-" ? "new copy" : from) + " -> " + EndOf(move, "to") + ", " +
+                     Field(move, "stage");
+  if (Number(move, "bytes_total") > 0) {
+    line += ", " + FormatBytes(Number(move, "bytes_done")) + " of " +
+            FormatBytes(Number(move, "bytes_total"));
+  }
+  if (!MoveEnded(move) && Number(move, "bytes_per_s") > 0) {
+    line += ", " + FormatBytes(Number(move, "bytes_per_s")) + "/s";
+  }
+  if (!MoveEnded(move) && Field(move, "eta_s") != "-") {
+    line += ", " + FormatSeconds(Number(move, "eta_s")) + " left";
+  }
+  if (!MoveEnded(move) && Number(move, "lag") > 0) line += ", lag " + Field(move, "lag");
+  if (Number(move, "switch_pause_ms") > 0) {
+    line += ", paused " + Field(move, "switch_pause_ms") + " ms";
+  }
+  if (Field(move, "error") != "-") line += ", " + Field(move, "error");
+  return line;
+}
+
+std::string MoveLineWithBar(const json::value& move) {
+  if (MoveEnded(move)) return MoveLine(move);
+  const double total = Number(move, "bytes_total");
+  const double part = total > 0 ? std::min(1.0, Number(move, "bytes_done") / total) : 0;
+  const auto full = static_cast<std::size_t>(part * kBar);
+  return "[" + std::string(full, '#') + std::string(kBar - full, '.') + "] " + MoveLine(move);
+}
+
+}  // namespace decree::cli

@@ -1,0 +1,331 @@
+// restore: a backup into a new cluster of any size.
+//
+// Records that stay come first, and are compared whole: counted and digested on both sides. Those
+// with a time to live come last, and each is read back, because some may end meanwhile.
+#include <iostream>
+
+#include "client/cli/bulk/for_each.h"
+#include "client/cli/bulk/restorer.h"
+#include "client/cli/bulk/window.h"
+#include "client/cli/context.h"
+#include "client/cli/interrupt.h"
+#include "client/cli/progress.h"
+#include "client/src/remote_backend.h"
+#include "decree/backup.h"
+#include "kv/routing/caller.h"
+
+namespace decree::cli {
+namespace {
+
+constexpr std::size_t kReadsAtOnce = 256;
+
+struct RestoreArgs {
+  std::string directory;
+  bool resume = false;
+};
+
+// Versions of a restored cluster begin at the microsecond of its restore. No shard takes a million
+// writes a second: so they are above all that were told before, also after the backup was made.
+std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * 1000; }
+
+class RestoreRun {
+ public:
+  RestoreRun(Context& context, const Backup& backup, std::uint32_t shards)
+      : context_(context), backup_(backup), shards_(shards), timeout_(context.patience()) {
+    for (const BackupShard& shard : backup.manifest().shards) {
+      lasting_.Add(shard.lasting);
+      expiring_.Add(shard.expiring);
+    }
+  }
+
+  // Before anything is written: a damaged backup fills no half of a cluster.
+  Status Verify();
+  // Before a restore goes on: it would set back whatever somebody else has written.
+  Status ExpectOnlyItsRecords();
+  Status SkipVersions();
+  // Those of a restore that was broken off would be taken for records that stay.
+  Status RemoveExpiring();
+  Status WriteLasting() { return Write("restore", false); }
+  Status CompareLasting();
+  Status WriteExpiring() { return expiring_.records == 0 ? Status() : Write("with ttl", true); }
+  Status CompareExpiring();
+  int Report() const;
+
+ private:
+  using Visit = std::function<void(const BackupRecord&)>;
+  std::uint32_t sources() const {
+    return static_cast<std::uint32_t>(backup_.manifest().shards.size());
+  }
+  Progress Bar(const char* name, std::uint64_t total) const {
+    return Progress(context_.err, context_.err_is_terminal, name, total);
+  }
+  Status Visited(bool expiring, const Visit& visit) const;
+  Status Write(const char* name, bool expiring);
+  Result<RecordTotals> ReadShard(std::uint32_t shard) const;
+  Result<RecordTotals> ReadCluster() const;
+  // Asks the cluster for these records; `judge` is called on any thread.
+  using Judge = std::function<void(const BackupRecord&, const Result<Value>&)>;
+  Status LookUp(bool expiring, const Judge& judge) const;
+
+  Context& context_;
+  const Backup& backup_;
+  const std::uint32_t shards_;  // of the cluster
+  const std::chrono::milliseconds timeout_;
+  RecordTotals lasting_;
+  RecordTotals expiring_;
+  std::uint64_t written_ = 0;
+  std::uint64_t expired_ = 0;
+};
+
+Status RestoreRun::Verify() {
+  Progress progress = Bar("verify", sources());
+  for (std::uint32_t shard = 0; shard < sources(); ++shard) {
+    if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
+    if (Status whole = backup_.Verify(shard); !whole) return whole;
+    progress.Update(shard + 1);
+  }
+  progress.Finish(sources());
+  return {};
+}
+
+Status RestoreRun::Visited(bool expiring, const Visit& visit) const {
+  for (std::uint32_t shard = 0; shard < sources(); ++shard) {
+    const Status read = backup_.ForEach(shard, [&](const BackupRecord& record) {
+      const bool wanted = (record.expires_at_ms != 0) == expiring;
+      if (wanted && !Interrupted()) visit(record);
+    });
+    if (!read) return read;
+    if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
+  }
+  return {};
+}
+
+Status RestoreRun::LookUp(bool expiring, const Judge& judge) const {
+  Window window(kReadsAtOnce);
+  ReadOptions options;
+  options.timeout = timeout_;
+  std::atomic<Errc> failure{Errc::kOk};
+  const Status read = Visited(expiring, [&](const BackupRecord& record) {
+    if (failure != Errc::kOk) return;
+    window.Acquire();
+    const auto answered = [&, key = std::string(record.key), value = std::string(record.value),
+                           end = record.expires_at_ms](const Result<Value>& got) {
+      if (!got && got.error() != Errc::kNotFound) failure = got.error().code();
+      judge({key, value, end}, got);
+      window.Release();
+    };
+    context_.db().AsyncGet(record.key, options, answered);
+  });
+  window.Drain();
+  if (failure != Errc::kOk) return Error(failure, "a record could not be read from the cluster");
+  return read;
+}
+
+Status RestoreRun::ExpectOnlyItsRecords() {
+  std::atomic<std::uint64_t> restored{0}, changed{0};
+  const auto judge = [&](const BackupRecord& record, const Result<Value>& got) {
+    if (!got) return;
+    const bool later = got->version.value > VersionAt(backup_.manifest().begun_ms);
+    ++(later && got->value == record.value ? restored : changed);
+  };
+  for (const bool expiring : {false, true}) {
+    if (Status read = LookUp(expiring, judge); !read) return read;
+  }
+  const auto found = ReadCluster();
+  if (!found) return found.error();
+  if (changed == 0 && found->records <= restored) return {};
+  return Error(Errc::kPreconditionFailed,
+               "the cluster holds records that no restore of this backup wrote; none was changed");
+}
+
+// No call of the client library does that: nobody else has a use for it.
+Status RestoreRun::SkipVersions() {
+  const auto options = context_.ConnectOptions();
+  if (!options) return options.error();
+  const auto backend = client::ConnectRemote(*options);
+  if (!backend) return backend.error();
+  Operation skip;
+  skip.kind = OperationKind::kSkip;
+  skip.condition.version = VersionAt(std::max(WallMsNow(), backup_.manifest().begun_ms));
+  skip.timeout = timeout_;
+  const auto start = [&](std::uint64_t shard, const std::function<void(Status)>& done) {
+    skip.shard = ShardId{static_cast<std::uint32_t>(shard)};
+    (*backend)->Start((*backend)->NewCall(), skip, [done](const OperationResult& result) {
+      done(result.code == Errc::kOk ? Status() : Status(Error(result.code, result.detail)));
+    });
+  };
+  const Status skipped = ForEach(shards_, kReadsAtOnce, start);
+  (*backend)->Close();
+  return skipped;
+}
+
+Status RestoreRun::RemoveExpiring() {
+  Window window(kReadsAtOnce);
+  std::atomic<Errc> failure{Errc::kOk};
+  WriteOptions options;
+  options.timeout = timeout_;
+  const Status read = Visited(true, [&](const BackupRecord& record) {
+    if (failure != Errc::kOk) return;
+    window.Acquire();
+    context_.db().AsyncDel(record.key, options, [&](const Result<bool>& done) {
+      if (!done) failure = done.error().code();
+      window.Release();
+    });
+  });
+  window.Drain();
+  if (!read) return read;
+  if (failure != Errc::kOk) return Error(failure, "a record of the earlier try could not go");
+  return {};
+}
+
+Status RestoreRun::Write(const char* name, bool expiring) {
+  const std::uint64_t total = (expiring ? expiring_ : lasting_).records;
+  Progress progress = Bar(name, total);
+  const auto note = [](std::uint64_t done) {
+    return FormatCount(static_cast<double>(done)) + " records";
+  };
+  Restorer restorer(context_.db(), shards_, timeout_);
+  std::uint64_t read = 0;
+  const Status visited = Visited(expiring, [&](const BackupRecord& record) {
+    if (restorer.failed()) return;
+    restorer.Put(record);
+    if (++read % 64 == 0) progress.Update(read, note(read));
+  });
+  const Status written = restorer.Finish();
+  if (!visited) return visited;
+  if (!written) return written;
+  written_ += restorer.written();
+  expired_ += restorer.expired();
+  progress.Finish(total, note(restorer.written()));
+  return {};
+}
+
+Result<RecordTotals> RestoreRun::ReadShard(std::uint32_t shard) const {
+  RecordTotals totals;
+  ScanOptions options;
+  options.limit = 500;
+  options.read.timeout = timeout_;
+  while (true) {
+    auto page = context_.db().ScanShard(shard, options);
+    if (!page) return page.error();
+    for (const Row& row : page->rows) totals.Add(row.key, row.value);
+    if (page->complete) return totals;
+    if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
+    if (page->rows.empty()) return Error(Errc::kCorruption, "a shard ended early");
+    options.after = page->rows.back().key;
+  }
+}
+
+Result<RecordTotals> RestoreRun::ReadCluster() const {
+  Progress progress = Bar("compare", shards_);
+  RecordTotals found;
+  for (std::uint32_t shard = 0; shard < shards_; ++shard) {
+    const auto totals = ReadShard(shard);
+    if (!totals) return totals.error();
+    found.Add(*totals);
+    progress.Update(shard + 1);
+  }
+  progress.Finish(shards_, FormatCount(static_cast<double>(found.records)) + " records");
+  return found;
+}
+
+Status RestoreRun::CompareLasting() {
+  const auto found = ReadCluster();
+  if (!found) return found.error();
+  if (*found == lasting_) return {};
+  return Error(Errc::kConflict,
+               "the cluster does not hold what the backup does: " + std::to_string(found->records) +
+                   " records with digest " + found->Digest() + ", the backup has " +
+                   std::to_string(lasting_.records) + " with " + lasting_.Digest() +
+                   "; did anybody else write to it?");
+}
+
+Status RestoreRun::CompareExpiring() {
+  std::atomic<std::uint64_t> wrong{0};
+  const Status read = LookUp(true, [&](const BackupRecord& record, const Result<Value>& got) {
+    wrong += got ? got->value != record.value : WallMsNow() < record.expires_at_ms;
+  });
+  if (!read) return read;
+  if (wrong == 0) return {};
+  return Error(Errc::kConflict, std::to_string(wrong) +
+                                    " records with a time to live are not as the backup has them");
+}
+
+int RestoreRun::Report() const {
+  const json::object answer{{"records", written_},
+                            {"expired", expired_},
+                            {"digest", lasting_.Digest()},
+                            {"shards", shards_}};
+  if (context_.json_wanted()) {
+    context_.out << json::serialize(answer) << '\n';
+    return kExitOk;
+  }
+  context_.out << FormatCount(static_cast<double>(written_)) << " records in " << shards_
+               << (shards_ == 1 ? " shard" : " shards") << ", read back and equal";
+  if (expired_ > 0) context_.out << "; " << expired_ << " had expired";
+  context_.out << '\n';
+  return kExitOk;
+}
+
+std::string NextStep(const Error& error, const std::string& directory) {
+  if (error == Errc::kCorruption)
+    return "`decree backup verify " + directory + "` names all damage";
+  if (error == Errc::kConflict || error == Errc::kPreconditionFailed) {
+    return "restore into a new cluster that nobody else writes to";
+  }
+  return "mend it and run `decree restore --resume " + directory + "`";
+}
+
+// An error names what to do next only if something was written, or the backup is damaged.
+Status RunAll(RestoreRun& run, bool resume) {
+  if (Status whole = run.Verify(); !whole) return whole;
+  if (resume) {
+    if (Status ours = run.ExpectOnlyItsRecords(); !ours) return ours;
+    if (Status removed = run.RemoveExpiring(); !removed) return removed;
+  }
+  if (Status skipped = run.SkipVersions(); !skipped) return skipped;
+  if (Status written = run.WriteLasting(); !written) return written;
+  if (Status equal = run.CompareLasting(); !equal) return equal;
+  if (Status written = run.WriteExpiring(); !written) return written;
+  return run.CompareExpiring();
+}
+
+int Restore(Context& context, const RestoreArgs& args) {
+  const auto backup = Backup::Open(args.directory);
+  if (!backup) return context.FailWith(ExitOf(backup.error().code()), backup.error().ToString());
+  const auto shards = context.db().ShardCount();
+  if (!shards) return context.Fail(shards.error());
+  ScanOptions any;
+  any.limit = 1;
+  any.keys_only = true;
+  any.read.timeout = context.patience();
+  const auto first = context.db().Scan(any);
+  if (!first) return context.Fail(first.error());
+  if (!first->rows.empty() && !args.resume) {
+    return context.FailWith(kExitPrecondition, "the cluster holds records already",
+                            "restore into a new one; if these are of a restore that was broken "
+                            "off, add --resume");
+  }
+  const InterruptGuard guard;
+  RestoreRun run(context, *backup, *shards);
+  const Status done = RunAll(run, args.resume);
+  if (done) return run.Report();
+  return context.FailWith(ExitOf(done.error().code()), done.error().ToString(),
+                          NextStep(done.error(), args.directory));
+}
+
+}  // namespace
+
+void AddRestoreCommand(CLI::App& app, Context& context) {
+  auto args = std::make_shared<RestoreArgs>();
+  auto* restore = app.add_subcommand(
+      "restore",
+      "write a backup into a new, empty cluster of any size: values and what is left of their "
+      "times to live; versions are higher ones");
+  restore->add_option("DIR", args->directory, "the backup")->required();
+  restore->add_flag("--resume", args->resume, "go on after a restore that was broken off");
+  restore->callback(
+      [&context, args] { context.run = [args](Context& c) { return Restore(c, *args); }; });
+}
+
+}  // namespace decree::cli

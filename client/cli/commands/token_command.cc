@@ -1,0 +1,115 @@
+// Tokens for whoever shall use a cluster. `new`: nodes know it by a line in a file. The others: by
+// a decree, all nodes at once. It is made here, and only its hash leaves this machine.
+#include <fstream>
+
+#include "client/cli/context.h"
+#include "kv/auth/token.h"
+
+namespace decree::cli {
+namespace {
+
+constexpr char kTokens[] = "/v1/admin/tokens";
+
+struct TokenArgs {
+  std::string name;
+  std::string role = "read";
+  std::string prefix;
+  std::string auth_file;
+};
+
+int NewTokenFor(Context& context, const TokenArgs& args) {
+  const std::string token = NewToken();
+  const TokenEntry entry{args.name, {ParseRole(args.role), args.prefix}, HashToken(token)};
+  const std::string line = ToLine(entry);
+  // What the nodes would refuse, such as a name of two words, is refused here.
+  if (const auto read = ParseTokenLine(line); !read) return context.Fail(read.error());
+  if (!args.auth_file.empty()) {
+    std::ofstream file(args.auth_file, std::ios::app);
+    file << line << '\n';
+    file.close();
+    if (!file) return context.Fail(Error(Errc::kIo, "cannot write to '" + args.auth_file + "'"));
+  }
+  if (!args.auth_file.empty() && !context.json_wanted()) {
+    context.out << token << '\n';  // nothing else, so that it can go into a file
+    return kExitOk;
+  }
+  return context.Show(json::object{{"token", token}, {"line", line}},
+                      Table{{"TOKEN", "LINE FOR --auth-file"}, {{token, line}}});
+}
+
+// Nothing but the token goes to the output, so that it can go into a file.
+int AddTokenFor(Context& context, const TokenArgs& args) {
+  const std::string token = NewToken();
+  const TokenEntry entry{args.name, {ParseRole(args.role), args.prefix}, HashToken(token)};
+  if (const Status sound = CheckToken(entry); !sound) return context.Fail(sound.error());
+  int exit = kExitOk;
+  const json::object asked{
+      {"role", args.role}, {"prefix", args.prefix}, {"hash", ToText(entry.hash)}};
+  auto answer = context.Admin("PUT", kTokens + ("/" + args.name), asked, &exit);
+  if (!answer || !answer->is_object()) return exit;
+  if (context.json_wanted()) {
+    answer->get_object()["token"] = token;
+    context.out << JsonText(*answer) << '\n';
+    return kExitOk;
+  }
+  context.out << token << '\n';
+  if (answer->get_object().contains("note")) context.err << Field(*answer, "note") << '\n';
+  return kExitOk;
+}
+
+int ListTokens(Context& context) {
+  int exit = kExitOk;
+  const auto tokens = context.AdminGet(kTokens, &exit);
+  if (!tokens) return exit;
+  Table table{{"NAME", "ROLE", "PREFIX"}, {}};
+  for (const json::value& token : List(*tokens, "tokens")) {
+    table.rows.push_back({Field(token, "name"), Field(token, "role"), Field(token, "prefix")});
+  }
+  return context.Show(*tokens, table);
+}
+
+// A path: a name with a slash or a colon in it would be another one.
+int RemoveToken(Context& context, const std::string& name) {
+  if (!IsTokenName(name)) return context.Fail(Error(Errc::kNotFound, "no token has such a name"));
+  return context.AdminDo("DELETE", kTokens + ("/" + name), json::value(),
+                         "the token of " + name + " counts no more");
+}
+
+CLI::App* AddMaker(CLI::App* group, Context& context, const char* name, const char* about,
+                   int (*run)(Context&, const TokenArgs&), const std::shared_ptr<TokenArgs>& args) {
+  auto* make = group->add_subcommand(name, about);
+  make->add_option("NAME", args->name, "of its owner, for people: one word")->required();
+  make->add_option("--role", args->role, "what it allows")
+      ->check(CLI::IsMember({"read", "write", "admin"}))
+      ->capture_default_str();
+  make->add_option("--prefix", args->prefix, "only with keys that begin so");
+  make->callback(
+      [&context, args, run] { context.run = [args, run](Context& c) { return run(c, *args); }; });
+  return make;
+}
+
+}  // namespace
+
+void AddTokenCommand(CLI::App& app, Context& context) {
+  auto* token = app.add_subcommand("token", "tokens, by which a cluster knows its users");
+  token->require_subcommand(1);
+  AddMaker(token, context, "add",
+           "a new token, known to all nodes at once; it takes the place of the one NAME had",
+           AddTokenFor, std::make_shared<TokenArgs>());
+  token->add_subcommand("list", "whom the cluster knows by a token of `token add`")
+      ->callback([&context] { context.run = ListTokens; });
+  auto name = std::make_shared<std::string>();
+  auto* remove = token->add_subcommand("remove", "take a token of `token add` back");
+  remove->add_option("NAME", *name, "as in `token list`")->required();
+  remove->callback(
+      [&context, name] { context.run = [name](Context& c) { return RemoveToken(c, *name); }; });
+  const auto args = std::make_shared<TokenArgs>();
+  AddMaker(token, context, "new",
+           "a new token; nodes know it by a line with its hash (decreed --auth-file)", NewTokenFor,
+           args)
+      ->add_option("--auth-file", args->auth_file,
+                   "add the line to this file; print the token only")
+      ->type_name("FILE");
+}
+
+}  // namespace decree::cli

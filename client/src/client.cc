@@ -1,0 +1,385 @@
+#include "decree/client.h"
+
+#include <algorithm>
+#include <future>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "client/src/call.h"
+#include "client/src/many_jobs.h"
+#include "client/src/many_run.h"
+#include "client/src/remote_backend.h"
+#include "client/src/scan_run.h"
+#include "client/src/single_run.h"
+#include "client/src/watch_run.h"
+#include "decree/client_backend.h"
+#include "kv/api/limits.h"
+#include "kv/routing/caller.h"
+
+namespace decree {
+namespace detail {
+
+struct ClientState {
+  std::shared_ptr<ClientBackend> backend;
+  std::chrono::milliseconds timeout{};
+  std::mutex mutex;
+  std::map<std::uint64_t, std::weak_ptr<Run>> runs;  // by call, those that have ended too
+
+  ~ClientState() {
+    for (const auto& [call, run] : runs) {
+      if (const auto alive = run.lock()) alive->Close();
+    }
+    backend->Close();
+  }
+};
+
+std::uint64_t NewCall(const StatePtr& state) { return state->backend->NewCall(); }
+
+void CancelCall(const std::weak_ptr<ClientState>& state, std::uint64_t call) {
+  const auto alive = state.lock();
+  if (!alive) return;
+  std::shared_ptr<Run> run;
+  {
+    const std::lock_guard lock(alive->mutex);
+    if (const auto found = alive->runs.find(call); found != alive->runs.end()) {
+      run = found->second.lock();
+    }
+  }
+  if (run) return run->Cancel();
+  alive->backend->Cancel(call);
+}
+
+namespace {
+
+// From the backend's thread, as every answer.
+template <class T>
+void Refuse(const StatePtr& state, Done<T> done, const Error& error) {
+  state->backend->Post([done = std::move(done), error] { done(error); });
+}
+
+Error NoTimeLeft() { return {Errc::kDeadlineExceeded, "no time was left"}; }
+
+// No time given: that of the client.
+std::chrono::milliseconds TimeoutOf(const StatePtr& state, std::chrono::milliseconds wanted) {
+  return wanted.count() == 0 ? state->timeout : wanted;
+}
+
+// Sends a valid operation.
+template <class T, class Convert>
+void Start(const StatePtr& state, std::uint64_t call, Result<Operation> operation, Done<T> done,
+           Convert convert) {
+  if (!operation) return Refuse<T>(state, std::move(done), operation.error());
+  if (operation->timeout < Duration::zero()) {
+    return Refuse<T>(state, std::move(done), NoTimeLeft());
+  }
+  if (operation->timeout == Duration::zero()) operation->timeout = state->timeout;
+  state->backend->Start(call, std::move(*operation),
+                        [done = std::move(done), convert](OperationResult&& result) {
+                          done(convert(std::move(result)));
+                        });
+}
+
+// To cancel it.
+void Remember(const StatePtr& state, std::uint64_t call, std::shared_ptr<Run> run) {
+  const std::lock_guard lock(state->mutex);
+  std::erase_if(state->runs, [](const auto& known) { return known.second.expired(); });
+  state->runs[call] = std::move(run);
+}
+
+// How often a blocking call looks whether anybody can still answer it.
+constexpr std::chrono::milliseconds kLookForFailure{200};
+
+template <class T>
+Result<T> Await(const StatePtr& state, const std::function<void(Done<T>)>& start) {
+  if (state->backend->OnOwnThread()) {
+    return Error(Errc::kInvalidArgument,
+                 "a blocking call inside a completion handler would wait for itself: use Async");
+  }
+  auto promise = std::make_shared<std::promise<Result<T>>>();
+  auto future = promise->get_future();
+  start([promise](Result<T> result) { promise->set_value(std::move(result)); });
+  while (future.wait_for(kLookForFailure) != std::future_status::ready) {
+    if (state->backend->Failed()) return Error(Errc::kOutcomeUnknown, "the node has failed");
+  }
+  return future.get();
+}
+
+// Without a word to another thread, where the backend can. What is wrong with the call is found by
+// the usual way.
+std::optional<Result<Value>> GetHere(const StatePtr& state, std::string_view key,
+                                     const ReadOptions& options) {
+  const bool usual = !key.empty() && key.size() <= kMaxKeyBytes && options.timeout.count() >= 0 &&
+                     options.retry == RetryPolicy{};
+  if (!usual || state->backend->OnOwnThread()) return std::nullopt;
+  ReadResult row;
+  const std::optional<Errc> code = state->backend->ReadHere(key, row);
+  if (!code) return std::nullopt;
+  if (*code != Errc::kOk) return Result<Value>(*code);
+  return ValueOf(std::move(row));
+}
+
+template <class T, class Call>
+Result<T> LaunchAndWait(const StatePtr& state, Call call) {
+  return Await<T>(state, [&state, &call](Done<T> done) {
+    Launch(state, NewCall(state), std::move(call), std::move(done));
+  });
+}
+
+// Where there is no answer, each of the `count` keys has the reason.
+template <class T, class Call>
+std::vector<Result<T>> LaunchManyAndWait(const StatePtr& state, std::size_t count, Call call) {
+  using Answer = std::vector<Result<T>>;
+  Result<Answer> answer = Await<Answer>(state, [&state, &call](const Done<Answer>& done) {
+    Launch(state, NewCall(state), std::move(call), [done](Answer all) { done(std::move(all)); });
+  });
+  if (!answer) return Answer(count, Result<T>(answer.error()));
+  return std::move(*answer);
+}
+
+void StartMany(const StatePtr& state, std::uint64_t call, std::chrono::milliseconds timeout,
+               std::unique_ptr<ManyJob> job) {
+  const auto run =
+      std::make_shared<ManyRun>(state->backend, TimeoutOf(state, timeout), std::move(job));
+  Remember(state, call, run);
+  run->Start();
+}
+
+}  // namespace
+
+void Launch(const StatePtr& state, std::uint64_t call, GetCall get, Done<Value> done) {
+  Start(state, call, MakeGet(std::move(get)), std::move(done), ToValue);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, PutCall put, Done<Version> done) {
+  Start(state, call, MakePut(std::move(put)), std::move(done), ToVersion);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, DelCall del, Done<bool> done) {
+  Start(state, call, MakeDel(std::move(del)), std::move(done), ToRemoved);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, CasCall cas, Done<Version> done) {
+  Start(state, call, MakeCas(std::move(cas)), std::move(done), ToVersion);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, BatchCall batch,
+            Done<std::vector<Version>> done) {
+  Start(state, call, MakeBatch(std::move(batch)), std::move(done), ToVersions);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, ScanShardCall scan, Done<ScanPage> done) {
+  Start(state, call, MakeScan(std::move(scan)), std::move(done), ToScanPage);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, ScanCall scan, Done<ScanPage> done) {
+  const auto wanted = scan.options.read.timeout;
+  const RetryPolicy retry = scan.options.read.retry;
+  if (wanted.count() < 0) return Refuse<ScanPage>(state, std::move(done), NoTimeLeft());
+  auto range = MakeRange(std::move(scan.options));
+  if (!range) return Refuse<ScanPage>(state, std::move(done), range.error());
+  const auto timeout = TimeoutOf(state, wanted);
+  const auto run =
+      std::make_shared<ScanRun>(state->backend, std::move(*range), timeout, std::move(done), retry);
+  Remember(state, call, run);
+  run->Start();
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, CountShardsCall count,
+            Done<std::uint32_t> done) {
+  const auto timeout = count.options.timeout;
+  if (timeout.count() < 0) return Refuse<std::uint32_t>(state, std::move(done), NoTimeLeft());
+  const auto run =
+      std::make_shared<SingleRun<std::uint32_t>>(state->backend, std::move(done), Errc::kCancelled);
+  Remember(state, call, run);
+  state->backend->CountShards(TimeoutOf(state, timeout), [run](Result<std::uint32_t> shards) {
+    run->Answer(std::move(shards));
+  });
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, AdminCall admin, Done<AdminReply> done) {
+  if (admin.timeout.count() < 0) return Refuse<AdminReply>(state, std::move(done), NoTimeLeft());
+  admin.timeout = TimeoutOf(state, admin.timeout);
+  const Errc given_up =
+      OnlyReads(admin.method, admin.target) ? Errc::kCancelled : Errc::kOutcomeUnknown;
+  const auto run =
+      std::make_shared<SingleRun<AdminReply>>(state->backend, std::move(done), given_up);
+  Remember(state, call, run);
+  state->backend->Admin(std::move(admin),
+                        [run](Result<AdminReply> reply) { run->Answer(std::move(reply)); });
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, MultiGetCall get,
+            std::function<void(std::vector<Result<Value>>)> done) {
+  const auto timeout = get.options.timeout;
+  StartMany(state, call, timeout,
+            std::make_unique<MultiGetJob>(std::move(get.keys), get.options, std::move(done)));
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, MultiWriteCall write,
+            std::function<void(std::vector<Result<Version>>)> done) {
+  const MultiWriteOptions options = write.options;
+  StartMany(
+      state, call, options.timeout,
+      std::make_unique<MultiWriteJob>(std::move(write.writes), options.retry, std::move(done)));
+}
+
+// What waits at the shards keeps the run alive, but nobody can take anything from it once the
+// stream is gone.
+void Launch(const StatePtr& state, std::uint64_t call, WatchCall watch, Done<WatchStream> done) {
+  WatchRequest limits;
+  limits.prefix = watch.options.prefix;
+  if (const Status checked = CheckLimits(limits); !checked) {
+    return Refuse<WatchStream>(state, std::move(done), checked.error());
+  }
+  const auto wanted = watch.options.timeout;
+  if (wanted.count() < 0) return Refuse<WatchStream>(state, std::move(done), NoTimeLeft());
+  const auto begun = [weak = std::weak_ptr(state), done](Result<WatchRunPtr> run) {
+    if (!run) return done(run.error());
+    // The stream needs the connections for as long as it lives.
+    const StatePtr owner = weak.lock();
+    if (!owner) {
+      const Error closing(Errc::kCancelled, "the client is closing");
+      (*run)->End(closing);
+      return done(closing);
+    }
+    const auto end = [run = *run, owner](WatchRun*) {
+      run->End(Error(Errc::kCancelled, "the watch ended"));
+    };
+    done(WatchStream(WatchRunPtr(run->get(), end)));
+  };
+  const auto run = std::make_shared<WatchRun>(
+      state->backend, std::move(watch.options),
+      wanted.count() != 0 ? TimeoutOf(state, wanted) : std::max(state->timeout, kWatchBeginTimeout),
+      begun);
+  Remember(state, call, run);
+  run->Start();
+}
+
+}  // namespace detail
+
+Client::Client(std::shared_ptr<ClientBackend> backend, std::chrono::milliseconds timeout)
+    : state_(std::make_shared<detail::ClientState>()) {
+  state_->backend = std::move(backend);
+  state_->timeout = timeout;
+}
+
+Client::Client(Client&&) noexcept = default;
+Client& Client::operator=(Client&&) noexcept = default;
+Client::~Client() = default;
+
+Result<Client> Client::Connect(std::string_view uri) {
+  auto options = ParseClientUri(uri);
+  if (!options) return options.error();
+  return Connect(*options);
+}
+
+Result<Client> Client::Connect(const ClientOptions& options) {
+  if (options.timeout <= std::chrono::milliseconds::zero()) {
+    return Error(Errc::kInvalidArgument, "the timeout must be above zero");
+  }
+  auto backend = client::ConnectRemote(options);
+  if (!backend) return backend.error();
+  return Client(std::move(*backend), options.timeout);
+}
+
+Result<Value> Client::Get(std::string_view key, ReadOptions options) const {
+  if (auto value = detail::GetHere(state_, key, options)) return *std::move(value);
+  return detail::LaunchAndWait<Value>(state_, detail::GetCall{std::string(key), options});
+}
+
+Result<Version> Client::Put(std::string_view key, std::string_view value,
+                            WriteOptions options) const {
+  return detail::LaunchAndWait<Version>(
+      state_, detail::PutCall{std::string(key), std::string(value), options});
+}
+
+Result<Version> Client::PutIfAbsent(std::string_view key, std::string_view value,
+                                    WriteOptions options) const {
+  options.if_absent = true;
+  return Put(key, value, options);
+}
+
+Result<bool> Client::Del(std::string_view key, WriteOptions options) const {
+  return detail::LaunchAndWait<bool>(state_, detail::DelCall{std::string(key), options});
+}
+
+Result<Version> Client::Cas(std::string_view key, std::string_view expected, std::string_view value,
+                            WriteOptions options) const {
+  return detail::LaunchAndWait<Version>(
+      state_,
+      detail::CasCall{std::string(key), std::string(expected), std::string(value), options});
+}
+
+Result<std::vector<Version>> Client::Batch(const WriteBatch& batch, BatchOptions options) const {
+  return detail::LaunchAndWait<std::vector<Version>>(state_, detail::BatchCall{batch, options});
+}
+
+std::vector<Result<Value>> Client::MultiGet(std::vector<std::string> keys,
+                                            ReadOptions options) const {
+  const std::size_t count = keys.size();
+  return detail::LaunchManyAndWait<Value>(state_, count,
+                                          detail::MultiGetCall{std::move(keys), options});
+}
+
+std::vector<Result<Version>> Client::MultiWrite(std::vector<KeyWrite> writes,
+                                                MultiWriteOptions options) const {
+  const std::size_t count = writes.size();
+  return detail::LaunchManyAndWait<Version>(state_, count,
+                                            detail::MultiWriteCall{std::move(writes), options});
+}
+
+Result<ScanPage> Client::Scan(ScanOptions options) const {
+  return detail::LaunchAndWait<ScanPage>(state_, detail::ScanCall{std::move(options)});
+}
+
+RowRange Client::Rows(ScanOptions options) const { return {state_, std::move(options)}; }
+
+RowRange::RowRange(std::shared_ptr<detail::ClientState> state, ScanOptions options)
+    : state_(std::move(state)), options_(std::move(options)) {}
+
+RowRange::Iterator RowRange::begin() {
+  if (!current_) Advance();  // nothing happens once it has ended
+  return Iterator(this);
+}
+
+void RowRange::Advance() {
+  current_.reset();
+  while (next_ == page_.rows.size()) {
+    if (page_.complete) return;
+    auto page = detail::LaunchAndWait<ScanPage>(state_, detail::ScanCall{options_});
+    next_ = 0;
+    if (!page) {
+      page_ = {.rows = {}, .complete = true};
+      current_ = page.error();
+      return;
+    }
+    page_ = std::move(*page);
+    if (!page_.rows.empty()) options_.after = page_.rows.back().key;
+  }
+  current_ = std::move(page_.rows[next_++]);
+}
+
+Result<ScanPage> Client::ScanShard(std::uint32_t shard, ScanOptions options) const {
+  return detail::LaunchAndWait<ScanPage>(state_, detail::ScanShardCall{shard, std::move(options)});
+}
+
+Result<WatchStream> Client::Watch(WatchOptions options) const {
+  return detail::LaunchAndWait<WatchStream>(state_, detail::WatchCall{std::move(options)});
+}
+
+Result<std::uint32_t> Client::ShardCount(ReadOptions options) const {
+  return detail::LaunchAndWait<std::uint32_t>(state_, detail::CountShardsCall{options});
+}
+
+Result<AdminReply> Client::Admin(std::string_view method, std::string_view target,
+                                 std::string_view body, std::chrono::milliseconds timeout) const {
+  return Admin({std::string(method), std::string(target), std::string(body), timeout, {}});
+}
+
+Result<AdminReply> Client::Admin(AdminCall call) const {
+  return detail::LaunchAndWait<AdminReply>(state_, std::move(call));
+}
+
+}  // namespace decree

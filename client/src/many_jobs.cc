@@ -1,0 +1,173 @@
+#include "client/src/many_jobs.h"
+
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "client/src/call.h"
+#include "kv/api/limits.h"
+#include "kv/api/shard_map.h"
+
+namespace decree::detail {
+namespace {
+
+constexpr std::size_t kMostWrites = 128;  // of one batch
+constexpr std::size_t kMostWriteBytes = std::size_t{256} << 10;
+
+}  // namespace
+
+// ---- reads ----
+
+MultiGetJob::MultiGetJob(std::vector<std::string> keys, ReadOptions options, Done done)
+    : keys_(std::move(keys)),
+      options_(options),
+      done_(std::move(done)),
+      results_(keys_.size(), Result<Value>(Errc::kCancelled)) {}
+
+std::vector<KeyGroup> MultiGetJob::Split(std::uint32_t shards) {
+  const Status retry = CheckRetry(options_.retry);
+  KeyGroups groups(kMaxReadKeys, kMaxReadKeys * kMaxKeyBytes);
+  for (std::size_t i = 0; i < keys_.size(); ++i) {
+    const Status key = retry ? CheckKey(keys_[i]) : retry;
+    if (!key) {
+      results_[i] = key.error();
+    } else {
+      groups.Add(ShardOf(keys_[i], shards), i, keys_[i].size());
+    }
+  }
+  return groups.Take();
+}
+
+Operation MultiGetJob::Ask(const KeyGroup& group) {
+  Operation operation;
+  operation.kind = OperationKind::kGetMany;
+  operation.shard = group.shard;
+  operation.consistency = ConsistencyOf(options_);
+  operation.retry = options_.retry;
+  for (const std::size_t place : group.places) operation.keys.push_back(keys_[place]);
+  return operation;
+}
+
+// The answer may hold the first keys only: the others are asked for again.
+std::vector<KeyGroup> MultiGetJob::Take(const KeyGroup& group, OperationResult result) {
+  std::vector<ReadResult>& rows = result.many.rows;
+  if (result.code == Errc::kOk && (rows.empty() || rows.size() > group.places.size())) {
+    result.code = Errc::kCorruption;
+    result.detail = "an answer for other keys than were asked for";
+  }
+  if (result.code != Errc::kOk) {
+    for (const std::size_t place : group.places) results_[place] = ToError(result);
+    return {};
+  }
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    Result<Value>& into = results_[group.places[i]];
+    if (rows[i].version == 0) {
+      into = Errc::kNotFound;
+    } else {
+      into = ValueOf(std::move(rows[i]));
+    }
+  }
+  if (rows.size() == group.places.size()) return {};
+  const auto left = group.places.begin() + static_cast<std::ptrdiff_t>(rows.size());
+  return {{group.shard, {left, group.places.end()}, 0}};
+}
+
+// ---- writes ----
+
+MultiWriteJob::MultiWriteJob(std::vector<KeyWrite> writes, RetryPolicy retry, Done done)
+    : asked_(std::move(writes)),
+      retry_(retry),
+      done_(std::move(done)),
+      writes_(asked_.size()),
+      results_(asked_.size(), Result<Version>(Errc::kCancelled)) {}
+
+bool MultiWriteJob::Write::Alone() const {
+  return op.condition.kind != ConditionKind::kNone || !idempotency_key.empty();
+}
+
+Status MultiWriteJob::Prepare(KeyWrite&& from, Write* write) const {
+  if (const Status retry = CheckRetry(retry_); !retry) return retry;
+  WriteBatch::Op op;
+  op.kind = from.value ? WriteBatch::Kind::kPut : WriteBatch::Kind::kDelete;
+  op.key = std::move(from.key);
+  if (from.value) op.value = std::move(*from.value);
+  op.options = std::move(from.options);
+  write->idempotency_key = std::string(op.options.idempotency_key.view());
+  Result<BatchOp> made = MakeBatchOp(std::move(op));
+  if (!made) return made.error();
+  write->op = std::move(*made);
+  return CheckWriteLimits(CommandKind::kPut, write->op.key, write->op.value, write->op.condition,
+                          write->op.ttl_ms);
+}
+
+std::vector<KeyGroup> MultiWriteJob::Split(std::uint32_t shards) {
+  KeyGroups groups(kMostWrites, kMostWriteBytes);
+  std::unordered_map<std::string_view, std::size_t> latest;  // of each key so far
+  for (std::size_t i = 0; i < writes_.size(); ++i) {
+    Write& write = writes_[i];
+    if (const Status valid = Prepare(std::move(asked_[i]), &write); !valid) {
+      results_[i] = valid.error();
+      continue;
+    }
+    const auto [before, first] = latest.emplace(write.op.key, i);
+    if (!first) {
+      writes_[std::exchange(before->second, i)].next = i;
+    } else if (write.Alone()) {
+      groups.AddAlone(ShardOf(write.op.key, shards), i);
+    } else {
+      groups.Add(ShardOf(write.op.key, shards), i, SizeBound(write.op));
+    }
+  }
+  asked_ = {};
+  return groups.Take();
+}
+
+Operation MultiWriteJob::Ask(const KeyGroup& group) {
+  if (group.places.size() == 1) return AskAlone(writes_[group.places.front()]);
+  Operation operation;
+  operation.kind = OperationKind::kBatch;
+  operation.retry = retry_;
+  for (const std::size_t place : group.places) {
+    operation.ops.push_back(std::move(writes_[place].op));
+  }
+  return operation;
+}
+
+Operation MultiWriteJob::AskAlone(Write& write) const {
+  Operation operation;
+  const bool put = write.op.kind == BatchOpKind::kPut;
+  operation.kind = put ? OperationKind::kPut : OperationKind::kDelete;
+  operation.key = std::move(write.op.key);
+  operation.value = std::move(write.op.value);
+  operation.condition = std::move(write.op.condition);
+  operation.ttl_ms = write.op.ttl_ms;
+  operation.idempotency_key = std::move(write.idempotency_key);
+  operation.retry = retry_;
+  return operation;
+}
+
+std::vector<KeyGroup> MultiWriteJob::Take(const KeyGroup& group, OperationResult result) {
+  const std::vector<BatchOpResult>& ops = result.command.ops;
+  const bool alone = group.places.size() == 1;
+  if (result.code == Errc::kOk && !alone && ops.size() != group.places.size()) {
+    result.code = Errc::kOutcomeUnknown;
+    result.detail = "an answer for another number of writes than were sent";
+  }
+  std::vector<KeyGroup> next;
+  for (std::size_t i = 0; i < group.places.size(); ++i) {
+    const Write& write = writes_[group.places[i]];
+    Result<Version>& into = results_[group.places[i]];
+    if (result.code != Errc::kOk) {
+      into = ToError(result);
+    } else if (!alone) {
+      into = Version{ops[i].version};
+    } else {
+      const bool nothing = write.op.kind == BatchOpKind::kDelete && !result.command.created;
+      into = Version{nothing ? 0 : result.command.version};
+    }
+    if (write.next != 0) next.push_back({group.shard, {write.next}, 0});
+  }
+  return next;
+}
+
+}  // namespace decree::detail

@@ -1,0 +1,29 @@
+#include "client/src/transport/keys.h"
+
+#include <fstream>
+#include <utility>
+
+namespace decree::client {
+
+Result<Keys> LoadKeys(const ClientOptions& options) {
+  Keys keys;
+  keys.token = options.token;
+  if (!options.token_file.empty()) {
+    std::ifstream file(options.token_file);
+    if (!(file >> keys.token)) {  // one word
+      return Error(Errc::kInvalidArgument,
+                   "there is no token in the file '" + options.token_file + "'");
+    }
+  }
+  const TlsFiles files{options.tls_cert, options.tls_key, options.tls_ca};
+  if (!files.any()) return keys;
+  if (files.ca.empty()) {
+    return Error(Errc::kInvalidArgument, "tls-ca is needed, to know the nodes' certificates by");
+  }
+  auto tls = TlsContext::Load(files);
+  if (!tls) return tls.error();
+  keys.tls = std::move(*tls);
+  return keys;
+}
+
+}  // namespace decree::client

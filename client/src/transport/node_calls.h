@@ -1,0 +1,40 @@
+// Blocking calls to chosen nodes of a cluster, on connections of their own: what reads whole shards
+// must not stand in the way of other calls, and may ask no other node than the one that froze the
+// files. Everything else goes through Client, which finds the right node by itself.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/src/transport/remote_courier.h"
+#include "kv/api/rpc.h"
+#include "kv/api/shard_map.h"
+
+namespace decree::client {
+
+// Thread-safe, but for the destructor.
+class NodeCalls {
+ public:
+  explicit NodeCalls(std::vector<std::string> endpoints, Keys keys = {});
+  ~NodeCalls();
+  NodeCalls(const NodeCalls&) = delete;
+  NodeCalls& operator=(const NodeCalls&) = delete;
+
+  // Node 0: whichever answers. Without an answer: kUnavailable or kOutcomeUnknown, as
+  // Courier::Call.
+  RpcResponse Call(NodeId node, RpcRequest request);
+  // As a node knows it now; from then on its addresses are used. kUnavailable: nobody answers.
+  using Map = std::shared_ptr<const ShardMap>;
+  Result<Map> FetchMap(std::chrono::milliseconds timeout);
+
+ private:
+  const std::shared_ptr<IoLoop> loop_;
+  const std::shared_ptr<LinkShared> shared_;
+  // On the loop's thread only:
+  RemoteCourier courier_;
+  Map map_;
+};
+
+}  // namespace decree::client

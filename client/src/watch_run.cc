@@ -1,0 +1,229 @@
+#include "client/src/watch_run.h"
+
+#include <algorithm>
+#include <future>
+
+namespace decree {
+namespace detail {
+namespace {
+
+using std::chrono::steady_clock;
+
+WatchEvent ToEvent(WatchItem item) {
+  WatchEvent event;
+  if (item.kind == WatchItemKind::kDelete) event.kind = WatchEvent::Kind::kDelete;
+  if (item.kind == WatchItemKind::kReset) event.kind = WatchEvent::Kind::kReset;
+  event.key = std::move(item.key);
+  event.value = std::move(item.value);
+  event.version = Version{item.version};
+  event.cursor = item.cursor;
+  return event;
+}
+
+}  // namespace
+
+WatchRun::WatchRun(std::shared_ptr<ClientBackend> backend, WatchOptions options,
+                   std::chrono::milliseconds timeout, Done<WatchRunPtr> done)
+    : backend_(std::move(backend)),
+      options_(std::move(options)),
+      deadline_(steady_clock::now() + timeout),
+      started_(std::move(done)) {}
+
+void WatchRun::Start() {
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - steady_clock::now());
+  backend_->CountShards(left, [self = shared_from_this()](Result<std::uint32_t> count) {
+    if (!count) return self->End(count.error());
+    {
+      const std::lock_guard lock(self->mutex_);
+      self->watch_.emplace(self->options_.prefix, self->options_.cursor, *count);
+    }
+    self->GoOn();
+  });
+}
+
+void WatchRun::Cancel() {
+  backend_->Post([self = shared_from_this()] {
+    {
+      const std::lock_guard lock(self->mutex_);
+      if (!self->started_) return;
+    }
+    self->End(Error(Errc::kCancelled, "the watch was cancelled"));
+  });
+}
+
+std::optional<Result<WatchEvent>> WatchRun::TakeLocked() {
+  if (watch_) {
+    if (auto item = watch_->TakeItem()) return ToEvent(std::move(*item));
+  }
+  if (end_) return Result<WatchEvent>(*end_);
+  return std::nullopt;
+}
+
+WatchRun::Polls WatchRun::NextLocked() {
+  Polls polls;
+  while (watch_ && !end_) {
+    auto poll = watch_->Next();
+    if (!poll) break;
+    const Duration limit = started_ ? deadline_ - steady_clock::now() : kWatchPollTimeout;
+    polls.emplace_back(backend_->NewCall(), ToOperation(std::move(*poll), limit));
+    calls_.insert(polls.back().first);
+  }
+  return polls;
+}
+
+void WatchRun::GoOn() {
+  Polls polls;
+  std::vector<std::pair<Done<WatchEvent>, Result<WatchEvent>>> answers;
+  Done<WatchRunPtr> started;
+  {
+    const std::lock_guard lock(mutex_);
+    while (!waits_.empty()) {
+      auto event = TakeLocked();
+      if (!event) break;
+      answers.emplace_back(std::move(waits_.front().done), std::move(*event));
+      waits_.pop_front();
+    }
+    polls = NextLocked();
+    if (watch_ && watch_->started()) started = std::exchange(started_, nullptr);
+  }
+  Ask(std::move(polls));
+  for (auto& [done, event] : answers) done(std::move(event));
+  if (started) started(shared_from_this());
+}
+
+void WatchRun::Ask(Polls polls) {
+  for (auto& [call, operation] : polls) {
+    const ShardId shard = operation.shard;
+    backend_->Start(call, std::move(operation),
+                    [self = shared_from_this(), call = call, shard](OperationResult result) {
+                      self->OnAnswer(call, shard, std::move(result));
+                    });
+  }
+}
+
+void WatchRun::OnAnswer(std::uint64_t call, ShardId shard, OperationResult result) {
+  std::optional<Error> error;
+  {
+    const std::lock_guard lock(mutex_);
+    calls_.erase(call);
+    if (end_) return;
+    if (result.code == Errc::kOk) {
+      const Status taken = watch_->Take(shard, std::move(result.watch));
+      if (!taken) error = taken.error();
+    } else if (started_ || !MayAskAgain(result.code)) {
+      // A read changes nothing, so there is no outcome to be unsure of.
+      const bool unsure = result.code == Errc::kOutcomeUnknown;
+      error = Error(unsure ? Errc::kUnavailable : result.code,
+                    "shard " + ToString(shard) + ": " + result.detail);
+    } else {
+      watch_->Missed(shard);
+    }
+  }
+  if (error) return End(*error);
+  GoOn();
+}
+
+std::optional<Result<WatchEvent>> WatchRun::TryNext() {
+  std::optional<Result<WatchEvent>> event;
+  Polls polls;
+  {
+    const std::lock_guard lock(mutex_);
+    if (waits_.empty()) event = TakeLocked();
+    if (event) polls = NextLocked();
+  }
+  Ask(std::move(polls));
+  return event;
+}
+
+void WatchRun::Next(std::uint64_t wait, Done<WatchEvent> done) {
+  {
+    const std::lock_guard lock(mutex_);
+    waits_.push_back({wait, std::move(done)});
+  }
+  backend_->Post([self = shared_from_this()] { self->GoOn(); });
+}
+
+bool WatchRun::Forget(std::uint64_t wait) {
+  const std::lock_guard lock(mutex_);
+  return std::erase_if(waits_, [wait](const Wait& each) { return each.id == wait; }) != 0;
+}
+
+void WatchRun::CancelNext(std::uint64_t wait) {
+  backend_->Post([self = shared_from_this(), wait] {
+    Done<WatchEvent> done;
+    {
+      const std::lock_guard lock(self->mutex_);
+      const auto found = std::find_if(self->waits_.begin(), self->waits_.end(),
+                                      [wait](const Wait& each) { return each.id == wait; });
+      if (found == self->waits_.end()) return;
+      done = std::move(found->done);
+      self->waits_.erase(found);
+    }
+    done(Error(Errc::kCancelled, "the wait was cancelled"));
+  });
+}
+
+std::uint64_t WatchRun::cursor() const {
+  const std::lock_guard lock(mutex_);
+  return watch_->cursor();
+}
+
+void WatchRun::End(Error why) {
+  std::set<std::uint64_t> calls;
+  Done<WatchRunPtr> started;
+  {
+    const std::lock_guard lock(mutex_);
+    if (end_) return;
+    end_ = why;
+    calls = std::exchange(calls_, {});
+    started = std::exchange(started_, nullptr);
+  }
+  for (const std::uint64_t call : calls) backend_->Cancel(call);  // nobody waits for them
+  if (started) started(why);
+  backend_->Post([self = shared_from_this()] { self->GoOn(); });  // tells those who wait
+}
+
+std::uint64_t NewWait(const WatchRunPtr& run) { return run->NewWait(); }
+
+void AwaitEvent(const WatchRunPtr& run, std::uint64_t wait, Done<WatchEvent> done) {
+  run->Next(wait, std::move(done));
+}
+
+void CancelWait(const std::weak_ptr<WatchRun>& run, std::uint64_t wait) {
+  if (const WatchRunPtr alive = run.lock()) alive->CancelNext(wait);
+}
+
+}  // namespace detail
+
+namespace {
+
+constexpr std::chrono::milliseconds kLookForFailure{200};
+
+}  // namespace
+
+std::uint64_t WatchStream::cursor() const { return run_->cursor(); }
+
+Result<WatchEvent> WatchStream::Next(std::chrono::milliseconds timeout) {
+  if (auto event = run_->TryNext()) return std::move(*event);
+  if (run_->backend().OnOwnThread()) {
+    return Error(Errc::kInvalidArgument,
+                 "a blocking call inside a completion handler would wait for itself: use Async");
+  }
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  const std::uint64_t wait = run_->NewWait();
+  auto promise = std::make_shared<std::promise<Result<WatchEvent>>>();
+  auto future = promise->get_future();
+  run_->Next(wait, [promise](Result<WatchEvent> event) { promise->set_value(std::move(event)); });
+  for (;;) {
+    const auto now = std::chrono::steady_clock::now();
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - now);
+    const auto look = std::clamp(left, std::chrono::milliseconds(1), kLookForFailure);
+    if (future.wait_for(look) == std::future_status::ready) return future.get();
+    if (run_->backend().Failed()) return Error(Errc::kUnavailable, "the node has failed");
+    if (std::chrono::steady_clock::now() >= deadline && run_->Forget(wait)) {
+      return Error(Errc::kDeadlineExceeded, "nothing was written in this time");
+    }
+  }
+}
+
+}  // namespace decree

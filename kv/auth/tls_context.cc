@@ -1,0 +1,119 @@
+#include "kv/auth/tls_context.h"
+
+#include <openssl/bio.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <new>
+
+namespace decree {
+namespace {
+
+// Forward secrecy and authenticated encryption only; TLS 1.3 has nothing else.
+constexpr char kCiphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
+
+// Empties OpenSSL's queue of errors; the last one says most.
+std::string LastError() {
+  std::string text = "it cannot be used";
+  while (const unsigned long code = ERR_get_error()) {
+    const char* reason = ERR_reason_error_string(code);
+    if (reason != nullptr) text = reason;
+  }
+  return text;
+}
+
+Error Wrong(const char* what, const std::string& path) {
+  return {Errc::kInvalidArgument, std::string(what) + " '" + path + "': " + LastError()};
+}
+
+// A key with a passphrase is refused: nobody is there to type it.
+int NoPassphrase(char*, int, int, void*) { return -1; }
+
+std::int64_t EndOf(const X509* certificate) {
+  ASN1_TIME* const epoch = ASN1_TIME_set(nullptr, 0);
+  int days = 0;
+  int seconds = 0;
+  ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(certificate));
+  ASN1_TIME_free(epoch);
+  return std::int64_t{days} * 24 * 3600 + seconds;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files) {
+  if (files.cert.empty() != files.key.empty()) {
+    return Error(Errc::kInvalidArgument, "a certificate and its key are given together");
+  }
+  ERR_clear_error();
+  SSL_CTX* const context = SSL_CTX_new(TLS_method());
+  if (context == nullptr) return Error(Errc::kIo, "OpenSSL: " + LastError());
+  std::shared_ptr<TlsContext> tls(new TlsContext(context));
+  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+  SSL_CTX_set_cipher_list(context, kCiphers);
+  // No session is resumed: every connection is checked against the certificates of its time.
+  SSL_CTX_set_options(context, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);  // an idle connection stays small
+  SSL_CTX_set_default_passwd_cb(context, NoPassphrase);
+  if (!files.cert.empty()) {
+    if (SSL_CTX_use_certificate_chain_file(context, files.cert.c_str()) != 1) {
+      return Wrong("the certificate", files.cert);
+    }
+    // A key of another algorithm is taken without a look at the certificate.
+    if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
+        SSL_CTX_check_private_key(context) != 1) {
+      return Wrong("the private key", files.key);
+    }
+    tls->valid_until_s_ = EndOf(SSL_CTX_get0_certificate(context));
+  }
+  if (!files.ca.empty()) {
+    STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(files.ca.c_str());
+    if (names == nullptr) return Wrong("the CA's certificate", files.ca);
+    SSL_CTX_set_client_CA_list(context, names);
+    if (SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1) {
+      return Wrong("the CA's certificate", files.ca);
+    }
+    tls->has_ca_ = true;
+  }
+  return std::shared_ptr<const TlsContext>(std::move(tls));
+}
+
+TlsContext::~TlsContext() { SSL_CTX_free(context_); }
+
+SSL* TlsContext::NewSession() const {
+  SSL* const session = SSL_new(context_);
+  if (session == nullptr) throw std::bad_alloc();
+  return session;
+}
+
+SSL* TlsContext::NewDialled(const std::string& host) const {
+  SSL* const session = NewSession();
+  SSL_set_verify(session, SSL_VERIFY_PEER, nullptr);
+  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host.c_str()) != 1) {
+    ERR_clear_error();  // it is a name
+    SSL_set_hostflags(session, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+    SSL_set1_host(session, host.c_str());
+    SSL_set_tlsext_host_name(session, host.c_str());
+  }
+  return session;
+}
+
+SSL* TlsContext::NewAccepted() const {
+  SSL* const session = NewSession();
+  SSL_set_verify(session, has_ca_ ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
+  return session;
+}
+
+TlsIdentity IdentityOf(const SSL* session) {
+  X509* const certificate = session == nullptr ? nullptr : SSL_get0_peer_certificate(session);
+  if (certificate == nullptr || SSL_get_verify_result(session) != X509_V_OK) {
+    return TlsIdentity::kNone;
+  }
+  // Of a certificate that names no use every bit is set.
+  const bool server = (X509_get_extended_key_usage(certificate) & XKU_SSL_SERVER) != 0;
+  return server ? TlsIdentity::kNode : TlsIdentity::kClient;
+}
+
+}  // namespace decree

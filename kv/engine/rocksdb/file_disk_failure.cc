@@ -1,0 +1,27 @@
+#include "kv/engine/rocksdb/file_disk_failure.h"
+
+namespace decree::store {
+
+Status FailureMark::Check() const {
+  if (!MayExist(*files_, path_)) return {};
+  const Result<std::string> reason = ReadWholeFile(*files_, path_);
+  std::string detail = path_ + ": this disk failed and is out for good";
+  if (reason && !reason->empty()) detail += " (" + reason->substr(0, reason->find('\n')) + ")";
+  return Error(Errc::kIo,
+               detail +
+                   ". Start without this directory: its replicas are replaced on other "
+                   "disks. A directory on a sound disk has to be empty to be used again");
+}
+
+// The name alone says it. It stands there at once: on a disk that syncs nothing any more, nothing
+// can wait for a sync.
+void FailureMark::Leave(const Error& error) {
+  if (error != Errc::kIo || left_.exchange(true)) return;
+  const auto mark = files_->Open(path_, File::Mode::kCreate);
+  if (!mark) return;
+  [[maybe_unused]] Status best_effort = (*mark)->WriteAt(0, error.detail() + "\n");
+  best_effort = (*mark)->Sync();
+  best_effort = files_->SyncDirectory(DirectoryOf(path_));
+}
+
+}  // namespace decree::store

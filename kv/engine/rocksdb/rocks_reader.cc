@@ -1,0 +1,79 @@
+#include "kv/engine/rocksdb/rocks_reader.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/iterator.h>
+
+#include <utility>
+
+#include "kv/engine/rocksdb/rocks_shared.h"
+
+namespace decree::store {
+namespace {
+
+rocksdb::Slice Slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
+
+class ReadOnlyCursor : public RowCursor {
+ public:
+  ReadOnlyCursor(std::unique_ptr<rocksdb::Iterator> iterator, std::string path)
+      : iterator_(std::move(iterator)), path_(std::move(path)) {}
+  void Seek(std::string_view key) override { iterator_->Seek(Slice(key)); }
+  bool Valid() const override { return iterator_->Valid(); }
+  void Next() override { iterator_->Next(); }
+  std::string_view key() const override { return iterator_->key().ToStringView(); }
+  std::string_view value() const override { return iterator_->value().ToStringView(); }
+  Status status() const override { return ToStatus(iterator_->status(), path_); }
+
+ private:
+  const std::unique_ptr<rocksdb::Iterator> iterator_;
+  const std::string path_;
+};
+
+class ReadOnlyRows : public RowView {
+ public:
+  explicit ReadOnlyRows(std::string path) : path_(std::move(path)), shared_(Options()) {}
+
+  Status Open() {
+    rocksdb::DB* db = nullptr;
+    const auto opened = rocksdb::DB::OpenForReadOnly(shared_.RowOptions(), path_, &db);
+    db_.reset(db);
+    return ToStatus(opened, path_);
+  }
+
+  Result<std::optional<std::string>> Get(std::string_view key) const override {
+    std::string value;
+    const rocksdb::Status status = db_->Get(rocksdb::ReadOptions(), Slice(key), &value);
+    if (status.IsNotFound()) return std::optional<std::string>();
+    if (!status.ok()) return RocksError(status, path_);
+    return std::optional<std::string>(std::move(value));
+  }
+
+  std::unique_ptr<RowCursor> NewCursor() const override {
+    rocksdb::ReadOptions options;
+    options.fill_cache = false;
+    options.total_order_seek = true;
+    options.readahead_size = std::size_t{1} << 20;
+    return std::make_unique<ReadOnlyCursor>(
+        std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options)), path_);
+  }
+
+ private:
+  static RocksSharedOptions Options() {
+    RocksSharedOptions options;
+    options.block_cache_bytes = std::uint64_t{8} << 20;  // rows are read once, in their order
+    return options;
+  }
+
+  const std::string path_;
+  const RocksShared shared_;  // outlives db_
+  std::unique_ptr<rocksdb::DB> db_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<RowView>> OpenRocksReadOnly(const std::string& path) {
+  auto rows = std::make_unique<ReadOnlyRows>(path);
+  if (Status opened = rows->Open(); !opened) return opened.error();
+  return std::unique_ptr<RowView>(std::move(rows));
+}
+
+}  // namespace decree::store

@@ -1,0 +1,112 @@
+#include "kv/engine/row_buffer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/mark.h"
+
+namespace decree::store {
+namespace {
+
+// What was buffered could not be handed on: no view can be whole.
+class FailedCursor : public RowCursor {
+ public:
+  explicit FailedCursor(Error why) : why_(std::move(why)) {}
+  void Seek(std::string_view /*key*/) override {}
+  bool Valid() const override { return false; }
+  void Next() override {}
+  std::string_view key() const override { return {}; }
+  std::string_view value() const override { return {}; }
+  Status status() const override { return why_; }
+
+ private:
+  const Error why_;
+};
+
+class FailedView : public RowView {
+ public:
+  explicit FailedView(Error why) : why_(std::move(why)) {}
+  Result<std::optional<std::string>> Get(std::string_view /*key*/) const override { return why_; }
+  std::unique_ptr<RowCursor> NewCursor() const override {
+    return std::make_unique<FailedCursor>(why_);
+  }
+
+ private:
+  const Error why_;
+};
+
+std::uint64_t BytesOf(const RowBatch& batch) {
+  std::uint64_t bytes = 0;
+  for (const RowWrite& row : batch) bytes += RowOverlay::BytesOf(row.key, row.value);
+  return bytes;
+}
+
+}  // namespace
+
+RowBuffer::RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit)
+    : engine_(std::move(engine)), limit_(limit), rows_(*engine_) {}
+
+Status RowBuffer::Write(RowBatch&& batch) {
+  if (rows_.bytes() + BytesOf(batch) > limit_) {
+    if (Status handed_on = HandOn(); !handed_on) return handed_on;
+  }
+  const std::lock_guard lock(mutex_);
+  for (RowWrite& row : batch) rows_.Write(std::move(row));
+  return {};
+}
+
+Status RowBuffer::HandOn() const {
+  if (rows_.bytes() == 0) return {};
+  const std::lock_guard lock(mutex_);
+  RowBatch batch = rows_.Take();
+  std::ranges::sort(batch, {}, &RowWrite::key);  // the engine finds each near the one before
+  Status written = engine_->Write(std::move(batch));
+  if (!written) {
+    SOMETIMES(buffered_rows_refused);
+    for (RowWrite& row : batch) rows_.Write(std::move(row));
+  }
+  return written;
+}
+
+Result<std::optional<std::string>> RowBuffer::Get(std::string_view key) const {
+  {
+    const std::lock_guard lock(mutex_);
+    if (const RowOverlay::Changed* changed = rows_.Find(key)) return *changed;
+  }
+  return engine_->Get(key);
+}
+
+std::unique_ptr<RowView> RowBuffer::View() const {
+  if (Status handed_on = HandOn(); !handed_on) {
+    return std::make_unique<FailedView>(handed_on.error());
+  }
+  return engine_->View();
+}
+
+void RowBuffer::Flush(Done done) {
+  if (Status handed_on = HandOn(); !handed_on) {
+    return engine_->RunInBackground([handed_on, done = std::move(done)] { done(handed_on); });
+  }
+  engine_->Flush(std::move(done));
+}
+
+void RowBuffer::Checkpoint(SnapshotDone done) {
+  if (Status handed_on = HandOn(); !handed_on) {
+    return engine_->RunInBackground(
+        [why = handed_on.error(), done = std::move(done)] { done(why); });
+  }
+  engine_->Checkpoint(std::move(done));
+}
+
+void RowBuffer::RunInBackground(std::function<void()> job) {
+  engine_->RunInBackground(std::move(job));
+}
+
+std::uint64_t RowBuffer::ApproximateBytes() const {
+  return engine_->ApproximateBytes() + rows_.bytes();
+}
+std::uint64_t RowBuffer::UnflushedBytes() const {
+  return engine_->UnflushedBytes() + rows_.bytes();
+}
+
+}  // namespace decree::store

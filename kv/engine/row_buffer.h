@@ -1,0 +1,46 @@
+// Rows on their way into an engine: what was written last is kept here and handed on in one batch
+// of many. Rows that are written again and again (facts, sessions) reach the engine once, rows that
+// go soon (results of commands) never.
+//
+// Nothing changes for who uses the engine: each batch is whole or not there after a crash, because
+// the engine gets whole batches, in order; and rows were never durable before a flush. What the
+// engine refuses is told by the call that hands it on, which may be a later one.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "kv/engine/engine.h"
+#include "kv/engine/row_overlay.h"
+
+namespace decree::store {
+
+class RowBuffer : public Engine {
+ public:
+  // Keeps no more than `limit` bytes.
+  RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit);
+
+  Status Write(RowBatch&& batch) override;
+  bool Stalled() const override { return engine_->Stalled(); }
+  Result<std::optional<std::string>> Get(std::string_view key) const override;
+  // These hand on first what is here.
+  std::unique_ptr<RowView> View() const override;
+  void Flush(Done done) override;
+  void Checkpoint(SnapshotDone done) override;
+  void RunInBackground(std::function<void()> job) override;
+  std::uint64_t ApproximateBytes() const override;
+  std::uint64_t UnflushedBytes() const override;
+
+ private:
+  Status HandOn() const;
+
+  const std::unique_ptr<Engine> engine_;
+  const std::uint64_t limit_;
+  // Of rows_, which other threads look into. Held until what was handed on can be read there.
+  mutable std::mutex mutex_;
+  mutable RowOverlay rows_;
+};
+
+}  // namespace decree::store

@@ -1,0 +1,40 @@
+// What comes before a batch with an idempotency key: see kv/routing/idempotency.h.
+#include <utility>
+
+#include "kv/base/mark.h"
+#include "kv/routing/caller_impl.h"
+#include "kv/routing/idempotency.h"
+
+namespace decree {
+
+// An operation of our own, as the opening of a session is; it has the time that the batch has.
+void Caller::Impl::Claim(CallerOp& op) {
+  op.phase = CallerPhase::kNeedsClaim;
+  SetAlarm(op, kNever);
+  CallerOp& claim = ops[++last_id];
+  claim.id = last_id;
+  claim.operation = ClaimOf(op.operation);
+  claim.once = TokenOf(claim.operation);
+  claim.once->asked = op.once->asked;
+  claim.deadline = op.deadline;
+  claim.done = [weak = weak_from_this(), id = op.id](const OperationResult& result) {
+    if (const auto self = weak.lock()) self->OnClaimed(id, result);
+  };
+  Advance(claim);
+}
+
+void Caller::Impl::OnClaimed(std::uint64_t id, const OperationResult& result) {
+  CallerOp* op = Find(id);
+  if (op == nullptr) return;  // given up meanwhile
+  if (result.code == Errc::kOk) {
+    op->claimed = true;
+    return Advance(*op);
+  }
+  if (result.code == Errc::kImpossible) SOMETIMES(caller_claim_refused);
+  // Whatever became of the claim, the batch itself was not sent.
+  op->refuser = {result.node, result.epoch};
+  const bool unknown = result.code == Errc::kOutcomeUnknown;
+  Fail(*op, Error(unknown ? Errc::kUnavailable : result.code, result.detail));
+}
+
+}  // namespace decree

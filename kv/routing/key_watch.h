@@ -1,0 +1,104 @@
+// One stream of what is written to all shards, in the order of each shard. Every shard is asked
+// again and again for what follows (kv/api/watch.h).
+//
+// The place in the stream is a time: everything written before it, in each shard's replicated time,
+// has been handed over. So it is that of the shard that is furthest behind. Going on from there
+// repeats what the others wrote since, and leaves nothing out.
+//
+// Where a shard no longer has what follows, the stream says kReset: read anew what you hold, and go
+// on with the events. It stands for everything that came and was not taken before it.
+//
+// Pure, single-threaded: whoever uses it asks for Next() and carries the polls, and takes what
+// came.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "decree/result.h"
+#include "kv/api/watch.h"
+#include "kv/base/ids.h"
+#include "kv/routing/caller.h"
+
+namespace decree {
+
+// So many shards are asked at a time, and each may wait so long; more of them take turns, which are
+// shorter. What a shard answers is small, so that little is held for a reader who is slow: the next
+// event is asked for by itself where it is larger.
+inline constexpr std::size_t kWatchPollsAtOnce = 64;
+inline constexpr milliseconds kWatchWait{5000};
+inline constexpr std::uint64_t kWatchPollBytes = std::uint64_t{16} << 10;
+
+enum class WatchItemKind : std::uint8_t { kPut, kDelete, kReset };
+
+struct WatchItem {
+  WatchItemKind kind = WatchItemKind::kPut;
+  std::string key;
+  std::string value;
+  std::uint64_t version = 0;
+  WallMs cursor = 0;  // where to resume, once this one and all before it were taken
+};
+
+class KeyWatch {
+ public:
+  // Only keys with the prefix; from the cursor on, or from now.
+  KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards);
+
+  struct Poll {
+    ShardId shard;
+    WatchRequest request;
+  };
+  // What to ask for next. Nothing: the answers to others come first, or what came has to be taken.
+  std::optional<Poll> Next();
+  // The answer to one of them. kCorruption: no shard answers like that.
+  Status Take(ShardId shard, WatchResult result);
+  // It was not answered: it will be asked again.
+  void Missed(ShardId shard);
+
+  // Every shard has said where it begins: what is written from now on is seen. Nothing can be taken
+  // before.
+  bool started() const { return unstarted_ == 0; }
+  std::optional<WatchItem> TakeItem();
+  // Of everything that was taken; never falls.
+  WallMs cursor() const;
+
+ private:
+  struct Shard {
+    ShardId id;
+    WatchFrom from = WatchFrom::kNow;
+    std::uint64_t position = 0;
+    WallMs time_ms = 0;  // what was written before it has come
+    std::uint64_t next_bytes = 0;
+    bool started = false;
+  };
+  Shard& Find(ShardId id) { return shards_.size() == 1 ? shards_[0] : shards_[id.value]; }
+  void MoveOn(Shard& shard, const WatchResult& result);
+  WallMs Earliest() const;
+
+  const std::string prefix_;
+  std::vector<Shard> shards_;
+  std::deque<ShardId> waiting_;  // to be asked
+  std::size_t under_way_ = 0;
+  bool large_under_way_ = false;
+  std::size_t unstarted_;
+  std::multiset<WallMs> times_;  // of all shards
+  bool reset_ = false;           // to be told
+  std::deque<WatchItem> items_;
+  WallMs taken_ = 0;  // cursor of the item taken last
+};
+
+// The operation that asks; it ends within `limit`.
+Operation ToOperation(KeyWatch::Poll poll, Duration limit);
+// How long one may take, from the second of each shard on; and how long a watch may take to begin,
+// which is more than an operation has: whoever watches wants nothing else.
+inline constexpr Duration kWatchPollTimeout = 3 * kWatchWait;
+inline constexpr milliseconds kWatchBeginTimeout{10'000};
+// Whether a poll that failed so may be asked again.
+bool MayAskAgain(Errc code);
+
+}  // namespace decree

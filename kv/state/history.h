@@ -1,0 +1,77 @@
+// What was written to a shard of late, for those who watch it: an event a put and a delete, under
+// its version. It is part of the shard's rows, so it survives whatever they survive, and the same
+// on all replicas.
+//
+// It is kept only while the shard is watched. A kWatch command says so, for as long as the history
+// reaches back and a little longer; the leader repeats it while somebody asks. All decisions depend
+// on the log alone.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "decree/result.h"
+#include "kv/api/watch.h"
+#include "kv/engine/row_overlay.h"
+
+namespace decree::store {
+
+struct HistoryLimits {
+  WallMs keep_ms = 10 * 60 * 1000;                // so far back, at least
+  std::uint64_t bytes = std::uint64_t{16} << 20;  // but no more than this
+  // How often the time of a watched shard moves on by itself; a watch resumes that far back. The
+  // clocks of leaders, and the moments when the shards of one watch begin, differ by less.
+  WallMs renew_ms = 20 * 1000;
+  std::size_t trims_per_slot = 256;  // bounds the work of one batch
+};
+
+struct HistoryFacts {
+  WallMs watched_until_ms = 0;    // events are kept as long as replicated time is not above it
+  std::uint64_t whole_after = 0;  // every event above this version is there
+  WallMs whole_from_ms = 0;       // and every one from this time on
+  std::uint64_t first = 0;        // version of the oldest row; 0: there is none
+  WallMs first_ms = 0;
+  std::uint64_t bytes = 0;  // of all rows
+  DECREE_FIELDS(watched_until_ms, whole_after, whole_from_ms, first, first_ms, bytes)
+};
+
+class History {
+ public:
+  explicit History(HistoryLimits limits) : limits_(limits) {}
+
+  Status Load(const RowView& view);  // after start-up, a snapshot, or a write that failed
+
+  // ---- applying; `now` is replicated time ----
+  void Watch(WallMs now, std::uint64_t last_version);
+  void Add(KeyEventKind kind, std::string_view key, std::string_view value, std::uint64_t version,
+           WallMs now, RowOverlay& rows);
+  Status Trim(WallMs now, RowOverlay& rows);  // at the end of a slot
+  void WriteFacts(RowOverlay& rows);          // at the end of a batch
+
+  // ---- reading; `last_version` and `now` are those of the view ----
+  Result<WatchResult> Read(const RowView& view, std::uint64_t last_version, WallMs now,
+                           const WatchRequest& request) const;
+  // The keys of all events above a version.
+  static Status VisitKeys(const RowView& view, std::uint64_t after,
+                          const std::function<void(std::string_view)>& visit);
+  const HistoryFacts& facts() const { return facts_; }
+  WallMs NextExpiry() const;  // when rows that nobody will ask for have to go; 0: there are none
+
+ private:
+  struct Row;
+  static Result<Row> Parse(std::string_view row_key, std::string_view row_value);
+  static Result<std::uint64_t> LastBefore(RowCursor& cursor, std::uint64_t low, std::uint64_t high,
+                                          WallMs time);
+  bool Overdue(WallMs now) const;
+  bool Wanted(const Row& row, std::uint64_t bytes, WallMs now) const;
+
+  HistoryLimits limits_;
+  HistoryFacts facts_;
+  std::size_t added_ = 0;  // in this slot
+  bool changed_ = false;   // the facts row is behind
+};
+
+}  // namespace decree::store

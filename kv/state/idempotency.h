@@ -1,0 +1,58 @@
+// The answers of commands with an idempotency key (kv/routing/idempotency.h), kept for an hour of
+// replicated time in rows of their own: so they go wherever the shard goes, and outlive every
+// session and every leader. Checked at apply, where two that are under way at once are seen too.
+//
+// An answer is what the log decided: done, or a condition that was false. A refusal is none.
+//
+// Nothing is forgotten before its hour is over, or a repeat would run again. So at the limit new
+// keys are turned away (kBusy) until old ones go; those that are known are still answered.
+//
+// In memory are the sum of the sizes and the earliest expiry; commands without a key cost nothing.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "decree/result.h"
+#include "kv/api/command.h"
+#include "kv/engine/row_overlay.h"
+#include "kv/state/kv_rows.h"
+
+namespace decree::store {
+
+struct IdempotencyLimits {
+  std::uint64_t bytes = std::uint64_t{64} << 20;  // of a shard: some 500,000 puts
+  WallMs kept_ms = 60 * 60 * 1000;
+  // More than the commands of a batch, so that what is over goes faster than new ones come.
+  std::size_t purged_per_slot = 2'048;
+};
+
+class IdempotencyTable {
+ public:
+  explicit IdempotencyTable(IdempotencyLimits limits = {}) : limits_(limits) {}
+
+  // After start-up, a snapshot, or a batch that could not be written.
+  Status Load(const RowView& view);
+
+  // What becomes of a command: a result means "answer this, do not execute"; none means "execute,
+  // then Remember".
+  Result<std::optional<CommandResult>> Admit(const OnceToken& token, WallMs now, RowOverlay& rows);
+  void Remember(const OnceToken& token, const CommandResult& result, WallMs now, RowOverlay& rows);
+  // Forgets what is over, a bounded number; the rest counts as unknown already.
+  Status Purge(WallMs now, RowOverlay& rows);
+  // Writes the sum of the sizes if it changed since the last call.
+  void WriteSize(RowOverlay& rows);
+
+  std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  void Forget(WallMs expires_at_ms, const OnceToken& token, std::uint64_t bytes, RowOverlay& rows);
+
+  IdempotencyLimits limits_;
+  std::uint64_t bytes_ = 0;
+  std::uint64_t written_bytes_ = 0;  // as the rows have it
+  WallMs first_expiry_ = kNoExpiry;  // at or below the earliest
+};
+
+}  // namespace decree::store

@@ -1,0 +1,259 @@
+#include "kv/state/kv_apply.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/api/limits.h"
+#include "kv/api/payload.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::store {
+
+CommandResult Refusal(Errc code, std::string detail, std::uint64_t version) {
+  CommandResult result;
+  result.code = code;
+  result.version = version;
+  result.detail = std::move(detail);
+  return result;
+}
+
+bool Holds(const Condition& condition, std::uint64_t version, std::string_view value) {
+  switch (condition.kind) {
+    case ConditionKind::kNone:
+      return true;
+    case ConditionKind::kAbsent:
+      return version == 0;
+    case ConditionKind::kPresent:
+      return version != 0;
+    case ConditionKind::kVersionIs:
+      return version == condition.version;
+    case ConditionKind::kValueIs:
+      return version != 0 && value == condition.value;
+  }
+  return false;
+}
+
+Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) {
+  DECREE_CHECK(chosen.slot == facts_.applied.Next());
+  AppliedSlot applied{chosen.slot, {}, false};
+  slot_ = chosen.slot;
+  if (chosen.decree.kind == consensus::DecreeKind::kCommandBatch) {
+    const auto batch = DecodePayload(View(chosen.decree.payload));
+    if (!batch) return batch.error();
+    if (*batch) {
+      const Status done = ApplyCommands(**batch, &applied);
+      if (!done) return done.error();
+    }
+  } else {
+    facts_.config = consensus::Advance(facts_.config, chosen.slot, chosen.decree);
+  }
+  facts_.applied = chosen.slot;
+  return applied;
+}
+
+Status KvApply::ApplyCommands(const CommandBatch& batch, AppliedSlot* applied) {
+  facts_.time_ms = std::max(facts_.time_ms, batch.time_ms);
+  if (const Status purged = PurgeExpired(); !purged) return purged;
+  if (const Status purged = answers_.Purge(facts_.time_ms, rows_); !purged) return purged;
+  sessions_.ExpireIdle(facts_.time_ms, rows_);
+  applied->results.reserve(batch.commands.size());
+  for (const Command& command : batch.commands) {
+    Result<CommandResult> result = RunOnce(command, applied);
+    if (!result) return result.error();
+    applied->results.push_back(std::move(*result));
+  }
+  return history_.Trim(facts_.time_ms, rows_);
+}
+
+Status KvApply::PurgeExpired() {
+  if (key_expiry_ > facts_.time_ms) return {};
+  struct Due {
+    std::string row_key;
+    std::string key;
+    std::uint64_t value_bytes;
+  };
+  std::vector<Due> due;
+  std::optional<Error> error;
+  // From where the first can be: what was purged may take long to pass over.
+  const std::string from = ExpiryKey(std::exchange(key_expiry_, kNoExpiry), {});
+  const auto visit = [&](std::string_view key, std::string_view value) {
+    const Result<ExpiryRow> row = ParseExpiryRow(key, value);
+    if (!row) {
+      error = row.error();
+      return false;
+    }
+    if (!HasExpired(row->expires_at_ms, facts_.time_ms) || due.size() == kPurgedKeysPerSlot) {
+      key_expiry_ = row->expires_at_ms;
+      return false;
+    }
+    due.push_back({std::string(key), std::string(row->key), row->value_bytes});
+    return true;
+  };
+  const Status visited = rows_.Visit("e", visit, from);
+  if (error) return *error;
+  if (!visited) return visited;
+  for (Due& row : due) {
+    SOMETIMES(expired_key_purged);
+    --facts_.keys;
+    facts_.data_bytes -= row.key.size() + row.value_bytes;
+    Expired(row.key);
+    if (!DECREE_BUG_PURGED_ROW_REMEMBERED) heads_.Set(row.key, {});
+    rows_.Delete(DataKey(row.key));
+    rows_.Delete(std::move(row.row_key));
+  }
+  return {};
+}
+
+Result<CommandResult> KvApply::RunOnce(const Command& command, AppliedSlot* applied) {
+  const SessionRef& session = command.session;
+  if (command.kind == CommandKind::kOpenSession) {
+    return sessions_.Open(session.client, Now(), rows_);
+  }
+  if (session.client == 0) return Execute(command, applied);
+  Result<std::optional<CommandResult>> known = sessions_.Admit(session, Now(), rows_);
+  if (!known) return known.error();
+  const bool expired = *known && (*known)->code == Errc::kSessionExpired;
+  if (DECREE_BUG_SESSION_CHECK_AT_PROPOSE && *known && !expired) return Execute(command, applied);
+  if (DECREE_BUG_EXPIRED_SESSION_EXECUTES && expired) return Execute(command, applied);
+  if (*known) return std::move(**known);
+  Result<CommandResult> result = Execute(command, applied);
+  if (result) sessions_.Remember(session, *result, rows_);
+  return result;
+}
+
+Result<CommandResult> KvApply::Execute(const Command& command, AppliedSlot* applied) {
+  // The door checks the limits too; here they hold for every command that reached the log.
+  if (const Status limits = CheckLimits(command); !limits) {
+    return Refusal(limits.error().code(), limits.error().detail());
+  }
+  if (!command.once) return Run(command, applied);
+  Result<std::optional<CommandResult>> known = answers_.Admit(*command.once, facts_.time_ms, rows_);
+  if (!known) return known.error();
+  if (*known) return std::move(**known);
+  Result<CommandResult> result = Run(command, applied);
+  if (result) answers_.Remember(*command.once, *result, facts_.time_ms, rows_);
+  return result;
+}
+
+Result<CommandResult> KvApply::Run(const Command& command, AppliedSlot* applied) {
+  if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
+    return Mutate(command);
+  }
+  if (command.kind == CommandKind::kBatch) return RunBatch(command.ops);
+  if (command.kind == CommandKind::kClaim) return CommandResult{};
+  if (command.kind == CommandKind::kWatch) {
+    history_.Watch(facts_.time_ms, facts_.last_version);
+    return CommandResult();
+  }
+  if (command.kind == CommandKind::kSkip) {
+    facts_.last_version = std::max(facts_.last_version, command.condition.version);
+    return CommandResult();
+  }
+  if (command.kind == CommandKind::kMark) {
+    applied->has_mark = true;
+    CommandResult result;
+    result.version = slot_.value;
+    return result;
+  }
+  return Refusal(Errc::kInvalidArgument, "this shard does not know that command");
+}
+
+Result<CommandResult> KvApply::Mutate(const Command& command) {
+  const Result<Current> current = Load(command.key, command.condition);
+  if (!current) return current.error();
+  if (!Holds(command.condition, current->version(), current->value)) {
+    SOMETIMES(condition_failed_at_apply);
+    return Refusal(Errc::kPreconditionFailed, "the condition does not hold", current->version());
+  }
+  const BatchOpResult done = command.kind == CommandKind::kPut
+                                 ? Put(command.key, command.value, command.ttl_ms, *current)
+                                 : Delete(command.key, *current);
+  CommandResult result;
+  result.version = done.version;
+  result.created = done.created;
+  result.expires_at_ms = done.expires_at_ms;
+  return result;
+}
+
+Result<KvApply::Current> KvApply::Load(std::string_view key, const Condition& condition) const {
+  const bool with_value = condition.kind == ConditionKind::kValueIs;
+  Current current;
+  if (const RowHead* known = with_value ? nullptr : heads_.Find(key)) {
+    current.head = *known;
+  } else {
+    const Result<std::optional<std::string>> bytes = rows_.Get(DataKey(key));
+    if (!bytes) return bytes.error();
+    if (!*bytes) return current;
+    const Result<DataRow> row = ParseDataValue(**bytes);
+    if (!row) return row.error();
+    current.head = {true, row->version, row->expires_at_ms, row->value.size()};
+    if (with_value) current.value = row->value;
+  }
+  current.live = current.head.exists && !HasExpired(current.head.expires_at_ms, facts_.time_ms);
+  return current;
+}
+
+BatchOpResult KvApply::Put(const std::string& key, const std::string& value, std::uint64_t ttl_ms,
+                           const Current& current) {
+  Forget(key, current);
+  BatchOpResult result;
+  result.version = ++facts_.last_version;
+  if (DECREE_BUG_DELETE_FORGETS_VERSION && !current.live) result.version = 1;
+  result.created = !current.live;
+  if (ttl_ms != 0) {
+    const WallMs latest = kNoExpiry - 1;
+    result.expires_at_ms = facts_.time_ms > latest - ttl_ms ? latest : facts_.time_ms + ttl_ms;
+    key_expiry_ = std::min(key_expiry_, result.expires_at_ms);
+    rows_.Put(ExpiryKey(result.expires_at_ms, key), ExpiryValue(value.size()));
+  }
+  rows_.Write({DataKey(key), DataValue({result.version, result.expires_at_ms, value}),
+               !current.head.exists || DECREE_BUG_ROW_TAKEN_FOR_FRESH});
+  heads_.Set(key, {true, result.version, result.expires_at_ms, value.size()});
+  history_.Add(KeyEventKind::kPut, key, value, result.version, facts_.time_ms, rows_);
+  ++facts_.keys;
+  facts_.data_bytes += key.size() + value.size();
+  return result;
+}
+
+BatchOpResult KvApply::Delete(const std::string& key, const Current& current) {
+  BatchOpResult result;
+  if (!current.head.exists) return result;
+  Forget(key, current);
+  rows_.Delete(DataKey(key));
+  heads_.Set(key, {});
+  if (!current.live) return result;  // it had expired: its absence is no news
+  result.version = ++facts_.last_version;
+  result.created = true;
+  history_.Add(KeyEventKind::kDelete, key, {}, result.version, facts_.time_ms, rows_);
+  return result;
+}
+
+void KvApply::Forget(std::string_view key, const Current& current) {
+  if (!current.head.exists) return;
+  --facts_.keys;
+  facts_.data_bytes -= key.size() + current.head.value_bytes;
+  if (current.head.expires_at_ms != 0) rows_.Delete(ExpiryKey(current.head.expires_at_ms, key));
+  if (!current.live) Expired(key);
+}
+
+// An expiry is a delete: it takes a version of its own, whether or not anybody watches.
+void KvApply::Expired(std::string_view key) {
+  const std::uint64_t version = ++facts_.last_version;
+  history_.Add(KeyEventKind::kDelete, key, {}, version, facts_.time_ms, rows_);
+}
+
+RowBatch KvApply::TakeBatch() {
+  sessions_.WriteHeaders(rows_);
+  answers_.WriteSize(rows_);
+  history_.WriteFacts(rows_);
+  facts_.sessions = sessions_.count();
+  facts_.session_bytes = sessions_.bytes();
+  RowBatch batch = rows_.Take();
+  if (DECREE_BUG_APPLIED_NOT_IN_BATCH && facts_.applied.value % 2 == 0) return batch;
+  batch.push_back(FactsRow(facts_));
+  return batch;
+}
+
+}  // namespace decree::store

@@ -1,0 +1,85 @@
+// One Apply call of the key-value machine: executes decrees on an overlay and hands back the row
+// batch. Nothing here changes the engine; a failure leaves facts and rows as they were.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "consensus/decree.h"
+#include "kv/api/command.h"
+#include "kv/engine/row_overlay.h"
+#include "kv/state/history.h"
+#include "kv/state/idempotency.h"
+#include "kv/state/kv_rows.h"
+#include "kv/state/row_heads.h"
+#include "kv/state/sessions.h"
+#include "kv/state/state_machine.h"
+
+namespace decree::store {
+
+inline constexpr std::size_t kPurgedKeysPerSlot = 512;  // bounds the work of one batch
+
+CommandResult Refusal(Errc code, std::string detail, std::uint64_t version = 0);
+bool Holds(const Condition& condition, std::uint64_t version, std::string_view value);
+
+class KvApply {
+ public:
+  // `key_expiry` is at or below the earliest expiry row; kNoExpiry: there is none.
+  KvApply(const Engine& engine, const MachineFacts& facts, SessionTable& sessions,
+          IdempotencyTable& answers, History& history, RowHeads& heads, WallMs key_expiry)
+      : rows_(engine),
+        heads_(heads),
+        facts_(facts),
+        sessions_(sessions),
+        answers_(answers),
+        history_(history),
+        key_expiry_(key_expiry) {}
+
+  Result<AppliedSlot> ApplyDecree(const consensus::ChosenDecree& chosen);
+  RowBatch TakeBatch();  // with the facts row
+
+  const MachineFacts& facts() const { return facts_; }
+  WallMs key_expiry() const { return key_expiry_; }
+
+ private:
+  // The row under a key, which may be there although the key has expired and is absent.
+  struct Current {
+    RowHead head;
+    bool live = false;
+    std::string value;  // only if it was asked for
+    std::uint64_t version() const { return live ? head.version : 0; }
+  };
+
+  Status ApplyCommands(const CommandBatch& batch, AppliedSlot* applied);
+  Status PurgeExpired();
+  Result<CommandResult> RunOnce(const Command& command, AppliedSlot* applied);
+  Result<CommandResult> Execute(const Command& command, AppliedSlot* applied);
+  Result<CommandResult> Run(const Command& command, AppliedSlot* applied);
+  Result<CommandResult> Mutate(const Command& command);
+  // What the condition and a change need to know.
+  Result<Current> Load(std::string_view key, const Condition& condition) const;
+  BatchOpResult Put(const std::string& key, const std::string& value, std::uint64_t ttl_ms,
+                    const Current& current);
+  BatchOpResult Delete(const std::string& key, const Current& current);
+  // kv_batch.cc
+  Result<CommandResult> RunBatch(const std::vector<BatchOp>& ops);
+  BatchOpResult RunOp(const BatchOp& op, const Current& current);
+  // Takes the row out of the counters and of the expiry index; the data row itself is the caller's.
+  void Forget(std::string_view key, const Current& current);
+  void Expired(std::string_view key);  // tells who watches
+  ApplyMoment Now() const { return {slot_, facts_.time_ms}; }
+
+  RowOverlay rows_;
+  RowHeads& heads_;
+  MachineFacts facts_;
+  SessionTable& sessions_;
+  IdempotencyTable& answers_;
+  History& history_;
+  WallMs key_expiry_;
+  Slot slot_;
+};
+
+}  // namespace decree::store

@@ -1,0 +1,228 @@
+#include "kv/state/state_machine.h"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include "kv/api/payload.h"
+#include "kv/base/unknown_format.h"
+#include "kv/state/kv_apply.h"
+#include "kv/state/kv_rows.h"
+#include "kv/state/sessions.h"
+
+namespace decree::store {
+namespace {
+
+constexpr std::size_t kScanPageBytes = std::size_t{4} << 20;  // a page fits into a frame with room
+constexpr std::uint32_t kScanPageRows = 10'000;
+
+Result<std::optional<MachineFacts>> ParseFacts(Result<std::optional<std::string>> row) {
+  if (!row) return row.error();
+  if (!*row) return std::optional<MachineFacts>();
+  const std::string_view bytes = **row;
+  if (bytes.empty()) return Error(Errc::kCorruption, "the facts row is empty");
+  if (bytes.front() != kRowFormat) {
+    return UnknownFormat("a replica's database", static_cast<std::uint8_t>(bytes.front()),
+                         kRowFormat);
+  }
+  Result<MachineFacts> facts = Decode<MachineFacts>(bytes.substr(1));
+  if (!facts) return facts.error();
+  return std::optional(std::move(*facts));
+}
+
+// The earliest expiry row, kNoExpiry if there is none.
+Result<WallMs> FirstExpiry(const RowView& view) {
+  const std::unique_ptr<RowCursor> cursor = view.NewCursor();
+  cursor->Seek("e");
+  if (!cursor->status()) return cursor->status().error();
+  if (!cursor->Valid() || !cursor->key().starts_with('e')) return kNoExpiry;
+  const Result<ExpiryRow> row = ParseExpiryRow(cursor->key(), cursor->value());
+  if (!row) return row.error();
+  return row->expires_at_ms;
+}
+
+Result<ReadResult> Find(const Engine& engine, std::string_view key, WallMs now) {
+  const Result<std::optional<std::string>> bytes = engine.Get(DataKey(key));
+  if (!bytes) return bytes.error();
+  if (!*bytes) return Errc::kNotFound;
+  const Result<DataRow> row = ParseDataValue(**bytes);
+  if (!row) return row.error();
+  if (HasExpired(row->expires_at_ms, now)) return Errc::kNotFound;
+  return ReadResult{std::string(row->value), row->version, row->expires_at_ms};
+}
+
+}  // namespace
+
+struct KvMachine::Impl {
+  Engine& engine;
+  consensus::Config genesis;
+  MachineFacts facts;
+  SessionTable sessions;
+  IdempotencyTable answers;
+  History history;
+  RowHeads heads;
+  WallMs key_expiry = kNoExpiry;
+  bool behind = false;  // a batch could not be written: what is in memory ran ahead of the rows
+  // For reads on other threads: facts.time_ms, and a number that is odd while rows and time change.
+  std::atomic<WallMs> read_time_ms{0};
+  std::atomic<std::uint64_t> turn{0};
+
+  Status Load();
+};
+
+Status KvMachine::Impl::Load() {
+  const std::unique_ptr<RowView> view = engine.View();
+  Result<std::optional<MachineFacts>> stored = ReadFacts(*view);
+  if (!stored) return stored.error();
+  const Result<WallMs> expiry = FirstExpiry(*view);
+  if (!expiry) return expiry.error();
+  if (const Status loaded = sessions.Load(*view); !loaded) return loaded;
+  if (const Status loaded = answers.Load(*view); !loaded) return loaded;
+  if (const Status loaded = history.Load(*view); !loaded) return loaded;
+  heads.Clear();
+  facts = MachineFacts{};
+  facts.config = genesis;
+  if (*stored) facts = std::move(**stored);
+  key_expiry = *expiry;
+  read_time_ms = facts.time_ms;
+  behind = false;
+  return {};
+}
+
+KvMachine::KvMachine(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+KvMachine::~KvMachine() = default;
+
+Result<std::unique_ptr<KvMachine>> KvMachine::Open(Engine& engine,
+                                                   const consensus::Config& genesis) {
+  return OpenWith(SessionLimits{}, engine, genesis);
+}
+
+Result<std::unique_ptr<KvMachine>> KvMachine::OpenWith(const SessionLimits& sessions,
+                                                       Engine& engine,
+                                                       const consensus::Config& genesis,
+                                                       const HistoryLimits& history) {
+  std::unique_ptr<Impl> impl(new Impl{engine,
+                                      genesis,
+                                      {},
+                                      SessionTable(sessions),
+                                      IdempotencyTable(sessions.idempotency),
+                                      History(history),
+                                      {},
+                                      kNoExpiry,
+                                      false});
+  if (const Status loaded = impl->Load(); !loaded) return loaded.error();
+  return std::unique_ptr<KvMachine>(new KvMachine(std::move(impl)));
+}
+
+Result<std::vector<AppliedSlot>> KvMachine::Apply(
+    const std::vector<consensus::ChosenDecree>& decrees) {
+  if (impl_->behind) {
+    if (const Status loaded = impl_->Load(); !loaded) return loaded.error();
+  }
+  std::vector<AppliedSlot> applied;
+  if (decrees.empty()) return applied;
+  applied.reserve(decrees.size());
+  impl_->behind = true;  // until the batch is written
+  KvApply apply(impl_->engine, impl_->facts, impl_->sessions, impl_->answers, impl_->history,
+                impl_->heads, impl_->key_expiry);
+  for (const consensus::ChosenDecree& decree : decrees) {
+    Result<AppliedSlot> slot = apply.ApplyDecree(decree);
+    if (!slot) return slot.error();
+    applied.push_back(std::move(*slot));
+  }
+  ++impl_->turn;
+  const Status written = impl_->engine.Write(apply.TakeBatch());
+  if (written) impl_->read_time_ms = apply.facts().time_ms;
+  ++impl_->turn;
+  if (!written) return written.error();
+  impl_->facts = apply.facts();
+  impl_->key_expiry = apply.key_expiry();
+  impl_->behind = false;
+  return applied;
+}
+
+void KvMachine::Rest() { impl_->heads.Clear(); }
+
+const MachineFacts& KvMachine::facts() const { return impl_->facts; }
+
+Result<ReadResult> KvMachine::Read(const ReadRequest& request) const {
+  return Find(impl_->engine, request.key, impl_->facts.time_ms);
+}
+
+// A row that never expires is the same at any time. Of one that does, time and row must be those of
+// one moment, or a key could be gone before what was written as it went.
+std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) const {
+  const std::uint64_t turn = impl_->turn;
+  Result<ReadResult> row = Find(impl_->engine, key, 0);
+  if (!row || row->expires_at_ms == 0) return row;
+  const WallMs now = impl_->read_time_ms;
+  // A store, so that nothing of the read happens after it.
+  if (turn % 2 != 0 || impl_->turn.fetch_add(0) != turn) return std::nullopt;
+  if (HasExpired(row->expires_at_ms, now)) return Result<ReadResult>(Errc::kNotFound);
+  return row;
+}
+
+Result<ScanResult> KvMachine::Scan(const ScanRequest& request) const {
+  const std::string prefix = DataKey(request.prefix);
+  const std::string after = DataKey(request.after);
+  const std::size_t limit = std::clamp<std::uint32_t>(request.limit, 1, kScanPageRows);
+  const std::unique_ptr<RowView> view = impl_->engine.View();
+  const std::unique_ptr<RowCursor> cursor = view->NewCursor();
+  ScanResult page;
+  std::size_t bytes = 0;
+  for (cursor->Seek(std::max(prefix, after)); cursor->Valid(); cursor->Next()) {
+    if (!cursor->key().starts_with(prefix)) break;
+    if (!request.after.empty() && cursor->key() == after) continue;
+    const Result<DataRow> row = ParseDataValue(cursor->value());
+    if (!row) return row.error();
+    if (HasExpired(row->expires_at_ms, impl_->facts.time_ms)) continue;
+    if (page.rows.size() == limit || bytes >= kScanPageBytes) return page;
+    bytes += cursor->key().size() + row->value.size();
+    page.rows.push_back(
+        {std::string(cursor->key().substr(1)), std::string(row->value), row->version});
+  }
+  if (!cursor->status()) return cursor->status().error();
+  page.complete = true;
+  return page;
+}
+
+Result<WatchResult> KvMachine::Watch(const WatchRequest& request) const {
+  const MachineFacts& facts = impl_->facts;
+  return impl_->history.Read(*impl_->engine.View(), facts.last_version, facts.time_ms, request);
+}
+
+Status KvMachine::VisitEventKeys(std::uint64_t after,
+                                 const std::function<void(std::string_view)>& visit) const {
+  return History::VisitKeys(*impl_->engine.View(), after, visit);
+}
+
+const HistoryFacts& KvMachine::history() const { return impl_->history.facts(); }
+
+WallMs KvMachine::NextExpiry() const {
+  WallMs next = impl_->key_expiry;
+  for (const WallMs due : {impl_->sessions.NextExpiry(), impl_->history.NextExpiry()}) {
+    if (due != 0) next = std::min(next, due);
+  }
+  return next == kNoExpiry ? 0 : next;
+}
+
+bool HoldsMark(const consensus::Decree& decree) {
+  return decree.kind == consensus::DecreeKind::kCommandBatch &&
+         PayloadHolds(View(decree.payload), CommandKind::kMark);
+}
+
+Result<std::optional<MachineFacts>> ReadFacts(const RowView& view) {
+  return ParseFacts(view.Get(kFactsKey));
+}
+
+Result<std::optional<MachineFacts>> ReadFacts(const Engine& engine) {
+  return ParseFacts(engine.Get(kFactsKey));
+}
+
+RowWrite FactsRow(const MachineFacts& facts) {
+  std::string row(1, kRowFormat);
+  AppendEncoded(row, facts);
+  return {std::string(kFactsKey), std::move(row)};
+}
+
+}  // namespace decree::store

@@ -1,0 +1,105 @@
+// What chosen decrees do to rows. Deterministic: equal logs give equal rows on every replica, so
+// that digests can be compared. The applied slot, the configuration, the session table and the data
+// change in one row batch.
+//
+// Row space (FORMATS.md, kv_rows.h): "m" + name: the machine's own facts; "d" + key: data; "e" +
+// expiry + key: which data expires when; "s" + client: sessions; "r" + client + sequence: their
+// results; "i" + name and "x" + expiry + name: the answers of commands with an idempotency key; "h"
+// + version: the history for watchers (history.h).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "consensus/output.h"
+#include "kv/api/command.h"
+#include "kv/engine/engine.h"
+#include "kv/state/history.h"
+#include "kv/state/sessions.h"
+
+namespace decree::store {
+
+// Results of the commands of one slot, in their order; empty for decrees without commands.
+struct AppliedSlot {
+  Slot slot;
+  std::vector<CommandResult> results;
+  bool has_mark = false;  // a kMark command was in it: digest the rows as of this slot
+};
+
+// Whether the decree holds a kMark command. Rows are written once an Apply call: end the call
+// there, so that the rows can be digested as of that slot.
+bool HoldsMark(const consensus::Decree& decree);
+
+// Facts kept beside the data, the same on all replicas at the same slot.
+struct MachineFacts {
+  Slot applied;
+  consensus::Config config;
+  WallMs time_ms = 0;              // replicated clock
+  std::uint64_t last_version = 0;  // versions are never reused
+  std::uint64_t keys = 0;          // live data rows
+  std::uint64_t data_bytes = 0;    // of keys and values
+  std::uint64_t session_bytes = 0;
+  std::uint64_t sessions = 0;
+  DECREE_FIELDS(applied, config, time_ms, last_version, keys, data_bytes, session_bytes, sessions)
+};
+
+class StateMachine {
+ public:
+  virtual ~StateMachine() = default;
+  // Applies consecutive decrees in one atomic batch. `first.slot` must be facts().applied + 1.
+  virtual Result<std::vector<AppliedSlot>> Apply(
+      const std::vector<consensus::ChosenDecree>& decrees) = 0;
+  virtual const MachineFacts& facts() const = 0;
+};
+
+// The key-value machine (and its sessions) over an engine that outlives it. Reads the facts row on
+// construction; an empty engine starts from `genesis` (the configuration before slot 1).
+class KvMachine : public StateMachine {
+ public:
+  static Result<std::unique_ptr<KvMachine>> Open(Engine& engine, const consensus::Config& genesis);
+  // The limits must be the same on all replicas: they decide what is forgotten.
+  static Result<std::unique_ptr<KvMachine>> OpenWith(const SessionLimits& sessions, Engine& engine,
+                                                     const consensus::Config& genesis,
+                                                     const HistoryLimits& history = {});
+  ~KvMachine() override;
+  Result<std::vector<AppliedSlot>> Apply(
+      const std::vector<consensus::ChosenDecree>& decrees) override;
+  const MachineFacts& facts() const override;
+  // Nothing is written for a while: it gives back memory that only speed needs.
+  void Rest();
+
+  // Reads see everything applied. kNotFound for absent and expired keys.
+  Result<ReadResult> Read(const ReadRequest& request) const;
+  // The same on any thread, while the worker applies. Nothing: it cannot be told from here whether
+  // the key has expired.
+  std::optional<Result<ReadResult>> ReadBeside(std::string_view key) const;
+  Result<ScanResult> Scan(const ScanRequest& request) const;
+  // For those who watch the shard. What it answers is whole only while history() says that the
+  // shard is watched.
+  Result<WatchResult> Watch(const WatchRequest& request) const;
+  Status VisitEventKeys(std::uint64_t after,
+                        const std::function<void(std::string_view)>& visit) const;
+  const HistoryFacts& history() const;
+  // At or before the earliest expiry of a key, a session or the history, 0 if there is none: the
+  // leader proposes an empty batch when it falls due. An early answer corrects itself when that
+  // batch is applied.
+  WallMs NextExpiry() const;
+
+ private:
+  struct Impl;
+  explicit KvMachine(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+// The facts stored in an engine's rows, without a machine: what recovery and snapshots go by.
+Result<std::optional<MachineFacts>> ReadFacts(const RowView& view);
+Result<std::optional<MachineFacts>> ReadFacts(const Engine& engine);
+// The facts row itself: machines other than KvMachine write it too.
+RowWrite FactsRow(const MachineFacts& facts);
+
+}  // namespace decree::store

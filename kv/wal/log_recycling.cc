@@ -1,0 +1,133 @@
+// How old segments of a FileLog become free: what is still needed of the oldest ones is written
+// again at the head, a tail record makes them superfluous, and their files wait to be recycled. So
+// a cold shard with its one promise never pins the log. Replay is order-free, which makes the
+// copies harmless.
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/bug.h"
+#include "kv/base/codec.h"
+#include "kv/base/mark.h"
+#include "kv/wal/shard_log.h"
+
+namespace decree::store {
+
+// A segment without live votes costs a few promises to free. One with a few live votes is worth
+// copying once half of the goal is used up; one with many waits until their owner flushes
+// (OldestPin).
+bool FileLog::Recyclable(std::uint64_t sequence) const {
+  const std::uint64_t live = book_.LiveBytes(sequence);
+  if (live == 0) return true;
+  return live_.size() > goal_segments_ / 2 && live <= options_.segment_bytes / 8;
+}
+
+// Appends wait meanwhile, so this does a little at a time: a few segments without live votes, or a
+// piece of one that has some.
+void FileLog::RecycleOldest() {
+  constexpr std::uint64_t kFew = 4;
+  const std::unique_lock recycling(recycling_mutex_, std::try_to_lock);
+  if (!recycling) return;  // somebody reads: at the next turn
+  check_tail_ = false;
+  Items items;
+  std::uint64_t first = first_;
+  bool more = false;
+  while (!more && first != live_.back() && Recyclable(first)) {
+    const bool votes = book_.LiveBytes(first) != 0;
+    const Result<bool> collected = CollectVotes(first, &items);
+    if (!collected && collected.error() != Errc::kBusy) return Fail(collected.error());
+    more = !collected || votes || first + 1 == first_ + kFew;  // too many open files: later
+    if (!collected || !*collected) break;
+    CollectStates(first, &items);
+    ++first;
+  }
+  check_tail_ = more;
+  if (first != first_) {
+    Item tail;
+    tail.type = LogRecordType::kTail;
+    tail.number = first;
+    items.push_back(std::move(tail));
+  }
+  if (items.empty()) return;
+  Commit(items);
+  if (failed_ || first == first_) return;
+  SOMETIMES(log_segments_freed);
+  Release(first);
+}
+
+// True once all votes of the segment that are still needed are among the items, of this turn or
+// committed before. What a piece copied may be trimmed until the last one: that is harmless.
+Result<bool> FileLog::CollectVotes(std::uint64_t sequence, Items* items) {
+  // Faster than the log grows.
+  const std::uint64_t piece = std::max(options_.segment_bytes / 16, 2 * written_);
+  if (book_.LiveBytes(sequence) == 0 || DECREE_BUG_SEGMENT_RECYCLED_EARLY) {
+    collecting_.reset();
+    return true;
+  }
+  if (!collecting_) {
+    Result<SegmentBytes> segment = segments_->Read(sequence);
+    if (!segment) return segment.error();
+    collecting_ = Collecting{*std::move(segment)};
+  }
+  std::uint64_t& at = collecting_->at;
+  const std::string_view bytes = collecting_->segment.bytes;
+  for (const std::uint64_t until = at + piece; at < until;) {
+    const auto record = ParseRecord(collecting_->segment.header, bytes.substr(at), at);
+    if (!record) {
+      return Error(Errc::kCorruption,
+                   segments_->Path(sequence) + ": damaged record at byte " + std::to_string(at));
+    }
+    if (record->header.type == LogRecordType::kEnd) {
+      collecting_.reset();
+      return true;
+    }
+    if (Status kept = CollectVotesOf(*record, sequence, items); !kept) return kept.error();
+    at += record->bytes;
+  }
+  SOMETIMES(log_segment_recycled_in_pieces);
+  return false;
+}
+
+Status FileLog::CollectVotesOf(const LogRecord& record, std::uint64_t sequence,
+                               Items* items) const {
+  const ReplicaKey key = record.header.key;
+  if (record.header.type != LogRecordType::kPersist) return {};
+  if (!book_.NeedsSlots(sequence, key)) return {};
+  Result<consensus::Persist> persist = Decode<consensus::Persist>(record.payload);
+  if (!persist) return Error(Errc::kCorruption, segments_->Path(sequence) + ": malformed record");
+  const Slot trimmed = book_.TrimmedTo(key);
+  consensus::Persist live;
+  const auto needed = [&](const auto& each) { return each.slot > trimmed; };
+  std::copy_if(persist->votes.begin(), persist->votes.end(), std::back_inserter(live.votes),
+               needed);
+  std::copy_if(persist->chosen.begin(), persist->chosen.end(), std::back_inserter(live.chosen),
+               needed);
+  if (live.votes.empty() && live.chosen.empty()) return {};
+  SOMETIMES(log_live_votes_forwarded);
+  items->push_back({LogRecordType::kPersist, key, std::move(live), 0, {}, true});
+  return {};
+}
+
+// What later segments do not have of promises, watermarks and trims, from memory. In one write with
+// the tail record: any of them may grow until then.
+void FileLog::CollectStates(std::uint64_t sequence, Items* items) const {
+  for (LogBook::State& state : book_.States(sequence)) {
+    if (state.trimmed) {
+      items->push_back({LogRecordType::kTrim, state.key, {}, state.trimmed.value, {}, true});
+    }
+    items->push_back({LogRecordType::kPersist, state.key, std::move(state.record), 0, {}, true});
+  }
+}
+
+// The tail record is durable: the files below are spare.
+void FileLog::Release(std::uint64_t first) {
+  const std::lock_guard lock(state_mutex_);
+  for (; first_ < first; ++first_) {
+    book_.Drop(first_);
+    live_.pop_front();
+    segments_->AddSpare(first_);
+  }
+  const std::uint64_t goal = goal_segments_;
+  segments_->LimitSpares(goal > live_.size() ? goal - live_.size() : 1);
+}
+
+}  // namespace decree::store

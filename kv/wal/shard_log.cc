@@ -1,0 +1,365 @@
+#include "kv/wal/shard_log.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "kv/base/codec.h"
+#include "kv/base/mark.h"
+#include "kv/base/spare_time.h"
+#include "kv/wal/log_merge.h"
+
+namespace decree::store {
+namespace {
+
+// A worker writes by itself only while it would hardly be missed: if a sync usually takes no
+// longer, none of the last seconds stalled, and there is not much to write.
+constexpr std::chrono::milliseconds kQuickSync{2};
+constexpr std::chrono::milliseconds kStall{20};
+constexpr std::chrono::seconds kTrustedAgain{3};
+constexpr int kUsualOf = 16;  // syncs, roughly
+constexpr std::size_t kSmallWrite = std::size_t{256} << 10;
+
+std::size_t RoughBytes(const consensus::Persist& record) {
+  constexpr std::size_t kAround = 128;
+  std::size_t bytes = kAround;
+  for (const auto& vote : record.votes) bytes += kAround + View(vote.decree.payload).size();
+  for (const auto& chosen : record.chosen) bytes += kAround + View(chosen.decree.payload).size();
+  return bytes;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<FileLog>> FileLog::Open(FileLogOptions options) {
+  if (Status made = options.files->MakeDirectory(options.directory); !made) return made.error();
+  auto segments =
+      std::make_unique<LogSegments>(options.directory, options.segment_bytes, options.files);
+  Result<RecoveredLog> recovered = RecoverLog(*segments, options.create);
+  if (!recovered) return recovered.error();
+  return std::unique_ptr<FileLog>(
+      new FileLog(std::move(options), std::move(segments), *std::move(recovered)));
+}
+
+FileLog::FileLog(FileLogOptions options, std::unique_ptr<LogSegments> segments,
+                 RecoveredLog recovered)
+    : options_(std::move(options)),
+      goal_segments_(std::max<std::uint64_t>(2, options_.goal_bytes / options_.segment_bytes)),
+      segments_(std::move(segments)),
+      book_(std::move(recovered.book)),
+      live_(std::move(recovered.live)),
+      appender_(*segments_, std::move(recovered.current), recovered.end,
+                [this] { return WaitForFiles(); }),
+      first_(recovered.first),
+      self_(std::make_shared<Self>()) {
+  self_->log = this;
+  if (!options_.later) writer_ = std::thread([this] { Run(); });
+}
+
+FileLog::~FileLog() {
+  {
+    const std::lock_guard lock(self_->mutex);
+    self_->log = nullptr;
+  }
+  {
+    const std::lock_guard lock(queue_mutex_);
+    stopping_ = true;
+  }
+  wake_.notify_one();
+  if (writer_.joinable()) {
+    writer_.join();
+    return;
+  }
+  for (Items items = TakeQueue(); !items.empty(); items = TakeQueue()) Turn(std::move(items));
+  Mark();
+}
+
+// Each thread sees to it that its own is written: another one may be busy for long.
+void FileLog::Enqueue(Item item, bool wake) {
+  bool first = false;
+  {
+    const std::lock_guard lock(queue_mutex_);
+    queued_bytes_ += RoughBytes(item.record);
+    queue_.push_back(std::move(item));
+    first = wake && !work_;
+    work_ = work_ || wake;
+  }
+  if (!wake || (options_.later && !first)) return;
+  if (options_.later) return TurnLater();
+  if (spare_time == nullptr || !options_.in_spare_time) return wake_.notify_one();
+  if (spare_time->IsAskedBy(self_.get())) return;  // not `this`: a later log may have its address
+  spare_time->Ask(self_.get(), [self = self_](bool free) {
+    const std::shared_lock lock(self->mutex);
+    if (self->log) self->log->WriteInSpareTime(free);
+  });
+}
+
+// What is queued until then becomes one write, as with the thread.
+void FileLog::TurnLater() {
+  options_.later([self = self_] {
+    const std::shared_lock lock(self->mutex);
+    if (!self->log) return;
+    if (Items items = self->log->TakeQueue(); !items.empty()) self->log->Turn(std::move(items));
+  });
+}
+
+void FileLog::Append(ReplicaKey key, consensus::Persist record, Done done) {
+  Enqueue({LogRecordType::kPersist, key, std::move(record), 0, std::move(done)}, true);
+}
+
+// A trim is only advice: it travels with the next append and costs no fsync of its own.
+void FileLog::Trim(ReplicaKey key, Slot slot) {
+  Enqueue({LogRecordType::kTrim, key, {}, slot.value, {}}, false);
+}
+
+void FileLog::Forget(ReplicaKey key) { Enqueue({LogRecordType::kForget, key, {}, 0, {}}, true); }
+
+std::vector<ReplicaKey> FileLog::Replicas() {
+  const std::lock_guard lock(state_mutex_);
+  return book_.Replicas();
+}
+
+std::optional<ReplicaKey> FileLog::OldestPin() {
+  const std::lock_guard lock(state_mutex_);
+  if (live_.size() <= goal_segments_) return std::nullopt;
+  return book_.LargestShare(live_.front());
+}
+
+std::size_t FileLog::live_segments() {
+  const std::lock_guard lock(state_mutex_);
+  return live_.size();
+}
+
+void FileLog::Count(DiskCounts& counts) {
+  const std::lock_guard lock(state_mutex_);
+  counts.syncs = syncs_;
+  counts.log_bytes = logged_bytes_;
+}
+
+// ---- recovery of one replica ----
+
+Result<FileLog::Places> FileLog::FindPlaces(ReplicaKey key,
+                                            const std::vector<std::uint64_t>& segments) {
+  Places places;
+  for (const std::uint64_t sequence : segments) {
+    SOMETIMES(log_records_found_by_reading);
+    const Result<SegmentBytes> segment = segments_->Read(sequence);
+    if (!segment) return segment.error();
+    const auto note = [&](const LogRecord& record) -> Status {
+      if (record.header.key == key && record.header.type == LogRecordType::kPersist) {
+        places.push_back({sequence, record.offset, record.bytes});
+      }
+      return {};
+    };
+    const auto scan = ScanSegment(segment->header, segment->bytes, note);
+    if (!scan) return scan.error();
+  }
+  return places;
+}
+
+Result<consensus::Persist> FileLog::ReadRecord(RecordReader& reader, const LogPlace& place) {
+  const Result<std::string> bytes = reader.Read(place);
+  if (!bytes) return bytes.error();
+  const std::optional<LogRecord> record = ParseRecord(reader.header(), *bytes, place.offset);
+  if (record) {
+    Result<consensus::Persist> persist = Decode<consensus::Persist>(record->payload);
+    if (persist) return persist;
+  }
+  return Error(Errc::kCorruption, segments_->Path(place.segment) + ": damaged record at byte " +
+                                      std::to_string(place.offset));
+}
+
+// Where the records stand is remembered from opening until the first append. Later they are looked
+// for, and appends go on meanwhile.
+Result<consensus::Recovered> FileLog::Recover(ReplicaKey key) {
+  const std::lock_guard recycling(recycling_mutex_);
+  LogMerge merged;
+  Slot trimmed;
+  std::optional<Places> known;
+  std::vector<std::uint64_t> segments;
+  {
+    const std::lock_guard lock(state_mutex_);
+    if (failed_) return *failed_;
+    merged.Add(book_.HeadOf(key));
+    trimmed = book_.TrimmedTo(key);
+    if (const Places* remembered = book_.PlacesOf(key)) known = *remembered;
+    segments = book_.SegmentsOf(key);
+  }
+  const Result<Places> places =
+      known ? Result<Places>(*std::move(known)) : FindPlaces(key, segments);
+  if (!places) return places.error();
+  RecordReader reader(*segments_);
+  for (const LogPlace& place : *places) {
+    const Result<consensus::Persist> record = ReadRecord(reader, place);
+    if (!record) return record.error();
+    merged.Add(*record);
+  }
+  merged.Trim(trimmed);
+  return merged.ToRecovered();
+}
+
+// ---- the writer ----
+
+void FileLog::Run() {
+  for (;;) {
+    {
+      std::unique_lock lock(queue_mutex_);
+      wake_.wait(lock, [this] { return !busy_ && (work_ || upkeep_ || stopping_); });
+      busy_ = true;
+      if (stopping_ && queue_.empty()) break;
+    }
+    Turn(TakeQueue());
+    Leave(false);
+  }
+  Mark();
+}
+
+// An exception ends the process, as on the writer thread.
+void FileLog::WriteInSpareTime(bool free) noexcept {
+  Items items;
+  {
+    const std::lock_guard lock(queue_mutex_);
+    if (busy_ || !work_) return;  // who is busy looks again
+    const bool small = queued_bytes_ <= std::min(kSmallWrite, appender_.room());
+    if (!free || !small || upkeep_ || !IsQuick()) return wake_.notify_one();
+    busy_ = true;
+    items = TakeLocked();
+  }
+  Commit(items);
+  Leave(check_tail_ || written_ >= segments_->step());
+}
+
+void FileLog::Leave(bool upkeep) {
+  const std::lock_guard lock(queue_mutex_);
+  busy_ = false;
+  upkeep_ = upkeep;
+  if (work_ || upkeep_ || stopping_) wake_.notify_one();
+}
+
+FileLog::Items FileLog::TakeQueue() {
+  const std::lock_guard lock(queue_mutex_);
+  return TakeLocked();
+}
+
+FileLog::Items FileLog::TakeLocked() {
+  work_ = false;
+  queued_bytes_ = 0;
+  Items items = std::exchange(queue_, {});
+  queue_.reserve(items.size());
+  return items;
+}
+
+void FileLog::Turn(Items items) {
+  if (!items.empty()) Commit(items);
+  if (check_tail_ && !failed_) RecycleOldest();
+  if (!failed_) segments_->PrepareUpTo(2 * appender_.end());
+  written_ = 0;
+}
+
+Status FileLog::Sync() {
+  if (options_.later) return appender_.Sync();
+  const auto begun = std::chrono::steady_clock::now();
+  Status synced = appender_.Sync();
+  const auto ended = std::chrono::steady_clock::now();
+  usual_sync_ += (ended - begun - usual_sync_) / kUsualOf;
+  if (ended - begun > kStall) stalled_at_ = ended;
+  const std::lock_guard lock(state_mutex_);
+  syncs_.Record(ended - begun);
+  return synced;
+}
+
+bool FileLog::IsQuick() const {
+  return usual_sync_ <= kQuickSync &&
+         std::chrono::steady_clock::now() - stalled_at_ >= kTrustedAgain;
+}
+
+void FileLog::Mark() {
+  if (marked_ || failed_) return;
+  Items mark(1);
+  mark.front().type = LogRecordType::kMark;
+  Commit(mark);
+}
+
+// One write and one fdatasync for all items, or one for each segment they touch; then the reports.
+void FileLog::Commit(Items& items) {
+  std::size_t reported = 0;
+  Places places;
+  places.reserve(items.size());
+  for (std::size_t i = 0; i < items.size() && !failed_; ++i) {
+    const Result<LogPlace> place = Write(items[i]);
+    if (!place) {
+      Fail(place.error());
+      break;
+    }
+    if (!places.empty() && places.back().segment != place->segment) {
+      Publish(&items[reported], places);  // beginning a segment synced the one before
+      reported = i;
+      places.clear();
+    }
+    places.push_back(*place);
+    written_ += place->bytes;
+  }
+  if (!failed_) {
+    if (Status synced = Sync(); !synced) Fail(synced.error());
+  }
+  if (!failed_) return Publish(&items[reported], places);
+  for (std::size_t i = reported; i < items.size(); ++i) {
+    if (items[i].done) items[i].done(*failed_);
+  }
+}
+
+Result<LogPlace> FileLog::Write(const Item& item) {
+  marked_ = item.type == LogRecordType::kMark;
+  return appender_.Add(item.type, item.key, first_, [&](std::string& out) {
+    if (item.type == LogRecordType::kPersist) AppendEncoded(out, item.record);
+    if (item.type == LogRecordType::kTrim || item.type == LogRecordType::kTail) {
+      AppendEncoded(out, item.number);
+    }
+  });
+}
+
+// The items from `items` on are durable at their places.
+void FileLog::Publish(const Item* items, const Places& places) {
+  {
+    const std::lock_guard lock(state_mutex_);
+    for (std::size_t i = 0; i < places.size(); ++i) Note(items[i], places[i]);
+  }
+  for (std::size_t i = 0; i < places.size(); ++i) {
+    if (items[i].done) items[i].done(Status());
+  }
+}
+
+void FileLog::Note(const Item& item, const LogPlace& place) {
+  logged_bytes_ += place.bytes;
+  if (place.segment != live_.back()) {
+    live_.push_back(place.segment);
+    book_.AddSegment(place.segment);
+    check_tail_ = true;
+  }
+  if (item.type == LogRecordType::kPersist) {
+    if (!item.forwarded) book_.ForgetPlaces(item.key);
+    book_.Add(item.key, place, item.record);
+  } else if (item.type == LogRecordType::kTrim) {
+    book_.Trim(item.key, Slot{item.number}, place.segment);
+    if (!item.forwarded) check_tail_ = true;
+  } else if (item.type == LogRecordType::kForget) {
+    book_.Forget(item.key);
+    check_tail_ = true;
+  }
+}
+
+// Until somebody may have closed one; false when the log is closing.
+bool FileLog::WaitForFiles() {
+  constexpr auto kPause = std::chrono::milliseconds(20);
+  if (options_.later) return false;  // whoever could close one waits for us
+  std::unique_lock lock(queue_mutex_);
+  return !wake_.wait_for(lock, kPause, [this] { return stopping_; });
+}
+
+// P8: a disk whose write or fdatasync failed once is out for good; nothing is retried.
+void FileLog::Fail(const Error& error) {
+  if (options_.on_failure) options_.on_failure(error);
+  const std::lock_guard lock(state_mutex_);
+  failed_ = error;
+}
+
+}  // namespace decree::store

@@ -1,0 +1,149 @@
+// The log of a real disk: segments in one directory, one fdatasync for whatever all shards queued
+// meanwhile, by a writer thread or, while the disk is quick, by whoever appended and has nothing
+// else to do. Batches form from what is waiting, never by a timer. FORMATS.md describes the files
+// and says what recovery accepts, cuts and refuses.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <shared_mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "kv/base/executor.h"
+#include "kv/fs/disk_counts.h"
+#include "kv/fs/posix_file.h"
+#include "kv/wal/log.h"
+#include "kv/wal/log_appender.h"
+#include "kv/wal/log_recovery.h"
+
+namespace decree::store {
+
+struct FileLogOptions {
+  std::string directory;
+  bool create = true;  // an empty directory becomes a log; else it is kCorruption
+  std::uint64_t segment_bytes = std::uint64_t{16} << 20;
+  std::uint64_t goal_bytes = std::uint64_t{256} << 20;
+  std::function<void(const Error&)> on_failure;  // once, on whose thread writes, before any report
+  std::shared_ptr<Files> files = SystemFiles();
+  // Whoever appends may write and sync by himself in his spare time (kv/base/spare_time.h), while
+  // the disk is quick. One that hangs holds him up, so not where he has other disks to see to.
+  bool in_spare_time = true;
+  // Runs a task later, on the thread of the appends, in place of a writer thread: for a simulator.
+  std::function<void(Task)> later;
+};
+
+class FileLog : public Log {
+ public:
+  static Result<std::unique_ptr<FileLog>> Open(FileLogOptions options);
+  ~FileLog() override;  // writes, syncs and reports what is queued
+
+  void Append(ReplicaKey key, consensus::Persist record, Done done) override;
+  void Trim(ReplicaKey key, Slot slot) override;
+  void Forget(ReplicaKey key) override;
+  Result<consensus::Recovered> Recover(ReplicaKey key) override;
+  std::vector<ReplicaKey> Replicas() override;
+  std::optional<ReplicaKey> OldestPin() override;
+
+  std::size_t live_segments();
+  void Count(DiskCounts& counts);  // any thread
+
+ private:
+  struct Item {
+    LogRecordType type = LogRecordType::kPersist;
+    ReplicaKey key;
+    consensus::Persist record;  // kPersist
+    std::uint64_t number = 0;   // kTrim: slot; kTail: sequence
+    Done done;
+    bool forwarded = false;  // written again from an old segment
+  };
+  using Items = std::vector<Item>;
+  using Places = std::vector<LogPlace>;
+
+  FileLog(FileLogOptions options, std::unique_ptr<LogSegments> segments, RecoveredLog recovered);
+
+  void Enqueue(Item item, bool wake);
+  Result<Places> FindPlaces(ReplicaKey key, const std::vector<std::uint64_t>& segments);
+  Result<consensus::Persist> ReadRecord(RecordReader& reader, const LogPlace& place);
+
+  // The writer: a thread of the log, or who appended, in spare time; or the task in their place.
+  void Run();
+  void WriteInSpareTime(bool free) noexcept;
+  void Leave(bool upkeep);
+  bool IsQuick() const;
+  Items TakeQueue();
+  Items TakeLocked();
+  void Turn(Items items);
+  void Mark();
+  void TurnLater();
+  void Commit(Items& items);
+  Status Sync();
+  Result<LogPlace> Write(const Item& item);
+  void Publish(const Item* items, const Places& places);
+  void Note(const Item& item, const LogPlace& place);
+  void Fail(const Error& error);
+  bool WaitForFiles();
+
+  // Recycling, on the writer thread (log_recycling.cc).
+  void RecycleOldest();
+  bool Recyclable(std::uint64_t sequence) const;
+  Result<bool> CollectVotes(std::uint64_t sequence, Items* items);
+  Status CollectVotesOf(const LogRecord& record, std::uint64_t sequence, Items* items) const;
+  void CollectStates(std::uint64_t sequence, Items* items) const;
+  void Release(std::uint64_t first);
+
+  const FileLogOptions options_;
+  const std::uint64_t goal_segments_;
+  const std::unique_ptr<LogSegments> segments_;
+
+  std::mutex queue_mutex_;
+  std::condition_variable wake_;
+  Items queue_;
+  std::size_t queued_bytes_ = 0;
+  bool work_ = false;
+  bool busy_ = false;    // somebody is the writer
+  bool upkeep_ = false;  // the writer thread has more to do than what is queued
+  bool stopping_ = false;
+
+  std::mutex recycling_mutex_;  // whoever holds it finds each segment where it is; taken first
+
+  // Changed by the writer only, under the mutex; so it may read without.
+  std::mutex state_mutex_;
+  LogBook book_;
+  std::deque<std::uint64_t> live_;
+  std::optional<Error> failed_;
+  Histogram syncs_;
+  std::uint64_t logged_bytes_ = 0;
+
+  // The writer's own.
+  LogAppender appender_;
+  std::uint64_t first_;
+  std::chrono::nanoseconds usual_sync_{std::chrono::milliseconds(10)};  // until more is known
+  std::chrono::steady_clock::time_point stalled_at_;
+  std::uint64_t written_ = 0;  // bytes, since the last upkeep
+  bool marked_ = true;         // nothing was written since the last mark
+  bool check_tail_ = true;     // an old segment may have become recyclable
+  // The segment whose live votes are being written again, up to there.
+  struct Collecting {
+    SegmentBytes segment;
+    std::uint64_t at = kSegmentHeaderBytes;
+  };
+  std::optional<Collecting> collecting_;
+
+  // For tasks that may come after the end, which waits for those that run.
+  struct Self {
+    std::shared_mutex mutex;
+    FileLog* log;
+  };
+  const std::shared_ptr<Self> self_;
+  std::thread writer_;
+};
+
+}  // namespace decree::store

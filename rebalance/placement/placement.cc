@@ -1,0 +1,303 @@
+#include "rebalance/placement/placement.h"
+
+#include <algorithm>
+#include <array>
+
+#include "rebalance/placement/refusal.h"
+
+namespace decree::rebalance {
+namespace {
+
+// "repair off, moves_per_disk 4"
+std::string SettingsAsked(const ChangeSettings& change) {
+  std::string asked;
+  const auto say = [&asked](const char* name, const auto& value) {
+    if (!value) return;
+    if (!asked.empty()) asked += ", ";
+    asked += std::string(name) + ' ';
+    if constexpr (std::is_same_v<decltype(value), const std::optional<bool>&>) {
+      asked += *value ? "on" : "off";
+    } else {
+      asked += std::to_string(*value);
+    }
+  };
+  say("rebalance", change.rebalance);
+  say("repair", change.repair);
+  say("drain", change.drain);
+  say("replicas", change.replicas);
+  say("threshold_percent", change.threshold_percent);
+  say("move_rate_bytes_per_s", change.move_rate_bytes_per_s);
+  say("moves_per_disk", change.moves_per_disk);
+  say("dead_node_delay_s", change.dead_node_delay_s);
+  say("switch_wait_ms", change.switch_wait_ms);
+  say("move_stall_s", change.move_stall_s);
+  return asked;
+}
+
+void Describe(const Bootstrap& change, DecreeRecord& record) {
+  record.kind = "bootstrap";
+  record.reason = "a new cluster of " + std::to_string(change.shards) + " shards";
+}
+void Describe(const RegisterNode& change, DecreeRecord& record) {
+  const std::string at = change.node.rpc.empty() ? change.node.name : change.node.rpc;
+  record.kind = change.node.id ? "node_update" : "node_join";
+  record.reason = change.node.id ? "node " + ToString(change.node.id) + " at " + at : at;
+}
+void Describe(const SetNodeState& change, DecreeRecord& record) {
+  constexpr std::array<const char*, 5> kKinds = {"node_up", "node_dead", "node_drain",
+                                                 "node_drained", "node_remove"};
+  record.kind = kKinds[static_cast<std::size_t>(change.state)];
+  record.reason = "node " + ToString(change.node);
+  if (!change.reason.empty()) record.reason += ": " + change.reason;
+}
+void Describe(const StartMove& change, DecreeRecord& record) {
+  record.kind = "move_intent";
+  record.shard = change.shard;
+  record.reason = change.reason;
+}
+void Describe(const AdvanceMove& change, DecreeRecord& record) {
+  record.kind = "move_" + std::string(StageName(change.stage));
+  record.move = change.move;
+  record.reason = change.note;
+}
+void Describe(const CancelMove& change, DecreeRecord& record) {
+  record.kind = "move_cancel";
+  record.move = change.move;
+  record.reason = change.reason;
+}
+void Describe(const ChangeSettings& change, DecreeRecord& record) {
+  record.kind = "settings";
+  record.reason = SettingsAsked(change);
+}
+void Describe(const Maintain& change, DecreeRecord& record) {
+  record.kind = "node_maintain";
+  record.reason = "node " + ToString(change.node) + " for " + std::to_string(change.for_ms) + " ms";
+  if (!change.reason.empty()) record.reason += ": " + change.reason;
+}
+void Describe(const ApprovePlan& change, DecreeRecord& record) {
+  record.kind = "plan_execute";
+  record.reason = "plan " + std::to_string(change.plan) + " of " +
+                  std::to_string(change.moves.size()) + " moves";
+  if (change.transfers > 0) {
+    record.reason += " and " + std::to_string(change.transfers) + " transfers of leaders";
+  }
+}
+void Describe(const RememberAnswer& /*change*/, DecreeRecord& /*record*/) {}  // never recorded
+void Describe(const NoteTransfer& change, DecreeRecord& record) {
+  record.kind = "leader_transfer";
+  record.shard = change.shard;
+  record.reason =
+      "node " + ToString(change.from) + " to node " + ToString(change.to) + ": " + change.reason;
+}
+void Describe(const FollowLog& change, DecreeRecord& record) {
+  record.kind = "shard_recovered";
+  record.shard = change.shard;
+  for (const ReplicaPlace& place : change.members.replicas) {
+    record.reason += (record.reason.empty() ? "node " : ", node ") + ToString(place.node);
+  }
+  record.reason += change.members.replicas.size() == 1
+                       ? " goes on alone: its majority was given up as lost, writes may be missing"
+                       : " hold it, as its log says; the map was an old one";
+}
+// Who may do what now; never the hash.
+void Describe(const SetToken& change, DecreeRecord& record) {
+  const Access& access = change.token.access;
+  record.kind = "token_set";
+  record.reason = change.token.name + " has the role " + std::string(RoleName(access.role));
+  if (!access.prefix.empty()) record.reason += ", for keys that begin with '" + access.prefix + "'";
+}
+void Describe(const DropToken& change, DecreeRecord& record) {
+  record.kind = "token_drop";
+  record.reason = change.name;
+}
+void Describe(const PauseMove& change, DecreeRecord& record) {
+  record.kind = change.paused ? "move_pause" : "move_resume";
+  record.move = change.move;
+  record.reason = change.reason;
+}
+
+Settings Merged(Settings settings, const ChangeSettings& change) {
+  const auto take = [](auto& field, const auto& patch) { field = patch.value_or(field); };
+  take(settings.rebalance, change.rebalance);
+  take(settings.repair, change.repair);
+  take(settings.drain, change.drain);
+  take(settings.replicas, change.replicas);
+  take(settings.threshold_percent, change.threshold_percent);
+  take(settings.move_rate_bytes_per_s, change.move_rate_bytes_per_s);
+  take(settings.moves_per_disk, change.moves_per_disk);
+  take(settings.dead_node_delay_s, change.dead_node_delay_s);
+  take(settings.switch_wait_ms, change.switch_wait_ms);
+  take(settings.move_stall_s, change.move_stall_s);
+  return settings;
+}
+
+// "node 1 to node 3"; disks are told where one node has both.
+std::string WayOf(const MoveRecord& move) {
+  const auto name = [](const ReplicaPlace& place) { return "node " + ToString(place.node); };
+  if (move.sheds()) return "off " + name(move.source);
+  if (move.fills()) return "to " + name(move.target);
+  if (move.source.node == move.target.node) return "between disks of " + name(move.source);
+  return name(move.source) + " to " + name(move.target);
+}
+
+std::string Outcome(const CommandResult& result) {
+  if (result.code != Errc::kOk) return Error(result.code, result.detail).ToString();
+  return result.detail.empty() ? "ok" : "ok: " + result.detail;
+}
+
+}  // namespace
+
+std::string_view StageName(Stage stage) {
+  constexpr std::array<std::string_view, 11> kNames = {
+      "intent",   "add_learner", "snapshot", "catch_up", "verify",     "seal",
+      "activate", "publish",     "clean_up", "done",     "rolled_back"};
+  return kNames[static_cast<std::size_t>(stage)];
+}
+
+// A dead node may come back, and counts until somebody drains it.
+std::uint32_t PlacementState::WantedCopies(ShardId shard, NodeId leaving) const {
+  if (shard != kPlacementShard) return settings_.replicas;
+  const auto stay = std::count_if(nodes_.begin(), nodes_.end(), [leaving](const auto& item) {
+    const NodeState state = item.second.state;
+    return item.first != leaving && (state == NodeState::kUp || state == NodeState::kDead);
+  });
+  return static_cast<std::uint32_t>(std::clamp<std::ptrdiff_t>(stay, 1, kPlacementCopies));
+}
+
+CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCommand& command) {
+  if (const auto* answer = std::get_if<RememberAnswer>(&command.change)) {
+    return On(*answer, {slot, time_ms});
+  }
+  DecreeRecord record;
+  record.slot = slot.value;
+  record.time_ms = time_ms;
+  record.proposer = command.proposer;
+  const Moment now{slot, time_ms};
+  CommandResult result = std::visit(
+      [&](const auto& change) {
+        Describe(change, record);
+        const bool first = std::is_same_v<std::decay_t<decltype(change)>, Bootstrap>;
+        if (!first && !bootstrapped()) return Refuse(Errc::kUnavailable, "there is no cluster yet");
+        return On(change, now);
+      },
+      command.change);
+  if (std::holds_alternative<StartMove>(command.change)) {
+    record.move = MoveId{result.version};
+    if (const MoveRecord* move = Move(record.move))
+      record.reason = WayOf(*move) + ": " + record.reason;
+  }
+  record.outcome = Outcome(result);
+  if (const MoveRecord* move = Move(record.move)) {
+    record.shard = move->shard;
+    const bool news = IsFinal(move->stage) && record.outcome == "ok";
+    if (news) record.reason += (record.reason.empty() ? "" : "; ") + Account(*move);
+  }
+  Record(std::move(record));
+  return result;
+}
+
+CommandResult PlacementState::On(const ChangeSettings& change, const Moment&) {
+  const Settings wanted = Merged(settings_, change);
+  if (wanted.replicas < 1 || wanted.replicas > 5) {
+    return Refuse(Errc::kInvalidArgument, "replicas must be 1 to 5");
+  }
+  if (wanted.threshold_percent < 1 || wanted.threshold_percent > 100) {
+    return Refuse(Errc::kInvalidArgument, "threshold_percent must be 1 to 100");
+  }
+  if (wanted.moves_per_disk < 1 || wanted.moves_per_disk > 64) {
+    return Refuse(Errc::kInvalidArgument, "moves_per_disk must be 1 to 64");
+  }
+  if (settings_ == wanted) return Accept();
+  settings_ = wanted;
+  TouchHead();
+  return Accept();
+}
+
+CommandResult PlacementState::On(const NoteTransfer& change, const Moment&) {
+  return Shard(change.shard) ? Accept() : Refuse(Errc::kImpossible, "no such shard");
+}
+
+const RememberAnswer* PlacementState::Answer(const std::string& name, WallMs now) const {
+  const auto answer = answers_.find(name);
+  const bool fresh = answer != answers_.end() && now < answer->second.time_ms + kAnswerLifeMs;
+  return fresh ? &answer->second : nullptr;
+}
+
+// The oldest go first; those of the same moment by their names.
+CommandResult PlacementState::On(const RememberAnswer& change, const Moment& now) {
+  if (!bootstrapped()) return Refuse(Errc::kUnavailable, "there is no cluster yet");
+  RememberAnswer& answer = answers_[change.name];
+  answer = change;
+  answer.time_ms = now.time_ms;
+  changed_.insert("pi" + change.name);
+  const auto older = [](const auto& a, const auto& b) {
+    return a.second.time_ms < b.second.time_ms;
+  };
+  while (true) {
+    const auto oldest = std::min_element(answers_.begin(), answers_.end(), older);
+    const bool over = oldest->second.time_ms + kAnswerLifeMs <= now.time_ms;
+    if (!over && answers_.size() <= kKeptAnswers) return Accept();
+    changed_.insert("pi" + oldest->first);
+    answers_.erase(oldest);
+  }
+}
+
+// The audit log: in order, bounded, one record a command.
+void PlacementState::Record(DecreeRecord record) {
+  DecreeKey key{record.slot, 0};
+  if (!decrees_.empty() && decrees_.rbegin()->first.first == record.slot) {
+    key.second = decrees_.rbegin()->first.second + 1;
+  }
+  changed_.insert(RowKey(key));
+  decrees_.emplace(key, std::move(record));
+  while (decrees_.size() > kKeptDecrees) {
+    changed_.insert(RowKey(decrees_.begin()->first));
+    decrees_.erase(decrees_.begin());
+  }
+}
+
+// ---- facts ----
+
+const ShardRecord* PlacementState::Shard(ShardId id) const {
+  return const_cast<PlacementState*>(this)->MutableShard(id);
+}
+
+ShardRecord* PlacementState::MutableShard(ShardId id) {
+  if (id == kPlacementShard) return bootstrapped() ? &placement_ : nullptr;
+  return id.value < shards_.size() ? &shards_[id.value] : nullptr;
+}
+
+const MoveRecord* PlacementState::Move(MoveId id) const {
+  const auto found = moves_.find(id);
+  return found == moves_.end() ? nullptr : &found->second;
+}
+
+const NodeRecord* PlacementState::Node(NodeId id) const {
+  const auto found = nodes_.find(id);
+  return found == nodes_.end() ? nullptr : &found->second;
+}
+
+std::vector<const MoveRecord*> PlacementState::ActiveMoves() const {
+  std::vector<const MoveRecord*> active;
+  for (const MoveId id : active_) active.push_back(&moves_.at(id));
+  return active;
+}
+
+bool PlacementState::Moving() const {
+  return std::any_of(active_.begin(), active_.end(),
+                     [this](MoveId id) { return !moves_.at(id).paused; });
+}
+
+ShardMap PlacementState::Map() const {
+  ShardMap map;
+  map.cluster = cluster_;
+  map.version = version_;
+  map.placement = placement_.entry;
+  for (const ShardRecord& shard : shards_) map.shards.push_back(shard.entry);
+  for (const auto& [id, node] : nodes_) {
+    if (node.state != NodeState::kRemoved) map.nodes.push_back({id, node.rpc, node.http});
+  }
+  return map;
+}
+
+}  // namespace decree::rebalance

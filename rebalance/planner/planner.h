@@ -1,0 +1,121 @@
+// The planner: a cluster view in; moves, each with its reason, and rejected candidates, each with
+// its reason, out. Pure. Its result is a fixed point: after its moves nothing more is planned.
+// Mean rule: a disk's fair load is the mean over disks, weighted by capacity.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "rebalance/placement/placement.h"
+
+namespace decree::rebalance {
+
+// Load of one shard as reported, the mean over its replicas.
+struct ShardLoad {
+  std::uint64_t bytes = 0;
+  double ops_per_s = 0;
+  NodeId leader;
+  std::optional<double> lasting_ops_per_s = {};  // over the last half minute; none: as now
+};
+
+struct ClusterView {
+  const PlacementState* state = nullptr;
+  std::map<ShardId, ShardLoad> loads;              // missing: unknown, counted as empty
+  std::map<NodeId, bool> alive;                    // fresh report within the liveness window
+  std::map<NodeId, bool> dead_for_good;            // past dead_node_delay_s: replace its replicas
+  std::set<Incarnation> awaited_disks;             // missing for less than that: they may come back
+  std::set<NodeId> maintained;                     // keep their copies, lead nothing, take nothing
+  std::set<std::pair<ShardId, ReplicaId>> behind;  // voters that wait for a snapshot: no leaders
+  std::set<ShardId> placed_leaders;                // an operator chose who leads: left alone
+  bool load_lasts = true;  // false: it was even a moment ago; no copy moves for a passing wave
+  std::size_t reasons_a_shard = 3;  // why not, at most
+  NodeId also_draining;             // planned as if this node were being drained; 0: none
+  std::map<Incarnation, std::uint64_t> disk_used_bytes;
+  WallMs time_ms = 0;  // replicated time; 0: unknown, and no shard rests
+};
+
+struct PlannedMove {
+  StartMove start;
+  NodeId from;  // 0: fill-up
+  Incarnation from_disk;
+  std::uint64_t bytes = 0;
+};
+struct RejectedMove {
+  ShardId shard;
+  NodeId from;
+  NodeId to;
+  std::string rule;  // "disk_full", "zone", "in_flight_limit"... (MOVES.md has them all)
+  std::string reason;
+};
+enum class TransferCause : std::uint8_t {
+  kLeaves,  // its node is drained or under maintenance: not for evenness, and not to be put off
+  kLoad,    // operations are uneven: before any data moves for balance
+  kCount,   // leaders are, in an idle cluster where nothing moves
+};
+// Leaders are evened out cheaply: by handing over, not by moving rows.
+struct PlannedTransfer {
+  ShardId shard;
+  NodeId from;
+  NodeId to;
+  ReplicaId to_replica;
+  TransferCause cause = TransferCause::kCount;
+  std::string reason;
+};
+struct Plan {
+  std::vector<PlannedMove> moves;          // in the order they should start
+  std::vector<PlannedTransfer> transfers;  // before the moves
+  std::vector<RejectedMove> rejected;
+  std::size_t unsaid = 0;  // reasons beyond those
+  std::size_t more = 0;    // moves after those, of a plan that is shown
+  std::uint64_t more_bytes = 0;
+  bool load_is_uneven = false;  // copies move for it, or would if it lasts
+  double spread_before = 0;     // (max - min) / mean of replicas a disk, by capacity
+  double spread_after = 0;
+};
+
+// A target disk is never filled above this share of its capacity, reservations counted.
+inline constexpr double kFullShare = 0.85;
+// Byte loads closer than this are even: shards' sizes change all the time.
+inline constexpr std::uint64_t kByteNoise = std::uint64_t{64} << 20;
+// Nodes that lead so many operations a second more or less than their fair share are even.
+inline constexpr double kOpsNoise = 100;
+
+// Every move that the rules want, moves in flight counted as done. `limit` bounds the list.
+Plan MakePlan(const ClusterView& view, std::size_t limit);
+struct WaitingMove {
+  PlannedMove move;
+  std::string rule;  // "in_flight_limit", "resting", "switched_off"...
+  std::string reason;
+};
+struct Startable {
+  std::vector<PlannedMove> start;
+  std::vector<WaitingMove> waiting;  // every other move that was planned or approved
+};
+// The moves that may start now under the per-disk limits and the one-move-a-shard rule: repairs and
+// drains of `plan`, then those of an approved plan, then balance, as the settings allow.
+Startable StartableNow(const ClusterView& view, const Plan& plan);
+// Whether a move that an operator asked for has had its turn: it begins at once, but brings no rows
+// while its disks carry all they may.
+struct Turn {
+  std::string waits;  // for what; empty: it may go on
+  std::string
+      gives_way;  // why it is to end, since its shard must be repaired first; empty: no need
+};
+std::map<MoveId, Turn> WaitingTurns(const ClusterView& view);  // of all that bring no rows yet
+// What a move of so many bytes takes at the rate of the settings: to copy, and to compare.
+double SecondsFor(std::uint64_t bytes, const Settings& settings);
+// The whole plan as it is shown: at most `most` moves of it, and how many follow; what waits stands
+// among the rejected, too, with what it waits for.
+Plan PlanToShow(const ClusterView& view, std::size_t most);
+double Spread(const ClusterView& view);
+// By what the plan does, not by its figures: the next placement leader gives the same plan the same
+// number. Below 2^40.
+std::uint64_t NumberOf(const Plan& plan);
+// Why not every copy on `view.also_draining` could go elsewhere; empty: all could.
+std::string DrainObstacle(const ClusterView& view);
+
+}  // namespace decree::rebalance

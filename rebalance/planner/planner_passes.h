@@ -1,0 +1,26 @@
+// The passes of a plan, in their order. Each adds moves to the layout's plan until `limit`.
+#pragma once
+
+#include "rebalance/planner/layout.h"
+
+namespace decree::rebalance {
+
+// Lost copies are replaced and missing ones added; learners that wait for their vote are promoted.
+void PlanRepairs(Layout& layout, Plan& plan, std::size_t limit);
+// Nodes that are being drained are emptied.
+void PlanDrains(Layout& layout, Plan& plan, std::size_t limit);
+// Copies that share a zone go where they share none, or fewer.
+void PlanZones(Layout& layout, Plan& plan, std::size_t limit);
+// The mean rule: copies first, then bytes.
+void PlanBalance(Layout& layout, Plan& plan, std::size_t limit);
+// Copies go to nodes that lead too few operations a second, where no transfer could help.
+void PlanLoads(Layout& layout, Plan& plan, std::size_t limit);
+// Leaders go off nodes that are drained or under maintenance, to the voters on open nodes that lead
+// least.
+void PlanDepartures(Layout& layout, Plan& plan, std::size_t limit);
+// Operations a second are evened out over the nodes by handing leaderships over.
+void PlanTransfersByLoad(Layout& layout, Plan& plan, std::size_t limit);
+// In a cluster without load, the number of leaders is.
+void PlanTransfersByCount(Layout& layout, Plan& plan, std::size_t limit);
+
+}  // namespace decree::rebalance

@@ -1,0 +1,102 @@
+#include "server/backup/backup_files.h"
+
+#include <xxhash.h>
+
+#include <algorithm>
+
+#include "kv/base/codec.h"
+#include "kv/engine/rocksdb/rocks_checksum.h"
+#include "kv/engine/rocksdb/rocks_reader.h"
+#include "kv/state/kv_rows.h"
+#include "kv/state/state_machine.h"
+#include "server/backup/backup_manifest.h"
+
+namespace decree {
+
+// Its length goes before the key, so that no other record has the same bytes.
+void RecordTotals::Add(std::string_view key, std::string_view value) {
+  std::string bytes;
+  bytes.reserve(key.size() + value.size() + 4);
+  Writer writer(bytes);
+  writer.Sized(key);
+  writer.Raw(value);
+  const XXH128_hash_t hash = XXH3_128bits(bytes.data(), bytes.size());
+  Add(RecordTotals{1, hash.high64, hash.low64});
+}
+
+void RecordTotals::Add(const RecordTotals& others) {
+  records += others.records;
+  high += others.high;
+  low += others.low;
+}
+
+std::string RecordTotals::Digest() const { return backup::ToHex(high) + backup::ToHex(low); }
+
+namespace backup {
+namespace {
+
+constexpr std::size_t kPiece = std::size_t{1} << 20;
+
+Status VisitRows(const store::RowView& rows,
+                 const std::function<void(const BackupRecord&)>& visit) {
+  const std::string first = store::DataKey("");
+  const auto cursor = rows.NewCursor();
+  for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
+    if (!cursor->key().starts_with(first)) break;
+    const Result<store::DataRow> row = store::ParseDataValue(cursor->value());
+    if (!row) return row.error();
+    visit({cursor->key().substr(first.size()), row->value, row->expires_at_ms});
+  }
+  return cursor->status();
+}
+
+}  // namespace
+
+std::string ChecksumText(const std::string& checksum) {
+  std::uint64_t number = 0;
+  for (const char byte : checksum) number = number << 8 | static_cast<unsigned char>(byte);
+  return checksum.empty() ? std::string() : ToHex(number);
+}
+
+Result<BackupFile> SumFile(store::Files& files, const std::string& directory,
+                           const std::string& name) {
+  const auto file = files.Open(directory + "/" + name, store::File::Mode::kRead);
+  if (!file) return file.error();
+  store::FileChecksum sum;
+  BackupFile found{name, 0, {}};
+  while (true) {
+    const Result<std::string> piece = (*file)->ReadAt(found.bytes, kPiece);
+    if (!piece) return piece.error();
+    sum.Add(*piece);
+    found.bytes += piece->size();
+    if (piece->size() < kPiece) break;
+  }
+  found.checksum = ChecksumText(sum.Get());
+  return found;
+}
+
+Result<RowsSummary> Summarize(const std::string& shard_directory) {
+  const auto rows = store::OpenRocksReadOnly(shard_directory);
+  if (!rows) return rows.error();
+  const auto facts = store::ReadFacts(**rows);
+  if (!facts) return facts.error();
+  if (!*facts) return Error(Errc::kCorruption, shard_directory + ": it has no rows of a shard");
+  RowsSummary summary;
+  summary.slot = (*facts)->applied.value;
+  const Status read = VisitRows(**rows, [&summary](const BackupRecord& record) {
+    auto& totals = record.expires_at_ms == 0 ? summary.lasting : summary.expiring;
+    totals.Add(record.key, record.value);
+  });
+  if (!read) return read.error();
+  return summary;
+}
+
+Status VisitRecords(const std::string& shard_directory,
+                    const std::function<void(const BackupRecord&)>& visit) {
+  const auto rows = store::OpenRocksReadOnly(shard_directory);
+  if (!rows) return rows.error();
+  return VisitRows(**rows, visit);
+}
+
+}  // namespace backup
+}  // namespace decree

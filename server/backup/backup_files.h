@@ -1,0 +1,30 @@
+// What reading and writing backups share: checksums of files, and the records of a shard's files.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "decree/backup.h"
+#include "kv/fs/files.h"
+
+namespace decree::backup {
+
+// Size and checksum of what is there.
+Result<BackupFile> SumFile(store::Files& files, const std::string& directory,
+                           const std::string& name);
+
+// What the rows in a shard's directory say of themselves: slot and totals. Reads all of them.
+struct RowsSummary {
+  std::uint64_t slot = 0;
+  RecordTotals lasting;
+  RecordTotals expiring;
+};
+Result<RowsSummary> Summarize(const std::string& shard_directory);
+
+// Every record, in the order of keys.
+Status VisitRecords(const std::string& shard_directory,
+                    const std::function<void(const BackupRecord&)>& visit);
+
+std::string ChecksumText(const std::string& checksum);  // 8 bytes to 16 hex digits
+
+}  // namespace decree::backup

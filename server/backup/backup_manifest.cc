@@ -1,0 +1,147 @@
+#include "server/backup/backup_manifest.h"
+
+#include <charconv>
+#include <sstream>
+
+#include "kv/base/frame.h"
+#include "kv/base/unknown_format.h"
+#include "kv/fs/staged_file.h"
+
+namespace decree::backup {
+namespace {
+
+constexpr std::string_view kHead = "decree backup\nformat ";
+constexpr std::string_view kCheck = "check ";
+constexpr std::uint64_t kFormat = 1;
+constexpr std::size_t kDigits = 16;
+
+Error Damaged(const std::string& what) { return Error(Errc::kCorruption, "the manifest " + what); }
+
+bool ParseHex(std::string_view text, std::uint64_t* number) {
+  if (text.size() != kDigits) return false;
+  const char* end = text.data() + text.size();
+  const auto [at, error] = std::from_chars(text.data(), end, *number, 16);
+  return error == std::errc() && at == end;
+}
+
+// Reads words, and fails for good at the first that is not what has to stand there.
+class Words {
+ public:
+  explicit Words(std::string_view text) : in_(std::string(text)) {}
+  bool ok() const { return ok_; }
+  bool Next(std::string* word) { return static_cast<bool>(in_ >> *word); }
+
+  Words& Name(std::string_view name) {
+    std::string word;
+    ok_ = ok_ && Next(&word) && word == name;
+    return *this;
+  }
+  template <class Unsigned>
+  Words& Number(Unsigned* number) {
+    ok_ = ok_ && in_ >> *number;
+    return *this;
+  }
+  Words& Hex(std::uint64_t* number) {
+    std::string word;
+    ok_ = ok_ && Next(&word) && ParseHex(word, number);
+    return *this;
+  }
+  Words& Totals(std::string_view name, RecordTotals* totals) {
+    std::string digest;
+    Name(name).Number(&totals->records);
+    ok_ = ok_ && Next(&digest) && digest.size() == 2 * kDigits &&
+          ParseHex(digest.substr(0, kDigits), &totals->high) &&
+          ParseHex(digest.substr(kDigits), &totals->low);
+    return *this;
+  }
+  Words& File(BackupFile* file) {
+    std::uint64_t checksum = 0;
+    ok_ = ok_ && Next(&file->name) && store::CheckStagedAppend(file->name, 0, 0);
+    Number(&file->bytes).Hex(&checksum);
+    file->checksum = ToHex(checksum);
+    return *this;
+  }
+
+ private:
+  std::istringstream in_;
+  bool ok_ = true;
+};
+
+// What stands before the line of the check, if that is right.
+Result<std::string_view> Checked(std::string_view text) {
+  const std::size_t line = kCheck.size() + kDigits + 1;
+  if (text.size() < line || text.back() != '\n') return Damaged("is cut short");
+  const std::string_view body = text.substr(0, text.size() - line);
+  const std::string_view last = text.substr(body.size());
+  std::uint64_t check = 0;
+  if (!last.starts_with(kCheck) || !ParseHex(last.substr(kCheck.size(), kDigits), &check)) {
+    return Damaged("is cut short");
+  }
+  if (check != Hash64(body)) return Damaged("does not match its checksum");
+  return body;
+}
+
+}  // namespace
+
+std::string ShardDirectory(const std::string& backup, std::uint32_t shard) {
+  return backup + "/shard-" + std::to_string(shard);
+}
+
+std::string ToHex(std::uint64_t number) {
+  std::string text(kDigits, '0');
+  for (std::size_t i = kDigits; i-- > 0; number >>= 4) text[i] = "0123456789abcdef"[number & 15];
+  return text;
+}
+
+std::string ToText(const BackupManifest& manifest) {
+  std::ostringstream out;
+  out << kHead << kFormat << "\ncluster " << ToHex(manifest.cluster) << "\nbegun "
+      << manifest.begun_ms << "\nshards " << manifest.shards.size() << '\n';
+  const auto totals = [&out](const char* name, const RecordTotals& of) {
+    out << ' ' << name << ' ' << of.records << ' ' << of.Digest();
+  };
+  for (const BackupShard& shard : manifest.shards) {
+    out << "shard " << shard.shard << " slot " << shard.slot << " node " << shard.node;
+    totals("lasting", shard.lasting);
+    totals("expiring", shard.expiring);
+    out << " files " << shard.files.size() << '\n';
+    for (const BackupFile& file : shard.files) {
+      out << "file " << file.name << ' ' << file.bytes << ' ' << file.checksum << '\n';
+    }
+  }
+  const std::string body = out.str();
+  return body + std::string(kCheck) + ToHex(Hash64(body)) + "\n";
+}
+
+Result<BackupManifest> FromText(std::string_view text) {
+  const Result<std::string_view> body = Checked(text);
+  if (!body) return body.error();
+  if (!body->starts_with(kHead)) return Damaged("is none of a backup");
+  Words words(body->substr(kHead.size()));
+  std::uint64_t format = 0;
+  if (words.Number(&format).ok() && format != kFormat) {
+    return UnknownFormat("the backup", format, kFormat);
+  }
+  BackupManifest manifest;
+  std::uint32_t shards = 0;
+  words.Name("cluster").Hex(&manifest.cluster).Name("begun").Number(&manifest.begun_ms);
+  words.Name("shards").Number(&shards);
+  for (std::uint32_t i = 0; i < shards && words.ok(); ++i) {
+    BackupShard shard;
+    std::size_t files = 0;
+    words.Name("shard").Number(&shard.shard).Name("slot").Number(&shard.slot);
+    words.Name("node").Number(&shard.node);
+    words.Totals("lasting", &shard.lasting).Totals("expiring", &shard.expiring);
+    words.Name("files").Number(&files);
+    for (std::size_t file = 0; file < files && words.ok(); ++file) {
+      words.Name("file").File(&shard.files.emplace_back());
+    }
+    if (shard.shard != i) return Damaged("has shards out of their order");
+    manifest.shards.push_back(std::move(shard));
+  }
+  std::string more;
+  if (!words.ok() || words.Next(&more)) return Damaged("makes no sense");
+  return manifest;
+}
+
+}  // namespace decree::backup

@@ -1,0 +1,77 @@
+// Backup: reading one that is finished.
+#include <algorithm>
+
+#include "decree/backup.h"
+#include "kv/fs/posix_file.h"
+#include "server/backup/backup_files.h"
+#include "server/backup/backup_manifest.h"
+
+namespace decree {
+namespace {
+
+Error In(const std::string& place, const Error& error) {
+  return Error(error.code(), place + ": " + error.detail());
+}
+
+Error NoShard(std::uint32_t shard) {
+  return Error(Errc::kNotFound, "the backup has no shard " + std::to_string(shard));
+}
+
+Status VerifyFile(store::Files& files, const std::string& place, const BackupFile& file) {
+  const std::string path = place + "/" + file.name;
+  const Result<bool> there = files.Exists(path);
+  if (!there) return there.error();
+  if (!*there) return Error(Errc::kCorruption, path + " is missing");
+  const Result<BackupFile> found = backup::SumFile(files, place, file.name);
+  if (!found) return found.error();
+  if (found->bytes != file.bytes) {
+    return Error(Errc::kCorruption, path + " has " + std::to_string(found->bytes) +
+                                        " bytes, the manifest says " + std::to_string(file.bytes));
+  }
+  if (found->checksum == file.checksum) return {};
+  return Error(Errc::kCorruption, path + " is damaged: its checksum is not the manifest's");
+}
+
+}  // namespace
+
+Result<Backup> Backup::Open(const std::string& directory) {
+  const auto files = store::SystemFiles();
+  const Result<bool> finished = files->Exists(directory + backup::kManifest);
+  if (!finished) return finished.error();
+  if (!*finished) {
+    const Result<bool> begun = files->Exists(directory + backup::kUnfinished);
+    if (begun && *begun) {
+      return Error(Errc::kImpossible, directory + ": this backup was never finished");
+    }
+    return Error(Errc::kNotFound, directory + ": there is no backup");
+  }
+  const Result<std::string> text = store::ReadWholeFile(*files, directory + backup::kManifest);
+  if (!text) return text.error();
+  Result<BackupManifest> manifest = backup::FromText(*text);
+  if (!manifest) return In(directory, manifest.error());
+  return Backup(directory, std::move(*manifest));
+}
+
+Status Backup::Verify(std::uint32_t shard) const {
+  if (shard >= manifest_.shards.size()) return NoShard(shard);
+  const BackupShard& wanted = manifest_.shards[shard];
+  const std::string place = backup::ShardDirectory(directory_, shard);
+  const auto files = store::SystemFiles();
+  for (const BackupFile& file : wanted.files) {
+    if (Status whole = VerifyFile(*files, place, file); !whole) return whole;
+  }
+  const Result<backup::RowsSummary> rows = backup::Summarize(place);
+  if (!rows) return rows.error();
+  const bool same = rows->slot == wanted.slot && rows->lasting == wanted.lasting &&
+                    rows->expiring == wanted.expiring;
+  if (same) return {};
+  return Error(Errc::kCorruption, place + ": its records are not those that the manifest counts");
+}
+
+Status Backup::ForEach(std::uint32_t shard,
+                       const std::function<void(const BackupRecord&)>& visit) const {
+  if (shard >= manifest_.shards.size()) return NoShard(shard);
+  return backup::VisitRecords(backup::ShardDirectory(directory_, shard), visit);
+}
+
+}  // namespace decree

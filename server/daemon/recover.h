@@ -1,0 +1,19 @@
+// decreed --recover: for people whose majority is lost for good.
+#pragma once
+
+#include <string>
+
+#include "server/daemon/config.h"
+
+namespace decree {
+
+struct RecoverOutcome {
+  int exit_code = 0;
+  std::string text;  // for stdout when exit_code is 0, else for stderr
+};
+
+// Says whom the shards of `config.recover` would give up, and what that may cost; with
+// `config.accept_loss` it does so. The node must not run.
+RecoverOutcome Recover(const DaemonConfig& config);
+
+}  // namespace decree

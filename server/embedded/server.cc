@@ -1,0 +1,514 @@
+#include "server/embedded/server.h"
+
+#include <algorithm>
+#include <bit>
+#include <boost/json.hpp>
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
+
+#include "kv/base/utf8.h"
+#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/fs/file_limit.h"
+#include "server/net/acceptor.h"
+#include "server/net/auth/guard.h"
+#include "server/net/http/handlers/metrics_page.h"
+#include "server/net/http/http_listener.h"
+#include "server/net/recent_log.h"
+#include "server/net/rpc/native_listener.h"
+#include "server/net/rpc/peers.h"
+#include "server/net/runtime.h"
+#include "server/node/control/catalog.h"
+
+namespace decree::net {
+namespace {
+
+constexpr Duration kCloseMargin = 5s;   // beyond the grace, for the node to answer
+constexpr Duration kFlushAnswers = 1s;  // beyond the grace, for the last answers to be written
+constexpr std::size_t kMostWorkers = 1024;
+constexpr Duration kFatalCheck = 100ms;  // how soon a wait notices that the workers have stopped
+
+// NodeCore behind the interface that the doors know.
+class CoreDoor final : public NodeDoor {
+ public:
+  explicit CoreDoor(const Guard& guard) : guard_(&guard) {}
+  void Set(node::NodeCore* core) { core_ = core; }
+  void OnEnvelopes(std::vector<consensus::Envelope> envelopes) override {
+    core_->OnEnvelopes(std::move(envelopes));
+  }
+  void OnRequest(NodeId from, RpcRequest request, RpcReply reply) override {
+    core_->OnRequest(from, std::move(request), std::move(reply));
+  }
+  void OnLinkDown(NodeId node) override { core_->OnLinkDown(node); }
+  void Admin(AdminRequest request, Duration timeout,
+             std::function<void(AdminResponse)> done) override {
+    core_->Admin(std::move(request), timeout, std::move(done));
+  }
+  void Figures(std::function<void(const node::NodeFigures&)> done) override {
+    core_->Figures(std::move(done));
+  }
+  NodeId id() const override { return core_->id(); }
+  bool ready() const override { return core_->ready(); }
+  std::int64_t CertificateEnds() const override {
+    const auto tls = guard_->tls();
+    return tls ? tls->valid_until_s() : 0;
+  }
+  std::uint64_t Operate(std::size_t worker, Operation operation, OperationCallback done) override {
+    return core_->caller(worker).Start(std::move(operation), std::move(done));
+  }
+  void Cancel(std::size_t worker, std::uint64_t operation) override {
+    core_->caller(worker).Cancel(operation);
+  }
+  void CountShards(std::size_t worker, Duration timeout,
+                   std::function<void(Result<std::uint32_t>)> done) override {
+    Caller& caller = core_->caller(worker);
+    if (const auto map = caller.map()) return done(static_cast<std::uint32_t>(map->shards.size()));
+    caller.RefreshMap(timeout, [&caller, done = std::move(done)](Errc code) {
+      if (const auto map = caller.map()) {
+        return done(static_cast<std::uint32_t>(map->shards.size()));
+      }
+      done(Error(code == Errc::kOk ? Errc::kUnavailable : code, "there is no shard map yet"));
+    });
+  }
+
+ private:
+  const Guard* const guard_;
+  node::NodeCore* core_ = nullptr;
+};
+
+// Something that happens once, awaited by a thread that is no worker.
+class Event {
+ public:
+  void Happen() {
+    std::lock_guard lock(mutex_);
+    happened_ = true;
+    changed_.notify_all();
+  }
+  // False: the time is over, or the runtime failed and it will never happen.
+  bool Await(const Runtime& runtime, Duration limit) {
+    const auto deadline = std::chrono::steady_clock::now() + limit;
+    std::unique_lock lock(mutex_);
+    while (!happened_ && !runtime.failed() && std::chrono::steady_clock::now() < deadline) {
+      changed_.wait_for(lock, std::min<Duration>(limit, kFatalCheck));
+    }
+    return happened_;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool happened_ = false;
+};
+
+Error Invalid(std::string detail) { return {Errc::kInvalidArgument, std::move(detail)}; }
+
+// Encrypted, and whoever comes must say who he is.
+bool IsProtected(const ServerOptions& options) {
+  return !options.tls.cert.empty() && !(options.tls.ca.empty() && options.auth_file.empty());
+}
+
+Status CheckListenAddress(const std::optional<std::string>& address, const char* what, bool open) {
+  if (!address) return {};
+  const auto parsed = ParseHostPort(*address);
+  if (!parsed) return Invalid(std::string(what) + ": " + parsed.error().detail());
+  if (open || IsLoopback(*parsed)) return {};
+  return Invalid(
+      std::string(what) + ": " + *address +
+      " is not a loopback address: it needs --tls-cert and --tls-key, and --tls-ca or --auth-file, "
+      "or else --insecure (in a program: insecure = true), which protects nothing");
+}
+
+Status CheckTls(const ServerOptions& options) {
+  const TlsFiles& tls = options.tls;
+  if (tls.cert.empty() != tls.key.empty()) {
+    return Invalid("tls-cert and tls-key belong together");
+  }
+  if (!tls.ca.empty() && tls.cert.empty()) {
+    return Invalid("tls-ca: a node has a certificate itself: tls-cert and tls-key are needed");
+  }
+  const bool guarded = !tls.cert.empty() || !options.auth_file.empty();
+  if (guarded && tls.ca.empty() && !options.join.empty()) {
+    return Invalid("join: nodes know each other by their certificates: tls-ca is needed");
+  }
+  return {};
+}
+
+// What others dial: as asked for (port 0: the bound one), else the bound address, or one of this
+// machine's if it listens at all of them.
+Result<std::string> Advertised(const std::string& wanted, const HostPort& bound,
+                               const char* option) {
+  if (wanted.empty()) {
+    return ToString(IsUnspecified(bound) ? HostPort{OwnHost(bound.host), bound.port} : bound);
+  }
+  auto address = ParseHostPort(wanted);
+  if (!address) return Invalid(std::string(option) + ": " + address.error().detail());
+  if (address->port == 0) address->port = bound.port;
+  return ToString(*address);
+}
+
+// Two of them at one port would be told as "in use", and people would look for another process.
+Status CheckAddresses(const ServerOptions& options) {
+  const bool open = options.insecure || IsProtected(options);
+  for (const auto& [address, what] :
+       {std::pair(&options.listen, "listen"), std::pair(&options.http, "http"),
+        std::pair(&options.admin_http, "admin-http")}) {
+    const Status status = CheckListenAddress(*address, what, open);
+    if (!status) return status;
+  }
+  if (!options.admin_http || ParseHostPort(*options.admin_http)->port == 0) return {};
+  for (const auto& [address, what] :
+       {std::pair(&options.listen, "listen"), std::pair(&options.http, "http")}) {
+    if (*address != options.admin_http) continue;
+    return Invalid("admin-http: " + **address + " is the address of " + what +
+                   " already; without admin-http, http serves administration, too");
+  }
+  return {};
+}
+
+// A follower misses one heartbeat before it campaigns, and never before a lease is over.
+Status CheckTimes(const consensus::Options& times) {
+  if (times.heartbeat < 1ms || 2 * times.heartbeat > times.election_min) {
+    return Invalid("heartbeat: from 1 ms to half of the shortest election timeout");
+  }
+  if (times.election_min > times.election_max || times.election_max > 60s) {
+    return Invalid("election: the shortest timeout is above the longest, or that above a minute");
+  }
+  if (times.lease < 1ms || times.lease >= times.election_min) {
+    return Invalid("lease: from 1 ms to less than the shortest election timeout");
+  }
+  return {};
+}
+
+}  // namespace
+
+Status CheckOptions(const ServerOptions& options) {
+  if (options.dirs.empty()) return Invalid("at least one data directory is needed");
+  for (auto dir = options.dirs.begin(); dir != options.dirs.end(); ++dir) {
+    if (dir->empty()) return Invalid("a data directory without a name");
+    if (std::find(options.dirs.begin(), dir, *dir) == dir) continue;
+    return Invalid("the data directory " + *dir + " is given twice");
+  }
+  if (const Status addresses = CheckAddresses(options); !addresses) return addresses;
+  for (const std::string& address : options.join) {
+    const auto parsed = ParseHostPort(address);
+    if (!parsed) return Invalid("join: " + parsed.error().detail());
+  }
+  if (options.bootstrap_expect > 1 && options.join.empty()) {
+    return Invalid("bootstrap-expect: join is needed, with the addresses of the other nodes");
+  }
+  if (!options.join.empty() && !options.listen) {
+    return Invalid("a node that joins others must be reachable: listen is needed");
+  }
+  if (const Status tls = CheckTls(options); !tls) return tls;
+  if (const Status times = CheckTimes(options.consensus); !times) return times;
+  if (options.workers > kMostWorkers) {
+    return Invalid("workers: " + std::to_string(options.workers) + " is more than " +
+                   std::to_string(kMostWorkers));
+  }
+  if (!std::has_single_bit(options.shards) || options.shards > 4096) {
+    return Invalid("shards: " + std::to_string(options.shards) +
+                   " is no power of two from 1 to 4096");
+  }
+  if (options.replicas < 1 || options.replicas > 5) {
+    return Invalid("replicas: " + std::to_string(options.replicas) + " is not 1 to 5");
+  }
+  return {};
+}
+
+struct Server::Impl {
+  Impl(ServerOptions o, std::shared_ptr<RecentLog> r, std::unique_ptr<Guard> g)
+      : options(std::move(o)),
+        recent(std::move(r)),
+        guard(std::move(g)),
+        runtime({options.workers, options.on_fatal}),
+        peers(runtime, options.log, guard.get()) {}
+  ~Impl() { Close(); }
+
+  Status OpenDisks();
+  void LookForIdentity();
+  Status BindPorts();
+  Status BindHttp(std::size_t connections);
+  Status BindAdminHttp(std::size_t connections);
+  Status MakeCore();
+  void TellOfItself(const std::function<void(std::string)>& done);
+  void Start(std::function<void(Status)> ready);
+  void Stop(Duration grace);
+  void StopServing(Duration grace);
+  void Close();
+
+  const ServerOptions options;
+  const std::shared_ptr<RecentLog> recent;
+  const std::unique_ptr<Guard> guard;
+  Runtime runtime;
+  std::vector<std::unique_ptr<store::Disk>> disks;
+  std::optional<Error> lost_disk;  // of `dirs`, the first that did not open
+  Peers peers;
+  CoreDoor door{*guard};
+  std::unique_ptr<node::NodeCore> core;
+  std::unique_ptr<NativeListener> native;
+  std::unique_ptr<HttpListener> http;
+  std::optional<MetricsPage> metrics;  // where there is no `http`, which has its own
+  ServerPorts ports;
+  std::string advertise;
+  std::string advertise_http;
+  std::string advertise_admin_http;
+  bool rejoins = false;
+  bool started = false;
+  bool stopped = false;
+};
+
+// What opens is used; the node decides whether it can do without the rest. A directory that another
+// process uses, or a newer Decree has used, is no broken disk but a mistake, and so are too few
+// open files. Of those a quarter is left for connections, logs and copies.
+Status Server::Impl::OpenDisks() {
+  std::vector<Error> errors;
+  const std::uint64_t for_rows = store::OpenFileLimit() / 4 * 3;
+  for (const std::string& path : options.dirs) {
+    store::FileDiskOptions disk;
+    disk.path = path;
+    disk.block_cache_bytes = options.block_cache_bytes;
+    disk.write_buffer_bytes = options.write_buffer_bytes;
+    disk.only_disk = options.dirs.size() == 1;
+    disk.open_files = std::max<std::uint64_t>(1, for_rows / options.dirs.size());
+    disk.log = options.log;
+    auto opened = store::OpenFileDisk(std::move(disk));
+    if (opened) {
+      disks.push_back(std::move(*opened));
+    } else if (opened.error() == Errc::kLocked || opened.error() == Errc::kBusy ||
+               opened.error() == Errc::kImpossible) {
+      return opened.error();
+    } else {
+      errors.push_back(opened.error());
+    }
+  }
+  if (errors.empty()) return {};
+  if (disks.empty()) return errors.front();
+  lost_disk = errors.front();
+  for (const Error& error : errors) {
+    if (options.log) options.log(LogLevel::kError, "a disk is left out: " + error.ToString());
+  }
+  return {};
+}
+
+// A disk whose identity cannot be read is taken out when the node starts (Boot).
+void Server::Impl::LookForIdentity() {
+  for (const auto& disk : disks) {
+    const auto identity = node::Catalog(*disk).LoadIdentity();
+    if (identity) rejoins |= identity->has_value();
+  }
+}
+
+Status Server::Impl::BindPorts() {
+  if (options.listen) {
+    auto acceptor = Acceptor::Bind(runtime, *options.listen, options.log, 0, guard.get());
+    if (!acceptor) return acceptor.error();
+    native = std::make_unique<NativeListener>(runtime, std::move(*acceptor), door, peers.identity(),
+                                              options.log);
+    ports.rpc = native->bound().port;
+    auto address = Advertised(options.advertise, native->bound(), "advertise");
+    if (!address) return address.error();
+    advertise = std::move(*address);
+  }
+  if (!options.http && !options.admin_http) {
+    metrics.emplace(runtime, door);
+    return {};
+  }
+  http = std::make_unique<HttpListener>(runtime, door, options.log);
+  // Clients that take all they get leave the way in for whoever looks after the node.
+  const std::size_t connections = ConnectionsAllowed();
+  const std::size_t for_admin = options.admin_http ? connections / 4 : 0;
+  Status status;
+  if (options.http) status = BindHttp(connections - for_admin);
+  if (status && options.admin_http) status = BindAdminHttp(for_admin);
+  return status;
+}
+
+Status Server::Impl::BindHttp(std::size_t connections) {
+  auto acceptor = Acceptor::Bind(runtime, *options.http, options.log, connections, guard.get());
+  if (!acceptor) return acceptor.error();
+  const HostPort bound = (*acceptor)->bound();
+  http->AddPort(std::move(*acceptor), options.admin_http ? HttpPart::kData : HttpPart::kAll);
+  ports.http = bound.port;
+  auto address = Advertised(options.advertise_http, bound, "advertise-http");
+  if (!address) return address.error();
+  advertise_http = std::move(*address);
+  guard->own_page = advertise_http;
+  return {};
+}
+
+// The machine has the name that advertise-http gives it, at this port, too; but what listens at one
+// address only is told by that.
+Status Server::Impl::BindAdminHttp(std::size_t connections) {
+  auto acceptor =
+      Acceptor::Bind(runtime, *options.admin_http, options.log, connections, guard.get());
+  if (!acceptor) {
+    return Error(acceptor.error().code(), "admin-http: " + acceptor.error().detail());
+  }
+  const HostPort bound = (*acceptor)->bound();
+  http->AddPort(std::move(*acceptor), HttpPart::kAdmin);
+  ports.admin_http = bound.port;
+  const auto named = ParseHostPort(options.advertise_http);
+  HostPort own = bound;
+  if (named) {
+    own.host = named->host;
+  } else if (IsUnspecified(bound)) {
+    own.host = OwnHost(bound.host);
+  }
+  guard->own_admin_page = ToString(own);
+  advertise_admin_http = ToString(IsUnspecified(bound) ? own : bound);
+  return {};
+}
+
+Status Server::Impl::MakeCore() {
+  node::NodeConfig config;
+  config.name = options.name;
+  config.zone = options.zone;
+  config.advertise_rpc = advertise;
+  config.advertise_http = advertise_http;
+  config.advertise_admin_http = advertise_admin_http;
+  config.join = options.join;
+  config.join_timeout = options.join_timeout;
+  config.bootstrap_expect = options.bootstrap_expect;
+  config.consensus = options.consensus;
+  config.shards = options.shards;
+  config.replicas = options.replicas;
+  config.lost_disk = lost_disk;
+  config.log = options.log;
+  config.slow_request = options.slow_request;
+  config.tell_of_itself = [this](const std::function<void(std::string)>& done) {
+    TellOfItself(done);
+  };
+  config.on_disks_lost = [this](const std::string& reason) {
+    runtime.Fail(reason, options.on_disks_lost ? options.on_disks_lost : options.on_fatal);
+  };
+  config.on_removed = [this](const std::string& reason, bool before_start) {
+    if (!options.on_removed) return runtime.Fail(reason, options.on_fatal);
+    options.on_removed(reason, before_start);
+  };
+  config.guarded = guard->closed();
+  config.on_tokens = [this](const std::vector<TokenEntry>& tokens) {
+    guard->SetClusterTokens(tokens);
+  };
+  std::vector<store::Disk*> all;
+  for (const auto& disk : disks) all.push_back(disk.get());
+  core = std::make_unique<node::NodeCore>(std::move(config), runtime.executors(), peers, all);
+  door.Set(core.get());
+  peers.SetDoor(&door);
+  return {};
+}
+
+// The schema NodeItself of openapi.yaml.
+void Server::Impl::TellOfItself(const std::function<void(std::string)>& done) {
+  (http ? http->metrics() : *metrics).Tell(0, [this, done](const std::string& page) {
+    namespace json = boost::json;
+    json::array log;
+    for (const RecentLog::Line& line : recent->lines()) {
+      const char* const level = line.level == LogLevel::kError ? "error" : "warn";
+      log.push_back(json::object{{"time", line.time_ms}, {"level", level}, {"line", line.text}});
+    }
+    const json::object told{{"id", core->id().value}, {"version", DECREE_VERSION},
+                            {"ready", core->ready()}, {"settings", options.settings},
+                            {"log", std::move(log)},  {"metrics", page}};
+    done(ToUtf8(json::serialize(told)));
+  });
+}
+
+void Server::Impl::Start(std::function<void(Status)> ready) {
+  started = true;
+  core->Start(std::move(ready));
+  if (native) native->Start();
+  if (http) http->Start();
+  runtime.Start();
+}
+
+// Somebody else leads before the doors close, and the replicas stay until the doors have answered.
+void Server::Impl::StopServing(Duration grace) {
+  const auto deadline = std::chrono::steady_clock::now() + grace;
+  const auto left = [deadline] {
+    return std::max<Duration>(deadline - std::chrono::steady_clock::now(), Duration{0});
+  };
+  const auto handed_over = std::make_shared<Event>();
+  core->HandOver(grace, [handed_over] { handed_over->Happen(); });
+  handed_over->Await(runtime, grace + kCloseMargin);
+  const auto http_done = std::make_shared<Event>();
+  const auto native_done = std::make_shared<Event>();
+  if (http) http->Stop(left() / 2, [http_done] { http_done->Happen(); });
+  if (native) native->Drain([native_done] { native_done->Happen(); });
+  if (http) http_done->Await(runtime, left());
+  if (native) native_done->Await(runtime, left());
+  const auto closed = std::make_shared<Event>();
+  core->Stop(left(), [closed] { closed->Happen(); });
+  closed->Await(runtime, left() + kCloseMargin);
+  // What outlived the grace has been answered by the replicas that closed.
+  if (http) http_done->Await(runtime, std::min(grace, kFlushAnswers));
+  if (native) native->Stop();
+  peers.Shutdown();
+}
+
+void Server::Impl::Stop(Duration grace) {
+  if (std::exchange(stopped, true)) return;
+  if (started && !runtime.failed()) StopServing(grace);
+  runtime.Stop();
+}
+
+// Nothing runs any more. The node goes first: what it answers while it goes still finds the doors.
+void Server::Impl::Close() {
+  Stop(Duration{0});
+  core.reset();
+  http.reset();
+  native.reset();
+  disks.clear();
+}
+
+Server::Server(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Server::~Server() = default;
+
+Result<std::unique_ptr<Server>> Server::Create(ServerOptions options) {
+  Status status = CheckOptions(options);
+  if (!status) return status.error();
+  const auto recent = std::make_shared<RecentLog>();
+  options.log = RecentLog::Keeping(recent, std::move(options.log));
+  auto guard = Guard::Open(options.tls, options.auth_file, options.log);
+  if (!guard) return guard.error();
+  auto impl = std::make_unique<Impl>(std::move(options), recent, std::move(*guard));
+  status = impl->OpenDisks();
+  if (status) impl->LookForIdentity();
+  if (status) status = impl->BindPorts();
+  if (status) status = impl->MakeCore();
+  if (!status) return status.error();
+  return std::unique_ptr<Server>(new Server(std::move(impl)));
+}
+
+Result<std::unique_ptr<Server>> Server::Open(ServerOptions options) {
+  auto server = Create(std::move(options));
+  if (!server) return server;
+  struct Outcome {
+    Event known;
+    Status status;
+  };
+  const auto outcome = std::make_shared<Outcome>();
+  (*server)->Start([outcome](Status status) {
+    outcome->status = std::move(status);
+    outcome->known.Happen();
+  });
+  const Runtime& runtime = (*server)->impl_->runtime;
+  if (!outcome->known.Await(runtime, std::chrono::hours(24 * 365))) {
+    return Error(Errc::kShuttingDown, "the node failed while it started");
+  }
+  if (!outcome->status) return outcome->status.error();
+  return server;
+}
+
+void Server::Start(std::function<void(Status)> ready) { impl_->Start(std::move(ready)); }
+void Server::Stop(Duration grace) { impl_->Stop(grace); }
+void Server::Close() { impl_->Close(); }
+Status Server::ReadKeysAgain() { return impl_->guard->Reload(); }
+const LogSink& Server::log() const { return impl_->options.log; }
+ServerPorts Server::ports() const { return impl_->ports; }
+bool Server::rejoins() const { return impl_->rejoins; }
+node::NodeCore& Server::core() { return *impl_->core; }
+std::size_t Server::workers() const { return impl_->runtime.size(); }
+Executor& Server::executor(std::size_t worker) { return impl_->runtime.executor(worker); }
+
+}  // namespace decree::net

@@ -1,0 +1,207 @@
+#include "server/net/auth/access.h"
+
+#include <algorithm>
+#include <boost/beast/core/string.hpp>
+
+#include "kv/api/command.h"
+#include "kv/api/read_many.h"
+#include "kv/api/watch.h"
+#include "kv/routing/idempotency.h"
+#include "server/net/http/handlers/http_batch.h"
+#include "server/net/http/handlers/http_kv.h"
+#include "server/net/http/handlers/http_scan.h"
+#include "server/net/http/handlers/http_ui.h"
+#include "server/net/http/handlers/http_watch.h"
+#include "server/net/http/http_target.h"
+
+namespace decree::net {
+namespace {
+
+constexpr std::string_view kScheme = "Bearer ";
+constexpr std::string_view kChallenge = "Bearer realm=\"decree\"";
+
+std::string Forbidden(Role needed) {
+  return "that needs the role " + std::string(RoleName(needed));
+}
+
+std::string WholeStoreOnly() { return "that needs a token without a prefix"; }
+
+// ---- HTTP ----
+
+// What those must reach who have no key: whoever watches over the process, and the page on which a
+// token can be given.
+bool IsOpen(std::string_view path) { return path == "/livez" || path == "/readyz" || IsUi(path); }
+
+// Who may come in is for those who decide it.
+Role NeededToAsk(std::string_view path) {
+  return path.starts_with("/v1/admin/tokens") ? Role::kAdmin : Role::kRead;
+}
+
+Role Needed(const HttpRequest& request, std::string_view path) {
+  if (request.safe()) return NeededToAsk(path);
+  return IsData(path) ? Role::kWrite : Role::kAdmin;
+}
+
+std::optional<std::string_view> TokenOf(const HttpRequest& request) {
+  if (!request.authorization) return std::nullopt;
+  const std::string_view field = *request.authorization;
+  if (!boost::beast::iequals(field.substr(0, kScheme.size()), kScheme)) return "";
+  return field.substr(std::min(field.find_first_not_of(' ', kScheme.size()), field.size()));
+}
+
+HttpResponse Unauthorized(std::string detail, std::string_view error) {
+  HttpResponse response = ErrorResponse(Errc::kUnauthorized, std::move(detail));
+  response.AddField("WWW-Authenticate", std::string(kChallenge).append(error));
+  return response;
+}
+
+HttpResponse UnknownToken(Guard& guard, const Visitor& visitor) {
+  if (guard.NoteUnknown(visitor)) {
+    return Unauthorized("the token is unknown", ", error=\"invalid_token\"");
+  }
+  HttpResponse response =
+      ErrorResponse(Errc::kBusy, "too many unknown tokens came from " + visitor.address);
+  response.close = true;
+  return response;
+}
+
+HttpResponse ForbiddenResponse(std::string detail) {
+  return ToResponse({403, "forbidden", std::move(detail)});
+}
+
+// ---- native ----
+
+std::string OutsideText(std::string_view allowed) {
+  return "only keys that begin with '" + std::string(allowed) + "' are allowed";
+}
+
+template <class Request>
+std::string NarrowBody(std::string_view allowed, RpcRequest& request) {
+  auto body = Decode<Request>(request.body);
+  if (!body) return {};  // refused as malformed by whoever reads it
+  if (!Narrow(allowed, &body->prefix)) return OutsideText(allowed);
+  request.body = Encode(*body);
+  return {};
+}
+
+std::string WhyNotWrite(std::string_view allowed, RpcRequest& request) {
+  auto command = Decode<Command>(request.body);
+  if (!command) return {};
+  if (command->once) {
+    command->once = OfTenant(*command->once, allowed);
+    request.body = Encode(*command);
+  }
+  bool inside = true;
+  switch (command->kind) {
+    case CommandKind::kPut:
+    case CommandKind::kDelete:
+      inside = command->key.starts_with(allowed);
+      break;
+    case CommandKind::kBatch:
+      for (const BatchOp& op : command->ops) inside = inside && op.key.starts_with(allowed);
+      break;
+    case CommandKind::kOpenSession:
+    case CommandKind::kClaim:
+      break;
+    default:
+      return WholeStoreOnly();
+  }
+  return inside ? std::string() : OutsideText(allowed);
+}
+
+Role Needed(const RpcRequest& request) {
+  if (request.method == Method::kWrite) {
+    CommandKind kind{};  // its first field
+    Reader reader(request.body);
+    Get(reader, kind);
+    return kind == CommandKind::kSkip ? Role::kAdmin : Role::kWrite;
+  }
+  if (request.method != Method::kAdmin) return Role::kRead;
+  const auto admin = Decode<AdminRequest>(request.body);
+  return admin && admin->method == "GET" ? NeededToAsk(admin->target) : Role::kAdmin;
+}
+
+}  // namespace
+
+bool IsData(std::string_view path) {
+  return path.starts_with(kKvPrefix) || path == kScanPath || path == kWatchPath ||
+         path == kBatchPath;
+}
+
+bool Narrow(std::string_view allowed, std::string* prefix) {
+  if (prefix->starts_with(allowed)) return true;
+  if (!allowed.starts_with(*prefix)) return false;
+  *prefix = allowed;
+  return true;
+}
+
+HttpResponse OutsideThePrefix(std::string_view allowed) {
+  return ForbiddenResponse(OutsideText(allowed));
+}
+
+std::optional<HttpResponse> Refusal(Guard& guard, const Visitor& visitor, HttpRequest& request) {
+  const auto target = ParseTarget(request.target);
+  const std::string_view path = target ? target->path : std::string_view();
+  if (IsOpen(path)) return std::nullopt;
+  const auto token = TokenOf(request);
+  if (token) request.token = HashToken(*token);
+  const auto known = request.token ? guard.With(*request.token) : guard.Without(visitor);
+  if (!known) return ErrorResponse(Errc::kUnavailable, kTokenNotHeardOf);
+  const Access& access = *known;
+  if (access.role == Role::kNone) {
+    if (token) return UnknownToken(guard, visitor);
+    return Unauthorized("a token is needed, or a certificate signed by the CA of this cluster", "");
+  }
+  const Role needed = Needed(request, path);
+  if (access.role < needed) return ForbiddenResponse(Forbidden(needed));
+  if (!access.prefix.empty() && !IsData(path)) return ForbiddenResponse(WholeStoreOnly());
+  request.only_prefix = access.prefix;
+  return std::nullopt;
+}
+
+// Whoever owns a domain can let it point here, so that the browser takes his page for one of this
+// node (DNS rebinding). An address, or a name without a dot, is nobody's but the network's.
+std::optional<HttpResponse> RefusalToPage(const HttpRequest& request, std::string_view own_page) {
+  if (!own_page.empty() && request.page == own_page) return std::nullopt;
+  const std::string name = request.page.substr(0, request.page.rfind(':'));
+  const bool address = name.starts_with('[') || name.find_first_not_of("0123456789.") == name.npos;
+  if (address || name.find('.') == name.npos || name.ends_with(".localhost")) return std::nullopt;
+  return ForbiddenResponse("a page at " + name +
+                           " may change something only where tokens or certificates are asked for: "
+                           "call this node by its address, or name it with --advertise-http");
+}
+
+std::string WhyNot(const Access& access, RpcRequest& request) {
+  if (access.role == Role::kAdmin) return {};
+  if (access.role == Role::kNone) {
+    return "a token is needed, or a certificate signed by the CA of this cluster";
+  }
+  const Role needed = Needed(request);
+  if (access.role < needed) return Forbidden(needed);
+  if (access.prefix.empty()) return {};
+  switch (request.method) {
+    case Method::kGetMap:
+      return {};
+    case Method::kRead: {
+      const auto read = Decode<ReadRequest>(request.body);
+      const bool inside = !read || read->key.starts_with(access.prefix);
+      return inside ? std::string() : OutsideText(access.prefix);
+    }
+    case Method::kReadMany: {
+      const auto read = Decode<ReadManyRequest>(request.body);
+      const auto inside = [&](const std::string& key) { return key.starts_with(access.prefix); };
+      const bool all = !read || std::all_of(read->keys.begin(), read->keys.end(), inside);
+      return all ? std::string() : OutsideText(access.prefix);
+    }
+    case Method::kScan:
+      return NarrowBody<ScanRequest>(access.prefix, request);
+    case Method::kWatch:
+      return NarrowBody<WatchRequest>(access.prefix, request);
+    case Method::kWrite:
+      return WhyNotWrite(access.prefix, request);
+    default:
+      return WholeStoreOnly();
+  }
+}
+
+}  // namespace decree::net

@@ -1,0 +1,127 @@
+#include "server/net/auth/guard.h"
+
+#include <fstream>
+#include <utility>
+
+namespace decree::net {
+namespace {
+
+Instant Now() {
+  return Instant{std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1)};
+}
+
+// Blank lines and those that begin with # say nothing.
+Result<std::vector<TokenEntry>> ReadTokens(const std::string& path) {
+  std::ifstream file(path);
+  if (!file) return Error(Errc::kInvalidArgument, "the tokens '" + path + "': cannot be read");
+  std::vector<TokenEntry> tokens;
+  std::size_t number = 0;
+  for (std::string line; std::getline(file, line);) {
+    ++number;
+    const std::size_t begin = line.find_first_not_of(" \t\r");
+    if (begin == std::string::npos || line[begin] == '#') continue;
+    auto entry = ParseTokenLine(line.substr(0, line.find_last_not_of(" \t\r") + 1));
+    if (!entry) {
+      return Error(Errc::kInvalidArgument, "the tokens '" + path + "', line " +
+                                               std::to_string(number) + ": " +
+                                               entry.error().detail());
+    }
+    tokens.push_back(std::move(*entry));
+  }
+  if (file.bad()) return Error(Errc::kInvalidArgument, "the tokens '" + path + "': cannot be read");
+  return tokens;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Guard>> Guard::Open(TlsFiles tls, std::string auth_file, LogSink log) {
+  std::unique_ptr<Guard> guard(new Guard(std::move(tls), std::move(auth_file), std::move(log)));
+  if (const Status read = guard->Reload(); !read) return read.error();
+  return guard;
+}
+
+Status Guard::Reload() {
+  const Status tls = ReloadTls();
+  const Status tokens = ReloadTokens();
+  return tls ? tokens : tls;
+}
+
+Status Guard::ReloadTls() {
+  if (!tls_files_.any()) return {};
+  auto tls = TlsContext::Load(tls_files_);
+  if (!tls) return tls.error();
+  std::lock_guard lock(mutex_);
+  tls_ = std::move(*tls);
+  return {};
+}
+
+Status Guard::ReloadTokens() {
+  if (auth_file_.empty()) return {};
+  auto tokens = ReadTokens(auth_file_);
+  if (!tokens) return tokens.error();
+  std::lock_guard lock(mutex_);
+  of_file_ = std::move(*tokens);
+  Merge();
+  return {};
+}
+
+void Guard::SetClusterTokens(std::vector<TokenEntry> tokens) {
+  std::lock_guard lock(mutex_);
+  of_cluster_ = std::move(tokens);
+  Merge();
+}
+
+// Of a token that both know, the file of this node says what it allows.
+void Guard::Merge() {
+  std::map<TokenHash, Access> all;
+  for (const TokenEntry& entry : of_file_) all.insert_or_assign(entry.hash, entry.access);
+  if (of_cluster_) {
+    for (const TokenEntry& entry : *of_cluster_) all.emplace(entry.hash, entry.access);
+  }
+  tokens_ = std::move(all);
+  ++generation_;
+}
+
+std::shared_ptr<const TlsContext> Guard::tls() const {
+  std::lock_guard lock(mutex_);
+  return tls_;
+}
+
+// Looks at all of them, so that the time it takes says nothing.
+std::optional<Access> Guard::With(const TokenHash& token) const {
+  std::lock_guard lock(mutex_);
+  const Access* found = nullptr;
+  for (const auto& [hash, access] : tokens_) found = SameHash(hash, token) ? &access : found;
+  if (found != nullptr) return *found;
+  return of_cluster_ ? std::optional(Access{}) : std::nullopt;
+}
+
+bool Guard::StillAdmits(Pass& pass) const {
+  const std::uint64_t now = generation();
+  if (pass.generation == now) return true;
+  pass.generation = now;
+  if (!pass.token) return true;
+  const auto access = With(*pass.token);
+  return access && access->role != Role::kNone && access->prefix == pass.prefix;
+}
+
+bool Guard::NoteStranger(const std::string& address) {
+  std::lock_guard lock(mutex_);
+  return handshakes_.Count(address, Now()) <= FailureLimit::kAllowed;
+}
+
+bool Guard::NoteUnknown(const Visitor& visitor) {
+  std::uint32_t count = 0;
+  {
+    std::lock_guard lock(mutex_);
+    count = failures_.Count(visitor.address, Now());
+  }
+  if (log_ && count <= FailureLimit::kAllowed) {
+    const bool last = count == FailureLimit::kAllowed;
+    log_(LogLevel::kWarn, "an unknown token from " + visitor.address +
+                              (last ? "; more are not told of for a while" : ""));
+  }
+  return count <= FailureLimit::kAllowed;
+}
+
+}  // namespace decree::net

@@ -1,0 +1,99 @@
+// What the doors of a node show of it, and what they ask of whoever comes: certificates and tokens.
+// Any thread; read again while the doors are open, for whoever comes from then on.
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "decree/result.h"
+#include "kv/auth/tls_context.h"
+#include "kv/auth/token.h"
+#include "kv/base/log_sink.h"
+#include "kv/base/time.h"
+#include "server/net/auth/failure_limit.h"
+
+namespace decree::net {
+
+// The other end of an accepted connection.
+struct Visitor {
+  TlsIdentity certificate = TlsIdentity::kNone;
+  std::string address = {};  // without a port
+};
+
+// What somebody was let in with who stays for long.
+struct Pass {
+  std::uint64_t generation = 0;  // Guard::generation() before he was
+  std::optional<TokenHash> token = {};
+  std::string prefix = {};
+};
+
+class Guard {
+ public:
+  // `auth_file` is the one with the tokens; empty: there are none. kInvalidArgument names the file
+  // that cannot be used.
+  static Result<std::unique_ptr<Guard>> Open(TlsFiles tls, std::string auth_file = {},
+                                             LogSink log = {});
+  // The same files again. What cannot be used stays as it was read before.
+  Status Reload();
+  // From a connection to the end of its handshake, with a farewell if that fails. For tests.
+  Duration handshake_timeout = 10s;
+  // host:port by which others are told to reach the HTTP port: a page there is one of this node.
+  std::string own_page = {};
+  std::string own_admin_page = {};  // the same of the port of administration, if it has its own
+
+  // Null: connections are plain. Else what the next one is made with.
+  std::shared_ptr<const TlsContext> tls() const;
+  // Whether one must say who one is. If not, everybody may do everything.
+  bool closed() const { return !tls_files_.ca.empty() || !auth_file_.empty(); }
+  bool AdmitsNode(const Visitor& visitor) const {
+    return !closed() || visitor.certificate == TlsIdentity::kNode;
+  }
+
+  // Those of the cluster, beside the ones of the file; in place of what was given before.
+  void SetClusterTokens(std::vector<TokenEntry> tokens);
+  // Of somebody who shows no token: whoever has a certificate may do everything.
+  Access Without(const Visitor& visitor) const {
+    const bool known = !closed() || visitor.certificate != TlsIdentity::kNone;
+    return {known ? Role::kAdmin : Role::kNone};
+  }
+  // Of whoever shows a token. Role kNone: it is unknown. Nullopt: so far, but this node has yet to
+  // hear which ones the cluster has.
+  std::optional<Access> With(const TokenHash& token) const;
+  // False: his token is unknown by now, or has another prefix.
+  bool StillAdmits(Pass& pass) const;
+  // Notes that an unknown token was shown. False: so many were, from that address, that the next
+  // ones are not worth an answer.
+  bool NoteUnknown(const Visitor& visitor);
+  // Notes that somebody did not get through a handshake. False: so many did not, from that address,
+  // that the log is spared the next ones.
+  bool NoteStranger(const std::string& address);
+  // Grows when tokens change: what one of them allows may be something else.
+  std::uint64_t generation() const { return generation_.load(std::memory_order_relaxed); }
+
+ private:
+  Guard(TlsFiles tls, std::string auth_file, LogSink log)
+      : tls_files_(std::move(tls)), auth_file_(std::move(auth_file)), log_(std::move(log)) {}
+  Status ReloadTls();
+  Status ReloadTokens();
+  void Merge();  // with the lock
+
+  const TlsFiles tls_files_;
+  const std::string auth_file_;
+  const LogSink log_;
+  std::atomic<std::uint64_t> generation_{0};
+  mutable std::mutex mutex_;
+  std::shared_ptr<const TlsContext> tls_;
+  std::vector<TokenEntry> of_file_;
+  std::optional<std::vector<TokenEntry>> of_cluster_;  // none: not heard of yet
+  std::map<TokenHash, Access> tokens_;                 // both
+  FailureLimit failures_;                              // unknown tokens
+  FailureLimit handshakes_;                            // without an end
+};
+
+}  // namespace decree::net

@@ -1,0 +1,215 @@
+#include "server/net/http/handlers/http_batch.h"
+
+#include <boost/json.hpp>
+#include <charconv>
+#include <optional>
+#include <utility>
+
+#include "decree/types.h"
+#include "kv/api/limits.h"
+#include "kv/base/base64.h"
+#include "server/net/http/handlers/http_kv.h"
+
+namespace decree::net {
+namespace {
+
+namespace json = boost::json;
+
+// An operation as far as it was read.
+struct OpDraft {
+  std::optional<BatchOpKind> kind;
+  std::optional<std::string> key;
+  std::optional<std::string> value;
+  std::optional<std::uint64_t> if_version;
+  bool if_absent = false;
+  std::uint64_t ttl_ms = 0;
+};
+
+std::string_view TextOf(const json::value& value) {
+  const json::string& text = value.get_string();
+  return {text.data(), text.size()};
+}
+
+Error Invalid(std::string what) { return {Errc::kInvalidArgument, std::move(what)}; }
+
+std::string Quoted(std::string_view name) { return std::string(1, '\'').append(name) + '\''; }
+
+Error Wrong(std::string_view name, const char* wanted) {
+  return Invalid(Quoted(name) + " must be " + wanted);
+}
+
+Status SetKind(const json::value& value, OpDraft* draft) {
+  const std::string_view word = value.is_string() ? TextOf(value) : "";
+  if (word == "put") draft->kind = BatchOpKind::kPut;
+  if (word == "delete") draft->kind = BatchOpKind::kDelete;
+  if (word == "check") draft->kind = BatchOpKind::kCheck;
+  if (!draft->kind) return Wrong("op", "put, delete or check");
+  return {};
+}
+
+Status SetBytes(std::string_view name, const json::value& value,
+                std::optional<std::string>* bytes) {
+  const bool coded = name.ends_with("_b64");
+  const std::string_view plain = name.substr(0, name.find('_'));
+  if (*bytes) return Invalid("it has two fields for its " + std::string(plain));
+  if (!value.is_string()) return Wrong(name, "a string");
+  const std::string_view text = TextOf(value);
+  if (!coded) return *bytes = std::string(text), Status();
+  auto decoded = FromBase64(text);
+  if (!decoded) return Wrong(name, "base64");
+  *bytes = std::move(*decoded);
+  return {};
+}
+
+// A string as versions are given out, or a number. Zero is the version of a key that is not there.
+Status SetVersion(const json::value& value, OpDraft* draft) {
+  std::uint64_t version = 0;
+  bool good = value.is_uint64() || (value.is_int64() && value.get_int64() >= 0);
+  if (value.is_string()) {
+    const std::string_view text = TextOf(value);
+    const auto [end, bad] = std::from_chars(text.data(), text.data() + text.size(), version);
+    good = bad == std::errc() && end == text.data() + text.size();
+  } else if (good) {
+    version = value.to_number<std::uint64_t>();
+  }
+  if (!good) return Wrong("if_version", "a version such as \"42\"");
+  draft->if_version = version;
+  return {};
+}
+
+Status SetTtl(const json::value& value, OpDraft* draft) {
+  const auto ttl = value.is_string() ? ParseDuration(TextOf(value)) : std::nullopt;
+  if (!ttl) return Wrong("ttl", "a duration such as 30s, 500ms, 5m, 1h");
+  draft->ttl_ms = static_cast<std::uint64_t>(*ttl / milliseconds(1));
+  return {};
+}
+
+Status SetField(std::string_view name, const json::value& value, OpDraft* draft) {
+  if (name == "op") return SetKind(value, draft);
+  if (name == "key" || name == "key_b64") return SetBytes(name, value, &draft->key);
+  if (name == "value" || name == "value_b64") return SetBytes(name, value, &draft->value);
+  if (name == "if_version") return SetVersion(value, draft);
+  if (name == "ttl") return SetTtl(value, draft);
+  if (name != "if_absent") return Invalid(Quoted(name) + " means nothing here");
+  if (!value.is_bool()) return Wrong(name, "true or false");
+  draft->if_absent = value.get_bool();
+  return {};
+}
+
+// Whether the fields belong together.
+Status CheckShape(const OpDraft& draft) {
+  if (!draft.kind) return Wrong("op", "put, delete or check");
+  if (!draft.key) return Invalid("it has no key");
+  // 413 is for bodies, as at /v1/kv.
+  if (draft.key->size() > kMaxKeyBytes) {
+    return Invalid("its key has " + std::to_string(draft.key->size()) + " bytes, the limit is " +
+                   std::to_string(kMaxKeyBytes));
+  }
+  const bool put = *draft.kind == BatchOpKind::kPut;
+  if (put && !draft.value) return Invalid("a put needs a value");
+  if (!put && (draft.value || draft.ttl_ms != 0)) return Invalid("only a put has a value or a ttl");
+  if (draft.if_version && draft.if_absent) {
+    return Invalid("if_version and if_absent exclude each other");
+  }
+  if (*draft.kind == BatchOpKind::kDelete && draft.if_absent) {
+    return Invalid("a delete takes if_version only");
+  }
+  if (*draft.kind == BatchOpKind::kCheck && !draft.if_version && !draft.if_absent) {
+    return Invalid("a check needs if_version or if_absent");
+  }
+  return {};
+}
+
+Result<BatchOp> ParseOp(const json::value& value) {
+  if (!value.is_object()) return Invalid("it must be an object");
+  OpDraft draft;
+  for (const json::key_value_pair& field : value.get_object()) {
+    const std::string_view name(field.key().data(), field.key().size());
+    const Status set = SetField(name, field.value(), &draft);
+    if (!set) return set.error();
+  }
+  if (const Status shape = CheckShape(draft); !shape) return shape.error();
+  BatchOp op;
+  op.kind = *draft.kind;
+  op.key = std::move(*draft.key);
+  op.value = std::move(draft.value).value_or("");
+  op.ttl_ms = draft.ttl_ms;
+  if (draft.if_absent) op.condition.kind = ConditionKind::kAbsent;
+  if (draft.if_version) op.condition = {ConditionKind::kVersionIs, *draft.if_version, {}};
+  return op;
+}
+
+Result<std::vector<BatchOp>> ParseOps(std::string_view body) {
+  boost::system::error_code bad;
+  const json::value root = json::parse(json::string_view(body.data(), body.size()), bad);
+  if (bad) return Invalid("the body is no JSON: " + bad.message());
+  const json::object* object = root.if_object();
+  const json::value* list = object != nullptr ? object->if_contains("ops") : nullptr;
+  if (list == nullptr || !list->is_array() || object->size() != 1) {
+    return Invalid("the body must be {\"ops\":[..]} and nothing else");
+  }
+  std::vector<BatchOp> ops;
+  for (const json::value& each : list->get_array()) {
+    auto op = ParseOp(each);
+    if (!op) return Invalid("operation " + std::to_string(ops.size()) + ": " + op.error().detail());
+    ops.push_back(std::move(*op));
+  }
+  if (const Status limits = CheckBatchLimits(ops); !limits) return limits.error();
+  return ops;
+}
+
+// Versions are strings, as everywhere; of what is not there, null.
+json::value ToJson(std::uint64_t version) {
+  return version == 0 ? json::value(nullptr) : json::value(std::to_string(version));
+}
+
+json::object ToJson(BatchOpKind kind, const BatchOpResult& result) {
+  json::object object{{"version", ToJson(result.version)}};
+  if (kind == BatchOpKind::kPut) object["created"] = result.created;
+  if (result.expires_at_ms != 0) object["expires_at"] = result.expires_at_ms;
+  return object;
+}
+
+HttpResponse Failed(Errc code, const OperationResult& result) {
+  if (code != Errc::kPreconditionFailed) return ErrorResponse(code, DetailOf(code, result));
+  Problem problem{412, ErrcName(code), DetailOf(code, result)};
+  problem.more = "\"op\":" + std::to_string(result.command.ops.size()) +
+                 ",\"version\":" + json::serialize(ToJson(result.command.version));
+  return ToResponse(problem);
+}
+
+}  // namespace
+
+Result<Operation> ParseBatch(const Target& target, std::string_view body) {
+  Operation operation;
+  operation.kind = OperationKind::kBatch;
+  for (const auto& [name, value] : target.query) {
+    if (name != "timeout") return Invalid("the parameter '" + name + "' means nothing here");
+    const auto timeout = ParseTimeout(value);
+    if (!timeout) return timeout.error();
+    operation.timeout = *timeout;
+  }
+  auto ops = ParseOps(body);
+  if (!ops) return ops.error();
+  operation.ops = std::move(*ops);
+  return operation;
+}
+
+HttpResponse BatchResponse(const std::vector<BatchOpKind>& kinds, const OperationResult& result) {
+  const Errc code = result.code != Errc::kOk ? result.code : result.command.code;
+  HttpResponse response;
+  if (code != Errc::kOk) {
+    response = Failed(code, result);
+  } else {
+    json::array results;
+    for (std::size_t i = 0; i < kinds.size() && i < result.command.ops.size(); ++i) {
+      results.push_back(ToJson(kinds[i], result.command.ops[i]));
+    }
+    response.content_type = "application/json";
+    response.body = json::serialize(json::object{{"results", std::move(results)}});
+  }
+  AddPlace(result, &response);
+  return response;
+}
+
+}  // namespace decree::net

@@ -1,0 +1,285 @@
+#include "server/net/http/http_routes.h"
+
+#include <boost/beast/core/string.hpp>
+#include <utility>
+
+#include "server/net/auth/access.h"
+#include "server/net/http/handlers/http_batch.h"
+#include "server/net/http/handlers/http_events.h"
+#include "server/net/http/handlers/http_kv.h"
+#include "server/net/http/handlers/http_scan.h"
+#include "server/net/http/handlers/http_ui.h"
+#include "server/net/http/handlers/http_watch.h"
+#include "server/net/http/handlers/openapi.h"
+#include "server/net/http/http_compress.h"
+#include "server/net/http/http_target.h"
+
+namespace decree::net {
+namespace {
+
+constexpr std::string_view kAdminPrefix = "/v1/admin/";
+constexpr Duration kAdminTimeout = 2s;  // unless ?timeout= says another
+
+HttpResponse Text(std::string body, std::string content_type) {
+  HttpResponse response;
+  response.body = std::move(body);
+  response.content_type = std::move(content_type);
+  return response;
+}
+
+// The node speaks of GET only: HEAD is the same, and the door's business.
+std::string WithHead(std::string methods) {
+  const std::size_t get = methods.find("GET");
+  if (get != std::string::npos) methods.insert(get + 3, ", HEAD");
+  return methods;
+}
+
+HttpResponse FromAdmin(AdminResponse answer) {
+  HttpResponse response;
+  response.status = static_cast<int>(answer.status);
+  response.body = std::move(answer.body);
+  response.content_type = answer.status >= 400 ? "application/problem+json" : "application/json";
+  if (!answer.location.empty()) response.AddField("Location", answer.location);
+  if (!answer.allow.empty()) response.AddField("Allow", WithHead(std::move(answer.allow)));
+  if (answer.status == 503 || answer.status == 429) response.AddField("Retry-After", "1");
+  return response;
+}
+
+// A body that says it is something else than JSON. Clients that were not told call it a form (curl)
+// or plain text (fetch), and mean it well.
+std::optional<HttpResponse> WrongType(const HttpRequest& request) {
+  if (request.body.empty() || !request.content_type) return std::nullopt;
+  std::string_view type = *request.content_type;
+  type = type.substr(0, type.find_first_of("; \t"));
+  const bool json = type.size() > 5 && boost::beast::iequals(type.substr(type.size() - 5), "+json");
+  for (const char* taken : {"application/json", "text/json", "text/plain",
+                            "application/x-www-form-urlencoded", "application/octet-stream"}) {
+    if (json || boost::beast::iequals(type, taken)) return std::nullopt;
+  }
+  return ToResponse({415, "unsupported_media_type",
+                     "the body must be application/json, not " + *request.content_type});
+}
+
+// Nobody should believe that a change was protected.
+std::optional<HttpResponse> WrongCondition(const HttpRequest& request) {
+  if (request.safe() || !(request.if_match || request.if_none_match)) return std::nullopt;
+  return BadRequest("If-Match and If-None-Match are for single keys");
+}
+
+bool IsAdministration(std::string_view path) {
+  return path.starts_with(kAdminPrefix) || path == "/metrics" || IsUi(path);
+}
+
+// Of two ports each takes what is its own, and both tell how the node is. Whoever asks at the wrong
+// one may be a stranger: he is told of the option, and of no address.
+std::optional<HttpResponse> WrongPort(HttpPart part, std::string_view path) {
+  std::string detail(path);
+  if (part == HttpPart::kData && IsAdministration(path)) {
+    detail += " is not served at this port: administration has its own (decreed --admin-http)";
+  } else if (part == HttpPart::kAdmin && IsData(path)) {
+    detail += " is not served at this port: it is for administration, keys are at --http";
+  } else {
+    return std::nullopt;
+  }
+  return ToResponse({404, "no_such_route", std::move(detail)});
+}
+
+bool IsKvVerb(const HttpRequest& request) {
+  return request.safe() || request.verb == Verb::kPut || request.verb == Verb::kDelete;
+}
+
+}  // namespace
+
+HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
+    : runtime_(runtime), door_(door), metrics_(runtime, door) {
+  for (std::size_t i = 0; i < runtime.size(); ++i) {
+    watchers_.push_back(std::make_shared<std::size_t>(0));
+    viewers_.push_back(std::make_shared<std::size_t>(0));
+  }
+}
+
+void HttpRoutes::Handle(std::size_t worker, HttpRequest request, HttpDone done) {
+  const auto target = ParseTarget(request.target);
+  if (!target) return done(BadRequest(target.error().detail()));
+  const std::string_view path = target->path;
+  if (auto wrong = WrongPort(request.part, path)) return done(std::move(*wrong));
+  if (path.starts_with(kKvPrefix)) return Key(worker, std::move(request), Signing(std::move(done)));
+  if (path == kScanPath) return Scan(worker, request, *target, Signing(std::move(done)));
+  if (path == kWatchPath) return Watch(worker, request, *target, Signing(std::move(done)));
+  if (path == kBatchPath) return Batch(worker, request, *target, Signing(std::move(done)));
+  if (path == kEventsPath) return Events(worker, request, *target, done);
+  if (path.starts_with(kAdminPrefix)) return Admin(worker, request, *target, done);
+  if (IsUi(path)) return done(UiResponse(request, path));
+  const bool known = path == "/livez" || path == "/readyz" || path == "/version" ||
+                     path == "/metrics" || path == "/openapi.json";
+  if (!known) return done(NotFoundRoute(path));
+  if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
+  if (path == "/livez") return done(Text("ok\n", "text/plain"));
+  if (path == "/readyz") return done(Ready());
+  if (path == "/metrics") {
+    return metrics_.Tell(worker, [done = std::move(done)](std::string page) {
+      done(Text(std::move(page), "text/plain; version=0.0.4"));
+    });
+  }
+  if (path == "/openapi.json") return done(Text(std::string(kOpenApi), "application/json"));
+  done(Text("{\"program\":\"decreed\",\"version\":\"" DECREE_VERSION "\"}\n", "application/json"));
+}
+
+// Every answer about data names a node: the one that held the shard, else this one, which refused
+// before it asked anybody, or gathered what several hold.
+HttpDone HttpRoutes::Signing(HttpDone done) const {
+  return [this, done = std::move(done)](HttpResponse response) {
+    if (response.fields.find("Decree-Node: ") == std::string::npos) {
+      response.AddField("Decree-Node", ToString(door_.id()));
+    }
+    done(std::move(response));
+  };
+}
+
+HttpResponse HttpRoutes::Ready() const {
+  if (door_.ready()) return Text("ok\n", "text/plain");
+  return ErrorResponse(Errc::kUnavailable, "this node is starting or stopping");
+}
+
+void HttpRoutes::Key(std::size_t worker, HttpRequest request, HttpDone done) {
+  if (!IsKvVerb(request)) return done(MethodNotAllowed(request.method, kKvAllow));
+  if (request.too_large) return done(ErrorResponse(Errc::kTooLarge, "a value has up to 1 MiB"));
+  if (request.verb == Verb::kPut && !request.has_length) {
+    return done(ToResponse({411, ErrcName(Errc::kInvalidArgument), "PUT needs a Content-Length"}));
+  }
+  const auto target = ParseTarget(request.target);
+  auto kv = ParseKvRequest(request, *target);
+  if (!kv) {
+    // 400 for a key that is too long, too: 413 is for bodies.
+    return done(ToResponse({400, ErrcName(kv.error().code()), kv.error().detail()}));
+  }
+  if (!kv->operation.key.starts_with(request.only_prefix)) {
+    return done(OutsideThePrefix(request.only_prefix));
+  }
+  Executor& executor = runtime_.executor(worker);
+  const Instant begun = executor.Now();
+  Operation operation = std::move(kv->operation);
+  kv->operation = Operation{};
+  kv->operation.kind = operation.kind;
+  door_.Operate(worker, std::move(operation),
+                [this, worker, begun, &executor, kv = std::move(*kv),
+                 done = std::move(done)](OperationResult result) {
+                  HttpMetrics& metrics = metrics_.at(worker);
+                  const bool read = kv.operation.kind == OperationKind::kGet;
+                  (read ? metrics.reads : metrics.writes).Record(executor.Now() - begun);
+                  done(KvResponse(kv, std::move(result)));
+                });
+}
+
+void HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, const Target& target,
+                      HttpDone done) {
+  if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
+  auto query = ParseScanQuery(target);
+  if (!query) {
+    return done(ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
+  }
+  if (!Narrow(request.only_prefix, &query->range.prefix)) {
+    return done(OutsideThePrefix(request.only_prefix));
+  }
+  Executor& executor = runtime_.executor(worker);
+  std::make_shared<HttpScan>(door_, worker, executor, std::move(*query),
+                             Compressing(executor, request.accept_encoding, std::move(done)))
+      ->Run();
+}
+
+void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Target& target,
+                       HttpDone done) {
+  if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
+  auto query = ParseWatchQuery(request, target);
+  if (!query) {
+    return done(ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
+  }
+  if (!Narrow(request.only_prefix, &query->prefix)) {
+    return done(OutsideThePrefix(request.only_prefix));
+  }
+  std::make_shared<HttpWatch>(door_, worker, runtime_.executor(worker), std::move(*query),
+                              watchers_[worker], std::move(done))
+      ->Run();
+}
+
+void HttpRoutes::Events(std::size_t worker, const HttpRequest& request, const Target& target,
+                        const HttpDone& done) {
+  if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
+  if (!target.query.empty()) return done(BadRequest("this takes no parameters"));
+  const auto& viewers = viewers_[worker];
+  if (*viewers >= kMaxViewers) {
+    return done(ErrorResponse(Errc::kBusy, "too many look on through this node"));
+  }
+  HttpResponse response;
+  response.content_type = "text/event-stream";
+  response.AddField("Cache-Control", "no-store");
+  response.stream = std::make_shared<HttpEvents>(runtime_.executor(worker), door_, viewers);
+  done(std::move(response));
+}
+
+void HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& target,
+                       HttpDone done) {
+  if (request.verb != Verb::kPost) return done(MethodNotAllowed(request.method, "POST"));
+  if (request.too_large) {
+    return done(ErrorResponse(Errc::kTooLarge, "the body of a batch has up to 4 MiB"));
+  }
+  if (!request.has_length) {
+    return done(ToResponse({411, ErrcName(Errc::kInvalidArgument), "POST needs a Content-Length"}));
+  }
+  if (auto wrong = WrongType(request)) return done(std::move(*wrong));
+  if (auto wrong = WrongCondition(request)) return done(std::move(*wrong));
+  auto batch = ParseBatch(target, request.body);
+  if (!batch) return done(ErrorResponse(batch.error().code(), batch.error().detail()));
+  if (const Status key = SetIdempotencyKey(request, &*batch); !key) {
+    return done(BadRequest(key.error().detail()));
+  }
+  std::vector<BatchOpKind> kinds;
+  for (const BatchOp& op : batch->ops) {
+    if (!op.key.starts_with(request.only_prefix)) {
+      return done(OutsideThePrefix(request.only_prefix));
+    }
+    kinds.push_back(op.kind);
+  }
+  Executor& executor = runtime_.executor(worker);
+  const Instant begun = executor.Now();
+  door_.Operate(worker, std::move(*batch),
+                [this, worker, begun, &executor, kinds = std::move(kinds),
+                 done = std::move(done)](const OperationResult& result) {
+                  metrics_.at(worker).writes.Record(executor.Now() - begun);
+                  done(BatchResponse(kinds, result));
+                });
+}
+
+// The node knows which resources there are and what they take: 404 and 405 are its answers.
+void HttpRoutes::Admin(std::size_t worker, HttpRequest& request, const Target& target,
+                       const HttpDone& done) {
+  if (request.too_large) return done(ErrorResponse(Errc::kTooLarge, "the body is too large"));
+  if (auto wrong = WrongType(request)) return done(std::move(*wrong));
+  if (auto wrong = WrongCondition(request)) return done(std::move(*wrong));
+  Result<Duration> timeout = kAdminTimeout;
+  for (const auto& [name, value] : target.query) {
+    if (name == "timeout") timeout = ParseTimeout(value);
+    if (!timeout) return done(BadRequest(timeout.error().detail()));
+  }
+  Result<std::string> once = TakeIdempotencyKey(request);
+  if (!once) return done(BadRequest(once.error().detail()));
+  AdminRequest admin;
+  admin.once = std::move(*once);
+  admin.method = request.verb == Verb::kHead ? "GET" : request.method;
+  admin.target = WithoutParameter(target, "timeout");
+  admin.body = std::move(request.body);
+  Executor& home = runtime_.executor(worker);
+  door_.Admin(std::move(admin), *timeout,
+              [&home, done, safe = request.safe(),
+               if_none_match = request.if_none_match](AdminResponse answer) {
+                home.Post([=, answer = std::move(answer)]() mutable {
+                  HttpResponse response = FromAdmin(std::move(answer));
+                  if (safe && response.status == 200) {
+                    TagAnswer(response, std::hash<std::string>()(response.body), if_none_match);
+                  }
+                  done(std::move(response));
+                });
+              });
+}
+
+}  // namespace decree::net

@@ -1,0 +1,42 @@
+// Which request goes where. One object a listener; its parts that count are per worker.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "server/net/door.h"
+#include "server/net/http/handlers/metrics_page.h"
+#include "server/net/http/http_message.h"
+#include "server/net/http/http_target.h"
+#include "server/net/runtime.h"
+
+namespace decree::net {
+
+class HttpRoutes {
+ public:
+  HttpRoutes(Runtime& runtime, NodeDoor& door);
+
+  // On that worker; `done` comes on it too, perhaps inside the call.
+  void Handle(std::size_t worker, HttpRequest request, HttpDone done);
+  MetricsPage& metrics() { return metrics_; }
+
+ private:
+  void Key(std::size_t worker, HttpRequest request, HttpDone done);
+  void Scan(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
+  void Watch(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
+  void Batch(std::size_t worker, HttpRequest& request, const Target& target, HttpDone done);
+  void Events(std::size_t worker, const HttpRequest& request, const Target& target,
+              const HttpDone& done);
+  void Admin(std::size_t worker, HttpRequest& request, const Target& target, const HttpDone& done);
+  HttpResponse Ready() const;
+  HttpDone Signing(HttpDone done) const;
+
+  Runtime& runtime_;
+  NodeDoor& door_;
+  MetricsPage metrics_;
+  // How many each worker has.
+  std::vector<std::shared_ptr<std::size_t>> watchers_;
+  std::vector<std::shared_ptr<std::size_t>> viewers_;
+};
+
+}  // namespace decree::net

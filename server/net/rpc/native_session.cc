@@ -1,0 +1,293 @@
+#include "server/net/rpc/native_session.h"
+
+#include <iterator>
+#include <utility>
+
+#include "server/net/auth/access.h"
+#include "server/net/names.h"
+#include "server/net/rpc/peer.h"
+
+namespace decree::net {
+namespace {
+
+constexpr std::size_t kMaxUnanswered = 1024;  // of a client: then it is not read any further
+constexpr std::size_t kMaxUnansweredPeer =
+    16384;                                  // of a peer: consensus must be read, so it is told
+constexpr std::size_t kMaxWatches = 16384;  // that wait for something to be written
+constexpr std::size_t kMaxWatchesPeer =
+    16 * kMaxWatches;  // one link carries those of all its doors
+constexpr std::size_t kStrangersFrame = std::size_t{64} << 10;  // until he has shown a token
+constexpr char kTokenUnknown[] = "the token is unknown";
+constexpr std::size_t kOutboxBytes = std::size_t{64} << 20;
+constexpr Duration kHalfFrame = 10s;  // a request whose next bytes take longer is given up
+constexpr std::size_t kSlowReaderBytes = std::size_t{8} << 20;  // unread answers: read no requests
+
+}  // namespace
+
+NativeSession::NativeSession(Acceptor::Accepted accepted, NodeDoor& door,
+                             const LinkIdentity& identity, LogSink log,
+                             std::function<void(NativeSession*)> on_end)
+    : worker_(accepted.worker),
+      door_(door),
+      identity_(identity),
+      log_(std::move(log)),
+      on_end_(std::move(on_end)),
+      seat_(std::move(accepted.seat)),
+      guard_(accepted.guard),
+      visitor_(accepted.visitor),
+      crowded_(accepted.crowded),
+      wire_(std::move(accepted.wire)),
+      outbox_(kOutboxBytes) {
+  if (guard_ != nullptr) access_ = guard_->Without(visitor_);
+}
+
+void NativeSession::Start(Duration hello_timeout) {
+  worker_.RunAt(worker_.Now() + hello_timeout, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self && !self->greeted_) self->Close("no Hello in time");
+  });
+  seat_->Offer([weak = weak_from_this()] {
+    const auto self = weak.lock();
+    return self && self->Leave();
+  });
+  link_ = std::make_shared<FrameLink>(std::move(*wire_), shared_from_this(), outbox_);
+  wire_.reset();
+  if (access_ && access_->role == Role::kNone) link_->LimitFrames(kStrangersFrame);
+  remote_ = link_->remote();
+  link_->Start(EncodeFrame(FrameType::kHello, identity_.ToHello()));
+  link_->OpenOutbox();
+}
+
+bool NativeSession::IsStranger() const {
+  return access_ && access_->role == Role::kNone && !IsPeer();
+}
+
+// Nothing that a stranger sends keeps his seat for him.
+void NativeSession::UseSeat() {
+  if (seat_ && !IsStranger()) seat_->Use(worker_.Now());
+}
+
+bool NativeSession::Leave() {
+  const bool asks = !IsStranger() && link_->has_part() && worker_.Now() - heard_ < kHalfFrame;
+  if (IsPeer() || asks || !link_->NothingToRead()) return false;
+  if (unanswered_ != 0 || watches_ != 0 || outbox_.size() != 0 || link_->writing()) return false;
+  Close({});
+  return true;
+}
+
+// What anybody can cause is no warning: the last ones are kept for `decree debug bundle`.
+void NativeSession::Close(const std::string& reason) {
+  if (!link_) return;
+  if (!reason.empty() && log_) {
+    log_(IsStranger() ? LogLevel::kInfo : LogLevel::kWarn,
+         "connection from " + remote_ + " closed: " + reason);
+  }
+  link_->Kick();  // answers that are ready
+  link_->Close();
+  End();
+}
+
+void NativeSession::OnClosed(const std::string& reason) {
+  if (log_) {
+    log_(greeted_ ? LogLevel::kDebug : LogLevel::kInfo,
+         "connection from " + remote_ + " ended: " + reason);
+  }
+  End();
+}
+
+void NativeSession::End() {
+  link_.reset();
+  seat_.reset();
+  on_end_(this);
+}
+
+bool NativeSession::IsPeer() const {
+  const std::uint64_t ours = identity_.cluster.load();
+  return hello_.node && ours != 0 && hello_.cluster.value == ours;
+}
+
+void NativeSession::OnFrame(const Frame& frame) {
+  const auto type = static_cast<FrameType>(frame.type);
+  if (type == FrameType::kHello) return OnHello(frame);
+  if (!greeted_) return Close("its first frame is no Hello");
+  if (type == FrameType::kRequest) return OnRequest(frame);
+  if (type == FrameType::kConsensus) return OnConsensus(frame);
+  if (frame.type == kTokenFrame) return OnToken(frame);
+  Close("a frame of unknown type " + std::to_string(frame.type));
+}
+
+// A node that joins says Hello again once it knows who it is.
+void NativeSession::OnHello(const Frame& frame) {
+  const auto hello = Decode<Hello>(frame.payload);
+  if (!hello) return Close("a malformed Hello");
+  const auto protocol = CommonProtocol(identity_.ToHello(), *hello);
+  if (!protocol) return Close(protocol.error().detail());
+  const ClusterId ours{identity_.cluster.load()};
+  if (ours && hello->cluster && hello->cluster != ours) {
+    return Close("it belongs to cluster " + ClusterName(hello->cluster) + ", this node to " +
+                 ClusterName(ours));
+  }
+  if (hello_.node && hello->node != hello_.node) return Close("it changed its node id");
+  if (hello->node && guard_ != nullptr && !guard_->AdmitsNode(visitor_)) {
+    return Close("it calls itself node " + ToString(hello->node) +
+                 " and has shown no certificate of a node");
+  }
+  hello_ = *hello;
+  protocol_ = *protocol;
+  greeted_ = true;
+  if (crowded_ && !IsPeer()) {
+    Close("too many connections: the last ones are kept for the nodes of this cluster");
+  }
+}
+
+void NativeSession::OnToken(const Frame& frame) {
+  if (guard_ == nullptr || !guard_->closed()) return;
+  token_ = HashToken(frame.payload);
+  Recognize();
+  const bool unknown = access_ && access_->role == Role::kNone;
+  if (unknown && !guard_->NoteUnknown(visitor_)) Close({});
+}
+
+void NativeSession::Recognize() {
+  generation_ = guard_->generation();
+  access_ = guard_->With(*token_);
+  const bool known = access_ && access_->role != Role::kNone;
+  if (known) link_->LimitFrames(kFrameHeaderBytes + kMaxFramePayload);
+}
+
+Status NativeSession::Admit(RpcRequest& request) {
+  const auto unless = [](std::string reason) {
+    return reason.empty() ? Status() : Status(Error(Errc::kUnauthorized, std::move(reason)));
+  };
+  if (IsBetweenNodes(request.method) && !IsPeer() && identity_.cluster.load() != 0) {
+    return unless("only nodes of this cluster may ask for that");
+  }
+  if (guard_ == nullptr || !guard_->closed() || IsPeer()) return {};
+  if (request.method >= Method::kJoin) {
+    return unless(guard_->AdmitsNode(visitor_) ? "" : "a certificate of a node is needed");
+  }
+  // What it may do ends when its token does, not when its connection does.
+  if (token_ && generation_ != guard_->generation()) Recognize();
+  if (!access_) return Error(Errc::kUnavailable, kTokenNotHeardOf);
+  if (token_ && access_->role == Role::kNone) return unless(kTokenUnknown);
+  return unless(WhyNot(*access_, request));
+}
+
+void NativeSession::OnRequest(const Frame& frame) {
+  std::uint64_t id = 0;
+  RpcRequest request;
+  if (!ParseCallFrame(frame.payload, &id, &request)) return Close("a malformed request");
+  const bool peer = IsPeer();
+  const bool between_nodes = IsBetweenNodes(request.method);
+  if (const Status admitted = Admit(request); !admitted) {
+    ++unanswered_;
+    return Refuse(id, admitted.error().code(), admitted.error().detail());
+  }
+  if (request.method == Method::kWatch && !draining_) return OnWatch(id, std::move(request));
+  ++unanswered_;
+  if (unanswered_ > kMaxUnansweredPeer && peer) {
+    return Refuse(id, Errc::kBusy, "too many requests of this node wait for their answers");
+  }
+  if (draining_ && !between_nodes) {
+    return Refuse(id, Errc::kUnavailable, "this node is stopping");
+  }
+  if (!between_nodes) ++serving_;
+  door_.OnRequest(peer ? hello_.node : NodeId{}, std::move(request),
+                  [self = shared_from_this(), id, between_nodes](const RpcResponse& response) {
+                    self->Reply(id, response);
+                    if (!between_nodes) --self->serving_;
+                  });
+}
+
+// They wait for long and hold little. So they keep neither other requests from being read nor the
+// node from stopping. What comes in the end is not for somebody whose token is gone by then.
+void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request) {
+  if (watches_ >= (IsPeer() ? kMaxWatchesPeer : kMaxWatches)) {
+    ++unanswered_;
+    return Refuse(id, Errc::kBusy, "too many watches wait on this connection");
+  }
+  ++watches_;
+  Pass pass{generation_, token_, access_ ? access_->prefix : std::string()};
+  door_.OnRequest(
+      IsPeer() ? hello_.node : NodeId{}, std::move(request),
+      [self = shared_from_this(), id, pass = std::move(pass)](const RpcResponse& response) mutable {
+        --self->watches_;
+        ++self->unanswered_;
+        if (pass.token && !self->guard_->StillAdmits(pass)) {
+          return self->Refuse(id, Errc::kUnauthorized, kTokenUnknown);
+        }
+        self->Reply(id, response);
+      });
+}
+
+void NativeSession::Refuse(std::uint64_t id, Errc code, std::string detail) {
+  RpcResponse response;
+  response.code = code;
+  response.detail = std::move(detail);
+  Reply(id, response);
+}
+
+bool NativeSession::Drain() {
+  draining_ = true;
+  if (serving_ != 0) return true;
+  return !IsPeer() && (outbox_.size() != 0 || (link_ && link_->writing()));
+}
+
+void NativeSession::Reply(std::uint64_t id, const RpcResponse& response) {
+  std::string frame;
+  if (!AppendCallFrame(frame, FrameType::kResponse, id, response)) {
+    RpcResponse too_large;
+    too_large.code = Errc::kTooLarge;
+    too_large.detail = "the answer exceeds a frame";
+    AppendCallFrame(frame, FrameType::kResponse, id, too_large);
+  }
+  const Outbox::Appended appended = outbox_.Append(std::move(frame));
+  --unanswered_;
+  // The flag is raised before MayRead looks at the count again, so that no wake-up is lost.
+  const bool resume = paused_.load() && unanswered_.load() <= kMaxUnanswered / 2;
+  if (!appended.wake && !appended.refused && !resume) return;
+  worker_.PostLast([self = shared_from_this(), refused = appended.refused] {
+    if (!self->link_) return;
+    if (refused) return self->Close("it does not read its answers");
+    self->UseSeat();
+    self->link_->Kick();
+    self->link_->Resume();
+  });
+}
+
+bool NativeSession::MayRead() {
+  if (IsPeer()) return true;
+  const auto fine = [this] {
+    return unanswered_.load() < kMaxUnanswered && outbox_.size() < kSlowReaderBytes;
+  };
+  if (fine()) {
+    paused_ = false;
+    return true;
+  }
+  paused_ = true;
+  return fine();
+}
+
+void NativeSession::OnConsensus(const Frame& frame) {
+  if (!IsPeer()) return Close("a consensus message from something that is no node of this cluster");
+  auto envelopes = Decode<std::vector<consensus::Envelope>>(frame.payload);
+  if (!envelopes) return Close("a malformed consensus message");
+  if (envelopes_.empty()) envelopes_.reserve(envelopes->size());
+  for (consensus::Envelope& envelope : *envelopes) {
+    if (envelope.from.node == hello_.node) {
+      envelopes_.push_back(std::move(envelope));
+    } else if (!std::exchange(told_strange_, true) && log_) {
+      log_(LogLevel::kError, "node " + ToString(hello_.node) +
+                                 " sent a message in the name of node " +
+                                 ToString(envelope.from.node) + ": dropped");
+    }
+  }
+}
+
+void NativeSession::OnReadDone() {
+  heard_ = worker_.Now();
+  UseSeat();
+  if (!envelopes_.empty()) door_.OnEnvelopes(std::exchange(envelopes_, {}));
+}
+
+}  // namespace decree::net

@@ -1,0 +1,217 @@
+#include "server/net/rpc/peers.h"
+
+#include <map>
+#include <mutex>
+#include <span>
+#include <utility>
+
+#include "server/net/rpc/peer.h"
+#include "server/net/worker.h"
+
+namespace decree::net {
+namespace {
+
+using consensus::Envelope;
+using node::Channel;
+
+// One frame for all, as Encode(vector<Envelope>) would be; halves if that is too long for a frame.
+void AppendEnvelopes(std::string& out, std::span<const Envelope* const> envelopes,
+                     const LogSink& log) {
+  const std::size_t begin = BeginFrame(out);
+  Writer(out).Varint(envelopes.size());
+  for (const Envelope* envelope : envelopes) AppendEncoded(out, *envelope);
+  if (out.size() - begin - kFrameHeaderBytes <= kMaxFramePayload) {
+    return FinishFrame(out, begin, static_cast<std::uint16_t>(FrameType::kConsensus));
+  }
+  out.resize(begin);
+  if (envelopes.size() == 1) {
+    if (log) log(LogLevel::kError, "a consensus message exceeds a frame and is dropped");
+    return;
+  }
+  const std::size_t half = envelopes.size() / 2;
+  AppendEnvelopes(out, envelopes.first(half), log);
+  AppendEnvelopes(out, envelopes.subspan(half), log);
+}
+
+}  // namespace
+
+struct Peers::Impl {
+  using PeerKey = std::pair<NodeId, Channel>;
+
+  Impl(Runtime& r, LogSink l, const Guard* g) : runtime(r), log(std::move(l)), guard(g) {}
+
+  std::shared_ptr<Peer> Find(NodeId node, Channel channel);
+  std::shared_ptr<Peer> FindAddress(const std::string& address);
+  std::shared_ptr<Peer> Make(NodeId node, const std::string& address, std::size_t spread,
+                             std::function<void()> on_down = {});
+  void DeliverHere(std::vector<Envelope> envelopes);
+  void CallHere(Executor& on, RpcRequest request, RpcReply reply);
+
+  Runtime& runtime;
+  const LogSink log;
+  const Guard* const guard;
+  const PeerTuning tuning;
+  LinkIdentity identity;
+  NodeDoor* door = nullptr;
+
+  std::mutex mutex;
+  std::map<NodeId, std::string> addresses;
+  std::map<PeerKey, std::shared_ptr<Peer>> peers;
+  std::map<std::string, std::shared_ptr<Peer>> by_address;  // while joining
+  std::vector<std::shared_ptr<Peer>> all;
+  bool shut = false;
+};
+
+// Under the lock.
+std::shared_ptr<Peer> Peers::Impl::Make(NodeId node, const std::string& address, std::size_t spread,
+                                        std::function<void()> on_down) {
+  const std::size_t index = spread % runtime.size();
+  auto peer = std::make_shared<Peer>(runtime.worker(index), identity, tuning, log, guard, node,
+                                     address, std::move(on_down));
+  all.push_back(peer);
+  return peer;
+}
+
+std::shared_ptr<Peer> Peers::Impl::Find(NodeId node, Channel channel) {
+  std::lock_guard lock(mutex);
+  const auto known = peers.find({node, channel});
+  if (known != peers.end()) return known->second;
+  const auto address = addresses.find(node);
+  if (shut || address == addresses.end() || address->second.empty()) return nullptr;
+  if (channel == Channel::kBulk) {
+    return peers[{node, channel}] = Make(node, address->second, node.value + 1);
+  }
+  return peers[{node, channel}] = Make(node, address->second, node.value, [this, node] {
+           if (door != nullptr) door->OnLinkDown(node);
+         });
+}
+
+std::shared_ptr<Peer> Peers::Impl::FindAddress(const std::string& address) {
+  std::lock_guard lock(mutex);
+  const auto known = by_address.find(address);
+  if (known != by_address.end()) return known->second;
+  if (shut) return nullptr;
+  return by_address[address] = Make(NodeId{}, address, by_address.size());
+}
+
+void Peers::Impl::DeliverHere(std::vector<Envelope> envelopes) {
+  if (door == nullptr || envelopes.empty()) return;
+  std::map<std::size_t, std::vector<Envelope>> by_worker;
+  for (Envelope& envelope : envelopes) {
+    by_worker[envelope.shard.value % runtime.size()].push_back(std::move(envelope));
+  }
+  for (auto& [worker, batch] : by_worker) {
+    runtime.executor(worker).Post(
+        [door = door, batch = std::move(batch)]() mutable { door->OnEnvelopes(std::move(batch)); });
+  }
+}
+
+void Peers::Impl::CallHere(Executor& on, RpcRequest request, RpcReply reply) {
+  const std::size_t worker = request.shard.value % runtime.size();
+  auto back = [&on, reply = std::move(reply)](RpcResponse response) {
+    on.Post([reply, response = std::move(response)]() mutable { reply(std::move(response)); });
+  };
+  runtime.executor(worker).Post(
+      [this, request = std::move(request), back = std::move(back)]() mutable {
+        door->OnRequest(NodeId{identity.node.load()}, std::move(request), std::move(back));
+      });
+}
+
+Peers::Peers(Runtime& runtime, LogSink log, const Guard* guard)
+    : impl_(std::make_shared<Impl>(runtime, std::move(log), guard)) {}
+
+Peers::~Peers() {
+  std::lock_guard lock(impl_->mutex);
+  for (auto& peer : impl_->all) peer->Sever();
+}
+
+void Peers::SetDoor(NodeDoor* door) { impl_->door = door; }
+
+const LinkIdentity& Peers::identity() const { return impl_->identity; }
+
+void Peers::Shutdown() {
+  std::lock_guard lock(impl_->mutex);
+  impl_->shut = true;
+  for (auto& peer : impl_->all) peer->Shutdown();
+}
+
+void Peers::Send(std::vector<Envelope> envelopes) {
+  constexpr std::size_t kUsualEnvelope = 256;  // bytes
+  const NodeId here{impl_->identity.node.load()};
+  std::vector<Envelope> local;
+  std::map<NodeId, std::vector<const Envelope*>> by_node;
+  for (Envelope& envelope : envelopes) {
+    if (envelope.to.node == here) {
+      local.push_back(std::move(envelope));
+    } else {
+      by_node[envelope.to.node].push_back(&envelope);
+    }
+  }
+  impl_->DeliverHere(std::move(local));
+  std::string frames;
+  frames.reserve(envelopes.size() * kUsualEnvelope);
+  for (const auto& [to, group] : by_node) {
+    if (const auto peer = impl_->Find(to, Channel::kControl)) {
+      frames.clear();
+      AppendEnvelopes(frames, group, impl_->log);
+      peer->Send(frames);
+    }
+  }
+}
+
+void Peers::Call(Executor& on, NodeId to, Channel channel, RpcRequest request, RpcReply reply) {
+  if (to && to.value == impl_->identity.node.load() && impl_->door != nullptr) {
+    return impl_->CallHere(on, std::move(request), std::move(reply));
+  }
+  if (const auto peer = impl_->Find(to, channel)) {
+    return peer->Call(on, request, std::move(reply));
+  }
+  on.Post([to, reply = std::move(reply)] {
+    RpcResponse answer;
+    answer.code = Errc::kUnavailable;
+    answer.detail = "no address of node " + ToString(to) + " is known";
+    reply(std::move(answer));
+  });
+}
+
+void Peers::CallAddress(Executor& on, const std::string& rpc_address, RpcRequest request,
+                        RpcReply reply) {
+  if (const auto peer = impl_->FindAddress(rpc_address)) {
+    return peer->Call(on, request, std::move(reply));
+  }
+  on.Post([reply = std::move(reply)] {
+    RpcResponse answer;
+    answer.code = Errc::kUnavailable;
+    answer.detail = "this node is stopping";
+    reply(std::move(answer));
+  });
+}
+
+void Peers::SetAddresses(std::map<NodeId, std::string> rpc_addresses) {
+  std::lock_guard lock(impl_->mutex);
+  impl_->addresses = std::move(rpc_addresses);
+  for (auto& [key, peer] : impl_->peers) {
+    const auto found = impl_->addresses.find(key.first);
+    if (found != impl_->addresses.end()) peer->SetAddress(found->second);
+  }
+}
+
+std::vector<node::PeerFigures> Peers::Figures() {
+  std::vector<node::PeerFigures> all;
+  std::lock_guard lock(impl_->mutex);
+  for (const auto& [key, peer] : impl_->peers) {          // in the order of nodes
+    if (!impl_->addresses.contains(key.first)) continue;  // it was removed
+    if (all.empty() || all.back().node != key.first) all.push_back({key.first});
+    peer->Count(all.back(), key.second == Channel::kControl);
+  }
+  return all;
+}
+
+void Peers::SetIdentity(ClusterId cluster, NodeId node) {
+  impl_->identity.cluster = cluster.value;
+  impl_->identity.node = node.value;
+  std::lock_guard lock(impl_->mutex);
+  for (auto& peer : impl_->all) peer->IdentityChanged();
+}
+
+}  // namespace decree::net

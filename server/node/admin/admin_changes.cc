@@ -1,0 +1,393 @@
+// The requests that change something: each is a decree, or a call to a shard's leader.
+#include <algorithm>
+#include <cmath>
+
+#include "server/node/admin/admin_impl.h"
+#include "server/node/node_rpc.h"
+
+namespace decree::node {
+namespace {
+
+namespace json = boost::json;
+using Impl = AdminService::Impl;
+
+constexpr std::uint64_t kTransferMs = 2000;
+constexpr Duration kCancelPoll = 10ms;
+
+// A field that may be missing; another kind of value than a small number is an error.
+Result<std::optional<std::uint32_t>> ReadSmall(const json::object& fields, const char* name) {
+  const json::value* value = fields.if_contains(name);
+  if (!value || value->is_null()) return std::optional<std::uint32_t>();
+  boost::system::error_code bad;
+  const auto number = value->is_number() ? value->to_number<std::uint32_t>(bad) : 0;
+  if (!value->is_number() || value->is_double() || bad) {
+    return Error(Errc::kInvalidArgument, std::string("'") + name + "' is no number");
+  }
+  return std::optional(number);
+}
+
+Result<std::optional<ShardId>> ReadShard(const json::object& fields) {
+  const json::value* value = fields.if_contains("shard");
+  const bool placement = value && value->is_string() && value->get_string() == "placement";
+  if (placement) return std::optional(kPlacementShard);
+  const auto number = ReadSmall(fields, "shard");
+  if (!number) return number.error();
+  if (!*number) return std::optional<ShardId>();
+  return std::optional(ShardId{**number});
+}
+
+Result<Incarnation> FindDisk(const rebalance::PlacementState& state, NodeId node,
+                             std::uint32_t index) {
+  const rebalance::NodeRecord* record = state.Node(node);
+  if (record && index < record->disks.size()) return record->disks[index].incarnation;
+  return Error(Errc::kImpossible,
+               "node " + ToString(node) + " has no disk " + std::to_string(index));
+}
+
+std::string Percent(double share) { return std::to_string(std::lround(100 * share)) + " %"; }
+
+Error Impossible(std::string detail) { return Error(Errc::kImpossible, std::move(detail)); }
+
+}  // namespace
+
+void Impl::Propose(AdminCall&& call, rebalance::PlacementChange change,
+                   std::function<AdminResponse(const CommandResult&)> answer, bool repeatable) {
+  port.Propose(std::move(change), [call = std::move(call), answer = std::move(answer),
+                                   repeatable](const CommandResult& result) {
+    if (result.code == Errc::kOk) return call.done(answer(result));
+    call.FailAfter(result, repeatable);
+  });
+}
+
+void AdminCall::FailAfter(const CommandResult& result, bool repeatable) const {
+  const bool again = result.code == Errc::kNotLeader || result.code == Errc::kStaleMap ||
+                     (repeatable && result.code == Errc::kOutcomeUnknown);
+  const Error error(result.code, result.detail);
+  again ? FailHere(error) : Fail(error);
+}
+
+Result<rebalance::StartMove> Impl::ReadMove(const json::object& fields) const {
+  const rebalance::PlacementState& state = *port.state();
+  const auto shard_id = ReadShard(fields);
+  if (!shard_id) return shard_id.error();
+  const auto from = ReadSmall(fields, "from"), to = ReadSmall(fields, "to"),
+             from_disk = ReadSmall(fields, "from_disk"), to_disk = ReadSmall(fields, "to_disk");
+  for (const auto* field : {&from, &to, &from_disk, &to_disk}) {
+    if (!*field) return field->error();
+  }
+  if (!*shard_id || !*to) return Error(Errc::kInvalidArgument, "a move names 'shard' and 'to'");
+  const rebalance::ShardRecord* shard = state.Shard(**shard_id);
+  if (!shard) return Impossible("no shard " + ToString(**shard_id));
+  rebalance::StartMove start;
+  start.shard = **shard_id;
+  start.epoch = shard->entry.epoch;
+  start.to = NodeId{**to};
+  if (!start.to) return Error(Errc::kImpossible, "no node 0");
+  start.cause = rebalance::MoveCause::kOperator;
+  start.reason = "asked for by an operator";
+  if (*to_disk) {
+    const Result<Incarnation> disk = FindDisk(state, start.to, **to_disk);
+    if (!disk) return disk.error();
+    start.to_disk = *disk;
+  }
+  if (!*from) return Placed(std::move(start));  // a fill-up
+  Incarnation source_disk;
+  if (*from_disk) {
+    const Result<Incarnation> disk = FindDisk(state, NodeId{**from}, **from_disk);
+    if (!disk) return disk.error();
+    source_disk = *disk;
+  }
+  for (const ReplicaPlace& place : shard->entry.replicas) {
+    const bool disk_fits = !source_disk || place.disk == source_disk;
+    if (place.node == NodeId{**from} && disk_fits) start.source = place.replica;
+  }
+  if (!start.source) {
+    std::string holders;
+    for (const ReplicaPlace& place : shard->entry.replicas) {
+      holders += (holders.empty() ? "node " : ", node ") + ToString(place.node);
+    }
+    return Impossible("node " + std::to_string(**from) +
+                      " holds no replica of the shard there; it is on " + holders);
+  }
+  const std::string problem = WhyNotWhole(shard->entry, start.source);
+  if (!problem.empty()) return Impossible(problem);
+  return Placed(std::move(start));
+}
+
+std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const ReplicaPlace& place) {
+  std::string why = port.state()->WhyGone(place);
+  if (why.empty() && leader.Silent(place.node)) {
+    why = "node " + ToString(place.node) + " does not answer";
+  }
+  return why;
+}
+
+// A Seal names voters that are there. Of those that are not, each is replaced first; if `source` is
+// one of them, this is how.
+std::string Impl::WhyNotWhole(const ShardEntry& entry, ReplicaId source) const {
+  std::string problem;
+  for (const ReplicaPlace& place : entry.replicas) {
+    const std::string why = place.voter ? WhyGone(port, leader, place) : "";
+    if (!why.empty() && place.replica == source) return {};
+    if (why.empty() || !problem.empty()) continue;
+    problem =
+        "replica " + ToString(place.replica) + " must answer again, or be replaced first: " + why;
+  }
+  return problem;
+}
+
+// With a disk of the target that has room for the shard: the emptiest, if none was named. What is
+// wrong with the target otherwise, the decree says.
+Result<rebalance::StartMove> Impl::Placed(rebalance::StartMove start) const {
+  const rebalance::PlacementState& state = *port.state();
+  const rebalance::NodeRecord* node = state.Node(start.to);
+  const ShardEntry& entry = state.Shard(start.shard)->entry;
+  const auto here = [&](const ReplicaPlace& place) { return place.node == start.to; };
+  const auto held = std::find_if(entry.replicas.begin(), entry.replicas.end(), here);
+  const bool held_here = held != entry.replicas.end();
+  if (!node || (held_here && held->replica != start.source)) return start;
+  const rebalance::ClusterView view = leader.View();
+  const auto load = view.loads.find(start.shard);
+  const std::uint64_t bytes = load == view.loads.end() ? 0 : load->second.bytes;
+  const auto coming = [&](Incarnation disk) {  // by moves whose rows are not there yet
+    std::uint64_t sum = 0;
+    for (const rebalance::MoveRecord* move : state.ActiveMoves()) {
+      const auto size = view.loads.find(move->shard);
+      const bool on_its_way = move->target.disk == disk && move->stage < rebalance::Stage::kCatchUp;
+      if (!on_its_way || size == view.loads.end()) continue;
+      const auto progress = mover.Progress(move->id);  // what has come is in use already
+      const std::uint64_t here = progress ? progress->bytes_done : 0;
+      sum += size->second.bytes - std::min(size->second.bytes, here);
+    }
+    return sum;
+  };
+  const Incarnation named = start.to_disk;
+  std::optional<double> least;
+  for (const rebalance::DiskRecord& disk : node->disks) {
+    const bool other = named && disk.incarnation != named;
+    const bool same = held_here && held->disk == disk.incarnation;
+    const auto used = view.disk_used_bytes.find(disk.incarnation);
+    const bool known = used != view.disk_used_bytes.end() && disk.capacity_bytes > 0;
+    if (other || same || !known || disk.state != rebalance::DiskState::kOk) continue;
+    const double full = static_cast<double>(used->second + bytes + coming(disk.incarnation)) /
+                        static_cast<double>(disk.capacity_bytes);
+    if (least && full >= *least) continue;
+    least = full;
+    start.to_disk = disk.incarnation;
+  }
+  if (!least || *least <= rebalance::kFullShare) return start;
+  return Impossible("the disk of node " + ToString(start.to) + " would be " + Percent(*least) +
+                    " full with it, and is filled up to " + Percent(rebalance::kFullShare));
+}
+
+void Impl::PostMove(AdminCall&& call) {
+  const Result<json::object> fields = call.Json();
+  if (!fields) return call.Fail(fields.error());
+  Result<rebalance::StartMove> start = ReadMove(*fields);
+  if (!start) return call.Fail(start.error());
+  Propose(std::move(call), std::move(*start), [](const CommandResult& result) {
+    AdminResponse response = AdminOk(json::object{{"id", result.version}}, 202);
+    response.location = "/v1/admin/moves/" + std::to_string(result.version);
+    return response;
+  });
+}
+
+void Impl::CancelMove(AdminCall&& call) {
+  const Result<MoveId> move = FindMove(call.target);
+  if (!move) return call.Fail(move.error());
+  const rebalance::CancelMove cancel{*move, "cancelled by an operator"};
+  const Instant deadline = port.executor().Now() + call.patience;
+  port.Propose(
+      cancel, [this, call = std::move(call), move = *move, deadline](CommandResult result) mutable {
+        if (result.code != Errc::kOk) return call.Fail({result.code, result.detail});
+        AwaitCancel(std::move(call), move, deadline);
+      });
+}
+
+void Impl::PauseMove(AdminCall&& call) {
+  const Result<MoveId> move = FindMove(call.target);
+  if (!move) return call.Fail(move.error());
+  const bool pause = call.target.action == "pause";
+  rebalance::PauseMove change{*move, pause, pause ? "paused by an operator" : "resumed"};
+  Propose(std::move(call), std::move(change), [this, id = *move](const CommandResult&) {
+    const rebalance::MoveRecord* record = port.state() ? port.state()->Move(id) : nullptr;
+    return AdminOk(record ? MoveJson(View(), *record) : json::object{{"id", id.value}});
+  });
+}
+
+// A cancelled move takes no forward decree before stage seal, so there the answer is certain. At
+// stage seal a Seal may be on its way, and the shard's log decides: the answer waits for its word,
+// whoever leads the placement group by then.
+void Impl::AwaitCancel(AdminCall&& call, MoveId move, Instant deadline) {
+  using rebalance::Stage;
+  const rebalance::MoveRecord* record = port.state() ? port.state()->Move(move) : nullptr;
+  if (record) {
+    const bool back = record->stage == Stage::kRolledBack;
+    if (back || record->stage < Stage::kSeal) return call.done(AdminOk(MoveJson(View(), *record)));
+    if (record->stage > Stage::kSeal) {
+      return call.Fail({Errc::kConflict,
+                        "the switch of move " + ToString(move) + " was decided before the cancel"});
+    }
+  }
+  const Instant now = port.executor().Now();
+  if (now >= deadline) {
+    return call.Fail({Errc::kOutcomeUnknown,
+                      "the cancel is noted, but the shard has not yet said "
+                      "whether its switch came first: look at the move"});
+  }
+  port.executor().RunAt(now + kCancelPoll,
+                        [this, call = std::move(call), move, deadline]() mutable {
+                          AwaitCancel(std::move(call), move, deadline);
+                        });
+}
+
+void Impl::ChangeNode(AdminCall&& call) {
+  using rebalance::NodeState;
+  const auto number = ParseNumber(call.target.item);
+  const NodeId id{number && *number <= UINT32_MAX ? static_cast<std::uint32_t>(*number) : 0};
+  const rebalance::NodeRecord* node = port.state()->Node(id);
+  if (!node) return call.Fail({Errc::kNotFound, "no node " + call.target.item});
+  const bool drains = node->state == NodeState::kDraining || node->state == NodeState::kDrained;
+  const Result<json::object> fields = call.Json();
+  if (!fields) return call.Fail(fields.error());
+  if (call.target.action == "drain" && !fields->empty()) return Maintain(std::move(call), id);
+  rebalance::SetNodeState change{id, NodeState::kUp, "asked for by an operator"};
+  if (call.target.action == "drain") change.state = NodeState::kDraining;
+  if (call.target.action == "remove") change.state = NodeState::kRemoved;
+  if (change.state == NodeState::kUp && !drains && !node->maintained(port.Time())) {
+    return call.Fail({Errc::kConflict, "node " + call.target.item + " is not being drained"});
+  }
+  if (change.state == NodeState::kDraining && !drains) {
+    return Drain(std::move(call), std::move(change));
+  }
+  Propose(std::move(call), std::move(change), [id](const CommandResult&) {
+    return AdminOk(json::object{{"id", id.value}}, 202);
+  });
+}
+
+void Impl::Drain(AdminCall&& call, rebalance::SetNodeState change) {
+  const Instant deadline = port.executor().Now() + call.patience;
+  OnceHeard(std::move(call), deadline, [this, change = std::move(change)](AdminCall&& asked) {
+    const std::string obstacle = leader.DrainObstacle(change.node);
+    if (!obstacle.empty()) return asked.Fail(Impossible(obstacle));
+    Propose(std::move(asked), change, [this, id = change.node](const CommandResult&) {
+      json::object answer{{"id", id.value}};
+      const rebalance::PlacementState* state = port.state();
+      if (state && !state->settings().drain) {
+        answer["note"] = "drains are switched off: its copies stay until they are on again";
+      }
+      return AdminOk(answer, 202);
+    });
+  });
+}
+
+// {"for_s": 600}: leaderships only, and no replacement meanwhile.
+void Impl::Maintain(AdminCall&& call, NodeId node) {
+  const Result<json::object> fields = call.Json();
+  if (!fields) return call.Fail(fields.error());
+  const auto seconds = ReadSmall(*fields, "for_s");
+  if (!seconds) return call.Fail(seconds.error());
+  if (!*seconds || **seconds == 0) {
+    return call.Fail({Errc::kInvalidArgument, "maintenance names 'for_s', above zero"});
+  }
+  ProposeMaintenance(std::move(call), node, std::uint64_t{1000} * **seconds);
+}
+
+void Impl::ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms) {
+  rebalance::Maintain change{node, for_ms, "asked for by an operator"};
+  Propose(std::move(call), std::move(change), [node](const CommandResult&) {
+    return AdminOk(json::object{{"id", node.value}}, 202);
+  });
+}
+
+void Impl::PatchSettings(AdminCall&& call) {
+  const Result<json::object> fields = call.Json();
+  if (!fields) return call.Fail(fields.error());
+  const Result<rebalance::ChangeSettings> change = ReadSettings(*fields);
+  if (!change) return call.Fail(change.error());
+  const auto answer = [this](const CommandResult&) {
+    const rebalance::PlacementState* state = port.state();
+    return AdminOk(state ? SettingsJson(state->settings()) : json::object());
+  };
+  Propose(std::move(call), *change, answer, true);
+}
+
+void Impl::TransferLeader(AdminCall&& call) {
+  const Instant deadline = port.executor().Now() + call.patience;
+  TransferBy(std::move(call), deadline);
+}
+
+void Impl::TransferBy(AdminCall&& call, Instant deadline) {
+  if (!port.state()) return call.Fail({Errc::kUnavailable, "the placement group has no leader"});
+  const Result<ShardId> shard = FindShard(call.target);
+  if (!shard) return call.Fail(shard.error());
+  const Result<json::object> fields = call.Json();
+  if (!fields) return call.Fail(fields.error());
+  const auto to = ReadSmall(*fields, "to");
+  if (!to) return call.Fail(to.error());
+  if (!*to) return call.Fail({Errc::kInvalidArgument, "a transfer names 'to'"});
+  const ShardEntry& entry = port.state()->Shard(*shard)->entry;
+  const auto target = std::find_if(
+      entry.replicas.begin(), entry.replicas.end(),
+      [&](const ReplicaPlace& place) { return place.voter && place.node == NodeId{**to}; });
+  if (target == entry.replicas.end()) {
+    return call.Fail(Impossible("node " + std::to_string(**to) + " has no vote in the shard"));
+  }
+  const NodeId leads = LeaderOf(*shard);
+  if (!leads) return TransferLater(std::move(call), deadline);
+  const AdminResponse accepted =
+      AdminOk(json::object{{"shard", ShardNumber(*shard)}, {"to", **to}}, 202);
+  rebalance::NoteTransfer note{*shard, leads, target->node, "asked for by an operator"};
+  const auto accept = [this, note = std::move(note), accepted](const AdminCall& asked) {
+    leader.LeaderWasPlaced(note.shard);
+    if (note.from != note.to) port.Propose(note, [](const CommandResult&) {});
+    asked.done(accepted);
+  };
+  if (leads == target->node) return accept(call);
+  ChangeMembers change;
+  change.kind = ChangeKind::kTransferLeader;
+  change.epoch = entry.epoch;
+  change.member = {target->replica, target->node};
+  RpcRequest request{Method::kChangeMembers, *shard, kTransferMs, Encode(change)};
+  port.CallNode(leads, std::move(request),
+                [this, call = std::move(call), deadline, accept](RpcResponse response) mutable {
+                  if (response.code == Errc::kNotLeader)
+                    return TransferLater(std::move(call), deadline);
+                  if (response.code != Errc::kOk)
+                    return call.Fail({response.code, response.detail});
+                  accept(call);
+                });
+}
+
+// Who leads is known by reports: after a switch or an election not at once, and not always rightly.
+void Impl::TransferLater(AdminCall&& call, Instant deadline) {
+  const Instant now = port.executor().Now();
+  if (now >= deadline) return call.Fail({Errc::kUnavailable, "the shard has no leader"});
+  port.executor().RunAt(now + kReportPoll, [this, call = std::move(call), deadline]() mutable {
+    TransferBy(std::move(call), deadline);
+  });
+}
+
+void Impl::CheckShard(AdminCall&& call) {
+  const Result<ShardId> shard = FindShard(call.target);
+  if (!shard) return call.Fail(shard.error());
+  const Duration patience = call.patience;
+  const auto answer = [call = std::move(call)](Result<CheckedShard> checked) {
+    if (!checked) return call.Fail(checked.error());
+    json::array replicas;
+    for (const CheckedReplica& one : checked->replicas) {
+      replicas.push_back(json::object{
+          {"node", one.place.node.value},
+          {"replica", one.place.replica.value},
+          {"digest", one.digest.empty() ? json::value(nullptr) : json::value(one.digest)},
+          {"problem", one.gone.empty() ? json::value(nullptr) : json::value(one.gone)}});
+    }
+    call.done(AdminOk(json::object{{"shard", ShardNumber(checked->shard)},
+                                   {"slot", checked->slot.value},
+                                   {"equal", checked->equal()},
+                                   {"replicas", std::move(replicas)}}));
+  };
+  checks.Run(*shard, LeaderOf(*shard), patience, answer);
+}
+
+}  // namespace decree::node

@@ -1,0 +1,115 @@
+// Inside of the administration service: one handler a route.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/node/admin/admin_json.h"
+#include "server/node/admin/admin_memory.h"
+#include "server/node/admin/admin_service.h"
+#include "server/node/admin/admin_target.h"
+#include "server/node/admin/shard_check.h"
+
+namespace decree::node {
+
+inline constexpr Duration kReportPoll = 50ms;  // whether a report has come that is waited for
+
+AdminResponse AdminOk(const boost::json::value& body, std::uint32_t status = 200);
+
+// One request on its way to its answer.
+struct AdminCall {
+  AdminTarget target;
+  std::string body;
+  Duration patience{};  // an answer that takes time must come within it
+  std::function<void(AdminResponse)> done;
+
+  void Fail(const Error& error) const;
+  // The same, of what may be asked of the next leader.
+  void FailHere(const Error& error) const;
+  // A decree was not accepted. If the leadership was lost first, the next leader is asked, unless
+  // the outcome is unknown and a second time would not be the same.
+  void FailAfter(const CommandResult& result, bool repeatable) const;
+  Result<boost::json::object> Json() const;
+};
+
+// Why a replica there will not answer soon; empty: it may.
+std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const ReplicaPlace& place);
+
+struct AdminService::Impl {
+  PlacementPort& port;
+  PlacementLeader& leader;
+  MoveDriver& mover;
+  struct ShownPlan {
+    std::uint64_t number = 0;
+    std::vector<rebalance::StartMove> moves;
+    std::vector<rebalance::PlannedTransfer> transfers;
+  };
+  AdminMemory memory{port};
+  std::deque<ShownPlan> plans;  // the last ones
+  ShardChecks checks{port, [&port = port, &leader = leader](const ReplicaPlace& place) {
+                       return WhyGone(port, leader, place);
+                     }};
+
+  // One that tells what nodes have reported waits until a new leader has heard them.
+  void Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& call);
+
+  void GetCluster(AdminCall&& call);
+  void GetNodes(AdminCall&& call);
+  void GetShards(AdminCall&& call);
+  void GetShard(AdminCall&& call);
+  void GetPlacement(AdminCall&& call);
+  void GetMoves(AdminCall&& call);
+  void GetMove(AdminCall&& call);
+  void GetDecrees(AdminCall&& call);
+  void GetSettings(AdminCall&& call);
+  void PostPlan(AdminCall&& call);
+  void ExecutePlan(AdminCall&& call);
+  void StopPlan(AdminCall&& call);
+  static ShownPlan Remember(const rebalance::Plan& plan);
+  void Execute(AdminCall&& call, const ShownPlan& plan);
+  void OnceHeard(AdminCall&& call, Instant deadline, std::function<void(AdminCall&&)> then);
+
+  void PostMove(AdminCall&& call);
+  void CancelMove(AdminCall&& call);
+  void PauseMove(AdminCall&& call);
+  void AwaitCancel(AdminCall&& call, MoveId move, Instant deadline);
+  void ChangeNode(AdminCall&& call);
+  void Drain(AdminCall&& call, rebalance::SetNodeState change);
+  void Maintain(AdminCall&& call, NodeId node);
+  void ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms);
+  void PatchSettings(AdminCall&& call);
+  void GetTokens(AdminCall&& call);
+  void PutToken(AdminCall&& call);
+  void DeleteToken(AdminCall&& call);
+  struct TokenAnswer {
+    boost::json::object body;
+    std::uint32_t status = 200;
+    std::string note;
+  };
+  void ChangeTokens(AdminCall&& call, rebalance::PlacementChange change, boost::json::object body,
+                    bool repeatable);
+  void AwaitNodes(AdminCall&& call, TokenAnswer answer, Instant deadline);
+  std::vector<NodeId> WithOtherTokens() const;
+  void TransferLeader(AdminCall&& call);
+  void TransferBy(AdminCall&& call, Instant deadline);
+  void TransferLater(AdminCall&& call, Instant deadline);
+  void CheckShard(AdminCall&& call);
+
+  AdminView View() const;
+  NodeId LeaderOf(ShardId shard) const;
+  // Why the shard could not switch to other members without `source`; empty: it could.
+  std::string WhyNotWhole(const ShardEntry& entry, ReplicaId source) const;
+  Result<ShardId> FindShard(const AdminTarget& target) const;
+  Result<MoveId> FindMove(const AdminTarget& target) const;
+  Result<rebalance::StartMove> ReadMove(const boost::json::object& fields) const;
+  Result<rebalance::StartMove> Placed(rebalance::StartMove start) const;
+  // Proposes the change; `answer` makes the body of a success. `repeatable`: as in FailAfter.
+  void Propose(AdminCall&& call, rebalance::PlacementChange change,
+               std::function<AdminResponse(const CommandResult&)> answer, bool repeatable = false);
+};
+
+}  // namespace decree::node

@@ -1,0 +1,249 @@
+#include "server/node/admin/admin_service.h"
+
+#include <algorithm>
+#include <array>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <limits>
+#include <optional>
+
+#include "kv/base/json_numbers.h"
+#include "kv/base/mark.h"
+#include "kv/base/utf8.h"
+#include "server/node/admin/admin_impl.h"
+
+namespace decree::node {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::uint64_t kMostDecrees = 10'000;  // at once
+
+// From which slot on the log holds so many decrees.
+std::uint64_t SlotOfLast(const rebalance::PlacementState& state, std::uint64_t count) {
+  auto it = state.decrees().end();
+  for (; count > 0 && it != state.decrees().begin(); --count) --it;
+  return it == state.decrees().end() ? std::numeric_limits<std::uint64_t>::max() : it->second.slot;
+}
+
+// What each resource takes: the routes of openapi.yaml.
+struct Route {
+  std::string_view collection;
+  bool item;
+  std::string_view action;
+  std::string_view method;
+  void (AdminService::Impl::*handler)(AdminCall&&);
+  bool of_reports = false;
+  std::string_view takes = {};  // parameters of a GET, fields of another's body; *: any
+};
+using Impl = AdminService::Impl;
+constexpr std::array<Route, 26> kRoutes = {{
+    {"cluster", false, "", "GET", &Impl::GetCluster, true},
+    {"nodes", false, "", "GET", &Impl::GetNodes, true},
+    {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s"},
+    {"nodes", true, "undrain", "POST", &Impl::ChangeNode},
+    {"nodes", true, "remove", "POST", &Impl::ChangeNode},
+    {"shards", false, "", "GET", &Impl::GetShards, true},
+    {"shards", true, "", "GET", &Impl::GetShard, true},
+    {"shards", true, "transfer-leader", "POST", &Impl::TransferLeader, false, "to"},
+    {"shards", true, "check", "POST", &Impl::CheckShard},
+    {"moves", false, "", "GET", &Impl::GetMoves, false, "ended"},
+    {"moves", false, "", "POST", &Impl::PostMove, false, "shard from to from_disk to_disk"},
+    {"moves", true, "", "GET", &Impl::GetMove},
+    {"moves", true, "", "DELETE", &Impl::CancelMove},
+    {"moves", true, "pause", "POST", &Impl::PauseMove},
+    {"moves", true, "resume", "POST", &Impl::PauseMove},
+    {"plan", false, "", "POST", &Impl::PostPlan},
+    {"plan", true, "execute", "POST", &Impl::ExecutePlan},
+    {"plan", false, "", "DELETE", &Impl::StopPlan},
+    {"decrees", false, "", "GET", &Impl::GetDecrees, false, "from last limit"},
+    {"settings", false, "", "GET", &Impl::GetSettings},
+    {"settings", false, "", "PATCH", &Impl::PatchSettings, false, "*"},
+    {"tokens", false, "", "GET", &Impl::GetTokens},
+    {"tokens", true, "", "PUT", &Impl::PutToken, true, "role prefix hash"},
+    {"tokens", true, "", "DELETE", &Impl::DeleteToken, true},
+    {"placement", false, "", "GET", &Impl::GetPlacement, true},
+    {"placement", false, "check", "POST", &Impl::CheckShard},
+}};
+
+bool Takes(const Route& route, std::string_view name) {
+  if (route.takes == "*") return true;
+  std::string_view rest = route.takes;
+  while (!rest.empty()) {
+    const std::string_view one = rest.substr(0, rest.find(' '));
+    if (one == name) return true;
+    rest.remove_prefix(std::min(one.size() + 1, rest.size()));
+  }
+  return false;
+}
+
+// What nobody reads would be taken for done: a drain for ten minutes would be one for good.
+Status CheckNames(const Route& route, const AdminCall& call) {
+  const bool reads = route.method == "GET";
+  for (const auto& [name, value] : call.target.query) {
+    if (reads && Takes(route, name)) continue;
+    return Error(Errc::kInvalidArgument, "unknown parameter '" + name + "'");
+  }
+  if (reads) return {};
+  const Result<json::object> fields = call.Json();
+  if (!fields) return fields.error();
+  for (const auto& field : *fields) {
+    if (Takes(route, field.key())) continue;
+    return Error(Errc::kInvalidArgument, "unknown field '" + std::string(field.key()) + "'");
+  }
+  return {};
+}
+
+}  // namespace
+
+AdminResponse AdminOk(const json::value& body, std::uint32_t status) {
+  AdminResponse response;
+  response.status = status;
+  response.body = PlainNumbers(ToUtf8(json::serialize(body)));
+  return response;
+}
+
+AdminService::AdminService(PlacementPort& port, PlacementLeader& leader, MoveDriver& mover)
+    : impl_(std::make_shared<Impl>(Impl{port, leader, mover})) {}
+AdminService::~AdminService() = default;
+
+void AdminService::Handle(AdminRequest request, std::function<void(AdminResponse)> done) {
+  std::optional<AdminMemory::Done> first = impl_->memory.Admit(request, std::move(done));
+  if (!first) return;
+  AdminCall call;
+  call.done = std::move(*first);
+  call.body = std::move(request.body);
+  call.patience = milliseconds(request.timeout_ms) * 9 / 10;  // the answer has a way to go
+  auto target = ParseAdminTarget(request.target);
+  if (!target) return call.Fail(target.error());
+  call.target = std::move(*target);
+  std::string allow;
+  for (const Route& route : kRoutes) {
+    const bool fits = route.collection == call.target.collection &&
+                      route.item == !call.target.item.empty() && route.action == call.target.action;
+    if (fits && route.method == request.method) {
+      if (const Status known = CheckNames(route, call); !known) return call.Fail(known.error());
+      return impl_->Run(route.handler, route.of_reports, std::move(call));
+    }
+    if (fits) allow += (allow.empty() ? "" : ", ") + std::string(route.method);
+  }
+  if (allow.empty()) return call.Fail({Errc::kNotFound, "no such resource"});
+  AdminResponse refused = AdminProblem({405, "Method not allowed", "method_not_allowed"},
+                                       "this resource takes " + allow);
+  refused.allow = allow;
+  call.done(std::move(refused));
+}
+
+std::size_t AdminService::CountAlarms() const { return AlarmsJson(impl_->View()).size(); }
+ClusterCounts AdminService::CountCluster() const { return node::CountCluster(impl_->View()); }
+
+void AdminCall::Fail(const Error& error) const { done(AdminProblem(error.code(), error.detail())); }
+
+void AdminCall::FailHere(const Error& error) const {
+  AdminResponse response = AdminProblem(error.code(), error.detail());
+  response.ask_next_leader = true;
+  done(std::move(response));
+}
+
+// An empty body is an empty object.
+Result<json::object> AdminCall::Json() const {
+  if (body.empty()) return json::object();
+  boost::system::error_code bad;
+  json::value value = json::parse(body, bad);
+  if (bad || !value.is_object()) {
+    return Error(Errc::kInvalidArgument, "the body is not a JSON object");
+  }
+  return std::move(value.get_object());
+}
+
+void Impl::Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& call) {
+  if (!leader.running() || !port.state()) {
+    return call.FailHere({Errc::kUnavailable, "the placement group has no leader here"});
+  }
+  if (of_reports && leader.AwaitsFirstReports() && call.patience >= kReportPoll) {
+    SOMETIMES(admin_answer_waits_for_reports);
+    call.patience -= kReportPoll;
+    port.executor().RunAt(
+        port.executor().Now() + kReportPoll,
+        [this, handler, call = std::move(call)]() mutable { Run(handler, true, std::move(call)); });
+    return;
+  }
+  (this->*handler)(std::move(call));
+}
+
+AdminView Impl::View() const { return {*port.state(), leader, mover, port.self(), port.Time()}; }
+
+// ---- reading ----
+
+void Impl::GetCluster(AdminCall&& call) { call.done(AdminOk(ClusterJson(View()))); }
+void Impl::GetNodes(AdminCall&& call) { call.done(AdminOk(NodesJson(View()))); }
+void Impl::GetShards(AdminCall&& call) { call.done(AdminOk(ShardsJson(View()))); }
+void Impl::GetPlacement(AdminCall&& call) {
+  call.done(AdminOk(ShardJson(View(), kPlacementShard)));
+}
+void Impl::GetSettings(AdminCall&& call) {
+  call.done(AdminOk(SettingsJson(port.state()->settings())));
+}
+
+// 0: nobody.
+NodeId Impl::LeaderOf(ShardId shard) const {
+  return shard == kPlacementShard ? port.self() : leader.LeaderOf(shard);
+}
+
+Result<ShardId> Impl::FindShard(const AdminTarget& target) const {
+  if (target.collection == "placement" || target.item == "placement") return kPlacementShard;
+  const auto number = ParseNumber(target.item);
+  const std::size_t count = port.state()->shards().size();
+  if (!number) return Error(Errc::kInvalidArgument, "'" + target.item + "' is no shard number");
+  if (*number >= count) return Error(Errc::kNotFound, "no shard " + target.item);
+  return ShardId{static_cast<std::uint32_t>(*number)};
+}
+
+Result<MoveId> Impl::FindMove(const AdminTarget& target) const {
+  const auto number = ParseNumber(target.item);
+  if (!number) return Error(Errc::kInvalidArgument, "'" + target.item + "' is no move number");
+  if (!port.state()->Move(MoveId{*number})) return Error(Errc::kNotFound, "no move " + target.item);
+  return MoveId{*number};
+}
+
+void Impl::GetShard(AdminCall&& call) {
+  const Result<ShardId> shard = FindShard(call.target);
+  if (!shard) return call.Fail(shard.error());
+  call.done(AdminOk(ShardJson(View(), *shard)));
+}
+
+void Impl::GetMove(AdminCall&& call) {
+  const Result<MoveId> move = FindMove(call.target);
+  if (!move) return call.Fail(move.error());
+  call.done(AdminOk(MoveJson(View(), *port.state()->Move(*move))));
+}
+
+void Impl::GetMoves(AdminCall&& call) {
+  std::uint64_t ended = rebalance::kKeptMoves;
+  for (const auto& [name, value] : call.target.query) {
+    const auto number = ParseNumber(value);
+    if (!number || name != "ended") {
+      return call.Fail({Errc::kInvalidArgument, "the query takes ended=COUNT"});
+    }
+    ended = *number;
+  }
+  call.done(AdminOk(MovesJson(View(), ended)));
+}
+
+void Impl::GetDecrees(AdminCall&& call) {
+  std::uint64_t from = 0;
+  std::uint64_t limit = kMostDecrees;
+  for (const auto& [name, value] : call.target.query) {
+    const auto number = ParseNumber(value);
+    if (!number && !value.empty()) {
+      return call.Fail({Errc::kInvalidArgument, "'" + name + "' is a slot or a count"});
+    }
+    if (!number) continue;  // empty: the usual one
+    if (name == "limit") limit = *number;
+    if (name == "from") from = std::max(from, *number);
+    if (name == "last") from = std::max(from, SlotOfLast(*port.state(), *number));
+  }
+  call.done(AdminOk(DecreesJson(*port.state(), from, std::min(limit, kMostDecrees))));
+}
+
+}  // namespace decree::node

@@ -1,0 +1,139 @@
+#include "server/node/control/cluster_search.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/mark.h"
+#include "server/node/control/control.h"
+
+namespace decree::node {
+namespace {
+
+constexpr Duration kEvery = 500ms;
+constexpr Duration kPatience = 3s;  // without any answer from the placement group
+constexpr std::uint64_t kAnswerMs = 1000;
+
+}  // namespace
+
+void ClusterSearch::Start() {
+  started_ = node_->workers[0]->executor().Now();
+  ++generation_;
+  for (const std::string& address : node_->config.join) Ask(address);  // a stranger is logged
+  const auto map = node_->control->map();
+  for (std::size_t i = 0; map && i < map->nodes.size(); ++i) AskNode(map->nodes[i].node);
+  Tick(generation_);
+}
+
+bool ClusterSearch::Lost() const {
+  if (!node_->control->map()) return true;
+  const Instant heard = std::max(started_, node_->control->link().answered_at());
+  return node_->workers[0]->executor().Now() - heard > kPatience;
+}
+
+void ClusterSearch::Tick(std::uint64_t generation) {
+  if (generation != generation_ || node_->stopping) return;
+  const bool lost = Lost();
+  const bool others = !node_->config.join.empty() ||
+                      (node_->control->map() && node_->control->map()->nodes.size() > 1);
+  if (lost && !lost_ && others) {
+    SOMETIMES(cluster_searched_at_join_addresses);
+    node_->Log(LogLevel::kInfo, "the placement group is not found: asking everybody else");
+  }
+  lost_ = lost;
+  for (std::size_t i = 0; lost && i < node_->config.join.size(); ++i) Ask(node_->config.join[i]);
+  if (lost) AskNextNode();
+  Executor& executor = node_->workers[0]->executor();
+  executor.RunAt(executor.Now() + kEvery, [this, generation] { Tick(generation); });
+}
+
+RpcRequest ClusterSearch::Call() const {
+  SearchCall call{node_->config.advertise_rpc, std::nullopt};
+  if (node_->control->map()) call.map = *node_->control->map();
+  return {Method::kGetMap, kPlacementShard, kAnswerMs, Encode(call)};
+}
+
+void ClusterSearch::Ask(const std::string& address) {
+  node_->transport->CallAddress(node_->workers[0]->executor(), address, Call(),
+                                [this, address, generation = generation_](RpcResponse response) {
+                                  if (generation == generation_) OnAnswer(address, response);
+                                });
+}
+
+void ClusterSearch::AskNextNode() {
+  const auto& map = node_->control->map();
+  if (!map || map->nodes.empty()) return;
+  AskNode(map->nodes[next_node_++ % map->nodes.size()].node);
+}
+
+void ClusterSearch::AskNode(NodeId node) {
+  if (node == node_->node()) return;
+  node_->transport->Call(node_->workers[0]->executor(), node, Channel::kControl, Call(),
+                         [this, generation = generation_](const RpcResponse& response) {
+                           if (generation == generation_) OnAnswer({}, response);
+                         });
+}
+
+// `address`: where the answer came from, if it is not known from the map.
+void ClusterSearch::OnAnswer(const std::string& address, const RpcResponse& response) {
+  if (node_->stopping || response.code != Errc::kOk) return;
+  Result<ShardMap> map = Decode<ShardMap>(response.body);
+  if (!map || map->cluster != node_->cluster()) return;
+  const NodeId who = response.served_by;
+  node_->control->OfferMap(std::move(*map));
+  if (who && who != node_->node()) OnAnswerFrom(who, address);
+}
+
+std::string ClusterSearch::PlaceOf(NodeId node) const {
+  const auto& map = node_->control->map();
+  const NodeAddress* said = map ? map->Address(node) : nullptr;
+  return said ? said->rpc : std::string();
+}
+
+std::string ClusterSearch::WhereWeLook(NodeId node) const {
+  const auto found = found_.find(node);
+  return found == found_.end() ? PlaceOf(node) : found->second.at;
+}
+
+// It answered lately where we look for it; they are asked one after the other.
+bool ClusterSearch::Reaches(NodeId node) const {
+  const auto& map = node_->control->map();
+  const auto round = kEvery * static_cast<std::int64_t>(map ? map->nodes.size() : 0);
+  const auto last = answered_.find(node);
+  return last != answered_.end() &&
+         node_->workers[0]->executor().Now() - last->second <= kPatience + round;
+}
+
+void ClusterSearch::OnAnswerFrom(NodeId node, const std::string& address) {
+  const std::string said = PlaceOf(node);
+  const bool where_we_look = address.empty() || address == WhereWeLook(node);
+  if (!where_we_look && address != said && Reaches(node)) return;
+  answered_[node] = node_->workers[0]->executor().Now();
+  if (where_we_look) return;
+  if (address == said) {
+    found_.erase(node);
+  } else {
+    found_[node] = {address, said};
+  }
+  node_->control->SetAddresses();
+}
+
+void ClusterSearch::OnTold(NodeId node, const std::string& address) {
+  if (node == node_->node() || address.empty()) return;
+  if (address == WhereWeLook(node)) return;
+  if (address == PlaceOf(node) || !Reaches(node)) Ask(address);
+}
+
+std::map<NodeId, std::string> ClusterSearch::Addresses(const ShardMap* map) {
+  std::map<NodeId, std::string> addresses;
+  for (std::size_t i = 0; map && i < map->nodes.size(); ++i) {
+    addresses[map->nodes[i].node] = map->nodes[i].rpc;
+  }
+  std::erase_if(found_, [&](const auto& item) {
+    const auto said = addresses.find(item.first);
+    return said != addresses.end() && said->second != item.second.instead_of;
+  });
+  for (const auto& [node, found] : found_) addresses[node] = found.at;
+  return addresses;
+}
+
+}  // namespace decree::node

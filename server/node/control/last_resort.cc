@@ -1,0 +1,111 @@
+#include "server/node/control/last_resort.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/state/state_machine.h"
+
+namespace decree::node {
+namespace {
+
+// P9, as ShardHost::CheckRows.
+Error RowsLost(store::Disk& disk, ReplicaKey key) {
+  return {Errc::kCorruption, disk.RowsPath(key) + ": the rows were lost or are an old copy"};
+}
+
+// As ShardHost::Open has it. Rows without facts are those of a shell, or of a shard in which
+// nothing was ever applied.
+Result<consensus::Recovered> ReadReplica(store::Disk& disk, const ReplicaShell& shell) {
+  const auto rows = disk.OpenRows(shell.key);
+  if (!rows) return rows.error();
+  const auto facts = store::ReadFacts(**rows);
+  if (!facts) return facts.error();
+  auto recovered = disk.log().Recover(shell.key);
+  if (!recovered) return recovered.error();
+  recovered->config = *facts ? (*facts)->config : shell.genesis;
+  recovered->applied = *facts ? (*facts)->applied : Slot{};
+  if (recovered->applied >= recovered->trimmed) return recovered;
+  return RowsLost(disk, shell.key);
+}
+
+Status VisitReplicas(store::Disk& disk, const Loss& loss,
+                     const std::function<Status(ReplicaKey, consensus::Recovered)>& visit) {
+  const Result<std::vector<ReplicaShell>> shells = Catalog(disk).LoadShells();
+  if (!shells) return shells.error();
+  for (const ReplicaShell& shell : *shells) {
+    if (shell.removed || (loss.only && !loss.only->contains(shell.key.shard))) continue;
+    Result<consensus::Recovered> recovered = ReadReplica(disk, shell);
+    if (!recovered) return recovered.error();
+    if (Status visited = visit(shell.key, *std::move(recovered)); !visited) return visited;
+  }
+  return {};
+}
+
+bool HasMajority(const consensus::Config& members, const Loss& loss) {
+  const auto left = std::ranges::count_if(
+      members.voters, [&](const auto& voter) { return !loss.nodes.contains(voter.node); });
+  return static_cast<std::size_t>(left) >= members.QuorumSize();
+}
+
+ReplicaId Furthest(ShardId shard, const Loss& loss) {
+  consensus::Standing best;
+  for (const Survey& survey : loss.surveys) {
+    const auto voter = survey.voters.find(shard);
+    if (voter != survey.voters.end()) best = std::max(best, voter->second);
+  }
+  return best.replica;
+}
+
+Epoch LatestInMaps(ShardId shard, const Loss& loss) {
+  Epoch latest;
+  for (const Survey& survey : loss.surveys) {
+    if (const ShardEntry* entry = survey.map.Find(shard)) latest = std::max(latest, entry->epoch);
+  }
+  return latest;
+}
+
+}  // namespace
+
+Status AddToSurvey(store::Disk& disk, const Loss& loss, Survey& survey) {
+  auto map = Catalog(disk).LoadMap();
+  if (!map) return map.error();
+  if (*map && (*map)->version > survey.map.version) survey.map = **std::move(map);
+  return VisitReplicas(disk, loss, [&](ReplicaKey key, consensus::Recovered recovered) {
+    if (const auto standing = consensus::StandingOf(key.replica, std::move(recovered))) {
+      survey.voters[key.shard] = std::max(survey.voters[key.shard], *standing);
+    }
+    return Status();
+  });
+}
+
+std::set<NodeId> Unheard(const Loss& loss) {
+  std::set<NodeId> unheard = loss.left;
+  for (const Survey& survey : loss.surveys) {
+    for (const NodeAddress& known : survey.map.nodes) unheard.insert(known.node);
+  }
+  for (const Survey& survey : loss.surveys) unheard.erase(survey.node);
+  for (const NodeId lost : loss.nodes) unheard.erase(lost);
+  return unheard;
+}
+
+Result<std::vector<LoneReplica>> FindLone(store::Disk& disk, const Loss& loss) {
+  std::vector<LoneReplica> found;
+  const auto judge = [&](ReplicaKey key, consensus::Recovered recovered) -> Status {
+    if (Furthest(key.shard, loss) != key.replica) return {};
+    auto epoch =
+        consensus::SealAlone(key.replica, std::move(recovered), LatestInMaps(key.shard, loss));
+    if (!epoch || HasMajority(epoch->former, loss)) return {};
+    if (!epoch->whole) return RowsLost(disk, key);
+    found.push_back({key, *std::move(epoch)});
+    return {};
+  };
+  if (const Status judged = VisitReplicas(disk, loss, judge); !judged) return judged.error();
+  return found;
+}
+
+void GoOnAlone(store::Disk& disk, const std::vector<LoneReplica>& lone,
+               const std::function<void(Status)>& done) {
+  for (const LoneReplica& each : lone) disk.log().Append(each.key, each.epoch.record, done);
+}
+
+}  // namespace decree::node

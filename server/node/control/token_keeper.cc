@@ -1,0 +1,44 @@
+#include "server/node/control/token_keeper.h"
+
+#include <utility>
+
+#include "server/node/control/control.h"
+
+namespace decree::node {
+
+void TokenKeeper::Start(rebalance::TokenList told) {
+  for (Catalog* catalog : catalogs_->Working()) {
+    Result<std::optional<rebalance::TokenList>> kept = catalog->LoadTokens();
+    if (!kept) {
+      node_->control->OnDiskFailed(catalog->disk(), kept.error());
+    } else if (*kept && (*kept)->version > known_.version) {
+      known_ = *std::move(*kept);
+    }
+  }
+  TellDoors();
+  if (!known_.tokens.empty()) Save();  // a disk may be new
+  Offer(std::move(told));
+}
+
+// A later epoch of the placement group alone is no news: what is saved may have an earlier one.
+void TokenKeeper::Offer(rebalance::TokenList told) {
+  if (told.version <= known_.version) return;
+  const bool news = told.tokens != known_.tokens;
+  known_ = std::move(told);
+  if (!news) return;
+  TellDoors();
+  Save();
+}
+
+void TokenKeeper::Save() {
+  for (Catalog* catalog : catalogs_->Working()) {
+    const Status saved = catalog->SaveTokens(known_);
+    if (!saved) node_->control->OnDiskFailed(catalog->disk(), saved.error());
+  }
+}
+
+void TokenKeeper::TellDoors() const {
+  if (node_->config.on_tokens) node_->config.on_tokens(known_.tokens);
+}
+
+}  // namespace decree::node

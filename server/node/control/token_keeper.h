@@ -1,0 +1,28 @@
+// The tokens of the cluster (rebalance::SetToken) as this node last heard of them: for its doors,
+// and on its disks, so that they count when it comes back, whoever else is there. Worker 0 only.
+#pragma once
+
+#include "server/node/control/catalogs.h"
+#include "server/node/node_shared.h"
+
+namespace decree::node {
+
+class TokenKeeper {
+ public:
+  TokenKeeper(NodeShared& node, Catalogs& catalogs) : node_(&node), catalogs_(&catalogs) {}
+
+  // Tells the doors what the disks have, or what this node was told when it joined.
+  void Start(rebalance::TokenList told);
+  void Offer(rebalance::TokenList told);  // taken if it is newer
+  const rebalance::TokensVersion& version() const { return known_.version; }
+
+ private:
+  void Save();
+  void TellDoors() const;
+
+  NodeShared* node_;
+  Catalogs* catalogs_;
+  rebalance::TokenList known_;
+};
+
+}  // namespace decree::node

@@ -1,0 +1,59 @@
+// Where the placement leader's work is done on this node: starts and stops it with the leadership
+// of the placement group, and gives it what it needs (PlacementPort). Worker 0 only.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "kv/api/rpc.h"
+#include "server/node/admin/admin_service.h"
+#include "server/node/node_figures.h"
+#include "server/node/node_rpc.h"
+#include "server/node/placement/ended_moves.h"
+#include "server/node/placement/move_driver.h"
+#include "server/node/placement/placement_leader.h"
+#include "server/node/placement/placement_port.h"
+#include "server/node/replica/shard_host.h"
+
+namespace decree::node {
+
+struct NodeShared;
+
+class PlacementDesk : public PlacementPort {
+ public:
+  explicit PlacementDesk(NodeShared& node);
+  ~PlacementDesk() override;
+
+  // A placement replica of this node changed: leadership, applied state, or it closed.
+  void OnHost();
+  void OnReport(NodeReport report);
+  PlacementLeader::PartInMoves PartInMovesOf(NodeId node) const;
+  std::vector<NodeId> Suspects() const;  // that should be up and have not reported for a while
+  // None if this node does not lead the placement group.
+  std::optional<NodeFigures::Placement> Figures();
+  const MoveCounts& ended_moves() const { return ended_moves_.counts(); }
+  void Admin(AdminRequest request, std::function<void(AdminResponse)> done);
+  void Stop();
+
+  // ---- PlacementPort ----
+  Executor& executor() override;
+  NodeId self() const override;
+  WallMs Time() override;
+  const NodeConfig& config() const override;
+  const rebalance::PlacementState* state() override;
+  void Propose(rebalance::PlacementChange change, std::function<void(CommandResult)> done) override;
+  void CallNode(NodeId to, RpcRequest request, RpcReply reply) override;
+  void Log(LogLevel level, std::string_view line) override;
+
+ private:
+  NodeShared* node_;
+  bool leading_ = false;
+  PlacementLeader leader_;
+  MoveDriver mover_;
+  EndedMoves ended_moves_;
+  AdminService admin_;
+};
+
+}  // namespace decree::node

@@ -1,0 +1,575 @@
+#include "server/node/placement/placement_leader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/mark.h"
+
+namespace decree::node {
+namespace {
+
+constexpr Duration kTick = 100ms;
+constexpr Duration kReplanEvery = 1s;
+// A node is called dead, and moves to it are given up, after this many suspect windows of silence.
+// Its replicas are replaced much later (settings.dead_node_delay_s).
+constexpr int kDeadAfterWindows = 4;
+// A shard's next leader is known by its first report: some may pass meanwhile.
+constexpr int kReportsOfASwitch = 4;
+constexpr int kFirstReport = 2;  // times report_every: nodes learn first who leads
+constexpr std::size_t kPlanLimit = 256;
+// Of a plan that is shown: it may be approved, by a single decree of far less than 1 MiB.
+constexpr std::size_t kShownMoves = 5'000;
+constexpr std::size_t kShownReasons = 10'000;
+constexpr std::size_t kLoadTransfersATime = 16;
+constexpr Duration kLoadSettles = 15s;
+// Before copies move for it: far more than transfers take to even out what they can.
+constexpr Duration kLoadLasts = 60s;
+constexpr Duration kPlacedFor = 10min;
+constexpr Duration kApprovedTransfer = 30s;  // so long it is tried again
+constexpr Duration kBetweenApproved = 25ms;
+
+using rebalance::NodeState;
+
+// A node that is there to serve: up, or not yet empty; and nobody has declared it dead.
+bool IsExpected(const rebalance::NodeRecord& node) {
+  const bool serves = node.state == NodeState::kUp || node.state == NodeState::kDraining;
+  return serves && !node.dead();
+}
+
+// Within a twentieth: some file systems take from the whole for themselves as they fill. 0 is what
+// is said of one that does not answer.
+bool SameSize(std::uint64_t a, std::uint64_t b) {
+  return b == 0 || std::max(a, b) - std::min(a, b) <= std::max(a, b) / 20;
+}
+
+// So that leaderships are spread in a quarter of a minute, however many shards there are.
+std::size_t TransfersATime(std::size_t shards) { return std::max<std::size_t>(4, shards / 16); }
+
+bool SameRegistration(const rebalance::NodeRecord& known, const rebalance::NodeRecord& said) {
+  const bool name = said.name.empty() || said.name == known.name;
+  if (!name || said.rpc != known.rpc || said.http != known.http || said.zone != known.zone) {
+    return false;
+  }
+  const auto tells = [](const rebalance::NodeRecord& node, const rebalance::DiskRecord& disk) {
+    return std::any_of(node.disks.begin(), node.disks.end(), [&](const auto& d) {
+      return d.incarnation == disk.incarnation && d.state == disk.state &&
+             SameSize(d.capacity_bytes, disk.capacity_bytes);
+    });
+  };
+  // A disk that is not told of any more did not open, or was emptied: it is failed.
+  return std::all_of(said.disks.begin(), said.disks.end(),
+                     [&](const auto& disk) { return tells(known, disk); }) &&
+         std::all_of(known.disks.begin(), known.disks.end(), [&](const auto& disk) {
+           return disk.state == rebalance::DiskState::kFailed || tells(said, disk);
+         });
+}
+
+}  // namespace
+
+void PlacementLeader::Start() {
+  if (running_) return;
+  running_ = true;
+  started_ = port_->executor().Now();
+  heard_.clear();
+  led_.clear();
+  seen_.clear();
+  proposing_state_.clear();
+  following_.clear();
+  proposing_moves_ = 0;
+  planned_at_ = {};
+  load_transfers_at_ = {};
+  load_uneven_since_.reset();
+  lasting_ops_.clear();
+  turns_.clear();
+  turns_for_ = {};
+  Tick(++generation_);
+}
+
+void PlacementLeader::Stop() {
+  running_ = false;
+  ++generation_;
+  heard_.clear();
+  placed_.clear();
+}
+
+void PlacementLeader::LeaderWasPlaced(ShardId shard) { placed_[shard] = port_->executor().Now(); }
+
+bool PlacementLeader::IsPlaced(ShardId shard) const {
+  const auto placed = placed_.find(shard);
+  return placed != placed_.end() && port_->executor().Now() - placed->second < kPlacedFor;
+}
+
+void PlacementLeader::Tick(std::uint64_t generation) {
+  if (generation != generation_) return;
+  if (port_->state()) {
+    NoteNewNodes();
+    ForgetRemovedNodes();
+    CheckLiveness();
+    FinishDrains();
+    StartMoves();
+  }
+  port_->executor().RunAt(port_->executor().Now() + kTick,
+                          [this, generation] { Tick(generation); });
+}
+
+// ---- who is there ----
+
+void PlacementLeader::OnReport(NodeReport report) {
+  const NodeId node = report.node.id;
+  if (!running_ || !port_->state()) return;
+  CheckRegistration(report);
+  if (!port_->state() || !port_->state()->Node(node)) return;
+  RemoveOrphans(report);
+  const Instant now = port_->executor().Now();
+  for (const ReplicaReport& replica : report.replicas) {
+    if (replica.leader) led_[replica.key.shard] = now;
+  }
+  // Thousands of shards are looked up in it, for everybody who asks how they are.
+  if (!std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key)) {
+    std::ranges::sort(report.replicas, {}, &ReplicaReport::key);
+  }
+  const NodeReport& told = (heard_[node] = {std::move(report), now}).report;
+  FollowLogs(told);
+}
+
+// A node that came back, perhaps with other addresses or a new disk, registers by its report.
+// So does one that joined by a decree which was lost with the placement group's majority.
+void PlacementLeader::CheckRegistration(const NodeReport& report) {
+  const NodeId node = report.node.id;
+  const rebalance::NodeRecord* known = port_->state()->Node(node);
+  if (known ? known->state == NodeState::kRemoved : !port_->state()->recovered()) return;
+  if (known && !known->dead() && SameRegistration(*known, report.node)) return;
+  if (std::exchange(proposing_state_[node], true)) return;
+  port_->Propose(rebalance::RegisterNode{report.node},
+                 [this, node](CommandResult) { proposing_state_[node] = false; });
+}
+
+// A replica that the map does not place on that node, and that no move is about, was left behind by
+// a node that was away when its shard moved on, or when its move was rolled back. No quorum counts
+// it: the shard's log took it out before the move could end (Seal, steps 12 and 13). An id is given
+// out once, so the same id on another node is a stranger too. But of one that is in a later epoch
+// the map knows nothing: it may be all that is left of its shard (FollowLogs).
+void PlacementLeader::RemoveOrphans(const NodeReport& report) {
+  const rebalance::PlacementState& state = *port_->state();
+  for (const ReplicaReport& replica : report.replicas) {
+    const rebalance::ShardRecord* shard = state.Shard(replica.key.shard);
+    if (!shard || shard->active_move || replica.key.replica > shard->last_replica) continue;
+    const auto& places = shard->entry.replicas;
+    const bool known = std::any_of(places.begin(), places.end(), [&](const ReplicaPlace& place) {
+      return place.replica == replica.key.replica && place.node == report.node.id;
+    });
+    if (known || replica.epoch > shard->entry.epoch) continue;
+    SOMETIMES(orphan_replica_removed);
+    RpcRequest request{Method::kDestroyReplica, replica.key.shard, 3000,
+                       Encode(DestroyReplica{replica.key, MoveId{}})};
+    port_->CallNode(report.node.id, std::move(request), [](RpcResponse) {});
+  }
+}
+
+// Epochs come by moves, and the map has them before a move ends. One that it does not know was
+// begun after somebody had given lost nodes up (last_resort.h). Nothing moves until the map has
+// followed.
+void PlacementLeader::FollowLogs(const NodeReport& report) {
+  const rebalance::PlacementState& state = *port_->state();
+  for (const ReplicaReport& replica : report.replicas) {
+    const ShardId shard = replica.key.shard;
+    const rebalance::ShardRecord* known = replica.leader ? state.Shard(shard) : nullptr;
+    if (!known) continue;
+    const rebalance::MoveRecord* move = state.Move(known->active_move);
+    const Epoch expected = move ? move->epoch.Next() : known->entry.epoch;
+    if (replica.epoch <= expected || !following_.insert(shard).second) continue;
+    RpcRequest request{Method::kReplicaStatus, shard, 1000, Encode(StatusRequest{replica.key})};
+    port_->CallNode(report.node.id, std::move(request),
+                    [this, generation = generation_, shard](const RpcResponse& response) {
+                      if (generation == generation_) FollowLog(shard, response);
+                    });
+  }
+}
+
+// Which disk holds a replica, its node says; who has not reported yet is waited for, unless it
+// is dead: its replicas will be replaced, whichever disk had them.
+std::optional<ReplicaPlace> PlacementLeader::Reported(ReplicaKey key, NodeId node) const {
+  const auto heard = heard_.find(node);
+  if (heard == heard_.end()) {
+    const rebalance::NodeRecord* known = port_->state() ? port_->state()->Node(node) : nullptr;
+    if (!known || !known->dead()) return std::nullopt;
+    return ReplicaPlace{key.replica, node, known->disks.front().incarnation, true};
+  }
+  for (const ReplicaReport& replica : heard->second.report.replicas) {
+    if (replica.key == key) return ReplicaPlace{key.replica, node, replica.disk, true};
+  }
+  return std::nullopt;
+}
+
+void PlacementLeader::FollowLog(ShardId shard, const RpcResponse& response) {
+  const auto status = Decode<rebalance::ReplicaStatus>(response.body);
+  ShardEntry members;
+  bool whole = response.code == Errc::kOk && status && status->leader;
+  if (whole) members.epoch = status->config.epoch;
+  const auto add = [&](const consensus::Member& member, bool voter) {
+    auto place = Reported({shard, member.id}, member.node);
+    whole = whole && place;
+    if (!place) return;
+    place->voter = voter;
+    members.replicas.push_back(*place);
+  };
+  if (whole) {
+    for (const consensus::Member& member : status->config.voters) add(member, true);
+    for (const consensus::Member& member : status->config.learners) add(member, false);
+  }
+  if (!whole) {
+    following_.erase(shard);
+    return;
+  }
+  port_->Log(LogLevel::kWarn, "the map follows the log of shard " + ToString(shard) +
+                                  ", which is in an epoch that no move began");
+  port_->Propose(rebalance::FollowLog{shard, std::move(members)},
+                 [this, generation = generation_, shard](const CommandResult&) {
+                   if (generation == generation_) following_.erase(shard);
+                 });
+}
+
+std::optional<Duration> PlacementLeader::SilenceOf(NodeId node) const {
+  if (!running_) return std::nullopt;
+  const Instant now = port_->executor().Now();
+  if (const auto heard = heard_.find(node); heard != heard_.end()) return now - heard->second.at;
+  const auto seen = seen_.find(node);
+  return seen == seen_.end() ? Duration::zero() : now - seen->second;
+}
+
+// A node that joined while this leader leads has been silent since then, not since Start.
+void PlacementLeader::NoteNewNodes() {
+  for (const auto& [id, node] : port_->state()->nodes()) {
+    seen_.try_emplace(id, port_->executor().Now());
+  }
+}
+
+void PlacementLeader::ForgetRemovedNodes() {
+  std::erase_if(heard_, [this](const auto& heard) {
+    const rebalance::NodeRecord* node = port_->state()->Node(heard.first);
+    return !node || node->state == NodeState::kRemoved;
+  });
+}
+
+bool PlacementLeader::Alive(NodeId node) const {
+  const auto silence = SilenceOf(node);
+  return heard_.count(node) && silence && *silence <= port_->config().suspect_after;
+}
+
+bool PlacementLeader::LedLately(ShardId shard) const {
+  const auto led = led_.find(shard);
+  const Instant last = led == led_.end() ? started_ : std::max(started_, led->second);
+  return port_->executor().Now() - last <= kReportsOfASwitch * port_->config().report_every;
+}
+
+bool PlacementLeader::Silent(NodeId node) const {
+  const auto silence = SilenceOf(node);
+  return silence && *silence > port_->config().suspect_after * kDeadAfterWindows;
+}
+
+std::vector<NodeId> PlacementLeader::Suspects() const {
+  std::vector<NodeId> suspects;
+  if (!port_->state()) return suspects;
+  for (const auto& [id, node] : port_->state()->nodes()) {
+    const auto silence = SilenceOf(id);
+    const bool silent = silence && *silence > port_->config().suspect_after;
+    if (silent && node.state != NodeState::kRemoved) suspects.push_back(id);
+  }
+  return suspects;
+}
+
+std::vector<NodeId> PlacementLeader::Unheard() const {
+  std::vector<NodeId> unheard;
+  for (const auto& [id, node] : port_->state()->nodes()) {
+    if (IsExpected(node) && !Alive(id)) unheard.push_back(id);
+  }
+  return unheard;
+}
+
+bool PlacementLeader::AwaitsFirstReports() const {
+  const Duration due = kFirstReport * port_->config().report_every;
+  const std::vector<NodeId> unheard = Unheard();
+  return std::any_of(unheard.begin(), unheard.end(), [&](NodeId node) {
+    const auto silence = SilenceOf(node);
+    return !heard_.contains(node) && silence && *silence <= due;
+  });
+}
+
+void PlacementLeader::CheckLiveness() {
+  for (const auto& [id, node] : port_->state()->nodes()) {
+    if (!IsExpected(node) || proposing_state_[id] || !Silent(id)) continue;
+    SOMETIMES(node_declared_dead);
+    const Duration silence = *SilenceOf(id);
+    SetState(id, NodeState::kDead, "no report for " + std::to_string(silence / 1s) + " s");
+  }
+}
+
+void PlacementLeader::SetState(NodeId node, NodeState state, std::string reason) {
+  proposing_state_[node] = true;
+  port_->Propose(rebalance::SetNodeState{node, state, std::move(reason)},
+                 [this, node](CommandResult) { proposing_state_[node] = false; });
+}
+
+// " after 12 s", by the decree that began it; empty if it is forgotten.
+std::string PlacementLeader::DrainTime(NodeId node) const {
+  const auto& decrees = port_->state()->decrees();
+  const std::string name = "node " + ToString(node);
+  for (auto it = decrees.rbegin(); it != decrees.rend(); ++it) {
+    const rebalance::DecreeRecord& decree = it->second;
+    const bool of_it = decree.reason == name || decree.reason.starts_with(name + ":");
+    if (decree.kind != "node_drain" || !of_it) continue;
+    const WallMs took = port_->Time() - std::min(port_->Time(), decree.time_ms);
+    return " after " + std::to_string(took / 1000) + " s";
+  }
+  return {};
+}
+
+void PlacementLeader::FinishDrains() {
+  for (const auto& [id, node] : port_->state()->nodes()) {
+    if (node.state != NodeState::kDraining || proposing_state_[id]) continue;
+    if (port_->state()->HoldsReplicas(id)) continue;
+    SetState(id, NodeState::kDrained, "nothing is left on it" + DrainTime(id));
+  }
+}
+
+PlacementLeader::PartInMoves PlacementLeader::PartInMovesOf(NodeId node) const {
+  using rebalance::Stage;
+  PartInMoves part;
+  if (!port_->state()) return part;
+  for (const rebalance::MoveRecord* move : port_->state()->ActiveMoves()) {
+    const bool on_the_way = move->stage >= Stage::kAddLearner && move->stage <= Stage::kVerify;
+    if (!on_the_way || move->paused || move->cancelled) continue;
+    std::vector<NodeId> concerned = {move->target.node};
+    for (const ReplicaPlace& place : port_->state()->Shard(move->shard)->entry.replicas) {
+      concerned.push_back(place.node);
+    }
+    if (std::find(concerned.begin(), concerned.end(), node) == concerned.end()) continue;
+    part.moving = true;
+    for (const NodeId other : concerned) {
+      const auto heard = heard_.find(other);
+      if (Alive(other)) part.share = std::min(part.share, heard->second.report.move_share);
+    }
+  }
+  return part;
+}
+
+// ---- what to move ----
+
+// Whether so much time has gone by since the moment that a decree noted: by what this leader saw
+// itself, or by replicated time, which a new leader has in common with the old one.
+bool PlacementLeader::Passed(WallMs since, Duration seen, Duration delay) const {
+  const auto delay_ms = static_cast<WallMs>(delay / milliseconds(1));
+  return seen > delay || port_->Time() > since + delay_ms;
+}
+
+rebalance::ClusterView PlacementLeader::View() const {
+  rebalance::ClusterView view;
+  view.state = port_->state();
+  view.time_ms = port_->Time();
+  const auto delay = std::chrono::seconds(view.state->settings().dead_node_delay_s);
+  for (const auto& [id, node] : view.state->nodes()) {
+    view.alive[id] = Alive(id);
+    const bool maintained = node.maintained(port_->Time());
+    if (maintained) view.maintained.insert(id);
+    view.dead_for_good[id] =
+        !maintained && node.dead() && Passed(node.dead_since_ms, *SilenceOf(id), delay);
+    for (const rebalance::DiskRecord& disk : node.disks) {
+      const bool missing = disk.missing_since_ms != 0;
+      if (missing && !Passed(disk.missing_since_ms, Duration::zero(), delay)) {
+        view.awaited_disks.insert(disk.incarnation);
+      }
+    }
+    const auto heard = heard_.find(id);
+    if (heard == heard_.end()) continue;
+    for (const DiskReport& disk : heard->second.report.disks) {
+      view.disk_used_bytes[disk.incarnation] = disk.used_bytes;
+    }
+  }
+  const Instant now = port_->executor().Now();
+  for (const auto& [shard, at] : placed_) {
+    if (IsPlaced(shard)) view.placed_leaders.insert(shard);
+  }
+  view.load_lasts = load_uneven_since_ && now - *load_uneven_since_ >= kLoadLasts;
+  AddLoads(view);
+  return view;
+}
+
+// What a node said that is silent now counts for sizes only, where nobody else knows them: who
+// leads is what the living say. Two of them may say that they do, one in the former epoch. The rows
+// of a learner may still be on their way.
+void PlacementLeader::AddLoads(rebalance::ClusterView& view) const {
+  std::map<ShardId, Epoch> led;                // in which epoch the leader leads
+  std::map<ShardId, std::uint64_t> otherwise;  // bytes, as the others say
+  for (const auto& [id, heard] : heard_) {
+    const bool alive = Alive(id);
+    for (const ReplicaReport& replica : heard.report.replicas) {
+      rebalance::ShardLoad& load = view.loads[replica.key.shard];
+      const bool whole = alive && replica.voter;
+      std::uint64_t& bytes = whole ? load.bytes : otherwise[replica.key.shard];
+      bytes = std::max(bytes, replica.bytes);
+      if (alive) load.ops_per_s += replica.ops_per_s;
+      if (replica.behind) view.behind.insert({replica.key.shard, replica.key.replica});
+      if (!alive || !replica.leader || replica.epoch < led[replica.key.shard]) continue;
+      led[replica.key.shard] = replica.epoch;
+      load.leader = id;
+    }
+  }
+  for (auto& [shard, load] : view.loads) {
+    if (load.bytes == 0) load.bytes = otherwise[shard];
+    const auto lasting = lasting_ops_.find(shard);
+    if (lasting != lasting_ops_.end()) load.lasting_ops_per_s = lasting->second;
+  }
+}
+
+// Of two that say they lead, one is in the former epoch.
+NodeId PlacementLeader::LeaderOf(ShardId shard) const {
+  NodeId leader;
+  Epoch led;
+  for (const auto& [id, heard] : heard_) {
+    if (!Alive(id)) continue;
+    const auto& replicas = heard.report.replicas;  // in the order of their keys
+    auto replica = std::lower_bound(
+        replicas.begin(), replicas.end(), shard,
+        [](const ReplicaReport& report, ShardId s) { return report.key.shard < s; });
+    for (; replica != replicas.end() && replica->key.shard == shard; ++replica) {
+      if (!replica->leader || replica->epoch < led) continue;
+      led = replica->epoch;
+      leader = id;
+    }
+  }
+  return leader;
+}
+
+std::string PlacementLeader::DrainObstacle(NodeId node) const {
+  std::string problem = port_->state()->DrainProblem(node);
+  if (!problem.empty()) return problem;
+  rebalance::ClusterView view = View();
+  view.also_draining = node;
+  return rebalance::DrainObstacle(view);
+}
+
+rebalance::Plan PlacementLeader::Plan() const {
+  rebalance::ClusterView view = View();
+  const std::size_t shards = view.state->shards().size();
+  view.reasons_a_shard = std::clamp<std::size_t>(kShownReasons / shards, 3, 50);
+  return rebalance::PlanToShow(view, kShownMoves);
+}
+
+void PlacementLeader::FollowLoads(const rebalance::ClusterView& view) {
+  constexpr double kOfTheNew = 1.0 / 30;  // once a second
+  followed_at_ = port_->executor().Now();
+  for (const auto& [shard, load] : view.loads) {
+    const auto [known, fresh] = lasting_ops_.try_emplace(shard, load.ops_per_s);
+    if (!fresh) known->second += (load.ops_per_s - known->second) * kOfTheNew;
+  }
+}
+
+rebalance::Turn PlacementLeader::TurnOf(MoveId move) {
+  if (AwaitsFirstReports()) return {"the nodes have not reported yet", ""};
+  const Instant now = port_->executor().Now();
+  if (!turns_.contains(move) || turns_for_ != SeenNow() || now - turned_at_ >= kReplanEvery) {
+    turns_ = rebalance::WaitingTurns(View());
+    turns_for_ = SeenNow();
+    turned_at_ = now;
+  }
+  const auto turn = turns_.find(move);
+  return turn == turns_.end() ? rebalance::Turn() : turn->second;
+}
+
+void PlacementLeader::StartMoves() {
+  if (proposing_moves_ > 0 || !following_.empty() || !AllHeard()) return;
+  const Instant now = port_->executor().Now();
+  const Seen seen = SeenNow();
+  const bool changed = planned_for_ != seen;
+  if (!changed && planned_at_.ns > 0 && now - planned_at_ < kReplanEvery) return;
+  planned_at_ = now;
+  planned_for_ = seen;
+  const rebalance::ClusterView view = View();
+  if (now - followed_at_ >= kReplanEvery) FollowLoads(view);
+  const rebalance::Plan plan = rebalance::MakePlan(view, kPlanLimit);
+  plan_times_.Record(port_->executor().Now() - now);
+  if (!plan.load_is_uneven) load_uneven_since_.reset();
+  if (plan.load_is_uneven && !load_uneven_since_) load_uneven_since_ = now;
+  HandLeadersOver(plan);
+  for (const rebalance::PlannedMove& move : rebalance::StartableNow(view, plan).start) {
+    StartOne(move);
+  }
+}
+
+// A rate says what was, and both leaders count for a while: those that even out the load pause
+// until the reports have followed, or they would go too far and have to come back.
+void PlacementLeader::HandLeadersOver(const rebalance::Plan& plan) {
+  using rebalance::TransferCause;
+  const Instant now = port_->executor().Now();
+  const bool settled = load_transfers_at_.ns == 0 || now - load_transfers_at_ >= kLoadSettles;
+  const std::size_t most = TransfersATime(port_->state()->shards().size());
+  std::size_t transfers = 0;
+  for (const rebalance::PlannedTransfer& transfer : plan.transfers) {
+    const bool load = transfer.cause == TransferCause::kLoad;
+    const bool leaves = transfer.cause == TransferCause::kLeaves;
+    if (!leaves && !port_->state()->settings().rebalance) continue;
+    if (load && !settled) continue;
+    if (transfers++ >= (load ? kLoadTransfersATime : most)) continue;
+    if (load) load_transfers_at_ = now;
+    Transfer(transfer, {});
+  }
+}
+
+void PlacementLeader::StartOne(const rebalance::PlannedMove& move) {
+  ++proposing_moves_;
+  port_->Propose(move.start, [this, generation = generation_](CommandResult) {
+    if (generation == generation_) --proposing_moves_;
+  });
+}
+
+// Leaders are evened out by handing over; an attempt that fails is planned again.
+void PlacementLeader::Transfer(const rebalance::PlannedTransfer& transfer,
+                               std::function<void(bool)> done) {
+  const rebalance::ShardRecord* shard = port_->state()->Shard(transfer.shard);
+  if (!shard) return;
+  ChangeMembers change;
+  change.kind = ChangeKind::kTransferLeader;
+  change.epoch = shard->entry.epoch;
+  change.member = {transfer.to_replica, transfer.to};
+  rebalance::NoteTransfer note{transfer.shard, transfer.from, transfer.to, transfer.reason};
+  RpcRequest request{Method::kChangeMembers, transfer.shard, 1000, Encode(change)};
+  port_->CallNode(transfer.from, std::move(request),
+                  [this, generation = generation_, note = std::move(note),
+                   done = std::move(done)](const RpcResponse& response) {
+                    const bool handed = response.code == Errc::kOk;
+                    if (generation != generation_) return;
+                    if (handed) port_->Propose(note, [](const CommandResult&) {});
+                    if (done) done(handed);
+                  });
+}
+
+void PlacementLeader::HandOver(const std::vector<rebalance::PlannedTransfer>& transfers) {
+  Instant at = port_->executor().Now();
+  if (!transfers.empty()) load_transfers_at_ = at;
+  for (const rebalance::PlannedTransfer& transfer : transfers) {
+    port_->executor().RunAt(at, [this, transfer, generation = generation_, at] {
+      if (generation == generation_) TransferBy(transfer, at + kApprovedTransfer);
+    });
+    at = at + kBetweenApproved;
+  }
+}
+
+// Who leads by now is another one, or was chosen by an operator: then the plan is out of date.
+void PlacementLeader::TransferBy(const rebalance::PlannedTransfer& transfer, Instant deadline) {
+  const NodeId leader = LeaderOf(transfer.shard);
+  const bool placed =
+      transfer.cause != rebalance::TransferCause::kLeaves && IsPlaced(transfer.shard);
+  const bool outdated = placed || (leader && leader != transfer.from);
+  if (outdated || port_->executor().Now() >= deadline) return;
+  const auto again = [this, transfer, deadline, generation = generation_](bool handed) {
+    if (handed) return;
+    Executor& executor = port_->executor();
+    executor.RunAt(executor.Now() + port_->config().report_every,
+                   [this, transfer, deadline, generation] {
+                     if (generation == generation_) TransferBy(transfer, deadline);
+                   });
+  };
+  leader ? Transfer(transfer, again) : again(false);
+}
+
+}  // namespace decree::node

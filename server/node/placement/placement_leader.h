@@ -1,0 +1,123 @@
+// The volatile side of the placement leader: who reported, who is alive, what the planner would do.
+// Starts with the leadership of the placement group and forgets everything with it. Worker 0 only.
+//
+// It plans nothing until fresh reports from all nodes that should be up have come in since it
+// leads: a new leader that knows little must not move shards.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "rebalance/planner/planner.h"
+#include "server/node/node_rpc.h"
+#include "server/node/placement/placement_port.h"
+
+namespace decree::node {
+
+class PlacementLeader {
+ public:
+  struct Heard {
+    NodeReport report;
+    Instant at;
+  };
+
+  explicit PlacementLeader(PlacementPort& port) : port_(&port) {}
+
+  void Start();
+  void Stop();
+  void OnReport(NodeReport report);
+
+  bool running() const { return running_; }
+  const std::map<NodeId, Heard>& heard() const { return heard_; }
+  // Of a node, in the moves whose rows are on their way: as their target, or as one that holds a
+  // copy, of which one leads and another gives the rows.
+  struct PartInMoves {
+    bool moving = false;
+    double share = 1;  // of their rate: the least that any node with a part in them bears
+  };
+  PartInMoves PartInMovesOf(NodeId node) const;
+  bool Alive(NodeId node) const;  // reported within suspect_after
+  // Silent for so long that it is called dead; moves do not wait for it.
+  bool Silent(NodeId node) const;
+  // Somebody led the shard a moment ago, or may have, as this leader began only then: a switch or
+  // an election that goes well ends within it.
+  bool LedLately(ShardId shard) const;
+  // Nodes that may hold leaders and have not reported within suspect_after.
+  std::vector<NodeId> Suspects() const;
+  // Nodes that should be up and have no fresh report since Start: nothing is planned without.
+  std::vector<NodeId> Unheard() const;
+  bool AllHeard() const { return Unheard().empty(); }
+  // Whether first reports are still due: until then this leader would call nodes down that are not.
+  bool AwaitsFirstReports() const;
+  // An operator chose who leads the shard: for some minutes, or until another replica leads the
+  // placement group, it is handed over for maintenance and drains only.
+  void LeaderWasPlaced(ShardId shard);
+  // Hands the leaders of a plan over that an operator approved; for a while each is tried again.
+  void HandOver(const std::vector<rebalance::PlannedTransfer>& transfers);
+  // Of a move that an operator asked for.
+  rebalance::Turn TurnOf(MoveId move);
+  NodeId LeaderOf(ShardId shard) const;  // who reported to lead it; 0: nobody that lives
+  rebalance::ClusterView View() const;
+  rebalance::Plan Plan() const;  // what the rules want now
+  const Histogram& plan_times() const { return plan_times_; }
+  // Why the planner could not empty the node (no disk has room...). Empty: it could. To be asked
+  // when all are heard.
+  std::string DrainObstacle(NodeId node) const;
+
+ private:
+  void Tick(std::uint64_t generation);
+  void CheckLiveness();
+  void CheckRegistration(const NodeReport& report);
+  void RemoveOrphans(const NodeReport& report);
+  void FollowLogs(const NodeReport& report);
+  void FollowLog(ShardId shard, const RpcResponse& response);
+  std::optional<ReplicaPlace> Reported(ReplicaKey key, NodeId node) const;
+  void StartMoves();
+  void StartOne(const rebalance::PlannedMove& move);
+  void HandLeadersOver(const rebalance::Plan& plan);
+  void Transfer(const rebalance::PlannedTransfer& transfer, std::function<void(bool)> done);
+  void TransferBy(const rebalance::PlannedTransfer& transfer, Instant deadline);
+  void FinishDrains();
+  std::string DrainTime(NodeId node) const;
+  void SetState(NodeId node, rebalance::NodeState state, std::string reason);
+  void NoteNewNodes();
+  void ForgetRemovedNodes();
+  void AddLoads(rebalance::ClusterView& view) const;
+  void FollowLoads(const rebalance::ClusterView& view);
+  // Since the last report, or since this leader knows the node.
+  std::optional<Duration> SilenceOf(NodeId node) const;
+  bool IsPlaced(ShardId shard) const;
+  bool Passed(WallMs since, Duration seen, Duration delay) const;
+
+  PlacementPort* port_;
+  bool running_ = false;
+  Instant started_;
+  std::uint64_t generation_ = 0;
+  std::map<NodeId, Heard> heard_;
+  std::map<ShardId, Instant> led_;          // when somebody last said that it leads the shard
+  std::map<ShardId, Instant> placed_;       // when an operator chose who leads it
+  std::map<NodeId, Instant> seen_;          // when this leader first knew of the node
+  std::map<NodeId, bool> proposing_state_;  // a decree about the node is on its way
+  std::set<ShardId> following_;             // FollowLog is on its way
+  std::size_t proposing_moves_ = 0;
+  Instant planned_at_;
+  Histogram plan_times_;
+  Instant load_transfers_at_;
+  std::optional<Instant> load_uneven_since_;           // so much that copies would move for it
+  using Seen = std::pair<std::uint64_t, std::size_t>;  // map version and active moves
+  Seen SeenNow() const { return {port_->state()->version(), port_->state()->ActiveMoves().size()}; }
+  Seen planned_for_;
+  std::map<MoveId, rebalance::Turn> turns_;  // of those that wait
+  Seen turns_for_;
+  Instant turned_at_;
+  Instant followed_at_;
+  std::map<ShardId, double> lasting_ops_;  // a second, over some half a minute
+};
+
+}  // namespace decree::node

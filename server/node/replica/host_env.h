@@ -1,0 +1,49 @@
+// What a shard host needs from its worker. A seam for tests; the worker is the only product
+// implementation.
+#pragma once
+
+#include "consensus/messages.h"
+#include "kv/api/rpc.h"
+#include "kv/base/executor.h"
+#include "kv/engine/disk.h"
+#include "server/node/node_core.h"
+#include "server/node/replica/host_times.h"
+#include "server/node/replica/kept_log.h"
+#include "server/node/replica/read_door.h"
+#include "server/node/slow_log.h"
+#include "server/node/snapshot/move_gate.h"
+#include "server/node/snapshot/space_ledger.h"
+#include "server/node/transport.h"
+
+namespace decree::node {
+
+class ShardHost;
+
+class HostEnv {
+ public:
+  virtual ~HostEnv() = default;
+  virtual Executor& executor() = 0;
+  virtual NodeId node() const = 0;
+  virtual const NodeConfig& config() const = 0;
+  virtual std::uint64_t map_version() const = 0;
+  virtual KeptLog& kept_log() = 0;  // of the node
+  virtual HostTimes& times() = 0;
+  virtual SlowLog& slow_log() = 0;
+  virtual MoveGate& move_gate(const store::Disk& disk) = 0;
+  virtual std::shared_ptr<SpaceLedger> space_ledger(const store::Disk& disk) = 0;
+  virtual ReadDoor* read_door(ShardId) { return nullptr; }  // null: it has none
+  // Queues an envelope; it leaves at the end of the turn, together with those of other shards.
+  virtual void Send(consensus::Envelope envelope) = 0;
+  virtual void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) = 0;
+  // Calls host.Tick at or soon after the instant, or before it.
+  virtual void Wake(ShardHost& host, Instant when) = 0;
+  // Leadership, epoch or (placement) applied state changed.
+  virtual void HostChanged(ShardHost& host) = 0;
+  // The host has closed for a snapshot, whose rows take the place of its own: it opens again over
+  // them.
+  virtual void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) = 0;
+  // The disk refused a write: the host has stopped for good (P8).
+  virtual void HostFailed(ShardHost& host, const Error& error) = 0;
+};
+
+}  // namespace decree::node

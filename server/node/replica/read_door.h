@@ -1,0 +1,63 @@
+// Reads of a shard by threads that are no worker of the node: a program that embeds it gets a value
+// without waking anybody.
+//
+// The shard's worker opens the door while its replica leads and may answer reads by itself, and its
+// rows hold all that was ever acknowledged. It shuts it before anybody else can hear that he may
+// lead. A read counts only if the door was open when it ended: then nobody else can have
+// acknowledged a write before.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "kv/api/shard_map.h"
+#include "kv/base/executor.h"
+#include "kv/state/state_machine.h"
+
+namespace decree::node {
+
+class alignas(64) ReadDoor {
+ public:
+  // ---- the shard's worker ----
+  // Until then, on the clock of that worker; open before: it stays open for longer. Of two replicas
+  // on this node the one that opened last has the door, and what the other says is nothing.
+  void Open(const store::KvMachine& rows, Instant until);
+  void Shut(const store::KvMachine& rows);
+  // The same, and waits for whoever is still reading: the rows may go.
+  void Leave(const store::KvMachine& rows);
+  bool IsOpenOf(const store::KvMachine& rows) const { return open_ && rows_ == &rows; }
+
+  // ---- any thread ----
+  // Nothing: the door was not open from the beginning of the read to its end.
+  std::optional<Result<ReadResult>> Read(std::string_view key, Executor& clock) const;
+  std::uint64_t reads() const { return reads_.load(std::memory_order_relaxed); }  // so far
+
+ private:
+  void AwaitReaders() const;
+
+  std::atomic<const store::KvMachine*> rows_{nullptr};
+  std::atomic<std::int64_t> until_ns_{0};
+  mutable std::atomic<std::uint64_t> turn_{0};  // grows whenever the door shuts
+  mutable std::atomic<std::uint32_t> inside_{0};
+  mutable std::atomic<std::uint64_t> reads_{0};
+  bool open_ = false;  // of the worker
+};
+
+// Those of all shards of a node.
+class ReadDoors {
+ public:
+  // Once, as soon as the number of shards is known; until then there are none.
+  void Make(std::uint32_t shards);
+  // Any thread. Null: there is none yet.
+  ReadDoor* Find(ShardId shard) const;
+  ReadDoor* Find(std::string_view key) const;
+
+ private:
+  std::unique_ptr<ReadDoor[]> doors_;
+  std::atomic<std::uint32_t> shards_{0};
+};
+
+}  // namespace decree::node

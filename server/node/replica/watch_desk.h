@@ -1,0 +1,44 @@
+// The polls of those who watch a shard (kv/api/watch.h), at its leader: each is answered when
+// something that it asks for has been applied, or when its time is over.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "kv/api/rpc.h"
+#include "kv/api/watch.h"
+#include "kv/state/state_machine.h"
+
+namespace decree::node {
+
+class WatchDesk {
+ public:
+  void Add(WatchRequest&& request, RpcReply&& reply, Instant now);
+  bool empty() const { return due_.empty() && waiting_.empty(); }
+  // Looks at what was applied since the last time. `watched`: the machine keeps a history, and will
+  // for long enough; else nobody is answered. `frame` is what answers are made from.
+  void Serve(const store::KvMachine& machine, bool watched, const RpcResponse& frame, Instant now);
+  void Refuse(const RpcResponse& answer);        // everybody
+  Instant NextEnd() const { return next_end_; }  // when somebody has waited enough
+
+ private:
+  struct Poll {
+    WatchRequest request;
+    RpcReply reply;
+    Instant end;
+    bool concerned = false;
+  };
+  bool FindConcerned(const store::KvMachine& machine);
+  void MakeDue(Instant now);
+  void GiveUpOnHistory(const RpcResponse& frame, Instant now);
+  // False: there is nothing to say yet, and the request goes on from here.
+  static bool Answer(const store::KvMachine& machine, const RpcResponse& frame, Instant now,
+                     Poll& poll);
+
+  std::vector<Poll> due_;      // to be looked after, as soon as there is a history
+  std::vector<Poll> waiting_;  // know everything up to `seen_`
+  std::uint64_t seen_ = 0;     // version
+  Instant next_end_ = kNever;
+};
+
+}  // namespace decree::node

@@ -1,0 +1,50 @@
+// Clients that watch, each through the door of some node, as over HTTP. They read quickly or
+// slowly, go away, or lose their node, and come back to another one with the cursor they had.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/routing/key_watch.h"
+#include "tests/sim/checkers/watch_judge.h"
+#include "tests/sim/env/cluster.h"
+
+namespace decree::sim {
+
+class Watchers {
+ public:
+  Watchers(Cluster& cluster, std::size_t count, std::uint64_t seed);
+
+  void Start();
+  // When nothing is written any more and all is mended: everybody is told everything.
+  void Finish();
+  std::uint64_t judged() const { return judge_.judged(); }
+
+ private:
+  struct Watcher {
+    WatchJudge::Reader reader;
+    std::optional<WallMs> cursor;
+    std::optional<KeyWatch> watch;  // while it is connected
+    MachineId door = 0;
+    std::shared_ptr<Life> life;  // of its node
+    std::uint64_t turn = 0;      // counts connections: late answers to others are none
+  };
+
+  void Later(Nanos longest, Task task);
+  void Connect(Watcher& watcher);
+  void Leave(Watcher& watcher);
+  void Ask(Watcher& watcher);
+  void OnAnswer(Watcher& watcher, ShardId shard, OperationResult result);
+  void Read(Watcher& watcher);
+
+  Cluster& cluster_;
+  World& world_;
+  Random random_;
+  WatchJudge judge_;
+  bool finishing_ = false;
+  std::vector<std::unique_ptr<Watcher>> watchers_;
+};
+
+}  // namespace decree::sim
