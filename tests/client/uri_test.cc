@@ -22,6 +22,13 @@ TEST(ClientUriTest, FillsInThePortAndTheTimeout) {
   EXPECT_EQ(options->timeout, kDefaultTimeout);
 }
 
+TEST(ClientUriTest, AcceptsTrailingSeparatorsAndUnescapedFileNames) {
+  const auto options = ParseClientUri("decree://a_b:080,é,?tls-ca=x&tls-ca=/c++ {1}#?%26&");
+  ASSERT_TRUE(options) << options.error().ToString();
+  EXPECT_EQ(options->endpoints, (std::vector<std::string>{"a_b:080", "é:4740"}));
+  EXPECT_EQ(options->tls_ca, "/c++ {1}#?&");
+}
+
 TEST(ClientUriTest, RefusesWhatItDoesNotUnderstandAndNamesIt) {
   const std::pair<const char*, const char*> cases[] = {
       {"http://a:1", "http://a:1"},

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "kv/base/url.h"
+
 namespace decree::net {
 namespace {
 
@@ -9,17 +11,17 @@ TEST(PercentDecodeTest, EveryByteCanBeWritten) {
   for (int byte = 0; byte < 256; ++byte) {
     char text[4];
     std::snprintf(text, sizeof text, "%%%02X", byte);
-    EXPECT_EQ(PercentDecode(text), std::string(1, static_cast<char>(byte)));
+    EXPECT_EQ(url::PercentDecode(text), std::string(1, static_cast<char>(byte)));
   }
-  EXPECT_EQ(PercentDecode("a%2Fb%00c"), std::string("a/b\0c", 5));
-  EXPECT_EQ(PercentDecode("%c3%A9"), "\xc3\xa9");
+  EXPECT_EQ(url::PercentDecode("a%2Fb%00c"), std::string("a/b\0c", 5));
+  EXPECT_EQ(url::PercentDecode("%c3%A9"), "\xc3\xa9");
 }
 
-TEST(PercentDecodeTest, APlusInAPathIsNoSpace) { EXPECT_EQ(PercentDecode("a+b"), "a+b"); }
+TEST(PercentDecodeTest, APlusInAPathIsNoSpace) { EXPECT_EQ(url::PercentDecode("a+b"), "a+b"); }
 
 TEST(PercentDecodeTest, RefusesWhatIsNoEscape) {
   for (const char* text : {"%", "%4", "a%", "%zz", "%4g", "%%41", "%u0041", "% 41"}) {
-    EXPECT_EQ(PercentDecode(text), std::nullopt) << text;
+    EXPECT_EQ(url::PercentDecode(text), std::nullopt) << text;
   }
 }
 
@@ -35,6 +37,14 @@ TEST(TargetTest, SplitsPathAndQuery) {
 TEST(TargetTest, APlusInTheQueryIsASpace) {
   const auto target = ParseTarget("/v1/kv?prefix=a+b%2Bc");
   EXPECT_EQ(target->query.at(0).second, "a b+c");
+}
+
+TEST(TargetTest, AcceptsBytesThatRfc3986Forbids) {
+  const auto target = ParseTarget("/v1/kv/{u}|é?prefix={u}[0]&&%74imeout=1s&x#y");
+  ASSERT_TRUE(target);
+  EXPECT_EQ(target->query.at(0).second, "{u}[0]");
+  EXPECT_EQ(WithoutParameter(*target, "timeout"), "/v1/kv/{u}|é?prefix={u}[0]&x");
+  EXPECT_EQ(*ParseKey("{u}|é"), "{u}|é");
 }
 
 TEST(TargetTest, TakesTheAbsoluteForm) {

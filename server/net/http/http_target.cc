@@ -6,19 +6,13 @@
 #include <limits>
 
 #include "decree/types.h"
+#include "kv/base/url.h"
 
 namespace decree::net {
 namespace {
 
 constexpr std::uint64_t kNoSuchVersion = std::numeric_limits<std::uint64_t>::max();
 constexpr double kMaxDurationMs = 10.0 * 366 * 24 * 3600 * 1000;
-
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 std::optional<std::uint64_t> ParseNumber(std::string_view digits) {
   std::uint64_t number = 0;
@@ -34,13 +28,6 @@ std::string_view Trimmed(std::string_view text) {
   while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
   while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
   return text;
-}
-
-// The next "name=value" of a query, which is taken off its front.
-std::string_view TakePair(std::string_view& query) {
-  const std::string_view pair = query.substr(0, query.find('&'));
-  query.remove_prefix(std::min(query.size(), pair.size() + 1));
-  return pair;
 }
 
 bool IsQuoted(std::string_view tag) {
@@ -68,51 +55,13 @@ Result<Condition> ParseIfMatch(std::string_view value) {
 
 }  // namespace
 
-std::optional<std::string> PercentDecode(std::string_view text) {
-  std::string bytes;
-  bytes.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      bytes.push_back(text[i]);
-      continue;
-    }
-    if (text.size() - i < 3) return std::nullopt;
-    const int high = HexDigit(text[i + 1]);
-    const int low = HexDigit(text[i + 2]);
-    if (high < 0 || low < 0) return std::nullopt;
-    bytes.push_back(static_cast<char>(high * 16 + low));
-    i += 2;
-  }
-  return bytes;
-}
-
-namespace {
-
-// As forms and the libraries of most languages write it: a plus is a space there.
-std::optional<std::string> DecodeQuery(std::string_view text) {
-  std::string spaced(text);
-  std::replace(spaced.begin(), spaced.end(), '+', ' ');
-  return PercentDecode(spaced);
-}
-
-}  // namespace
-
 Result<Target> ParseTarget(std::string_view text) {
-  if (text.starts_with("http://") || text.starts_with("https://")) {
-    const std::size_t path = text.find('/', text.find("//") + 2);
-    text = path == std::string_view::npos ? "/" : text.substr(path);
-  }
-  text = text.substr(0, text.find('#'));
-  const std::size_t mark = text.find('?');
-  Target target{text.substr(0, mark), {}, {}};
-  if (mark != std::string_view::npos) target.raw_query = text.substr(mark + 1);
-  std::string_view rest = target.raw_query;
-  while (!rest.empty()) {
-    const std::string_view pair = TakePair(rest);
-    if (pair.empty()) continue;
-    const std::size_t equals = pair.find('=');
-    auto name = DecodeQuery(pair.substr(0, equals));
-    auto value = DecodeQuery(equals == std::string_view::npos ? "" : pair.substr(equals + 1));
+  const url::Parts parts = url::SplitRequestTarget(text);
+  Target target{parts.path, {}, parts.query};
+  for (const url::Parameter& parameter : url::SplitQuery(parts.query)) {
+    if (parameter.text.empty()) continue;
+    auto name = url::FormDecode(parameter.name);
+    auto value = url::FormDecode(parameter.value);
     if (!name || !value) {
       return Error(Errc::kInvalidArgument, "the query has a % without two hexadecimal digits");
     }
@@ -128,11 +77,9 @@ Result<Target> ParseTarget(std::string_view text) {
 std::string WithoutParameter(const Target& target, std::string_view name) {
   std::string text(target.path);
   char separator = '?';
-  std::string_view rest = target.raw_query;
-  while (!rest.empty()) {
-    const std::string_view pair = TakePair(rest);
-    if (pair.empty() || DecodeQuery(pair.substr(0, pair.find('='))) == name) continue;
-    text.append(1, separator).append(pair);
+  for (const url::Parameter& parameter : url::SplitQuery(target.raw_query)) {
+    if (parameter.text.empty() || url::FormDecode(parameter.name) == name) continue;
+    text.append(1, separator).append(parameter.text);
     separator = '&';
   }
   return text;
@@ -159,7 +106,7 @@ Result<std::string> ParseKey(std::string_view encoded) {
   if (encoded.find('/') != std::string_view::npos) {
     return Error(Errc::kInvalidArgument, "a key is one path segment: write / as %2F");
   }
-  auto key = PercentDecode(encoded);
+  auto key = url::PercentDecode(encoded);
   if (!key) {
     return Error(Errc::kInvalidArgument, "the key has a % without two hexadecimal digits");
   }

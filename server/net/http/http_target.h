@@ -14,10 +14,6 @@
 
 namespace decree::net {
 
-// Exactly the bytes: %XX is a byte, everything else stands for itself ('+' is no space). Nullopt: a
-// '%' without two hexadecimal digits.
-std::optional<std::string> PercentDecode(std::string_view text);
-
 struct Target {
   std::string_view path;                                   // still encoded
   std::vector<std::pair<std::string, std::string>> query;  // decoded, in order; '+' is a space

@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "kv/base/url.h"
+
 namespace decree::node {
 namespace {
 
@@ -27,7 +29,8 @@ std::optional<std::uint64_t> ParseNumber(std::string_view digits) {
 Result<AdminTarget> ParseAdminTarget(std::string_view target) {
   const Error unknown(Errc::kNotFound, "no such resource");
   if (!target.starts_with(kPrefix)) return unknown;
-  auto [path, query] = SplitAt(target.substr(kPrefix.size()), '?');
+  const url::Parts parts = url::SplitPathAndQuery(target);
+  const std::string_view path = parts.path.substr(kPrefix.size());
   AdminTarget parsed;
   const auto [collection, item] = SplitAt(path, '/');
   const auto [name, action] = SplitAt(item, ':');
@@ -36,12 +39,11 @@ Result<AdminTarget> ParseAdminTarget(std::string_view target) {
   parsed.collection = collection;
   parsed.item = name;
   parsed.action = action;
-  while (!query.empty()) {
-    const auto [pair, rest] = SplitAt(query, '&');
-    const auto [key, value] = SplitAt(pair, '=');
-    if (key.empty()) return Error(Errc::kInvalidArgument, "a query has the form key=value");
-    parsed.query[std::string(key)] = value;
-    query = rest;
+  for (const url::Parameter& parameter : url::SplitQuery(parts.query)) {
+    if (parameter.name.empty()) {
+      return Error(Errc::kInvalidArgument, "a query parameter has no name; expected name=value");
+    }
+    parsed.query[std::string(parameter.name)] = parameter.value;
   }
   return parsed;
 }

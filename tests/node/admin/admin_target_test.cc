@@ -15,6 +15,14 @@ TEST(AdminTargetTest, CollectionItemActionAndQuery) {
   EXPECT_EQ(target->query.at("limit"), "7");
 }
 
+TEST(AdminTargetTest, NothingIsDecodedAndTheLastValueWins) {
+  const auto target = ParseAdminTarget("/v1/admin/tokens/{a}%41?x=1&x=%+#&");
+  ASSERT_TRUE(target);
+  EXPECT_EQ(target->item, "{a}%41");
+  EXPECT_EQ(target->query.at("x"), "%+#");
+  EXPECT_EQ(ParseAdminTarget("/v1/admin/nodes?a&&b").error(), Errc::kInvalidArgument);
+}
+
 TEST(AdminTargetTest, ACollectionAlone) {
   const auto target = ParseAdminTarget("/v1/admin/moves");
   ASSERT_TRUE(target);
