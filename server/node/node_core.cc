@@ -5,54 +5,63 @@
 
 #include "kv/base/check.h"
 #include "server/node/control/control.h"
-#include "server/node/node_shared.h"
+#include "server/node/control/control_context.h"
+#include "server/node/control/control_dispatcher.h"
 
 namespace decree::node {
 
-struct NodeCore::Impl : NodeShared {};
+struct NodeCore::Impl : ControlContext {
+  using ControlContext::ControlContext;
+
+  ControlDispatcher dispatcher{*this};
+  std::unique_ptr<Control> owned_control;
+};
 
 NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport& transport,
-                   std::vector<store::Disk*> disks)
-    : impl_(std::make_shared<Impl>()) {
+                   std::vector<store::Disk*> disks) {
   DECREE_CHECK(!workers.empty() && !disks.empty());
+  impl_ = std::make_shared<Impl>(*workers[kControlWorker]);
   impl_->config = std::move(config);
   impl_->transport = &transport;
   for (const store::Disk* disk : disks) impl_->move_gates[disk];
   impl_->space_ledgers = MakeLedgers(disks);
   impl_->disks = std::move(disks);
   for (std::size_t i = 0; i < workers.size(); ++i) {
-    impl_->workers.push_back(std::make_unique<Worker>(*impl_, *workers[i]));
+    impl_->workers.push_back(std::make_unique<Worker>(*impl_, *workers[i], impl_->dispatcher));
   }
-  impl_->control = std::make_unique<Control>(*impl_);
+  DECREE_CHECK(&impl_->control_worker().executor() == &impl_->control_executor());
+  impl_->owned_control = std::make_unique<Control>(*impl_);
+  impl_->control = impl_->owned_control.get();
 }
 
+// Workers first: closing a replica answers pending requests, some of them the control plane's.
 NodeCore::~NodeCore() {
   impl_->workers.clear();
-  impl_->control.reset();
+  impl_->control = nullptr;
+  impl_->owned_control.reset();
 }
 
 void NodeCore::Start(std::function<void(Status)> ready) {
-  impl_->workers[0]->executor().Post(
+  impl_->control_executor().Post(
       [impl = impl_.get(), ready = std::move(ready)] { impl->control->Start(ready); });
 }
 
 void NodeCore::HandOver(Duration grace, std::function<void()> done) {
-  impl_->workers[0]->executor().Post([impl = impl_.get(), grace, done = std::move(done)] {
+  impl_->control_executor().Post([impl = impl_.get(), grace, done = std::move(done)] {
     impl->control->HandOver(grace, done);
   });
 }
 
 void NodeCore::Stop(Duration grace, std::function<void()> done) {
-  impl_->workers[0]->executor().Post(
+  impl_->control_executor().Post(
       [impl = impl_.get(), grace, done = std::move(done)] { impl->control->Stop(grace, done); });
 }
 
 void NodeCore::OnEnvelopes(std::vector<consensus::Envelope> envelopes) {
-  if (impl_->workers.size() == 1) return impl_->workers[0]->Deliver(std::move(envelopes));
+  if (impl_->workers.size() == 1) return impl_->workers.front()->Deliver(std::move(envelopes));
   std::vector<std::vector<consensus::Envelope>> by_worker(impl_->workers.size());
   for (consensus::Envelope& envelope : envelopes) {
-    const std::size_t worker =
-        envelope.shard == kPlacementShard ? 0 : envelope.shard.value % impl_->workers.size();
+    const std::size_t worker = WorkerIndexOf(envelope.shard, impl_->workers.size());
     by_worker[worker].push_back(std::move(envelope));
   }
   for (std::size_t i = 0; i < by_worker.size(); ++i) {
@@ -65,7 +74,7 @@ void NodeCore::OnRequest(NodeId from, RpcRequest request, RpcReply reply) {
 }
 
 void NodeCore::Figures(std::function<void(const NodeFigures&)> done) {
-  impl_->workers[0]->executor().Post(
+  impl_->control_executor().Post(
       [impl = impl_.get(), done = std::move(done)] { done(impl->control->Figures()); });
 }
 
@@ -76,7 +85,7 @@ Caller& NodeCore::caller(std::size_t worker) { return impl_->workers[worker]->ca
 std::optional<Result<ReadResult>> NodeCore::ReadHere(std::string_view key) const {
   const ReadDoor* door = impl_->read_doors.Find(key);
   if (door == nullptr) return std::nullopt;
-  return door->Read(key, impl_->workers[0]->executor());
+  return door->Read(key, impl_->control_executor());
 }
 
 void NodeCore::Admin(AdminRequest request, Duration timeout,
@@ -98,7 +107,7 @@ void NodeCore::Admin(AdminRequest request, Duration timeout,
                       ? std::move(*answer)
                       : AdminProblem(response.code == Errc::kOk ? Errc::kCorruption : response.code,
                                      response.detail);
-              impl->workers[0]->executor().Post([done, final = std::move(final)] { done(final); });
+              impl->control_executor().Post([done, final = std::move(final)] { done(final); });
             });
 }
 

@@ -2,8 +2,8 @@
 // surroundings come in through four seams: executors (time, order, chance), transport, disks, and
 // the log callback.
 //
-// Worker 0 also runs the control part (identity, shard map, reports, placement). A shard lives on
-// worker shard % workers. All waiting happens in callbacks.
+// One worker also runs the control plane (identity, shard map, reports, placement), and each shard
+// lives on one worker: see worker_assignment.h. All waiting happens in callbacks.
 #pragma once
 
 #include <atomic>
@@ -27,6 +27,7 @@
 #include "server/node/node_figures.h"
 #include "server/node/replica/host_watch.h"
 #include "server/node/transport.h"
+#include "server/node/worker_assignment.h"
 
 namespace decree::node {
 

@@ -11,22 +11,19 @@
 #include <vector>
 
 #include "kv/api/shard_map.h"
-#include "server/node/control/catalog.h"
 #include "server/node/node_core.h"
 #include "server/node/worker.h"
+#include "server/node/worker_assignment.h"
 
 namespace decree::node {
-
-class Control;
 
 struct NodeShared {
   NodeConfig config;
   Transport* transport = nullptr;
   std::vector<store::Disk*> disks;
   std::vector<std::unique_ptr<Worker>> workers;
-  std::unique_ptr<Control> control;  // worker 0
 
-  // Written by worker 0, read by all.
+  // Written by the control plane, read by all.
   std::atomic<std::uint32_t> node_id{0};
   std::atomic<std::uint64_t> cluster_id{0};
   std::atomic<std::uint64_t> map_version{0};
@@ -40,10 +37,7 @@ struct NodeShared {
 
   NodeId node() const { return NodeId{node_id.load(std::memory_order_acquire)}; }
   ClusterId cluster() const { return ClusterId{cluster_id.load(std::memory_order_acquire)}; }
-  Worker& WorkerOf(ShardId shard) {
-    // The placement group lives with the control part, which reads its state.
-    return shard == kPlacementShard ? *workers[0] : *workers[shard.value % workers.size()];
-  }
+  Worker& WorkerOf(ShardId shard) { return *workers[WorkerIndexOf(shard, workers.size())]; }
   // Any thread.
   void WakeSleepersOf(NodeId leader) const {
     for (const auto& worker : workers) {

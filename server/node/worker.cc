@@ -7,8 +7,8 @@
 
 #include "kv/api/limits.h"
 #include "kv/base/mark.h"
-#include "server/node/control/control.h"
 #include "server/node/node_shared.h"
+#include "server/node/placement/placement_machine.h"
 #include "server/node/timed_reply.h"
 
 namespace decree::node {
@@ -143,9 +143,10 @@ class Worker::NodeCourier : public Courier {
   Worker* worker_;
 };
 
-Worker::Worker(NodeShared& node, Executor& executor)
+Worker::Worker(NodeShared& node, Executor& executor, WorkerListener& listener)
     : node_(&node),
       executor_(&executor),
+      listener_(&listener),
       slow_log_(node.config.slow_request, node.config.log),
       gate_(node.config.consensus.election_min / 4),
       courier_(std::make_unique<NodeCourier>(*this)),
@@ -167,35 +168,35 @@ std::uint64_t Worker::map_version() const {
 
 // ---- replicas ----
 
-void Worker::OpenReplica(store::Disk& disk, const ReplicaShell& shell,
+void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
                          std::shared_ptr<SpacePromise> room,
                          std::shared_ptr<store::Staging> received,
                          std::function<void(Status)> done) {
-  if (hosts_.count(shell.key)) return done({});
-  disk.RunInBackground([this, life = std::weak_ptr(life_), executor = executor_, disk = &disk,
-                        shell, room = std::move(room), received = std::move(received),
+  if (hosts_.count(key)) return done({});
+  disk.RunInBackground([this, life = std::weak_ptr(life_), executor = executor_, disk = &disk, key,
+                        genesis, room = std::move(room), received = std::move(received),
                         done = std::move(done)]() mutable {
     if (life.expired()) return;  // the node is gone, and only its disks still end
     auto rows = std::make_shared<ShardHost::Rows>(
-        received ? ShardHost::Install(*disk, shell.key, *received) : disk->OpenRows(shell.key));
+        received ? ShardHost::Install(*disk, key, *received) : disk->OpenRows(key));
     received.reset();
-    executor->Post([this, life, disk, shell, room, done, rows] {
-      if (!life.expired()) done(OnRowsOpened(*disk, shell, room, std::move(*rows)));
+    executor->Post([this, life, disk, key, genesis, room, done, rows] {
+      if (!life.expired()) done(OnRowsOpened(*disk, key, genesis, room, std::move(*rows)));
     });
   });
 }
 
-Status Worker::OnRowsOpened(store::Disk& disk, const ReplicaShell& shell,
+Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
                             const std::shared_ptr<SpacePromise>& room, ShardHost::Rows rows) {
   if (closed_) return Error(Errc::kShuttingDown, "this node is stopping");
   if (closed_disks_.contains(&disk)) return Error(Errc::kUnavailable, "its disk was taken out");
-  if (hosts_.count(shell.key)) return {};
+  if (hosts_.count(key)) return {};
   const MachineFactory factory =
-      shell.key.shard == kPlacementShard ? Control::PlacementFactory() : KvFactory(config());
-  auto host = ShardHost::Open(*this, disk, shell.key, shell.genesis, factory, std::move(rows));
+      key.shard == kPlacementShard ? MachineFactory(PlacementMachine::Open) : KvFactory(config());
+  auto host = ShardHost::Open(*this, disk, key, genesis, factory, std::move(rows));
   if (!host) return host.error();
   if (room) (*host)->TakeRoom(room);
-  hosts_[shell.key] = *host;
+  hosts_[key] = *host;
   (*host)->Start();
   return {};
 }
@@ -384,11 +385,8 @@ void Worker::CallHere(RpcRequest request, RpcReply reply) {
 }
 
 void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
-  if (Control::Owns(request.method)) {
-    return node_->workers[0]->executor_->Post(
-        [node = node_, from, request = std::move(request), reply = std::move(reply)]() mutable {
-          node->control->Handle(from, std::move(request), std::move(reply));
-        });
+  if (listener_->Handles(request.method)) {
+    return listener_->OnRequest(from, std::move(request), std::move(reply));
   }
   executor_->Post([this, arrived = executor_->Now(), request = std::move(request),
                    reply = std::move(reply)]() mutable {
@@ -534,43 +532,21 @@ void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {
   if (host && status->key.replica) host->WakeUp();
   if (host && status->pace) host->SetFetchPace(*status->pace);
   if (host) answer = host->Describe();
-  // Tombstones are read on worker 0, which owns the catalogs.
-  node_->workers[0]->executor_->Post([node = node_, key = status->key, answer, reply]() mutable {
-    if (!answer.exists && node->control->Opening(key)) {
-      return reply(Refuse(Errc::kBusy, "the replica is being opened"));
-    }
-    if (const Error* why = node->control->Resting(key); why && !answer.exists) {
-      answer.exists = true;
-      answer.problem = why->ToString();
-    }
-    answer.tombstone = node->control->Tombstone(key.shard);
-    RpcResponse response;
-    response.served_by = node->node();
-    response.body = Encode(answer);
-    reply(std::move(response));
-  });
+  listener_->OnStatusRequest(status->key, std::move(answer), reply);
 }
 
 // ---- what hosts tell ----
 
 void Worker::HostChanged(ShardHost& host) {
-  if (host.key().shard == kPlacementShard) node_->control->OnPlacementHost();
+  if (host.key().shard == kPlacementShard) listener_->OnPlacementChanged();
 }
 
 void Worker::ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) {
-  node_->workers[0]->executor_->Post(
-      [node = node_, disk = &host.disk(), key = host.key(),
-       received = std::shared_ptr<store::Staging>(std::move(rows))]() mutable {
-        node->control->ReplaceRows(*disk, key, std::move(received));
-      });
+  listener_->OnSnapshotReceived(host.disk(), host.key(), std::move(rows));
 }
 
 void Worker::HostFailed(ShardHost& host, const Error& error) {
-  node_->workers[0]->executor_->Post([node = node_, disk = &host.disk(), key = host.key(), error] {
-    if (error == Errc::kBusy) return node->control->OnReplicaBusy(*disk, key, error);
-    SOMETIMES(replica_failed_with_its_disk);
-    node->control->OnDiskFailed(*disk, error);
-  });
+  listener_->OnReplicaFailed(host.disk(), host.key(), error);
 }
 
 }  // namespace decree::node

@@ -12,10 +12,10 @@
 
 #include "kv/base/flat_map.h"
 #include "kv/routing/caller.h"
-#include "server/node/control/catalog.h"
 #include "server/node/replica/host_env.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/snapshot/snapshot_server.h"
+#include "server/node/worker_listener.h"
 #include "server/node/write_gate.h"
 
 namespace decree::node {
@@ -24,7 +24,8 @@ struct NodeShared;
 
 class Worker : public HostEnv {
  public:
-  Worker(NodeShared& node, Executor& executor);
+  // All three outlive the worker.
+  Worker(NodeShared& node, Executor& executor, WorkerListener& listener);
   ~Worker() override;
 
   // ---- any thread ----
@@ -36,8 +37,9 @@ class Worker : public HostEnv {
   // Opening rows waits for the disk, and is done on one of its threads. A host that is open stays
   // as it is. `room` may be null, and so may `received`: rows to take the place of those on the
   // disk.
-  void OpenReplica(store::Disk& disk, const ReplicaShell& shell, std::shared_ptr<SpacePromise> room,
-                   std::shared_ptr<store::Staging> received, std::function<void(Status)> done);
+  void OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
+                   std::shared_ptr<SpacePromise> room, std::shared_ptr<store::Staging> received,
+                   std::function<void(Status)> done);
   void CloseReplica(ReplicaKey key);
   void CloseAll();  // for good: nothing is opened or sent any more
   void CloseDisk(const store::Disk& disk);
@@ -71,7 +73,7 @@ class Worker : public HostEnv {
  private:
   class NodeCourier;
 
-  Status OnRowsOpened(store::Disk& disk, const ReplicaShell& shell,
+  Status OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
                       const std::shared_ptr<SpacePromise>& room, ShardHost::Rows rows);
   void CallHere(RpcRequest request, RpcReply reply);
   void Receive(std::vector<consensus::Envelope>&& envelopes);
@@ -87,6 +89,7 @@ class Worker : public HostEnv {
 
   NodeShared* node_;
   Executor* executor_;
+  WorkerListener* listener_;
   boost::container::flat_map<ReplicaKey, std::shared_ptr<ShardHost>> hosts_;
   std::set<std::pair<Instant, ReplicaKey>> wakes_;
   FlatMap<ReplicaKey, Instant> wake_of_;

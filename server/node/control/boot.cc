@@ -37,7 +37,7 @@ Status Clear(Catalog& catalog) {
 
 }  // namespace
 
-rebalance::NodeRecord DescribeNode(const NodeShared& node, NodeId id) {
+rebalance::NodeRecord DescribeNode(const ControlContext& node, NodeId id) {
   rebalance::NodeRecord record;
   record.id = id;
   record.name = node.config.name;
@@ -52,7 +52,7 @@ rebalance::NodeRecord DescribeNode(const NodeShared& node, NodeId id) {
   return record;
 }
 
-Boot::Boot(NodeShared& node, Catalogs& catalogs, Done done)
+Boot::Boot(ControlContext& node, Catalogs& catalogs, Done done)
     : node_(&node),
       catalogs_(&catalogs),
       done_(std::move(done)),
@@ -144,7 +144,7 @@ void Boot::Begin() {
   }
   if (node_->config.join.empty()) return Found();
   if (node_->config.join_timeout > Duration{0}) {
-    join_by_ = node_->workers[0]->executor().Now() + node_->config.join_timeout;
+    join_by_ = node_->control_executor().Now() + node_->config.join_timeout;
   }
   if (node_->config.bootstrap_expect > 0) return Gather();
   Join(0);
@@ -160,7 +160,7 @@ Status Boot::SaveIdentity(const Identity& identity) {
 
 // Shells first, identity last: a crash in between leaves a directory without identity.
 void Boot::Found() {
-  Executor& executor = node_->workers[0]->executor();
+  Executor& executor = node_->control_executor();
   const NodeId node{1};
   const Status written = WriteFoundersShells(node);
   if (!written) return Finish(written.error());
@@ -196,7 +196,7 @@ void Boot::Join(std::size_t next) {
   const auto& join = node_->config.join;
   JoinRequest body{DescribeNode(*node_, NodeId{}), ClusterId{}};
   RpcRequest request{Method::kJoin, kPlacementShard, 2000, Encode(body)};
-  node_->transport->CallAddress(node_->workers[0]->executor(), join[next % join.size()],
+  node_->transport->CallAddress(node_->control_executor(), join[next % join.size()],
                                 std::move(request),
                                 [self = shared_from_this(), next](RpcResponse response) {
                                   self->OnJoinAnswer(next, response);
@@ -223,7 +223,7 @@ void Boot::OnRefusal(std::size_t asked, const RpcResponse& response) {
   if (refusals_.insert(refusal).second) {
     node_->Log(LogLevel::kInfo, "waiting to join: " + refusal);
   }
-  Executor& executor = node_->workers[0]->executor();
+  Executor& executor = node_->control_executor();
   if (join_by_ && executor.Now() >= *join_by_) {
     return Finish(Error(Errc::kUnavailable, "nobody has taken this node in; " + refusal));
   }

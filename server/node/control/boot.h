@@ -10,9 +10,9 @@
 #include <string>
 
 #include "server/node/control/catalogs.h"
+#include "server/node/control/control_context.h"
 #include "server/node/control/gathering.h"
 #include "server/node/node_rpc.h"
-#include "server/node/node_shared.h"
 
 namespace decree::node {
 
@@ -25,7 +25,7 @@ struct BootResult {
 class Boot : public std::enable_shared_from_this<Boot> {
  public:
   using Done = std::function<void(Result<BootResult>)>;
-  Boot(NodeShared& node, Catalogs& catalogs, Done done);
+  Boot(ControlContext& node, Catalogs& catalogs, Done done);
   void Run();
 
  private:
@@ -43,7 +43,7 @@ class Boot : public std::enable_shared_from_this<Boot> {
   void OnRefusal(std::size_t asked, const RpcResponse& response);
   void Finish(Result<BootResult> result);
 
-  NodeShared* node_;
+  ControlContext* node_;
   Catalogs* catalogs_;
   Done done_;
   std::optional<Error> lost_disk_;  // not all disks work
@@ -52,6 +52,6 @@ class Boot : public std::enable_shared_from_this<Boot> {
 };
 
 // The record this node registers under; `id` 0 before it has one.
-rebalance::NodeRecord DescribeNode(const NodeShared& node, NodeId id);
+rebalance::NodeRecord DescribeNode(const ControlContext& node, NodeId id);
 
 }  // namespace decree::node

@@ -16,7 +16,7 @@ constexpr std::uint64_t kAnswerMs = 1000;
 }  // namespace
 
 void ClusterSearch::Start() {
-  started_ = node_->workers[0]->executor().Now();
+  started_ = node_->control_executor().Now();
   ++generation_;
   for (const std::string& address : node_->config.join) Ask(address);  // a stranger is logged
   const auto map = node_->control->map();
@@ -27,7 +27,7 @@ void ClusterSearch::Start() {
 bool ClusterSearch::Lost() const {
   if (!node_->control->map()) return true;
   const Instant heard = std::max(started_, node_->control->link().answered_at());
-  return node_->workers[0]->executor().Now() - heard > kPatience;
+  return node_->control_executor().Now() - heard > kPatience;
 }
 
 void ClusterSearch::Tick(std::uint64_t generation) {
@@ -42,7 +42,7 @@ void ClusterSearch::Tick(std::uint64_t generation) {
   lost_ = lost;
   for (std::size_t i = 0; lost && i < node_->config.join.size(); ++i) Ask(node_->config.join[i]);
   if (lost) AskNextNode();
-  Executor& executor = node_->workers[0]->executor();
+  Executor& executor = node_->control_executor();
   executor.RunAt(executor.Now() + kEvery, [this, generation] { Tick(generation); });
 }
 
@@ -53,7 +53,7 @@ RpcRequest ClusterSearch::Call() const {
 }
 
 void ClusterSearch::Ask(const std::string& address) {
-  node_->transport->CallAddress(node_->workers[0]->executor(), address, Call(),
+  node_->transport->CallAddress(node_->control_executor(), address, Call(),
                                 [this, address, generation = generation_](RpcResponse response) {
                                   if (generation == generation_) OnAnswer(address, response);
                                 });
@@ -67,7 +67,7 @@ void ClusterSearch::AskNextNode() {
 
 void ClusterSearch::AskNode(NodeId node) {
   if (node == node_->node()) return;
-  node_->transport->Call(node_->workers[0]->executor(), node, Channel::kControl, Call(),
+  node_->transport->Call(node_->control_executor(), node, Channel::kControl, Call(),
                          [this, generation = generation_](const RpcResponse& response) {
                            if (generation == generation_) OnAnswer({}, response);
                          });
@@ -100,14 +100,14 @@ bool ClusterSearch::Reaches(NodeId node) const {
   const auto round = kEvery * static_cast<std::int64_t>(map ? map->nodes.size() : 0);
   const auto last = answered_.find(node);
   return last != answered_.end() &&
-         node_->workers[0]->executor().Now() - last->second <= kPatience + round;
+         node_->control_executor().Now() - last->second <= kPatience + round;
 }
 
 void ClusterSearch::OnAnswerFrom(NodeId node, const std::string& address) {
   const std::string said = PlaceOf(node);
   const bool where_we_look = address.empty() || address == WhereWeLook(node);
   if (!where_we_look && address != said && Reaches(node)) return;
-  answered_[node] = node_->workers[0]->executor().Now();
+  answered_[node] = node_->control_executor().Now();
   if (where_we_look) return;
   if (address == said) {
     found_.erase(node);

@@ -12,13 +12,13 @@
 #include <string>
 
 #include "kv/api/shard_map.h"
-#include "server/node/node_shared.h"
+#include "server/node/control/control_context.h"
 
 namespace decree::node {
 
 class ClusterSearch {
  public:
-  explicit ClusterSearch(NodeShared& node) : node_(&node) {}
+  explicit ClusterSearch(ControlContext& node) : node_(&node) {}
 
   void Start();
   void Stop() { ++generation_; }
@@ -45,7 +45,7 @@ class ClusterSearch {
   void OnAnswerFrom(NodeId node, const std::string& address);
   void OnAnswer(const std::string& address, const RpcResponse& response);
 
-  NodeShared* node_;
+  ControlContext* node_;
   std::uint64_t generation_ = 0;
   Instant started_;
   bool lost_ = false;

@@ -7,7 +7,6 @@
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "server/node/admin/admin_json.h"
-#include "server/node/placement/placement_machine.h"
 
 namespace decree::node {
 namespace {
@@ -33,7 +32,7 @@ AdminResponse OnlyGet() {
 
 }  // namespace
 
-Control::Control(NodeShared& node)
+Control::Control(ControlContext& node)
     : node_(&node),
       catalogs_(node.disks),
       tokens_(node, catalogs_),
@@ -61,8 +60,6 @@ bool Control::Owns(Method method) {
       return false;
   }
 }
-
-MachineFactory Control::PlacementFactory() { return PlacementMachine::Open; }
 
 // ---- start ----
 
@@ -141,8 +138,7 @@ void Control::OnReplicasOpened() {
   opened_ = true;
   if (node_->stopping) return;
   // A founder has a map once its first decree is chosen, a node without one may find it (--join).
-  const bool may_come =
-      node_->workers[0]->FindShard(kPlacementShard) || !node_->config.join.empty();
+  const bool may_come = node_->FindPlacementHost() || !node_->config.join.empty();
   if (map_ || may_come) return ServeIfReady();
   FinishStart(Error(Errc::kUnavailable,
                     "no disk of this node remembers where the cluster is: give the addresses of "
@@ -156,14 +152,15 @@ void Control::OpenReplica(const Resident& resident, std::shared_ptr<SpacePromise
   store::Disk* disk = &resident.catalog->disk();
   opening_.insert(resident.shell.key);
   auto opened = [this, key = resident.shell.key, done = std::move(done)](const Status& status) {
-    node_->workers[0]->executor().Post([this, key, done, status] {
+    node_->control_executor().Post([this, key, done, status] {
       opening_.erase(opening_.find(key));
       done(status);
     });
   };
   worker.executor().Post([&worker, disk, shell = resident.shell, room = std::move(room),
                           received = std::move(received), opened = std::move(opened)]() mutable {
-    worker.OpenReplica(*disk, shell, std::move(room), std::move(received), std::move(opened));
+    worker.OpenReplica(*disk, shell.key, shell.genesis, std::move(room), std::move(received),
+                       std::move(opened));
   });
 }
 
@@ -229,12 +226,12 @@ void Control::SetAddresses() { node_->transport->SetAddresses(search_.Addresses(
 
 std::shared_ptr<ShardHost> Control::PlacementLeaderHost() {
   if (node_->stopping) return nullptr;
-  auto host = node_->workers[0]->FindShard(kPlacementShard);
+  auto host = node_->FindPlacementHost();
   return host && host->leading() ? host : nullptr;
 }
 
 RpcResponse Control::PlacementRefusal() {
-  const auto host = node_->workers[0]->FindShard(kPlacementShard);
+  const auto host = node_->FindPlacementHost();
   if (host) return host->Refusal();
   RpcResponse response = Refuse(Errc::kNotLeader, "this node is not in the placement group");
   if (link_.leader() != node_->node()) response.leader = link_.leader();
@@ -325,10 +322,10 @@ void Control::HandleAdmin(NodeId from, RpcRequest&& request, RpcReply&& reply) {
   }
   if (!PlacementLeaderHost()) return PassAdminOn(from, std::move(request), std::move(reply), false);
   admin->timeout_ms = request.timeout_ms;
-  const Instant deadline = node_->workers[0]->executor().Now() + milliseconds(request.timeout_ms);
+  const Instant deadline = node_->control_executor().Now() + milliseconds(request.timeout_ms);
   const auto answered = [this, from, request = std::move(request), deadline,
                          reply = std::move(reply)](AdminResponse answer) mutable {
-    const Duration left = deadline - node_->workers[0]->executor().Now();
+    const Duration left = deadline - node_->control_executor().Now();
     if (answer.ask_next_leader && left > Duration{}) {
       request.timeout_ms =
           static_cast<std::uint64_t>(std::chrono::ceil<milliseconds>(left).count());

@@ -15,12 +15,12 @@
 #include "server/node/control/boot.h"
 #include "server/node/control/catalogs.h"
 #include "server/node/control/cluster_search.h"
+#include "server/node/control/control_context.h"
 #include "server/node/control/log_relief.h"
 #include "server/node/control/relay.h"
 #include "server/node/control/reporter.h"
 #include "server/node/control/token_keeper.h"
 #include "server/node/node_rpc.h"
-#include "server/node/node_shared.h"
 #include "server/node/placement/placement_desk.h"
 #include "server/node/placement/placement_link.h"
 
@@ -28,11 +28,10 @@ namespace decree::node {
 
 class Control {
  public:
-  explicit Control(NodeShared& node);
+  explicit Control(ControlContext& node);
   ~Control();
 
-  static bool Owns(Method method);           // any thread
-  static MachineFactory PlacementFactory();  // any thread
+  static bool Owns(Method method);  // any thread
 
   void Start(std::function<void(Status)> ready);
   void HandOver(Duration grace, std::function<void()> done);
@@ -45,28 +44,27 @@ class Control {
   PlacementLink& link() { return link_; }
   Relay& relay() { return relay_; }
   TokenKeeper& tokens() { return tokens_; }
-  ReplicaId Tombstone(ShardId shard) { return catalogs_.Tombstone(shard); }
   NodeFigures Figures();
   bool DiskFailed(const store::Disk& disk) const { return catalogs_.Failed(disk); }
 
-  // ---- from workers ----
+  // ---- from ControlDispatcher and the parts of the control plane ----
   void OnPlacementHost();  // a replica of the placement group on this node changed
   void OnDiskFailed(store::Disk& disk, const Error& error);
   // A replica met kBusy (store/disk.h) where it cannot go on: it starts again after a while.
   void OnReplicaBusy(store::Disk& disk, ReplicaKey key, const Error& error);
   // The rows of a replica that has closed are to give way to these, which came as a snapshot.
   void ReplaceRows(store::Disk& disk, ReplicaKey key, std::shared_ptr<store::Staging> received);
-  // It will be there in a moment, and is not gone meanwhile.
-  bool Opening(ReplicaKey key) const { return opening_.contains(key); }
-  // Why a replica that has met kBusy is not there; it will be tried again. Null: there is none
-  // such.
-  const Error* Resting(ReplicaKey key) const;
+  // Adds the shard's tombstone to a worker's view of a replica, and accounts for a replica that is
+  // closed only temporarily.
+  void AnswerStatus(ReplicaKey key, rebalance::ReplicaStatus status, const RpcReply& reply);
   // This node was taken out of its cluster, before it started or while it ran.
   void OnRemoved(bool before_start);
 
  private:
   using Opened = std::function<void(Status)>;
 
+  // It will be there in a moment, and is not gone meanwhile.
+  bool Opening(ReplicaKey key) const { return opening_.contains(key); }
   void OnBooted(Result<BootResult> boot);
   void NameMissingDisks() const;
   void OpenReplicas();
@@ -100,7 +98,7 @@ class Control {
   std::shared_ptr<ShardHost> PlacementLeaderHost();
   RpcResponse PlacementRefusal();
 
-  NodeShared* node_;
+  ControlContext* node_;
   Catalogs catalogs_;
   TokenKeeper tokens_;
   std::function<void(Status)> ready_;

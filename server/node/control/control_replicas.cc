@@ -77,7 +77,7 @@ void Control::RemoveReplica(Catalog& catalog, const DestroyReplica& destroy, Ope
 }
 
 void Control::EraseData(Catalog& catalog, const DestroyReplica& destroy, Opened done) {
-  Executor& control = node_->workers[0]->executor();
+  Executor& control = node_->control_executor();
   store::Disk& disk = catalog.disk();  // runs its jobs to the end, the node's parts are gone then
   disk.RunInBackground([this, &catalog, &disk, &control, destroy, done = std::move(done)] {
     const Status removed = Catalogs::RemoveData(disk, destroy.key, destroy.keep_rows);
@@ -94,11 +94,24 @@ void Control::EraseLater(Catalog& catalog, const DestroyReplica& destroy, const 
   const bool passing = why == Errc::kBusy || why == Errc::kConflict;
   if (!passing || node_->stopping) return;
   SOMETIMES(buried_rows_wait_to_be_removed);
-  Executor& control = node_->workers[0]->executor();
+  Executor& control = node_->control_executor();
   control.RunAt(control.Now() + kReopenPause, [this, &catalog, destroy] {
     const bool gone = node_->stopping || catalogs_.Failed(catalog.disk());
     if (!gone) EraseData(catalog, destroy, [](const Status&) {});
   });
+}
+
+void Control::AnswerStatus(ReplicaKey key, rebalance::ReplicaStatus status, const RpcReply& reply) {
+  if (!status.exists && Opening(key)) return Answer(reply, BeingOpened());
+  if (const auto why = resting_.find(key); why != resting_.end() && !status.exists) {
+    status.exists = true;
+    status.problem = why->second.ToString();
+  }
+  status.tombstone = catalogs_.Tombstone(key.shard);
+  RpcResponse response;
+  response.served_by = node_->node();
+  response.body = Encode(status);
+  reply(std::move(response));
 }
 
 // ---- failed disks ----
@@ -125,14 +138,9 @@ void Control::OnReplicaBusy(store::Disk& disk, ReplicaKey key, const Error& erro
   node_->Log(LogLevel::kWarn,
              "replica " + ToString(key) + " stops for a while: " + error.ToString());
   if (!resting_.insert_or_assign(key, error).second) return;  // it is tried again in any case
-  Executor& control = node_->workers[0]->executor();
+  Executor& control = node_->control_executor();
   control.RunAt(control.Now() + kReopenPause,
                 [this, &disk, key] { StartAgain(disk, key, nullptr); });
-}
-
-const Error* Control::Resting(ReplicaKey key) const {
-  const auto found = resting_.find(key);
-  return found == resting_.end() ? nullptr : &found->second;
 }
 
 // What consensus knows of itself comes from the log, as after a crash; so nothing but the rows has
@@ -147,7 +155,7 @@ void Control::ReplaceRows(store::Disk& disk, ReplicaKey key,
 void Control::StartAgain(store::Disk& disk, ReplicaKey key,
                          std::shared_ptr<store::Staging> received) {
   if (node_->stopping) return;
-  Executor& control = node_->workers[0]->executor();
+  Executor& control = node_->control_executor();
   disk.log().Append(key, {}, [this, &control, &disk, key, received](Status status) {
     control.Post([this, &disk, key, received, status] {
       resting_.erase(key);
@@ -197,11 +205,11 @@ void Control::HandOver(Duration grace, std::function<void()> done) {
   search_.Stop();
   desk_.Stop();
   FinishStart(Error(Errc::kShuttingDown, "stopped while starting"));
-  AwaitHandover(node_->workers[0]->executor().Now() + grace, std::move(done));
+  AwaitHandover(node_->control_executor().Now() + grace, std::move(done));
 }
 
 void Control::Stop(Duration grace, std::function<void()> done) {
-  const Instant deadline = node_->workers[0]->executor().Now() + grace;
+  const Instant deadline = node_->control_executor().Now() + grace;
   HandOver(grace, [this, deadline, done = std::move(done)] {
     AwaitCallers(deadline, [this, done] { CloseWorkers(done); });
   });
@@ -221,7 +229,7 @@ void Control::AwaitHandover(Instant deadline, std::function<void()> done) {
         SOMETIMES(leadership_given_up_at_the_end);
         host.GiveUpLeadership();
       });
-      Executor& control = node_->workers[0]->executor();
+      Executor& control = node_->control_executor();
       control.Post([this, &control, deadline, done, leading, missing] {
         if (--*missing > 0) return;
         if (*leading != 0 && control.Now() >= deadline) SOMETIMES(leadership_kept_to_the_end);
@@ -240,7 +248,7 @@ void Control::AwaitCallers(Instant deadline, std::function<void()> done) {
   for (const auto& worker : node_->workers) {
     worker->executor().Post([this, deadline, done, under_way, missing, worker = worker.get()] {
       under_way->fetch_add(worker->caller().under_way());
-      Executor& control = node_->workers[0]->executor();
+      Executor& control = node_->control_executor();
       control.Post([this, &control, deadline, done, under_way, missing] {
         if (--*missing > 0) return;
         if (*under_way == 0 || control.Now() >= deadline) return done();
@@ -256,7 +264,7 @@ void Control::CloseWorkers(std::function<void()> done) {
   for (const auto& worker : node_->workers) {
     worker->executor().Post([this, worker = worker.get(), missing, done] {
       worker->CloseAll();
-      node_->workers[0]->executor().Post([missing, done] {
+      node_->control_executor().Post([missing, done] {
         if (--*missing == 0 && done) done();
       });
     });

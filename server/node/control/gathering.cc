@@ -16,7 +16,7 @@ bool Lower(const GatherAnswer& a, const GatherAnswer& b) {
 
 }  // namespace
 
-GatherAnswer DescribeGatherer(const NodeShared& node, ClusterId cluster) {
+GatherAnswer DescribeGatherer(const ControlContext& node, ClusterId cluster) {
   GatherAnswer self;
   self.cluster = cluster;
   self.gathers = !cluster && node.config.bootstrap_expect > 0;
@@ -31,7 +31,7 @@ void Gathering::Run() {
   missing_ = node_->config.join.size();
   for (const std::string& address : node_->config.join) {
     node_->transport->CallAddress(
-        node_->workers[0]->executor(), address,
+        node_->control_executor(), address,
         RpcRequest{Method::kGather, kPlacementShard, kAnswerMs, {}},
         [self = shared_from_this()](RpcResponse response) { self->OnAnswer(response); });
   }
@@ -55,7 +55,7 @@ void Gathering::OnRound() {
   const bool lowest = std::min_element(present_.begin(), present_.end(), Lower) == present_.begin();
   if (enough && lowest) return done_(Part::kFounder);
   LogProgress();
-  Executor& executor = node_->workers[0]->executor();
+  Executor& executor = node_->control_executor();
   executor.RunAt(executor.Now() + kPause, [self = shared_from_this()] { self->Run(); });
 }
 

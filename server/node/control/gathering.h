@@ -10,20 +10,20 @@
 #include <string>
 #include <vector>
 
+#include "server/node/control/control_context.h"
 #include "server/node/node_rpc.h"
-#include "server/node/node_shared.h"
 
 namespace decree::node {
 
 // What this node says of itself to those that gather.
-GatherAnswer DescribeGatherer(const NodeShared& node, ClusterId cluster);
+GatherAnswer DescribeGatherer(const ControlContext& node, ClusterId cluster);
 
 class Gathering : public std::enable_shared_from_this<Gathering> {
  public:
   enum class Part : std::uint8_t { kFounder, kJoiner };
   using Done = std::function<void(Result<Part>)>;
 
-  Gathering(NodeShared& node, Done done) : node_(&node), done_(std::move(done)) {}
+  Gathering(ControlContext& node, Done done) : node_(&node), done_(std::move(done)) {}
   void Run();
 
  private:
@@ -31,7 +31,7 @@ class Gathering : public std::enable_shared_from_this<Gathering> {
   void OnRound();
   void LogProgress();
 
-  NodeShared* node_;
+  ControlContext* node_;
   Done done_;
   std::vector<GatherAnswer> present_;  // in this round, each once; this node is the first
   std::size_t missing_ = 0;

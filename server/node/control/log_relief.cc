@@ -19,7 +19,7 @@ void LogRelief::Tick(std::uint64_t generation) {
   for (store::Disk* disk : node_->disks) {
     if (!node_->control->DiskFailed(*disk)) busy |= Relieve(*disk);
   }
-  Executor& executor = node_->workers[0]->executor();
+  Executor& executor = node_->control_executor();
   executor.RunAt(executor.Now() + (busy ? kBusyPause : kIdlePause),
                  [this, generation] { Tick(generation); });
 }

@@ -6,13 +6,13 @@
 #include <cstdint>
 #include <map>
 
-#include "server/node/node_shared.h"
+#include "server/node/control/control_context.h"
 
 namespace decree::node {
 
 class LogRelief {
  public:
-  explicit LogRelief(NodeShared& node) : node_(&node) {}
+  explicit LogRelief(ControlContext& node) : node_(&node) {}
   void Start() { Tick(++generation_); }
   void Stop() { ++generation_; }
 
@@ -20,7 +20,7 @@ class LogRelief {
   void Tick(std::uint64_t generation);
   bool Relieve(store::Disk& disk);  // whether there may be more to do at once
 
-  NodeShared* node_;
+  ControlContext* node_;
   std::uint64_t generation_ = 0;
   // A trim takes effect with the log's next record: an idle disk may name the same replica again.
   std::map<const store::Disk*, ReplicaKey> asked_;

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "kv/base/mark.h"
-#include "server/node/node_shared.h"
+#include "server/node/control/control_context.h"
 
 namespace decree::node {
 namespace {
@@ -23,13 +23,13 @@ NodeId Relay::SomebodyElse(NodeId than) {
     }
   }
   if (others.empty()) return {};
-  return others[node_->workers[0]->executor().RandomWord() % others.size()];
+  return others[node_->control_executor().RandomWord() % others.size()];
 }
 
 void Relay::Call(NodeId to, RpcRequest request, RpcReply reply) {
   const auto way = ways_.find(to);
   NodeId through = way == ways_.end() ? NodeId{} : way->second.through;
-  const Instant now = node_->workers[0]->executor().Now();
+  const Instant now = node_->control_executor().Now();
   if (through && now - way->second.since > kStraightAgain) {
     through = {};
     ways_.erase(way);
@@ -40,14 +40,14 @@ void Relay::Call(NodeId to, RpcRequest request, RpcReply reply) {
     const std::uint64_t timeout_ms = request.timeout_ms;
     request = {Method::kRelay, shard, timeout_ms, Encode(RelayedCall{to, std::move(request)})};
   }
-  node_->workers[0]->Call(through ? through : to, Channel::kControl, std::move(request),
-                          [this, to, through, reply = std::move(reply)](RpcResponse response) {
-                            // Nobody can tell who of the two was busy.
-                            const bool busy = through && response.code == Errc::kBusy;
-                            if (busy) response.code = Errc::kUnavailable;
-                            OnAnswer(to, through, response);
-                            reply(std::move(response));
-                          });
+  node_->control_worker().Call(through ? through : to, Channel::kControl, std::move(request),
+                               [this, to, through, reply = std::move(reply)](RpcResponse response) {
+                                 // Nobody can tell who of the two was busy.
+                                 const bool busy = through && response.code == Errc::kBusy;
+                                 if (busy) response.code = Errc::kUnavailable;
+                                 OnAnswer(to, through, response);
+                                 reply(std::move(response));
+                               });
 }
 
 // Whoever says nothing may be dead, or the link to it: the other way will tell.
@@ -61,12 +61,13 @@ void Relay::OnAnswer(NodeId to, NodeId through, const RpcResponse& response) {
   if (through || !other) {
     ways_.erase(to);
   } else {
-    ways_[to] = {other, node_->workers[0]->executor().Now()};
+    ways_[to] = {other, node_->control_executor().Now()};
   }
 }
 
 void Relay::CarryOn(RelayedCall call, RpcReply reply) {
-  node_->workers[0]->Call(call.to, Channel::kControl, std::move(call.request), std::move(reply));
+  node_->control_worker().Call(call.to, Channel::kControl, std::move(call.request),
+                               std::move(reply));
 }
 
 }  // namespace decree::node

@@ -16,11 +16,11 @@
 
 namespace decree::node {
 
-struct NodeShared;
+class ControlContext;
 
 class Relay {
  public:
-  explicit Relay(NodeShared& node) : node_(&node) {}
+  explicit Relay(ControlContext& node) : node_(&node) {}
 
   void OfferMap(std::shared_ptr<const ShardMap> map) { map_ = std::move(map); }
   // As Worker::Call on the control channel, straight or through another node. After silence the
@@ -38,7 +38,7 @@ class Relay {
   NodeId SomebodyElse(NodeId than);
   void OnAnswer(NodeId to, NodeId through, const RpcResponse& response);
 
-  NodeShared* node_;
+  ControlContext* node_;
   std::shared_ptr<const ShardMap> map_;
   std::map<NodeId, Way> ways_;  // that are not straight
 };

@@ -22,7 +22,7 @@ void Reporter::Start() {
 void Reporter::Tick(std::uint64_t generation) {
   if (generation != generation_ || node_->stopping) return;
   Collect(generation);
-  Executor& executor = node_->workers[0]->executor();
+  Executor& executor = node_->control_executor();
   executor.RunAt(executor.Now() + node_->config.report_every,
                  [this, generation] { Tick(generation); });
 }
@@ -42,7 +42,7 @@ void Reporter::Collect(std::uint64_t generation) {
     worker->executor().Post([this, generation, collection, worker = worker.get()] {
       auto replicas = std::make_shared<std::vector<ReplicaReport>>(DescribeReplicas(*worker));
       auto times = std::make_shared<HostTimes>(worker->TakeTimes());
-      node_->workers[0]->executor().Post([this, generation, collection, replicas, times] {
+      node_->control_executor().Post([this, generation, collection, replicas, times] {
         auto& all = collection->report.replicas;
         all.insert(all.end(), replicas->begin(), replicas->end());
         collection->times.Merge(*times);

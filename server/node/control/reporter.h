@@ -10,16 +10,16 @@
 #include <vector>
 
 #include "kv/base/flat_map.h"
+#include "server/node/control/control_context.h"
 #include "server/node/node_figures.h"
 #include "server/node/node_rpc.h"
-#include "server/node/node_shared.h"
 #include "server/node/snapshot/move_pace.h"
 
 namespace decree::node {
 
 class Reporter {
  public:
-  explicit Reporter(NodeShared& node) : node_(&node) {}
+  explicit Reporter(ControlContext& node) : node_(&node) {}
   void Start();
   void Stop() { ++generation_; }
   const NodeFigures& figures() const { return figures_; }
@@ -33,7 +33,7 @@ class Reporter {
   NodeFigures Sum(const NodeReport& report) const;
   void Pace(const HostTimes& times);
 
-  NodeShared* node_;
+  ControlContext* node_;
   std::uint64_t generation_ = 0;
   struct Count {
     std::uint64_t operations = 0;

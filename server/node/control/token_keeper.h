@@ -3,13 +3,13 @@
 #pragma once
 
 #include "server/node/control/catalogs.h"
-#include "server/node/node_shared.h"
+#include "server/node/control/control_context.h"
 
 namespace decree::node {
 
 class TokenKeeper {
  public:
-  TokenKeeper(NodeShared& node, Catalogs& catalogs) : node_(&node), catalogs_(&catalogs) {}
+  TokenKeeper(ControlContext& node, Catalogs& catalogs) : node_(&node), catalogs_(&catalogs) {}
 
   // Tells the doors what the disks have, or what this node was told when it joined.
   void Start(rebalance::TokenList told);
@@ -20,7 +20,7 @@ class TokenKeeper {
   void Save();
   void TellDoors() const;
 
-  NodeShared* node_;
+  ControlContext* node_;
   Catalogs* catalogs_;
   rebalance::TokenList known_;
 };

@@ -4,12 +4,12 @@
 
 #include "kv/api/limits.h"
 #include "server/node/control/control.h"
-#include "server/node/node_shared.h"
+#include "server/node/control/control_context.h"
 #include "server/node/placement/placement_machine.h"
 
 namespace decree::node {
 
-PlacementDesk::PlacementDesk(NodeShared& node)
+PlacementDesk::PlacementDesk(ControlContext& node)
     : node_(&node),
       leader_(*this),
       mover_(
@@ -21,7 +21,7 @@ PlacementDesk::~PlacementDesk() = default;
 
 // Two replicas may live here (a move between disks): the one that leads, if any, decides.
 void PlacementDesk::OnHost() {
-  const auto host = node_->workers[0]->FindShard(kPlacementShard);
+  const auto host = node_->FindPlacementHost();
   const bool leads = host && host->leading() && state() != nullptr && state()->bootstrapped();
   if (leads) ended_moves_.Look(*state());
   if (leads && leading_) mover_.Kick();
@@ -64,17 +64,17 @@ void PlacementDesk::Admin(AdminRequest request, std::function<void(AdminResponse
   admin_.Handle(std::move(request), std::move(done));
 }
 
-Executor& PlacementDesk::executor() { return node_->workers[0]->executor(); }
+Executor& PlacementDesk::executor() { return node_->control_executor(); }
 NodeId PlacementDesk::self() const { return node_->node(); }
 WallMs PlacementDesk::Time() {
-  const auto host = node_->workers[0]->FindShard(kPlacementShard);
+  const auto host = node_->FindPlacementHost();
   return host && host->leading() ? host->Time() : executor().WallNow();
 }
 
 const NodeConfig& PlacementDesk::config() const { return node_->config; }
 
 const rebalance::PlacementState* PlacementDesk::state() {
-  const auto host = node_->workers[0]->FindShard(kPlacementShard);
+  const auto host = node_->FindPlacementHost();
   if (!host || host->closed()) return nullptr;
   return &static_cast<PlacementMachine&>(host->machine()).state();
 }
@@ -99,7 +99,7 @@ void PlacementDesk::Propose(rebalance::PlacementChange change,
     refusal.detail = limits.error().detail();
     return reply(std::move(refusal));
   }
-  const auto host = node_->workers[0]->FindShard(kPlacementShard);
+  const auto host = node_->FindPlacementHost();
   if (!host) {
     RpcResponse refusal;
     refusal.code = Errc::kNotLeader;

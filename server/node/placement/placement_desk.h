@@ -19,11 +19,11 @@
 
 namespace decree::node {
 
-struct NodeShared;
+class ControlContext;
 
 class PlacementDesk : public PlacementPort {
  public:
-  explicit PlacementDesk(NodeShared& node);
+  explicit PlacementDesk(ControlContext& node);
   ~PlacementDesk() override;
 
   // A placement replica of this node changed: leadership, applied state, or it closed.
@@ -48,7 +48,7 @@ class PlacementDesk : public PlacementPort {
   void Log(LogLevel level, std::string_view line) override;
 
  private:
-  NodeShared* node_;
+  ControlContext* node_;
   bool leading_ = false;
   PlacementLeader leader_;
   MoveDriver mover_;

@@ -31,7 +31,7 @@ struct PlacementLink::Attempt {
 void PlacementLink::Call(RpcRequest request, Repeat repeat, RpcReply reply, bool unsure) {
   auto attempt = std::make_shared<Attempt>();
   attempt->repeat = repeat;
-  attempt->deadline = node_->workers[0]->executor().Now() + milliseconds(request.timeout_ms);
+  attempt->deadline = node_->control_executor().Now() + milliseconds(request.timeout_ms);
   attempt->request = std::move(request);
   attempt->reply = std::move(reply);
   attempt->unsure = unsure;
@@ -42,7 +42,7 @@ NodeId PlacementLink::NextCandidate() {
   if (leader_) return leader_;
   if (!map_ || map_->placement.replicas.empty()) return node_->node();
   // After a recovery (last_resort.h) no map names the leader until it has reported to itself.
-  const auto own = node_->workers[0]->FindShard(kPlacementShard);
+  const auto own = node_->FindPlacementHost();
   if (own && own->leading() && own->replica().config().epoch > map_->placement.epoch) {
     return node_->node();
   }
@@ -59,7 +59,7 @@ void PlacementLink::Try(const std::shared_ptr<Attempt>& attempt) {
   }
   const NodeId candidate = NextCandidate();
   ++attempt->asked;
-  Duration patience = attempt->deadline - node_->workers[0]->executor().Now();
+  Duration patience = attempt->deadline - node_->control_executor().Now();
   if (attempt->repeat == Repeat::kUnanswered) patience = std::min(patience, kOneTry);
   RpcRequest request = attempt->request;
   request.shard = kPlacementShard;
@@ -78,10 +78,10 @@ void PlacementLink::OnAnswer(const std::shared_ptr<Attempt>& attempt, NodeId ask
                         response.code == Errc::kUnavailable;
   if (!silence && !not_done) {
     leader_ = asked;
-    answered_at_ = node_->workers[0]->executor().Now();
+    answered_at_ = node_->control_executor().Now();
     return attempt->reply(std::move(response));
   }
-  Executor& executor = node_->workers[0]->executor();
+  Executor& executor = node_->control_executor();
   if (silence) SOMETIMES(placement_leader_silent);
   attempt->unsure |= silence && attempt->repeat == Repeat::kBrokenOff;
   const bool hinted = response.leader && response.leader != asked;

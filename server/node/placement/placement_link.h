@@ -6,7 +6,7 @@
 
 #include "kv/api/rpc.h"
 #include "kv/api/shard_map.h"
-#include "server/node/node_shared.h"
+#include "server/node/control/control_context.h"
 
 namespace decree::node {
 
@@ -19,7 +19,7 @@ enum class Repeat : std::uint8_t {
 
 class PlacementLink {
  public:
-  explicit PlacementLink(NodeShared& node) : node_(&node) {}
+  explicit PlacementLink(ControlContext& node) : node_(&node) {}
 
   void OfferMap(std::shared_ptr<const ShardMap> map) { map_ = std::move(map); }
   NodeId leader() const { return leader_; }
@@ -34,7 +34,7 @@ class PlacementLink {
   void OnAnswer(const std::shared_ptr<Attempt>& attempt, NodeId asked, RpcResponse response);
   NodeId NextCandidate();
 
-  NodeShared* node_;
+  ControlContext* node_;
   std::shared_ptr<const ShardMap> map_;
   NodeId leader_;
   Instant answered_at_;
