@@ -11,6 +11,7 @@
 
 #include "bench/micro/fresh_folder.h"
 #include "decree/node.h"
+#include "kv/engine/rocksdb/rocks_shared.h"
 
 namespace decree {
 namespace {
@@ -131,9 +132,9 @@ class RocksAlone : public benchmark::Fixture {
     folder_ = std::make_unique<FreshFolder>();
     rocksdb::Options options;
     options.create_if_missing = true;
-    rocksdb::DB* db = nullptr;
-    if (!rocksdb::DB::Open(options, folder_->path(), &db).ok()) return;
-    db_.reset(db);
+    const auto opened =
+        store::OpenRocks(options, folder_->path(), store::RocksAccess::kReadWrite, &db_);
+    if (!opened.ok()) return;
     for (std::size_t i = 0; i < kKeys; ++i) db_->Put({}, KeyOf(i), ValueOf256());
   }
   void TearDown(benchmark::State& state) override {

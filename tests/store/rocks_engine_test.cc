@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
+#include <rocksdb/table.h>
 #include <sys/resource.h>
 
 #include <filesystem>
@@ -26,6 +27,20 @@ std::uint64_t OpenOnes(const std::string& word) {
     count += fs::read_symlink(entry.path(), error).string().find(word) != std::string::npos;
   }
   return count;
+}
+
+TEST(RocksOptionsTest, EveryDatabaseKeepsTheFormatOfTheOldestSupportedRocksDb) {
+  const RocksShared shared{RocksSharedOptions{}};
+  for (const rocksdb::Options& options : {shared.RowOptions(), shared.FactOptions()}) {
+    const auto* table = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+    ASSERT_NE(table, nullptr);
+    EXPECT_EQ(table->format_version, 5u);
+    EXPECT_EQ(table->checksum, rocksdb::kXXH3);
+    EXPECT_EQ(options.wal_compression, rocksdb::kNoCompression);
+    EXPECT_FALSE(options.track_and_verify_wals_in_manifest);
+    EXPECT_FALSE(options.write_dbid_to_manifest);
+    EXPECT_FALSE(options.level_compaction_dynamic_level_bytes);
+  }
 }
 
 class RocksDiskTest : public testing::Test {

@@ -19,11 +19,11 @@ rocksdb::WriteOptions Synced() {
 // every ten seconds, to flush a log that we do not have. A thread inherits by how much it may be
 // woken late: with this, a thousand shards wake it five times a second instead of a hundred.
 rocksdb::Status OpenWithLazyTimers(const rocksdb::Options& options, const std::string& path,
-                                   rocksdb::DB** db) {
+                                   std::unique_ptr<rocksdb::DB>* db) {
   constexpr unsigned long kLateNs = 200'000'000;
   const auto usual = static_cast<unsigned long>(::prctl(PR_GET_TIMERSLACK));
   ::prctl(PR_SET_TIMERSLACK, kLateNs);
-  rocksdb::Status status = rocksdb::DB::Open(options, path, db);
+  rocksdb::Status status = OpenRocks(options, path, RocksAccess::kReadWrite, db);
   ::prctl(PR_SET_TIMERSLACK, usual);
   return status;
 }
@@ -34,12 +34,11 @@ Result<std::unique_ptr<FileDiskFacts>> FileDiskFacts::Open(const std::string& pa
                                                            std::shared_ptr<RocksShared> shared) {
   rocksdb::Options options = shared->FactOptions();
   options.create_if_missing = create;
-  rocksdb::DB* db = nullptr;
+  std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenWithLazyTimers(options, path, &db); !status.ok()) {
     return RocksError(status, path);
   }
-  return std::unique_ptr<FileDiskFacts>(
-      new FileDiskFacts(path, std::unique_ptr<rocksdb::DB>(db), std::move(shared)));
+  return std::unique_ptr<FileDiskFacts>(new FileDiskFacts(path, std::move(db), std::move(shared)));
 }
 
 FileDiskFacts::FileDiskFacts(std::string path, std::unique_ptr<rocksdb::DB> db,

@@ -236,11 +236,11 @@ Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(const std::string& path
                                                          std::shared_ptr<RocksShared> shared) {
   rocksdb::Options options = shared->RowOptions(tables);
   options.create_if_missing = create;
-  rocksdb::DB* db = nullptr;
-  if (const auto status = rocksdb::DB::Open(options, path, &db); !status.ok()) {
+  std::unique_ptr<rocksdb::DB> db;
+  if (const auto status = OpenRocks(options, path, RocksAccess::kReadWrite, &db); !status.ok()) {
     return RocksError(status, path);
   }
-  return std::make_shared<RocksDatabase>(path, std::unique_ptr<rocksdb::DB>(db), std::move(shared),
+  return std::make_shared<RocksDatabase>(path, std::move(db), std::move(shared),
                                          std::make_shared<RowsUse>());
 }
 

@@ -33,9 +33,7 @@ class ReadOnlyRows : public RowView {
   explicit ReadOnlyRows(std::string path) : path_(std::move(path)), shared_(Options()) {}
 
   Status Open() {
-    rocksdb::DB* db = nullptr;
-    const auto opened = rocksdb::DB::OpenForReadOnly(shared_.RowOptions(), path_, &db);
-    db_.reset(db);
+    const auto opened = OpenRocks(shared_.RowOptions(), path_, RocksAccess::kReadOnly, &db_);
     return ToStatus(opened, path_);
   }
 

@@ -3,11 +3,17 @@
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
+
+#if ROCKSDB_MAJOR >= 8
+#include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache
+#endif
 
 #include <cstdarg>
 #include <cstdio>
 #include <utility>
 
+#include "kv/base/check.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 
@@ -33,6 +39,15 @@ class SinkLogger : public rocksdb::Logger {
 
 std::shared_ptr<rocksdb::Env> OwnEnv() {
   return rocksdb::NewCompositeEnv(std::make_shared<RocksFiles>());
+}
+
+// Snapshots, backups and data directories pass between builds with different RocksDB versions, so
+// every table must be readable by 7.8. Later versions default to formats that it rejects.
+rocksdb::BlockBasedTableOptions PortableTableOptions() {
+  rocksdb::BlockBasedTableOptions table;
+  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
+  return table;
 }
 
 }  // namespace
@@ -63,6 +78,10 @@ rocksdb::Options RocksShared::CommonOptions() const {
   options.table_cache_numshardbits = 0;  // each part of the cache would keep one table open
   options.max_manifest_file_size = std::uint64_t{4} << 20;
   options.paranoid_checks = true;
+  // Later versions changed these defaults of RocksDB 7.8. It advises against switching the level
+  // layout of an existing database, and an id in the manifest would travel with every snapshot.
+  options.level_compaction_dynamic_level_bytes = false;
+  options.write_dbid_to_manifest = false;
   // Each database keeps two such buffers, for its manifest and for a log that we do not use: by
   // default of 64 KiB, which was half of what an idle shard took.
   options.writable_file_max_buffer_size = 16 << 10;
@@ -76,12 +95,11 @@ rocksdb::Options RocksShared::RowOptions(int tables) const {
   options.max_open_files = MaxOpenFiles(tables);
   options.file_checksum_gen_factory = WholeFileChecksums();
   options.listeners.push_back(counts_);
-  rocksdb::BlockBasedTableOptions table;
+  rocksdb::BlockBasedTableOptions table = PortableTableOptions();
   table.block_cache = cache_;
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  table.format_version = 5;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.compression = rocksdb::kLZ4Compression;
   options.write_buffer_manager = write_buffers_;
@@ -108,6 +126,7 @@ rocksdb::Options RocksShared::RowOptions(int tables) const {
 
 rocksdb::Options RocksShared::FactOptions() const {
   rocksdb::Options options = CommonOptions();
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(PortableTableOptions()));
   options.write_buffer_size = std::size_t{1} << 20;
   // Every fact was synced: only a write that never finished may be missing, never one in the
   // middle.
@@ -140,6 +159,23 @@ Status RocksShared::Written(const rocksdb::Status& status, const std::string& pa
   Status written = ToStatus(status, path);
   if (!written && options_.on_failure) options_.on_failure(written.error());
   return written;
+}
+
+rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& path,
+                          RocksAccess access, std::unique_ptr<rocksdb::DB>* db) {
+  DECREE_CHECK(*db == nullptr);
+  const auto open_into = [&](auto* out) {
+    return access == RocksAccess::kReadOnly ? rocksdb::DB::OpenForReadOnly(options, path, out)
+                                            : rocksdb::DB::Open(options, path, out);
+  };
+#if ROCKSDB_MAJOR >= 11  // has no overloads for raw pointers
+  return open_into(db);
+#else
+  rocksdb::DB* raw = nullptr;
+  rocksdb::Status status = open_into(&raw);
+  db->reset(raw);
+  return status;
+#endif
 }
 
 namespace {

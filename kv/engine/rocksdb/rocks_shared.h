@@ -67,6 +67,12 @@ class RocksShared {
   const std::shared_ptr<rocksdb::Env> env_;  // its threads serve every database of the process
 };
 
+enum class RocksAccess : std::uint8_t { kReadWrite, kReadOnly };
+
+// Opens a database with any supported RocksDB version. `*db` must be empty, and is set on success.
+rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& path,
+                          RocksAccess access, std::unique_ptr<rocksdb::DB>* db);
+
 // RocksDB's option for so many open tables: it takes some descriptors off for itself.
 inline int MaxOpenFiles(int tables) { return tables + 10; }
 

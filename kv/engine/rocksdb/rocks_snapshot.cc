@@ -98,9 +98,8 @@ rocksdb::Status CompareTables(rocksdb::DB& db, const std::string& path,
 
 Status CheckRocksFiles(const std::string& path, const RocksShared& shared,
                        const FileChecksums& sums) {
-  rocksdb::DB* raw = nullptr;
-  rocksdb::Status status = rocksdb::DB::OpenForReadOnly(shared.RowOptions(), path, &raw);
-  const std::unique_ptr<rocksdb::DB> db(raw);
+  std::unique_ptr<rocksdb::DB> db;
+  rocksdb::Status status = OpenRocks(shared.RowOptions(), path, RocksAccess::kReadOnly, &db);
   // Opening reads no row. What was damaged at its source must not be met for the first time when it
   // is in use here: then it would be this disk that is damaged.
   if (status.ok()) status = CompareTables(*db, path, sums);

@@ -1,6 +1,7 @@
 #include "tests/sim/storage/rocks_fs.h"
 
 #include <errno.h>
+#include <rocksdb/version.h>
 
 #include <cstring>
 #include <utility>
@@ -131,6 +132,10 @@ class RocksFs : public rocksdb::FileSystem {
  public:
   explicit RocksFs(std::shared_ptr<SimFs> fs) : fs_(std::move(fs)) {}
   const char* Name() const override { return "SimFs"; }
+#if ROCKSDB_MAJOR >= 9
+  // The default claims asynchronous reads and prefetching, which are not simulated.
+  void SupportedOps(std::int64_t& operations) override { operations = 0; }
+#endif
 
   IOStatus NewSequentialFile(const std::string& path, const FileOptions& /*options*/,
                              std::unique_ptr<rocksdb::FSSequentialFile>* file,
