@@ -29,8 +29,9 @@ bool SlowLog::IsTold(Duration took, Instant now, Instant* next) {
 
 void SlowLog::Tell(const std::string& line) {
   const std::uint64_t left_out = std::exchange(left_out_, 0);
-  log_(LogLevel::kWarn,
-       left_out == 0 ? line : line + "; " + std::to_string(left_out) + " others before it");
+  log_(LogLevel::kWarn, left_out == 0 ? line
+                                      : line + "; " + std::to_string(left_out) +
+                                            " earlier slow requests were not logged");
 }
 
 void SlowLog::Note(ShardId shard, const WriteSteps& steps) {
@@ -50,17 +51,17 @@ void SlowLog::NoteFailed(ShardId shard, const WriteSteps& steps, Instant answere
                                   : ", of which " + Text(steps.proposed - steps.arrived) +
                                         " before it was proposed; never chosen";
   Tell("slow write: " + Name(shard) + ", batch of " + std::to_string(steps.writes) + ": " +
-       Text(took) + how_far + " while this node led");
+       Text(took) + how_far + " while this node was the leader");
 }
 
 void SlowLog::NoteRead(ShardId shard, const ReadSteps& steps) {
   const Duration took = steps.answered - steps.arrived;
   if (!IsTold(took, steps.answered, &next_)) return;
   const std::string where = steps.refused
-                                ? "; no majority confirmed its leader"
+                                ? "; no quorum confirmed its leader"
                                 : ", of which " + Text(steps.decided - steps.arrived) +
                                       " until its leader was confirmed, " +
-                                      Text(steps.answered - steps.decided) + " to read rows";
+                                      Text(steps.answered - steps.decided) + " to read the data";
   Tell("slow read: " + Name(shard) + ": " + Text(took) + where);
 }
 

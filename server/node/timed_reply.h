@@ -19,7 +19,7 @@ inline RpcReply TimedReply(Executor& executor, Duration timeout, RpcReply reply)
   executor.RunAt(executor.Now() + timeout, [once] {
     RpcResponse late;
     late.code = Errc::kOutcomeUnknown;
-    late.detail = "no answer within the time-out";
+    late.detail = "no response within the timeout";
     once(std::move(late));
   });
   return once;

@@ -31,9 +31,7 @@ RpcResponse Refuse(Errc code, std::string detail = {}) {
   return response;
 }
 
-RpcResponse Overloaded() {
-  return Refuse(Errc::kBusy, "more is asked of this node than it can do");
-}
+RpcResponse Overloaded() { return Refuse(Errc::kBusy, "this node is overloaded; retry later"); }
 
 // Decodes a body and runs the handler, or refuses what does not decode.
 template <class Body, class Handler>
@@ -78,8 +76,9 @@ bool OfShard(ShardId shard, const std::shared_ptr<const ShardMap>& map, const Bo
   const auto shards = static_cast<std::uint32_t>(map->shards.size());
   const std::string* stranger = Stranger(body, shard, shards);
   if (!stranger) return true;
-  reply(Refuse(Errc::kInvalidArgument, "a key is of shard " + ToString(ShardOf(*stranger, shards)) +
-                                           ", not " + ToString(shard)));
+  reply(Refuse(Errc::kInvalidArgument, "a key belongs to shard " +
+                                           ToString(ShardOf(*stranger, shards)) +
+                                           ", not to the requested shard " + ToString(shard)));
   return false;
 }
 
@@ -189,7 +188,9 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
 Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
                             const std::shared_ptr<SpacePromise>& room, ShardHost::Rows rows) {
   if (closed_) return Error(Errc::kShuttingDown, "this node is stopping");
-  if (closed_disks_.contains(&disk)) return Error(Errc::kUnavailable, "its disk was taken out");
+  if (closed_disks_.contains(&disk)) {
+    return Error(Errc::kUnavailable, "disk " + disk.path() + " is out of service");
+  }
   if (hosts_.count(key)) return {};
   const MachineFactory factory =
       key.shard == kPlacementShard ? MachineFactory(PlacementMachine::Open) : KvFactory(config());
@@ -468,7 +469,8 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
         snapshots_.Open(*source, open, *this, std::move(r));
       });
     default:
-      reply(Refuse(Errc::kInvalidArgument, "unknown method"));
+      reply(Refuse(Errc::kInvalidArgument,
+                   "unknown method " + std::to_string(static_cast<unsigned>(request.method))));
   }
 }
 
@@ -505,7 +507,7 @@ void Worker::WriteInTurn(ShardId shard, Duration patience, Command&& command, Rp
       reply(std::move(response));
     };
     const auto host = FindShard(shard);
-    if (!host) return leave(Refuse(Errc::kStaleMap, "the shard has left this node"));
+    if (!host) return leave(Refuse(Errc::kStaleMap, "the shard moved off this node"));
     host->Write(std::move(command), std::move(leave));
   };
   const Instant now = executor_->Now();

@@ -36,10 +36,10 @@ TEST_F(SlowLogTest, TellsHowFarWritesCameThatWereNeverChosen) {
   EXPECT_EQ(
       lines_[0],
       "slow write: shard 3, batch of 7: 2.00 s, of which 200 ms before it was proposed; never "
-      "chosen while this node led");
-  EXPECT_EQ(
-      lines_[1],
-      "slow write: the placement group, batch of 2: 4.00 s; never proposed while this node led");
+      "chosen while this node was the leader");
+  EXPECT_EQ(lines_[1],
+            "slow write: the placement group, batch of 2: 4.00 s; never proposed while this node "
+            "was the leader");
 }
 
 TEST_F(SlowLogTest, PausesBetweenLinesAndCountsWhatItLeavesOut) {
@@ -49,7 +49,7 @@ TEST_F(SlowLogTest, PausesBetweenLinesAndCountsWhatItLeavesOut) {
   ASSERT_EQ(lines_.size(), 2u);
   EXPECT_EQ(lines_[1],
             "slow read: shard 2: 7.00 s, of which 1.00 s until its leader was confirmed, 6.00 s to "
-            "read rows; 4 others before it");
+            "read the data; 4 earlier slow requests were not logged");
 }
 
 TEST_F(SlowLogTest, ZeroTellsNothing) {

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "kv/base/histogram.h"
 #include "kv/base/mark.h"
+#include "rebalance/placement/display_text.h"
 #include "server/node/control/control.h"
 
 namespace decree::node {
@@ -92,7 +94,8 @@ Result<std::optional<Identity>> Boot::LoadIdentity() {
     const std::string& path = catalog.disk().path();
     if (found && *identity && !(**identity == *found)) {
       stranger =
-          Error(Errc::kWrongCluster, path + " belongs to another node or cluster than " + found_at);
+          Error(Errc::kWrongCluster, "data directories " + path + " and " + found_at +
+                                         " belong to different nodes or clusters; check --data");
     } else if (*identity) {
       found = *identity;
       found_at = path;
@@ -208,7 +211,7 @@ void Boot::OnJoinAnswer(std::size_t asked, const RpcResponse& response) {
   Result<JoinAnswer> answer = Errc::kUnavailable;
   if (response.code == Errc::kOk) answer = Decode<JoinAnswer>(response.body);
   if (response.code == Errc::kImpossible || response.code == Errc::kWrongCluster) {
-    return Finish(Error(response.code, response.detail));
+    return Finish(Error(response.code, rebalance::DisplayText(response.detail)));
   }
   if (!answer) return OnRefusal(asked, response);
   const Identity identity{answer->map.cluster, answer->node, 0, 0, false};
@@ -225,7 +228,9 @@ void Boot::OnRefusal(std::size_t asked, const RpcResponse& response) {
   }
   Executor& executor = node_->control_executor();
   if (join_by_ && executor.Now() >= *join_by_) {
-    return Finish(Error(Errc::kUnavailable, "nobody has taken this node in; " + refusal));
+    return Finish(Error(Errc::kUnavailable, "failed to join the cluster within " +
+                                                FormatDuration(node_->config.join_timeout.count()) +
+                                                " (" + refusal + "); check the join addresses"));
   }
   SOMETIMES(boot_join_asked_again);
   executor.RunAt(executor.Now() + kJoinPause,

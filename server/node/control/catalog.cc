@@ -13,13 +13,17 @@ constexpr const char* kShellPrefix = "replica/";
 std::string ShellKey(ReplicaKey key) { return kShellPrefix + ToString(key); }
 std::string TombstoneKey(ShardId shard) { return "tombstone/" + ToString(shard); }
 
+Error CorruptMetadata(const store::Disk& disk, const std::string& key) {
+  return {Errc::kCorruption, disk.path() + ": metadata record '" + key + "' is corrupt"};
+}
+
 template <class T>
 Result<std::optional<T>> LoadFact(store::Disk& disk, const std::string& key) {
   auto bytes = disk.GetMeta(key);
   if (!bytes) return bytes.error();
   if (!*bytes) return std::optional<T>();
   Result<T> fact = Decode<T>(**bytes);
-  if (!fact) return Error(Errc::kCorruption, disk.path() + ": the fact '" + key + "' is damaged");
+  if (!fact) return CorruptMetadata(disk, key);
   return std::optional<T>(std::move(*fact));
 }
 
@@ -39,8 +43,7 @@ Result<std::vector<ReplicaShell>> Catalog::LoadShells() {
   std::vector<ReplicaShell> shells;
   for (const auto& [key, bytes] : *facts) {
     Result<ReplicaShell> shell = Decode<ReplicaShell>(bytes);
-    if (!shell)
-      return Error(Errc::kCorruption, disk_->path() + ": the fact '" + key + "' is damaged");
+    if (!shell) return CorruptMetadata(*disk_, key);
     shells.push_back(std::move(*shell));
   }
   return shells;

@@ -94,7 +94,7 @@ Result<Catalog*> Catalogs::Bury(ReplicaKey key) {
   if (DECREE_BUG_TOMBSTONE_FORGOTTEN) return home;
   // On every disk: a request to create the replica that was long on its way names one of them, and
   // any other may be taken out before it comes.
-  Status noted = Error(Errc::kIo, "no disk of this node works");
+  Status noted = Error(Errc::kIo, "this node has no working disk");
   for (Catalog* catalog : working) {
     const Status saved = catalog->SaveTombstone(key.shard, key.replica);
     if (saved || !noted) noted = saved;

@@ -37,7 +37,8 @@ void ClusterSearch::Tick(std::uint64_t generation) {
                       (node_->control->map() && node_->control->map()->nodes.size() > 1);
   if (lost && !lost_ && others) {
     SOMETIMES(cluster_searched_at_join_addresses);
-    node_->Log(LogLevel::kInfo, "the placement group is not found: asking everybody else");
+    node_->Log(LogLevel::kInfo,
+               "cannot reach the placement group; asking all other known nodes for the shard map");
   }
   lost_ = lost;
   for (std::size_t i = 0; lost && i < node_->config.join.size(); ++i) Ask(node_->config.join[i]);

@@ -24,8 +24,8 @@ bool AsksOneNode(const AdminTarget& target) {
 }
 
 AdminResponse OnlyGet() {
-  AdminResponse refused =
-      AdminProblem({405, "Method not allowed", "method_not_allowed"}, "this resource takes GET");
+  AdminResponse refused = AdminProblem({405, "Method not allowed", "method_not_allowed"},
+                                       "this resource supports only GET");
   refused.allow = "GET";
   return refused;
 }
@@ -101,8 +101,8 @@ void Control::NameMissingDisks() const {
   if (missing == 0) return;
   node_->Log(LogLevel::kError,
              std::to_string(missing) +
-                 " replicas of this node are on a directory that is not here or was emptied: is a "
-                 "--data missing, or a disk not mounted?");
+                 " replicas of this node are in a data directory that is missing or was emptied; "
+                 "check that every --data directory is listed and its disk is mounted");
 }
 
 // A disk of which something does not open is taken out, with all of its replicas.
@@ -141,8 +141,8 @@ void Control::OnReplicasOpened() {
   const bool may_come = node_->FindPlacementHost() || !node_->config.join.empty();
   if (map_ || may_come) return ServeIfReady();
   FinishStart(Error(Errc::kUnavailable,
-                    "no disk of this node remembers where the cluster is: give the addresses of "
-                    "other nodes with --join"));
+                    "cannot locate the cluster: no data directory has a saved shard map; pass the "
+                    "addresses of other nodes with --join"));
 }
 
 // On the shard's worker; a host that is open stays as it is.
@@ -291,7 +291,8 @@ void Control::Handle(NodeId from, RpcRequest&& request, RpcReply&& reply) {
       return relay_.CarryOn(std::move(*call), std::move(reply));
     }
     default:
-      reply(Refuse(Errc::kInvalidArgument, "unknown method"));
+      reply(Refuse(Errc::kInvalidArgument,
+                   "unknown method " + std::to_string(static_cast<unsigned>(request.method))));
   }
 }
 
@@ -352,7 +353,7 @@ void Control::Inspect(NodeId from, std::string_view method, const AdminTarget& t
   const std::uint64_t number = ParseNumber(target.item).value_or(0);
   const NodeId meant{static_cast<std::uint32_t>(number)};
   if (!target.query.empty()) {
-    return answer(AdminProblem(Errc::kInvalidArgument, "this takes no parameters"));
+    return answer(AdminProblem(Errc::kInvalidArgument, "this resource takes no query parameters"));
   }
   if (meant == node_->node() && node_->config.tell_of_itself) {
     return node_->config.tell_of_itself([answer](std::string body) {
@@ -360,7 +361,9 @@ void Control::Inspect(NodeId from, std::string_view method, const AdminTarget& t
     });
   }
   if (from || meant == node_->node() || meant.value != number || !map_ || !map_->Address(meant)) {
-    return answer(AdminProblem(Errc::kNotFound, "no node " + target.item + " tells of itself"));
+    return answer(AdminProblem(
+        Errc::kNotFound,
+        "cannot inspect node " + target.item + ": it is unknown or does not support inspection"));
   }
   relay_.Call(meant, std::move(request), std::move(reply));
 }
@@ -380,7 +383,8 @@ void Control::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply) {
   Result<JoinRequest> join = Decode<JoinRequest>(request.body);
   if (!join) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));
   if (join->cluster && join->cluster != identity_.cluster) {
-    return reply(Refuse(Errc::kWrongCluster, "this is another cluster"));
+    return reply(Refuse(Errc::kWrongCluster,
+                        "the joining node belongs to a different cluster; check --join"));
   }
   if (PlacementLeaderHost()) return RegisterJoiner(*join, std::move(reply));
   if (from) return reply(PlacementRefusal());

@@ -121,7 +121,7 @@ void Control::OnDiskFailed(store::Disk& disk, const Error& error) {
   if (!catalogs_.TakeOut(disk)) return;
   SOMETIMES(disk_taken_out);
   node_->Log(LogLevel::kError,
-             "disk " + disk.path() + " failed and is taken out: " + error.ToString());
+             "disk " + disk.path() + " failed and is taken out of service: " + error.ToString());
   for (const auto& worker : node_->workers) {
     worker->executor().Post([worker = worker.get(), &disk] { worker->CloseDisk(disk); });
   }
@@ -136,7 +136,7 @@ void Control::OnDiskFailed(store::Disk& disk, const Error& error) {
 void Control::OnReplicaBusy(store::Disk& disk, ReplicaKey key, const Error& error) {
   SOMETIMES(replica_starts_again_after_busy);
   node_->Log(LogLevel::kWarn,
-             "replica " + ToString(key) + " stops for a while: " + error.ToString());
+             "replica " + ToString(key) + " stopped and will be reopened: " + error.ToString());
   if (!resting_.insert_or_assign(key, error).second) return;  // it is tried again in any case
   Executor& control = node_->control_executor();
   control.RunAt(control.Now() + kReopenPause,
@@ -192,8 +192,8 @@ void Control::OnRemoved(bool before_start) {
   if (node_->stopping || std::exchange(removed_, true) || !node_->config.on_removed) return;
   node_->serving = false;
   node_->config.on_removed("node " + ToString(node_->node()) +
-                               " was removed from its cluster; with an empty directory it may "
-                               "join again, as a new node",
+                               " was removed from its cluster; to join as a new node, start it "
+                               "with an empty data directory",
                            before_start);
 }
 

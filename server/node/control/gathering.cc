@@ -26,7 +26,9 @@ GatherAnswer DescribeGatherer(const ControlContext& node, ClusterId cluster) {
 }
 
 void Gathering::Run() {
-  if (node_->stopping) return done_(Error(Errc::kShuttingDown, "stopped while gathering"));
+  if (node_->stopping) {
+    return done_(Error(Errc::kShuttingDown, "stopped while waiting to bootstrap"));
+  }
   present_ = {DescribeGatherer(*node_, ClusterId{})};
   missing_ = node_->config.join.size();
   for (const std::string& address : node_->config.join) {
@@ -61,9 +63,9 @@ void Gathering::OnRound() {
 
 void Gathering::LogProgress() {
   if (std::exchange(logged_, present_.size()) == present_.size()) return;
-  node_->Log(LogLevel::kInfo, std::to_string(present_.size()) + " of " +
-                                  std::to_string(node_->config.bootstrap_expect) +
-                                  " nodes are here to form the new cluster");
+  node_->Log(LogLevel::kInfo,
+             "waiting to bootstrap the cluster: found " + std::to_string(present_.size()) + " of " +
+                 std::to_string(node_->config.bootstrap_expect) + " expected nodes");
 }
 
 }  // namespace decree::node

@@ -10,7 +10,7 @@ namespace {
 
 // P9, as ShardHost::CheckRows.
 Error RowsLost(store::Disk& disk, ReplicaKey key) {
-  return {Errc::kCorruption, disk.RowsPath(key) + ": the rows were lost or are an old copy"};
+  return {Errc::kCorruption, disk.RowsPath(key) + ": replica data is missing or out of date"};
 }
 
 // As ShardHost::Open has it. Rows without facts are those of a shell, or of a shard in which

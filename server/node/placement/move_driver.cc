@@ -6,6 +6,7 @@
 
 #include "kv/base/mark.h"
 #include "rebalance/move/stall_watch.h"
+#include "rebalance/placement/display_text.h"
 
 namespace decree::node {
 namespace {
@@ -251,7 +252,8 @@ void MoveDriver::CheckStall(const TaskPtr& task, const rebalance::MoveRecord& mo
   if (alarms > 0) task->progress.problem = reason;
   if (alarms > task->alarms) {
     SOMETIMES(move_stalled);
-    port_->Log(LogLevel::kWarn, "move " + ToString(move.id) + ": " + reason);
+    port_->Log(LogLevel::kWarn,
+               "move " + ToString(move.id) + ": " + rebalance::DisplayText(reason));
   }
   task->alarms = alarms;
 }
@@ -301,7 +303,7 @@ void MoveDriver::Decide(const TaskPtr& task) {
     task->why = action.why;
     port_->Log(LogLevel::kDebug, "move " + ToString(move->id) + " at " +
                                      std::string(rebalance::StageName(move->stage)) + ": " +
-                                     action.why);
+                                     rebalance::DisplayText(action.why));
   }
   Execute(task, *move, action);
 }
@@ -323,11 +325,13 @@ void MoveDriver::Execute(const TaskPtr& task, const rebalance::MoveRecord& move,
       return Destroy(task, move, move.source);
     case rebalance::ActionKind::kCancel:
       port_->Log(action.alarm.empty() ? LogLevel::kWarn : LogLevel::kError,
-                 "move " + ToString(move.id) + " is rolled back: " + action.why);
+                 "move " + ToString(move.id) +
+                     " is being rolled back: " + rebalance::DisplayText(action.why));
       return Propose(task, rebalance::CancelMove{move.id, action.why, action.keep_rows});
     case rebalance::ActionKind::kAdvance:
       if (!action.alarm.empty()) {
-        port_->Log(LogLevel::kError, "shard " + ToString(move.shard) + ": " + action.alarm);
+        port_->Log(LogLevel::kError,
+                   "shard " + ToString(move.shard) + ": " + rebalance::DisplayText(action.alarm));
       }
       return Advance(task, action.advance);
     default:
@@ -354,7 +358,8 @@ void MoveDriver::OnDone(const TaskPtr& task, const RpcResponse& response) {
   }
   task->refusal = ok ? "" : Error(response.code, response.detail).ToString();
   if (!ok) {
-    port_->Log(LogLevel::kDebug, "move " + ToString(task->id) + " was answered " + task->refusal);
+    port_->Log(LogLevel::kDebug, "move " + ToString(task->id) +
+                                     ": request failed: " + rebalance::DisplayText(task->refusal));
   }
   PollSoon(task, ok);
 }

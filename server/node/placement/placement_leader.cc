@@ -221,8 +221,9 @@ void PlacementLeader::FollowLog(ShardId shard, const RpcResponse& response) {
     following_.erase(shard);
     return;
   }
-  port_->Log(LogLevel::kWarn, "the map follows the log of shard " + ToString(shard) +
-                                  ", which is in an epoch that no move began");
+  port_->Log(LogLevel::kWarn,
+             "the membership of shard " + ToString(shard) +
+                 " changed outside a move; updating the shard map to match its log");
   port_->Propose(rebalance::FollowLog{shard, std::move(members)},
                  [this, generation = generation_, shard](const CommandResult&) {
                    if (generation == generation_) following_.erase(shard);

@@ -90,7 +90,7 @@ void PlacementLink::OnAnswer(const std::shared_ptr<Attempt>& attempt, NodeId ask
   if (executor.Now() + kPause > attempt->deadline) {
     SOMETIMES(placement_not_found_in_time);
     if (response.code != Errc::kOutcomeUnknown) response.code = Errc::kUnavailable;
-    if (response.detail.empty()) response.detail = "no leader of the placement group answers";
+    if (response.detail.empty()) response.detail = "no response from the placement group leader";
     return attempt->Answer(std::move(response));
   }
   if (hinted && attempt->asked % 4 != 0) return Try(attempt);
