@@ -44,8 +44,8 @@ int ToStatus(int raw) { return WIFSIGNALED(raw) ? -WTERMSIG(raw) : WEXITSTATUS(r
 Result<ChildProcess> ChildProcess::Start(const std::vector<std::string>& arguments,
                                          const std::string& log_path) {
   if (arguments.empty() || access(arguments[0].c_str(), X_OK) != 0) {
-    return Error(Errc::kNotFound,
-                 "no such program: " + (arguments.empty() ? std::string() : arguments[0]));
+    return Error(Errc::kNotFound, "program not found or not executable: " +
+                                      (arguments.empty() ? std::string() : arguments[0]));
   }
   std::vector<char*> raw;
   for (const std::string& argument : arguments) raw.push_back(const_cast<char*>(argument.c_str()));

@@ -4,25 +4,32 @@
 #include <fstream>
 #include <iostream>
 
+#include "client/cli/help.h"
 #include "client/src/transport/keys.h"
 
 namespace decree::cli {
 namespace {
 
-std::string NextStep(Errc code) {
+std::string NextStep(Errc code, bool has_credentials) {
   switch (code) {
     case Errc::kUnavailable:
     case Errc::kDeadlineExceeded:
-      return "is a node running there, and most of the others? See --endpoints "
-             "(DECREE_ENDPOINTS) and --timeout; a node's own state: curl http://HOST:4780/readyz";
+      return "check that --endpoints (DECREE_ENDPOINTS) names a node's --listen port (default "
+             "4740), not its HTTP port, that a quorum of nodes is up (curl "
+             "http://HOST:4780/readyz), and that --timeout is long enough";
     case Errc::kOutcomeUnknown:
-      return "it may have been applied: look before you repeat it";
+      return "the request may have been applied; check the current state before retrying";
     case Errc::kPreconditionFailed:
-      return "read the present value and version with `decree -o json get`";
+      return "read the current value and version with `decree -o json get KEY`";
     case Errc::kUnauthorized:
-      return "show who you are: --token-file (or DECREE_TOKEN), or --tls-cert and --tls-key";
+      if (has_credentials) {
+        return "check that the token (--token-file, DECREE_TOKEN) or certificate is valid and that "
+               "its role and key prefix allow this request";
+      }
+      return "pass credentials with --token-file (or DECREE_TOKEN), or with --tls-cert and "
+             "--tls-key";
     case Errc::kWrongCluster:
-      return "give --endpoints of one cluster only";
+      return "check that all --endpoints belong to the same cluster";
     default:
       return {};
   }
@@ -96,7 +103,8 @@ int Context::FailWith(int exit, const std::string& what, const std::string& next
 }
 
 int Context::Fail(const Error& error) {
-  return FailWith(ExitOf(error.code()), error.ToString(), NextStep(error.code()));
+  const bool has_credentials = !token.empty() || !token_file.empty() || !tls_cert.empty();
+  return FailWith(ExitOf(error.code()), error.ToString(), NextStep(error.code(), has_credentials));
 }
 
 std::optional<json::value> Context::Admin(const char* method, const std::string& target,
@@ -116,7 +124,7 @@ std::optional<json::value> Context::Admin(const char* method, const std::string&
     return std::nullopt;
   }
   if (bad) {
-    *exit = FailWith(kExitError, "the answer is not JSON: " + reply->body);
+    *exit = FailWith(kExitError, "the response is not valid JSON: " + Excerpt(reply->body));
     return std::nullopt;
   }
   return answer;
@@ -148,9 +156,21 @@ int Context::Show(const json::value& answer, const Table& table) {
 
 namespace {
 
-int FailOfOption(const std::string& option, Context& context) {
-  return context.FailWith(kExitUsage, "there is no option '" + option + "'",
-                          "put -- before a value that begins with a dash");
+// Points to the help of the innermost command that was recognized.
+std::string HelpHint(const CLI::App& app) {
+  std::string path = app.get_name();
+  for (const CLI::App* command = &app; !command->get_subcommands().empty();) {
+    command = command->get_subcommands().front();
+    path += " " + command->get_name();
+  }
+  return "see `" + path + " --help`";
+}
+
+int FailOfOption(const CLI::App& app, const std::string& option, Context& context) {
+  std::string hint = HelpHint(app);
+  // A word with two dashes was almost certainly meant as an option.
+  if (!option.starts_with("--")) hint += "; put -- before a value that begins with a dash";
+  return context.FailWith(kExitUsage, "unknown option '" + Excerpt(option) + "'", hint);
 }
 
 // CLI11 takes -hello for -h and more, and shows the help.
@@ -166,60 +186,89 @@ const std::string* HelpByMistake(const std::vector<std::string>& arguments) {
 int UsageError(const CLI::App& app, const CLI::ParseError& error, Context& context) {
   const std::vector<std::string> unknown = app.remaining(true);
   if (!unknown.empty() && unknown.front().starts_with('-')) {
-    return FailOfOption(unknown.front(), context);
+    return FailOfOption(app, unknown.front(), context);
   }
   if (dynamic_cast<const CLI::RequiredError*>(&error) != nullptr && !unknown.empty()) {
-    return context.FailWith(kExitUsage, "there is no command '" + unknown.front() + "'",
-                            "see `decree --help`");
+    return context.FailWith(kExitUsage, "unknown command '" + Excerpt(unknown.front()) + "'",
+                            HelpHint(app));
   }
-  return app.exit(error, context.out, context.err) == 0 ? kExitOk : kExitUsage;
+  if (error.get_exit_code() != 0) return context.FailWith(kExitUsage, error.what(), HelpHint(app));
+  return app.exit(error, context.out, context.err);  // --help or --version
+}
+
+// Adds commands that the help lists under one heading.
+void AddCommandGroup(CLI::App& app, Context& context, const char* heading,
+                     std::initializer_list<void (*)(CLI::App&, Context&)> adders) {
+  const auto all = [](CLI::App*) { return true; };
+  const std::size_t first = app.get_subcommands(all).size();
+  for (const auto add : adders) add(app, context);
+  const std::vector<CLI::App*> commands = app.get_subcommands(all);
+  for (std::size_t i = first; i < commands.size(); ++i) commands[i]->group(heading);
 }
 
 }  // namespace
 
-int RunCli(const std::vector<std::string>& arguments, Context& context) {
-  CLI::App app("Decree: a sharded, replicated key-value store", "decree");
-  app.set_version_flag("--version", DECREE_VERSION);
+void DefineCli(CLI::App& app, Context& context) {
+  app.name("decree");
+  app.description("Command-line client for Decree, a sharded, replicated key-value store.");
+  // Commands inherit the formatter, the default heading and the help flag.
+  app.formatter_fn([](const CLI::App* command, const std::string&, CLI::AppFormatMode) {
+    return HelpText(WordsOf(*command));
+  });
+  app.group("Commands");
+  app.set_help_flag("-h,--help", "Print help and exit.");
+  app.set_version_flag("--version", DECREE_VERSION)->description("Print the version and exit.");
   app.require_subcommand(1);
   app.fallthrough();
-  app.add_option("--endpoints", context.endpoints, "HOST:PORT,... of nodes (their --listen)")
+  app.add_option("--endpoints", context.endpoints,
+                 "Node addresses (decreed --listen, not the HTTP port).")
+      ->type_name("HOST:PORT,...")
       ->envname("DECREE_ENDPOINTS")
       ->capture_default_str();
-  const CLI::Option* const timeout =
-      app.add_option("--timeout", context.timeout_text, "of one operation, such as 500ms or 2s")
-          ->capture_default_str();
-  app.add_option("--tls-ca", context.tls_ca, "who signed the nodes' certificates; turns TLS on")
+  app.add_option("--timeout", context.timeout_text,
+                 "Timeout for each operation, such as 500ms or 2s.")
+      ->type_name("DURATION")
+      ->capture_default_str();
+  app.add_option("--tls-ca", context.tls_ca, "CA certificate for verifying the nodes. Enables TLS.")
       ->envname("DECREE_TLS_CA")
       ->type_name("FILE");
-  app.add_option("--tls-cert", context.tls_cert, "certificate to show them")
+  app.add_option("--tls-cert", context.tls_cert, "Client certificate.")
       ->envname("DECREE_TLS_CERT")
       ->type_name("FILE");
-  app.add_option("--tls-key", context.tls_key, "its private key")
+  app.add_option("--tls-key", context.tls_key, "Private key of the client certificate.")
       ->envname("DECREE_TLS_KEY")
       ->type_name("FILE");
   app.add_option("--token-file", context.token_file,
-                 "file with the token that says who you are; else DECREE_TOKEN holds it")
+                 "File containing the access token. Overrides a token in DECREE_TOKEN.")
       ->envname("DECREE_TOKEN_FILE")
       ->type_name("FILE");
-  app.add_option("-o,--output", context.format_text, "table, json or plain")
+  app.add_option(
+         "-o,--output", context.format_text,
+         "Output format. The default is table on a terminal and plain (tab-separated) otherwise.")
       ->check(CLI::IsMember({"table", "json", "plain"}));
-  for (const auto add :
-       {AddDataCommands,  AddBatchCommand,  AddWatchCommand,      AddImportCommand,
-        AddExportCommand, AddBackupCommand, AddRestoreCommand,    AddClusterCommands,
-        AddShardCommands, AddMoveCommands,  AddPlanCommands,      AddLogCommand,
-        AddCheckCommand,  AddDevCommand,    AddDemoCommand,       AddBenchCommand,
-        AddTokenCommand,  AddDebugCommand,  AddCompletionCommand, AddManualCommand}) {
-    add(app, context);
-  }
+  AddCommandGroup(app, context, "Data", {AddDataCommands, AddBatchCommand, AddWatchCommand});
+  AddCommandGroup(app, context, "Import, export and backup",
+                  {AddImportCommand, AddExportCommand, AddBackupCommand, AddRestoreCommand});
+  AddCommandGroup(app, context, "Cluster",
+                  {AddClusterCommands, AddShardCommands, AddCheckCommand, AddTokenCommand});
+  AddCommandGroup(app, context, "Rebalancing", {AddMoveCommands, AddPlanCommands, AddLogCommand});
+  AddCommandGroup(app, context, "Tools",
+                  {AddDevCommand, AddDemoCommand, AddBenchCommand, AddDebugCommand,
+                   AddCompletionCommand, AddManualCommand});
+}
+
+int RunCli(const std::vector<std::string>& arguments, Context& context) {
+  CLI::App app;
+  DefineCli(app, context);
   if (const std::string* mistaken = HelpByMistake(arguments)) {
-    return FailOfOption(*mistaken, context);
+    return FailOfOption(app, *mistaken, context);
   }
   try {
     app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
   } catch (const CLI::ParseError& error) {
     return UsageError(app, error, context);
   }
-  context.timeout_given = timeout->count() > 0;
+  context.timeout_given = app.count("--timeout") > 0;
   if (auto ok = context.Prepare(); !ok) {
     context.Fail(ok.error());
     return kExitUsage;

@@ -90,7 +90,7 @@ inline CLI::Validator WholeNumber() {
             const char* const end = text.data() + text.size();
             const auto parsed = std::from_chars(text.data(), end, number);
             const bool whole = parsed.ec == std::errc() && parsed.ptr == end;
-            return whole ? std::string() : "no whole number from 0 on: '" + text + "'";
+            return whole ? std::string() : "expected a non-negative integer, found '" + text + "'";
           },
           "N"};
 }
@@ -98,7 +98,9 @@ inline CLI::Validator WholeNumber() {
 // Of arguments that name a shard: its number, or "placement".
 inline CLI::Validator ShardNames() {
   return {[](const std::string& text) {
-            return IsShardName(text) ? std::string() : "no shard is called '" + text + "'";
+            return IsShardName(text)
+                       ? std::string()
+                       : "expected a shard number or 'placement', found '" + text + "'";
           },
           "SHARD"};
 }
@@ -124,6 +126,9 @@ void AddTokenCommand(CLI::App& app, Context& context);
 void AddDebugCommand(CLI::App& app, Context& context);
 void AddCompletionCommand(CLI::App& app, Context& context);
 void AddManualCommand(CLI::App& app, Context& context);
+
+// Adds the global options, every command and the help to an empty parser.
+void DefineCli(CLI::App& app, Context& context);
 
 // The whole program: arguments without the program's name; returns the exit status.
 int RunCli(const std::vector<std::string>& arguments, Context& context);

@@ -2,6 +2,8 @@
 #include "client/cli/manual.h"
 
 #include "client/cli/context.h"
+#include "client/cli/examples.h"
+#include "client/cli/help.h"
 
 namespace decree::cli {
 namespace {
@@ -14,6 +16,8 @@ std::string Plain(const std::string& text) {
     if (begins && (c == '.' || c == '\'')) out += "\\&";
     if (c == '\\') {
       out += "\\e";
+    } else if (c == '`') {
+      out += "\\(ga";
     } else if (c == '-') {
       out += "\\-";
     } else {
@@ -34,15 +38,16 @@ std::string Item(const std::string& tag, const std::string& text) {
 std::string TagOf(const OptionWords& option) {
   std::string tag;
   for (const std::string& name : option.names) tag += (tag.empty() ? "" : ", ") + Bold(name);
-  if (option.value.empty()) return tag;
-  return tag + " " + Italic(option.choices.empty() ? option.value : Joined(option.choices, "|"));
+  return option.value.empty() ? tag : tag + " " + Italic(ValueSyntax(option));
 }
 
 std::string TextOf(const OptionWords& option) {
-  std::string text = option.about;
-  if (!option.fallback.empty()) text += " [" + option.fallback + "]";
-  if (!option.environment.empty()) text += "; also from the environment: " + option.environment;
-  return text.empty() ? "." : text;
+  return OptionHelp(option) + (option.fallback.empty() ? "" : " Default: " + option.fallback + ".");
+}
+
+std::string ExampleBlock(const CommandWords& command) {
+  const std::vector<std::string> examples = ExamplesFor(command.path);
+  return examples.empty() ? "" : ".PP\n.EX\n" + Plain(Joined(examples, "\n")) + "\n.EE\n";
 }
 
 std::string Options(const CommandWords& command) {
@@ -64,40 +69,27 @@ std::string Section(const CommandWords& command) {
   for (const OptionWords& option : command.options) {
     if (option.names.back() != "--help") page += Item(TagOf(option), TextOf(option));
   }
-  return page;
+  return page + ExampleBlock(command);
 }
 
 std::string Sections(const CommandWords& command) {
   if (command.commands.empty()) return Section(command);
   std::string page;
-  if (!command.arguments.empty()) page = Section(command);  // does something by itself
+  if (!command.needs_command) page = Section(command);  // does something by itself
   for (const CommandWords& below : command.commands) page += Sections(below);
   return page;
 }
 
 constexpr const char* kExits =
     ".SH EXIT STATUS\n"
-    ".TP\n\\fB0\\fR\nit is done\n"
-    ".TP\n\\fB1\\fR\nan error, or a difference that was looked for\n"
-    ".TP\n\\fB2\\fR\nthe command line makes no sense\n"
-    ".TP\n\\fB3\\fR\nnot found\n"
-    ".TP\n\\fB4\\fR\na condition does not hold\n"
-    ".TP\n\\fB5\\fR\nnobody can be reached, or there is no quorum; nothing was done\n"
-    ".TP\n\\fB6\\fR\ntimed out: it may have been done\n"
-    ".TP\n\\fB130\\fR\ninterrupted\n";
-
-constexpr const char* kExamples =
-    ".SH EXAMPLES\n"
-    ".EX\n"
-    "decree put fruit/1 apple --ttl 30s\n"
-    "decree scan --prefix fruit/\n"
-    "decree move start 7 --from 1 --to 4\n"
-    "decree move show 12 --watch\n"
-    "decree plan --explain\n"
-    "decree -o json status\n"
-    ".EE\n"
-    ".SH SEE ALSO\n"
-    ".BR decreed (8)\n";
+    ".TP\n\\fB0\\fR\nSuccess.\n"
+    ".TP\n\\fB1\\fR\nAn error occurred, or a check found a difference.\n"
+    ".TP\n\\fB2\\fR\nInvalid command line.\n"
+    ".TP\n\\fB3\\fR\nNot found.\n"
+    ".TP\n\\fB4\\fR\nA precondition failed.\n"
+    ".TP\n\\fB5\\fR\nNo node is reachable, or there is no quorum. The request was not applied.\n"
+    ".TP\n\\fB6\\fR\nTimed out. The request may have been applied.\n"
+    ".TP\n\\fB130\\fR\nInterrupted.\n";
 
 }  // namespace
 
@@ -105,28 +97,29 @@ std::string ManualPage(const CommandWords& program) {
   std::string page = ".TH DECREE 1 \"\" \"Decree " DECREE_VERSION
                      "\" \"User Commands\"\n"
                      ".SH NAME\n"
-                     "decree \\- command line of the Decree key\\-value store\n"
+                     "decree \\- command\\-line client for the Decree key\\-value store\n"
                      ".SH SYNOPSIS\n"
                      ".B decree\n[\\fIoptions\\fR] \\fIcommand\\fR [\\fIarguments\\fR]\n"
                      ".SH DESCRIPTION\n" +
                      Plain(program.about) +
-                     ".\nThis is its command line: data, cluster, moves, measurements. It talks to "
-                     "any nodes of a cluster,\nwhich\n.BR decreed (8)\nruns. Tables on a terminal, "
-                     "JSON on request; errors go to standard error and say what to try next.\n"
-                     ".SH OPTIONS\nThey may stand before the command or after it.\n";
+                     "\nIt connects to any node of a cluster run by\n"
+                     ".BR decreed (8).\n"
+                     "Results go to standard output, and errors to standard error.\n"
+                     ".SH OPTIONS\n"
+                     "These options may appear before or after the command.\n";
   page += Options(program) + ".SH COMMANDS\n";
   for (const CommandWords& command : program.commands) page += Sections(command);
-  return page + kExits + kExamples;
+  return page + kExits + ".SH EXAMPLES\n" + ExampleBlock(program) +
+         ".SH SEE ALSO\n.BR decreed (8)\n";
 }
 
 void AddManualCommand(CLI::App& app, Context& context) {
-  app.add_subcommand("man", "print the manual page: decree man | man -l -")
-      ->callback([&app, &context] {
-        context.run = [&app](Context& c) {
-          c.out << ManualPage(WordsOf(app));
-          return static_cast<int>(kExitOk);
-        };
-      });
+  app.add_subcommand("man", "Print the manual page.")->callback([&app, &context] {
+    context.run = [&app](Context& c) {
+      c.out << ManualPage(WordsOf(app));
+      return static_cast<int>(kExitOk);
+    };
+  });
 }
 
 }  // namespace decree::cli

@@ -12,7 +12,8 @@ Result<TempDir> TempDir::Make(const std::string& name) {
   const auto base = std::filesystem::temp_directory_path(failed);
   std::string path = (failed ? std::filesystem::path("/tmp") : base) / (name + ".XXXXXX");
   if (mkdtemp(path.data()) == nullptr) {
-    return Error(Errc::kIo, "cannot make " + path + ": " + std::strerror(errno));
+    return Error(Errc::kIo,
+                 "cannot create temporary directory " + path + ": " + std::strerror(errno));
   }
   return TempDir(std::move(path));
 }

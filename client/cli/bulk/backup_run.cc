@@ -16,7 +16,7 @@ constexpr std::uint32_t kAtOnce = 4;  // shards; on different nodes, as a rule
 constexpr auto kPause = std::chrono::milliseconds(200);
 constexpr auto kRedraw = std::chrono::milliseconds(100);
 // An election takes a second, a move's switch less: a shard that gives nothing for so long is down.
-constexpr auto kPatience = std::chrono::seconds(30);
+constexpr auto kShardTimeout = std::chrono::seconds(30);
 constexpr int kMostFailures = 10;  // of a shard, in the middle of its files
 
 }  // namespace
@@ -77,7 +77,7 @@ Status BackupRun::CopyShard(std::uint32_t shard) {
     if (attempt.status) return {};
     if (stopping()) return Error(Errc::kCancelled, "interrupted");
     const bool over = !attempt.source_failed || attempt.failures >= kMostFailures ||
-                      Clock::now() - attempt.waits_since > kPatience;
+                      Clock::now() - attempt.waits_since > kShardTimeout;
     if (over) return attempt.status;
     std::this_thread::sleep_for(kPause);
   }

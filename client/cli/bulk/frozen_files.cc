@@ -49,7 +49,7 @@ Result<Barrier> AskLeader(client::NodeCalls& calls, ShardId shard,
     hint = response.leader != node ? response.leader : NodeId{};
   }
   return Error(Errc::kUnavailable,
-               "shard " + ToString(shard) + " has no leader that answers: " + last.ToString());
+               "shard " + ToString(shard) + " has no reachable leader: " + last.ToString());
 }
 
 // A follower is a moment behind its leader.
@@ -72,7 +72,7 @@ Result<std::string> Unpack(std::string body) {
     hash = hash << 8 | static_cast<unsigned char>(body[i]);
   }
   if (body.size() < kHashBytes || hash != Hash64(bytes)) {
-    return Error(Errc::kUnavailable, "a piece of a file came damaged");
+    return Error(Errc::kUnavailable, "checksum mismatch in a received file chunk");
   }
   return body.substr(kHashBytes);
 }
@@ -84,7 +84,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
   const auto map = calls.FetchMap(kMapTimeout);
   if (!map) return map.error();
   const ShardEntry* entry = (*map)->Find(shard);
-  if (entry == nullptr) return Error(Errc::kNotFound, "no shard " + ToString(shard));
+  if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard));
   std::vector<NodeId> nodes = NodesOf(*entry);
   const auto barrier = AskLeader(calls, shard, nodes);
   if (!barrier) return barrier.error();
@@ -104,8 +104,8 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
     }
     last = ToError(response);
   }
-  return Error(Errc::kUnavailable,
-               "no replica of shard " + ToString(shard) + " gives its files: " + last.ToString());
+  return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard) +
+                                       " on any replica: " + last.ToString());
 }
 
 // Should nobody hear it, the node lets go of them by itself.
@@ -135,8 +135,9 @@ Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t off
     if (last == Errc::kNotFound) break;
     ++tries;
   }
-  return Error(Errc::kUnavailable, "node " + ToString(node_) + " gives no more of shard " +
-                                       ToString(shard_) + ": " + last.ToString());
+  return Error(Errc::kUnavailable, "node " + ToString(node_) +
+                                       " failed to send the files of shard " + ToString(shard_) +
+                                       ": " + last.ToString());
 }
 
 }  // namespace decree::cli

@@ -13,11 +13,15 @@ namespace {
 Error BadLine(std::string what) { return Error(Errc::kInvalidArgument, std::move(what)); }
 
 Result<std::string> TextOf(const json::value& object, const char* name, bool base64) {
-  const json::string* text = At(object, name).if_string();
-  if (!text) return BadLine(std::string("no text field \"") + name + "\"");
+  const json::value& field = At(object, name);
+  if (field.is_null()) return BadLine(std::string("missing field \"") + name + "\"");
+  const json::string* text = field.if_string();
+  if (!text) {
+    return BadLine(std::string("\"") + name + "\" must be a string, found " + JsonTypeName(field));
+  }
   if (!base64) return std::string(*text);
   auto bytes = FromBase64(*text);
-  if (!bytes) return BadLine(std::string("\"") + name + "\" is not base64");
+  if (!bytes) return BadLine(std::string("\"") + name + "\" is not valid base64");
   return std::move(*bytes);
 }
 
@@ -28,12 +32,14 @@ Result<std::string> Unescape(std::string_view text) {
       bytes += text[i];
       continue;
     }
-    const char next = i + 1 < text.size() ? text[++i] : '\0';
+    if (i + 1 == text.size()) return BadLine("incomplete TSV escape; write a backslash as \\\\");
+    const char next = text[++i];
     constexpr std::string_view kNames = "tnr\\";
     constexpr std::string_view kBytes = "\t\n\r\\";
     const auto at = kNames.find(next);
-    if (next == '\0' || at == std::string_view::npos) {
-      return BadLine("a backslash is followed by t, n, r or another one");
+    if (at == std::string_view::npos) {
+      return BadLine("unknown TSV escape \\" + Printable({&next, 1}) +
+                     "; write a backslash as \\\\");
     }
     bytes += kBytes[at];
   }
@@ -88,11 +94,12 @@ json::object KeyValueJson(const std::string& key, const std::string& value,
 Result<Record> ParseJsonLine(const std::string& line) {
   boost::system::error_code bad;
   const json::value object = json::parse(line, bad);
-  if (bad) return BadLine("not JSON: " + bad.message());
+  if (bad) return BadLine("invalid JSON: " + bad.message());
   const json::value& enc = At(object, "enc");
   const json::string* name = enc.if_string();
-  if (!enc.is_null() && (!name || *name != "base64"))
-    return BadLine("\"enc\" can only be \"base64\"");
+  if (!enc.is_null() && (!name || *name != "base64")) {
+    return BadLine("\"enc\" must be \"base64\", found " + Excerpt(json::serialize(enc)));
+  }
   auto key = TextOf(object, "key", name != nullptr);
   if (!key) return key.error();
   auto value = TextOf(object, "value", name != nullptr);
@@ -102,7 +109,9 @@ Result<Record> ParseJsonLine(const std::string& line) {
 
 Result<Record> ParseTsvLine(const std::string& line) {
   const auto tab = line.find('\t');
-  if (tab == std::string::npos) return BadLine("no tab between key and value");
+  if (tab == std::string::npos) {
+    return BadLine("no tab between key and value; the input must be TSV or JSON Lines");
+  }
   auto key = Unescape(std::string_view(line).substr(0, tab));
   if (!key) return key.error();
   auto value = Unescape(std::string_view(line).substr(tab + 1));

@@ -18,14 +18,14 @@ struct BackupArgs {
 std::string NextStep(const Error& error) {
   switch (error.code()) {
     case Errc::kPreconditionFailed:
-      return "name a directory that is not there yet, such as one with the date";
+      return "choose a directory that does not exist yet";
     case Errc::kInvalidArgument:
     case Errc::kLocked:
     case Errc::kNotFound:
     case Errc::kWrongCluster:
       return {};
     default:
-      return "give the same command again: it goes on. Until then this is no backup";
+      return "the backup is incomplete; run the same command again to resume it";
   }
 }
 
@@ -115,7 +115,7 @@ int Verify(Context& context, const std::string& directory) {
     context.out << json::serialize(answer) << '\n';
   } else if (exit == kExitOk) {
     context.out << FormatCount(static_cast<double>(records)) << " records in " << shards
-                << (shards == 1 ? " shard" : " shards") << ": the backup is whole\n";
+                << (shards == 1 ? " shard" : " shards") << ": the backup is intact\n";
   } else {
     context.out << damaged.size() << " of " << shards << " shards are damaged\n";
   }
@@ -127,18 +127,24 @@ int Verify(Context& context, const std::string& directory) {
 void AddBackupCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<BackupArgs>();
   auto* backup = app.add_subcommand(
-      "backup", "copy every shard of the running cluster into a directory, each as of one slot");
+      "backup",
+      "Back up a running cluster to a directory, or verify a backup.\n"
+      "The backup is consistent per shard, not across shards. It includes TTLs.");
   backup->require_subcommand(0, 1);
   auto* directory =
       backup->add_option("DIR", args->options.directory,
-                         "a new directory; or one where a backup was broken off, which goes on");
-  auto* base = backup->add_option("--base", args->options.base,
-                                  "an earlier backup, whose files are linked where they are the "
-                                  "same; else the latest one beside DIR");
-  backup->add_flag("--full", args->options.full, "share no file with an earlier backup")
+                         "A new directory, or that of an interrupted backup to resume.");
+  auto* base = backup
+                   ->add_option("--base", args->options.base,
+                                "Earlier backup from which unchanged files are hard-linked. The "
+                                "default is the latest backup next to DIR.")
+                   ->type_name("DIR");
+  backup
+      ->add_flag("--full", args->options.full,
+                 "Copy every file instead of linking to an earlier backup.")
       ->excludes(base);
-  auto* verify = backup->add_subcommand("verify", "read all of a backup and compare its digests");
-  verify->add_option("DIR", args->verified, "the backup")->required();
+  auto* verify = backup->add_subcommand("verify", "Read a whole backup and verify its digests.");
+  verify->add_option("DIR", args->verified, "Backup directory.")->required();
   backup->callback([&context, args, directory, verify] {
     if (!verify->parsed() && directory->count() == 0) throw CLI::RequiredError("DIR");
     context.run = [args, verifies = verify->parsed()](Context& c) {

@@ -37,12 +37,13 @@ int Batch(Context& context, const std::string& name) {
 
 void AddBatchCommand(CLI::App& app, Context& context) {
   auto name = std::make_shared<std::string>();
-  auto* batch = app.add_subcommand("batch", "write several keys of one shard, all of them or none");
+  auto* batch = app.add_subcommand("batch",
+                                   "Write several keys of one shard atomically.\n"
+                                   "Give all keys the same {tag} to place them in one shard.");
   batch
-      ->add_option(
-          "FILE", *name,
-          "{\"ops\":[..]} as for POST /v1/batch, or a JSON object a line; - reads standard "
-          "input")
+      ->add_option("FILE", *name,
+                   "Operations, as {\"ops\":[...]} (the body of POST /v1/batch) or one JSON object "
+                   "per line. Use - for standard input.")
       ->required();
   batch->callback(
       [&context, name] { context.run = [name](Context& c) { return Batch(c, *name); }; });

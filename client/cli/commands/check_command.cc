@@ -46,6 +46,13 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
   if (context.json_wanted()) {
     const json::object answer{{"shards", answers}, {"different", bad}, {"unchecked", unchecked}};
     context.out << JsonText(answer) << '\n';
+  } else if (context.format() == Format::kTable && shards.back() == "placement" &&
+             bad + unchecked == 0) {
+    const std::size_t data_shards = shards.size() - 1;
+    if (data_shards > 0) {
+      context.out << data_shards << (data_shards == 1 ? " shard and " : " shards and ");
+    }
+    context.out << "the placement group: all replicas are equal\n";
   } else {
     PrintVerdict(context.out, shards.size(), bad, unchecked);
   }
@@ -67,8 +74,11 @@ int Check(Context& context, const std::string& shard) {
 void AddCheckCommand(CLI::App& app, Context& context) {
   auto shard = std::make_shared<std::string>();
   auto* check = app.add_subcommand(
-      "check", "compare the digests of all replicas at one slot; status 1 on a difference");
-  check->add_option("--shard", *shard, "one shard only: its number, or placement")
+      "check",
+      "Verify that the replicas of each shard hold the same data.\n"
+      "Compares their digests at the same slot. Exits with status 1 if they differ.");
+  check->add_option("--shard", *shard, "Check only this shard: a number, or \"placement\".")
+      ->type_name("SHARD")
       ->check(ShardNames());
   check->callback(
       [&context, shard] { context.run = [shard](Context& c) { return Check(c, *shard); }; });

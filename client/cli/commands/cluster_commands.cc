@@ -21,14 +21,16 @@ int ShowStatus(Context& context) {
   const auto add = [&](const char* name, const std::string& value) {
     table.rows.push_back({name, value});
   };
+  // Scripts select plain rows by their labels, so those labels are fixed.
+  const bool plain = context.format() == Format::kPlain;
   add("nodes up", Field(*cluster, "nodes_up") + " of " + Field(*cluster, "nodes_total"));
   add("placement leader", Field(*cluster, "leader"));
   add("shards", Field(*cluster, "shards"));
-  add("copies wanted", Field(*cluster, "replicas"));
+  add(plain ? "copies wanted" : "replication target", Field(*cluster, "replicas"));
   add("shards healthy", Field(*cluster, "shards_healthy"));
   add("under-replicated", Field(*cluster, "shards_under_replicated"));
   if (Number(*cluster, "shards_missing_copies") > Number(*cluster, "shards_under_replicated")) {
-    add("lacking a copy", Field(*cluster, "shards_missing_copies"));
+    add(plain ? "lacking a copy" : "missing a replica", Field(*cluster, "shards_missing_copies"));
   }
   add("without leader", Field(*cluster, "shards_leaderless"));
   add("moves active", Field(*cluster, "moves_active"));
@@ -36,10 +38,15 @@ int ShowStatus(Context& context) {
   for (const char* other : {"repair", "drain"}) {
     if (Field(*cluster, other) == "off") add(other, "off");
   }
-  add("spread", Field(*cluster, "spread"));
+  if (plain) {
+    add("spread", Field(*cluster, "spread"));
+  } else {
+    add("replica imbalance", FormatCount(100 * Number(*cluster, "spread")) +
+                                 " % (max - min per disk, relative to the mean)");
+  }
   for (const json::value& alarm : List(*cluster, "alarms")) {
     add("ALARM", "shard " + Field(alarm, "shard") + ", move " + Field(alarm, "move") + ": " +
-                     Field(alarm, "reason"));
+                     DisplayField(alarm, "reason", context.format()));
   }
   return context.Show(*cluster, table);
 }
@@ -100,15 +107,16 @@ int DrainNode(Context& context, const NodeArgs& args) {
   const auto time = DurationOf("--for", args.time);
   if (!time) return context.Fail(time.error());
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
-  return context.AdminDo("POST", target, json::object{{"for_s", seconds}},
-                         "node " + number + " gives up its leaderships for " + args.time);
+  return context.AdminDo(
+      "POST", target, json::object{{"for_s", seconds}},
+      "node " + number + " is in maintenance and gives up its leaderships for " + args.time);
 }
 
 void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
                    const std::string& help, const std::string& done) {
   auto args = std::make_shared<NodeArgs>();
   auto* command = group->add_subcommand(action, help);
-  command->add_option("NODE", args->node, "the node's number")->required();
+  command->add_option("NODE", args->node, "Node ID, as shown by `decree node list`.")->required();
   command->callback([&context, args, action, done] {
     context.run = [args, action, done](Context& c) {
       const std::string number = std::to_string(args->node);
@@ -120,10 +128,13 @@ void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
 
 void AddDrain(CLI::App* group, Context& context) {
   auto args = std::make_shared<NodeArgs>();
-  auto* drain = group->add_subcommand("drain", "move everything off a node");
-  drain->add_option("NODE", args->node, "the node's number")->required();
-  drain->add_option("--for", args->time,
-                    "maintenance, 10m say: leaderships only, and nothing is replaced meanwhile");
+  auto* drain = group->add_subcommand("drain", "Move all replicas off a node.");
+  drain->add_option("NODE", args->node, "Node ID, as shown by `decree node list`.")->required();
+  drain
+      ->add_option("--for", args->time,
+                   "Maintenance period, such as 10m. Only leaderships move, and the node's "
+                   "replicas are not replaced during that time.")
+      ->type_name("DURATION");
   drain->callback(
       [&context, args] { context.run = [args](Context& c) { return DrainNode(c, *args); }; });
 }
@@ -131,15 +142,17 @@ void AddDrain(CLI::App* group, Context& context) {
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, Context& context) {
-  app.add_subcommand("status", "the cluster at a glance")->callback([&context] {
+  app.add_subcommand("status", "Show a summary of cluster health.")->callback([&context] {
     context.run = ShowStatus;
   });
-  auto* node = app.add_subcommand("node", "nodes");
+  auto* node = app.add_subcommand("node", "List, drain and remove nodes.");
   node->require_subcommand(1);
-  node->add_subcommand("list", "all nodes")->callback([&context] { context.run = NodeList; });
+  node->add_subcommand("list", "List all nodes.")->callback([&context] { context.run = NodeList; });
   AddDrain(node, context);
-  AddNodeAction(node, context, "undrain", "let a node take replicas again", "takes replicas again");
-  AddNodeAction(node, context, "remove", "forget a node for good", "is being removed");
+  AddNodeAction(node, context, "undrain", "Allow a node to receive replicas again.",
+                "accepts replicas again");
+  AddNodeAction(node, context, "remove", "Remove a node from the cluster permanently.",
+                "is being removed");
 }
 
 }  // namespace decree::cli

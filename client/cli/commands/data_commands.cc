@@ -29,7 +29,8 @@ Result<std::string> KeyOf(const KeyArgs& args) {
   if (!args.hex) return args.key;
   std::string bytes;
   if (FromHex(args.key, &bytes)) return bytes;
-  return Error(Errc::kInvalidArgument, "not hex digits in pairs: '" + args.key + "'");
+  return Error(Errc::kInvalidArgument,
+               "--hex requires pairs of hex digits, found '" + Excerpt(args.key) + "'");
 }
 
 Result<WriteOptions> OptionsOf(const WriteArgs& args) {
@@ -81,11 +82,11 @@ int Get(Context& context, const KeyArgs& args) {
   const auto value = context.db().Get(*key, options);
   if (value) return PrintValue(context, *key, *value);
   if (value.error() == Errc::kNotFound) {
-    return context.Fail(Error(Errc::kNotFound, "there is no key '" + args.key + "'"));
+    return context.Fail(Error(Errc::kNotFound, "key '" + Excerpt(args.key) + "' does not exist"));
   }
   // A read changes nothing, so there is no outcome to be unsure of.
   if (value.error() == Errc::kOutcomeUnknown) {
-    return context.Fail(Error(Errc::kUnavailable, "no answer in time"));
+    return context.Fail(Error(Errc::kUnavailable, "timed out waiting for a response"));
   }
   return context.Fail(value.error());
 }
@@ -205,7 +206,10 @@ int Del(Context& context, const WriteArgs& args) {
   if (context.json_wanted()) {
     context.out << json::serialize(json::object{{"removed", *removed}}) << '\n';
   } else {
-    context.out << (*removed ? "removed" : "there was none") << '\n';
+    // Scripts may match the plain form.
+    const char* const absent =
+        context.format() == Format::kPlain ? "there was none" : "key not found";
+    context.out << (*removed ? "removed" : absent) << '\n';
   }
   return kExitOk;
 }
@@ -219,61 +223,71 @@ int Cas(Context& context, const WriteArgs& args) {
 }
 
 void AddKey(CLI::App* command, KeyArgs& key) {
-  command->add_option("KEY", key.key, "the key")->required();
-  command->add_flag("--hex", key.hex, "KEY is given as hex digits");
+  command->add_option("KEY", key.key, "The key.")->required();
+  command->add_flag("--hex", key.hex, "Read KEY as hex digits.");
 }
 
 void AddGet(CLI::App& app, Context& context) {
   auto args = std::make_shared<KeyArgs>();
-  auto* get = app.add_subcommand("get", "print a key's value");
+  auto* get = app.add_subcommand("get", "Print the value of a key.");
   AddKey(get, *args);
-  get->add_flag("--stale", args->stale, "any replica may answer from what it has applied");
+  get->add_flag("--stale", args->stale, "Read from any replica. The result may be out of date.");
   get->callback([&context, args] { context.run = [args](Context& c) { return Get(c, *args); }; });
 }
 
 void AddPut(CLI::App& app, Context& context) {
   auto args = std::make_shared<WriteArgs>();
-  auto* put = app.add_subcommand("put", "write a key");
+  auto* put = app.add_subcommand("put", "Write a key and print its new version.");
   AddKey(put, args->key);
-  put->add_option("VALUE", args->value, "the value; - reads standard input")->required();
-  put->add_option("--ttl", args->ttl, "gone after this, such as 30s");
-  auto* version = put->add_option("--if-version", args->if_version, "only if it has this version")
-                      ->check(WholeNumber());
-  put->add_flag("--if-absent", args->if_absent, "only if there is none")->excludes(version);
+  put->add_option("VALUE", args->value, "The value. Use - to read it from standard input.")
+      ->required();
+  put->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s.")
+      ->type_name("DURATION");
+  auto* version =
+      put->add_option("--if-version", args->if_version, "Write only if the key has this version.")
+          ->check(WholeNumber());
+  put->add_flag("--if-absent", args->if_absent, "Write only if the key does not exist.")
+      ->excludes(version);
   put->callback([&context, args] { context.run = [args](Context& c) { return Put(c, *args); }; });
 }
 
 void AddDel(CLI::App& app, Context& context) {
   auto args = std::make_shared<WriteArgs>();
-  auto* del = app.add_subcommand("del", "delete a key");
+  auto* del =
+      app.add_subcommand("del",
+                         "Delete a key.\n"
+                         "Succeeds even if the key does not exist, unless --if-version is given.");
   AddKey(del, args->key);
-  del->add_option("--if-version", args->if_version, "only if it has this version")
+  del->add_option("--if-version", args->if_version, "Delete only if the key has this version.")
       ->check(WholeNumber());
   del->callback([&context, args] { context.run = [args](Context& c) { return Del(c, *args); }; });
 }
 
 void AddCas(CLI::App& app, Context& context) {
   auto args = std::make_shared<WriteArgs>();
-  auto* cas = app.add_subcommand("cas", "replace a value that is still OLD by NEW");
+  auto* cas = app.add_subcommand("cas", "Compare and swap: replace a value only if it equals OLD.");
   AddKey(cas, args->key);
-  cas->add_option("OLD", args->old_value, "what it must be now")->required();
-  cas->add_option("NEW", args->value, "what it becomes")->required();
-  cas->add_option("--ttl", args->ttl, "gone after this, such as 30s");
+  cas->add_option("OLD", args->old_value, "Expected current value.")->required();
+  cas->add_option("NEW", args->value, "New value.")->required();
+  cas->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s.")
+      ->type_name("DURATION");
   cas->callback([&context, args] { context.run = [args](Context& c) { return Cas(c, *args); }; });
 }
 
 void AddScan(CLI::App& app, Context& context) {
   auto args = std::make_shared<ScanArgs>();
-  auto* scan = app.add_subcommand("scan", "print keys and values in key order, over all shards");
-  scan->add_option("--prefix", args->prefix, "only keys that start with it");
-  scan->add_option("--start", args->start, "only keys from this one on");
-  scan->add_option("--end", args->end, "only keys below this one");
-  scan->add_option("--limit", args->limit, "at most so many; 0: all")
+  auto* scan = app.add_subcommand("scan", "List keys and values in key order, across all shards.");
+  scan->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
+      ->type_name("PREFIX");
+  scan->add_option("--start", args->start, "Start at this key (inclusive).")->type_name("KEY");
+  scan->add_option("--end", args->end, "Stop before this key (exclusive).")->type_name("KEY");
+  scan->add_option("--limit", args->limit, "Maximum number of keys; 0 means no limit.")
       ->check(WholeNumber())
       ->capture_default_str();
-  scan->add_flag("--keys-only", args->keys_only, "no values");
-  scan->add_flag("--hex", args->hex, "keys are given as hex digits, and printed so, but for JSON");
-  scan->add_flag("--stale", args->stale, "any replica may answer from what it has applied");
+  scan->add_flag("--keys-only", args->keys_only, "Omit the values.");
+  scan->add_flag("--hex", args->hex,
+                 "Read and print keys as hex digits. JSON output is not affected.");
+  scan->add_flag("--stale", args->stale, "Read from any replica. The result may be out of date.");
   scan->callback([&context, args] { context.run = [args](Context& c) { return Scan(c, *args); }; });
 }
 

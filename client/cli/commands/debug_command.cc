@@ -29,7 +29,7 @@ class Bundle {
   Status Collect() {
     std::error_code failed;
     if (fs::exists(folder_, failed)) {
-      return Error(Errc::kPreconditionFailed, folder_.string() + " is there already");
+      return Error(Errc::kPreconditionFailed, folder_.string() + " already exists");
     }
     fs::create_directories(folder_, failed);
     if (failed) return Error(Errc::kIo, folder_.string() + ": " + failed.message());
@@ -53,9 +53,10 @@ class Bundle {
 
  private:
   std::string About() const {
-    return "decree " DECREE_VERSION "\nasked by way of " + context_.endpoints + "\nat " +
-           std::to_string(WallMsNow()) + " ms since 1970\nfrom " +
-           json::serialize(MachineJson(MeasureSync(folder_))) + '\n';
+    return "decree " DECREE_VERSION "\nendpoints: " + context_.endpoints +
+           "\ntime: " + std::to_string(WallMsNow()) +
+           " ms since 1970\nclient machine: " + json::serialize(MachineJson(MeasureSync(folder_))) +
+           '\n';
   }
 
   // Without a majority nobody lists the nodes, but each has the last map.
@@ -119,12 +120,19 @@ class Bundle {
 int MakeBundle(Context& context, const std::string& folder) {
   Bundle bundle(context, folder);
   const Status collected = bundle.Collect();
+  if (!collected && collected.error() == Errc::kPreconditionFailed) {
+    return context.FailWith(kExitPrecondition, collected.error().ToString(),
+                            "choose a directory that does not exist yet");
+  }
   if (!collected) return context.Fail(collected.error());
-  if (!bundle.missing().empty()) context.err << "not got, see missing.txt:\n" << bundle.missing();
+  if (!bundle.missing().empty()) {
+    context.err << "some items could not be collected (listed in missing.txt):\n"
+                << bundle.missing();
+  }
   if (bundle.answers() == 0) return kExitUnreachable;
-  context.out << bundle.answers() << " answers in " << folder
-              << ", without keys and values; look at them, then: tar -czf " << folder << ".tar.gz "
-              << folder << '\n';
+  context.out << bundle.answers() << " responses saved in " << folder
+              << " (no keys or values); review the files, then run: tar -czf " << folder
+              << ".tar.gz " << folder << '\n';
   return kExitOk;
 }
 
@@ -132,11 +140,12 @@ int MakeBundle(Context& context, const std::string& folder) {
 
 void AddDebugCommand(CLI::App& app, Context& context) {
   auto folder = std::make_shared<std::string>("decree-debug");
-  auto* debug = app.add_subcommand("debug", "what a report of a fault needs");
+  auto* debug = app.add_subcommand("debug", "Collect a support bundle.");
   debug->require_subcommand(1);
-  auto* bundle = debug->add_subcommand(
-      "bundle", "state, settings, decrees and metrics of the cluster, in a new folder");
-  bundle->add_option("FOLDER", *folder, "to be made")->capture_default_str();
+  auto* bundle = debug->add_subcommand("bundle",
+                                       "Save cluster state, settings, decrees, metrics and logs.\n"
+                                       "The bundle contains no keys or values.");
+  bundle->add_option("FOLDER", *folder, "Directory to create.")->capture_default_str();
   bundle->callback([&context, folder] {
     context.run = [folder](Context& c) { return MakeBundle(c, *folder); };
   });

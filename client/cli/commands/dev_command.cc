@@ -54,7 +54,7 @@ void Describe(Context& context, const Nodes& nodes, const std::string& data) {
               << data << "\ntry:\n  export DECREE_ENDPOINTS=" << endpoints
               << "\n  decree put hello world && decree get hello && decree status\n"
               << "  curl http://127.0.0.1:" << nodes.front()->http_port()
-              << "/v1/kv/hello\nCtrl-C ends it." << std::endl;
+              << "/v1/kv/hello\nPress Ctrl-C to stop." << std::endl;
 }
 
 // Nodes hold a few files open for every replica, and a library leaves the process's limits alone.
@@ -91,12 +91,16 @@ int Dev(Context& context, const DevArgs& args) {
 
 void AddDevCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<DevArgs>();
-  auto* dev = app.add_subcommand("dev", "an in-process cluster, for trying things; until Ctrl-C");
-  dev->add_option("--nodes", args->nodes, "how many")
+  auto* dev =
+      app.add_subcommand("dev", "Run a local development cluster in one process, until Ctrl-C.");
+  dev->add_option("--nodes", args->nodes, "Number of nodes.")
       ->check(CLI::Range(1, 16))
       ->capture_default_str();
-  dev->add_option("--shards", args->shards, "a power of two")->capture_default_str();
-  dev->add_option("--data", args->data, "keep the data here instead of in a temporary directory");
+  dev->add_option("--shards", args->shards, "Number of shards; a power of two.")
+      ->capture_default_str();
+  dev->add_option("--data", args->data,
+                  "Keep the data in this directory instead of a temporary one.")
+      ->type_name("DIR");
   dev->callback([&context, args] { context.run = [args](Context& c) { return Dev(c, *args); }; });
 }
 

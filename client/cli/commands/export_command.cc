@@ -70,10 +70,11 @@ class ExportRun {
         out_ << ToLine(format_, {std::move(row.key), std::move(row.value)}) << '\n';
         ++rows_;
       }
-      if (!out_) return Error(Errc::kIo, "cannot write");
+      if (!out_) return Error(Errc::kIo, "cannot write the exported records");
       if (page->complete) return {};
       if (page->rows.empty()) {
-        return Error(Errc::kCorruption, "shard " + std::to_string(shard) + " ended early");
+        return Error(Errc::kCorruption,
+                     "the scan of shard " + std::to_string(shard) + " ended early");
       }
     }
     return GivenUp();
@@ -138,7 +139,7 @@ Result<std::string> LastKey(const std::string& path, const ExportArgs& args) {
   auto record = FormatOf(args) == RecordFormat::kTsv ? ParseTsvLine(*line) : ParseJsonLine(*line);
   if (record) return std::move(record->key);
   return Error(Errc::kInvalidArgument,
-               path + " is not what an export left: start again without --resume");
+               path + " is not a partial export; run again without --resume");
 }
 
 int Failed(Context& context, const Status& done, const std::string& what) {
@@ -152,7 +153,8 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   const std::string partial = PartialPath(args);
   const PartialLock lock(partial);
   if (!lock.held()) {
-    return context.FailWith(kExitError, "cannot write to " + partial + ", or another export does");
+    return context.FailWith(kExitError, "cannot write to " + partial +
+                                            ": it is not writable, or another export is using it");
   }
   const auto last = args.resume ? LastKey(partial, args) : std::string();
   if (!last) return context.Fail(last.error());
@@ -161,7 +163,7 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   ExportRun run(context, args, *last, file);
   Status done = run.Run();
   file.close();
-  if (done && !file) done = Error(Errc::kIo, "cannot write");
+  if (done && !file) done = Error(Errc::kIo, "cannot write the exported records");
   std::error_code failed;
   const fs::file_status former = fs::status(args.file, failed);
   if (done && fs::exists(former)) fs::permissions(partial, former.permissions(), failed);
@@ -174,7 +176,7 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   if (done) return kExitOk;
   const int exit = Failed(context, done, args.file + ": ");
   if (fs::file_size(partial, failed) > 0 && !failed) {
-    context.err << "  next: the same command with --resume goes on where it ended\n";
+    context.err << "  next: run the same command with --resume to continue\n";
   } else {
     fs::remove(partial, failed);
   }
@@ -194,7 +196,10 @@ int Export(Context& context, const ExportArgs& args) {
     if (fs::exists(target)) whole.file = fs::canonical(args.file, none);  // behind links
     return ExportToFile(context, whole);
   }
-  if (args.resume) return context.FailWith(kExitUsage, "--resume needs a file");
+  if (args.resume) {
+    return context.FailWith(kExitUsage,
+                            "--resume requires a regular file, not '" + args.file + "'");
+  }
   std::ofstream device;
   if (args.file != "-") device.open(args.file, std::ios::binary);
   std::ostream& out = args.file == "-" ? context.out : device;
@@ -208,12 +213,17 @@ int Export(Context& context, const ExportArgs& args) {
 
 void AddExportCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<ExportArgs>();
-  auto* dump = app.add_subcommand("export", "write every record to a file; - is standard output");
-  dump->add_option("FILE", args->file, "where to")->required();
-  dump->add_option("--format", args->format, "jsonl or tsv; by itself tsv for a FILE of that name")
+  auto* dump = app.add_subcommand("export",
+                                  "Export keys and values as JSON Lines or TSV.\n"
+                                  "TTLs and versions are dropped: keys imported from an export "
+                                  "never expire. Use `decree backup` to keep TTLs.");
+  dump->add_option("FILE", args->file, "Output file. Use - for standard output.")->required();
+  dump->add_option("--format", args->format,
+                   "File format. The default is tsv if FILE ends in .tsv, and jsonl otherwise.")
       ->check(CLI::IsMember({"jsonl", "tsv"}));
-  dump->add_option("--prefix", args->prefix, "only keys that start with it");
-  dump->add_flag("--resume", args->resume, "go on where an export to FILE was broken off");
+  dump->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
+      ->type_name("PREFIX");
+  dump->add_flag("--resume", args->resume, "Continue an interrupted export to FILE.");
   dump->callback(
       [&context, args] { context.run = [args](Context& c) { return Export(c, *args); }; });
 }

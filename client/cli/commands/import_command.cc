@@ -54,12 +54,12 @@ class ImportRun {
     std::error_code ignored;  // what an earlier one did says nothing of this one
     if (!args_.resume && from_file()) std::filesystem::remove(StatePath(args_.file), ignored);
     if (!PassOver(done)) {
-      return context_.FailWith(
-          kExitError,
-          args_.file + " is not what was imported up to line " + std::to_string(done.line),
-          "import all of it, without --resume");
+      return context_.FailWith(kExitError,
+                               args_.file + " differs from the file that was imported up to line " +
+                                   std::to_string(done.line),
+                               "run again without --resume to import the whole file");
     }
-    if (done.line > 0) context_.err << "going on after line " << done.line << '\n';
+    if (done.line > 0) context_.err << "resuming after line " << done.line << '\n';
     // Nobody there is said at once, not after all tries of the first records.
     if (const auto there = context_.db().ShardCount(); !there) return context_.Fail(there.error());
     const InterruptGuard guard(InterruptGuard::End::kSoon);
@@ -117,7 +117,9 @@ class ImportRun {
     for (const std::string& error : importer_.errors()) context_.err << "error: " << error << '\n';
     const std::uint64_t hidden = importer_.failed() - importer_.errors().size();
     if (hidden > 0) context_.err << "error: and " << hidden << " more\n";
-    if (importer_.cut_off()) context_.err << "error: the cluster does not answer: stopped\n";
+    if (importer_.cut_off()) {
+      context_.err << "error: import stopped because the cluster is not responding\n";
+    }
     if (context_.json_wanted()) {
       const json::object answer{{"written", importer_.written()}, {"failed", importer_.failed()}};
       context_.out << json::serialize(answer) << '\n';
@@ -128,7 +130,8 @@ class ImportRun {
     if (complete) return kExitOk;
     SaveState();
     if (from_file()) {
-      context_.err << "  next: " << (importer_.cut_off() || Interrupted() ? "" : "mend it and ")
+      context_.err << "  next: "
+                   << (importer_.cut_off() || Interrupted() ? "" : "fix the errors above and ")
                    << "run `decree import --resume " << args_.file << "`\n";
     }
     return Interrupted() ? kExitInterrupted : kExitError;
@@ -159,19 +162,25 @@ int Import(Context& context, const ImportArgs& args) {
 }
 
 constexpr char kImportHelp[] =
-    "write records: JSON lines {\"key\":..,\"value\":..} or TSV; - reads standard input";
+    "Import keys and values from JSON Lines or TSV.\n"
+    "The format is detected from the first record. Existing keys are overwritten.\n"
+    "JSON Lines: one {\"key\":\"...\",\"value\":\"...\"} per line. Add \"enc\":\"base64\" if both "
+    "strings are base64. Other fields are ignored.\n"
+    "TSV: a key, a tab and a value per line, with no header. The escapes \\t, \\n, \\r and \\\\ "
+    "are decoded, so write a literal backslash as \\\\.";
 
 }  // namespace
 
 void AddImportCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<ImportArgs>();
   auto* command = app.add_subcommand("import", kImportHelp);
-  command->add_option("FILE", args->file, "the records")->required();
-  command->add_option("--in-flight", args->in_flight, "writes under way at once")
+  command->add_option("FILE", args->file, "Input file. Use - for standard input.")->required();
+  command->add_option("--in-flight", args->in_flight, "Maximum number of concurrent writes.")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
-  auto* resume = command->add_flag("--resume", args->resume, "go on where an earlier import ended");
-  command->add_option("--skip", args->skip, "leave out the first N lines")->excludes(resume);
+  auto* resume = command->add_flag("--resume", args->resume,
+                                   "Continue an interrupted or failed import of FILE.");
+  command->add_option("--skip", args->skip, "Skip the first N lines.")->excludes(resume);
   command->callback(
       [&context, args] { context.run = [args](Context& c) { return Import(c, *args); }; });
 }

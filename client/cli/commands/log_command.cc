@@ -42,13 +42,13 @@ class LogReader {
   std::uint64_t from_ = 0;
 };
 
-Table TableOf(const json::array& decrees) {
+Table TableOf(const json::array& decrees, Format format) {
   Table table{{"SLOT", "TIME", "KIND", "SHARD", "MOVE", "BY", "OUTCOME", "REASON"}, {}};
   for (const json::value& decree : decrees) {
     table.rows.push_back({Field(decree, "slot"), FormatMoment(At(decree, "time")),
                           Field(decree, "kind"), Field(decree, "shard"), Field(decree, "move"),
-                          Field(decree, "proposer"), Field(decree, "outcome"),
-                          Field(decree, "reason")});
+                          Field(decree, "proposer"), DisplayField(decree, "outcome", format),
+                          DisplayField(decree, "reason", format)});
   }
   return table;
 }
@@ -56,7 +56,7 @@ Table TableOf(const json::array& decrees) {
 // One document, as over HTTP; what has no end yet comes as a line each.
 void Print(Context& context, const json::array& decrees, bool follow) {
   if (!context.json_wanted()) {
-    PrintTable(context.out, context.format(), TableOf(decrees));
+    PrintTable(context.out, context.format(), TableOf(decrees, context.format()));
   } else if (follow) {
     for (const json::value& decree : decrees) context.out << JsonText(decree) << '\n';
   } else {
@@ -86,7 +86,7 @@ int Log(Context& context, const LogArgs& args) {
     if (context.json_wanted()) {
       Print(context, decrees, true);
     } else {
-      PrintTable(context.out, Format::kPlain, TableOf(decrees));
+      PrintTable(context.out, Format::kPlain, TableOf(decrees, context.format()));
     }
   }
   return Interrupted() ? kExitInterrupted : kExitOk;
@@ -97,10 +97,11 @@ int Log(Context& context, const LogArgs& args) {
 void AddLogCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<LogArgs>();
   auto* log =
-      app.add_subcommand("log", "the placement decrees: who proposed what, why, what came of it");
-  log->add_option("--shard", args->shard, "of one shard only: its number, or placement")
+      app.add_subcommand("log", "Show the placement decrees with their reasons and outcomes.");
+  log->add_option("--shard", args->shard, "Show only this shard: a number, or \"placement\".")
+      ->type_name("SHARD")
       ->check(ShardNames());
-  log->add_flag("--follow", args->follow, "go on until Ctrl-C");
+  log->add_flag("--follow", args->follow, "Keep printing new decrees until Ctrl-C.");
   log->callback([&context, args] { context.run = [args](Context& c) { return Log(c, *args); }; });
 }
 

@@ -40,7 +40,7 @@ int ShowMove(Context& context, std::uint64_t id, bool watch);
 int MoveStart(Context& context, const MoveArgs& args) {
   json::object body{{"shard", ShardValue(args.shard)}, {"from", args.from}};
   if (!ParseTarget(args.to, body)) {
-    return context.FailWith(kExitUsage, "--to is NODE or NODE:DISK, not '" + args.to + "'");
+    return context.FailWith(kExitUsage, "--to must be NODE or NODE:DISK, found '" + args.to + "'");
   }
   int exit = kExitOk;
   const auto answer = context.Admin("POST", "/v1/admin/moves", body, &exit);
@@ -49,7 +49,8 @@ int MoveStart(Context& context, const MoveArgs& args) {
   if (context.json_wanted()) {
     context.out << JsonText(*answer) << '\n';
   } else if (context.format() == Format::kTable) {
-    context.out << "move " << id << " started; follow it: decree move show " << id << " --watch\n";
+    context.out << "move " << id << " started; to follow it, run: decree move show " << id
+                << " --watch\n";
   } else {
     context.out << id << '\n';
   }
@@ -62,7 +63,9 @@ int MoveList(Context& context) {
   const auto moves = context.AdminGet("/v1/admin/moves", &exit);
   if (!moves) return exit;
   Table table{MoveColumns(), {}};
-  for (const json::value& move : List(*moves, "moves")) table.rows.push_back(MoveRow(move));
+  for (const json::value& move : List(*moves, "moves")) {
+    table.rows.push_back(MoveRow(move, context.format()));
+  }
   return context.Show(*moves, table);
 }
 
@@ -75,7 +78,8 @@ int WatchMove(Context& context, const std::string& target) {
     int exit = kExitOk;
     const auto move = context.AdminGet(target, &exit);
     if (!move) return exit;
-    std::string now = context.out_is_terminal ? MoveLineWithBar(*move) : MoveLine(*move);
+    std::string now = context.out_is_terminal ? MoveLineWithBar(*move, context.format())
+                                              : MoveLine(*move, context.format());
     if (now != line) {
       line = std::move(now);
       if (context.out_is_terminal && Field(*move, "stage") == stage) context.out << "\x1b[A\x1b[K";
@@ -96,7 +100,7 @@ int ShowMove(Context& context, std::uint64_t id, bool watch) {
   if (!move) return exit;
   Table table{{"FIELD", "VALUE"}, {}};
   const auto names = MoveColumns();
-  const auto values = MoveRow(*move);
+  const auto values = MoveRow(*move, context.format());
   for (std::size_t i = 0; i < names.size(); ++i) table.rows.push_back({names[i], values[i]});
   table.rows.push_back({"DIGEST", Field(*move, "digest")});
   return context.Show(*move, table);
@@ -106,11 +110,11 @@ void AddMoveAction(CLI::App* group, Context& context, const std::string& action,
                    const std::string& help) {
   auto args = std::make_shared<MoveArgs>();
   auto* command = group->add_subcommand(action, help);
-  command->add_option("ID", args->id, "the move's number")->required();
+  command->add_option("ID", args->id, "Move ID, as shown by `decree move list`.")->required();
   command->callback([&context, args, action] {
     context.run = [args, action](Context& c) {
       const std::string target = "/v1/admin/moves/" + std::to_string(args->id);
-      const std::string done = "move " + std::to_string(args->id) + ": " + action + " asked for";
+      const std::string done = "move " + std::to_string(args->id) + ": " + action + " requested";
       if (action == "cancel") return c.AdminDo("DELETE", target, json::value(), done);
       return c.AdminDo("POST", target + ":" + action, json::value(), done);
     };
@@ -119,22 +123,27 @@ void AddMoveAction(CLI::App* group, Context& context, const std::string& action,
 
 void AddMoveStart(CLI::App* group, Context& context) {
   auto args = std::make_shared<MoveArgs>();
-  auto* start = group->add_subcommand("start", "move one replica of a shard, live");
-  start->add_option("SHARD", args->shard, "its number, or placement")
+  auto* start =
+      group->add_subcommand("start", "Move one replica of a shard while it serves requests.");
+  start->add_option("SHARD", args->shard, "Shard number, or \"placement\".")
       ->required()
       ->check(ShardNames());
-  start->add_option("--from", args->from, "the node that gives it")->required();
-  start->add_option("--to", args->to, "the node that gets it, or NODE:DISK")->required();
-  start->add_flag("--watch", args->watch, "follow it to its end");
+  start->add_option("--from", args->from, "ID of the source node.")->type_name("NODE")->required();
+  start->add_option("--to", args->to, "ID of the target node, and optionally of its disk.")
+      ->type_name("NODE[:DISK]")
+      ->required();
+  start->add_flag("--watch", args->watch,
+                  "Show progress until the move ends. Exit with status 1 if it is rolled back.");
   start->callback(
       [&context, args] { context.run = [args](Context& c) { return MoveStart(c, *args); }; });
 }
 
 void AddMoveShow(CLI::App* group, Context& context) {
   auto args = std::make_shared<MoveArgs>();
-  auto* show = group->add_subcommand("show", "one move");
-  show->add_option("ID", args->id, "the move's number")->required();
-  show->add_flag("--watch", args->watch, "follow it to its end; status 1 if it is rolled back");
+  auto* show = group->add_subcommand("show", "Show one move.");
+  show->add_option("ID", args->id, "Move ID, as shown by `decree move list`.")->required();
+  show->add_flag("--watch", args->watch,
+                 "Show progress until the move ends. Exit with status 1 if it is rolled back.");
   show->callback([&context, args] {
     context.run = [args](Context& c) { return ShowMove(c, args->id, args->watch); };
   });
@@ -143,16 +152,16 @@ void AddMoveShow(CLI::App* group, Context& context) {
 }  // namespace
 
 void AddMoveCommands(CLI::App& app, Context& context) {
-  auto* move = app.add_subcommand("move", "moves of shards between nodes and disks");
+  auto* move = app.add_subcommand("move", "Start, inspect, pause and cancel replica moves.");
   move->require_subcommand(1);
   AddMoveStart(move, context);
-  move->add_subcommand("list", "all moves, with stage and progress")->callback([&context] {
+  move->add_subcommand("list", "List moves with their stage and progress.")->callback([&context] {
     context.run = MoveList;
   });
   AddMoveShow(move, context);
-  AddMoveAction(move, context, "pause", "let a move rest");
-  AddMoveAction(move, context, "resume", "let a resting move go on");
-  AddMoveAction(move, context, "cancel", "take a move back, if its switch is not decided");
+  AddMoveAction(move, context, "pause", "Pause a move.");
+  AddMoveAction(move, context, "resume", "Resume a paused move.");
+  AddMoveAction(move, context, "cancel", "Roll back a move whose cutover is not yet decided.");
 }
 
 }  // namespace decree::cli

@@ -14,7 +14,7 @@ std::vector<std::string> MoveColumns() {
           "ETA", "LAG",   "PAUSE", "CREATED", "FINISHED", "REASON", "ERROR"};
 }
 
-std::vector<std::string> MoveRow(const json::value& move) {
+std::vector<std::string> MoveRow(const json::value& move, Format format) {
   const std::string pause = Field(move, "switch_pause_ms");
   const std::string eta = Field(move, "eta_s");
   return {Field(move, "id"),
@@ -29,8 +29,8 @@ std::vector<std::string> MoveRow(const json::value& move) {
           pause == "-" ? pause : pause + " ms",
           FormatMoment(At(move, "created")),
           FormatMoment(At(move, "finished")),
-          Field(move, "reason"),
-          Field(move, "error")};
+          DisplayField(move, "reason", format),
+          DisplayField(move, "error", format)};
 }
 
 std::string EndOf(const json::value& move, const std::string& end) {
@@ -46,10 +46,11 @@ bool MoveEnded(const json::value& move) {
   return stage == "done" || stage == "rolled_back";
 }
 
-std::string MoveLine(const json::value& move) {
+std::string MoveLine(const json::value& move, Format format) {
   const std::string from = EndOf(move, "from");
+  const char* const no_source = format == Format::kTable ? "new replica" : "new copy";
   std::string line = "move " + Field(move, "id") + ": shard " + Field(move, "shard") + ", " +
-                     (from == "-" ? "new copy" : from) + " -> " + EndOf(move, "to") + ", " +
+                     (from == "-" ? no_source : from) + " -> " + EndOf(move, "to") + ", " +
                      Field(move, "stage");
   if (Number(move, "bytes_total") > 0) {
     line += ", " + FormatBytes(Number(move, "bytes_done")) + " of " +
@@ -65,16 +66,17 @@ std::string MoveLine(const json::value& move) {
   if (Number(move, "switch_pause_ms") > 0) {
     line += ", paused " + Field(move, "switch_pause_ms") + " ms";
   }
-  if (Field(move, "error") != "-") line += ", " + Field(move, "error");
+  if (Field(move, "error") != "-") line += ", " + DisplayField(move, "error", format);
   return line;
 }
 
-std::string MoveLineWithBar(const json::value& move) {
-  if (MoveEnded(move)) return MoveLine(move);
+std::string MoveLineWithBar(const json::value& move, Format format) {
+  if (MoveEnded(move)) return MoveLine(move, format);
   const double total = Number(move, "bytes_total");
   const double part = total > 0 ? std::min(1.0, Number(move, "bytes_done") / total) : 0;
   const auto full = static_cast<std::size_t>(part * kBar);
-  return "[" + std::string(full, '#') + std::string(kBar - full, '.') + "] " + MoveLine(move);
+  return "[" + std::string(full, '#') + std::string(kBar - full, '.') + "] " +
+         MoveLine(move, format);
 }
 
 }  // namespace decree::cli

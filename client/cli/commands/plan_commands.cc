@@ -14,10 +14,10 @@ std::string Seconds(const json::value& predicted) {
 }
 
 void ShowTransfers(Context& context, const json::value& plan, bool first) {
-  Table transfers{{"SHARD", "FROM", "TO", "WHY ITS LEADER HANDS OVER"}, {}};
+  Table transfers{{"SHARD", "FROM", "TO", "REASON FOR LEADER TRANSFER"}, {}};
   for (const json::value& one : List(plan, "transfers")) {
-    transfers.rows.push_back(
-        {Field(one, "shard"), Field(one, "from"), Field(one, "to"), Field(one, "reason")});
+    transfers.rows.push_back({Field(one, "shard"), Field(one, "from"), Field(one, "to"),
+                              DisplayField(one, "reason", context.format())});
   }
   if (transfers.rows.empty()) return;
   if (!first) context.out << '\n';
@@ -32,43 +32,43 @@ int Plan(Context& context, bool explain) {
   for (const json::value& move : List(*plan, "moves")) {
     moves.rows.push_back({Field(move, "shard"), EndOf(move, "from"), EndOf(move, "to"),
                           FormatBytes(Number(move, "bytes")), Seconds(move),
-                          Field(move, "reason")});
+                          DisplayField(move, "reason", context.format())});
   }
   context.Show(*plan, moves);
   if (context.json_wanted()) return kExitOk;
   if (context.format() == Format::kTable) {
     const std::uint64_t more = Number(*plan, "more");
-    if (more > 0) context.out << "... and " << more << " moves more\n";
+    if (more > 0) context.out << "... and " << more << " more moves\n";
     context.out << moves.rows.size() + more << " moves, " << FormatBytes(Number(*plan, "bytes"))
-                << " in " << Seconds(*plan) << " one by one; spread "
-                << Field(*plan, "spread_before") << " -> " << Field(*plan, "spread_after") << '\n';
+                << " in " << Seconds(*plan) << " if run one at a time; replica imbalance "
+                << FormatCount(100 * Number(*plan, "spread_before")) << " % -> "
+                << FormatCount(100 * Number(*plan, "spread_after")) << " %\n";
     if (!moves.rows.empty() || !List(*plan, "transfers").empty()) {
-      context.out << "run it as shown: decree plan --execute " << Field(*plan, "id") << '\n';
+      context.out << "to run this plan: decree plan --execute " << Field(*plan, "id") << '\n';
     }
   }
   ShowTransfers(context, *plan, context.format() == Format::kPlain && moves.rows.empty());
   if (!explain) return kExitOk;
-  Table rejected{{"SHARD", "FROM", "TO", "RULE", "WHY NOT"}, {}};
+  Table rejected{{"SHARD", "FROM", "TO", "RULE", "REASON REJECTED"}, {}};
   for (const json::value& one : List(*plan, "rejected")) {
     rejected.rows.push_back({Field(one, "shard"), Field(one, "from"), Field(one, "to"),
-                             Field(one, "rule"), Field(one, "reason")});
+                             Field(one, "rule"), DisplayField(one, "reason", context.format())});
   }
   context.out << '\n';
   if (rejected.rows.empty() && moves.rows.empty() && List(*plan, "transfers").empty()) {
-    context.out
-        << "Nothing waits, and nothing is uneven: no disk is further from its fair share than "
-           "threshold_percent, or one copy.\n";
+    context.out << "No moves are needed: every disk is within threshold_percent, or one replica, "
+                   "of its fair share.\n";
     return kExitOk;
   }
   context.Show(*plan, rejected);
   const std::uint64_t unsaid = Number(*plan, "rejected_more");
-  if (unsaid > 0) context.out << "... and " << unsaid << " reasons more\n";
+  if (unsaid > 0) context.out << "... and " << unsaid << " more reasons\n";
   return kExitOk;
 }
 
 int ExecutePlan(Context& context, const std::string& id) {
   return context.AdminDo("POST", "/v1/admin/plan/" + id + ":execute", json::object(),
-                         "plan " + id + " runs: decree move list");
+                         "plan " + id + " started; to follow it, run: decree move list");
 }
 
 int ShowRebalance(Context& context) {
@@ -88,8 +88,8 @@ int ShowRebalance(Context& context) {
 void AddSwitch(CLI::App* group, Context& context, const std::string& state) {
   auto kinds = std::make_shared<std::vector<std::string>>();
   auto* command = group->add_subcommand(
-      state, "let the balancer " + std::string(state == "on" ? "move" : "rest"));
-  command->add_option("KIND", *kinds, "balance, repair or drain (default: balance)")
+      state, state == "on" ? "Enable automatic moves." : "Disable automatic moves.");
+  command->add_option("KIND", *kinds, "Kinds of automatic moves. The default is balance.")
       ->check(CLI::IsMember({"balance", "repair", "drain"}));
   command->callback([&context, state, kinds] {
     context.run = [state, kinds](Context& c) {
@@ -109,9 +109,10 @@ void AddSwitch(CLI::App* group, Context& context, const std::string& state) {
 void AddSet(CLI::App* group, Context& context) {
   auto name = std::make_shared<std::string>();
   auto value = std::make_shared<std::uint64_t>(0);
-  auto* command = group->add_subcommand("set", "change a setting that is a number");
-  command->add_option("SETTING", *name, "its name in `rebalance status`")->required();
-  command->add_option("VALUE", *value)->required();
+  auto* command = group->add_subcommand("set", "Change a numeric cluster setting.");
+  command->add_option("SETTING", *name, "Setting name, as shown by `decree rebalance status`.")
+      ->required();
+  command->add_option("VALUE", *value, "New value, a non-negative integer.")->required();
   command->callback([&context, name, value] {
     context.run = [name, value](Context& c) {
       return c.AdminDo("PATCH", "/v1/admin/settings", json::object{{*name, *value}},
@@ -125,29 +126,33 @@ void AddSet(CLI::App* group, Context& context) {
 void AddPlanCommands(CLI::App& app, Context& context) {
   auto explain = std::make_shared<bool>(false);
   auto execute = std::make_shared<std::string>();
-  auto* plan = app.add_subcommand("plan", "what the balancer would do now, and why");
-  auto* explains = plan->add_flag("--explain", *explain, "also what it would not do, and why not");
-  plan->add_option("--execute", *execute, "run the plan shown under this number, as it was shown")
+  auto* plan = app.add_subcommand("plan", "Show, run or stop the balancer's plan.");
+  auto* explains =
+      plan->add_flag("--explain", *explain, "Also show rejected moves and the reasons.");
+  plan->add_option("--execute", *execute, "Run the plan with this ID exactly as it was shown.")
+      ->type_name("ID")
       ->excludes(explains);
   auto stop = std::make_shared<bool>(false);
-  plan->add_flag("--stop", *stop, "start no more moves of the plan that runs")->excludes(explains);
+  plan->add_flag("--stop", *stop, "Start no further moves of the running plan.")
+      ->excludes(explains);
   plan->callback([&context, explain, execute, stop] {
     context.run = [explain, execute, stop](Context& c) {
       if (*stop) {
-        return c.AdminDo("DELETE", "/v1/admin/plan", json::value(), "no more moves of it start");
+        return c.AdminDo("DELETE", "/v1/admin/plan", json::value(),
+                         "plan stopped; none of its remaining moves will start");
       }
       return execute->empty() ? Plan(c, *explain) : ExecutePlan(c, *execute);
     };
   });
 
   auto dry = std::make_shared<bool>(false);
-  auto* rebalance = app.add_subcommand("rebalance", "the balancer");
+  auto* rebalance = app.add_subcommand("rebalance", "Show and change the balancer's settings.");
   rebalance->require_subcommand(0, 1);
-  rebalance->add_flag("--dry-run", *dry, "show the plan, with reasons, and do nothing");
+  rebalance->add_flag("--dry-run", *dry, "Show the plan with reasons, without changing anything.");
   AddSwitch(rebalance, context, "on");
   AddSwitch(rebalance, context, "off");
   AddSet(rebalance, context);
-  rebalance->add_subcommand("status", "its settings");
+  rebalance->add_subcommand("status", "Show the balancer's settings.");
   rebalance->callback([&context, rebalance, dry] {
     const auto subcommands = rebalance->get_subcommands();
     if (!subcommands.empty() && subcommands[0]->get_name() != "status") return;

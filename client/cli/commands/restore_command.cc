@@ -47,7 +47,9 @@ class RestoreRun {
   Status RemoveExpiring();
   Status WriteLasting() { return Write("restore", false); }
   Status CompareLasting();
-  Status WriteExpiring() { return expiring_.records == 0 ? Status() : Write("with ttl", true); }
+  Status WriteExpiring() {
+    return expiring_.records == 0 ? Status() : Write("restore (TTL)", true);
+  }
   Status CompareExpiring();
   int Report() const;
 
@@ -135,7 +137,8 @@ Status RestoreRun::ExpectOnlyItsRecords() {
   if (!found) return found.error();
   if (changed == 0 && found->records <= restored) return {};
   return Error(Errc::kPreconditionFailed,
-               "the cluster holds records that no restore of this backup wrote; none was changed");
+               "cannot resume: the cluster holds records that were not restored from this backup; "
+               "nothing was changed");
 }
 
 // No call of the client library does that: nobody else has a use for it.
@@ -174,7 +177,9 @@ Status RestoreRun::RemoveExpiring() {
   });
   window.Drain();
   if (!read) return read;
-  if (failure != Errc::kOk) return Error(failure, "a record of the earlier try could not go");
+  if (failure != Errc::kOk) {
+    return Error(failure, "cannot delete a record left by the interrupted restore");
+  }
   return {};
 }
 
@@ -211,7 +216,10 @@ Result<RecordTotals> RestoreRun::ReadShard(std::uint32_t shard) const {
     for (const Row& row : page->rows) totals.Add(row.key, row.value);
     if (page->complete) return totals;
     if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
-    if (page->rows.empty()) return Error(Errc::kCorruption, "a shard ended early");
+    if (page->rows.empty()) {
+      return Error(Errc::kCorruption,
+                   "the scan of shard " + std::to_string(shard) + " ended early");
+    }
     options.after = page->rows.back().key;
   }
 }
@@ -234,10 +242,10 @@ Status RestoreRun::CompareLasting() {
   if (!found) return found.error();
   if (*found == lasting_) return {};
   return Error(Errc::kConflict,
-               "the cluster does not hold what the backup does: " + std::to_string(found->records) +
-                   " records with digest " + found->Digest() + ", the backup has " +
-                   std::to_string(lasting_.records) + " with " + lasting_.Digest() +
-                   "; did anybody else write to it?");
+               "the restored data differs from the backup: the cluster has " +
+                   std::to_string(found->records) + " records with digest " + found->Digest() +
+                   ", the backup has " + std::to_string(lasting_.records) + " with digest " +
+                   lasting_.Digest() + "; another client may have written to the cluster");
 }
 
 Status RestoreRun::CompareExpiring() {
@@ -247,8 +255,8 @@ Status RestoreRun::CompareExpiring() {
   });
   if (!read) return read;
   if (wrong == 0) return {};
-  return Error(Errc::kConflict, std::to_string(wrong) +
-                                    " records with a time to live are not as the backup has them");
+  return Error(Errc::kConflict,
+               std::to_string(wrong) + " restored records with a TTL differ from the backup");
 }
 
 int RestoreRun::Report() const {
@@ -261,19 +269,20 @@ int RestoreRun::Report() const {
     return kExitOk;
   }
   context_.out << FormatCount(static_cast<double>(written_)) << " records in " << shards_
-               << (shards_ == 1 ? " shard" : " shards") << ", read back and equal";
+               << (shards_ == 1 ? " shard" : " shards") << ", restored and verified";
   if (expired_ > 0) context_.out << "; " << expired_ << " had expired";
   context_.out << '\n';
   return kExitOk;
 }
 
 std::string NextStep(const Error& error, const std::string& directory) {
-  if (error == Errc::kCorruption)
-    return "`decree backup verify " + directory + "` names all damage";
-  if (error == Errc::kConflict || error == Errc::kPreconditionFailed) {
-    return "restore into a new cluster that nobody else writes to";
+  if (error == Errc::kCorruption) {
+    return "run `decree backup verify " + directory + "` to list the damaged shards";
   }
-  return "mend it and run `decree restore --resume " + directory + "`";
+  if (error == Errc::kConflict || error == Errc::kPreconditionFailed) {
+    return "restore into a new cluster that no other client writes to";
+  }
+  return "fix the cause, then run `decree restore --resume " + directory + "`";
 }
 
 // An error names what to do next only if something was written, or the backup is damaged.
@@ -302,9 +311,9 @@ int Restore(Context& context, const RestoreArgs& args) {
   const auto first = context.db().Scan(any);
   if (!first) return context.Fail(first.error());
   if (!first->rows.empty() && !args.resume) {
-    return context.FailWith(kExitPrecondition, "the cluster holds records already",
-                            "restore into a new one; if these are of a restore that was broken "
-                            "off, add --resume");
+    return context.FailWith(
+        kExitPrecondition, "cannot restore: the cluster is not empty",
+        "restore into a new cluster, or add --resume to continue an interrupted restore");
   }
   const InterruptGuard guard;
   RestoreRun run(context, *backup, *shards);
@@ -318,12 +327,12 @@ int Restore(Context& context, const RestoreArgs& args) {
 
 void AddRestoreCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<RestoreArgs>();
-  auto* restore = app.add_subcommand(
-      "restore",
-      "write a backup into a new, empty cluster of any size: values and what is left of their "
-      "times to live; versions are higher ones");
-  restore->add_option("DIR", args->directory, "the backup")->required();
-  restore->add_flag("--resume", args->resume, "go on after a restore that was broken off");
+  auto* restore =
+      app.add_subcommand("restore",
+                         "Restore a backup into an empty cluster of any size.\n"
+                         "Values and remaining TTLs are restored. Keys get new, higher versions.");
+  restore->add_option("DIR", args->directory, "Backup directory.")->required();
+  restore->add_flag("--resume", args->resume, "Continue an interrupted restore.");
   restore->callback(
       [&context, args] { context.run = [args](Context& c) { return Restore(c, *args); }; });
 }

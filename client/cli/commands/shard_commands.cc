@@ -60,28 +60,31 @@ struct ShardArgs {
 
 void AddShardCommands(CLI::App& app, Context& context) {
   auto args = std::make_shared<ShardArgs>();
-  auto* shard = app.add_subcommand("shard", "shards");
+  auto* shard = app.add_subcommand("shard", "Inspect shards and transfer leadership.");
   shard->require_subcommand(1);
-  shard->add_subcommand("list", "all shards; * leads, + learns")->callback([&context] {
+  shard->add_subcommand("list", "List all shards (* leader, + learner).")->callback([&context] {
     context.run = ShardList;
   });
-  auto* show = shard->add_subcommand("show", "one shard and its replicas");
-  show->add_option("SHARD", args->shard, "its number, or placement")
+  auto* show = shard->add_subcommand("show", "Show a shard and its replicas.");
+  show->add_option("SHARD", args->shard, "Shard number, or \"placement\".")
       ->required()
       ->check(ShardNames());
   show->callback(
       [&context, args] { context.run = [args](Context& c) { return ShardShow(c, args->shard); }; });
-  auto* transfer = shard->add_subcommand("transfer-leader", "let another replica lead");
-  transfer->add_option("SHARD", args->shard, "its number, or placement")
+  auto* transfer =
+      shard->add_subcommand("transfer-leader", "Transfer a shard's leadership to another node.");
+  transfer->add_option("SHARD", args->shard, "Shard number, or \"placement\".")
       ->required()
       ->check(ShardNames());
-  transfer->add_option("--to", args->to, "a node that holds a voting replica")->required();
+  transfer->add_option("--to", args->to, "ID of a node that holds a voter of the shard.")
+      ->type_name("NODE")
+      ->required();
   transfer->callback([&context, args] {
     context.run = [args](Context& c) {
       const json::value body = json::object{{"to", args->to}};
       return c.AdminDo(
           "POST", "/v1/admin/shards/" + args->shard + ":transfer-leader", body,
-          "shard " + args->shard + ": leadership goes to node " + std::to_string(args->to));
+          "shard " + args->shard + ": transferring leadership to node " + std::to_string(args->to));
     };
   });
 }

@@ -70,19 +70,22 @@ int ListTokens(Context& context) {
 
 // A path: a name with a slash or a colon in it would be another one.
 int RemoveToken(Context& context, const std::string& name) {
-  if (!IsTokenName(name)) return context.Fail(Error(Errc::kNotFound, "no token has such a name"));
+  if (!IsTokenName(name)) {
+    return context.Fail(Error(Errc::kNotFound, "invalid token name; see `decree token list`"));
+  }
   return context.AdminDo("DELETE", kTokens + ("/" + name), json::value(),
-                         "the token of " + name + " counts no more");
+                         "token " + name + " revoked");
 }
 
 CLI::App* AddMaker(CLI::App* group, Context& context, const char* name, const char* about,
                    int (*run)(Context&, const TokenArgs&), const std::shared_ptr<TokenArgs>& args) {
   auto* make = group->add_subcommand(name, about);
-  make->add_option("NAME", args->name, "of its owner, for people: one word")->required();
-  make->add_option("--role", args->role, "what it allows")
+  make->add_option("NAME", args->name, "Name of the token's owner; one word.")->required();
+  make->add_option("--role", args->role, "Access level.")
       ->check(CLI::IsMember({"read", "write", "admin"}))
       ->capture_default_str();
-  make->add_option("--prefix", args->prefix, "only with keys that begin so");
+  make->add_option("--prefix", args->prefix, "Restrict the token to keys with this prefix.")
+      ->type_name("PREFIX");
   make->callback(
       [&context, args, run] { context.run = [args, run](Context& c) { return run(c, *args); }; });
   return make;
@@ -91,24 +94,26 @@ CLI::App* AddMaker(CLI::App* group, Context& context, const char* name, const ch
 }  // namespace
 
 void AddTokenCommand(CLI::App& app, Context& context) {
-  auto* token = app.add_subcommand("token", "tokens, by which a cluster knows its users");
+  auto* token = app.add_subcommand("token", "Create, list and revoke access tokens.");
   token->require_subcommand(1);
   AddMaker(token, context, "add",
-           "a new token, known to all nodes at once; it takes the place of the one NAME had",
+           "Create a token and register it with the whole cluster.\n"
+           "Replaces any token that was added with the same NAME.",
            AddTokenFor, std::make_shared<TokenArgs>());
-  token->add_subcommand("list", "whom the cluster knows by a token of `token add`")
+  token->add_subcommand("list", "List the tokens created with `decree token add`.")
       ->callback([&context] { context.run = ListTokens; });
   auto name = std::make_shared<std::string>();
-  auto* remove = token->add_subcommand("remove", "take a token of `token add` back");
-  remove->add_option("NAME", *name, "as in `token list`")->required();
+  auto* remove = token->add_subcommand("remove", "Revoke a token created with `decree token add`.");
+  remove->add_option("NAME", *name, "Token name, as shown by `decree token list`.")->required();
   remove->callback(
       [&context, name] { context.run = [name](Context& c) { return RemoveToken(c, *name); }; });
   const auto args = std::make_shared<TokenArgs>();
   AddMaker(token, context, "new",
-           "a new token; nodes know it by a line with its hash (decreed --auth-file)", NewTokenFor,
-           args)
+           "Create a token and its line for `decreed --auth-file`.\n"
+           "The line contains a hash of the token. The cluster is not contacted.",
+           NewTokenFor, args)
       ->add_option("--auth-file", args->auth_file,
-                   "add the line to this file; print the token only")
+                   "Append the line to this file and print only the token.")
       ->type_name("FILE");
 }
 

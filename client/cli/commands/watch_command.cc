@@ -50,8 +50,8 @@ int Watch(Context& context, const WatchArgs& args) {
   options.prefix = args.prefix;
   options.cursor = args.since;
   if (args.hex && !FromHex(args.prefix, &options.prefix)) {
-    return context.Fail(
-        Error(Errc::kInvalidArgument, "not hex digits in pairs: '" + args.prefix + "'"));
+    return context.Fail(Error(Errc::kInvalidArgument,
+                              "--hex requires pairs of hex digits, found '" + args.prefix + "'"));
   }
   if (context.timeout_given) options.timeout = context.timeout();
   const InterruptGuard guard(InterruptGuard::End::kSoon);
@@ -72,10 +72,13 @@ int Watch(Context& context, const WatchArgs& args) {
 
 void AddWatchCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<WatchArgs>();
-  auto* watch = app.add_subcommand("watch", "print what is written, until Ctrl-C");
-  watch->add_option("--prefix", args->prefix, "only keys that start with it");
-  watch->add_option("--since", args->since, "go on where the event with this id ended");
-  watch->add_flag("--hex", args->hex, "keys are given and printed as hex digits");
+  auto* watch = app.add_subcommand("watch", "Print changes to keys as they happen, until Ctrl-C.");
+  watch->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
+      ->type_name("PREFIX");
+  watch->add_option("--since", args->since, "Resume from this event ID, as shown with -o json.")
+      ->type_name("ID");
+  watch->add_flag("--hex", args->hex,
+                  "Read and print keys as hex digits. JSON output is not affected.");
   watch->callback(
       [&context, args] { context.run = [args](Context& c) { return Watch(c, *args); }; });
 }

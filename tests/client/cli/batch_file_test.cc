@@ -40,33 +40,38 @@ TEST(BatchFileTest, OneOperationIsALineLikeAnyOther) {
 }
 
 TEST(BatchFileTest, SaysWhichOperationIsWrongAndHow) {
-  EXPECT_EQ(WhyNot(""), "there is no operation in it");
-  EXPECT_EQ(WhyNot(R"({"ops":[]})"), "there is no operation in it");
-  EXPECT_NE(WhyNot(R"({"ops":[],"more":1})").find("nothing else"), std::string::npos);
-  EXPECT_NE(WhyNot("{\"op\"\n").find("line 1 is no JSON"), std::string::npos);
+  EXPECT_EQ(WhyNot(""), "the batch contains no operations");
+  EXPECT_EQ(WhyNot(R"({"ops":[]})"), "the batch contains no operations");
+  EXPECT_NE(WhyNot(R"({"ops":[],"more":1})").find("no other fields"), std::string::npos);
+  EXPECT_NE(WhyNot("{\"op\"\n").find("line 1 is not valid JSON"), std::string::npos);
   const std::string good = R"({"op":"put","key":"a","value":"1"})"
                            "\n";
   const std::pair<const char*, const char*> wrong[] = {
-      {R"({"op":"put","key":"b"})", "operation 1: a put needs a value"},
-      {R"({"op":"delete","key":"b","value":"x"})", "operation 1: only a put has a value"},
-      {R"({"op":"get","key":"b"})", "operation 1: \"op\" must be put, delete or check"},
-      {R"({"op":"put","value":"b"})", "operation 1: it has no key"},
-      {R"({"op":"check","key":"b"})", "operation 1: a check needs one of if_version and if_absent"},
+      {R"({"op":"put","key":"b"})", "operation 1: put requires a \"value\""},
+      {R"({"op":"delete","key":"b","value":"x"})", "operation 1: \"value\" is only valid for put"},
+      {R"({"op":"get","key":"b"})",
+       "operation 1: \"op\" must be put, delete or check, found \"get\""},
+      {R"({"op":"PUT","key":"b","value":"x"})",
+       "operation 1: \"op\" must be put, delete or check, found \"PUT\""},
+      {R"({"op":"put","value":"b"})", "operation 1: missing field \"key\""},
+      {R"({"op":"check","key":"b"})",
+       "operation 1: check requires exactly one of \"if_version\" and \"if_absent\""},
       {R"({"op":"check","key":"b","if_absent":true,"ttl":"1s"})",
-       "operation 1: only a put has a ttl"},
+       "operation 1: \"ttl\" is only valid for put"},
       {R"({"op":"put","key":"b","key_b64":"YQ==","value":"x"})",
-       "operation 1: it has two fields for its key"},
-      {R"({"op":"put","key":"b","value_b64":"!"})", "operation 1: \"value_b64\" is not base64"},
-      {R"({"op":"put","key":"b","value":1})", "operation 1: \"value\" is no text"},
+       "operation 1: \"key\" and \"key_b64\" cannot be combined"},
+      {R"({"op":"put","key":"b","value_b64":"!"})",
+       "operation 1: \"value_b64\" is not valid base64"},
+      {R"({"op":"put","key":"b","value":1})",
+       "operation 1: \"value\" must be a string, found a number"},
       {R"({"op":"put","key":"b","value":"x","if_version":-3})",
-       "operation 1: \"if_version\" is no version: -3"},
+       "operation 1: \"if_version\" must be a non-negative integer, found -3"},
       {R"({"op":"put","key":"b","value":"x","if_absent":1})",
-       "operation 1: \"if_absent\" is neither true nor false"},
+       "operation 1: \"if_absent\" must be true or false, found a number"},
       {R"({"op":"put","key":"b","value":"x","ttl":30})",
-       "operation 1: \"ttl\" is no duration such as 30s"},
-      {R"({"op":"put","key":"b","value":"x","vlaue":"x"})",
-       "operation 1: \"vlaue\" means nothing here"},
-      {"7", "operation 1: it is no JSON object"}};
+       "operation 1: \"ttl\" must be a duration such as \"30s\", found 30"},
+      {R"({"op":"put","key":"b","value":"x","vlaue":"x"})", "operation 1: unknown field \"vlaue\""},
+      {"7", "operation 1: expected a JSON object, found a number"}};
   for (const auto& [line, why] : wrong) EXPECT_EQ(WhyNot(good + line), why) << line;
 }
 

@@ -93,7 +93,7 @@ TEST_F(CommandsTest, AMissingKeyIs3) {
   const Outcome got = Run({"get", "nothing"});
   EXPECT_EQ(got.exit, kExitNotFound);
   EXPECT_EQ(got.out, "");
-  EXPECT_NE(got.err.find("not_found: there is no key 'nothing'"), std::string::npos) << got.err;
+  EXPECT_NE(got.err.find("not_found: key 'nothing' does not exist"), std::string::npos) << got.err;
 }
 
 TEST_F(CommandsTest, AConditionThatDoesNotHoldIs4) {
@@ -192,8 +192,8 @@ TEST_F(CommandsTest, BadArgumentsAre2) {
 }
 
 TEST_F(CommandsTest, AMistypedCommandIsNamed) {
-  EXPECT_NE(Run({"gte", "k"}).err.find("no command 'gte'"), std::string::npos);
-  EXPECT_NE(Run({"shard", "lst"}).err.find("no command 'lst'"), std::string::npos);
+  EXPECT_NE(Run({"gte", "k"}).err.find("unknown command 'gte'"), std::string::npos);
+  EXPECT_NE(Run({"shard", "lst"}).err.find("unknown command 'lst'"), std::string::npos);
 }
 
 TEST_F(CommandsTest, JsonIsOneObject) {
@@ -324,7 +324,9 @@ TEST_F(CommandsTest, ResumeGoesOnBeforeTheFirstLineThatFailed) {
   File("in.jsonl", "{\"key\":\"c\",\"value\":\"1\"}\n" + mended);
   const Outcome other = Run({"import", "--resume", path});
   EXPECT_EQ(other.exit, kExitError) << "its first line is another one, and would be left out";
-  EXPECT_NE(other.err.find("not what was imported up to line 1"), std::string::npos) << other.err;
+  EXPECT_NE(other.err.find("differs from the file that was imported up to line 1"),
+            std::string::npos)
+      << other.err;
   File("in.jsonl", first + mended);
   EXPECT_EQ(Run({"import", "--resume", path}).exit, kExitOk);
   EXPECT_EQ(store_.rows, (std::map<std::string, std::string>{{"b", "now longer"}}));
@@ -437,7 +439,7 @@ TEST_F(CommandsTest, AValueThatBeginsWithADashIsNoOption) {
   for (const char* value : {"-hello", "-abc", "--form"}) {
     const Outcome wrong = Run({"put", "k", value});
     EXPECT_EQ(wrong.exit, kExitUsage) << value;
-    EXPECT_NE(wrong.err.find("there is no option '" + std::string(value) + "'"), std::string::npos)
+    EXPECT_NE(wrong.err.find("unknown option '" + std::string(value) + "'"), std::string::npos)
         << wrong.err;
   }
   EXPECT_EQ(Run({"put", "k", "--", "-hello"}).exit, kExitOk);

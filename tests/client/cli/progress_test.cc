@@ -43,5 +43,13 @@ TEST(MoveViewTest, AMoveHasABarUntilItEnds) {
   EXPECT_EQ(MoveLineWithBar(move), MoveLine(move));
 }
 
+TEST(MoveViewTest, TablesPreferDisplayTextAndPlainRowsKeepStoredText) {
+  json::value move = json::parse(R"({"error":"stored","error_text":"reworded"})");
+  EXPECT_EQ(MoveRow(move, Format::kTable).back(), "reworded");
+  EXPECT_EQ(MoveRow(move, Format::kPlain).back(), "stored");
+  move.as_object().erase("error_text");
+  EXPECT_EQ(MoveRow(move, Format::kTable).back(), "stored") << "from an older node";
+}
+
 }  // namespace
 }  // namespace decree::cli

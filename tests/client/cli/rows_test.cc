@@ -36,7 +36,7 @@ TEST(RowsTest, TsvCarriesTabsAndLineEnds) {
 
 TEST(RowsTest, BadLinesSayWhatIsWrong) {
   const std::pair<const char*, const char*> cases[] = {
-      {R"({"key":"a")", "not JSON"},
+      {R"({"key":"a")", "invalid JSON"},
       {R"({"key":"a"})", "\"value\""},
       {R"({"key":1,"value":"v"})", "\"key\""},
       {R"({"key":"a","value":"???","enc":"base64"})", "base64"},
@@ -49,6 +49,7 @@ TEST(RowsTest, BadLinesSayWhatIsWrong) {
     EXPECT_NE(record.error().detail().find(named), std::string::npos) << record.error().detail();
   }
   EXPECT_FALSE(ParseTsvLine("no tab"));
+  EXPECT_TRUE(ParseTsvLine("k\tC:\\Users").error().detail().starts_with("unknown TSV escape \\U"));
   EXPECT_FALSE(ParseTsvLine("a\tb\\x"));
   EXPECT_FALSE(ParseTsvLine("a\tends in a backslash\\"));
 }

@@ -1,0 +1,76 @@
+#include "client/cli/examples.h"
+
+namespace decree::cli {
+namespace {
+
+constexpr const char* kCommandExamples[] = {
+    "decree get fruit/1",
+    "decree get fruit/1 -o json",
+    "decree put fruit/1 apple",
+    "decree put lock/report worker-1 --if-absent --ttl 30s",
+    "decree put images/logo - < logo.png",
+    "decree del fruit/1",
+    "decree del fruit/1 --if-version 7",
+    "decree cas fruit/1 apple pear",
+    "decree scan --prefix fruit/",
+    "decree scan --start a --end m --limit 100 --keys-only",
+    "decree watch --prefix fruit/",
+    "decree import records.jsonl",
+    "decree import table.tsv --skip 1",
+    "decree export records.jsonl",
+    "decree export - --prefix fruit/ --format tsv",
+    "decree backup backups/monday",
+    "decree backup verify backups/monday",
+    "decree restore backups/monday",
+    "decree status -o json",
+    "decree node list",
+    "decree node drain 3",
+    "decree node drain 2 --for 10m",
+    "decree node remove 3",
+    "decree shard show 7",
+    "decree shard transfer-leader 7 --to 2",
+    "decree check --shard 7",
+    "decree token add shop --role write --prefix shop/ > shop.token",
+    "decree token new ops --role admin --auth-file tokens.txt > ops.token",
+    "decree token remove shop",
+    "decree move start 7 --from 1 --to 4",
+    "decree move show 12 --watch",
+    "decree move cancel 12",
+    "decree plan --explain",
+    "decree rebalance off",
+    "decree rebalance set move_rate_bytes_per_s 10485760",
+    "decree log --shard 7 --follow",
+    "decree dev --nodes 3",
+    "decree demo --input records.jsonl --kill",
+    "decree bench put --in-flight 1,64 --seconds 10",
+    "decree bench ycsb a b --html ycsb.html",
+    "decree debug bundle",
+    "decree man | man -l -",
+    R"(echo '{"op":"put","key":"{cart}/1","value":"apple"}' | decree batch -)",
+    "source <(decree completion bash)",
+};
+
+}  // namespace
+
+std::vector<std::string> ExamplesFor(const std::string& path) {
+  if (path == "decree") {
+    return {
+        "decree dev",
+        "decree put fruit/1 apple",
+        "decree get fruit/1",
+        "decree scan --prefix fruit/",
+        "decree --endpoints db1:4740,db2:4740 status",
+        "decree move start 7 --from 1 --to 4 --watch",
+    };
+  }
+  const std::string command = path + " ";
+  std::vector<std::string> examples;
+  for (const char* example : kCommandExamples) {
+    if ((std::string(example) + " ").find(command) != std::string::npos) {
+      examples.emplace_back(example);
+    }
+  }
+  return examples;
+}
+
+}  // namespace decree::cli
