@@ -9,57 +9,76 @@ namespace {
 
 void AddMoveBench(CLI::App* bench, Context& context) {
   auto args = std::make_shared<MoveBenchArgs>();
-  auto* command = bench->add_subcommand(
-      "move", "how fast a shard moves between two processes, against cp and sync");
-  command->add_option("--decreed", args->decreed, "the daemon; default: beside this program");
-  command->add_option("--json", args->json, "write the report to this file");
-  command->add_option("--html", args->html, "write the report to this file as a page");
-  command->add_option("--mib", args->mib, "of values in the shard")
+  auto* command = bench->add_subcommand("move",
+                                        "Measure how fast a shard moves between two local nodes.\n"
+                                        "The baseline is cp and sync of the same files.");
+  command
+      ->add_option("--decreed", args->decreed,
+                   "Path of decreed. By default, it is taken from this program's directory.")
+      ->type_name("FILE");
+  command->add_option("--json", args->json, "Write the report to this file as JSON.")
+      ->type_name("FILE");
+  command->add_option("--html", args->html, "Write the report to this file as HTML.")
+      ->type_name("FILE");
+  command->add_option("--mib", args->mib, "Total size of the values in the shard, in MiB.")
       ->check(CLI::Range(1, 16'384))
       ->capture_default_str();
-  command->add_option("--value-bytes", args->value_bytes)
+  command->add_option("--value-bytes", args->value_bytes, "Size of each value, in bytes.")
       ->check(CLI::Range(1, 1 << 20))
       ->capture_default_str();
-  command->add_option("--moves", args->moves, "there and back in turn")
+  command->add_option("--moves", args->moves, "Number of moves, in alternating directions.")
       ->check(CLI::Range(1, 1'000))
       ->capture_default_str();
-  command->add_flag("--judge", args->judge, "status 1 when a target is missed");
+  command->add_flag("--judge", args->judge,
+                    "Exit with status 1 if a performance target is missed.");
   command->callback(
       [&context, args] { context.run = [args](Context& c) { return MoveBench(c, *args).Run(); }; });
 }
 
 void AddServeOptions(CLI::App* command, ServeBenchArgs& args) {
-  command->add_option("--json", args.json, "write the report to this file");
-  command->add_option("--html", args.html, "write the report to this file as a page");
-  command->add_option("--in-flight", args.in_flight, "requests under way, one measurement each")
+  command->add_option("--json", args.json, "Write the report to this file as JSON.")
+      ->type_name("FILE");
+  command->add_option("--html", args.html, "Write the report to this file as HTML.")
+      ->type_name("FILE");
+  command
+      ->add_option(
+          "--in-flight", args.in_flight,
+          "Numbers of concurrent requests, separated by commas. Each is measured separately.")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::Range(1, 8192))
       ->capture_default_str();
   command
       ->add_option("--rate", args.rate,
-                   "operations a second, whatever comes back, instead of so many in flight")
+                   "Send this many operations per second (open loop) instead of using --in-flight.")
       ->check(CLI::Range(1.0, 1e6));
-  command->add_option("--keys", args.keys)
+  command->add_option("--keys", args.keys, "Number of keys.")
       ->check(CLI::Range(1, 1'000'000'000))
       ->capture_default_str();
-  command->add_option("--value-bytes", args.value_bytes)
+  command->add_option("--value-bytes", args.value_bytes, "Size of each value, in bytes.")
       ->check(CLI::Range(std::size_t{0}, kMaxValueBytes))
       ->capture_default_str();
-  command->add_option("--seconds", args.seconds, "of each measurement")
+  command->add_option("--seconds", args.seconds, "Duration of each measurement, in seconds.")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
-  command->add_option("--warm-up", args.warm_up, "seconds before each")
+  command->add_option("--warm-up", args.warm_up, "Warm-up before each measurement, in seconds.")
       ->check(CLI::Range(0.0, 3600.0))
       ->capture_default_str();
-  command->add_option("--runs", args.runs, "of all; the report has their median and spread")
+  command
+      ->add_option("--runs", args.runs,
+                   "Number of runs. The report shows the median, minimum and maximum.")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
-  command->add_option("--decreed", args.decreed, "the daemon; default: beside this program");
-  command->add_option("--nodes", args.nodes, "of the cluster that is started")
+  command
+      ->add_option("--decreed", args.decreed,
+                   "Path of decreed. By default, it is taken from this program's directory.")
+      ->type_name("FILE");
+  command->add_option("--nodes", args.nodes, "Number of nodes in the local cluster.")
       ->check(CLI::Range(1, 16))
       ->capture_default_str();
-  command->add_option("--shards", args.shards, "of the cluster that is started, a power of two")
+  command
+      ->add_option("--shards", args.shards,
+                   "Number of shards in the local cluster; a power of two.")
       ->capture_default_str();
 }
 
@@ -67,7 +86,9 @@ void AddServeOptions(CLI::App* command, ServeBenchArgs& args) {
 CLI::App* AddServeBench(CLI::App& app, CLI::App* bench, Context& context,
                         const std::shared_ptr<ServeBenchArgs>& args, const std::string& about) {
   auto* command = bench->add_subcommand(
-      args->name, about + "; of the --endpoints named, else of three processes started for it");
+      args->name, about +
+                      "\nUses the cluster given by --endpoints or DECREE_ENDPOINTS, or else starts "
+                      "a local cluster. Writes keys under bench/.");
   AddServeOptions(command, *args);
   command->callback([&context, args, endpoints = app.get_option("--endpoints")] {
     args->start_cluster = endpoints->count() == 0;
@@ -81,58 +102,74 @@ void AddServeBenches(CLI::App& app, CLI::App* bench, Context& context) {
     auto args = std::make_shared<ServeBenchArgs>();
     args->name = name;
     args->workloads = {name};
-    AddServeBench(app, bench, context, args, name + "s of random keys a second");
+    AddServeBench(app, bench, context, args,
+                  "Measure " + name + " throughput and latency on random keys.");
   }
   auto args = std::make_shared<ServeBenchArgs>();
   args->name = "ycsb";
   args->workloads = {"a", "b", "c", "d", "e", "f"};
   args->value_bytes = 1000;  // YCSB's ten fields of 100 bytes
-  AddServeBench(app, bench, context, args, "the core workloads of YCSB")
-      ->add_option("WORKLOAD", args->workloads, "a to f; default: all")
+  AddServeBench(app, bench, context, args, "Run the YCSB core workloads.")
+      ->add_option("WORKLOAD", args->workloads, "Workloads to run. All are run by default.")
       ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f"}));
 }
 
 void AddLoadOptions(CLI::App* command, BenchArgs& args) {
-  command->add_option("--keys", args.keys)->check(CLI::PositiveNumber)->capture_default_str();
-  command->add_option("--value-bytes", args.value_bytes)
+  command->add_option("--keys", args.keys, "Number of keys.")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+  command->add_option("--value-bytes", args.value_bytes, "Size of each value, in bytes.")
       ->check(CLI::Range(VersionJudge::kLeastValue, std::size_t{1} << 20))
       ->capture_default_str();
-  command->add_option("--in-flight", args.in_flight, "while the most is measured")
+  command
+      ->add_option("--in-flight", args.in_flight,
+                   "Concurrent requests while measuring peak throughput.")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
-  command->add_option("--share", args.share, "of the most, offered while shards move")
+  command->add_option("--share", args.share, "Load during moves, as a fraction of peak throughput.")
       ->check(CLI::Range(0.01, 1.0))
       ->capture_default_str();
-  command->add_option("--rate", args.rate, "operations a second instead of a share");
+  command->add_option("--rate", args.rate, "Load in operations per second. Overrides --share.");
 }
 
 void AddRebalanceBench(CLI::App& app, CLI::App* bench, Context& context) {
   auto args = std::make_shared<BenchArgs>();
   auto* command = bench->add_subcommand(
       "rebalance",
-      "what a cluster serves while its shards move; that of the --endpoints named, else one of "
-      "processes started for it, which grows and is drained as well");
+      "Measure throughput and latency while shards move.\n"
+      "Uses the cluster given by --endpoints or DECREE_ENDPOINTS, or else starts a local cluster "
+      "and also adds and drains nodes. Writes keys under bench/.");
   AddLoadOptions(command, *args);
-  command->add_option("--decreed", args->decreed, "the daemon; default: beside this program");
-  command->add_option("--json", args->json, "write the report to this file");
-  command->add_option("--html", args->html, "write the report to this file as a page");
-  command->add_option("--nodes", args->nodes, "of the cluster that is started, at the beginning")
+  command
+      ->add_option("--decreed", args->decreed,
+                   "Path of decreed. By default, it is taken from this program's directory.")
+      ->type_name("FILE");
+  command->add_option("--json", args->json, "Write the report to this file as JSON.")
+      ->type_name("FILE");
+  command->add_option("--html", args->html, "Write the report to this file as HTML.")
+      ->type_name("FILE");
+  command->add_option("--nodes", args->nodes, "Initial number of nodes in the local cluster.")
       ->check(CLI::Range(3, 16))
       ->capture_default_str();
-  command->add_option("--grow", args->grow, "nodes added, one when the one before is filled")
+  command->add_option("--grow", args->grow, "Number of nodes to add, one at a time.")
       ->check(CLI::Range(1, 8))
       ->capture_default_str();
-  command->add_option("--shards", args->shards, "a power of two")->capture_default_str();
-  command->add_option("--moves", args->moves, "by an operator, one after the other")
+  command
+      ->add_option("--shards", args->shards,
+                   "Number of shards in the local cluster; a power of two.")
+      ->capture_default_str();
+  command->add_option("--moves", args->moves, "Number of manual moves, run one at a time.")
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
   command
-      ->add_option("--phase-seconds", args->phase_seconds, "of the phases in which nothing moves")
+      ->add_option("--phase-seconds", args->phase_seconds,
+                   "Duration of each phase without moves, in seconds.")
       ->check(CLI::Range(1, 600))
       ->capture_default_str();
   command->add_flag("--control,!--no-control", args->control,
-                    "a second run as long as the first, in which nothing moves; default: yes");
-  command->add_flag("--judge", args->judge, "status 1 when a target is missed");
+                    "Repeat the run without moves, for comparison. Enabled by default.");
+  command->add_flag("--judge", args->judge,
+                    "Exit with status 1 if a performance target is missed.");
   command->callback([&context, args, endpoints = app.get_option("--endpoints")] {
     if (endpoints->count() != 0) args->running.emplace();
     context.run = [args](Context& c) { return RebalanceBench(c, *args).Run(); };
@@ -145,10 +182,16 @@ void AddReportCommand(CLI::App* bench, Context& context) {
     std::string html;
   };
   auto files = std::make_shared<Files>();
-  auto* command = bench->add_subcommand("report", "a page of reports that --json has written");
-  command->add_option("FILE", files->json, "of one benchmark; of several: median and spread")
+  auto* command =
+      bench->add_subcommand("report", "Convert JSON benchmark reports to an HTML page.");
+  command
+      ->add_option("FILE", files->json,
+                   "Reports of one benchmark, written with --json. For several reports, the page "
+                   "shows the median and range.")
       ->required();
-  command->add_option("--html", files->html, "the page")->required();
+  command->add_option("--html", files->html, "Write the report to this file as HTML.")
+      ->type_name("FILE")
+      ->required();
   command->callback([&context, files] {
     context.run = [files](Context& c) {
       const Status saved = SavePage(files->json, files->html);
@@ -160,7 +203,7 @@ void AddReportCommand(CLI::App* bench, Context& context) {
 }  // namespace
 
 void AddBenchCommand(CLI::App& app, Context& context) {
-  auto* bench = app.add_subcommand("bench", "measure");
+  auto* bench = app.add_subcommand("bench", "Run benchmarks.");
   bench->require_subcommand(1);
   AddServeBenches(app, bench, context);
   AddMoveBench(bench, context);

@@ -51,7 +51,7 @@ bool SyncToDisk(const fs::path& path) {
 int MoveBench::Run() {
   const InterruptGuard guard;
   Status done = Measure();
-  if (done && !cluster_->Stop()) done = Error(Errc::kIo, "a node did not end in good order");
+  if (done && !cluster_->Stop()) done = Error(Errc::kIo, "a node did not shut down cleanly");
   if (Interrupted()) return kExitInterrupted;
   if (!done) return context_.Fail(done.error());
   json::object report = Report();
@@ -62,7 +62,7 @@ int MoveBench::Run() {
   } else {
     Print(report);
     context_.out << '\n';
-    context_.Show(json::value(report), TargetsTable(targets));
+    context_.Show(json::value(report), TargetsTable(targets, context_.format()));
   }
   if (const Status saved = SaveReport(report, args_.json, args_.html); !saved) {
     return context_.Fail(saved.error());
@@ -113,7 +113,7 @@ Status MoveBench::MoveOnce(std::size_t from, std::size_t to) {
       {"shard", 0}, {"from", cluster_->nodes()[from].id}, {"to", cluster_->nodes()[to].id}};
   const auto reply = db_->Admin("POST", "/v1/admin/moves", json::serialize(move));
   if (!reply) return reply.error();
-  if (reply->status != 202) return Error(Errc::kConflict, "a move was refused: " + reply->body);
+  if (reply->status != 202) return Error(Errc::kConflict, "cannot start a move: " + reply->body);
   const std::string id = Field(json::parse(reply->body), "id");
   const std::string target = "/v1/admin/moves/" + id;
   const auto ended = [](const json::value& told) { return MoveEnded(told); };
@@ -133,7 +133,8 @@ Result<MoveTimes> MoveBench::ReadTimes(const std::string& move) {
   const auto told = GetJson(*db_, "/v1/admin/moves/" + move);
   if (!told) return told.error();
   if (Field(*told, "stage") != "done") {
-    return Error(Errc::kConflict, "move " + move + " was rolled back: " + Field(*told, "error"));
+    return Error(Errc::kConflict, "move " + move + " was rolled back: " +
+                                      DisplayField(*told, "error", Format::kTable));
   }
   const auto decrees = GetJson(*db_, "/v1/admin/decrees?from=" + move);
   if (!decrees) return decrees.error();
@@ -144,7 +145,10 @@ Result<MoveTimes> MoveBench::ReadTimes(const std::string& move) {
   }
   for (const char* kind :
        {"move_intent", "move_catch_up", "move_verify", "move_seal", "move_done"}) {
-    if (!at.contains(kind)) return Error(Errc::kIo, "no " + std::string(kind) + " in the log");
+    if (!at.contains(kind)) {
+      return Error(Errc::kIo,
+                   "no " + std::string(kind) + " decree in the placement log for move " + move);
+    }
   }
   const auto since = [&at](const char* kind) { return (at[kind] - at["move_intent"]) / 1000; };
   MoveTimes times;
@@ -171,11 +175,11 @@ Status MoveBench::CopyFiles(const std::string& data, MoveTimes& times) const {
     const fs::path copy = copies / std::to_string(++number);
     fs::copy_file(table, copy, bad);
     if (bad == std::errc::no_such_file_or_directory) continue;  // compacted away meanwhile
-    if (bad) return Error(Errc::kIo, "copying " + table.string() + ": " + bad.message());
-    if (!SyncToDisk(copy)) return Error(Errc::kIo, "syncing " + copy.string());
+    if (bad) return Error(Errc::kIo, "cannot copy " + table.string() + ": " + bad.message());
+    if (!SyncToDisk(copy)) return Error(Errc::kIo, "cannot sync " + copy.string());
     times.copy_bytes += static_cast<double>(fs::file_size(copy, bad));
   }
-  if (!SyncToDisk(copies)) return Error(Errc::kIo, "syncing " + copies.string());
+  if (!SyncToDisk(copies)) return Error(Errc::kIo, "cannot sync " + copies.string());
   times.copy = Seconds(Clock::now() - began);
   fs::remove_all(copies, bad);
   return {};
@@ -236,7 +240,7 @@ json::object MoveBench::Report() const {
 }
 
 void MoveBench::Print(const json::object& report) const {
-  Table table{{"UP TO", "SECONDS", "MIB/S", "OF CP + SYNC", "X REDIS LOADED", "X REDIS IDLE"}, {}};
+  Table table{{"STAGE", "SECONDS", "MIB/S", "X CP + SYNC", "X REDIS LOADED", "X REDIS IDLE"}, {}};
   for (const char* name : {"up_to_catch_up", "up_to_verify", "verified", "done"}) {
     const json::value& one = report.at(name);
     table.rows.push_back({name, Digits(one.at("seconds")), Digits(one.at("mib_per_s"), 0),

@@ -31,7 +31,7 @@ Status RebalanceBench::FindCluster() {
   args_.grow = 0;
   args_.nodes = static_cast<std::uint32_t>(Number(*cluster, "nodes_up"));
   args_.shards = static_cast<std::uint32_t>(Number(*cluster, "shards"));
-  Say("a running cluster: " + std::to_string(args_.nodes) + " nodes, " +
+  Say("using a running cluster: " + std::to_string(args_.nodes) + " nodes, " +
       std::to_string(args_.shards) + " shards");
   return {};
 }
@@ -41,7 +41,7 @@ void RebalanceBench::Measure() {
   const auto say = [this](const std::string& text) { Say(text); };
   figures_ = BenchRun(args_, nullptr, say).Run();
   if (!args_.control || !figures_.problems.empty() || Interrupted()) return;
-  Say("control run: the same again, and nothing moves");
+  Say("control run: the same load without moves");
   control_ = BenchRun(args_, &figures_, say).Run();
 }
 
@@ -54,7 +54,7 @@ int RebalanceBench::Tell() {
   } else if (!figures_.phases.empty()) {  // else the cluster never came up
     Print(report);
     context_.out << '\n';
-    context_.Show(json::value(report), TargetsTable(targets));
+    context_.Show(json::value(report), TargetsTable(targets, context_.format()));
   }
   if (const Status saved = SaveReport(report, args_.json, args_.html); !saved) {
     return context_.Fail(saved.error());

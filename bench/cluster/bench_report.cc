@@ -167,8 +167,8 @@ Table PhaseTable(const json::object& report) {
 }
 
 Table MoveTable(const json::object& report) {
-  Table table{{"MOVES", "DONE", "BACK", "MIB", "SECONDS", "MEDIAN S", "SWITCHES", "WAITED",
-               "PAUSE MS", "OF WAITED", "WORST MS"},
+  Table table{{"MOVES", "DONE", "ROLLED BACK", "MIB", "SECONDS", "MEDIAN S", "CUTOVERS", "WAITED",
+               "PAUSE MS", "WAITED MS", "MAX MS"},
               {}};
   for (const char* name : {"moves", "add_node", "drain"}) {
     const json::value& one = report.at(name);
@@ -219,23 +219,24 @@ json::object RebalanceBench::Report() const {
 void RebalanceBench::Print(const json::object& report) const {
   context_.Show(json::value(report), PhaseTable(report));
   if (control_) {
-    context_.out << "\nthe control run, in which nothing moves:\n";
+    context_.out << "\ncontrol run (no moves):\n";
     context_.Show(json::value(report), PhaseTable(report.at("control_run").as_object()));
   }
   context_.out << '\n';
   context_.Show(json::value(report), MoveTable(report));
-  context_.out << "waited: for a millisecond or longer\n\n";
+  context_.out << "WAITED: cutovers that paused writes for 1 ms or more. PAUSE MS: median pause.\n"
+                  "WAITED MS: median pause of the WAITED cutovers. MAX MS: longest pause.\n\n";
   for (const std::string& spread : figures_.filling.spreads) {
-    context_.out << "replicas after a newcomer was filled: " << spread << '\n';
+    context_.out << "replicas per node after adding a node: " << spread << '\n';
   }
   const json::value& filling = report.at("filling");
-  context_.out << figures_.add.done << " moves of " << FormatBytes(Number(filling, "bytes"))
-               << " filled them; the least possible: " << Field(filling, "fewest_moves") << " of "
-               << FormatBytes(Number(filling, "least_bytes")) << "\nhistory: " << figures_.judged
-               << " operations, "
+  context_.out << figures_.add.done << " moves (" << FormatBytes(Number(filling, "bytes"))
+               << ") filled the new nodes; minimum: " << Field(filling, "fewest_moves")
+               << " moves (" << FormatBytes(Number(filling, "least_bytes"))
+               << ")\nhistory: " << figures_.judged << " operations, "
                << (figures_.violations == 0 ? "linearizable" : "NOT LINEARIZABLE") << "; "
-               << figures_.unresolved << " writes of unknown fate\ndigests: " << args_.shards
-               << " shards; replicas equal of " << figures_.before.equal << " before, of "
+               << figures_.unresolved << " writes with unknown outcome\ndigests: " << args_.shards
+               << " shards; replicas equal in " << figures_.before.equal << " before and "
                << figures_.after.equal << " after" << std::endl;
 }
 

@@ -38,7 +38,7 @@ RunFigures BenchRun::Run() {
   load_.reset();
   db_.reset();
   if (cluster_ && !cluster_->Stop() && !Interrupted()) {
-    figures_.problems.push_back("a node did not end in good order");
+    figures_.problems.push_back("a node did not shut down cleanly");
   }
   return std::move(figures_);
 }
@@ -54,7 +54,7 @@ Status BenchRun::RunPhases() {
   if (auto ok = Enter("baseline"); !ok) return ok;
   if (auto ok = Rest("baseline"); !ok) return ok;
   if (auto ok = MoveAndGrow(); !ok) return ok;
-  if (auto ok = AwaitRest("a cluster at rest"); !ok) return ok;
+  if (auto ok = AwaitRest("the cluster to become healthy and idle"); !ok) return ok;
   if (auto ok = Enter("after"); !ok) return ok;
   if (auto ok = Rest("after"); !ok) return ok;
   const Status noted = NoteDisks();
@@ -103,8 +103,9 @@ Status BenchRun::StartCluster() {
 
 Status BenchRun::StartNodes(ClientOptions& options) {
   say_(std::to_string(args_.nodes) + " nodes, " + std::to_string(args_.shards) + " shards");
-  if (auto ok = DemoCluster::Make(args_.decreed, "decree-bench", args_.shards, cluster_); !ok)
+  if (auto ok = DemoCluster::Make(args_.decreed, "decree-bench", args_.shards, cluster_); !ok) {
     return ok;
+  }
   for (std::uint32_t i = 0; i < args_.nodes; ++i) {
     if (auto ok = cluster_->AddNode(); !ok) return ok;
   }
@@ -119,18 +120,18 @@ Status BenchRun::Prepare() {
   load_ = std::make_unique<BenchLoad>(*db_, std::move(options));
   say_("fill: " + std::to_string(args_.keys) + " keys of " + FormatBytes(args_.value_bytes));
   if (auto ok = load_->Fill(); !ok) return ok;
-  if (auto ok = AwaitRest("a cluster at rest"); !ok) return ok;
+  if (auto ok = AwaitRest("the cluster to become healthy and idle"); !ok) return ok;
   if (auto ok = CompareDigests(figures_.before); !ok) return ok;
   figures_.rate = args_.rate;
   if (args_.rate <= 0) {
     figures_.most = load_->MeasureMost(args_.in_flight, std::chrono::seconds(args_.phase_seconds));
-    say_("most: " + FormatCount(figures_.most) + " operations/s with " +
-         std::to_string(args_.in_flight) + " under way");
+    say_("peak throughput: " + FormatCount(figures_.most) + " operations/s with " +
+         std::to_string(args_.in_flight) + " in flight");
     figures_.rate = figures_.most * args_.share;
   }
   if (repeated_) figures_.rate = repeated_->rate;
   if (figures_.rate > 0) return {};
-  return Error(Errc::kUnavailable, "no request was answered: there is no rate to offer");
+  return Error(Errc::kUnavailable, "cannot measure peak throughput: no request succeeded");
 }
 
 // From here on nothing moves but what a phase asks for.
@@ -144,7 +145,7 @@ Status BenchRun::NoteSettings() {
     off = {{"rebalance", "off"}, {"repair", "off"}, {"drain", "off"}};
   }
   if (auto ok = Patch(off); !ok) return ok;
-  if (auto ok = AwaitRest("a cluster at rest"); !ok) return ok;
+  if (auto ok = AwaitRest("the cluster to become healthy and idle"); !ok) return ok;
   auto settings = GetJson(*db_, "/v1/admin/settings");
   if (!settings) return settings.error();
   figures_.settings = std::move(*settings);
@@ -161,8 +162,8 @@ void BenchRun::GiveBack() {
   if (rebalance_.empty()) return;
   const Status given = Patch({{"rebalance", rebalance_}});
   if (!given) {
-    figures_.problems.push_back("the setting rebalance is off, and was " + rebalance_ + ": " +
-                                given.error().ToString());
+    figures_.problems.push_back("the rebalance setting is still off; cannot restore it to " +
+                                rebalance_ + ": " + given.error().ToString());
   }
 }
 
@@ -230,7 +231,7 @@ Status BenchRun::AwaitRest(const std::string& what) {
 }
 
 Status BenchRun::CompareDigests(DigestFigures& figures) {
-  say_("digests of all replicas");
+  say_("comparing replica digests");
   for (std::uint32_t shard = 0; shard < args_.shards; ++shard) {
     const auto checked = CheckShard(*db_, std::to_string(shard), kRunTimeout);
     if (!checked) return checked.error();
@@ -245,7 +246,7 @@ Status BenchRun::CompareDigests(DigestFigures& figures) {
 }
 
 Status BenchRun::CheckHistory() {
-  say_("every key is read back");
+  say_("reading back every key");
   return load_->ReadBack();
 }
 

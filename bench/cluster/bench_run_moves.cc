@@ -81,7 +81,7 @@ double LeastBytes(std::vector<double> sizes, const std::vector<std::uint64_t>& c
 
 Status BenchRun::MoveShards() {
   if (auto ok = Enter("moves"); !ok) return ok;
-  say_("moves: " + std::to_string(args_.moves) + " shards, one after the other");
+  say_("moves: " + std::to_string(args_.moves) + " shards, one at a time");
   for (std::uint32_t i = 0; i < args_.moves; ++i) {
     if (auto ok = MoveOne(i); !ok) return ok;
   }
@@ -95,8 +95,9 @@ Result<json::object> BenchRun::FindMove(std::uint32_t number) {
   if (!nodes) return nodes.error();
   if (auto move = SomeMove(*shard, *nodes, number)) return std::move(*move);
   if (auto move = MoveWithinANode(*shard, *nodes)) return std::move(*move);
-  const std::string remedy = args_.running ? "add a node or a disk" : "--grow 1 or more";
-  return Error(Errc::kImpossible, "every node holds every shard: " + remedy);
+  const std::string remedy = args_.running ? "add a node or a disk" : "use --grow 1 or more";
+  return Error(Errc::kImpossible,
+               "cannot move a replica because every node holds every shard: " + remedy);
 }
 
 Status BenchRun::MoveOne(std::uint32_t number) {
@@ -104,7 +105,7 @@ Status BenchRun::MoveOne(std::uint32_t number) {
   if (!move) return move.error();
   const auto reply = db_->Admin("POST", "/v1/admin/moves", json::serialize(*move));
   if (!reply) return reply.error();
-  if (reply->status != 202) return Error(Errc::kConflict, "a move was refused: " + reply->body);
+  if (reply->status != 202) return Error(Errc::kConflict, "cannot start a move: " + reply->body);
   const std::string id = Field(json::parse(reply->body), "id");
   return AwaitCluster(*db_, "/v1/admin/moves/" + id, "the end of move " + id, kBenchPatience,
                       [](const json::value& told) { return MoveEnded(told); });
@@ -113,7 +114,7 @@ Status BenchRun::MoveOne(std::uint32_t number) {
 // What shards moved by hand have left uneven is not for the newcomer to pay.
 Status BenchRun::EvenOut() {
   if (auto ok = Patch({{"rebalance", "on"}, {"threshold_percent", 1}}); !ok) return ok;
-  if (auto ok = AwaitRest("an even cluster"); !ok) return ok;
+  if (auto ok = AwaitRest("replicas to be balanced"); !ok) return ok;
   MoveFigures evened;
   return NoteMoves(evened);
 }
@@ -123,7 +124,7 @@ Status BenchRun::AddNodes() {
   if (auto ok = Enter("add_node"); !ok) return ok;
   grow_began_ = Clock::now();
   for (std::uint32_t i = 0; i < args_.grow; ++i) {
-    say_("add_node: one more node, filled by the balancer");
+    say_("add_node: adding a node and waiting for the balancer");
     if (auto ok = StartNode(); !ok) return ok;
     if (auto ok = FillNode(); !ok) return ok;
   }
@@ -150,7 +151,7 @@ Status BenchRun::FillNode() {
       !ok) {
     return ok;
   }
-  if (auto ok = AwaitRest("an even spread"); !ok) return ok;
+  if (auto ok = AwaitRest("replicas to be balanced"); !ok) return ok;
   const auto nodes = GetJson(*db_, "/v1/admin/nodes");
   if (!nodes) return nodes.error();
   const Spread spread = SpreadOf(*nodes);
@@ -167,14 +168,17 @@ Status BenchRun::DrainNode() {
   say_("drain: node " + id);
   const auto reply = db_->Admin("POST", "/v1/admin/nodes/" + id + ":drain", "");
   if (!reply) return reply.error();
-  if (reply->status != 202) return Error(Errc::kConflict, "the drain was refused: " + reply->body);
+  if (reply->status != 202) {
+    return Error(Errc::kConflict, "cannot drain node " + id + ": " + reply->body);
+  }
   const auto drained = [&id](const json::value& nodes) {
     for (const json::value& node : List(nodes, "nodes")) {
       if (Field(node, "id") == id) return Field(node, "state") == "drained";
     }
     return false;
   };
-  if (auto ok = AwaitCluster(*db_, "/v1/admin/nodes", "the drained node", kBenchPatience, drained);
+  if (auto ok =
+          AwaitCluster(*db_, "/v1/admin/nodes", "the drain to finish", kBenchPatience, drained);
       !ok) {
     return ok;
   }

@@ -27,7 +27,7 @@ int ServeBench::Run() {
   const InterruptGuard guard;
   Status done = Measure();
   if (cluster_ && !cluster_->Stop() && done) {
-    done = Error(Errc::kIo, "a node did not end in good order");
+    done = Error(Errc::kIo, "a node did not shut down cleanly");
   }
   if (Interrupted()) return kExitInterrupted;
   if (!done) return context_.Fail(done.error());
@@ -120,7 +120,7 @@ std::vector<pid_t> ServeBench::Servers() const {
 }
 
 Status ServeBench::MeasureCase(ServedCase& one, std::uint32_t run) {
-  const std::string how = one.in_flight == 0 ? FormatCount(args_.rate) + " a second"
+  const std::string how = one.in_flight == 0 ? FormatCount(args_.rate) + " ops/s"
                                              : std::to_string(one.in_flight) + " in flight";
   Say(std::string(one.mix->name) + ", " + how + ", run " + std::to_string(run));
   Workload workload(*one.mix, *records_, run);

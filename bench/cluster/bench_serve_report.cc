@@ -98,8 +98,8 @@ json::object ServeBench::Report() const {
 }
 
 Table ServedTable(const json::object& report) {
-  Table table{{"WORKLOAD", "IN FLIGHT", "OPS/S", "LEAST", "MOST", "P50 MS", "P99 MS", "P99.9 MS",
-               "FAILED", "SERVER US/OP", "LOAD US/OP", "DISK/BYTE PUT"},
+  Table table{{"WORKLOAD", "IN FLIGHT", "OPS/S", "MIN", "MAX", "P50 MS", "P99 MS", "P99.9 MS",
+               "FAILED", "SERVER US/OP", "CLIENT US/OP", "WRITE AMP"},
               {}};
   for (const json::value& one : report.at("results").as_array()) {
     table.rows.push_back({Field(one, "workload"), Field(one, "in_flight"),

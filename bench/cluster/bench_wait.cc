@@ -27,7 +27,7 @@ Status AwaitPlan(Client& db, const std::string& what, std::chrono::seconds patie
     if (!planned && cluster && Healthy(*cluster, 1)) return {};
     std::this_thread::sleep_for(kLook);
   }
-  return Error(Errc::kUnavailable, what + " did not come about in time");
+  return Error(Errc::kUnavailable, "timed out waiting for " + what);
 }
 
 }  // namespace
@@ -49,7 +49,7 @@ Status AwaitRest(Client& db, const std::string& what, std::chrono::seconds patie
 }
 
 Status AwaitLeaders(Client& db, std::chrono::seconds patience) {
-  return AwaitPlan(db, "an even spread of leaders", patience, {"moves", "transfers"});
+  return AwaitPlan(db, "leaders to be balanced", patience, {"moves", "transfers"});
 }
 
 }  // namespace decree::cli

@@ -34,9 +34,9 @@ int Demo::Run() {
     const std::string files = cluster_->directory();
     const bool keep = args_.keep || (!report_.problems.empty() && !Interrupted());
     db_.reset();
-    if (!cluster_->Stop() && !Interrupted()) report_.Problem("a node did not end in good order");
+    if (!cluster_->Stop() && !Interrupted()) report_.Problem("a node did not shut down cleanly");
     if (keep) cluster_->KeepFiles();
-    if (keep) context_.out << "data and logs of the nodes are kept in " << files << '\n';
+    if (keep) context_.out << "node data and logs are kept in " << files << '\n';
   }
   if (Interrupted()) return kExitInterrupted;
   Summarize();
@@ -56,13 +56,14 @@ Status Demo::RunPhases() {
   load_ = std::make_unique<DemoLoad>(*db_, records_, load);
   load_->UseHttp(cluster_->HttpPorts());
   load_->Start();
-  Title("steady reads and writes, " + FormatCount(args_.rate) + "/s native and " +
+  Title("running reads and writes: " + FormatCount(args_.rate) + "/s native and " +
         FormatCount(args_.http_rate) + "/s over HTTP");
   if (auto ok = Serve(Phase::kBefore); !ok) return ok;
   load_->Enter(Phase::kDuring);
   if (auto ok = AddNodeAndWait(); !ok) return ok;
   load_->Enter(Phase::kAfter);
-  Title(args_.kill ? "the same load, and kill -9 of a node" : "the same load on four nodes");
+  Title(args_.kill ? "killing a node (kill -9) under the same load"
+                   : "running the same load on four nodes");
   if (auto ok = args_.kill ? KillAndRestart() : Serve(Phase::kAfter); !ok) return ok;
   load_->Stop();
   return Verify();
@@ -77,9 +78,10 @@ Progress Demo::Bar(const std::string& name, std::uint64_t total) {
 }
 
 Status Demo::StartCluster() {
-  Title("three nodes, " + std::to_string(args_.shards) + " shards, three copies of each");
-  if (auto ok = DemoCluster::Make(args_.decreed, "decree-demo", args_.shards, cluster_); !ok)
+  Title("starting three nodes: " + std::to_string(args_.shards) + " shards, three replicas each");
+  if (auto ok = DemoCluster::Make(args_.decreed, "decree-demo", args_.shards, cluster_); !ok) {
     return ok;
+  }
   const auto began = Clock::now();
   for (int i = 0; i < 3; ++i) {
     if (auto ok = cluster_->AddNode(); !ok) return ok;
@@ -90,16 +92,17 @@ Status Demo::StartCluster() {
   auto db = cluster_->Connect(kDemoTimeout);
   if (!db) return db.error();
   db_.emplace(std::move(*db));
-  auto ok = AwaitCluster(*db_, "/v1/admin/cluster", "three healthy copies of every shard",
+  auto ok = AwaitCluster(*db_, "/v1/admin/cluster", "three healthy replicas of every shard",
                          kHealPatience, [](const json::value& c) { return Healthy(c, 3); });
-  if (ok)
-    context_.out << "  all shards have three copies after " << FormatSeconds(SecondsSince(began))
+  if (ok) {
+    context_.out << "  all shards have three replicas after " << FormatSeconds(SecondsSince(began))
                  << std::endl;
+  }
   return ok;
 }
 
 Status Demo::Import() {
-  Title("import of " + FormatCount(static_cast<double>(records_.size())) + " records from " +
+  Title("importing " + FormatCount(static_cast<double>(records_.size())) + " records from " +
         input_name_);
   const auto began = Clock::now();
   Importer importer(*db_, 256, context_.patience());
@@ -113,7 +116,9 @@ Status Demo::Import() {
   report_.import_seconds = SecondsSince(began);
   bar.Finish(importer.written());
   for (const std::string& error : importer.errors()) report_.Problem("import: " + error);
-  if (importer.failed() > 0) return Error(Errc::kIo, "the import did not succeed");
+  if (importer.failed() > 0) {
+    return Error(Errc::kIo, "failed to import " + std::to_string(importer.failed()) + " records");
+  }
   return {};
 }
 
@@ -143,7 +148,7 @@ Status Demo::Serve(Phase) {
 }
 
 Status Demo::AddNodeAndWait() {
-  Title("a fourth node joins; shards move to it while the load goes on");
+  Title("adding a fourth node and rebalancing under load");
   MoveBoard board(context_.out, context_.out_is_terminal);
   const auto before = GetJson(*db_, "/v1/admin/moves");
   if (!before) return before.error();
@@ -158,7 +163,8 @@ Status Demo::AddNodeAndWait() {
   while (even_in_a_row < kEvenInARow) {
     if (Interrupted()) return GivenUp();
     if (Clock::now() - began > kDemoMovePatience) {
-      return Error(Errc::kUnavailable, "the replicas are not even in time: " + spread.ToString());
+      return Error(Errc::kUnavailable,
+                   "timed out waiting for replicas to be balanced: " + spread.ToString());
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(250));
     const auto nodes = GetJson(*db_, "/v1/admin/nodes");
@@ -186,13 +192,16 @@ Status Demo::AddNodeAndWait() {
 Status Demo::KillAndRestart() {
   const std::size_t victim = 1;
   const DemoNode& node = cluster_->nodes()[victim];
-  context_.out << "  kill -9 of node " << node.id << " (pid " << node.process.pid() << ")"
+  context_.out << "  killing node " << node.id << " (pid " << node.process.pid() << ")"
                << std::endl;
   cluster_->Kill(victim);
   const auto killed = Clock::now();
   for (int i = 0; i < 64; ++i) {
     const auto put = db_->Put("demo/probe/" + std::to_string(i), "x");
-    if (!put) return Error(put.error().code(), "after the kill: " + put.error().ToString());
+    if (!put) {
+      return Error(put.error().code(),
+                   "a write failed after the node was killed: " + put.error().ToString());
+    }
   }
   report_.writes_resumed_seconds = SecondsSince(killed);
   if (Clock::now() - killed > kWriteGapAllowed) report_.Problem("writes stopped for over 2 s");
@@ -204,7 +213,7 @@ Status Demo::KillAndRestart() {
 }
 
 Status Demo::Verify() {
-  Title("every record is read back and compared");
+  Title("reading back and verifying every record");
   {
     Progress bar = Bar("client", records_.size());
     report_.read_back = VerifyRecords(*db_, records_, bar);
@@ -217,7 +226,7 @@ Status Demo::Verify() {
     report_.over_http = VerifyOverHttp(cluster_->nodes(), records_, kHttpSample, bar);
     bar.Finish(report_.over_http.compared);
   }
-  Title("digests of all replicas are compared");
+  Title("comparing replica digests");
   Progress bar = Bar("check", args_.shards);
   report_.digests = VerifyDigests(*db_, args_.shards, bar);
   bar.Finish(report_.digests.compared);

@@ -26,7 +26,10 @@ std::string LogPath(const DemoNode& node) { return node.data + ".log"; }
 Status DemoCluster::Make(const std::string& decreed, const std::string& name, std::uint32_t shards,
                          std::optional<DemoCluster>& into) {
   const std::string program = decreed.empty() ? ProgramBeside("decreed") : decreed;
-  if (program.empty()) return Error(Errc::kNotFound, "no `decreed` beside this program");
+  if (program.empty()) {
+    return Error(Errc::kNotFound,
+                 "cannot find `decreed` in this program's directory; pass its path with --decreed");
+  }
   auto directory = TempDir::Make(name);
   if (!directory) return directory.error();
   into.emplace(program, std::move(*directory), shards);
@@ -88,11 +91,14 @@ Status DemoCluster::Await(DemoNode& node) const {
       return {};
     }
     if (!node.process.Running()) {
-      return Error(Errc::kIo, node.data + " ended at once:\n" + LastWords(node));
+      return Error(Errc::kIo, node.data + ": the node exited during startup; its log ends with:\n" +
+                                  LastWords(node));
     }
     std::this_thread::sleep_for(kPoll);
   }
-  return Error(Errc::kUnavailable, node.data + " did not get ready in time:\n" + LastWords(node));
+  return Error(Errc::kUnavailable,
+               node.data + ": timed out waiting for the node to start; its log ends with:\n" +
+                   LastWords(node));
 }
 
 std::string DemoCluster::LastWords(const DemoNode& node) const {
@@ -144,7 +150,7 @@ Status AwaitCluster(Client& db, const std::string& target, const std::string& wh
                     std::chrono::seconds patience,
                     const std::function<bool(const json::value&)>& done) {
   const auto deadline = std::chrono::steady_clock::now() + patience;
-  std::string last = "no answer";
+  std::string last = "no response";
   while (std::chrono::steady_clock::now() < deadline) {
     if (Interrupted()) return GivenUp();
     const auto reply = db.Admin("GET", target);
@@ -154,7 +160,7 @@ Status AwaitCluster(Client& db, const std::string& target, const std::string& wh
     if (reply && reply->status < 400 && !bad && done(answer)) return {};
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
-  return Error(Errc::kUnavailable, what + " did not come about; last seen: " + last);
+  return Error(Errc::kUnavailable, "timed out waiting for " + what + "; last response: " + last);
 }
 
 }  // namespace decree::cli

@@ -71,7 +71,8 @@ Status Demo::ReadInput() {
     return ok;
   }
   if (unique.empty()) {
-    return Error(Errc::kInvalidArgument, "no record in " + input_name_ + ": give --input FILE");
+    return Error(Errc::kInvalidArgument,
+                 "no records in " + input_name_ + "; pass a file of records with --input");
   }
   for (auto& [key, value] : unique) {
     report_.megabytes += static_cast<double>(key.size() + value.size()) / 1e6;

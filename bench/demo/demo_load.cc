@@ -125,7 +125,8 @@ void DemoLoad::NativeRead(std::uint64_t number, Clock::time_point due) {
   db_.AsyncGet(record.key, [this, &record, due, at = phase()](Result<Value> value) {
     const bool missing = !value && value.error() == Errc::kNotFound;
     if (missing || (value && value->value != record.value)) {
-      Wrong("read of " + record.key + (missing ? " found nothing" : " gave another value"));
+      Wrong("read of " + record.key +
+            (missing ? " returned not_found" : " returned the wrong value"));
     }
     Count(native_, at, due, value || missing ? Status() : Status(value.error()));
     Leave();
@@ -150,7 +151,7 @@ class HttpNodes {
   // `unanswered`: it may have been done more than once.
   Result<HttpReply> Send(std::string_view method, const std::string& target,
                          const std::string& body, bool* unanswered) {
-    Result<HttpReply> reply = Error(Errc::kUnavailable, "no node");
+    Result<HttpReply> reply = Error(Errc::kUnavailable, "no node is available");
     for (std::size_t tries = 0; tries < ports_.size(); ++tries) {
       const std::uint16_t port = ports_[next_++ % ports_.size()];
       auto& client = clients_[port];
@@ -209,7 +210,7 @@ void DemoLoad::OneHttp(HttpNodes& nodes, const std::string& key, std::uint64_t n
   const Written& written = written_[key];
   if (reply->body != written.acknowledged && !written.possible.contains(reply->body)) {
     ++wrong_;
-    complaints_.push_back("HTTP read of " + key + " gave another value");
+    complaints_.push_back("HTTP read of " + key + " returned the wrong value");
   }
 }
 
@@ -269,7 +270,7 @@ DemoLoad::Readback DemoLoad::VerifyWrites() {
       const bool good = value && (value->value == written->acknowledged ||
                                   written->possible.contains(value->value));
       if (!good) {
-        Wrong("the acknowledged write of " + key + " is not there");
+        Wrong("the acknowledged write of " + key + " could not be read back");
         const std::lock_guard lock(mutex);
         ++readback.wrong;
       }

@@ -25,13 +25,13 @@ std::vector<std::string> LoadRow(const std::string& name, const LoadFigures& fig
 void Judge(DemoReport& report, const std::string& what, const Verdict& verdict,
            std::uint64_t expected) {
   for (const std::string& complaint : verdict.complaints) report.Problem(what + ": " + complaint);
-  if (verdict.compared < expected) report.Problem(what + ": not everything was compared");
+  if (verdict.compared < expected) report.Problem(what + ": verification is incomplete");
 }
 
 }  // namespace
 
 void Demo::PrintLoad() {
-  Table table{{"  load", "rate", "p50", "p99", "longest", "failed"}, {}};
+  Table table{{"  load", "rate", "p50", "p99", "max", "failed"}, {}};
   std::uint64_t failed = 0;
   for (std::size_t i = 0; i < static_cast<std::size_t>(Phase::kCount); ++i) {
     const auto phase = static_cast<Phase>(i);
@@ -44,9 +44,10 @@ void Demo::PrintLoad() {
     }
   }
   PrintTable(context_.out, Format::kTable, table);
-  if (failed > 0) report_.Problem(std::to_string(failed) + " requests of the load failed");
+  if (failed > 0) report_.Problem(std::to_string(failed) + " requests failed under load");
   if (load_->wrong_reads() > 0) {
-    report_.Problem(std::to_string(load_->wrong_reads()) + " reads of the load were wrong");
+    report_.Problem(std::to_string(load_->wrong_reads()) +
+                    " reads returned wrong results under load");
   }
   for (const std::string& complaint : load_->complaints()) report_.Problem(complaint);
 }
@@ -62,11 +63,11 @@ void Demo::Summarize() {
       << FormatSeconds(report.import_seconds) << ", " << FormatCount(rate) << "/s\n";
   out << "  moves     " << report.moves_done << " done, " << report.moves_rolled_back
       << " rolled back, " << FormatBytes(report.moved_bytes) << " in "
-      << FormatSeconds(report.moving_seconds) << "; longest pause of writes "
-      << report.longest_pause_ms << " ms\n";
+      << FormatSeconds(report.moving_seconds) << "; longest write pause " << report.longest_pause_ms
+      << " ms\n";
   out << "  replicas  " << report.spread << '\n';
   if (report.writes_resumed_seconds >= 0) {
-    out << "  kill -9   64 writes to all parts went through within "
+    out << "  kill -9   64 writes across the shards completed within "
         << FormatSeconds(report.writes_resumed_seconds) << '\n';
   }
   if (load_) PrintLoad();
@@ -74,18 +75,17 @@ void Demo::Summarize() {
       << " records through the client (" << report.read_back.wrong << " wrong), "
       << FormatCount(static_cast<double>(report.over_http.compared)) << " over HTTP ("
       << report.over_http.wrong << " wrong), "
-      << FormatCount(static_cast<double>(report.written.keys)) << " keys the load wrote ("
+      << FormatCount(static_cast<double>(report.written.keys)) << " keys written under load ("
       << report.written.wrong << " wrong)\n";
   out << "  digests   " << report.digests.compared << " shards compared, " << report.digests.wrong
       << " differ\n";
   Judge(report, "read back", report.read_back, report.records);
   Judge(report, "over HTTP", report.over_http, 1);
   Judge(report, "digests", report.digests, args_.shards);
-  if (report.written.wrong > 0) report.Problem("acknowledged writes of the load are lost");
+  if (report.written.wrong > 0) report.Problem("acknowledged writes were lost");
   if (report.moves_done == 0) report.Problem("no shard was moved");
   for (const std::string& problem : report.problems) out << "  PROBLEM   " << problem << '\n';
-  out << (report.problems.empty() ? "everything is right" : "something is wrong, see above")
-      << "; ";
+  out << (report.problems.empty() ? "all checks passed" : "some checks failed, see above") << "; ";
 }
 
 }  // namespace decree::cli

@@ -16,7 +16,7 @@ constexpr std::chrono::milliseconds kReadTimeout{15'000};
 
 std::string WrongIn(const Record& record, const Result<Value>& value) {
   if (!value) return record.key + ": " + value.error().ToString();
-  if (value->value != record.value) return record.key + ": another value";
+  if (value->value != record.value) return record.key + ": wrong value";
   return {};
 }
 
@@ -65,7 +65,7 @@ Verdict VerifyOverHttp(const std::vector<DemoNode>& nodes, const std::vector<Rec
       if (reply && reply->status == 200 && reply->body == record.value) continue;
       const std::string why = !reply                 ? reply.error().ToString()
                               : reply->status != 200 ? "status " + std::to_string(reply->status)
-                                                     : "another value";
+                                                     : "wrong value";
       verdict.Complain("node " + std::to_string(node.id) + ", " + record.key + ": " + why);
     }
   }

@@ -30,7 +30,7 @@ struct HttpClient::Impl {
     if (stream) return {};
     ErrorCode code;
     const auto address = asio::ip::make_address(host, code);
-    if (code) return Error(Errc::kInvalidArgument, "not an address: " + host);
+    if (code) return Error(Errc::kInvalidArgument, "invalid IP address: " + host);
     stream.emplace(io);
     buffer.clear();
     stream->expires_after(timeout);
@@ -39,7 +39,8 @@ struct HttpClient::Impl {
     if (!code) stream->socket().set_option(asio::ip::tcp::no_delay(true), code);
     if (!code) return {};
     stream.reset();
-    return Error(Errc::kUnavailable, "cannot connect: " + code.message());
+    return Error(Errc::kUnavailable,
+                 "cannot connect to " + host + ":" + std::to_string(port) + ": " + code.message());
   }
 
   const std::string host;
@@ -76,7 +77,7 @@ Result<HttpReply> HttpClient::Send(std::string_view method, const std::string& t
   }
   const bool keep = !code && parser.keep_alive();
   if (!keep) impl_->stream.reset();
-  if (code) return Error(Errc::kOutcomeUnknown, "no answer: " + code.message());
+  if (code) return Error(Errc::kOutcomeUnknown, "no response: " + code.message());
   return HttpReply{parser.get().result_int(), std::move(parser.get().body())};
 }
 

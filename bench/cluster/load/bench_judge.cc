@@ -65,7 +65,8 @@ void VersionJudge::Refused(std::uint64_t number) {
   Write& write = writes_[number];
   write.refused = true;
   if (write.version != 0) {
-    Complain(Versioned(keys_[write.key].name, write.version) + " was read and then refused");
+    Complain(Versioned(keys_[write.key].name, write.version) +
+             " was read, but its write was later rejected");
   }
 }
 
@@ -88,7 +89,7 @@ void VersionJudge::Read(const std::string& key, std::uint64_t floor, std::uint64
     Bind(*number, version);
   } else {
     keys_[id].known = std::max(keys_[id].known, version);
-    Complain("a read saw as " + Versioned(key, version) + " what nobody had begun to write");
+    Complain("a read returned " + Versioned(key, version) + " with a value that was never written");
   }
 }
 
@@ -105,7 +106,9 @@ void VersionJudge::Bind(std::uint64_t number, std::uint64_t version) {
   Write& write = writes_[number];
   Key& key = keys_[write.key];
   key.known = std::max(key.known, version);
-  if (write.refused) Complain(Versioned(key.name, version) + " was refused and then read");
+  if (write.refused) {
+    Complain(Versioned(key.name, version) + " was read after its write was rejected");
+  }
   if (write.version == version) return;
   if (write.version != 0) {
     return Complain(Versioned(key.name, write.version) + " is also version " +

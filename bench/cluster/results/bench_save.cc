@@ -38,7 +38,7 @@ Result<json::value> ReadReport(const std::string& file) {
   boost::system::error_code bad;
   json::value report = json::parse(text.str(), bad);
   if (bad || Field(report, "benchmark") == "-") {
-    return Error(Errc::kInvalidArgument, file + " is no report of decree bench");
+    return Error(Errc::kInvalidArgument, file + " is not a JSON report from `decree bench`");
   }
   report.as_object()["file"] = file;
   return report;
@@ -58,7 +58,8 @@ Status SavePage(const std::vector<std::string>& json_files, const std::string& h
     auto report = ReadReport(file);
     if (!report) return report.error();
     if (!reports.empty() && At(*report, "benchmark") != At(reports.front(), "benchmark")) {
-      return Error(Errc::kInvalidArgument, file + " is of another benchmark than the first");
+      return Error(Errc::kInvalidArgument,
+                   file + " is from a different benchmark than " + json_files.front());
     }
     reports.push_back(std::move(*report));
   }

@@ -26,8 +26,10 @@ std::optional<double> Find(const json::object& report,
   return found->to_number<double>();
 }
 
-Target Compare(std::string name, std::optional<double> reached, Bound bound, double limit) {
+Target Compare(std::string name, std::string label, std::optional<double> reached, Bound bound,
+               double limit) {
   Target target{std::move(name), (bound == Bound::kAtLeast ? ">= " : "<= ") + Digits(limit), {}};
+  target.label = std::move(label);
   if (!reached) return target;
   target.reached = *reached;
   target.met = bound == Bound::kAtLeast ? *reached >= limit : *reached <= limit;
@@ -55,46 +57,53 @@ std::string_view BaseOfMoves(const json::object& report) {
 std::vector<Target> RebalanceTargets(const json::object& report) {
   const std::string_view base = BaseOfMoves(report);
   const std::string of = base == "ratios_to_control" ? ", of the control run" : ", of before";
+  const std::string versus = base == "ratios_to_control" ? " / control run" : " / baseline";
   const auto waited = Find(report, {"moves", "switch_pauses_waited"});
   const auto done = Find(report, {"moves", "done"});
   auto pause = Find(report, {"moves", "switch_pause_median_ms"});
   if (waited && *waited > 0) pause = Find(report, {"moves", "switch_pause_waited_median_ms"});
   if (!done || *done == 0) pause.reset();
   std::vector<Target> targets{
-      Compare("throughput while shards move" + of, Find(report, {base, "moves", "throughput"}),
-              Bound::kAtLeast, 0.97),
-      Compare("p99 while shards move" + of, Find(report, {base, "moves", "p99"}), Bound::kAtMost,
-              1.3),
-      Compare("failed requests, unknown outcomes too", FailedRequests(report), Bound::kAtMost, 0),
-      Compare("median pause of a switch, ms", pause, Bound::kAtMost, 20)};
+      Compare("throughput while shards move" + of, "throughput during moves" + versus,
+              Find(report, {base, "moves", "throughput"}), Bound::kAtLeast, 0.97),
+      Compare("p99 while shards move" + of, "p99 during moves" + versus,
+              Find(report, {base, "moves", "p99"}), Bound::kAtMost, 1.3),
+      Compare("failed requests, unknown outcomes too",
+              "failed requests, including unknown outcomes", FailedRequests(report), Bound::kAtMost,
+              0),
+      Compare("median pause of a switch, ms", "median cutover pause, ms", pause, Bound::kAtMost,
+              20)};
   if (Find(report, {"settings", "grow"}) != 0.0) {  // else no node was to be filled
     targets.push_back(Compare("replicas from the mean after filling",
+                              "max deviation from mean replicas per node",
                               Find(report, {"filling", "furthest_from_mean"}), Bound::kAtMost, 1));
     targets.push_back(Compare("bytes moved to fill, of the least",
+                              "bytes moved to new nodes / minimum",
                               Find(report, {"filling", "bytes_of_least"}), Bound::kAtMost, 1.1));
   }
-  targets.push_back(Compare("operations that break the order",
+  targets.push_back(Compare("operations that break the order", "linearizability violations",
                             Find(report, {"history", "violations"}), Bound::kAtMost, 0));
-  targets.push_back(Compare("shards with unequal replicas", Find(report, {"digests", "unequal"}),
-                            Bound::kAtMost, 0));
+  targets.push_back(Compare("shards with unequal replicas", "shards whose replicas differ",
+                            Find(report, {"digests", "unequal"}), Bound::kAtMost, 0));
   return targets;
 }
 
 std::vector<Target> MoveTargets(const json::object& report) {
-  return {Compare("speed up to catch_up, of cp and sync",
+  return {Compare("speed up to catch_up, of cp and sync", "speed until catch_up / cp and sync",
                   Find(report, {"up_to_catch_up", "of_copy"}), Bound::kAtLeast, 0.6),
-          Compare("speed with verify, of cp and sync", Find(report, {"verified", "of_copy"}),
-                  Bound::kAtLeast, 0.3),
-          Compare("times Redis's reshard under load", Find(report, {"done", "of_redis_loaded"}),
-                  Bound::kAtLeast, 50),
-          Compare("times Redis's best idle reshard", Find(report, {"done", "of_redis_idle"}),
-                  Bound::kAtLeast, 10)};
+          Compare("speed with verify, of cp and sync", "speed including verify / cp and sync",
+                  Find(report, {"verified", "of_copy"}), Bound::kAtLeast, 0.3),
+          Compare("times Redis's reshard under load", "speed / Redis resharding under load",
+                  Find(report, {"done", "of_redis_loaded"}), Bound::kAtLeast, 50),
+          Compare("times Redis's best idle reshard", "speed / best idle Redis resharding",
+                  Find(report, {"done", "of_redis_idle"}), Bound::kAtLeast, 10)};
 }
 
 json::array TargetsJson(const std::vector<Target>& targets) {
   json::array all;
   for (const Target& target : targets) {
     all.push_back({{"target", target.name},
+                   {"target_text", target.label},
                    {"wanted", target.wanted},
                    {"reached", target.reached},
                    {"met", target.met}});
@@ -102,10 +111,10 @@ json::array TargetsJson(const std::vector<Target>& targets) {
   return all;
 }
 
-Table TargetsTable(const std::vector<Target>& targets) {
-  Table table{{"TARGET", "WANTED", "REACHED", "MET"}, {}};
+Table TargetsTable(const std::vector<Target>& targets, Format format) {
+  Table table{{"METRIC", "TARGET", "MEASURED", "MET"}, {}};
   for (const Target& target : targets) {
-    table.rows.push_back({target.name, target.wanted,
+    table.rows.push_back({format == Format::kTable ? target.label : target.name, target.wanted,
                           target.reached.is_null() ? "-" : Digits(target.reached),
                           target.met ? "yes" : "no"});
   }

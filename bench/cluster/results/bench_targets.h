@@ -14,12 +14,13 @@ struct Target {
   std::string wanted;   // "<= 1.3"
   json::value reached;  // null: nothing was measured
   bool met = false;
+  std::string label = {};  // for display; `name` identifies the target in JSON and plain output
 };
 
 std::vector<Target> RebalanceTargets(const json::object& report);
 std::vector<Target> MoveTargets(const json::object& report);
 json::array TargetsJson(const std::vector<Target>& targets);
-Table TargetsTable(const std::vector<Target>& targets);
+Table TargetsTable(const std::vector<Target>& targets, Format format = Format::kTable);
 bool AllMet(const std::vector<Target>& targets);
 
 // Resharding of 103 MiB in a Redis 7 cluster of three masters and three replicas on a machine with
