@@ -8,6 +8,13 @@ namespace {
 
 namespace json = boost::json;
 
+// An offending value for an error message, truncated if long.
+std::string InputExcerpt(const json::value& value) {
+  constexpr std::size_t kMaxExcerptBytes = 64;
+  const std::string text = json::serialize(value);
+  return text.size() <= kMaxExcerptBytes ? text : text.substr(0, kMaxExcerptBytes) + "...";
+}
+
 // A description that makes no sense, in words for its author.
 struct BadInput : std::runtime_error {
   using std::runtime_error::runtime_error;
@@ -23,12 +30,12 @@ Number NumberOr(const json::object& from, const char* name, Number otherwise) {
   if (!value) return otherwise;
   boost::system::error_code error;
   const Number number = value->to_number<Number>(error);
-  if (error) throw BadInput(std::string("\"") + name + "\" is not a fitting number");
+  if (error) throw BadInput("invalid number " + InputExcerpt(*value) + " for \"" + name + "\"");
   return number;
 }
 
 const json::object& Object(const json::value& value, const char* what) {
-  if (!value.is_object()) throw BadInput(std::string(what) + " is not an object");
+  if (!value.is_object()) throw BadInput(std::string(what) + " must be an object");
   return value.get_object();
 }
 
@@ -48,7 +55,7 @@ NodeShape ReadNode(const json::value& value) {
   for (const json::value& disk : disks->get_array()) {
     boost::system::error_code error;
     node.disk_bytes.push_back(disk.to_number<std::uint64_t>(error));
-    if (error) throw BadInput("a disk is not a capacity in bytes");
+    if (error) throw BadInput("a disk must be a capacity in bytes, found " + InputExcerpt(disk));
   }
   return node;
 }
@@ -62,25 +69,26 @@ template <class Shape, class Read>
 std::vector<Shape> ReadList(const json::object& from, const char* name, Read read) {
   const json::value* list = Field(from, name);
   if (!list || !list->is_array() || list->get_array().empty()) {
-    throw BadInput(std::string("\"") + name + "\" is not a list of at least one");
+    throw BadInput(std::string("\"") + name + "\" must be a non-empty array");
   }
   std::vector<Shape> shapes;
   for (const json::value& value : list->get_array()) {
     const Shape shape = read(value);
     const auto count = NumberOr<std::uint32_t>(value.get_object(), "count", 1);
     if (count > kMostShapes - shapes.size()) {
-      throw BadInput(std::string("too many \"") + name + "\"");
+      throw BadInput(std::string("too many \"") + name + "\"; the limit is " +
+                     std::to_string(kMostShapes));
     }
     shapes.insert(shapes.end(), count, shape);
   }
-  if (shapes.empty()) throw BadInput(std::string("\"") + name + "\" count none");
+  if (shapes.empty()) throw BadInput(std::string("\"") + name + "\" has a total count of 0");
   return shapes;
 }
 
 NodeId ReadNodeId(const json::value& value) {
   boost::system::error_code error;
   const NodeId id{value.to_number<std::uint32_t>(error)};
-  if (error) throw BadInput("an event names no node");
+  if (error) throw BadInput("the event requires a node id, found " + InputExcerpt(value));
   return id;
 }
 
@@ -91,7 +99,7 @@ PlanEvent ReadNodeEvent(const std::string& what, NodeId node) {
   if (what == "undrain") {
     return {what, [node](PlanSim& sim) { return sim.SetDraining(node, false); }};
   }
-  throw BadInput("unknown event \"" + what + "\"");
+  throw BadInput("unknown event \"" + what + "\"; see --help");
 }
 
 PlanEvent ReadChange(const std::string& what, const json::value& value) {
@@ -111,7 +119,7 @@ PlanEvent ReadChange(const std::string& what, const json::value& value) {
 
 PlanEvent ReadEvent(const json::value& event) {
   const json::object& named = Object(event, "an event");
-  if (named.size() != 1) throw BadInput("an event has exactly one name");
+  if (named.size() != 1) throw BadInput("an event must have exactly one field");
   const std::string what(named.begin()->key());
   const json::value& value = named.begin()->value();
   if (what == "add_node") {
@@ -138,14 +146,14 @@ PlanScript Read(const json::value& value) {
   PlanScript script;
   script.replicas = NumberOr<std::uint32_t>(described, "replicas", 3);
   if (const json::value* spread = Field(described, "spread")) {
-    if (!spread->is_bool()) throw BadInput("\"spread\" is neither true nor false");
+    if (!spread->is_bool()) throw BadInput("\"spread\" must be true or false");
     script.spread = spread->get_bool();
   }
   script.nodes = ReadList<NodeShape>(described, "nodes", ReadNode);
   script.shards = ReadList<ShardShape>(described, "shards", ReadShard);
   const json::value* events = Field(described, "events");
   if (!events) return script;
-  if (!events->is_array()) throw BadInput("\"events\" is not a list");
+  if (!events->is_array()) throw BadInput("\"events\" must be an array");
   for (const json::value& event : events->get_array()) script.events.push_back(ReadEvent(event));
   return script;
 }
@@ -155,7 +163,7 @@ PlanScript Read(const json::value& value) {
 Result<PlanScript> ReadPlanScript(std::string_view text) {
   boost::system::error_code bad;
   const json::value value = json::parse(text, bad);
-  if (bad) return Error(Errc::kInvalidArgument, "this is not JSON: " + bad.message());
+  if (bad) return Error(Errc::kInvalidArgument, "invalid JSON: " + bad.message());
   try {
     return Read(value);
   } catch (const BadInput& error) {

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <string>
 
+#include "rebalance/placement/display_text.h"
 #include "rebalance/tools/plan_script.h"
 
 namespace decree::rebalance {
@@ -14,7 +15,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr char kHelp[] = R"(Runs the planner alone on a described cluster, to its fixed point.
+constexpr char kHelp[] = R"(Simulate the rebalancing planner on a cluster description.
 
 The description is JSON, read from FILE or standard input:
   {"replicas": 3, "spread": true,
@@ -25,13 +26,13 @@ The description is JSON, read from FILE or standard input:
               {"add_disk": {"node": 1, "bytes": 1000000000000}},
               {"fail_disk": {"node": 1, "disk": 0}}, {"zone": {"node": 2, "zone": "c"}},
               {"resize": {"shard": 0, "bytes": 5000000, "ops_per_s": 50}}]}
-A disk is its capacity in bytes; "count" repeats an entry; nodes and shards are numbered in their
-order, nodes from 1, shards from 0. All shards begin on node 1, or, with "spread", with all their
-copies on all nodes evenly. After the start and after each event
-the planner's moves are carried out until it plans nothing more.
+Each disk is given as its capacity in bytes. "count" repeats an entry. Nodes are numbered from 1
+and shards from 0, in the order listed. All shards start on node 1; with "spread" they start fully
+replicated and evenly distributed. At the start and after each event, the simulator applies the
+planned moves until the plan is empty.
 
-Exit status: 0, or 1 if the planner did not come to rest or an event was refused, or 2 for a bad
-description.)";
+Exit status: 0 on success, 1 if the planner did not converge or an event was refused, 2 for invalid
+input.)";
 
 json::object Summary(const std::string& step, const SettleReport& report, const PlanSim& sim) {
   json::array disks;
@@ -44,18 +45,23 @@ json::object Summary(const std::string& step, const SettleReport& report, const 
                      {"from", move.from.value},
                      {"to", move.start.to ? json::value(move.start.to.value) : json::value()},
                      {"bytes", move.bytes},
-                     {"reason", move.start.reason}});
+                     {"reason", move.start.reason},
+                     {"reason_text", DisplayText(move.start.reason)}});
   }
   json::array rejected;
   for (const RejectedMove& no : report.rejected) {
-    rejected.push_back({{"shard", ToString(no.shard)}, {"rule", no.rule}, {"reason", no.reason}});
+    rejected.push_back({{"shard", ToString(no.shard)},
+                        {"rule", no.rule},
+                        {"reason", no.reason},
+                        {"reason_text", DisplayText(no.reason)}});
   }
   json::array transfers;
   for (const PlannedTransfer& transfer : report.transfers) {
     transfers.push_back({{"shard", ToString(transfer.shard)},
                          {"from", transfer.from.value},
                          {"to", transfer.to.value},
-                         {"reason", transfer.reason}});
+                         {"reason", transfer.reason},
+                         {"reason_text", DisplayText(transfer.reason)}});
   }
   json::array leads;
   for (const auto& [node, led] : sim.Leads()) {
@@ -81,24 +87,24 @@ void Print(const std::string& step, const SettleReport& report, bool each) {
       std::printf("  move shard %s from %s to %s, %llu bytes: %s\n",
                   ToString(move.start.shard).c_str(), ToString(move.from).c_str(),
                   ToString(move.start.to).c_str(), static_cast<unsigned long long>(move.bytes),
-                  move.start.reason.c_str());
+                  DisplayText(move.start.reason).c_str());
     }
     for (const PlannedTransfer& transfer : report.transfers) {
-      std::printf("  shard %s is handed from %s to %s: %s\n", ToString(transfer.shard).c_str(),
-                  ToString(transfer.from).c_str(), ToString(transfer.to).c_str(),
-                  transfer.reason.c_str());
+      std::printf("  transfer leader of shard %s from %s to %s: %s\n",
+                  ToString(transfer.shard).c_str(), ToString(transfer.from).c_str(),
+                  ToString(transfer.to).c_str(), DisplayText(transfer.reason).c_str());
     }
     for (const RejectedMove& no : report.rejected) {
-      std::printf("  not shard %s: %s (%s)\n", ToString(no.shard).c_str(), no.reason.c_str(),
-                  no.rule.c_str());
+      std::printf("  skip shard %s: %s (%s)\n", ToString(no.shard).c_str(),
+                  DisplayText(no.reason).c_str(), no.rule.c_str());
     }
   }
   const double times = report.bytes_least == 0 ? 1
                                                : static_cast<double>(report.bytes_moved) /
                                                      static_cast<double>(report.bytes_least);
   std::printf(
-      "%-16s %s  moves %zu  transfers %zu  bytes %llu (%.2f x the least)  spread %.3f -> %.3f\n",
-      step.c_str(), report.settled ? "at rest" : "NOT AT REST", report.moves.size(),
+      "%-16s %s  moves %zu  transfers %zu  bytes %llu (%.2f x minimum)  spread %.3f -> %.3f\n",
+      step.c_str(), report.settled ? "converged" : "NOT CONVERGED", report.moves.size(),
       report.transfers.size(), static_cast<unsigned long long>(report.bytes_moved), times,
       report.spread_before, report.spread_after);
 }
@@ -120,7 +126,8 @@ class Program {
       if (const Status happened = event.happen(*sim); happened) {
         Settle(event.name, *sim);
       } else {
-        std::fprintf(stderr, "%s: %s\n", event.name.c_str(), happened.error().ToString().c_str());
+        std::fprintf(stderr, "%s: %s\n", event.name.c_str(),
+                     DisplayText(happened.error().ToString()).c_str());
         good_ = false;
       }
     }
@@ -158,9 +165,9 @@ int Main(int argc, char** argv) {
   std::string file;
   bool as_json = false;
   bool each = false;
-  app.add_option("FILE", file, "the description; - or none: standard input");
-  app.add_flag("--json", as_json, "all figures, moves and disks as JSON");
-  app.add_flag("--moves", each, "print each move, and each rejected one, with its reason");
+  app.add_option("FILE", file, "Cluster description. Reads standard input if omitted or -.");
+  app.add_flag("--json", as_json, "Print all statistics, moves and disks as JSON.");
+  app.add_flag("--moves", each, "Print each planned and rejected move with its reason.");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
