@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "rebalance/placement/display_text.h"
 #include "server/node/admin/admin_impl.h"
 #include "server/node/node_rpc.h"
 
@@ -21,7 +22,9 @@ Result<std::optional<std::uint32_t>> ReadSmall(const json::object& fields, const
   boost::system::error_code bad;
   const auto number = value->is_number() ? value->to_number<std::uint32_t>(bad) : 0;
   if (!value->is_number() || value->is_double() || bad) {
-    return Error(Errc::kInvalidArgument, std::string("'") + name + "' is no number");
+    return Error(Errc::kInvalidArgument, std::string("'") + name +
+                                             "' must be an unsigned 32-bit integer, found " +
+                                             JsonExcerpt(*value));
   }
   return std::optional(number);
 }
@@ -62,7 +65,7 @@ void Impl::Propose(AdminCall&& call, rebalance::PlacementChange change,
 void AdminCall::FailAfter(const CommandResult& result, bool repeatable) const {
   const bool again = result.code == Errc::kNotLeader || result.code == Errc::kStaleMap ||
                      (repeatable && result.code == Errc::kOutcomeUnknown);
-  const Error error(result.code, result.detail);
+  const Error error(result.code, rebalance::DisplayText(result.detail));
   again ? FailHere(error) : Fail(error);
 }
 
@@ -75,14 +78,14 @@ Result<rebalance::StartMove> Impl::ReadMove(const json::object& fields) const {
   for (const auto* field : {&from, &to, &from_disk, &to_disk}) {
     if (!*field) return field->error();
   }
-  if (!*shard_id || !*to) return Error(Errc::kInvalidArgument, "a move names 'shard' and 'to'");
+  if (!*shard_id || !*to) return Error(Errc::kInvalidArgument, "a move requires 'shard' and 'to'");
   const rebalance::ShardRecord* shard = state.Shard(**shard_id);
-  if (!shard) return Impossible("no shard " + ToString(**shard_id));
+  if (!shard) return Impossible("shard " + ToString(**shard_id) + " does not exist");
   rebalance::StartMove start;
   start.shard = **shard_id;
   start.epoch = shard->entry.epoch;
   start.to = NodeId{**to};
-  if (!start.to) return Error(Errc::kImpossible, "no node 0");
+  if (!start.to) return Error(Errc::kImpossible, "node 0 does not exist");
   start.cause = rebalance::MoveCause::kOperator;
   start.reason = "asked for by an operator";
   if (*to_disk) {
@@ -106,8 +109,10 @@ Result<rebalance::StartMove> Impl::ReadMove(const json::object& fields) const {
     for (const ReplicaPlace& place : shard->entry.replicas) {
       holders += (holders.empty() ? "node " : ", node ") + ToString(place.node);
     }
-    return Impossible("node " + std::to_string(**from) +
-                      " holds no replica of the shard there; it is on " + holders);
+    return Impossible("node " + std::to_string(**from) + " holds no replica of shard " +
+                      ToString(start.shard) +
+                      (*from_disk ? " on disk " + std::to_string(**from_disk) : "") +
+                      "; its replicas are on " + holders);
   }
   const std::string problem = WhyNotWhole(shard->entry, start.source);
   if (!problem.empty()) return Impossible(problem);
@@ -117,9 +122,9 @@ Result<rebalance::StartMove> Impl::ReadMove(const json::object& fields) const {
 std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const ReplicaPlace& place) {
   std::string why = port.state()->WhyGone(place);
   if (why.empty() && leader.Silent(place.node)) {
-    why = "node " + ToString(place.node) + " does not answer";
+    why = "node " + ToString(place.node) + " is not responding";
   }
-  return why;
+  return rebalance::DisplayText(why);
 }
 
 // A Seal names voters that are there. Of those that are not, each is replaced first; if `source` is
@@ -130,8 +135,8 @@ std::string Impl::WhyNotWhole(const ShardEntry& entry, ReplicaId source) const {
     const std::string why = place.voter ? WhyGone(port, leader, place) : "";
     if (!why.empty() && place.replica == source) return {};
     if (why.empty() || !problem.empty()) continue;
-    problem =
-        "replica " + ToString(place.replica) + " must answer again, or be replaced first: " + why;
+    problem = "replica " + ToString(place.replica) +
+              " must come back online or be replaced first: " + why;
   }
   return problem;
 }
@@ -177,7 +182,8 @@ Result<rebalance::StartMove> Impl::Placed(rebalance::StartMove start) const {
   }
   if (!least || *least <= rebalance::kFullShare) return start;
   return Impossible("the disk of node " + ToString(start.to) + " would be " + Percent(*least) +
-                    " full with it, and is filled up to " + Percent(rebalance::kFullShare));
+                    " full after the move, above the limit of " + Percent(rebalance::kFullShare) +
+                    "; free space or choose another target");
 }
 
 void Impl::PostMove(AdminCall&& call) {
@@ -199,7 +205,9 @@ void Impl::CancelMove(AdminCall&& call) {
   const Instant deadline = port.executor().Now() + call.patience;
   port.Propose(
       cancel, [this, call = std::move(call), move = *move, deadline](CommandResult result) mutable {
-        if (result.code != Errc::kOk) return call.Fail({result.code, result.detail});
+        if (result.code != Errc::kOk) {
+          return call.Fail({result.code, rebalance::DisplayText(result.detail)});
+        }
         AwaitCancel(std::move(call), move, deadline);
       });
 }
@@ -225,15 +233,16 @@ void Impl::AwaitCancel(AdminCall&& call, MoveId move, Instant deadline) {
     const bool back = record->stage == Stage::kRolledBack;
     if (back || record->stage < Stage::kSeal) return call.done(AdminOk(MoveJson(View(), *record)));
     if (record->stage > Stage::kSeal) {
-      return call.Fail({Errc::kConflict,
-                        "the switch of move " + ToString(move) + " was decided before the cancel"});
+      return call.Fail({Errc::kConflict, "cannot cancel move " + ToString(move) +
+                                             ": its cutover is already committed"});
     }
   }
   const Instant now = port.executor().Now();
   if (now >= deadline) {
     return call.Fail({Errc::kOutcomeUnknown,
-                      "the cancel is noted, but the shard has not yet said "
-                      "whether its switch came first: look at the move"});
+                      "the cancellation is recorded, but the cutover may have committed first; "
+                      "check the stage of move " +
+                          ToString(move)});
   }
   port.executor().RunAt(now + kCancelPoll,
                         [this, call = std::move(call), move, deadline]() mutable {
@@ -246,7 +255,7 @@ void Impl::ChangeNode(AdminCall&& call) {
   const auto number = ParseNumber(call.target.item);
   const NodeId id{number && *number <= UINT32_MAX ? static_cast<std::uint32_t>(*number) : 0};
   const rebalance::NodeRecord* node = port.state()->Node(id);
-  if (!node) return call.Fail({Errc::kNotFound, "no node " + call.target.item});
+  if (!node) return call.Fail({Errc::kNotFound, "node " + call.target.item + " does not exist"});
   const bool drains = node->state == NodeState::kDraining || node->state == NodeState::kDrained;
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
@@ -269,12 +278,12 @@ void Impl::Drain(AdminCall&& call, rebalance::SetNodeState change) {
   const Instant deadline = port.executor().Now() + call.patience;
   OnceHeard(std::move(call), deadline, [this, change = std::move(change)](AdminCall&& asked) {
     const std::string obstacle = leader.DrainObstacle(change.node);
-    if (!obstacle.empty()) return asked.Fail(Impossible(obstacle));
+    if (!obstacle.empty()) return asked.Fail(Impossible(rebalance::DisplayText(obstacle)));
     Propose(std::move(asked), change, [this, id = change.node](const CommandResult&) {
       json::object answer{{"id", id.value}};
       const rebalance::PlacementState* state = port.state();
       if (state && !state->settings().drain) {
-        answer["note"] = "drains are switched off: its copies stay until they are on again";
+        answer["note"] = "the drain setting is off; no replicas will move until it is turned on";
       }
       return AdminOk(answer, 202);
     });
@@ -288,7 +297,7 @@ void Impl::Maintain(AdminCall&& call, NodeId node) {
   const auto seconds = ReadSmall(*fields, "for_s");
   if (!seconds) return call.Fail(seconds.error());
   if (!*seconds || **seconds == 0) {
-    return call.Fail({Errc::kInvalidArgument, "maintenance names 'for_s', above zero"});
+    return call.Fail({Errc::kInvalidArgument, "maintenance requires 'for_s' greater than 0"});
   }
   ProposeMaintenance(std::move(call), node, std::uint64_t{1000} * **seconds);
 }
@@ -325,13 +334,14 @@ void Impl::TransferBy(AdminCall&& call, Instant deadline) {
   if (!fields) return call.Fail(fields.error());
   const auto to = ReadSmall(*fields, "to");
   if (!to) return call.Fail(to.error());
-  if (!*to) return call.Fail({Errc::kInvalidArgument, "a transfer names 'to'"});
+  if (!*to) return call.Fail({Errc::kInvalidArgument, "a leader transfer requires 'to'"});
   const ShardEntry& entry = port.state()->Shard(*shard)->entry;
   const auto target = std::find_if(
       entry.replicas.begin(), entry.replicas.end(),
       [&](const ReplicaPlace& place) { return place.voter && place.node == NodeId{**to}; });
   if (target == entry.replicas.end()) {
-    return call.Fail(Impossible("node " + std::to_string(**to) + " has no vote in the shard"));
+    return call.Fail(Impossible("node " + std::to_string(**to) + " is not a voter of shard " +
+                                ToString(*shard) + "; only a voter can become leader"));
   }
   const NodeId leads = LeaderOf(*shard);
   if (!leads) return TransferLater(std::move(call), deadline);

@@ -7,10 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/json_numbers.h"
+#include "rebalance/placement/display_text.h"
+
 namespace decree::node {
 namespace {
 
 namespace json = boost::json;
+using rebalance::DisplayText;
 using rebalance::NodeState;
 
 std::string Hex(std::uint64_t value) {
@@ -157,6 +161,12 @@ std::string_view OnOff(bool on) { return on ? "on" : "off"; }
 
 }  // namespace
 
+std::string JsonExcerpt(const json::value& value) {
+  constexpr std::size_t kMaxExcerptBytes = 64;
+  const std::string text = PlainNumbers(json::serialize(value));
+  return text.size() <= kMaxExcerptBytes ? text : text.substr(0, kMaxExcerptBytes) + "...";
+}
+
 json::value ShardNumber(ShardId shard) {
   if (shard == kPlacementShard) return "placement";
   return shard.value;
@@ -165,8 +175,10 @@ json::value ShardNumber(ShardId shard) {
 json::array AlarmsJson(const AdminView& view) {
   json::array alarms;
   const auto add = [&](const rebalance::MoveRecord& move, const std::string& reason) {
-    alarms.push_back(
-        {{"shard", ShardNumber(move.shard)}, {"move", move.id.value}, {"reason", reason}});
+    alarms.push_back({{"shard", ShardNumber(move.shard)},
+                      {"move", move.id.value},
+                      {"reason", reason},
+                      {"reason_text", DisplayText(reason)}});
   };
   for (const rebalance::MoveRecord* move : view.state.ActiveMoves()) {
     const auto progress = view.mover.Progress(move->id);
@@ -304,6 +316,7 @@ json::object MoveJson(const AdminView& view, const rebalance::MoveRecord& move) 
                       {"to_disk", DiskIndex(view.state, move.target)},
                       {"stage", rebalance::StageName(move.stage)},
                       {"reason", move.reason},
+                      {"reason_text", DisplayText(move.reason)},
                       {"bytes_total", total},
                       {"bytes_done", move.stage == rebalance::Stage::kDone ? total : done},
                       {"bytes_per_s", progress && !ended ? progress->bytes_per_s : 0.0},
@@ -315,6 +328,7 @@ json::object MoveJson(const AdminView& view, const rebalance::MoveRecord& move) 
   std::string error = move.error.empty() && progress ? progress->problem : move.error;
   if (move.paused) error = "paused by an operator";
   object["error"] = error.empty() ? json::value() : json::value(error);
+  object["error_text"] = error.empty() ? json::value() : json::value(DisplayText(error));
   object["created"] = MomentOrNull(move.created_ms);
   object["finished"] = MomentOrNull(move.finished_ms);
   return object;
@@ -353,7 +367,9 @@ json::object DecreesJson(const rebalance::PlacementState& state, std::uint64_t f
                        {"move", decree.move ? json::value(decree.move.value) : json::value()},
                        {"proposer", decree.proposer.value},
                        {"reason", decree.reason},
-                       {"outcome", decree.outcome}});
+                       {"reason_text", DisplayText(decree.reason)},
+                       {"outcome", decree.outcome},
+                       {"outcome_text", DisplayText(decree.outcome)}});
   }
   return {{"decrees", std::move(decrees)}};
 }
@@ -372,6 +388,7 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
                      {"from_disk", DiskIndex(view.state, from)},
                      {"to_disk", DiskIndex(view.state, to)},
                      {"reason", move.start.reason},
+                     {"reason_text", DisplayText(move.start.reason)},
                      {"bytes", move.bytes},
                      {"seconds", rebalance::SecondsFor(move.bytes, settings)}});
   }
@@ -380,7 +397,8 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
     transfers.push_back({{"shard", ShardNumber(transfer.shard)},
                          {"from", transfer.from.value},
                          {"to", transfer.to.value},
-                         {"reason", transfer.reason}});
+                         {"reason", transfer.reason},
+                         {"reason_text", DisplayText(transfer.reason)}});
   }
   json::array rejected;
   for (const rebalance::RejectedMove& move : plan.rejected) {
@@ -388,7 +406,8 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
                         {"from", OrNull(move.from)},
                         {"to", OrNull(move.to)},
                         {"rule", move.rule},
-                        {"reason", move.reason}});
+                        {"reason", move.reason},
+                        {"reason_text", DisplayText(move.reason)}});
   }
   return {{"id", id},
           {"moves", std::move(moves)},

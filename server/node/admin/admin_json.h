@@ -53,4 +53,7 @@ struct Problem {
 };
 AdminResponse AdminProblem(const Problem& problem, std::string_view detail);
 
+// An offending value for an error detail: its JSON text, truncated if long.
+std::string JsonExcerpt(const boost::json::value& value);
+
 }  // namespace decree::node

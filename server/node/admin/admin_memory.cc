@@ -27,7 +27,8 @@ std::optional<AdminMemory::Done> AdminMemory::Admit(const AdminRequest& request,
   const std::string name = HashOf(request.method + ' ' + request.target + '\n' + request.once);
   const std::string asked = HashOf(request.body);
   const auto another = [&done] {
-    done(AdminProblem(Errc::kImpossible, "this idempotency key was used for another request"));
+    done(AdminProblem(Errc::kImpossible,
+                      "this idempotency key was used for another request; use a new key"));
   };
   if (const auto* known = state->Answer(name, port_->Time())) {
     known->request == asked ? done({known->status, known->location, known->body, {}}) : another();

@@ -30,8 +30,8 @@ void Impl::OnceHeard(AdminCall&& call, Instant deadline, std::function<void(Admi
   }
   std::string nodes;
   for (const NodeId node : unheard) nodes += (nodes.empty() ? "node " : ", node ") + ToString(node);
-  call.Fail({Errc::kUnavailable,
-             "no fresh report has come from " + nodes + ", and nothing is planned without"});
+  call.Fail({Errc::kUnavailable, "cannot plan without a recent heartbeat from " + nodes +
+                                     "; retry once every node responds or is declared dead"});
 }
 
 void Impl::PostPlan(AdminCall&& call) {
@@ -72,8 +72,7 @@ void Impl::ExecutePlan(AdminCall&& call) {
     const ShownPlan now = Remember(leader.Plan());
     if (number && now.number == *number) return Execute(std::move(asked), now);
     asked.Fail(
-        {Errc::kNotFound, "no plan " + asked.target.item +
-                              " is remembered, and now another one would be made: plan again"});
+        {Errc::kNotFound, "plan " + asked.target.item + " is unknown or out of date; plan again"});
   });
 }
 

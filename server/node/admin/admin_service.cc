@@ -26,6 +26,11 @@ std::uint64_t SlotOfLast(const rebalance::PlacementState& state, std::uint64_t c
   return it == state.decrees().end() ? std::numeric_limits<std::uint64_t>::max() : it->second.slot;
 }
 
+Error BadCountParameter(const std::string& name, const std::string& value) {
+  return {Errc::kInvalidArgument, "'" + name + "' must be a non-negative integer, found " +
+                                      JsonExcerpt(json::value(value))};
+}
+
 // What each resource takes: the routes of openapi.yaml.
 struct Route {
   std::string_view collection;
@@ -127,9 +132,9 @@ void AdminService::Handle(AdminRequest request, std::function<void(AdminResponse
     }
     if (fits) allow += (allow.empty() ? "" : ", ") + std::string(route.method);
   }
-  if (allow.empty()) return call.Fail({Errc::kNotFound, "no such resource"});
-  AdminResponse refused = AdminProblem({405, "Method not allowed", "method_not_allowed"},
-                                       "this resource takes " + allow);
+  if (allow.empty()) return call.Fail({Errc::kNotFound, "no such admin route; see /openapi.json"});
+  AdminResponse refused =
+      AdminProblem({405, "Method not allowed", "method_not_allowed"}, "allowed methods: " + allow);
   refused.allow = allow;
   call.done(std::move(refused));
 }
@@ -151,14 +156,15 @@ Result<json::object> AdminCall::Json() const {
   boost::system::error_code bad;
   json::value value = json::parse(body, bad);
   if (bad || !value.is_object()) {
-    return Error(Errc::kInvalidArgument, "the body is not a JSON object");
+    return Error(Errc::kInvalidArgument,
+                 "the request body must be a JSON object" + (bad ? ": " + bad.message() : ""));
   }
   return std::move(value.get_object());
 }
 
 void Impl::Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& call) {
   if (!leader.running() || !port.state()) {
-    return call.FailHere({Errc::kUnavailable, "the placement group has no leader here"});
+    return call.FailHere({Errc::kUnavailable, "this node is not the placement leader"});
   }
   if (of_reports && leader.AwaitsFirstReports() && call.patience >= kReportPoll) {
     SOMETIMES(admin_answer_waits_for_reports);
@@ -194,15 +200,21 @@ Result<ShardId> Impl::FindShard(const AdminTarget& target) const {
   if (target.collection == "placement" || target.item == "placement") return kPlacementShard;
   const auto number = ParseNumber(target.item);
   const std::size_t count = port.state()->shards().size();
-  if (!number) return Error(Errc::kInvalidArgument, "'" + target.item + "' is no shard number");
-  if (*number >= count) return Error(Errc::kNotFound, "no shard " + target.item);
+  if (!number) return Error(Errc::kInvalidArgument, "'" + target.item + "' is not a shard number");
+  if (*number >= count) {
+    return Error(Errc::kNotFound, "shard " + target.item +
+                                      " does not exist; shards are numbered 0 to " +
+                                      std::to_string(count - 1));
+  }
   return ShardId{static_cast<std::uint32_t>(*number)};
 }
 
 Result<MoveId> Impl::FindMove(const AdminTarget& target) const {
   const auto number = ParseNumber(target.item);
-  if (!number) return Error(Errc::kInvalidArgument, "'" + target.item + "' is no move number");
-  if (!port.state()->Move(MoveId{*number})) return Error(Errc::kNotFound, "no move " + target.item);
+  if (!number) return Error(Errc::kInvalidArgument, "'" + target.item + "' is not a move number");
+  if (!port.state()->Move(MoveId{*number})) {
+    return Error(Errc::kNotFound, "move " + target.item + " does not exist");
+  }
   return MoveId{*number};
 }
 
@@ -223,7 +235,7 @@ void Impl::GetMoves(AdminCall&& call) {
   for (const auto& [name, value] : call.target.query) {
     const auto number = ParseNumber(value);
     if (!number || name != "ended") {
-      return call.Fail({Errc::kInvalidArgument, "the query takes ended=COUNT"});
+      return call.Fail(BadCountParameter(name, value));
     }
     ended = *number;
   }
@@ -236,7 +248,7 @@ void Impl::GetDecrees(AdminCall&& call) {
   for (const auto& [name, value] : call.target.query) {
     const auto number = ParseNumber(value);
     if (!number && !value.empty()) {
-      return call.Fail({Errc::kInvalidArgument, "'" + name + "' is a slot or a count"});
+      return call.Fail(BadCountParameter(name, value));
     }
     if (!number) continue;  // empty: the usual one
     if (name == "limit") limit = *number;

@@ -47,7 +47,8 @@ Status ReadSwitch(const std::string& name, const json::value& value, std::option
   } else if (value == "off" || value == false) {
     *out = false;
   } else {
-    return Error(Errc::kInvalidArgument, name + " is \"on\" or \"off\"");
+    return Error(Errc::kInvalidArgument,
+                 name + " must be \"on\" or \"off\", found " + JsonExcerpt(value));
   }
   return {};
 }
@@ -59,8 +60,9 @@ Status ReadNumber(const std::string& name, const json::value& value, T low, T hi
   const auto number = value.is_number() ? value.to_number<std::int64_t>(failed) : -1;
   if (failed || number < static_cast<std::int64_t>(low) ||
       number > static_cast<std::int64_t>(high)) {
-    return Error(Errc::kInvalidArgument,
-                 name + " is a number from " + std::to_string(low) + " to " + std::to_string(high));
+    return Error(Errc::kInvalidArgument, name + " must be an integer from " + std::to_string(low) +
+                                             " to " + std::to_string(high) + ", found " +
+                                             JsonExcerpt(value));
   }
   *out = static_cast<T>(number);
   return {};

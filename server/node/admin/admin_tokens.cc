@@ -2,6 +2,7 @@
 // out.
 #include <algorithm>
 
+#include "rebalance/placement/display_text.h"
 #include "server/node/admin/admin_impl.h"
 
 namespace decree::node {
@@ -19,7 +20,7 @@ Result<std::string> ReadText(const json::object& fields, const char* name) {
   const json::value* value = fields.if_contains(name);
   if (!value || value->is_null()) return std::string();
   if (value->is_string()) return std::string(value->get_string());
-  return Error(Errc::kInvalidArgument, std::string("'") + name + "' is no text");
+  return Error(Errc::kInvalidArgument, std::string("'") + name + "' must be a string");
 }
 
 Result<TokenEntry> ReadToken(const AdminCall& call) {
@@ -62,7 +63,7 @@ void Impl::PutToken(AdminCall&& call) {
 void Impl::DeleteToken(AdminCall&& call) {
   const std::string name = call.target.item;
   if (!port.state()->tokens().contains(name)) {
-    return call.Fail({Errc::kNotFound, "there is no token of that name"});
+    return call.Fail({Errc::kNotFound, "no token has that name"});
   }
   ChangeTokens(std::move(call), rebalance::DropToken{name}, json::object{{"name", name}}, false);
 }
@@ -76,7 +77,8 @@ void Impl::ChangeTokens(AdminCall&& call, rebalance::PlacementChange change, jso
                                    deadline](const CommandResult& result) mutable {
     if (result.code != Errc::kOk) return call.FailAfter(result, repeatable);
     const std::uint32_t status = result.created ? 201 : 200;
-    AwaitNodes(std::move(call), {std::move(body), status, result.detail}, deadline);
+    AwaitNodes(std::move(call), {std::move(body), status, rebalance::DisplayText(result.detail)},
+               deadline);
   });
 }
 
@@ -98,8 +100,8 @@ void Impl::AwaitNodes(AdminCall&& call, TokenAnswer answer, Instant deadline) {
   for (const auto& [node, heard] : leader.heard()) {
     if (!heard.report.guarded) open.push_back(node);
   }
-  AddNote(answer.note, "it may not be known yet to ", behind);
-  AddNote(answer.note, "without --tls-ca or --auth-file, nobody is asked for a token at ", open);
+  AddNote(answer.note, "the change may not yet have reached ", behind);
+  AddNote(answer.note, "authentication is disabled (no --tls-ca or --auth-file) on ", open);
   if (!answer.note.empty()) answer.body["note"] = answer.note;
   call.done(AdminOk(answer.body, answer.status));
 }

@@ -317,7 +317,7 @@ TEST_F(AdminServiceTest, ADrainSaysThatDrainsAreSwitchedOff) {
   EXPECT_EQ(Get("cluster").at("drain").as_string(), "off");
   const AdminResponse drained = Ask("POST", "nodes/3:drain");
   EXPECT_EQ(drained.status, 202u) << drained.body;
-  EXPECT_THAT(drained.body, ::testing::HasSubstr("drains are switched off"));
+  EXPECT_THAT(drained.body, ::testing::HasSubstr("the drain setting is off"));
 }
 
 TEST_F(AdminServiceTest, UnequalDigestsAreAnAlarmUntilTheShardMovesWell) {
@@ -392,7 +392,8 @@ TEST_F(AdminServiceTest, ThePlanIsShownAndNotRun) {
   world_.Join(2);
   const AdminResponse early = Ask("POST", "plan");
   ExpectProblem(early, 503, "unavailable");
-  EXPECT_THAT(early.body, ::testing::HasSubstr("node 2, and nothing is planned without"));
+  EXPECT_THAT(early.body,
+              ::testing::HasSubstr("cannot plan without a recent heartbeat from node 2;"));
   Report();
   const AdminResponse response = Ask("POST", "plan");
   ASSERT_EQ(response.status, 200u);

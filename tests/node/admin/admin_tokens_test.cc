@@ -37,7 +37,7 @@ TEST_F(AdminTokensTest, ATokenIsPutListedRenewedAndDeleted) {
   EXPECT_EQ(Ask("PUT", "tokens/app", Body("write", 'a', "app/")).status, 200u) << "a repeat";
   const AdminResponse renewed = Ask("PUT", "tokens/app", Body("read", 'b'));
   EXPECT_EQ(renewed.status, 200u);
-  EXPECT_THAT(NoteOf(renewed), HasSubstr("counts no more"));
+  EXPECT_THAT(NoteOf(renewed), HasSubstr("is revoked"));
   EXPECT_EQ(Ask("DELETE", "tokens/app").status, 200u);
   ExpectProblem(Ask("DELETE", "tokens/app"), 404, "not_found");
   EXPECT_EQ(Ask("GET", "tokens").body, R"({"tokens":[]})");
@@ -84,8 +84,8 @@ TEST_F(AdminTokensTest, TheAnswerNamesNodesThatDoNotKnowAndThoseThatAskNobody) {
   });
   const AdminResponse answer = Ask("PUT", "tokens/app", Body("read", 'a'));
   EXPECT_EQ(answer.status, 201u) << "it is decided all the same";
-  EXPECT_THAT(NoteOf(answer), HasSubstr("not be known yet to node 2;"));
-  EXPECT_THAT(NoteOf(answer), HasSubstr("nobody is asked for a token at node 3"));
+  EXPECT_THAT(NoteOf(answer), HasSubstr("not yet have reached node 2;"));
+  EXPECT_THAT(NoteOf(answer), HasSubstr("is disabled (no --tls-ca or --auth-file) on node 3"));
 }
 
 }  // namespace
