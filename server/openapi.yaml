@@ -4,21 +4,23 @@ info:
   version: 1.0.0
   summary: A sharded key-value store with live shard moves
   description: >-
-    Any node answers any request. A version is a number, strictly increasing in its shard and never used again; versions
-    are JSON strings, ids JSON numbers. Every error is application/problem+json. GET is answered for HEAD, too, without
-    the body. A request waits for an election or a switch to end, within its timeout. Whatever GET answers below
-    `/v1/admin/` has an ETag: with it in If-None-Match, what is still the same is 304. A node that was given tokens or a CA
-    answers 401 to whoever shows neither a token nor a certificate, and 403 to what a token does not allow: GET wants the role
-    `read`, changes of keys `write`, other changes `admin`; a token may be limited to keys that begin with a prefix.
-    Where administration has an address of its own (`decreed --admin-http`), `/v1/admin/...`, `/metrics` and the dashboard are
-    404 at the other one, and so are keys there; the code is `no_such_route`.
+    Any node can serve any request. Versions increase strictly within a shard and are never reused.
+    In JSON, versions are strings and ids are numbers. Errors use application/problem+json. Every
+    GET route also supports HEAD. A request waits for a leader election or a move's cutover to
+    finish, up to its timeout. GET responses under `/v1/admin/` carry an ETag; send it in
+    If-None-Match to get 304 if nothing changed. A node configured with tokens or a CA returns 401
+    without credentials and 403 if the token lacks permission. GET requires the role `read`, key
+    writes require `write`, and other changes require `admin`. A token can be limited to a key
+    prefix. With a separate admin address (`decreed --admin-http`), `/v1/admin/...`, `/metrics` and
+    the dashboard are served only there, and keys only on the data address; the wrong address
+    returns 404 with the code `no_such_route`.
   license: {name: Apache-2.0, identifier: Apache-2.0}
 servers:
-  - {url: 'http://127.0.0.1:4780', description: the default of decreed --http}
+  - {url: 'http://127.0.0.1:4780', description: Default address of decreed --http}
 security: [{}, {token: []}, {certificate: []}]
 tags:
   - {name: data, description: Keys and values}
-  - {name: node, description: The node that answers}
+  - {name: node, description: Health and metadata of the node that receives the request}
   - {name: cluster, description: 'Nodes, shards, settings and the decree log'}
   - {name: moves, description: Shard moves and plans}
 paths:
@@ -81,7 +83,7 @@ paths:
         - {$ref: '#/components/parameters/idempotencyKey'}
       responses:
         '204':
-          description: It is gone, whether or not it existed
+          description: The key was deleted or did not exist
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -91,24 +93,24 @@ paths:
     get:
       tags: [data]
       operationId: scan
-      summary: Keys and values in key order, over all shards
+      summary: Scan keys and values in key order across all shards
       description: >-
-        The rows of one shard are as they were at one moment, those of different shards and pages each at their own. A page
-        may be shorter than its limit; only `complete` says that nothing follows. With `Accept-Encoding: gzip` pages of 1 KiB or
-        more come compressed.
+        Within a page, the items of each shard come from one point in time. There is no snapshot
+        across shards or pages. A page may hold fewer items than `limit`; only `complete` marks the
+        end of the scan. With `Accept-Encoding: gzip`, pages of 1 KiB or more are compressed.
       parameters:
-        - {name: prefix, in: query, description: only keys that start with it, schema: {type: string}}
-        - {name: start, in: query, description: only keys from this one on, schema: {type: string}}
-        - {name: end, in: query, description: only keys below this one, schema: {type: string}}
-        - {name: limit, in: query, description: at most 10000 come at once, schema: {type: integer, minimum: 1, default: 1000}}
-        - {name: cursor, in: query, description: 'of an earlier page, with the same parameters', schema: {type: string}}
-        - {name: keys_only, in: query, description: leave the values out, schema: {type: boolean, default: false}}
+        - {name: prefix, in: query, description: Return only keys with this prefix, schema: {type: string}}
+        - {name: start, in: query, description: Inclusive lower bound, schema: {type: string}}
+        - {name: end, in: query, description: Exclusive upper bound, schema: {type: string}}
+        - {name: limit, in: query, description: 'Page size, capped at 10000', schema: {type: integer, minimum: 1, default: 1000}}
+        - {name: cursor, in: query, description: Cursor from the previous page; keep the other parameters the same, schema: {type: string}}
+        - {name: keys_only, in: query, description: Omit the values, schema: {type: boolean, default: false}}
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/maxStaleness'}
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: A page. With a whole `{tag}` in the prefix it is of one shard
+          description: 'One page. If the prefix contains a complete `{tag}`, only one shard is read'
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/ScanPage'}}}
@@ -117,11 +119,12 @@ paths:
     post:
       tags: [data]
       operationId: batch
-      summary: 'Several writes of one shard, all of them or none'
+      summary: Apply several writes to one shard atomically
       description: >-
-        Every condition is about the keys as they are before the batch; if one is false, nothing is done. The keys must be of one
-        shard, which one `{tag}` in all of them makes sure of, and none may be written twice. The operations have up to 2 MiB
-        together, the body up to 4 MiB.
+        Conditions are evaluated against the state before the batch. If any fails, nothing is
+        written. All keys must belong to one shard; give them the same `{tag}` to ensure this. A key
+        may be written only once. The operations are limited to 2 MiB in total and the request body
+        to 4 MiB.
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/idempotencyKey'}
@@ -130,14 +133,14 @@ paths:
         content: {application/json: {schema: {$ref: '#/components/schemas/Batch'}}}
       responses:
         '200':
-          description: All of it is done; a result for each operation
+          description: The batch was applied; one result per operation
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/BatchResults'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '411': {$ref: '#/components/responses/Problem'}
         '412':
-          description: A condition is false; nothing is done
+          description: A condition failed; nothing was written
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {application/problem+json: {schema: {$ref: '#/components/schemas/BatchProblem'}}}
@@ -148,26 +151,29 @@ paths:
     get:
       tags: [data]
       operationId: watch
-      summary: 'What is written, as server-sent events'
+      summary: Stream key changes as server-sent events
       description: >-
-        Every put and delete of keys with the prefix comes at least once, in the order of its shard: `event: put` or `delete`, `data` as
-        in WatchEvent, and an `id`. A key that expires is deleted, a batch is an event a key. The answer begins when whatever is written
-        from then on is sure to be seen, which may take up to 10 seconds or `timeout`. After a broken connection, `Last-Event-ID` goes on from there at any node; if the store no longer has what
-        was written since (ten minutes, 16 MiB a shard), one `event: reset` says so, and the events after it are whole again. A comment comes
-        at least every 5 seconds, with a later `id` where nothing is written.
+        Every put and delete under the prefix is delivered at least once, in order within its shard.
+        Each event has a type (`put` or `delete`), `data` (see WatchEvent) and an `id`. An expiry is
+        reported as a delete, and a batch as one event per key. The response starts once all later
+        writes are guaranteed to be delivered, which can take up to `timeout` (default 10 seconds).
+        After a disconnect, send `Last-Event-ID` to any node to resume. History is kept for ten
+        minutes, up to 16 MiB per shard. If the position is no longer available, one `event: reset`
+        marks the gap and the stream is complete from there on. A keep-alive comment is sent at
+        least every 5 seconds, with a newer `id` when the stream is idle.
       parameters:
         - name: prefix
           in: query
           schema: {type: string}
-          description: 'Only keys that start with it; with a whole `{tag}` in it one shard is asked'
+          description: 'Watch only keys with this prefix. If it contains a complete `{tag}`, only one shard is watched'
         - name: Last-Event-ID
           in: header
           schema: {type: string}
-          description: The id of the last event that was seen
-        - {name: timeout, in: query, description: how long it may take to begin, schema: {type: string, default: 10s}}
+          description: Resume after the event with this id
+        - {name: timeout, in: query, description: Timeout for starting the watch, schema: {type: string, default: 10s}}
       responses:
         '200':
-          description: Events until the client goes or the node stops
+          description: Event stream; ends when the client disconnects or the node stops
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {text/event-stream: {schema: {$ref: '#/components/schemas/WatchEvent'}}}
@@ -178,23 +184,23 @@ paths:
       tags: [node]
       operationId: getLive
       security: []
-      summary: Whether the process answers
+      summary: Check liveness
       responses:
-        '200': {description: It does, content: {text/plain: {schema: {type: string}}}}
+        '200': {description: The process is running, content: {text/plain: {schema: {type: string}}}}
   /readyz:
     get:
       tags: [node]
       operationId: getReady
       security: []
-      summary: Whether the node serves
+      summary: Check readiness
       responses:
-        '200': {description: It does, content: {text/plain: {schema: {type: string}}}}
+        '200': {description: The node is ready to serve requests, content: {text/plain: {schema: {type: string}}}}
         '503': {$ref: '#/components/responses/Problem'}
   /version:
     get:
       tags: [node]
       operationId: getVersion
-      summary: What runs here
+      summary: Get the program name and version
       responses:
         '200':
           description: Program and version
@@ -206,14 +212,14 @@ paths:
     get:
       tags: [node]
       operationId: getMetrics
-      summary: Prometheus text
+      summary: Get metrics in Prometheus text format
       responses:
         '200': {description: The metrics, content: {text/plain: {schema: {type: string}}}}
   /openapi.json:
     get:
       tags: [node]
       operationId: getOpenApi
-      summary: This description
+      summary: Get this OpenAPI document
       responses:
         '200': {description: OpenAPI 3.1, content: {application/json: {schema: {type: object}}}}
   /:
@@ -221,7 +227,7 @@ paths:
       tags: [node]
       operationId: getRoot
       security: []
-      summary: Where everything is
+      summary: List the main endpoints and redirect to the dashboard
       responses:
         '308': {$ref: '#/components/responses/ToTheDashboard'}
   /ui:
@@ -229,7 +235,7 @@ paths:
       tags: [node]
       operationId: getUiRedirect
       security: []
-      summary: The way to the dashboard
+      summary: Redirect to the dashboard
       responses:
         '308': {$ref: '#/components/responses/ToTheDashboard'}
   /ui/:
@@ -237,60 +243,62 @@ paths:
       tags: [node]
       operationId: getUi
       security: []
-      summary: The dashboard
+      summary: Get the dashboard
       parameters: [{$ref: '#/components/parameters/ifNoneMatchRead'}]
       responses:
         '200':
-          description: A page that asks this node for everything else
+          description: 'The dashboard page, which loads its assets and data from this node'
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {text/html: {schema: {type: string}}}
-        '304': {description: It still has the version of If-None-Match}
+        '304': {description: Not modified; If-None-Match matches the current version}
   /ui/{file}:
     parameters:
-      - {name: file, in: path, required: true, description: such as `main.js`, schema: {type: string}}
+      - {name: file, in: path, required: true, description: File name such as `main.js`, schema: {type: string}}
       - {$ref: '#/components/parameters/ifNoneMatchRead'}
     get:
       tags: [node]
       operationId: getUiFile
       security: []
-      summary: 'Its styles, scripts and images'
+      summary: 'Get a dashboard style sheet, script or image'
       responses:
         '200':
           description: The file
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {text/javascript: {schema: {type: string}}, text/css: {schema: {type: string}},
                     image/svg+xml: {schema: {type: string}}}
-        '304': {description: It still has the version of If-None-Match}
+        '304': {description: Not modified; If-None-Match matches the current version}
         '404': {$ref: '#/components/responses/Problem'}
   /v1/admin/cluster:
     get:
       tags: [cluster]
       operationId: getCluster
-      summary: The cluster at a glance
+      summary: Get the cluster status
       parameters: [{$ref: '#/components/parameters/timeout'}]
       responses:
-        '200': {description: Figures, content: {application/json: {schema: {$ref: '#/components/schemas/Cluster'}}}}
+        '200': {description: Cluster status, content: {application/json: {schema: {$ref: '#/components/schemas/Cluster'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/events:
     get:
       tags: [cluster]
       operationId: getEvents
-      summary: 'How the cluster is, as server-sent events, for whoever looks on'
+      summary: Stream the cluster status as server-sent events
       description: >-
-        Once a second, each of these is sent whose answer has changed: `cluster`, `nodes`, `placement`, `moves` (the last three that ended, and
-        those under way), `shards` (less often where there are many), `decrees` (the last 500, then the new ones), with what `/v1/admin/...`
-        answers as `data`, and `metrics`, the part of `/metrics` that tells how long requests take, as a JSON string. `event: round` ends each
-        round; its `problem` is there if something could not be asked. Over HTTP only.
+        Once per second, the node sends each of these events whose content changed: `cluster`,
+        `nodes`, `placement`, `moves` (active moves and the last three finished), `shards` (less
+        often in clusters with many shards) and `decrees` (the last 500, then new ones). Their
+        `data` is the response of the matching `/v1/admin/...` route. `metrics` carries the request
+        latency part of `/metrics` as a JSON string. `event: round` ends each round and includes
+        `problem` if a query failed. Available over HTTP only.
       responses:
         '200':
-          description: Events until the client goes, the node stops or its tokens change
+          description: 'Event stream; ends when the client disconnects, the node stops or its tokens change'
           content: {text/event-stream: {schema: {type: string}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/nodes:
     get:
       tags: [cluster]
       operationId: getNodes
-      summary: All nodes and their disks
+      summary: List nodes and their disks
       parameters: [{$ref: '#/components/parameters/timeout'}]
       responses:
         '200':
@@ -305,7 +313,7 @@ paths:
     get:
       tags: [cluster]
       operationId: inspectNode
-      summary: What a node tells of itself, whichever node is asked
+      summary: 'Get the version, settings, recent warnings and metrics of any node'
       responses:
         '200': {description: The node, content: {application/json: {schema: {$ref: '#/components/schemas/NodeItself'}}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -314,7 +322,7 @@ paths:
     post:
       tags: [cluster]
       operationId: drainNode
-      summary: 'Take all replicas off a node; with for_s: its leaderships only, for that long'
+      summary: 'Move all replicas off a node; with for_s, move only leadership away for that many seconds'
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
         content: {application/json: {schema: {type: object, properties: {for_s: {type: integer, minimum: 1}}}}}
@@ -327,7 +335,7 @@ paths:
     post:
       tags: [cluster]
       operationId: undrainNode
-      summary: End a drain or a maintenance
+      summary: Cancel a drain or end maintenance
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
@@ -338,7 +346,7 @@ paths:
     post:
       tags: [cluster]
       operationId: removeNode
-      summary: Take a drained or dead node out of the cluster
+      summary: Remove a drained or dead node from the cluster
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
@@ -348,7 +356,7 @@ paths:
     get:
       tags: [cluster]
       operationId: getShards
-      summary: All shards and their replicas
+      summary: List shards and their replicas
       parameters: [{$ref: '#/components/parameters/timeout'}]
       responses:
         '200':
@@ -363,7 +371,7 @@ paths:
     get:
       tags: [cluster]
       operationId: getShard
-      summary: One shard
+      summary: Get a shard
       responses:
         '200': {description: The shard, content: {application/json: {schema: {$ref: '#/components/schemas/Shard'}}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -372,7 +380,7 @@ paths:
     post:
       tags: [cluster]
       operationId: transferLeader
-      summary: Hand the leadership of a shard to another voter
+      summary: Transfer the leadership of a shard to another voter
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
         required: true
@@ -390,47 +398,47 @@ paths:
       summary: Compare the digests of all replicas at one slot
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
-        '200': {description: What they say, content: {application/json: {schema: {$ref: '#/components/schemas/Check'}}}}
+        '200': {description: The digest of each replica, content: {application/json: {schema: {$ref: '#/components/schemas/Check'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/placement:
     get:
       tags: [cluster]
       operationId: getPlacement
-      summary: The group that decides where shards live
+      summary: 'Get the placement group, which assigns shards to nodes'
       parameters: [{$ref: '#/components/parameters/timeout'}]
       responses:
-        '200': {description: As a shard, content: {application/json: {schema: {$ref: '#/components/schemas/Shard'}}}}
+        '200': {description: The group in the format of a shard, content: {application/json: {schema: {$ref: '#/components/schemas/Shard'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/settings:
     parameters: [{$ref: '#/components/parameters/timeout'}]
     get:
       tags: [cluster]
       operationId: getSettings
-      summary: The settings
+      summary: Get the cluster settings
       responses:
-        '200': {description: All of them, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
+        '200': {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
         default: {$ref: '#/components/responses/Problem'}
     patch:
       tags: [cluster]
       operationId: patchSettings
-      summary: Change some settings
+      summary: Update cluster settings
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}
       responses:
-        '200': {description: All of them, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
+        '200': {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
         '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/tokens:
     get:
       tags: [cluster]
       operationId: getTokens
-      summary: Whom all nodes know by a token that was set here
-      description: Wants the role `admin`. Those that a node reads from its `--auth-file` are not among them.
+      summary: List cluster-wide tokens
+      description: Requires the role `admin`. Tokens that a node loads from `--auth-file` are not listed.
       parameters: [{$ref: '#/components/parameters/timeout'}]
       responses:
         '200':
-          description: 'Names, and what each allows'
+          description: Token names and permissions
           content:
             application/json:
               schema: {type: object, required: [tokens],
@@ -441,15 +449,16 @@ paths:
     put:
       tags: [cluster]
       operationId: putToken
-      summary: Have all nodes take a token
+      summary: Create or replace a cluster-wide token
       description: >-
-        Whoever makes it keeps it, and sends its hash: `decree token add` does both. The answer comes once all nodes that live know
-        of it, or says in its `note` which may not. There are up to 1,000.
+        The client generates the token and sends only its hash; `decree token add` does both. The
+        response is sent once all live nodes have the token; `note` lists any nodes that may not
+        have it yet. A cluster holds up to 1,000 tokens.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/NewToken'}}}
       responses:
-        '200': {description: Replaced; the one before counts no more, content: {application/json: {schema: {$ref: '#/components/schemas/Token'}}}}
+        '200': {description: Replaced; the previous token is revoked, content: {application/json: {schema: {$ref: '#/components/schemas/Token'}}}}
         '201': {description: Created, content: {application/json: {schema: {$ref: '#/components/schemas/Token'}}}}
         '400': {$ref: '#/components/responses/Problem'}
         '409': {$ref: '#/components/responses/Problem'}
@@ -458,12 +467,12 @@ paths:
     delete:
       tags: [cluster]
       operationId: deleteToken
-      summary: Take a token back
-      description: The answer comes once no node that lives takes it any more, or says in its `note` which may.
+      summary: Revoke a token
+      description: The response is sent once all live nodes reject the token; `note` lists any nodes that may still accept it.
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '200':
-          description: It is gone
+          description: Revoked
           content:
             application/json:
               schema: {type: object, required: [name], properties: {name: {type: string}, note: {type: string}}}
@@ -473,11 +482,11 @@ paths:
     get:
       tags: [cluster]
       operationId: getDecrees
-      summary: The placement decrees, in order
+      summary: List decrees (the audit log of the placement group) in order
       parameters:
-        - {name: from, in: query, description: first slot, schema: {type: integer, minimum: 0, default: 0}}
-        - {name: last, in: query, description: 'only so many, the newest', schema: {type: integer, minimum: 0}}
-        - {name: limit, in: query, description: at most 10000 slots come at once, schema: {type: integer, minimum: 0}}
+        - {name: from, in: query, description: First slot to return, schema: {type: integer, minimum: 0, default: 0}}
+        - {name: last, in: query, description: Return only this many of the newest decrees, schema: {type: integer, minimum: 0}}
+        - {name: limit, in: query, description: 'Page size, capped at 10000; a slot is never split across pages', schema: {type: integer, minimum: 0}}
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
@@ -492,9 +501,9 @@ paths:
     get:
       tags: [moves]
       operationId: getMoves
-      summary: 'The moves, the last 10,000'
+      summary: 'List the last 10,000 moves'
       parameters:
-        - {name: ended, in: query, description: 'of those that have ended only so many, the last to end', schema: {type: integer, minimum: 0}}
+        - {name: ended, in: query, description: Include only this many of the most recently finished moves, schema: {type: integer, minimum: 0}}
       responses:
         '200':
           description: The moves
@@ -523,8 +532,8 @@ paths:
                 to_disk: {type: integer, minimum: 0}
       responses:
         '202':
-          description: It is decided; at `intent` it may wait for its turn
-          headers: {Location: {description: where to look at it, schema: {type: string}}}
+          description: The move is recorded; it may be queued at the stage `intent`
+          headers: {Location: {description: URL of the move, schema: {type: string}}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Named'}}}
         '409': {$ref: '#/components/responses/Problem'}
         '422': {$ref: '#/components/responses/Problem'}
@@ -534,17 +543,17 @@ paths:
     get:
       tags: [moves]
       operationId: getMove
-      summary: One move
+      summary: Get a move
       responses:
         '200': {description: The move, content: {application/json: {schema: {$ref: '#/components/schemas/Move'}}}}
         default: {$ref: '#/components/responses/Problem'}
     delete:
       tags: [moves]
       operationId: cancelMove
-      summary: Cancel a move, as long as its switch is not decided
+      summary: Cancel a move whose cutover is not yet committed
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
-        '200': {description: It goes back, content: {application/json: {schema: {type: object}}}}
+        '200': {description: The move is being rolled back, content: {application/json: {schema: {type: object}}}}
         '409': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/moves/{id}:pause:
@@ -552,10 +561,10 @@ paths:
     post:
       tags: [moves]
       operationId: pauseMove
-      summary: Let a move rest
+      summary: Pause a move
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
-        '200': {description: It rests, content: {application/json: {schema: {type: object}}}}
+        '200': {description: Paused, content: {application/json: {schema: {type: object}}}}
         '409': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/moves/{id}:resume:
@@ -563,10 +572,10 @@ paths:
     post:
       tags: [moves]
       operationId: resumeMove
-      summary: Let a move go on
+      summary: Resume a paused move
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
-        '200': {description: It goes on, content: {application/json: {schema: {type: object}}}}
+        '200': {description: Resumed, content: {application/json: {schema: {type: object}}}}
         '409': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/plan:
@@ -574,7 +583,7 @@ paths:
     post:
       tags: [moves]
       operationId: makePlan
-      summary: 'What the balancer would do, and why, and why not; nothing is done'
+      summary: Compute and explain a rebalancing plan without executing it
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '200': {description: The plan, content: {application/json: {schema: {$ref: '#/components/schemas/Plan'}}}}
@@ -582,17 +591,17 @@ paths:
     delete:
       tags: [moves]
       operationId: stopPlan
-      summary: Start no more moves of the plan that runs
+      summary: Stop the running plan; moves that have started continue
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
-        '200': {description: It has ended, content: {application/json: {schema: {type: object}}}}
+        '200': {description: Stopped, content: {application/json: {schema: {type: object}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/plan/{id}:execute:
     parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
     post:
       tags: [moves]
       operationId: executePlan
-      summary: Run a plan as it was shown
+      summary: Execute a previously computed plan
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
@@ -600,34 +609,34 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, description: 'Made by `decree token add`; see server/SECURITY.md'}
-    certificate: {type: mutualTLS, description: Signed by the CA of the nodes}
+    token: {type: http, scheme: bearer, description: Created by `decree token add`; see docs/security.md}
+    certificate: {type: mutualTLS, description: A client certificate signed by the cluster CA}
   parameters:
     key:
       name: key
       in: path
       required: true
-      description: 'One percent-encoded segment: any 1 to 1,024 bytes'
+      description: 'The key (1 to 1,024 arbitrary bytes), percent-encoded as one path segment'
       schema: {type: string}
     id: {name: id, in: path, required: true, schema: {$ref: '#/components/schemas/Id'}}
     shard:
       name: id
       in: path
       required: true
-      description: its number, or `placement` for the group that decides where shards live
+      description: 'Shard number, or `placement` for the placement group'
       schema: {type: string}
     tokenName:
       name: id
       in: path
       required: true
-      description: its name, which begins with a letter or digit
+      description: Token name; starts with a letter or digit
       schema: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$'}
     timeout:
       name: timeout
       in: query
-      description: how long the request may wait, such as 500ms, 2s, up to 1h
+      description: Request timeout such as 500ms or 2s; at most 1h
       schema: {type: string, default: 2s}
-    ttl: {name: ttl, in: query, description: 'gone after this, such as 30s', schema: {type: string}}
+    ttl: {name: ttl, in: query, description: Time to live such as 30s, schema: {type: string}}
     consistency:
       name: consistency
       in: query
@@ -636,67 +645,75 @@ components:
       name: max_staleness
       in: query
       description: >-
-        With stale, such as 500ms: how old at most what is read may be. Only a majority knows what is new, so such a read
-        needs one; without this any replica answers from what it has.
+        With `consistency=stale`, the maximum age of the data, such as 500ms. Bounding the age
+        requires a live quorum. Without this parameter, any replica serves its local data.
       schema: {type: string}
-    ifMatch: {name: If-Match, in: header, description: only if it has this version, schema: {type: string}}
+    ifMatch: {name: If-Match, in: header, description: Proceed only if the key has this version, schema: {type: string}}
     ifNoneMatchWrite:
       name: If-None-Match
       in: header
-      description: '`*`: only if there is no such key'
+      description: 'With `*`, write only if the key does not exist'
       schema: {type: string}
     idempotencyKey:
       name: Idempotency-Key
       in: header
       description: >-
-        1 to 255 bytes of the client's choice, for this method and path. The same request with the same key gets the first answer
-        for an hour, and nothing runs twice; a false condition is an answer, 429, 503 and 504 are none. Another request with the key
-        is 422. A shard that can remember no more keys says 429. Below `/v1/admin/` only what was accepted is remembered, the last
-        1,000 answers of up to 16 KiB; a refused request is looked at anew, and one that was answered 504 may run again.
+        A client-chosen key of 1 to 255 bytes, scoped to the method and path. For one hour,
+        repeating the request with the same key returns the first response without executing it
+        again. A failed condition is remembered; 429, 503 and 504 are not. Reusing the key for a
+        different request returns 422. A shard that cannot store more idempotency keys returns 429.
+        Under `/v1/admin/`, only the last 1,000 successful responses of up to 16 KiB are remembered;
+        a rejected request is evaluated again, and one that returned 504 may execute again.
       schema: {type: string, minLength: 1, maxLength: 255}
-    ifNoneMatchRead: {name: If-None-Match, in: header, description: 'unless it has this version', schema: {type: string}}
+    ifNoneMatchRead: {name: If-None-Match, in: header, description: Return 304 if this is the current version, schema: {type: string}}
   headers:
-    ETag: {description: the version in quotes, schema: {type: string}}
-    ExpiresAt: {description: 'milliseconds since 1970, of a key with a ttl', schema: {type: integer}}
+    ETag: {description: The version in double quotes, schema: {type: string}}
+    ExpiresAt: {description: 'Expiry in Unix milliseconds, if the key has a TTL', schema: {type: integer}}
     Shard:
-      description: 'the shard of the key, once it is known; `0-63` where several have a part in the answer'
+      description: 'The shard of the key, if known; a range such as `0-63` if the response covers several shards'
       schema: {type: [integer, string]}
-    Epoch: {description: 'its epoch, as the node that answered knows it; of several the highest', schema: {type: integer}}
-    Node: {description: 'the node that served it, or refused it', schema: {type: integer}}
+    Epoch: {description: The shard epoch known to the responding node; the highest if there are several shards, schema: {type: integer}}
+    Node: {description: The node that served or rejected the request, schema: {type: integer}}
   responses:
     ToTheDashboard:
-      description: Where everything is; a browser goes on to the dashboard
+      description: Redirect to the dashboard; the body lists the main endpoints
       headers: {Location: {description: /ui/, schema: {type: string}}}
       content: {text/plain: {schema: {type: string}}}
     NotModified:
-      description: It still has the version of If-None-Match
+      description: Not modified; If-None-Match matches the current version
       headers: {ETag: {$ref: '#/components/headers/ETag'}, Decree-Expires-At: {$ref: '#/components/headers/ExpiresAt'},
                 Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                 Decree-Node: {$ref: '#/components/headers/Node'}}
     Problem:
-      description: What is wrong
-      headers: {Retry-After: {description: 'seconds, of 429 and 503', schema: {type: integer}},
-                Allow: {description: 'of 405: the methods that there are', schema: {type: string}},
+      description: Error details
+      headers: {Retry-After: {description: Seconds to wait; sent with 429 and 503, schema: {type: integer}},
+                Allow: {description: Allowed methods; sent with 405, schema: {type: string}},
                 Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                 Decree-Node: {$ref: '#/components/headers/Node'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     PreconditionFailed:
-      description: The condition is false; the present version is in ETag
+      description: The condition failed; ETag holds the current version
       headers: {ETag: {$ref: '#/components/headers/ETag'},
                 Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                 Decree-Node: {$ref: '#/components/headers/Node'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Accepted:
-      description: It is decided and will be done
+      description: Accepted; the change proceeds in the background
       content:
         application/json:
-          schema: {type: object, properties: {note: {type: string, description: 'of a drain: why nothing moves yet'}}}
+          schema: {type: object, properties: {note: {type: string, description: 'For a drain, why no replicas are moving yet'}}}
   schemas:
     Id: {type: integer, minimum: 0}
-    ShardId: {type: [integer, string], description: 'a number; `placement` for the group that places the others'}
+    ShardId: {type: [integer, string], description: 'Shard number, or `placement` for the placement group'}
     NullableShardId: {type: [integer, string, 'null']}
     Named: {type: object, required: [id], properties: {id: {$ref: '#/components/schemas/Id'}}}
     NullableId: {type: [integer, 'null'], minimum: 0}
+    DisplayText:
+      type: string
+      description: >-
+        The sibling field without the `_text` suffix, worded for display. The wording may change
+        between releases, so do not parse it. Absent if the placement leader runs an older release;
+        show the sibling field instead.
     Switch: {type: string, enum: ['on', 'off']}
     Problem:
       type: object
@@ -720,20 +737,20 @@ components:
             required: [version]
             properties:
               key: {type: string}
-              key_b64: {type: string, description: 'instead of key, when that is no UTF-8'}
+              key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
               value: {type: string}
-              value_b64: {type: string, description: 'instead of value, when that is no UTF-8'}
+              value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
               version: {type: string}
         cursor: {type: [string, 'null']}
         complete: {type: boolean}
     WatchEvent:
       type: object
-      description: '`data` of an event; that of `reset` is empty'
+      description: The `data` of an event; empty for `reset`
       properties:
         key: {type: string}
-        key_b64: {type: string, description: 'instead of key, when that is no UTF-8'}
-        value: {type: [string, 'null'], description: null after a delete}
-        value_b64: {type: string, description: 'instead of value, when that is no UTF-8'}
+        key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
+        value: {type: [string, 'null'], description: Null for a delete}
+        value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
         version: {type: string}
     Batch:
       type: object
@@ -741,17 +758,17 @@ components:
       properties: {ops: {type: array, minItems: 1, maxItems: 512, items: {$ref: '#/components/schemas/BatchOp'}}}
     BatchOp:
       type: object
-      description: A put has a value and perhaps a ttl; a check changes nothing and needs a condition
+      description: A put requires a value and accepts a TTL. A check writes nothing and requires a condition
       required: [op]
       properties:
         op: {type: string, enum: [put, delete, check]}
         key: {type: string}
-        key_b64: {type: string, description: 'instead of key, when that is no UTF-8'}
+        key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
         value: {type: string}
-        value_b64: {type: string, description: 'instead of value, when that is no UTF-8'}
-        if_version: {type: [string, integer], description: only if the key has this version; 0 is that of a key that is not there}
-        if_absent: {type: boolean, description: 'only if there is no such key; not with a delete', default: false}
-        ttl: {type: string, description: 'gone after this, such as 30s'}
+        value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
+        if_version: {type: [string, integer], description: Require this version; 0 requires that the key does not exist}
+        if_absent: {type: boolean, description: Require that the key does not exist; not allowed with delete, default: false}
+        ttl: {type: string, description: Time to live such as 30s}
     BatchResults:
       type: object
       required: [results]
@@ -762,9 +779,9 @@ components:
             type: object
             required: [version]
             properties:
-              version: {type: [string, 'null'], description: 'after a write, or as a check found it; null: of what is not there'}
-              created: {type: boolean, description: 'of a put: there was no such key'}
-              expires_at: {type: integer, description: 'milliseconds since 1970, with a ttl'}
+              version: {type: [string, 'null'], description: 'The version after a write, or found by a check; null if the key does not exist'}
+              created: {type: boolean, description: True if a put created the key}
+              expires_at: {type: integer, description: 'Expiry in Unix milliseconds, if the key has a TTL'}
     BatchProblem:
       type: object
       required: [title, status, code, retryable, outcome, op, version]
@@ -775,8 +792,8 @@ components:
         code: {type: string}
         retryable: {type: boolean}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
-        op: {type: integer, minimum: 0, description: 'the first operation whose condition is false, counted from 0'}
-        version: {type: [string, 'null'], description: 'that its key has; null: there is no such key'}
+        op: {type: integer, minimum: 0, description: Zero-based index of the first operation whose condition failed}
+        version: {type: [string, 'null'], description: Current version of that key; null if it does not exist}
     Cluster:
       type: object
       required: [cluster_id, leader, nodes_up, nodes_total, shards, replicas, shards_healthy, shards_under_replicated,
@@ -791,7 +808,7 @@ components:
         shards_healthy: {type: integer}
         shards_under_replicated: {type: integer}
         shards_leaderless: {type: integer}
-        shards_missing_copies: {type: integer, description: 'fewer live copies than wanted, those without a vote counted too'}
+        shards_missing_copies: {type: integer, description: 'Shards with too few live replicas, counting both voters and learners'}
         moves_active: {type: integer}
         rebalance: {$ref: '#/components/schemas/Switch'}
         repair: {$ref: '#/components/schemas/Switch'}
@@ -799,7 +816,7 @@ components:
         spread: {type: number}
         alarms:
           type: array
-          description: moves without progress, and copies whose digests differed, until a later move of the shard succeeds
+          description: Stalled moves and digest mismatches. A mismatch is cleared when a later move of the shard succeeds
           items:
             type: object
             required: [shard, move, reason]
@@ -807,6 +824,7 @@ components:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
               reason: {type: string}
+              reason_text: {$ref: '#/components/schemas/DisplayText'}
     Node:
       type: object
       required: [id, name, rpc, http, zone, state, maintained_until, disks, replicas, leaders, bytes, ops_per_s]
@@ -815,10 +833,10 @@ components:
         name: {type: string}
         rpc: {type: string}
         http: {type: string}
-        admin_http: {type: string, description: 'only of a node whose administration has an address of its own'}
+        admin_http: {type: string, description: Present only if the node has a separate admin address}
         zone: {type: string}
         state: {type: string, enum: [up, suspect, dead, draining, drained, removed]}
-        maintained_until: {type: [integer, 'null'], description: 'until then it is under maintenance; milliseconds since 1970'}
+        maintained_until: {type: [integer, 'null'], description: End of maintenance in Unix milliseconds}
         disks:
           type: array
           items:
@@ -840,19 +858,19 @@ components:
       properties:
         id: {$ref: '#/components/schemas/Id'}
         version: {type: string}
-        ready: {type: boolean, description: 'as /readyz has it'}
-        settings: {type: string, description: 'as it was started with them, and as `decreed --print-config` shows them; empty: they are those of a program'}
+        ready: {type: boolean, description: Readiness as reported by /readyz}
+        settings: {type: string, description: Startup configuration in the format of `decreed --print-config`; empty for an embedded node}
         log:
           type: array
-          description: Its last 100 warnings and errors
+          description: The last 100 warnings and errors
           items:
             type: object
             required: [time, level, line]
             properties:
-              time: {type: integer, description: milliseconds since 1970}
+              time: {type: integer, description: Unix milliseconds}
               level: {type: string, enum: [warn, error]}
               line: {type: string}
-        metrics: {type: string, description: as /metrics has them}
+        metrics: {type: string, description: The output of /metrics}
     Shard:
       type: object
       required: [id, hash_start, hash_end, epoch, leader, replicas, keys, bytes, ops_per_s]
@@ -891,6 +909,7 @@ components:
           type: string
           enum: [intent, add_learner, snapshot, catch_up, verify, seal, activate, publish, clean_up, done, rolled_back]
         reason: {type: string}
+        reason_text: {$ref: '#/components/schemas/DisplayText'}
         bytes_total: {type: integer}
         bytes_done: {type: integer}
         bytes_per_s: {type: number}
@@ -899,6 +918,7 @@ components:
         switch_pause_ms: {type: [number, 'null']}
         digest: {type: [string, 'null']}
         error: {type: [string, 'null']}
+        error_text: {type: [string, 'null'], description: '`error` worded for display (see DisplayText); null if `error` is null'}
         created: {type: integer}
         finished: {type: [integer, 'null']}
     Plan:
@@ -908,7 +928,7 @@ components:
         id: {$ref: '#/components/schemas/Id'}
         moves:
           type: array
-          description: At most 5,000, the first; the figures are those of the whole plan
+          description: 'The first 5,000 moves at most; the totals cover the whole plan'
           items:
             type: object
             required: [shard, from, to, from_disk, to_disk, reason, bytes, seconds]
@@ -919,12 +939,13 @@ components:
               from_disk: {$ref: '#/components/schemas/NullableId'}
               to_disk: {$ref: '#/components/schemas/NullableId'}
               reason: {type: string}
+              reason_text: {$ref: '#/components/schemas/DisplayText'}
               bytes: {type: integer}
               seconds: {type: number}
-        more: {type: integer, description: 'Moves that follow those listed; executing the plan runs the listed ones'}
+        more: {type: integer, description: Number of moves not listed; executing the plan runs only the listed ones}
         transfers:
           type: array
-          description: 'Leaderships that are handed over, for load or maintenance or to even out their number'
+          description: 'Leader transfers, for maintenance or to balance load or leader counts'
           items:
             type: object
             required: [shard, from, to, reason]
@@ -933,6 +954,7 @@ components:
               from: {$ref: '#/components/schemas/Id'}
               to: {$ref: '#/components/schemas/Id'}
               reason: {type: string}
+              reason_text: {$ref: '#/components/schemas/DisplayText'}
         rejected:
           type: array
           items:
@@ -944,7 +966,8 @@ components:
               to: {$ref: '#/components/schemas/NullableId'}
               rule: {type: string}
               reason: {type: string}
-        rejected_more: {type: integer, description: 'Reasons left out: a shard is explained by its first three'}
+              reason_text: {$ref: '#/components/schemas/DisplayText'}
+        rejected_more: {type: integer, description: Number of rejections omitted; only the first three per shard are listed}
         bytes: {type: integer}
         seconds: {type: number}
         spread_before: {type: number}
@@ -954,18 +977,23 @@ components:
       required: [slot, time, kind, shard, move, proposer, reason, outcome]
       properties:
         slot: {type: integer}
-        time: {type: integer, description: milliseconds since 1970}
+        time: {type: integer, description: Unix milliseconds}
         kind:
           type: string
           description: >-
-            bootstrap, settings, plan_execute; node_join, node_update (the outcome says what changed), node_up, node_dead, node_drain,
-            node_drained, node_remove, node_maintain; move_ and a stage, move_cancel, move_pause, move_resume; leader_transfer, by the
-            balancer, a plan or an operator (elections and switches are not in the log); shard_recovered, where a person gave up a majority
+            One of bootstrap, settings, plan_execute, token_set, token_drop; node_join, node_update
+            (the outcome lists the changes), node_up, node_dead, node_drain, node_drained,
+            node_remove, node_maintain; move_ followed by a stage, move_cancel, move_pause,
+            move_resume; leader_transfer (by the balancer, a plan or an operator; leader changes
+            caused by elections and cutovers are not logged); shard_recovered (after unsafe
+            recovery).
         shard: {$ref: '#/components/schemas/NullableShardId'}
         move: {$ref: '#/components/schemas/NullableId'}
         proposer: {$ref: '#/components/schemas/Id'}
         reason: {type: string}
+        reason_text: {$ref: '#/components/schemas/DisplayText'}
         outcome: {type: string}
+        outcome_text: {$ref: '#/components/schemas/DisplayText'}
     Check:
       type: object
       required: [shard, slot, equal, replicas]
@@ -982,22 +1010,22 @@ components:
               node: {$ref: '#/components/schemas/Id'}
               replica: {$ref: '#/components/schemas/Id'}
               digest: {type: [string, 'null']}
-              problem: {type: [string, 'null'], description: why it was not asked}
+              problem: {type: [string, 'null'], description: Why the replica was not queried}
     Token:
       type: object
       required: [name, role, prefix]
       properties:
         name: {type: string}
         role: {$ref: '#/components/schemas/Role'}
-        prefix: {type: string, description: 'it reaches only keys that begin so; empty: all'}
-        note: {type: string, description: 'of a change: what else there is to know'}
+        prefix: {type: string, description: Access is limited to keys with this prefix; empty allows all keys}
+        note: {type: string, description: 'Warnings about a change, if any'}
     NewToken:
       type: object
       required: [role, hash]
       properties:
         role: {$ref: '#/components/schemas/Role'}
         prefix: {type: string, maxLength: 1024, default: ''}
-        hash: {type: string, pattern: '^sha256:[0-9a-f]{64}$', description: SHA-256 of the token as it is shown}
+        hash: {type: string, pattern: '^sha256:[0-9a-f]{64}$', description: SHA-256 of the token text}
     Role: {type: string, enum: [read, write, admin]}
     Settings:
       type: object
@@ -1006,10 +1034,10 @@ components:
         rebalance: {$ref: '#/components/schemas/Switch'}
         repair: {$ref: '#/components/schemas/Switch'}
         drain: {$ref: '#/components/schemas/Switch'}
-        replicas: {type: integer, minimum: 1, maximum: 5, description: 'of an even number one has no vote'}
+        replicas: {type: integer, minimum: 1, maximum: 5, description: 'Replication factor; if it is even, one replica is a learner'}
         threshold_percent: {type: integer, minimum: 1, maximum: 100}
         move_rate_bytes_per_s: {type: integer, minimum: 1024, maximum: 1099511627776}
-        moves_per_disk: {type: integer, minimum: 1, maximum: 64, description: 'to a disk, and from it; a shard below 64 MiB counts in part, a tiny one as a sixteenth'}
+        moves_per_disk: {type: integer, minimum: 1, maximum: 64, description: 'Maximum concurrent moves per disk in each direction. A shard under 64 MiB counts as a fraction of a move, at least 1/16'}
         dead_node_delay_s: {type: integer, minimum: 1}
         switch_wait_ms: {type: integer, minimum: 1, maximum: 10000}
         move_stall_s: {type: integer, minimum: 1}
