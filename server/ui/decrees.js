@@ -1,6 +1,6 @@
 // The audit log: who decided what, why, and what came of it.
 import {find, list, make, mark, say} from './dom.js';
-import {moment, shardName} from './format.js';
+import {displayText, moment, shardName} from './format.js';
 
 const SHOWN = 100;
 const filter = find('#log-filter');
@@ -8,8 +8,8 @@ let decrees = [];
 
 const textOf = (decree) => [
   decree.kind.replaceAll('_', ' '), decree.shard === null ? '' : shardName(decree.shard),
-  decree.move === null ? '' : `move ${decree.move}`, `node ${decree.proposer}`, decree.reason,
-  decree.outcome].join(' ').toLowerCase();
+  decree.move === null ? '' : `move ${decree.move}`, `node ${decree.proposer}`,
+  displayText(decree, 'reason'), displayText(decree, 'outcome')].join(' ').toLowerCase();
 
 // A number asked for is a whole one: "shard 1" is not shard 17.
 function matches(decree, wanted) {
@@ -19,15 +19,15 @@ function matches(decree, wanted) {
 }
 
 function create(decree) {
-  const {time, kind, shard, move, proposer, reason, outcome} = decree;
+  const {time, kind, shard, move, proposer, outcome} = decree;
   const about = [shard === null ? '' : shardName(shard), move === null ? '' : `move ${move}`];
-  const row = {outcome: make('span', {class: 'outcome'}, outcome)};
+  const row = {outcome: make('span', {class: 'outcome'}, displayText(decree, 'outcome'))};
   mark(row.outcome, 'data-state', outcome === 'ok' ? null : 'warn');
   row.element = make('li', {},
     make('time', {datetime: new Date(time).toISOString()}, moment(time)),
     make('b', {}, kind.replaceAll('_', ' ')),
     make('span', {class: 'about'}, about.filter(Boolean).join(', ')),
-    make('span', {class: 'reason'}, reason), row.outcome,
+    make('span', {class: 'reason'}, displayText(decree, 'reason')), row.outcome,
     make('span', {class: 'by'}, `by node ${proposer}`));
   return row;
 }
@@ -38,7 +38,7 @@ function paint() {
   const shown = found.slice(-SHOWN).reverse();
   list(find('#log ol'), shown, (decree) => decree, create, () => {});
   say(find('#log .hint'), wanted ? `${found.length} of the last ${decrees.length}` :
-    'every change of placement, the newest first');
+    'placement changes, newest first');
 }
 
 filter.addEventListener('input', paint);

@@ -45,6 +45,9 @@ export function moment(milliseconds) {
 export const plural = (number, one, many = `${one}s`) =>
   `${count(number)} ${number === 1 ? one : many}`;
 
+// The display form of `reason`, `outcome` or `error`. Older nodes send only the stored text.
+export const displayText = (record, field) => record[`${field}_text`] ?? record[field];
+
 // "shard 7", "the placement group"
 export const shardName = (shard) =>
   shard === 'placement' ? 'the placement group' : `shard ${shard}`;

@@ -33,8 +33,8 @@ function showTrouble(facts) {
   const line = find('#trouble');
   const state = trouble ? (trouble.lost ? 'lost' : 'partly') : 'live';
   const asked = metrics ? `node ${metrics.node}` : 'this node';
-  say(find('#place'), cluster ? `cluster ${cluster.cluster_id}, seen by ${asked}` : '');
-  say(find('#pulse'), {live: 'live', partly: 'not up to date', lost: 'no contact'}[state]);
+  say(find('#place'), cluster ? `cluster ${cluster.cluster_id}, via ${asked}` : '');
+  say(find('#pulse'), {live: 'live', partly: 'stale', lost: 'disconnected'}[state]);
   mark(find('#pulse'), 'data-state', state);
   mark(find('#main'), 'data-state', trouble ? 'old' : null);
   const told = `${state} ${trouble?.detail ?? ''}`;
@@ -42,11 +42,11 @@ function showTrouble(facts) {
   line.dataset.told = told;
   show(line, Boolean(trouble));
   if (!trouble) return line.replaceChildren();
-  const what = trouble.lost ? `${asked[0].toUpperCase()}${asked.slice(1)} does not answer.` :
-    `The cluster cannot be asked: ${trouble.detail}.`;
-  const since = asOf ? ` What you see is of ${moment(asOf)}.` : '';
-  line.replaceChildren(`${what}${since} This page asks on.`,
-                       ...(trouble.lost ? [' Meanwhile, see', ...otherNodes(facts)] : []));
+  const what = trouble.lost ? `${asked[0].toUpperCase()}${asked.slice(1)} is not responding.` :
+    `Cluster status is unavailable: ${trouble.detail}.`;
+  const since = asOf ? ` Showing data from ${moment(asOf)}.` : '';
+  line.replaceChildren(`${what}${since} Retrying.`,
+                       ...(trouble.lost ? [' Other nodes:', ...otherNodes(facts)] : []));
 }
 
 const again = follow((facts) => {

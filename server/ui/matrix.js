@@ -42,7 +42,7 @@ function paintLegend(colours) {
   const scale = window.devicePixelRatio || 1;
   list(find('#legend'), KINDS.slice(1), (kind) => kind, (kind) => {
     const swatch = make('canvas', {width: 14 * scale, height: 14 * scale, 'aria-hidden': 'true'});
-    return {element: make('li', {}, swatch, kind), swatch};
+    return {element: make('li', {}, swatch, kind === 'silent' ? 'unreachable' : kind), swatch};
   }, ({swatch}, kind) => {
     const context = swatch.getContext('2d');
     context.setTransform(scale, 0, 0, scale, 0, 0);
@@ -83,11 +83,11 @@ function paintAnew() {
   paint();
   const all = plural(facts.shards.length, 'shard');
   const rows = layout.labelled ? '' :
-    `; in each row of blocks, from above: node ${matrix.nodes.map((node) => node.id).join(', ')}`;
+    `; each row, top to bottom: node ${matrix.nodes.map((node) => node.id).join(', ')}`;
   say(find('#shards-hint'), band ?
-    `${band.first} to ${band.first + band.count - 1} of ${all}${rows}; Escape goes back` :
+    `${band.first} to ${band.first + band.count - 1} of ${all}${rows}; Escape zooms out` :
     `${all} on ${plural(matrix.nodes.length, 'node')}${rows}` +
-      `${layout.bands > 1 ? '; a click or Enter enlarges a row' : ''}`);
+      `${layout.bands > 1 ? '; click a row or press Enter to zoom in' : ''}`);
   show(find('#shards-all'), band !== null);
   mark(place, 'data-rows', layout.bands > 1 && !band ? 'many' : null);
 }

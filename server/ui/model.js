@@ -97,11 +97,11 @@ export function troubled({shards, nodes, cluster}) {
   for (const shard of shards) {
     const voters = liveVoters(shard, live).length;
     if (spareOf(shard, live) < 0) {
-      found.push({shard, rank: 0, text: 'no majority'});
+      found.push({shard, rank: 0, text: 'no quorum'});
     } else if (shard.leader === null) {
       found.push({shard, rank: 1, text: 'no leader'});
     } else if (voters < wanted) {
-      found.push({shard, rank: 2, text: `${voters} of ${wanted} copies`});
+      found.push({shard, rank: 2, text: `${voters} of ${wanted} voters`});
     }
   }
   return found.sort((a, b) => a.rank - b.rank || a.shard.id - b.shard.id);

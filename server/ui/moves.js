@@ -1,6 +1,6 @@
 // Moves under way, and the last that have ended.
 import {find, list, make, mark, say, show} from './dom.js';
-import {bytes, duration, plural, shardName} from './format.js';
+import {bytes, displayText, duration, plural, shardName} from './format.js';
 import {isEnded, isPaused, isSwitched} from './model.js';
 import {act} from './notices.js';
 import {stageName} from './matrix_words.js';
@@ -20,14 +20,14 @@ function progressOf(move) {
 function wayOf(move) {
   const stays = move.from === move.to;
   const end = (node, disk) => (stays ? `node ${node}, disk ${disk}` : `node ${node}`);
-  if (move.from === null) return `new copy on ${end(move.to, move.to_disk)}`;
-  if (move.to === null) return `leaves ${end(move.from, move.from_disk)}`;
+  if (move.from === null) return `new replica on ${end(move.to, move.to_disk)}`;
+  if (move.to === null) return `remove from ${end(move.from, move.from_disk)}`;
   return `${end(move.from, move.from_disk)} → ${end(move.to, move.to_disk)}`;
 }
 
 function figuresOf(move) {
   const size = bytes(move.bytes_total);
-  if (move.stage === 'rolled_back') return move.error ?? '';
+  if (move.stage === 'rolled_back') return displayText(move, 'error') ?? '';
   if (isEnded(move)) {
     const pause = move.switch_pause_ms === null ? '' :
       `, writes waited ${duration(move.switch_pause_ms / 1000)}`;
@@ -40,9 +40,9 @@ function figuresOf(move) {
     parts.push(`${bytes(move.bytes_per_s)}/s`);
     if (move.eta_s >= 1) parts.push(`${duration(move.eta_s)} left`);
   } else if (move.lag > 0) {
-    parts.push(`${plural(move.lag, 'decree')} behind`);
+    parts.push(`${plural(move.lag, 'slot')} behind`);
   }
-  if (move.error) parts.push(move.error);
+  if (move.error) parts.push(displayText(move, 'error'));
   return parts.join(' · ');
 }
 
@@ -53,12 +53,12 @@ function create(move) {
     fill: make('i'), figures: make('span', {class: 'figures'}),
     reason: make('small'), paused: false,
     pause: make('button', {onclick: () => {
-      const [verb, done] = row.paused ? ['resume', 'goes on'] : ['pause', 'rests'];
-      act(row.pause, `Move ${move.id} does not ${verb}`, `Move ${move.id} ${done}.`, 'POST',
+      const [verb, done] = row.paused ? ['resume', 'resumed'] : ['pause', 'paused'];
+      act(row.pause, `Failed to ${verb} move ${move.id}`, `Move ${move.id} ${done}.`, 'POST',
           `${path}:${verb}`);
     }}),
     cancel: make('button', {onclick: () =>
-      act(row.cancel, `Move ${move.id} is not cancelled`, `Move ${move.id} is cancelled.`,
+      act(row.cancel, `Failed to cancel move ${move.id}`, `Move ${move.id} cancelled.`,
           'DELETE', path)}, 'Cancel'),
   };
   row.bar = make('div', {class: 'bar', role: 'progressbar', 'aria-valuemin': 0,
@@ -79,7 +79,7 @@ function update(row, move) {
   say(row.way, wayOf(move));
   say(row.stage, stageName(move));
   say(row.figures, figuresOf(move));
-  say(row.reason, move.reason);
+  say(row.reason, displayText(move, 'reason'));
   say(row.pause, row.paused ? 'Resume' : 'Pause');
   show(row.pause, !isEnded(move) && !isSwitched(move));
   show(row.cancel, !isEnded(move) && !isSwitched(move));
@@ -93,7 +93,7 @@ export function showMoves({moves}) {
   const active = moves.filter((move) => !isEnded(move));
   const ended = moves.filter(isEnded).reverse().sort((a, b) => b.finished - a.finished)
     .slice(0, MOST_ENDED);
-  say(find('#moves-hint'), active.length ? `${active.length} under way` :
-    ended.length ? 'nothing moves; these were the last' : 'nothing has moved yet');
+  say(find('#moves-hint'), active.length ? `${active.length} active` :
+    ended.length ? 'none active; showing the most recent' : 'no moves yet');
   list(find('#moves ul'), [...active, ...ended], (move) => move.id, create, update);
 }

@@ -22,7 +22,7 @@ function fillLoad(row, share, value, isCounted) {
 
 function createDisk() {
   const row = {path: make('span'), full: make('small'),
-               copies: load('copies'), bytes: load('data')};
+               copies: load('replicas'), bytes: load('data')};
   row.element = make('li', {}, make('p', {class: 'disk'}, row.path, row.full), row.copies.element,
                      row.bytes.element);
   return row;
@@ -31,7 +31,7 @@ function createDisk() {
 function updateDisk(row, disk) {
   const full = disk.capacity_bytes ? Math.round(100 * disk.used_bytes / disk.capacity_bytes) : 0;
   say(row.path, disk.path);
-  say(row.full, disk.state === 'failed' ? 'has failed' : `${full} % full`);
+  say(row.full, disk.state === 'failed' ? 'failed' : `${full} % full`);
   mark(row.full, 'data-state', disk.state === 'failed' || full > 85 ? 'bad' : null);
   fillLoad(row.copies, disk.copiesShare, count(disk.copies), disk.counted);
   fillLoad(row.bytes, disk.bytesShare, bytes(disk.bytes), disk.counted);
@@ -42,14 +42,14 @@ const isLeaving = (node) => ['draining', 'drained'].includes(node.state);
 async function switchDrain(row) {
   const {id} = row.node;
   if (isLeaving(row.node)) {
-    return act(row.drain, `Node ${id} stays drained`, `Node ${id} takes part again.`, 'POST',
+    return act(row.drain, `Failed to undrain node ${id}`, `Node ${id} is back in service.`, 'POST',
                `v1/admin/nodes/${id}:undrain`);
   }
-  const copies = plural(row.node.replicas, 'copy', 'copies');
+  const copies = plural(row.node.replicas, 'replica');
   const agreed = await asked(`Drain node ${id}? Its ${copies} will move to other nodes, which ` +
-                             'also take over its leaderships.', `Drain node ${id}`);
+                             'will also take over as leaders.', `Drain node ${id}`);
   if (!agreed) return null;
-  return act(row.drain, `Node ${id} is not drained`, `Node ${id} is being drained.`, 'POST',
+  return act(row.drain, `Failed to drain node ${id}`, `Node ${id} is being drained.`, 'POST',
              `v1/admin/nodes/${id}:drain`);
 }
 
@@ -76,7 +76,7 @@ function update(row, {node, disks}, asked) {
   const name = node.name === `node-${node.id}` ? '' : node.name;
   say(row.link, [name, zone, hostOf(node)].filter(Boolean).join(', '));
   mark(row.link, 'href', node.id === asked ? null : addressOf(node));
-  say(row.leads, `leads ${count(node.leaders)}`);
+  say(row.leads, plural(node.leaders, 'leader'));
   say(row.operations, rate(node.ops_per_s));
   say(row.drain, isLeaving(node) ? 'Undrain' : 'Drain');
   mark(row.drain, 'aria-label', `${isLeaving(node) ? 'Undrain' : 'Drain'} node ${node.id}`);

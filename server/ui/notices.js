@@ -22,7 +22,7 @@ export async function act(button, what, done, method, path, body) {
     if (done) tell(done);
     return answer;
   } catch (error) {
-    tell(`${what}: ${error.status ? error.message : 'the node does not answer'}`, true);
+    tell(`${what}: ${error.status ? error.message : 'the node is not responding'}`, true);
     return null;
   } finally {
     button.disabled = false;

@@ -1,6 +1,6 @@
 // The balancer's plan: shown first, run as it was shown.
 import {find, make, say, show} from './dom.js';
-import {bytes, duration, plural, shardName} from './format.js';
+import {bytes, displayText, duration, plural, shardName} from './format.js';
 import {act} from './notices.js';
 
 const MOST_ROWS = 50;
@@ -11,8 +11,8 @@ let plan = null;
 const end = (node, disk) => `node ${node}${disk ? `, disk ${disk}` : ''}`;
 
 function wayOf({from, to, from_disk: fromDisk, to_disk: toDisk}) {
-  if (from === null) return `new copy on ${end(to, toDisk)}`;
-  return `${end(from, fromDisk)} → ${to === null ? 'nowhere' : end(to, toDisk)}`;
+  if (from === null) return `new replica on ${end(to, toDisk)}`;
+  return `${end(from, fromDisk)} → ${to === null ? 'removed' : end(to, toDisk)}`;
 }
 
 function rowsOf(items, describe) {
@@ -35,34 +35,37 @@ const percent = (share) => `${Math.round(100 * share)} %`;
 
 function sumOf({moves, more, transfers, rejected, ...total}) {
   if (moves.length + transfers.length === 0) {
-    return rejected.length ? 'Nothing can move now; why, is below.' : 'Nothing needs to move.';
+    return rejected.length ? 'No moves are possible now; see below.' : 'No moves are needed.';
   }
   const size = total.bytes ? ` of ${bytes(total.bytes)}` : '';
   return `${plural(moves.length + more, 'move')}${size} in about ` +
-    `${duration(Math.max(1, total.seconds))}; the spread between disks goes from ` +
+    `${duration(Math.max(1, total.seconds))}; disk imbalance changes from ` +
     `${percent(total.spread_before)} to ${percent(total.spread_after)}.`;
 }
 
 function paint() {
   show(dropButton, plan !== null);
   show(runButton, plan !== null && plan.moves.length > 0);
-  say(makeButton, plan ? 'Plan again' : 'Show what would move');
+  say(makeButton, plan ? 'Refresh plan' : 'Preview plan');
   if (!plan) return find('#plan-view').replaceChildren();
   say(runButton, `Run ${plural(plan.moves.length, 'move')}`);
   const name = (item) => shardName(item.shard);
+  const why = (item) => displayText(item, 'reason');
   return find('#plan-view').replaceChildren(
     make('p', {}, sumOf(plan)),
-    ...partOf('Moves', plan.moves, (move) => [name(move), wayOf(move), move.reason], true),
-    ...partOf('Leaderships', plan.transfers, (one) => [name(one), wayOf(one), one.reason], false),
-    ...partOf('Not now', plan.rejected, (one) => [name(one), one.rule, one.reason], false));
+    ...partOf('Moves', plan.moves, (move) => [name(move), wayOf(move), why(move)], true),
+    ...partOf('Leader transfers', plan.transfers, (one) => [name(one), wayOf(one), why(one)],
+              false),
+    ...partOf('Skipped or deferred', plan.rejected, (one) => [name(one), one.rule, why(one)],
+              false));
 }
 
 makeButton.addEventListener('click', async () => {
-  plan = await act(makeButton, 'There is no plan', '', 'POST', 'v1/admin/plan');
+  plan = await act(makeButton, 'Failed to compute a plan', '', 'POST', 'v1/admin/plan');
   paint();
 });
 runButton.addEventListener('click', async () => {
-  const answer = await act(runButton, 'The plan does not run', 'The plan runs.', 'POST',
+  const answer = await act(runButton, 'Failed to run the plan', 'Plan started.', 'POST',
                            `v1/admin/plan/${plan.id}:execute`);
   if (!answer) return;
   plan = null;
@@ -77,5 +80,5 @@ dropButton.addEventListener('click', () => {
 
 export function showPlan({cluster}) {
   say(find('#plan-hint'), cluster.rebalance === 'on' ?
-    'the balancer is on and does this by itself' : 'the balancer is off: nothing of it is done');
+    'automatic rebalancing is on' : 'automatic rebalancing is off');
 }

@@ -5,9 +5,9 @@ import {answers, endurance} from './model.js';
 
 function silentNodes(nodes) {
   const silent = nodes.filter((node) => node.state !== 'removed' && !answers(node));
-  if (silent.length === 0) return 'all answer';
-  if (silent.length > 2) return `${silent.length} are silent`;
-  return `node ${silent.map((node) => node.id).join(' and ')} ${silent[1] ? 'are' : 'is'} silent`;
+  if (silent.length === 0) return 'all reachable';
+  if (silent.length > 2) return `${silent.length} unreachable`;
+  return `node ${silent.map((node) => node.id).join(' and ')} unreachable`;
 }
 
 function figures(facts) {
@@ -17,18 +17,18 @@ function figures(facts) {
   const leaderless = cluster.shards_leaderless;
   const missing = cluster.nodes_total - cluster.nodes_up;
   return [
-    {name: 'Quorum', value: stuck ? 'Lost' : 'Held', state: stuck ? 'bad' : 'good',
-     note: stuck ? `${plural(stuck, 'shard')} stand still` : 'in every shard'},
+    {name: 'Quorum', value: stuck ? 'Lost' : 'OK', state: stuck ? 'bad' : 'good',
+     note: stuck ? `${plural(stuck, 'shard')} unavailable` : 'in every shard'},
     {name: 'Nodes up', value: count(cluster.nodes_up), of: count(cluster.nodes_total),
      state: missing ? 'bad' : '', note: silentNodes(nodes)},
     {name: 'Shards healthy', value: count(healthy), of: count(shards),
-     state: healthy < shards ? 'warn' : '', note: healthy < shards ? 'not all yet' : 'all of them'},
+     state: healthy < shards ? 'warn' : '', note: healthy < shards ? 'degraded' : 'all healthy'},
     {name: 'Under-replicated', value: count(under), state: under ? 'warn' : '',
-     note: under ? 'copies are missing' : 'no copy is missing'},
+     note: under ? 'voters are missing' : 'no voters missing'},
     {name: 'Leaderless', value: count(leaderless), state: leaderless ? 'bad' : '',
-     note: leaderless ? 'writes wait there' : 'all shards serve'},
-    {name: 'May be lost', value: plural(spare, 'node'), state: spare || stuck ? '' : 'warn',
-     note: spare ? 'and all shards go on' : 'the next stops shards'},
+     note: leaderless ? 'their writes are blocked' : 'all have a leader'},
+    {name: 'Fault tolerance', value: plural(spare, 'node'), state: spare || stuck ? '' : 'warn',
+     note: spare ? 'can fail safely' : 'a failure risks quorum'},
   ];
 }
 
@@ -48,8 +48,8 @@ function update(row, figure) {
 
 // What was true before a majority was lost is the most misleading thing to show.
 const unknown = ({name}) => (name === 'Quorum' ?
-  {name, value: 'In doubt', state: 'bad', note: 'the cluster cannot be asked'} :
-  {name, value: '–', note: 'not known now'});
+  {name, value: 'Unknown', state: 'bad', note: 'status unavailable'} :
+  {name, value: '–', note: 'no current data'});
 
 export function showSummary(facts) {
   const shown = facts.trouble ? figures(facts).map(unknown) : figures(facts);

@@ -59,18 +59,18 @@ export function showTraffic({metrics, nodes, moves, trouble}) {
   else if (points.length && !points.at(-1).hole) points.push({at: points.at(-1).at, hole: true});
   const now = points.at(-1);
   say(find('#traffic-hint'),
-      `requests of all nodes; times of the shards that node ${metrics.node} leads`);
+      `cluster throughput; latency of shards led by node ${metrics.node}`);
   const times = points.map((point) => point.at);
   const held = times.length ? times.at(-1) - times[0] : 0;
   const shown = SHOWN_S.find((seconds) => seconds >= held) ?? SHOWN_S.at(-1);
   const common = {times, shown, shaded: points.map((point) => point.moving === true)};
   drawChart(find('#throughput'), {
-    ...common, title: 'Requests a second', logarithmic: false, format: rate,
+    ...common, title: 'Requests per second', logarithmic: false, format: rate,
     lines: [lineOf('all', (point) => point.rate)],
     key: [{kind: 'all', text: `all ${trouble ? '–' : rate(now?.rate ?? 0)}`}],
   });
   drawChart(find('#latency'), {
-    ...common, title: 'Time to answer: p50, and p99 dashed', logarithmic: true, format: duration,
+    ...common, title: 'Latency: p50 solid, p99 dashed', logarithmic: true, format: duration,
     lines: KINDS.flatMap((kind) => [lineOf(kind, (point) => point[kind].p50),
                                     lineOf(kind, (point) => point[kind].p99, true)]),
     key: KINDS.map((kind) => ({kind, text:

@@ -116,14 +116,14 @@ def check_the_events(dashboard, node):
 
 def check_the_summary(dashboard):
     strip = " ".join(dashboard.text("#summary").split())
-    for part in ("nodes up 4 of 4", "leaderless 0", "may be lost 1 node"):
+    for part in ("nodes up 4 of 4", "leaderless 0", "fault tolerance 1 node"):
         expect(part in strip.lower(), f"{part!r} is in {strip!r}")
 
 
 def check_the_disks(dashboard, node):
     """The first node has copies of all shards, the fourth none yet."""
     loads = dashboard.text(f"#nodes [data-node='{node.id}'] .load")
-    expect("copies" in loads and "8" in loads and "+" in loads, f"against the mean: {loads}")
+    expect("replicas" in loads and "8" in loads and "+" in loads, f"against the mean: {loads}")
     width = ("(node) => document.querySelector(`#nodes [data-node='${node}'] .scale i`)"
              ".getBoundingClientRect().width")
     expect(dashboard.page.value(f"({width})({node.id}) > 0 && ({width})(4) === 0"), "its bar")
@@ -135,12 +135,14 @@ def check_a_cancelled_move(dashboard, cluster, shard):
     dashboard.press_button(move, "Cancel")
     dashboard.wait_state(move, "rolled_back")
     expect("cancelled by an operator" in dashboard.text(f"#moves [data-move='{move}']"), "why")
+    expect("requested by an operator" in dashboard.text(f"#moves [data-move='{move}']"),
+           "the reason is shown in its display form")
 
 
 def check_a_move_to_its_end(dashboard, cluster, shard):
     """Paused and resumed by its buttons; seen in the matrix and by its bar."""
     first, source, target = cluster.nodes[0], cluster.nodes[1].id, cluster.nodes[3].id
-    dashboard.wait_cell(shard, target, "No copy here")
+    dashboard.wait_cell(shard, target, "No replica on this node")
     move = start_move(first, shard, source, target)
     dashboard.wait("it can be paused", f"!!document.querySelector(\"#moves [data-move='{move}']\")")
     dashboard.tab_to(f"#moves [data-move='{move}'] button")
@@ -159,7 +161,7 @@ def check_a_move_to_its_end(dashboard, cluster, shard):
     settings(first, move_rate_bytes_per_s=64 * MIB)
     dashboard.wait_state(move, "done")
     expect(dashboard.progress(move) == 100, "the bar of a move that is done is full")
-    dashboard.wait_cell(shard, source, "No copy here")
+    dashboard.wait_cell(shard, source, "No replica on this node")
     said = dashboard.cell(shard, target)
     expect("Voter" in said or "Leader" in said, f"the new copy has a vote: {said}")
 
@@ -192,7 +194,7 @@ def check_a_lost_node(dashboard, node):
     expect(not dashboard.page.complaints, f"the browser complains: {dashboard.page.complaints}")
     node.kill()
     dashboard.wait("it has noticed", "document.querySelector('#pulse').dataset.state === 'lost'")
-    expect(f"Node {node.id} does not answer" in dashboard.text("#trouble"), "who is missing")
+    expect(f"Node {node.id} is not responding" in dashboard.text("#trouble"), "who is missing")
     node.start()
     dashboard.wait("it has recovered", "document.querySelector('#pulse').dataset.state === 'live'")
     expect(dashboard.text("#trouble") == "", "and says nothing of it any more")
@@ -203,10 +205,10 @@ def check_a_lost_node(dashboard, node):
 def check_a_lost_majority(dashboard, cluster):
     """Nothing that was good before is still said to be."""
     strip = "document.querySelector('#summary').innerText"
-    dashboard.wait("all is well", f"{strip}.includes('Held')")
+    dashboard.wait("all is well", f"{strip}.includes('OK')")
     for node in cluster.nodes[1:]:
         node.kill()
-    dashboard.wait("it has noticed", f"{strip}.includes('In doubt') && !/all /.test({strip})")
+    dashboard.wait("it has noticed", f"{strip}.includes('Unknown') && !/all /.test({strip})")
     dashboard.photograph("no-majority")
 
 

@@ -54,4 +54,6 @@ CASES = [
      {"shard": 63, "node": 2}),
     ("format", "[m.bytes(999), m.bytes(31 << 20), m.duration(0.00031), m.duration(75)].join(' | ')",
      "999 B | 31.0 MiB | 0.31 ms | 75 s"),
+    ("format", "m.displayText({reason: 'stored', reason_text: 'shown'}, 'reason')", "shown"),
+    ("format", "m.displayText({reason: 'stored'}, 'reason')", "stored"),  # from an older node
 ]
