@@ -43,9 +43,9 @@ class Slots {
 // Slots of `commands` puts of 256 bytes each, under a session as every client's.
 void Apply(benchmark::State& state) {
   const FreshDisk disk;
-  if (disk.get() == nullptr) return state.SkipWithError("no disk could be opened");
+  if (disk.get() == nullptr) return state.SkipWithError("cannot open the disk");
   const auto rows = disk.get()->OpenRows({ShardId{1}, ReplicaId{1}});
-  if (!rows) return state.SkipWithError("no rows");
+  if (!rows) return state.SkipWithError("cannot open the database");
   consensus::Config genesis;
   genesis.epoch = Epoch{1};
   genesis.start = Slot{1};
@@ -56,7 +56,7 @@ void Apply(benchmark::State& state) {
   open.kind = CommandKind::kOpenSession;
   open.session.client = kClient;
   const auto opened = (*machine)->Apply({slots.Next({open})});
-  if (!opened) return state.SkipWithError("no session");
+  if (!opened) return state.SkipWithError("cannot open a session");
   slots.opened = opened->front().results.front().version;
   for (auto _ : state) {
     state.PauseTiming();

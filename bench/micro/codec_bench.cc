@@ -53,7 +53,7 @@ void CommandDecode(benchmark::State& state) {
   const std::string bytes = Encode(PutOf(static_cast<std::size_t>(state.range(0))));
   for (auto _ : state) {
     Result<Command> command = Decode<Command>(bytes);
-    if (!command) state.SkipWithError("the encoding was refused");
+    if (!command) state.SkipWithError("decoding failed");
     benchmark::DoNotOptimize(command);
   }
   state.SetBytesProcessed(state.iterations() * static_cast<std::int64_t>(bytes.size()));
@@ -64,7 +64,7 @@ void AcceptRoundTrip(benchmark::State& state) {
   const consensus::Envelope envelope = AcceptOf(static_cast<std::size_t>(state.range(0)));
   for (auto _ : state) {
     Result<consensus::Envelope> back = Decode<consensus::Envelope>(Encode(envelope));
-    if (!back) state.SkipWithError("the encoding was refused");
+    if (!back) state.SkipWithError("decoding failed");
     benchmark::DoNotOptimize(back);
   }
   state.SetItemsProcessed(state.iterations() * state.range(0));
@@ -95,7 +95,7 @@ void FrameParse(benchmark::State& state) {
     std::size_t consumed = 0;
     while (ParseFrame(left, &frame, &consumed) == FrameState::kComplete)
       left.remove_prefix(consumed);
-    if (!left.empty()) state.SkipWithError("a frame was refused");
+    if (!left.empty()) state.SkipWithError("frame parsing failed");
   }
   state.SetItemsProcessed(state.iterations() * kFrames);
   state.SetBytesProcessed(state.iterations() * static_cast<std::int64_t>(buffer.size()));

@@ -87,7 +87,7 @@ void ChosenOnDisk(benchmark::State& state) {
   const auto groups = static_cast<std::uint32_t>(state.range(0));
   const auto under_way = static_cast<std::size_t>(state.range(1));
   DiskQuorum quorum(groups, {.under_way = under_way / groups, .batched = state.range(2) != 0});
-  if (!quorum.Start()) return state.SkipWithError("no disk or no leaders");
+  if (!quorum.Start()) return state.SkipWithError("cannot open the disks or elect leaders");
   const double before = CpuSeconds();
   for (auto _ : state) quorum.AwaitChosen(kValues);
   const double spent = CpuSeconds() - before;

@@ -70,9 +70,9 @@ template <class Start>
 void InFlight(benchmark::State& state, Start start) {
   const FreshFolder folder;
   const auto node = OpenNode(folder.path());
-  if (!node) return state.SkipWithError("no node could be opened");
+  if (!node) return state.SkipWithError("cannot open the node");
   Client db = node->client();
-  if (!Fill(db)) return state.SkipWithError("it could not be filled");
+  if (!Fill(db)) return state.SkipWithError("cannot load the initial keys");
   Flight flight(state.range(0));
   std::size_t number = 0;
   for (auto _ : state) {
@@ -111,9 +111,9 @@ BENCHMARK(EmbeddedGet)
 void EmbeddedBlockingGet(benchmark::State& state) {
   const FreshFolder folder;
   const auto node = OpenNode(folder.path());
-  if (!node) return state.SkipWithError("no node could be opened");
+  if (!node) return state.SkipWithError("cannot open the node");
   Client db = node->client();
-  if (!Fill(db)) return state.SkipWithError("it could not be filled");
+  if (!Fill(db)) return state.SkipWithError("cannot load the initial keys");
   std::size_t number = 0;
   for (auto _ : state) {
     if (!db.Get(KeyOf(++number))) return state.SkipWithError("a get failed");

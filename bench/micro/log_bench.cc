@@ -47,7 +47,7 @@ consensus::Persist VoteAt(std::uint64_t slot, const Blob& payload) {
 // durable. With one shard this is the price of a lone write, with many the gain of a shared sync.
 void LogAppend(benchmark::State& state) {
   const FreshDisk disk;
-  if (disk.get() == nullptr) return state.SkipWithError("no disk could be opened");
+  if (disk.get() == nullptr) return state.SkipWithError("cannot open the disk");
   const std::int64_t shards = state.range(0);
   const Blob payload = std::make_shared<const std::string>(std::string(200, 'v'));
   std::uint64_t slot = 0;

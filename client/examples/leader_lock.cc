@@ -96,7 +96,7 @@ int main(int argc, char** argv) {
   }
   for (std::thread& contender : contenders) contender.join();
   if (broken || terms != 9) {
-    std::cerr << "terms: " << terms << (broken ? ", two led at once\n" : "\n");
+    std::cerr << "terms: " << terms << (broken ? ", two leaders at once\n" : "\n");
     return 1;
   }
   std::cout << terms << " terms, one leader at a time\n";

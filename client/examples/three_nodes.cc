@@ -86,8 +86,8 @@ int main(int argc, char** argv) {
   const bool moved = Move(*nodes[0], 0, to);
   stop = true;
   writer.join();
-  std::cout << "shard 0 moved from node " << from << " to node " << to << " while " << written
-            << " writes went on, " << failed << " failed\n";
+  std::cout << "shard 0 moved from node " << from << " to node " << to << " during " << written
+            << " writes, " << failed << " failed\n";
   for (int i = 0; i < written; ++i) {
     if (!db.Get("key" + std::to_string(i))) return 1;
   }

@@ -111,5 +111,6 @@ int main(int argc, char** argv) {
   const auto closed = db->Put(kClosed, "", {.timeout = 30s});
   for (std::thread& thread : threads) thread.join();
   if (!lost || !closed || done.size() != 21 || done.at(lost->job).value == "eve") return 1;
-  std::cout << done.size() << " jobs done, that of eve by " << done.at(lost->job).value << '\n';
+  std::cout << done.size() << " jobs done, eve's job taken over by " << done.at(lost->job).value
+            << '\n';
 }

@@ -17,9 +17,9 @@ std::string Spoken(const Hello& hello) {
 Result<std::uint64_t> CommonProtocol(const Hello& ours, const Hello& theirs) {
   const std::uint64_t common = std::min(ours.newest, theirs.newest);
   if (common >= std::max(ours.oldest, theirs.oldest)) return common;
-  return Error(Errc::kImpossible, "it speaks " + Spoken(theirs) + ", this side " + Spoken(ours) +
-                                      ": a newer Decree is needed " +
-                                      (ours.newest < theirs.newest ? "here" : "there"));
+  return Error(Errc::kImpossible, "the peer supports " + Spoken(theirs) + ", this build supports " +
+                                      Spoken(ours) + "; upgrade " +
+                                      (ours.newest < theirs.newest ? "this build" : "the peer"));
 }
 
 }  // namespace decree

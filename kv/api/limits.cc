@@ -85,6 +85,7 @@ Status CheckBatchLimits(const std::vector<BatchOp>& ops) {
                                     std::to_string(kMaxCommandBytes));
 }
 
+// Replicas store these details in session results, so rewording one changes the storage format.
 Status CheckLimits(const Command& command) {
   if (command.kind == CommandKind::kBatch) {
     if (!HasOwnWrite(command)) return CheckBatchLimits(command.ops);
@@ -101,8 +102,8 @@ Status CheckLimits(const ReadRequest& request) { return CheckKey(request.key); }
 
 Status CheckReadKeys(const std::vector<std::string>& keys) {
   if (keys.empty() || keys.size() > kMaxReadKeys) {
-    return Error(Errc::kInvalidArgument, "1 to " + std::to_string(kMaxReadKeys) +
-                                             " keys are read at once, not " +
+    return Error(Errc::kInvalidArgument, "a multi-key read needs 1 to " +
+                                             std::to_string(kMaxReadKeys) + " keys, got " +
                                              std::to_string(keys.size()));
   }
   for (const std::string& key : keys) {
@@ -115,7 +116,7 @@ Status CheckLimits(const ReadManyRequest& request) { return CheckReadKeys(reques
 
 Status CheckLimits(const ScanRequest& request) {
   if (Status prefix = CheckSize("prefix", request.prefix, kMaxKeyBytes); !prefix) return prefix;
-  return CheckSize("key to go on after", request.after, kMaxKeyBytes);
+  return CheckSize("'after' key", request.after, kMaxKeyBytes);
 }
 
 Status CheckLimits(const WatchRequest& request) {

@@ -15,7 +15,7 @@ constexpr char kCiphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
 
 // Empties OpenSSL's queue of errors; the last one says most.
 std::string LastError() {
-  std::string text = "it cannot be used";
+  std::string text = "unknown OpenSSL error";
   while (const unsigned long code = ERR_get_error()) {
     const char* reason = ERR_reason_error_string(code);
     if (reason != nullptr) text = reason;
@@ -24,7 +24,8 @@ std::string LastError() {
 }
 
 Error Wrong(const char* what, const std::string& path) {
-  return {Errc::kInvalidArgument, std::string(what) + " '" + path + "': " + LastError()};
+  return {Errc::kInvalidArgument,
+          std::string("cannot load ") + what + " '" + path + "': " + LastError()};
 }
 
 // A key with a passphrase is refused: nobody is there to type it.
@@ -43,11 +44,11 @@ std::int64_t EndOf(const X509* certificate) {
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files) {
   if (files.cert.empty() != files.key.empty()) {
-    return Error(Errc::kInvalidArgument, "a certificate and its key are given together");
+    return Error(Errc::kInvalidArgument, "a TLS certificate and its key must be given together");
   }
   ERR_clear_error();
   SSL_CTX* const context = SSL_CTX_new(TLS_method());
-  if (context == nullptr) return Error(Errc::kIo, "OpenSSL: " + LastError());
+  if (context == nullptr) return Error(Errc::kIo, "cannot initialize OpenSSL: " + LastError());
   std::shared_ptr<TlsContext> tls(new TlsContext(context));
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_cipher_list(context, kCiphers);
@@ -70,10 +71,10 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files
   }
   if (!files.ca.empty()) {
     STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(files.ca.c_str());
-    if (names == nullptr) return Wrong("the CA's certificate", files.ca);
+    if (names == nullptr) return Wrong("the CA certificate", files.ca);
     SSL_CTX_set_client_CA_list(context, names);
     if (SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1) {
-      return Wrong("the CA's certificate", files.ca);
+      return Wrong("the CA certificate", files.ca);
     }
     tls->has_ca_ = true;
   }

@@ -11,7 +11,7 @@ namespace decree {
 std::string NewToken() {
   TokenHash bytes{};
   if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1) {
-    throw std::runtime_error("the system gives no random bytes");
+    throw std::runtime_error("cannot generate a token: the random number generator failed");
   }
   return ToHex(bytes);
 }

@@ -51,7 +51,9 @@ Result<std::string> ParsePrefix(std::string_view text) {
       continue;
     }
     const auto byte = text[at] == '%' ? HexByte(text.substr(at + 1, 2)) : std::nullopt;
-    if (!byte) return Bad("the prefix has bytes that must be written as %XX");
+    if (!byte) {
+      return Bad("the prefix must be percent-encoded (%XX) at byte " + std::to_string(at));
+    }
     prefix.push_back(static_cast<char>(*byte));
     at += 2;
   }
@@ -60,9 +62,9 @@ Result<std::string> ParsePrefix(std::string_view text) {
 }
 
 Status CheckAccess(const Access& access) {
-  if (access.role == Role::kNone) return Bad("a role is read, write or admin");
+  if (access.role == Role::kNone) return Bad("the role must be read, write or admin");
   const bool limited_admin = access.role == Role::kAdmin && !access.prefix.empty();
-  return limited_admin ? Status(Bad("an admin is limited to no prefix")) : Status();
+  return limited_admin ? Status(Bad("an admin token cannot be limited to a prefix")) : Status();
 }
 
 }  // namespace
@@ -89,12 +91,14 @@ std::string ToText(const TokenHash& hash) { return std::string(kHashMark) + ToHe
 
 Result<TokenHash> ParseTokenHash(std::string_view text) {
   TokenHash hash{};
-  if (!text.starts_with(kHashMark)) return Bad("the hash does not begin with sha256:");
+  if (!text.starts_with(kHashMark)) return Bad("the hash must begin with sha256:");
   text.remove_prefix(kHashMark.size());
-  if (text.size() != 2 * hash.size()) return Bad("the hash has not 64 digits");
+  if (text.size() != 2 * hash.size()) {
+    return Bad("the hash must have 64 digits, got " + std::to_string(text.size()));
+  }
   for (std::size_t i = 0; i < hash.size(); ++i) {
     const auto byte = HexByte(text.substr(2 * i, 2));
-    if (!byte) return Bad("the hash has a digit that is none");
+    if (!byte) return Bad("the hash must contain only hexadecimal digits");
     hash[i] = *byte;
   }
   return hash;
@@ -121,11 +125,13 @@ Result<TokenEntry> ParseTokenLine(std::string_view line) {
   std::string_view role = TakeWord(line);
   const std::string_view hash_text = TakeWord(line);
   if (hash_text.empty() || !TakeWord(line).empty()) {
-    return Bad("it is not NAME ROLE[,prefix=PREFIX] HASH");
+    return Bad("expected NAME ROLE[,prefix=PREFIX] HASH");
   }
   const std::size_t comma = role.find(',');
   if (comma != std::string_view::npos) {
-    if (!role.substr(comma).starts_with(kPrefixMark)) return Bad("after the role comes ,prefix=");
+    if (!role.substr(comma).starts_with(kPrefixMark)) {
+      return Bad("expected ,prefix=PREFIX after the role");
+    }
     auto prefix = ParsePrefix(role.substr(comma + kPrefixMark.size()));
     if (!prefix) return prefix.error();
     entry.access.prefix = std::move(*prefix);
@@ -153,7 +159,19 @@ Status CheckToken(const TokenEntry& entry) {
   if (entry.access.prefix.size() > kMaxKeyBytes || !IsUtf8(entry.access.prefix)) {
     return Bad("a prefix is text of up to " + std::to_string(kMaxKeyBytes) + " bytes");
   }
-  return CheckAccess(entry.access);
+  if (CheckAccess(entry.access)) return {};
+  return Bad(entry.access.role == Role::kNone ? "a role is read, write or admin"
+                                              : "an admin is limited to no prefix");
+}
+
+Status CheckTokenInput(const TokenEntry& entry) {
+  if (CheckToken(entry)) return {};
+  if (!IsTokenName(entry.name)) {
+    return Bad("the token's name must have 1 to " + std::to_string(kMaxTokenName) +
+               " letters, digits, '-', '.' or '_', and begin with a letter or digit");
+  }
+  if (Status access = CheckAccess(entry.access); !access) return access;
+  return Bad("the prefix must be UTF-8 text of at most " + std::to_string(kMaxKeyBytes) + " bytes");
 }
 
 }  // namespace decree

@@ -48,6 +48,9 @@ Result<TokenEntry> ParseTokenLine(std::string_view line);  // kInvalidArgument s
 // JSON.
 inline constexpr std::size_t kMaxTokenName = 64;
 bool IsTokenName(std::string_view name);
-Status CheckToken(const TokenEntry& entry);  // kInvalidArgument says what is wrong
+// Fails with kInvalidArgument. The detail is part of a replicated result and must not be reworded.
+Status CheckToken(const TokenEntry& entry);
+// The same check for user input, with details that are only displayed.
+Status CheckTokenInput(const TokenEntry& entry);
 
 }  // namespace decree

@@ -11,9 +11,9 @@ namespace decree {
 
 inline Error UnknownFormat(const std::string& what, std::uint64_t found, std::uint64_t known) {
   return Error(Errc::kImpossible, what + " has format " + std::to_string(found) +
-                                      ", this program knows " + std::to_string(known) + ": " +
-                                      (found > known ? "a newer" : "an older") +
-                                      " Decree wrote it");
+                                      ", this build supports format " + std::to_string(known) +
+                                      ": " + (found > known ? "a newer" : "an older") +
+                                      " Decree wrote it; open it with that version");
 }
 
 }  // namespace decree

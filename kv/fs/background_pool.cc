@@ -44,9 +44,9 @@ bool RowsUse::busy() const {
 
 Status RowsUse::AwaitClosed() {
   std::unique_lock lock(mutex_);
-  if (engine_alive_) return Error(Errc::kConflict, "they are open");
+  if (engine_alive_) return Error(Errc::kConflict, "the database is still open");
   changed_.wait(lock, [this] { return !database_open_ || jobs_ == 0; });
-  if (database_open_) return Error(Errc::kConflict, "a view of them is still held");
+  if (database_open_) return Error(Errc::kConflict, "the database still has an open reader");
   return {};
 }
 

@@ -16,7 +16,7 @@ Status CheckStagedAppend(const std::string& file, std::uint64_t offset, std::uin
   constexpr std::size_t kMaxName = 200;
   const bool plain = !file.empty() && file.size() <= kMaxName && file.front() != '.' &&
                      std::all_of(file.begin(), file.end(), IsPlain);
-  if (!plain) return Error(Errc::kInvalidArgument, "not a snapshot file name: " + file);
+  if (!plain) return Error(Errc::kInvalidArgument, "invalid snapshot file name: " + file);
   if (offset > size) {
     return Error(Errc::kInvalidArgument,
                  "snapshot file " + file + " has a hole at byte " + std::to_string(size));

@@ -132,10 +132,10 @@ std::uint64_t Caller::Impl::Start(Operation operation, OperationCallback done) {
   } else if (op.IsWatch() && (full || watches > kMaxWatches)) {
     // Not at once: whoever watches asks again for as long as it lives.
     op.phase = CallerPhase::kRefused;
-    op.last = Error(Errc::kBusy, "too many watches are under way");
+    op.last = Error(Errc::kBusy, "too many watches in progress");
     SetAlarm(op, kNever);
   } else if (full) {
-    Refuse(op, Errc::kBusy, "too many operations are under way");
+    Refuse(op, Errc::kBusy, "too many operations in progress");
   } else {
     Advance(op);
   }
@@ -161,7 +161,7 @@ CallerOp* Caller::Impl::Find(std::uint64_t id) {
 
 void Caller::Impl::Cancel(std::uint64_t id) {
   const auto self = shared_from_this();
-  if (CallerOp* op = Find(id)) Fail(*op, Error(Errc::kCancelled, "cancelled by its caller"));
+  if (CallerOp* op = Find(id)) Fail(*op, Error(Errc::kCancelled, "cancelled by the caller"));
 }
 
 void Caller::Impl::Fail(CallerOp& op, Error error) {
@@ -172,7 +172,7 @@ void Caller::Impl::Fail(CallerOp& op, Error error) {
   result.node = op.refuser.node;
   if (op.IsWrite() && op.unanswered > 0) {
     result.code = Errc::kOutcomeUnknown;
-    result.detail = "a write was sent to node " + ToString(op.target) + " and not answered";
+    result.detail = "a write was sent to node " + ToString(op.target) + " and got no response";
     if (!error.detail().empty()) result.detail += "; " + error.detail();
   }
   Finish(op, std::move(result));
@@ -182,26 +182,28 @@ void Caller::Impl::Fail(CallerOp& op, Error error) {
 // last attempt say more than "late".
 void Caller::Impl::FailLate(CallerOp& op) {
   if (op.phase == CallerPhase::kQueued) {
-    return Fail(op, Error(Errc::kBusy, "the leader of its shard does not keep up"));
+    return Fail(op, Error(Errc::kBusy, "the shard leader is overloaded"));
   }
   Error reason = op.last;
   if (reason.code() == Errc::kOk && op.phase == CallerPhase::kNeedsMap) {
-    reason = Error(fetcher->last_code(), fetcher->last_error().empty()
-                                             ? std::string("no node has sent the shard map in time")
-                                             : "no shard map: " + fetcher->last_error());
+    reason =
+        Error(fetcher->last_code(), fetcher->last_error().empty()
+                                        ? std::string("timed out waiting for the shard map")
+                                        : "cannot fetch the shard map: " + fetcher->last_error());
   }
   if (reason.code() == Errc::kOk && op.phase == CallerPhase::kNeedsSession) {
     const CallerShard& shard = shards[op.operation.shard];
-    if (!shard.refusal.empty()) reason = Error(Errc::kUnavailable, "no session: " + shard.refusal);
+    if (!shard.refusal.empty())
+      reason = Error(Errc::kUnavailable, "cannot open a session: " + shard.refusal);
     op.refuser = shard.refuser;
   }
   if (op.attempt > 0 && op.unanswered > 0) {
     SOMETIMES(caller_unanswered_to_the_end);
-    reason = Error(Errc::kUnavailable, "no answer from node " + ToString(op.target));
+    reason = Error(Errc::kUnavailable, "no response from node " + ToString(op.target));
   }
   switch (reason.code()) {
     case Errc::kOk:
-      return Fail(op, Error(Errc::kDeadlineExceeded, "the time ran out before it was sent"));
+      return Fail(op, Error(Errc::kDeadlineExceeded, "timed out before the request was sent"));
     case Errc::kUnavailable:
     case Errc::kBusy:
     case Errc::kCorruption:

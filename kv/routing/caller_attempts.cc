@@ -51,7 +51,7 @@ namespace {
 std::string ReasonOf(const CallerOp& op, const RpcResponse& response) {
   if (!response.detail.empty() || response.code != Errc::kNotLeader) return response.detail;
   return "shard " + ToString(op.operation.shard) +
-         " has no leader: too few of its nodes are up and reach each other";
+         " has no leader: a quorum of its voters is not reachable";
 }
 
 Command BuildCommand(const CallerOp& op) {
@@ -113,7 +113,7 @@ void Caller::Impl::Advance(CallerOp& op) {
 void Caller::Impl::Send(CallerOp& op) {
   const NodeId target = ChooseTarget(op);
   if (!target) {
-    op.last = Error(Errc::kUnavailable, "the shard map names no replica");
+    op.last = Error(Errc::kUnavailable, "the shard map lists no replica");
     fetcher->FetchInBackground();
     return Pause(op);
   }
@@ -224,7 +224,7 @@ void Caller::Impl::OnResult(CallerOp& op, std::uint64_t attempt, NodeId target,
                             RpcResponse response) {
   OperationResult result;
   if (!DecodeBody(op, response.body, &result)) {
-    return Fail(op, Error(Errc::kCorruption, "malformed answer from node " + ToString(target)));
+    return Fail(op, Error(Errc::kCorruption, "malformed response from node " + ToString(target)));
   }
   --op.unanswered;
   if (op.IsWrite() && result.code == Errc::kSessionExpired) {
@@ -251,7 +251,7 @@ void Caller::Impl::OnSilence(CallerOp& op) {
   ++op.silences;
   op.quick = 0;
   if (op.opens_session) {
-    shards[op.operation.shard].refusal = "no answer from node " + ToString(op.target);
+    shards[op.operation.shard].refusal = "no response from node " + ToString(op.target);
   }
   ForgetLeader(op, op.target);
   fetcher->FetchInBackground();

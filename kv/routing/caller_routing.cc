@@ -16,10 +16,10 @@ Result<ShardId> ShardOfAll(const std::vector<BatchOp>& ops, std::uint32_t count)
   for (std::size_t i = 1; i < ops.size(); ++i) {
     const ShardId shard = ShardOf(ops[i].key, count);
     if (shard == first) continue;
-    return Error(Errc::kImpossible, "operation 0 is of shard " + ToString(first) + ", operation " +
-                                        std::to_string(i) + " of shard " + ToString(shard) +
-                                        ": the keys of a batch are of one shard, which one {tag} "
-                                        "in all of them makes sure of");
+    return Error(Errc::kImpossible,
+                 "operation 0 is in shard " + ToString(first) + ", operation " + std::to_string(i) +
+                     " in shard " + ToString(shard) +
+                     ": a batch must stay within one shard; give all keys the same {tag}");
   }
   return first;
 }
@@ -44,7 +44,7 @@ bool Caller::Impl::Locate(CallerOp& op) {
   }
   op.located = map->Find(op.operation.shard) != nullptr;
   if (op.located) return true;
-  Refuse(op, Errc::kNotFound, "no shard " + ToString(op.operation.shard));
+  Refuse(op, Errc::kNotFound, "shard " + ToString(op.operation.shard) + " does not exist");
   return false;
 }
 

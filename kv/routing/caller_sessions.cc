@@ -70,7 +70,7 @@ void Caller::Impl::OnOpened(ShardId number, const OperationResult& result) {
   }
   SOMETIMES(caller_session_not_opened);
   const bool silent = result.code == Errc::kOutcomeUnknown && result.detail.empty();
-  shard.refusal = silent ? "no answer in time" : Error(result.code, result.detail).ToString();
+  shard.refusal = silent ? "timed out" : Error(result.code, result.detail).ToString();
   if (shard.waiting.empty()) return;
   if (!IsFinal(result.code)) return OpenSession(number);
   for (const std::uint64_t id : std::set<std::uint64_t>(shard.waiting)) {
@@ -86,7 +86,7 @@ void Caller::Impl::OnSessionLost(CallerOp& op) {
   if (op.opens_session) return Pause(op);  // no answer a correct node gives
   if (op.unanswered > 0 && !DECREE_BUG_RETRIED_IN_A_NEW_SESSION) {
     SOMETIMES(caller_outcome_lost_with_its_session);
-    return Fail(op, Error(Errc::kOutcomeUnknown, "the session expired before it was answered"));
+    return Fail(op, Error(Errc::kOutcomeUnknown, "the session expired before a response arrived"));
   }
   CallerShard& shard = shards[op.operation.shard];
   if (shard.session == op.session) ++shard.reopened;

@@ -39,7 +39,7 @@ Status CheckIdempotencyKey(const Operation& operation) {
                                              std::to_string(kMaxIdempotencyKeyBytes));
   }
   if (key.empty() || TakesKey(operation.kind)) return {};
-  return Error(Errc::kInvalidArgument, "only a write has an idempotency key");
+  return Error(Errc::kInvalidArgument, "an idempotency key is valid only on a write");
 }
 
 std::optional<OnceToken> TokenOf(const Operation& operation) {

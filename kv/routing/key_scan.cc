@@ -50,13 +50,15 @@ Status CheckLimits(const KeyRange& range) {
   if (Status limits = CheckLimits(shard); !limits) return limits;
   for (const std::string* bound : {&range.start, &range.end}) {
     if (bound->size() > kMaxKeyBytes) {
-      return Error(Errc::kTooLarge, "start and end have up to " + std::to_string(kMaxKeyBytes) +
-                                        " bytes, as keys do");
+      return Error(Errc::kTooLarge, "start and end must be at most " +
+                                        std::to_string(kMaxKeyBytes) + " bytes, got " +
+                                        std::to_string(bound->size()));
     }
   }
   if (range.limit >= 1 && range.limit <= kMaxScanRows) return {};
-  return Error(Errc::kInvalidArgument,
-               "the limit is from 1 to " + std::to_string(kMaxScanRows) + " rows");
+  return Error(Errc::kInvalidArgument, "the scan limit must be from 1 to " +
+                                           std::to_string(kMaxScanRows) + ", got " +
+                                           std::to_string(range.limit));
 }
 
 KeyScan::KeyScan(KeyRange range, std::uint32_t shards) : range_(std::move(range)) {
@@ -89,7 +91,8 @@ Status KeyScan::Take(ShardId id, ScanResult page) {
   Shard& shard = Find(id);
   const bool moved_on = !page.rows.empty() && page.rows.back().key > shard.after;
   if (!moved_on && !page.complete) {
-    return Error(Errc::kCorruption, "shard " + ToString(id) + " answered a page without an end");
+    return Error(Errc::kCorruption,
+                 "shard " + ToString(id) + " returned a scan page that makes no progress");
   }
   if (!page.rows.empty()) shard.after = page.rows.back().key;
   for (ScanRow& row : page.rows) {

@@ -59,7 +59,8 @@ Status KeyWatch::Take(ShardId id, WatchResult result) {
   Shard& shard = Find(id);
   const bool located = shard.from == WatchFrom::kVersion;
   if (located && !result.reset && result.after < shard.position) {
-    return Error(Errc::kCorruption, "shard " + ToString(id) + " went back in what it has written");
+    return Error(Errc::kCorruption,
+                 "shard " + ToString(id) + " returned a watch position that moved backwards");
   }
   Missed(id);
   const WallMs before = Earliest();

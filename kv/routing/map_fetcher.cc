@@ -71,7 +71,7 @@ void MapFetcher::OnAnswer(std::uint64_t attempt, RpcResponse response) {
       return Succeed();
     }
     response.code = map ? Errc::kUnavailable : Errc::kCorruption;
-    response.detail = map ? "that node has no shard map yet" : "malformed shard map";
+    response.detail = map ? "the node has no shard map yet" : "malformed shard map";
   }
   if (attempt == attempt_) Retry(response.code, std::move(response.detail));
 }
@@ -79,7 +79,7 @@ void MapFetcher::OnAnswer(std::uint64_t attempt, RpcResponse response) {
 void MapFetcher::OnSilence(std::uint64_t attempt) {
   if (attempt == attempt_ && active_) {
     SOMETIMES(map_fetch_silent);
-    Retry(Errc::kUnavailable, "no answer to a map request");
+    Retry(Errc::kUnavailable, "no response to the shard map request");
   }
 }
 

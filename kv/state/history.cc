@@ -46,7 +46,7 @@ Status History::Load(const RowView& view) {
   if (!*row) return {};
   const std::string_view bytes = **row;
   if (bytes.empty() || bytes.front() != kRowFormat) {
-    return Error(Errc::kCorruption, "the row of the history's facts has an unknown format");
+    return Error(Errc::kCorruption, "the watch history metadata has an unknown format");
   }
   const Result<HistoryFacts> facts = Decode<HistoryFacts>(bytes.substr(1));
   if (!facts) return facts.error();

@@ -46,7 +46,7 @@ Status SessionTable::LoadResults(const RowView& view) {
     const auto id = ParseResultKey(cursor->key());
     if (!id) return id.error();
     const auto at = sessions_.find(id->first);
-    if (at == sessions_.end()) return Error(Errc::kCorruption, "a result without its session");
+    if (at == sessions_.end()) return Error(Errc::kCorruption, "a stored result has no session");
     const std::uint64_t bytes = kResultBytes + cursor->value().size();
     at->second.results.emplace(id->second, bytes);
     bytes_ += bytes;

@@ -20,7 +20,7 @@ Result<std::optional<MachineFacts>> ParseFacts(Result<std::optional<std::string>
   if (!row) return row.error();
   if (!*row) return std::optional<MachineFacts>();
   const std::string_view bytes = **row;
-  if (bytes.empty()) return Error(Errc::kCorruption, "the facts row is empty");
+  if (bytes.empty()) return Error(Errc::kCorruption, "the replica metadata is empty");
   if (bytes.front() != kRowFormat) {
     return UnknownFormat("a replica's database", static_cast<std::uint8_t>(bytes.front()),
                          kRowFormat);

@@ -39,7 +39,7 @@ Result<LogPlace> LogAppender::Add(LogRecordType type, ReplicaKey key, std::uint6
   std::size_t begin = BeginRecord(buffer_);
   encode(buffer_);
   const std::uint64_t size = buffer_.size() - begin;
-  if (size > kLargestRecord) return Error(Errc::kTooLarge, "log record of over 1 GiB");
+  if (size > kLargestRecord) return Error(Errc::kTooLarge, "log record exceeds 1 GiB");
   if (!Fits(buffer_.size() + kRecordAlignment)) {
     std::string record = buffer_.substr(begin);
     buffer_.resize(begin);

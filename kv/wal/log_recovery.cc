@@ -152,7 +152,7 @@ Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create) {
   }
   if (log.live.empty()) {
     return Error(Errc::kCorruption,
-                 segments.Path(found->back()) + ": says that a later segment is the oldest");
+                 segments.Path(found->back()) + ": the log tail points past the newest segment");
   }
   SegmentScan last;
   for (std::uint64_t sequence = log.first; sequence <= found->back(); ++sequence) {

@@ -69,7 +69,7 @@ Result<SegmentBytes> LogSegments::Read(std::uint64_t sequence) const {
   }
   if (header->bytes != bytes->size()) {
     return Error(Errc::kCorruption, Path(sequence) + ": " + std::to_string(bytes->size()) +
-                                        " bytes long, but made with " +
+                                        " bytes long, but its header specifies " +
                                         std::to_string(header->bytes));
   }
   return SegmentBytes{*header, *std::move(bytes)};

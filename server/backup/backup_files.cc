@@ -80,7 +80,7 @@ Result<RowsSummary> Summarize(const std::string& shard_directory) {
   if (!rows) return rows.error();
   const auto facts = store::ReadFacts(**rows);
   if (!facts) return facts.error();
-  if (!*facts) return Error(Errc::kCorruption, shard_directory + ": it has no rows of a shard");
+  if (!*facts) return Error(Errc::kCorruption, shard_directory + ": the shard metadata is missing");
   RowsSummary summary;
   summary.slot = (*facts)->applied.value;
   const Status read = VisitRows(**rows, [&summary](const BackupRecord& record) {

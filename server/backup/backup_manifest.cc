@@ -70,12 +70,12 @@ class Words {
 // What stands before the line of the check, if that is right.
 Result<std::string_view> Checked(std::string_view text) {
   const std::size_t line = kCheck.size() + kDigits + 1;
-  if (text.size() < line || text.back() != '\n') return Damaged("is cut short");
+  if (text.size() < line || text.back() != '\n') return Damaged("is truncated");
   const std::string_view body = text.substr(0, text.size() - line);
   const std::string_view last = text.substr(body.size());
   std::uint64_t check = 0;
   if (!last.starts_with(kCheck) || !ParseHex(last.substr(kCheck.size(), kDigits), &check)) {
-    return Damaged("is cut short");
+    return Damaged("is truncated");
   }
   if (check != Hash64(body)) return Damaged("does not match its checksum");
   return body;
@@ -116,7 +116,7 @@ std::string ToText(const BackupManifest& manifest) {
 Result<BackupManifest> FromText(std::string_view text) {
   const Result<std::string_view> body = Checked(text);
   if (!body) return body.error();
-  if (!body->starts_with(kHead)) return Damaged("is none of a backup");
+  if (!body->starts_with(kHead)) return Damaged("does not have a Decree backup header");
   Words words(body->substr(kHead.size()));
   std::uint64_t format = 0;
   if (words.Number(&format).ok() && format != kFormat) {
@@ -136,11 +136,11 @@ Result<BackupManifest> FromText(std::string_view text) {
     for (std::size_t file = 0; file < files && words.ok(); ++file) {
       words.Name("file").File(&shard.files.emplace_back());
     }
-    if (shard.shard != i) return Damaged("has shards out of their order");
+    if (shard.shard != i) return Damaged("lists shards out of order");
     manifest.shards.push_back(std::move(shard));
   }
   std::string more;
-  if (!words.ok() || words.Next(&more)) return Damaged("makes no sense");
+  if (!words.ok() || words.Next(&more)) return Damaged("is malformed");
   return manifest;
 }
 

@@ -29,7 +29,7 @@ Status VerifyFile(store::Files& files, const std::string& place, const BackupFil
                                         " bytes, the manifest says " + std::to_string(file.bytes));
   }
   if (found->checksum == file.checksum) return {};
-  return Error(Errc::kCorruption, path + " is damaged: its checksum is not the manifest's");
+  return Error(Errc::kCorruption, path + " is damaged: its checksum does not match the manifest");
 }
 
 }  // namespace
@@ -41,9 +41,10 @@ Result<Backup> Backup::Open(const std::string& directory) {
   if (!*finished) {
     const Result<bool> begun = files->Exists(directory + backup::kUnfinished);
     if (begun && *begun) {
-      return Error(Errc::kImpossible, directory + ": this backup was never finished");
+      return Error(Errc::kImpossible,
+                   directory + ": the backup is incomplete; run the backup again");
     }
-    return Error(Errc::kNotFound, directory + ": there is no backup");
+    return Error(Errc::kNotFound, directory + ": no backup found");
   }
   const Result<std::string> text = store::ReadWholeFile(*files, directory + backup::kManifest);
   if (!text) return text.error();
@@ -65,7 +66,7 @@ Status Backup::Verify(std::uint32_t shard) const {
   const bool same = rows->slot == wanted.slot && rows->lasting == wanted.lasting &&
                     rows->expiring == wanted.expiring;
   if (same) return {};
-  return Error(Errc::kCorruption, place + ": its records are not those that the manifest counts");
+  return Error(Errc::kCorruption, place + ": the records do not match the manifest");
 }
 
 Status Backup::ForEach(std::uint32_t shard,

@@ -62,10 +62,12 @@ Status CheckPlace(store::Files& files, const std::string& directory) {
     return std::find(names->begin(), names->end(), file + 1) != names->end();
   };
   if (has(backup::kManifest)) {
-    return Error(Errc::kPreconditionFailed, directory + " holds a backup already");
+    return Error(Errc::kPreconditionFailed,
+                 directory + " already contains a backup; choose another directory");
   }
   if (names->empty() || has(backup::kUnfinished)) return {};
-  return Error(Errc::kPreconditionFailed, directory + " is not empty, and none of it is a backup");
+  return Error(Errc::kPreconditionFailed,
+               directory + " is not empty and is not a backup; choose an empty directory");
 }
 
 // A new one is its owner's alone, where the file system knows owners: no token guards a backup.
@@ -167,8 +169,9 @@ Result<BackupFile> BackupWriter::Impl::Fetch(const std::string& path, const Back
   }
   got.checksum = backup::ChecksumText(sum.Get());
   if (got.bytes != file.bytes || (!file.checksum.empty() && got.checksum != file.checksum)) {
-    return Error(Errc::kCorruption, file.name + " as node " + std::to_string(source.node) +
-                                        " sent it is not what it was when it was made");
+    return Error(Errc::kCorruption, file.name + " received from node " +
+                                        std::to_string(source.node) +
+                                        " does not match its checksum");
   }
   if (Status synced = (*out)->Sync(); !synced) return synced.error();
   return got;

@@ -156,7 +156,7 @@ TEST_F(CallerTest, WithoutAHintTheNextReplicaIsAskedAfterAPause) {
   courier_.on_call = [](const SeenCall&) { return Refuses(Errc::kNotLeader); };
   const OperationResult result = Do(GetOperation("k"));
   EXPECT_EQ(result.code, Errc::kUnavailable);
-  EXPECT_NE(result.detail.find("has no leader: too few of its nodes"), std::string::npos)
+  EXPECT_NE(result.detail.find("has no leader: a quorum of its voters"), std::string::npos)
       << result.detail;
   std::set<NodeId> asked;
   for (const SeenCall& call : courier_.calls) asked.insert(call.node);

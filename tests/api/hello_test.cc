@@ -17,10 +17,11 @@ TEST(HelloTest, WithoutACommonOneBothRangesAreNamedAndWhoIsTooOld) {
   const auto here = CommonProtocol(old, young);
   ASSERT_FALSE(here);
   EXPECT_EQ(here.error(), Errc::kImpossible);
-  EXPECT_EQ(here.error().detail(),
-            "it speaks protocols 4 to 5, this side protocol 3: a newer Decree is needed here");
+  EXPECT_EQ(
+      here.error().detail(),
+      "the peer supports protocols 4 to 5, this build supports protocol 3; upgrade this build");
   EXPECT_EQ(CommonProtocol(young, old).error().detail(),
-            "it speaks protocol 3, this side protocols 4 to 5: a newer Decree is needed there");
+            "the peer supports protocol 3, this build supports protocols 4 to 5; upgrade the peer");
 }
 
 TEST(HelloTest, ARangeThatMakesNoSenseIsNotSpoken) {

@@ -135,7 +135,7 @@ TEST_F(BackupTest, AnUnfinishedOneIsNoneAndGoesOn) {
   const auto unfinished = Backup::Open(Options("one").directory);
   ASSERT_FALSE(unfinished);
   EXPECT_EQ(unfinished.error(), Errc::kImpossible);
-  EXPECT_NE(unfinished.error().detail().find("never finished"), std::string::npos);
+  EXPECT_NE(unfinished.error().detail().find("backup is incomplete"), std::string::npos);
   EXPECT_EQ(Backup::Open(dir_.Sub("nowhere")).error(), Errc::kNotFound);
 
   tables_read_ = 0;

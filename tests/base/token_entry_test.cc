@@ -38,6 +38,23 @@ TEST(TokenEntryTest, RefusesOtherLinesAndRepeatsNoSecret) {
   }
 }
 
+TEST(TokenEntryTest, InputErrorsLeaveReplicatedDetailsUnchanged) {
+  const auto expect = [](const TokenEntry& entry, const char* stored, const char* displayed) {
+    ASSERT_FALSE(CheckToken(entry));
+    ASSERT_FALSE(CheckTokenInput(entry));
+    EXPECT_EQ(CheckToken(entry).error().detail(), stored);
+    EXPECT_EQ(CheckTokenInput(entry).error().detail(), displayed);
+  };
+  expect({"app", {Role::kNone, ""}, {}}, "a role is read, write or admin",
+         "the role must be read, write or admin");
+  expect({"app", {Role::kAdmin, "a"}, {}}, "an admin is limited to no prefix",
+         "an admin token cannot be limited to a prefix");
+  expect({"app", {Role::kRead, "\xff"}, {}}, "a prefix is text of up to 1024 bytes",
+         "the prefix must be UTF-8 text of at most 1024 bytes");
+  EXPECT_FALSE(CheckTokenInput({"a b", {Role::kRead, ""}, {}}));
+  EXPECT_TRUE(CheckTokenInput({"app", {Role::kRead, "a"}, {}}));
+}
+
 TEST(TokenEntryTest, WhatTheClusterKeepsFitsIntoPathsAndJson) {
   const auto fits = [](const std::string& name, Role role, const std::string& prefix) {
     return static_cast<bool>(CheckToken({name, {role, prefix}, SomeHash()}));

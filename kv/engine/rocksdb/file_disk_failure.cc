@@ -5,12 +5,13 @@ namespace decree::store {
 Status FailureMark::Check() const {
   if (!MayExist(*files_, path_)) return {};
   const Result<std::string> reason = ReadWholeFile(*files_, path_);
-  std::string detail = path_ + ": this disk failed and is out for good";
+  std::string detail = path_ + ": this disk is permanently marked as failed";
   if (reason && !reason->empty()) detail += " (" + reason->substr(0, reason->find('\n')) + ")";
-  return Error(Errc::kIo,
-               detail +
-                   ". Start without this directory: its replicas are replaced on other "
-                   "disks. A directory on a sound disk has to be empty to be used again");
+  return Error(
+      Errc::kIo,
+      detail +
+          "; start without this directory so that its replicas are rebuilt from other nodes. To "
+          "reuse it on a healthy disk, empty it, but only if its data exists elsewhere");
 }
 
 // The name alone says it. It stands there at once: on a disk that syncs nothing any more, nothing

@@ -50,7 +50,7 @@ Result<Incarnation> Parse(Files& files, const std::string& path) {
   if (at != std::string::npos) std::sscanf(text->c_str() + at + kLabel.size(), "%16llx", &value);
   const Incarnation incarnation{value};
   if (!incarnation || Render(incarnation) != *text) {
-    return Error(Errc::kCorruption, path + ": damaged");
+    return Error(Errc::kCorruption, path + ": damaged identity file");
   }
   return incarnation;
 }
@@ -62,8 +62,9 @@ Status CheckEmpty(Files& files, const std::string& directory) {
   if (!names) return names.error();
   for (const std::string& name : *names) {
     if (std::find(kHarmless.begin(), kHarmless.end(), name) != kHarmless.end()) continue;
-    return Error(Errc::kCorruption, directory + ": holds " + name +
-                                        " but no IDENTITY: not a data directory of Decree");
+    return Error(Errc::kCorruption,
+                 directory + ": contains " + name +
+                     " but no IDENTITY file; use an empty directory or a Decree data directory");
   }
   return {};
 }

@@ -101,7 +101,7 @@ Status FileDiskRows::AwaitClosed(ReplicaKey key) {
 // The caller holds the mutex.
 Status FileDiskRows::CheckUnused(ReplicaKey key) const {
   if (!uses_.contains(key)) return {};
-  return Error(Errc::kConflict, RowPath(key) + ": they are open");
+  return Error(Errc::kConflict, RowPath(key) + ": the database is still open");
 }
 
 Result<std::unique_ptr<Engine>> FileDiskRows::Open(ReplicaKey key) {
@@ -121,9 +121,9 @@ Status FileDiskRows::MakeRoom(const std::string& path) {
   const std::size_t open = databases_.size();
   if (open >= open_files_.most_databases()) {
     return Error(Errc::kImpossible, path + ": " + std::to_string(open) +
-                                        " replicas are open on this disk, and " +
+                                        " replicas are open on this disk, the maximum for " +
                                         std::to_string(open_files_.descriptors()) +
-                                        " open files allow no more; raise the limit (ulimit -n)");
+                                        " open files; raise the limit (ulimit -n)");
   }
   expected_ = std::max(expected_, open + 1);
   const int tables = open_files_.TablesFor(expected_);

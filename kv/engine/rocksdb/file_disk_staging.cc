@@ -28,7 +28,7 @@ class FileStaging : public Staging {
     if (Status fits = CheckStagedAppend(file, offset, Size(file)); !fits) return fits;
     const auto known = received_.find(file);
     if (known != received_.end() && known->second.linked) {
-      return Error(Errc::kInvalidArgument, file + ": it is somebody else's file, too");
+      return Error(Errc::kInvalidArgument, file + ": cannot append to a hard-linked snapshot file");
     }
     prepared_ = false;
     if (Status opened = Use(file); !opened) return opened;
@@ -117,7 +117,7 @@ class FileStaging : public Staging {
   };
 
   static Error AlreadyCommitted() {
-    return Error(Errc::kInvalidArgument, "this staging was committed");
+    return Error(Errc::kInvalidArgument, "the snapshot is already installed");
   }
 
   std::string Place(const std::string& file) const { return directory_ + "/" + file; }

@@ -121,7 +121,7 @@ bool FallsBehind(rocksdb::DB& db) {
 }
 
 Error EngineClosed(const RocksDatabase& database) {
-  return Error(Errc::kCancelled, database.path() + ": the rows were closed");
+  return Error(Errc::kCancelled, database.path() + ": the database is closed");
 }
 
 }  // namespace

@@ -88,7 +88,7 @@ rocksdb::Status CompareTables(rocksdb::DB& db, const std::string& path,
     const auto found = arrived.find(name);
     if (found == arrived.end()) return db.VerifyFileChecksums(rocksdb::ReadOptions());
     if (found->second != sum) {
-      return rocksdb::Status::Corruption(name + " is not what the manifest has a checksum of");
+      return rocksdb::Status::Corruption(name + " does not match its checksum in the manifest");
     }
   }
   return rocksdb::Status::OK();
