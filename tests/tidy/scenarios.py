@@ -1,9 +1,9 @@
 """The scenarios that every implementation must pass: each has tests that carry its number, and the
-table in tests/README.md names them. Titles stand in the table alone, where tests are is read here.
+table in docs/testing.md names them. Titles stand in the table alone, where tests are is read here.
 `tests/tidy/tidy.py --write-scenarios` writes the table's last column anew."""
 import re
 
-DOCUMENT = "tests/README.md"
+DOCUMENT = "docs/testing.md"
 COUNT = 58
 # Those that real processes have to show, too.
 PROCESSES = {4, 5, 12, 15, 16, 17, 18, 20, 22, 23, 25, 26, 27, 34, 37, 38, 39, 41, 43, 45, 46, 49,
@@ -46,7 +46,7 @@ def _suites(tree):
 
 def _cells(tree):
     """Number -> links to the suites that show it."""
-    return {number: ", ".join(f"[{suite}]({path[len('tests/'):]})" for path, suite in sorted(found))
+    return {number: ", ".join(f"[{suite}](../{path})" for path, suite in sorted(found))
             for number, found in _suites(tree).items()}
 
 
@@ -62,7 +62,7 @@ def _missing(tree):
 
 
 def scenarios_have_tests(tree):
-    """Scenarios 01 to 58 have tests of their number, and tests/README.md says where they are."""
+    """Scenarios 01 to 58 have tests of their number, and docs/testing.md says where they are."""
     for path, line, _, name, numbers in _tests(tree):
         if not numbers or not all(1 <= number <= COUNT for number in numbers):
             yield path, line, (f"{name}: a scenario's test is named Scenario07_WhatItShows or "
