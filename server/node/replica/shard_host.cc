@@ -10,37 +10,54 @@
 
 namespace decree::node {
 
-ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key)
-    : env_(&env),
-      disk_(&disk),
-      key_(key),
-      room_(std::make_shared<SpacePromise>(env.space_ledger(disk))) {}
+ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
+                     std::unique_ptr<store::Engine> engine,
+                     std::unique_ptr<store::StateMachine> machine,
+                     std::unique_ptr<consensus::Replica> replica)
+    : disk_(&disk),
+      engine_(std::move(engine)),
+      machine_(std::move(machine)),
+      kv_(dynamic_cast<store::KvMachine*>(machine_.get())),
+      replica_(std::move(replica)),
+      context_(env, key, *replica_),
+      leadership_(context_, *replica_),
+      writes_(context_, *this, *replica_, *engine_, *machine_),
+      applier_(context_, *this, *this, *replica_, *engine_, *machine_),
+      reads_(context_, *this, *replica_, kv_, applier_),
+      membership_(context_, *this, *replica_, writes_),
+      digests_(context_, disk, *engine_),
+      sender_(context_, *replica_, *engine_, *machine_),
+      truncator_(context_, *this, *replica_, disk, *engine_, *machine_, sender_),
+      receiver_(context_, *this, *replica_, disk),
+      watches_(context_, *this, kv_, leadership_, writes_) {}
 
 ShardHost::~ShardHost() = default;
 
 Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
                                                    const consensus::Config& genesis,
                                                    const MachineFactory& factory, Rows rows) {
-  std::shared_ptr<ShardHost> host(new ShardHost(env, disk, key));
   if (!rows) return rows.error();
   // Usually 256 KiB: room for the results that overloaded clients acknowledge late, of which each
   // would cost the engine two more writes.
   const std::uint64_t buffered = env.config().flush_bytes / 16;
-  host->engine_ = std::make_unique<store::RowBuffer>(*std::move(rows), buffered);
-  const Status opened = host->OpenMachine(factory, genesis);
-  if (!opened) return opened.error();
+  auto engine = std::make_unique<store::RowBuffer>(*std::move(rows), buffered);
+  auto machine = factory(*engine, genesis);
+  if (!machine) return machine.error();
   auto recovered = disk.log().Recover(key);
   if (!recovered) return recovered.error();
-  recovered->config = host->facts().config;
-  recovered->applied = host->facts().applied;
-  host->flushed_ = host->facts().applied;
+  recovered->config = (*machine)->facts().config;
+  recovered->applied = (*machine)->facts().applied;
   const Slot trimmed = recovered->trimmed;
   const Slot watermark = recovered->watermark;
   consensus::Options options = env.config().consensus;
   // The placement group notices lost nodes, and wakes others for them.
   if (key.shard == kPlacementShard) options.sleep_after = {};
-  host->replica_ = std::make_unique<consensus::Replica>(key.replica, std::move(*recovered), options,
-                                                        env.executor().RandomWord(), host->Now());
+  auto replica =
+      std::make_unique<consensus::Replica>(key.replica, std::move(*recovered), options,
+                                           env.executor().RandomWord(), env.executor().Now());
+  std::shared_ptr<ShardHost> host(
+      new ShardHost(env, disk, key, std::move(engine), std::move(*machine), std::move(replica)));
+  host->context_.SetOwner(host);
   const Status whole = host->CheckRows(trimmed, watermark);
   if (!whole) return whole.error();
   if (env.config().watch) env.config().watch->Opened(key, *host->replica_);
@@ -55,96 +72,68 @@ Status ShardHost::CheckRows(Slot trimmed, Slot watermark) const {
   if (DECREE_BUG_LOST_ROWS_ACCEPTED) return {};
   return Error(
       Errc::kCorruption,
-      disk_->RowsPath(key_) + ": the rows were lost or are an old copy: they end at slot " +
+      disk_->RowsPath(key()) + ": the rows were lost or are an old copy: they end at slot " +
           ToString(facts().applied) + ", and the disk's log keeps only what is above slot " +
           ToString(trimmed) + " of " + ToString(std::max(trimmed, watermark)) + " chosen");
 }
 
-Status ShardHost::OpenMachine(const MachineFactory& factory, const consensus::Config& genesis) {
-  auto machine = factory(*engine_, genesis);
-  if (!machine) return machine.error();
-  machine_ = std::move(*machine);
-  kv_ = dynamic_cast<store::KvMachine*>(machine_.get());
-  return {};
+ShardHost::Rows ShardHost::Install(store::Disk& disk, ReplicaKey key, store::Staging& received) {
+  return SnapshotReceiver::Install(disk, key, received);
 }
 
-void ShardHost::Start() { Tick(); }
-
 void ShardHost::Tick() {
-  if (closed_) return;
+  if (closed()) return;
   replica_->Tick(Now());
-  if (expiry_at_ <= Now()) {
-    expiry_at_ = kNever;
-    ProposeExpiry();
-  }
-  StepChange();
-  WatchStall();
-  ServeWatchers();
+  writes_.ProposeExpiryIfDue();
+  membership_.Step();
+  if (writes_.CheckStall()) GiveUpLeadership();
+  watches_.Serve();
   Pump();
 }
 
 void ShardHost::Receive(consensus::Envelope&& envelope) {
-  if (closed_) return;
+  if (closed()) return;
   const auto* heartbeat = std::get_if<consensus::Heartbeat>(&envelope.message);
   const WallMs leader_time = heartbeat ? heartbeat->time_ms : 0;
   replica_->Receive(Now(), envelope.from, std::move(envelope.message));
-  if (leader_time != 0 && replica_->leader() == envelope.from) clock_.Follow(Now(), leader_time);
+  if (leader_time != 0 && replica_->leader() == envelope.from) writes_.OnLeaderTime(leader_time);
   Pump();
 }
 
 void ShardHost::Pump() {
-  if (closed_ || pumping_) return;
+  if (closed() || pumping_) return;
   pumping_ = true;
-  if (apply_at_ != kNever && apply_at_ <= Now()) ApplyWaiting();
+  applier_.ApplyIfDue();
   Instant wake = kNever;
-  for (bool busy = true; busy && !closed_;) {
+  for (bool busy = true; busy && !closed();) {
     consensus::Output output = replica_->TakeOutput();
-    if (env_->config().watch) env_->config().watch->Stepped(key_, *replica_, output);
-    TendDoor();
+    if (env().config().watch) env().config().watch->Stepped(key(), *replica_, output);
+    reads_.PublishLease();
     wake = output.wake_at;
     busy = CarryOut(std::move(output));
-    if (!closed_) busy |= StepChange();
-    if (!closed_ && writes_.HasWaiting() && !proposals_scheduled_) busy |= ProposeOneBatch();
+    if (!closed()) busy |= membership_.Step();
+    if (!closed()) busy |= writes_.ProposeBacklog();
   }
   pumping_ = false;
-  if (closed_) return;
+  if (closed()) return;
   if (kv_ && replica_->asleep()) kv_->Rest();
-  if (change_) wake = std::min(wake, change_->deadline());
-  wake = std::min({wake, watchers_.NextEnd(), apply_at_});
-  env_->Wake(*this, std::min(wake, ExpiryWake()));
-}
-
-// Before anything is sent: a lease that was given up is one that others may count on. What earlier
-// leaders acknowledged may be chosen here and wait to be applied: then the door opens later.
-void ShardHost::TendDoor() {
-  ReadDoor* door = kv_ ? env_->read_door(key_.shard) : nullptr;
-  if (!door) return;
-  const std::optional<Instant> until = replica_->ReadsUntil();
-  if (!until) return door->Shut(*kv_);
-  const consensus::Ballot& ballot = replica_->promised();
-  if (ballot != door_open_in_) door->Shut(*kv_);
-  if (ballot != door_open_in_ && facts().applied != replica_->chosen()) return;
-  door_open_in_ = ballot;
-  door->Open(*kv_, *until);
-}
-
-std::uint64_t ShardHost::operations() const {
-  const ReadDoor* door = env_->read_door(key_.shard);
-  return operations_ + (door ? door->reads() : 0);
+  wake = std::min({wake, membership_.deadline(), watches_.deadline(), applier_.deadline()});
+  env().Wake(*this, std::min(wake, writes_.ScheduleExpiry()));
 }
 
 // The order is demanded by consensus/output.h. True: the replica may have been told something
 // meanwhile; writing and sending tell it nothing.
 bool ShardHost::CarryOut(consensus::Output&& output) {
+  DECREE_CHECK(pumping_);
   const Slot applied = replica_->applied();
   PersistOutput(output);
   SendAll(output.send);
-  if (!output.chosen.empty()) TakeChosen(std::move(output.chosen));
+  if (!output.chosen.empty()) applier_.OnChosen(std::move(output.chosen));
   if (output.leadership_changed) ApplyWaiting();
-  if (closed_) return false;
+  if (closed()) return false;
   if (output.leadership_changed) OnLeadershipChange();
-  if (!output.reads.empty()) FinishReads(output.reads);
-  if (output.snapshot) StartFetch(*output.snapshot);
+  if (!output.reads.empty()) reads_.OnRoundsDecided(output.reads);
+  if (output.snapshot) receiver_.OnNeeded(*output.snapshot);
   return replica_->applied() != applied || output.leadership_changed || !output.reads.empty() ||
          output.snapshot;
 }
@@ -155,11 +144,10 @@ void ShardHost::PersistOutput(consensus::Output& output) {
     SendAll(output.send_after_persist);
     return;
   }
-  auto then = OnWorker([id = output.persist->id, after = std::move(output.send_after_persist)](
-                           ShardHost& host, Status status) mutable {
-    host.OnPersisted(id, after, std::move(status));
-  });
-  disk_->log().Append(key_, std::move(*output.persist), std::move(then));
+  auto then = context_.OnWorker(
+      [this, id = output.persist->id, after = std::move(output.send_after_persist)](
+          Status status) mutable { OnPersisted(id, after, std::move(status)); });
+  disk_->log().Append(key(), std::move(*output.persist), std::move(then));
 }
 
 void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
@@ -174,106 +162,137 @@ void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outg
 void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
   for (consensus::Outgoing& outgoing : messages) {
     auto* heartbeat = std::get_if<consensus::Heartbeat>(&outgoing.message);
-    if (heartbeat != nullptr && led_) heartbeat->time_ms = ReadClock(facts().time_ms);
-    env_->Send({key_.shard, Self(), outgoing.to, std::move(outgoing.message)});
+    if (heartbeat != nullptr && leadership_.leads()) heartbeat->time_ms = Time();
+    env().Send({key().shard, Self(), outgoing.to, std::move(outgoing.message)});
   }
   messages.clear();
 }
 
-void ShardHost::OnLeadershipChange() {
-  const bool leads = replica_->role() == consensus::Role::kLeader;
-  if (leads && !led_) {
-    ++env_->times().elections_won;
-    clock_.Lead(Now(), env_->executor().WallNow(), facts().time_ms);
-    proposed_time_ms_ = 0;
-  }
-  if (!leads) {
-    // What was proposed may be chosen by the next leader: the client asks again under its session.
-    RpcResponse unknown = Refusal();
-    unknown.code = DECREE_BUG_UNKNOWN_SAID_AS_REFUSED ? unknown.code : Errc::kOutcomeUnknown;
-    NoteFailed(writes_.FailOpen(unknown));
-  }
-  // A switch in which this replica will lead the next epoch keeps its writers waiting.
-  const bool electing = replica_->role() == consensus::Role::kCandidate && pause_.holding();
-  if (electing) SOMETIMES(writers_wait_over_a_switch);
-  if (!leads && !electing) NoteFailed(writes_.FailWaiting(Refusal()));
-  if (!leads) watchers_.Refuse(Refusal());
-  if (leads && replica_->ReadyLeader()) pause_.OnResume(Now(), replica_->config().epoch);
-  if (!leads && !electing) pause_.OnLost();
-  const bool serves = leads && replica_->ReadyLeader();
-  if (serves && !serves_since_) serves_since_ = Now();
-  if (!serves) serves_since_.reset();
-  led_ = leads;
-  env_->HostChanged(*this);
+void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant ended) {
+  truncator_.OnApplied(run.decrees);
+  writes_.OnApplied(run, started, ended);
+  const consensus::ChosenDecree& last = run.decrees.back();
+  if (store::HoldsMark(last.decree)) digests_.Start(last.slot);
 }
 
-void ShardHost::NoteFailed(const WriteSteps& steps) {
-  env_->slow_log().NoteFailed(key_.shard, steps, Now());
+void ShardHost::OnAppliedSlotAdvanced() {
+  watches_.Serve();
+  if (!kv_) env().HostChanged(*this);
+  truncator_.MaybeFlush();
+}
+
+void ShardHost::OnLeadershipChange() {
+  const bool leads = replica_->role() == consensus::Role::kLeader;
+  if (leads && !leadership_.leads()) {
+    ++env().times().elections_won;
+    writes_.OnElected();
+  }
+  if (leads) {
+    writes_.EndPauseIfReady();
+  } else {
+    const bool writes_wait = writes_.OnNotLeader();
+    watches_.FailAll(Refusal());
+    if (!writes_wait) writes_.AbandonPause();
+  }
+  leadership_.Update(leads);
+  env().HostChanged(*this);
 }
 
 void ShardHost::WakeUp() {
-  if (closed_ || !replica_->asleep()) return;
+  if (closed() || !replica_->asleep()) return;
   replica_->Wake(Now());
   Pump();
 }
 
-// Only whom this leader hears can take over. While a transfer is open no writes are taken, so one
-// is begun only when the one before has ended, and goes to whoever was asked least, then to whoever
-// knows most.
+// The leader of a sleeping shard may have died unnoticed. Waking makes sure that the client is
+// going to find one.
+RpcResponse ShardHost::Redirect() {
+  if (!closed() && replica_->asleep()) SOMETIMES(sleeper_woken_by_a_request);
+  WakeUp();
+  return Refusal();
+}
+
+// No writes are taken during a transfer, so a new one starts only after the previous one has ended.
 void ShardHost::GiveUpLeadership() {
-  if (closed_ || replica_->role() != consensus::Role::kLeader || replica_->HandingOver()) return;
-  WakeUp();  // whom it hears then is told at the next try
-  const Duration patience = env_->config().consensus.election_min;
-  std::optional<std::pair<int, Slot>> best;  // fewer times asked, then a higher slot
-  ReplicaId target;
-  for (const consensus::Member& voter : replica_->config().voters) {
-    const auto heard = replica_->HeardAt(voter.id);
-    if (voter.id == key_.replica || !heard || Now() - *heard > patience) continue;
-    const std::pair<int, Slot> rank{-asked_to_lead_[voter.id],
-                                    *replica_->DurableChosenOf(voter.id)};
-    if (best && rank <= *best) continue;
-    best = rank;
-    target = voter.id;
-  }
+  if (closed() || replica_->role() != consensus::Role::kLeader || replica_->HandingOver()) return;
+  WakeUp();  // peers that respond become candidates for the next attempt
+  const ReplicaId target = leadership_.PickSuccessor();
   if (!target) return;
-  ++asked_to_lead_[target];
   replica_->TransferLeadership(Now(), target);
   Pump();
 }
 
-void ShardHost::Fail(const Error& error) {
-  if (closed_) return;
+// The snapshot must hold every slot that this replica has reported as chosen, because the leader
+// keeps its log only from there on.
+void ShardHost::OpenSnapshot(ReplicaId reader, SnapshotDone done) {
+  ApplyWaiting();
+  sender_.Open(reader, std::move(done));
+}
+
+void ShardHost::OnSnapshotReceived(Slot at_least, std::unique_ptr<store::Staging> staged) {
+  ApplyWaiting();
+  if (closed()) return;
+  if (at_least <= replica_->applied()) {
+    SOMETIMES(snapshot_older_than_rows);
+    return;
+  }
   Close();
-  env_->HostFailed(*this, error);
+  env().ReplaceRows(*this, std::move(staged));
+}
+
+rebalance::ReplicaStatus ShardHost::Describe() const {
+  rebalance::ReplicaStatus status;
+  status.exists = true;
+  status.leader = replica_->ReadyLeader();
+  status.leader_hint = replica_->leader();
+  status.config = replica_->config();
+  status.chosen = replica_->chosen();
+  status.durable_chosen = replica_->durable_chosen();
+  status.applied = replica_->applied();
+  const Slot start = status.config.start;
+  status.epoch_started =
+      status.config.epoch && (status.config.epoch == Epoch{1} || status.chosen >= start);
+  status.has_snapshot = static_cast<bool>(status.config.epoch);
+  const SnapshotFetch* fetch = receiver_.fetch();
+  status.snapshot_bytes_total = fetch ? fetch->bytes_total() : facts().data_bytes;
+  status.snapshot_bytes_done = fetch ? fetch->bytes_done() : facts().data_bytes;
+  status.data_bytes = facts().data_bytes;
+  status.switch_pause_ms = writes_.pause().last_ms();
+  status.switch_epoch = writes_.pause().last_epoch();
+  status.held_epoch = writes_.pause().left_epoch();
+  status.held_for_ms = writes_.pause().left_for_ms(Now());
+  status.serves_for_ms = leadership_.ServingMs();
+  status.compared_bytes = digests_.bytes_read();
+  status.comparing = digests_.RunningSlots();
+  status.digests = digests_.finished();
+  if (receiver_.problem() != Errc::kOk) status.problem = receiver_.problem().ToString();
+  return status;
+}
+
+void ShardHost::Fail(const Error& error) {
+  if (closed()) return;
+  Close();
+  env().HostFailed(*this, error);
 }
 
 void ShardHost::Close() {
-  if (closed_) return;
-  closed_ = true;
-  if (ReadDoor* door = kv_ ? env_->read_door(key_.shard) : nullptr) door->Leave(*kv_);
-  unapplied_.clear();  // the log has it
-  apply_at_ = kNever;
-  fetch_.reset();
-  partial_ = {};
-  room_->Release();
-  DropDigests();
-  NoteKept(0);
-  RefuseSnapshots(Error(Errc::kUnavailable, "the replica is closing"));
+  if (closed()) return;
+  context_.Close();
+  reads_.StopDirectReads();
+  applier_.Close();
+  receiver_.Close();
+  digests_.Close();
+  truncator_.Close();
+  sender_.Close();
   RpcResponse answer;
   answer.code = Errc::kUnavailable;
   answer.detail = "the replica is closing";
   writes_.FailWaiting(answer);
-  watchers_.Refuse(answer);
-  for (PendingRead& read : waiting_reads_) read.reply(answer);
-  for (auto& [id, reads] : open_reads_) {
-    for (PendingRead& read : reads) read.reply(answer);
-  }
-  waiting_reads_.clear();
-  open_reads_.clear();
+  watches_.FailAll(answer);
+  reads_.Close(answer);
   answer.code = Errc::kOutcomeUnknown;
-  writes_.FailOpen(answer);
-  if (change_) change_->Abandon(answer);
-  change_.reset();
+  writes_.FailProposed(answer);
+  membership_.Close(answer);
 }
 
 }  // namespace decree::node

@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration kLongestPoll = 60s;
 // For the log to say that the shard is watched; after that somebody else may be asked.
-constexpr Duration kPatience = 2s;
+constexpr Duration kHistoryTimeout = 2s;
 
 }  // namespace
 
@@ -19,7 +19,7 @@ void WatchDesk::Add(WatchRequest&& request, RpcReply&& reply, Instant now) {
   const Duration wait = milliseconds(std::min(request.wait_ms, longest));
   request.max_bytes = std::min(request.max_bytes, kLargestEvent);  // far below a frame
   due_.push_back({std::move(request), std::move(reply), now + wait});
-  next_end_ = std::min(next_end_, now + wait + kPatience);
+  next_end_ = std::min(next_end_, now + wait + kHistoryTimeout);
 }
 
 // Those who wait have seen all that was applied, unless it is about their keys, or left the history
@@ -70,13 +70,13 @@ void WatchDesk::Serve(const store::KvMachine& machine, bool watched, const RpcRe
   } else {
     GiveUpOnHistory(frame, now);
   }
-  for (const Poll& poll : due_) next_end_ = std::min(next_end_, poll.end + kPatience);
+  for (const Poll& poll : due_) next_end_ = std::min(next_end_, poll.end + kHistoryTimeout);
   if (empty()) next_end_ = kNever;
 }
 
 void WatchDesk::GiveUpOnHistory(const RpcResponse& frame, Instant now) {
   for (Poll& poll : std::exchange(due_, {})) {
-    if (poll.end + kPatience > now) {
+    if (poll.end + kHistoryTimeout > now) {
       due_.push_back(std::move(poll));
       continue;
     }

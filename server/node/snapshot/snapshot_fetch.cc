@@ -11,7 +11,7 @@
 namespace decree::node {
 namespace {
 
-constexpr Duration kBusyPause = 200ms;
+constexpr Duration kChunkRetryPause = 200ms;
 constexpr Duration kKeepAlive = 20s;  // a third of what the source waits for (snapshot_server.cc)
 constexpr int kTriesPerChunk = 5;
 constexpr int kTriesOfNamed = 2;  // whoever named the source names another, or serves itself
@@ -419,7 +419,7 @@ void SnapshotFetch::Pull::OnChunk(std::uint64_t number, RpcResponse response) {
   }
   if (response.code == Errc::kOk) window.OnAnswer(chunk, env->executor().Now());
   if (response.code == Errc::kOutcomeUnknown) window.OnSilence();
-  if (response.code == Errc::kBusy) return AskLater(kBusyPause, chunk);
+  if (response.code == Errc::kBusy) return AskLater(kChunkRetryPause, chunk);
   if (response.code != Errc::kOk) return AskAgain(chunk, Error(response.code, response.detail));
   chunk.state = State::kHere;
   chunk.answer = std::move(response.body);

@@ -1,0 +1,45 @@
+// Computes digests of a replica's rows at marked slots, for comparing replicas. It reads in the
+// background in rate-limited pieces, so that requests are not delayed.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "kv/engine/disk.h"
+#include "rebalance/move/move.h"
+#include "server/node/replica/replica_context.h"
+
+namespace decree::node {
+
+class DigestRunner {
+ public:
+  DigestRunner(const ReplicaContext& context, const store::Disk& disk, store::Engine& engine)
+      : context_(context), disk_(disk), engine_(engine) {}
+  DigestRunner(const DigestRunner&) = delete;
+  DigestRunner& operator=(const DigestRunner&) = delete;
+
+  // Takes a view of the rows. Call after `slot` is applied and before any later slot is.
+  void Start(Slot slot);
+  void Close();
+
+  std::vector<Slot> RunningSlots() const;
+  // The most recent results, in order of completion.
+  const std::vector<rebalance::ReplicaDigest>& finished() const { return finished_; }
+  std::uint64_t bytes_read() const { return bytes_read_; }
+
+ private:
+  struct Job;
+  void ReadPiece(const std::shared_ptr<Job>& job);
+  void OnPieceRead(const std::shared_ptr<Job>& job, const Result<bool>& more);
+
+  const ReplicaContext& context_;
+  const store::Disk& disk_;
+  store::Engine& engine_;
+
+  std::vector<std::shared_ptr<Job>> running_;
+  std::vector<rebalance::ReplicaDigest> finished_;
+  std::uint64_t bytes_read_ = 0;
+};
+
+}  // namespace decree::node

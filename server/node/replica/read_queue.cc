@@ -1,0 +1,160 @@
+#include "server/node/replica/read_queue.h"
+
+#include <string>
+#include <utility>
+
+#include "kv/api/backup.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+
+namespace decree::node {
+namespace {
+
+Result<ReadManyResult> ReadEach(const store::KvMachine& rows, const ReadManyRequest& request) {
+  ReadManyResult result;
+  std::size_t bytes = 0;
+  for (const std::string& key : request.keys) {
+    Result<ReadResult> row = rows.Read({key, request.consistency});
+    const bool absent = !row && row.error() == Errc::kNotFound;
+    if (!row && !absent) return row.error();
+    result.rows.push_back(absent ? ReadResult{} : std::move(*row));
+    bytes += result.rows.back().value.size();
+    if (bytes >= kMaxReadBytes) break;
+  }
+  return result;
+}
+
+}  // namespace
+
+template <class T>
+RpcResponse ReadQueue::Answer(const Result<T>& result) const {
+  RpcResponse response = context_.AnswerFrame();
+  if (result) {
+    response.body = Encode(*result);
+  } else {
+    response.code = result.error().code();
+    response.detail = result.error().detail();
+  }
+  return response;
+}
+
+void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  ++operations_;
+  Consistency consistency = request.consistency;
+  if (DECREE_BUG_REMOVED_MEMBER_SERVES_READS && !replica_.config().Find(context_.key().replica)) {
+    consistency = Consistency::kStale;
+  }
+  auto query = [this, request = std::move(request)] { return Answer(kv_->Read(request)); };
+  Submit(consistency, std::move(query), std::move(reply));
+}
+
+// All keys are read in one turn of the worker, so nothing is applied between them.
+void ReadQueue::ReadMany(ReadManyRequest&& request, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  operations_ += request.keys.size();
+  const Consistency consistency = request.consistency;
+  auto query = [this, request = std::move(request)] { return Answer(ReadEach(*kv_, request)); };
+  Submit(consistency, std::move(query), std::move(reply));
+}
+
+void ReadQueue::Scan(ScanRequest&& request, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  ++operations_;
+  const Consistency consistency = request.consistency;
+  auto query = [this, request = std::move(request)] { return Answer(kv_->Scan(request)); };
+  Submit(consistency, std::move(query), std::move(reply));
+}
+
+void ReadQueue::ReadSlot(RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  auto query = [this] {
+    RpcResponse response = context_.AnswerFrame();
+    response.body = Encode(BackupSlot{kv_->facts().applied});
+    return response;
+  };
+  Enqueue(std::move(query), std::move(reply));
+}
+
+void ReadQueue::Submit(Consistency consistency, Query query, RpcReply&& reply) {
+  if (consistency == Consistency::kLinearizable || !replica_.config().epoch) {
+    return Enqueue(std::move(query), std::move(reply));
+  }
+  const Instant arrived = context_.Now();
+  applier_.ApplyWaiting();  // as fresh as this replica can tell
+  Execute(!context_.closed(), query, reply);
+  context_.env().slow_log().NoteRead(context_.key().shard, {arrived, arrived, context_.Now()});
+}
+
+void ReadQueue::Enqueue(Query query, RpcReply&& reply) {
+  DECREE_CHECK(!context_.closed());  // or the read would never be answered
+  if (replica_.role() != consensus::Role::kLeader) return reply(loop_.Redirect());
+  waiting_.push_back({std::move(query), std::move(reply), context_.Now()});
+  if (waiting_.size() == 1) context_.OnWorker([this] { StartRound(); })();
+}
+
+// All reads of a turn share a round, which starts after every one of them has arrived.
+void ReadQueue::StartRound() {
+  DECREE_CHECK(!waiting_.empty());
+  rounds_[++last_round_] = std::exchange(waiting_, {});
+  if (HostWatch* watch = context_.config().watch) {
+    watch->ReadAsked(context_.key(), replica_, last_round_);
+  }
+  replica_.RequestRead(context_.Now(), last_round_);
+  loop_.Pump();
+}
+
+void ReadQueue::OnRoundsDecided(const std::vector<consensus::ReadReady>& ready) {
+  for (const consensus::ReadReady& round : ready) {
+    const auto open = rounds_.find(round.id);
+    if (open == rounds_.end()) continue;
+    const std::vector<PendingRead> reads = std::move(open->second);
+    rounds_.erase(open);
+    DECREE_CHECK(!reads.empty());
+    const Instant decided = context_.Now();
+    for (const PendingRead& read : reads) Execute(round.ok, read.query, read.reply);
+    context_.env().slow_log().NoteRead(context_.key().shard,
+                                       {reads.front().arrived, decided, context_.Now(), !round.ok});
+  }
+}
+
+void ReadQueue::Execute(bool allowed, const Query& query, const RpcReply& reply) const {
+  DECREE_CHECK(kv_ != nullptr);
+  reply(allowed ? query() : context_.Refusal());
+}
+
+// Writes that earlier leaders acknowledged may be chosen here but not yet applied. In a new ballot,
+// direct reads start only once they are.
+void ReadQueue::PublishLease() {
+  ReadDoor* door = kv_ ? context_.env().read_door(context_.key().shard) : nullptr;
+  if (!door) return;
+  const std::optional<Instant> until = replica_.ReadsUntil();
+  if (!until) return door->Shut(*kv_);
+  const consensus::Ballot& ballot = replica_.promised();
+  if (ballot != published_ballot_) door->Shut(*kv_);
+  if (ballot != published_ballot_ && kv_->facts().applied != replica_.chosen()) return;
+  published_ballot_ = ballot;
+  door->Open(*kv_, *until);
+}
+
+void ReadQueue::StopDirectReads() {
+  ReadDoor* door = kv_ ? context_.env().read_door(context_.key().shard) : nullptr;
+  if (door) door->Leave(*kv_);
+}
+
+void ReadQueue::Close(const RpcResponse& answer) {
+  DECREE_CHECK(context_.closed());  // so a reply cannot add a read during these loops
+  for (const PendingRead& read : waiting_) read.reply(answer);
+  for (const auto& [id, reads] : rounds_) {
+    for (const PendingRead& read : reads) read.reply(answer);
+  }
+  waiting_.clear();
+  rounds_.clear();
+}
+
+std::uint64_t ReadQueue::operations() const {
+  const ReadDoor* door = context_.env().read_door(context_.key().shard);
+  return operations_ + (door ? door->reads() : 0);
+}
+
+}  // namespace decree::node

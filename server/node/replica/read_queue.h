@@ -1,0 +1,70 @@
+// The read path of a shard. A linearizable read waits for a round in which the replica confirms its
+// leadership, by lease or quorum; a stale read does not. Either then runs its query in Execute. The
+// queue also publishes the lease to threads that read directly (read_door.h).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "consensus/replica.h"
+#include "kv/api/read_many.h"
+#include "kv/state/state_machine.h"
+#include "server/node/replica/applier.h"
+#include "server/node/replica/host_loop.h"
+#include "server/node/replica/replica_context.h"
+
+namespace decree::node {
+
+class ReadQueue {
+ public:
+  // `kv` is null in the placement group, which refuses these reads.
+  ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
+            const store::KvMachine* kv, Applier& applier)
+      : context_(context), loop_(loop), replica_(replica), kv_(kv), applier_(applier) {}
+  ReadQueue(const ReadQueue&) = delete;
+  ReadQueue& operator=(const ReadQueue&) = delete;
+
+  void Read(ReadRequest&& request, RpcReply&& reply);
+  void ReadMany(ReadManyRequest&& request, RpcReply&& reply);
+  void Scan(ScanRequest&& request, RpcReply&& reply);
+  void ReadSlot(RpcReply&& reply);
+  void OnRoundsDecided(const std::vector<consensus::ReadReady>& ready);
+
+  // Call before sending any output: peers may rely on a lease having been given up.
+  void PublishLease();
+  // Waits for direct reads in progress; afterwards the rows may be closed.
+  void StopDirectReads();
+  void Close(const RpcResponse& answer);
+  std::uint64_t operations() const;  // direct reads included
+
+ private:
+  using Query = std::function<RpcResponse()>;
+  struct PendingRead {
+    Query query;
+    RpcReply reply;
+    Instant arrived;
+  };
+
+  template <class T>
+  RpcResponse Answer(const Result<T>& result) const;
+  void Submit(Consistency consistency, Query query, RpcReply&& reply);
+  void Enqueue(Query query, RpcReply&& reply);
+  void StartRound();
+  void Execute(bool allowed, const Query& query, const RpcReply& reply) const;
+
+  const ReplicaContext& context_;
+  HostLoop& loop_;
+  consensus::Replica& replica_;
+  const store::KvMachine* const kv_;
+  Applier& applier_;
+
+  std::vector<PendingRead> waiting_;  // for the next round; non-empty while StartRound is posted
+  std::map<consensus::ReadId, std::vector<PendingRead>> rounds_;  // requested, not yet decided
+  consensus::ReadId last_round_ = 0;
+  consensus::Ballot published_ballot_;  // the last one in which direct reads were allowed
+  std::uint64_t operations_ = 0;
+};
+
+}  // namespace decree::node

@@ -1,0 +1,41 @@
+#include "server/node/replica/watch_service.h"
+
+#include <utility>
+
+#include "kv/base/check.h"
+
+namespace decree::node {
+
+void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (!leadership_.leads()) return reply(loop_.Redirect());
+  watchers_.Add(std::move(request), std::move(reply), context_.Now());
+  Serve();
+  loop_.Pump();
+}
+
+void WatchService::Serve() {
+  if (context_.closed() || !leadership_.leads() || watchers_.empty()) return;
+  DECREE_CHECK(kv_ != nullptr);
+  RenewHistory();
+  watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now());
+}
+
+// History is recorded for one retention period after the last request. The next batch carries this
+// leader's time or a later one, so by this clock no write can go unrecorded.
+bool WatchService::IsWatched() {
+  return kv_->history().watched_until_ms > writes_.Time() + context_.config().history.keep_ms;
+}
+
+// The command also advances replicated time on an idle shard, so that a watch resumes close to
+// where it ended.
+void WatchService::RenewHistory() {
+  if (renewing_ || IsWatched()) return;
+  renewing_ = true;
+  Command renewal;
+  renewal.kind = CommandKind::kWatch;
+  writes_.Write(std::move(renewal),
+                context_.Guard([this](const RpcResponse&) { renewing_ = false; }));
+}
+
+}  // namespace decree::node

@@ -1,0 +1,44 @@
+// Serves watch requests at a shard's leader and keeps the shard's history enabled for them.
+// Watchers see only applied slots, which are final, so no read round is needed: a deposed leader
+// reports nothing wrong, only nothing new.
+#pragma once
+
+#include "kv/state/state_machine.h"
+#include "server/node/replica/host_loop.h"
+#include "server/node/replica/leadership_tracker.h"
+#include "server/node/replica/replica_context.h"
+#include "server/node/replica/watch_desk.h"
+#include "server/node/replica/write_pipeline.h"
+
+namespace decree::node {
+
+class WatchService {
+ public:
+  // `kv` is null in the placement group, which cannot be watched.
+  WatchService(const ReplicaContext& context, HostLoop& loop, const store::KvMachine* kv,
+               const LeadershipTracker& leadership, WritePipeline& writes)
+      : context_(context), loop_(loop), kv_(kv), leadership_(leadership), writes_(writes) {}
+  WatchService(const WatchService&) = delete;
+  WatchService& operator=(const WatchService&) = delete;
+
+  void Watch(WatchRequest&& request, RpcReply&& reply);
+  // Answers the requests that have new events or have timed out.
+  void Serve();
+  Instant deadline() const { return watchers_.NextEnd(); }  // for Serve
+  void FailAll(const RpcResponse& answer) { watchers_.Refuse(answer); }
+
+ private:
+  bool IsWatched();
+  void RenewHistory();
+
+  const ReplicaContext& context_;
+  HostLoop& loop_;
+  const store::KvMachine* const kv_;
+  const LeadershipTracker& leadership_;
+  WritePipeline& writes_;
+
+  WatchDesk watchers_;
+  bool renewing_ = false;  // a command that extends the history is in flight
+};
+
+}  // namespace decree::node

@@ -1,0 +1,199 @@
+#include "server/node/replica/write_pipeline.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "kv/api/payload.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+namespace {
+
+// Expiries within this interval share an empty batch; keys go within 500 ms of their expiry.
+constexpr Duration kExpiryPause = 50ms;
+// The clocks are read again after this long, however distant the next expiry is.
+constexpr Duration kLongestSleep = 60s;
+// How long a stalled leader refuses writes before it transfers leadership.
+constexpr int kStallElectionTimeouts = 4;
+
+}  // namespace
+
+WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
+                             consensus::Replica& replica, const store::Engine& engine,
+                             const store::StateMachine& machine)
+    : context_(context),
+      loop_(loop),
+      replica_(replica),
+      engine_(engine),
+      machine_(machine),
+      kv_(dynamic_cast<const store::KvMachine*>(&machine)) {}
+
+void WritePipeline::Write(Command&& command, RpcReply&& reply) {
+  const bool accepts = replica_.role() == consensus::Role::kLeader || ElectingAfterCutover();
+  if (context_.closed() || !accepts) return reply(loop_.Redirect());
+  ++operations_;
+  if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
+  if (DECREE_BUG_CAS_AT_PROPOSE && kv_) {
+    const auto now = kv_->Read({command.key, Consistency::kStale});
+    if (now && now->version == command.condition.version) command.condition = {};
+  }
+  if (engine_.Stalled()) {
+    if (!stalled_since_) stalled_since_ = context_.Now();
+    loop_.WakeUp();  // for CheckStall
+    return reply(context_.Busy("the disk of this shard's leader cannot keep up"));
+  }
+  stalled_since_.reset();
+  if (!queue_.Push(std::move(command), std::move(reply), context_.Now())) {
+    // NOLINTNEXTLINE(bugprone-use-after-move): a failed Push leaves its arguments intact.
+    return reply(context_.Busy("too many writes are waiting for this shard"));
+  }
+  ScheduleProposals();
+}
+
+// Writes wait through this election, because the same replica usually leads the next epoch.
+bool WritePipeline::ElectingAfterCutover() const {
+  return replica_.role() == consensus::Role::kCandidate && pause_.holding();
+}
+
+// Most stalls pass. A lasting one would block all writes to the shard, because a leader whose
+// heartbeats arrive is never replaced by an election.
+bool WritePipeline::CheckStall() {
+  if (!stalled_since_) return false;
+  if (replica_.role() != consensus::Role::kLeader || !engine_.Stalled()) {
+    stalled_since_.reset();
+    return false;
+  }
+  const Duration timeout = kStallElectionTimeouts * context_.config().consensus.election_max;
+  if (context_.Now() - *stalled_since_ <= timeout) return false;
+  SOMETIMES(leadership_given_up_in_a_stall);
+  return true;
+}
+
+// Proposing in a later task lets all writes of this turn share a batch.
+void WritePipeline::ScheduleProposals() {
+  if (proposals_scheduled_) return;
+  proposals_scheduled_ = true;
+  context_.OnWorker([this] { ProposeWaiting(); })();
+}
+
+void WritePipeline::ProposeWaiting() {
+  DECREE_CHECK(proposals_scheduled_);
+  proposals_scheduled_ = false;
+  while (queue_.HasWaiting() && ProposeOneBatch()) {
+  }
+  loop_.Pump();
+}
+
+// False: nothing was proposed; waiting writes go out when a slot is chosen or leadership settles.
+bool WritePipeline::ProposeOneBatch() {
+  if (!replica_.ReadyLeader()) return false;
+  if (replica_.inflight() >= context_.config().max_open_batches) return false;
+  const WallMs floor = std::max(machine_.facts().time_ms, proposed_time_ms_);
+  CommandBatch batch{ReadClock(floor), queue_.TakeBatch()};
+  DECREE_CHECK(batch.time_ms >= floor);  // replicated time never falls
+  consensus::Decree decree;
+  decree.kind = consensus::DecreeKind::kCommandBatch;
+  decree.payload = std::make_shared<const std::string>(EncodePayload(batch));
+  const Blob payload = decree.payload;
+  const consensus::ProposeResult result = replica_.Propose(context_.Now(), std::move(decree));
+  if (result.code != consensus::ProposeCode::kProposed) {
+    queue_.PutBack(std::move(batch.commands));
+    return false;
+  }
+  proposed_time_ms_ = batch.time_ms;
+  queue_.Opened(result.slot, payload, context_.Now());
+  return true;
+}
+
+void WritePipeline::OnApplied(const AppliedRun& run, Instant started, Instant ended) {
+  DECREE_CHECK(run.results.size() == run.decrees.size());
+  const RpcResponse frame = context_.AnswerFrame();
+  for (std::size_t i = 0; i < run.decrees.size(); ++i) {
+    const consensus::ChosenDecree& chosen = run.decrees[i];
+    NoteSteps(chosen.slot, started, ended);
+    queue_.Settle(chosen.slot, chosen.decree.payload, run.results[i], frame);
+  }
+}
+
+void WritePipeline::NoteSteps(Slot slot, Instant chosen, Instant applied) {
+  std::optional<WriteSteps> steps = queue_.StepsOf(slot);
+  if (!steps) return;
+  steps->chosen = chosen;
+  steps->applied = applied;
+  context_.env().times().commits.Record(chosen - steps->proposed);
+  context_.env().slow_log().Note(context_.key().shard, *steps);
+}
+
+void WritePipeline::NoteFailed(const WriteSteps& steps) {
+  context_.env().slow_log().NoteFailed(context_.key().shard, steps, context_.Now());
+}
+
+WallMs WritePipeline::ReadClock(WallMs floor) {
+  return clock_.Read(context_.Now(), context_.env().executor().WallNow(), floor);
+}
+
+// A sole voter has no heartbeat timer to wake it. No timer is needed while a proposal is in flight,
+// because its completion leads here again.
+Instant WritePipeline::ScheduleExpiry() {
+  const bool idle = kv_ && replica_.ReadyLeader() && replica_.inflight() == 0;
+  const WallMs due = idle ? kv_->NextExpiry() : 0;
+  if (due == 0) return expiry_at_ = kNever;
+  const WallMs now = Time();
+  const auto longest = static_cast<WallMs>(kLongestSleep / milliseconds(1));
+  const WallMs left = now > due ? 0 : std::min(due - now + 1, longest);
+  // Keep an earlier deadline, or a steady stream of reads would postpone it forever.
+  expiry_at_ =
+      std::min(expiry_at_, context_.Now() + std::max<Duration>(milliseconds(left), kExpiryPause));
+  return expiry_at_;
+}
+
+// Keys and sessions expire when an applied batch carries a later time. If there are no writes, the
+// leader proposes an empty batch.
+void WritePipeline::ProposeExpiryIfDue() {
+  if (context_.Now() < expiry_at_) return;
+  expiry_at_ = kNever;
+  if (!kv_ || !replica_.ReadyLeader() || replica_.inflight() > 0 || queue_.HasWaiting()) return;
+  const WallMs due = kv_->NextExpiry();
+  if (due != 0 && Time() > due) ProposeOneBatch();
+}
+
+void WritePipeline::OnElected() {
+  DECREE_CHECK(replica_.role() == consensus::Role::kLeader);
+  clock_.Lead(context_.Now(), context_.env().executor().WallNow(), machine_.facts().time_ms);
+  proposed_time_ms_ = 0;
+}
+
+bool WritePipeline::OnNotLeader() {
+  DECREE_CHECK(replica_.role() != consensus::Role::kLeader);
+  // The next leader may still choose what was proposed: the client retries under its session.
+  RpcResponse unknown = context_.Refusal();
+  unknown.code = DECREE_BUG_UNKNOWN_SAID_AS_REFUSED ? unknown.code : Errc::kOutcomeUnknown;
+  NoteFailed(queue_.FailOpen(unknown));
+  if (ElectingAfterCutover()) {
+    SOMETIMES(writers_wait_over_a_switch);
+    return true;
+  }
+  NoteFailed(queue_.FailWaiting(context_.Refusal()));
+  return false;
+}
+
+void WritePipeline::BeginPause() {
+  pause_.OnHold(replica_.config().epoch);
+  if (queue_.HasWaiting()) pause_.OnWriteWaits(context_.Now());
+}
+
+void WritePipeline::EndPauseIfReady() {
+  if (replica_.ReadyLeader()) pause_.OnResume(context_.Now(), replica_.config().epoch);
+}
+
+void WritePipeline::ResumeIfPaused() {
+  if (!pause_.holding() || !replica_.ReadyLeader()) return;
+  pause_.OnResume(context_.Now(), replica_.config().epoch);
+  ScheduleProposals();
+}
+
+}  // namespace decree::node

@@ -1,0 +1,88 @@
+// The write path of a shard's leader: admits commands, proposes them in batches stamped with
+// replicated time, and answers them once their slot is applied.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "consensus/replica.h"
+#include "kv/state/state_machine.h"
+#include "server/node/replica/host_loop.h"
+#include "server/node/replica/host_watch.h"
+#include "server/node/replica/member_change.h"
+#include "server/node/replica/replica_context.h"
+#include "server/node/replica/replicated_clock.h"
+#include "server/node/replica/write_queue.h"
+
+namespace decree::node {
+
+class WritePipeline {
+ public:
+  WritePipeline(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
+                const store::Engine& engine, const store::StateMachine& machine);
+  WritePipeline(const WritePipeline&) = delete;
+  WritePipeline& operator=(const WritePipeline&) = delete;
+
+  void Write(Command&& command, RpcReply&& reply);
+  // Proposes one batch of waiting writes, unless a posted task is about to. True if it did.
+  bool ProposeBacklog() {
+    return queue_.HasWaiting() && !proposals_scheduled_ && ProposeOneBatch();
+  }
+  // Answers the writes in the slots of `run`, which was applied between the two instants.
+  void OnApplied(const AppliedRun& run, Instant started, Instant ended);
+  // True if the engine has refused writes for so long that another replica should lead.
+  bool CheckStall();
+  std::uint64_t operations() const { return operations_; }
+
+  // ---- replicated time ----
+  WallMs Time() { return ReadClock(machine_.facts().time_ms); }  // leader only
+  void OnLeaderTime(WallMs time) { clock_.Follow(context_.Now(), time); }
+  // Returns when ProposeExpiryIfDue should next be called.
+  Instant ScheduleExpiry();
+  void ProposeExpiryIfDue();
+
+  // ---- leadership and closing ----
+  void OnElected();
+  // Fails all proposed writes. Waiting writes are refused too, unless this replica is a candidate
+  // for the epoch after a cutover: then they stay queued and the result is true.
+  bool OnNotLeader();
+  void FailWaiting(const RpcResponse& answer) { queue_.FailWaiting(answer); }
+  void FailProposed(const RpcResponse& answer) { queue_.FailOpen(answer); }
+
+  // ---- the write pause of a cutover ----
+  void BeginPause();
+  // Ends a pause if this replica can take writes again.
+  void EndPauseIfReady();
+  // The same, and schedules the writes that waited.
+  void ResumeIfPaused();
+  // Writes will resume on another replica.
+  void AbandonPause() { pause_.OnLost(); }
+  const SwitchPause& pause() const { return pause_; }
+
+ private:
+  bool ElectingAfterCutover() const;
+  WallMs ReadClock(WallMs floor);
+  void ScheduleProposals();
+  void ProposeWaiting();
+  bool ProposeOneBatch();
+  void NoteSteps(Slot slot, Instant chosen, Instant applied);
+  void NoteFailed(const WriteSteps& steps);
+
+  const ReplicaContext& context_;
+  HostLoop& loop_;
+  consensus::Replica& replica_;
+  const store::Engine& engine_;
+  const store::StateMachine& machine_;
+  const store::KvMachine* const kv_;  // null in the placement group
+
+  WriteQueue queue_;
+  bool proposals_scheduled_ = false;
+  ReplicatedClock clock_;
+  WallMs proposed_time_ms_ = 0;  // of the last batch since the election
+  Instant expiry_at_ = kNever;
+  std::optional<Instant> stalled_since_;  // the first write refused in this stall
+  SwitchPause pause_;
+  std::uint64_t operations_ = 0;
+};
+
+}  // namespace decree::node

@@ -1,0 +1,154 @@
+#include "server/node/snapshot/snapshot_receiver.h"
+
+#include <optional>
+#include <string>
+
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "kv/state/kv_rows.h"
+#include "kv/state/state_machine.h"
+
+namespace decree::node {
+namespace {
+
+constexpr Duration kFetchRetry = 200ms;
+constexpr Duration kPartialLife = 60s;
+constexpr int kMaxReferralFailures = 2;  // then the referring member must serve the snapshot
+
+// What a planted bug takes out of a snapshot: deletes of the rows of its session table.
+store::RowBatch SessionRows(const store::Engine& engine) {
+  store::RowBatch deletes;
+  const std::unique_ptr<store::RowView> view = engine.View();
+  const std::unique_ptr<store::RowCursor> rows = view->NewCursor();
+  const std::string last = store::SessionKey(UINT64_MAX);
+  for (rows->Seek(store::ResultKey(0, 0)); rows->Valid() && rows->key() <= last; rows->Next()) {
+    deletes.push_back({std::string(rows->key()), std::nullopt});
+  }
+  return deletes;
+}
+
+}  // namespace
+
+SnapshotReceiver::SnapshotReceiver(const ReplicaContext& context, Listener& listener,
+                                   const consensus::Replica& replica, store::Disk& disk)
+    : context_(context),
+      listener_(listener),
+      replica_(replica),
+      disk_(disk),
+      reservation_(std::make_shared<SpacePromise>(context.env().space_ledger(disk))) {}
+
+void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need) {
+  ExpireHold();
+  if (fetch_ && FetchIsStuck(need)) {
+    SOMETIMES(snapshot_source_changed);
+    DropFetch(false);
+  }
+  if (fetch_ || pace_ == FetchPace::kHeld || context_.Now() < next_fetch_) return;
+  next_fetch_ = context_.Now() + kFetchRetry;
+  fetch_ = std::make_unique<SnapshotFetch>(
+      context_.env(), disk_, context_.key(),
+      SnapshotFetch::Source{need.from, avoid_, referral_failures_ >= kMaxReferralFailures,
+                            in_chunks_},
+      std::exchange(partial_, {}), reservation_,
+      [this](Result<std::unique_ptr<store::Staging>> staged) { OnFetched(std::move(staged)); });
+  fetch_->SetPace(pace_);
+}
+
+void SnapshotReceiver::SetPace(FetchPace pace) {
+  hold_ends_ = context_.Now() + context_.config().fetch_hold;
+  if (pace_ == pace) return;
+  pace_ = pace;
+  if (fetch_) fetch_->SetPace(pace);
+}
+
+// A target is not told when its move ends, and a voter must always keep up.
+void SnapshotReceiver::ExpireHold() {
+  if (pace_ != FetchPace::kHeld) return;
+  if (context_.Now() < hold_ends_ && !replica_.config().IsVoter(context_.key().replica)) return;
+  SOMETIMES(snapshot_hold_ended_by_itself);
+  SetPace(FetchPace::kUsual);
+}
+
+// An unresponsive source is abandoned as soon as another member offers to serve. Waiting for the
+// calls to time out would take much longer.
+bool SnapshotReceiver::FetchIsStuck(const consensus::SnapshotNeed& need) const {
+  const Duration timeout = 3 * context_.config().consensus.election_max;
+  const std::optional<Instant> asked = fetch_->asked_at();
+  return fetch_->asked_first() != need.from.id && asked && context_.Now() - *asked > timeout;
+}
+
+// The received files and their reservation are kept for the next fetch; a timer frees them if none
+// follows. A source whose snapshot is `gone`, after a restart, still has its tables and may be used
+// again.
+void SnapshotReceiver::DropFetch(bool gone) {
+  DECREE_CHECK(fetch_ && !partial_.staging);
+  if (!gone) avoid_ = fetch_->source();
+  if (fetch_->source() != fetch_->asked_first()) ++referral_failures_;
+  in_chunks_ = in_chunks_ || fetch_->unanswered();
+  partial_ = fetch_->TakePartial();
+  fetch_.reset();
+  auto discard = context_.Guard([this, number = ++partials_] {
+    if (!fetch_ && partials_ == number) DiscardPartial();
+  });
+  context_.env().executor().RunAt(context_.Now() + kPartialLife, std::move(discard));
+}
+
+void SnapshotReceiver::DiscardPartial() {
+  DECREE_CHECK(!fetch_);  // it would still need the reservation
+  partial_ = {};
+  reservation_->Release();
+}
+
+void SnapshotReceiver::OnFetched(Result<std::unique_ptr<store::Staging>> staged) {
+  DECREE_CHECK(fetch_ != nullptr);  // a dropped fetch never reports
+  const Slot at_least = fetch_->at_least();
+  if (staged) {
+    avoid_ = {};
+    in_chunks_ = false;
+    referral_failures_ = 0;
+    fetch_.reset();
+    reservation_->Release();
+  } else {
+    DropFetch(staged.error() == Errc::kNotFound);
+  }
+  if (context_.closed()) return;
+  if (!staged) {
+    SOMETIMES(snapshot_not_got);
+    return NoteProblem(staged.error());
+  }
+  problem_ = Errc::kOk;
+  listener_.OnSnapshotReceived(at_least, std::move(*staged));
+}
+
+// Each kind of failure is logged once, because the replica retries five times a second.
+void SnapshotReceiver::NoteProblem(const Error& error) {
+  if (problem_ != error && context_.config().log) {
+    context_.config().log(LogLevel::kWarn,
+                          "replica " + ToString(context_.key()) +
+                              " does not get the snapshot it needs: " + error.ToString());
+  }
+  problem_ = error;
+}
+
+void SnapshotReceiver::Close() {
+  DECREE_CHECK(context_.closed());
+  fetch_.reset();
+  DiscardPartial();
+}
+
+// The old rows' unflushed writes are gone, so any failure here counts as a disk failure (P8).
+// Trimming the log at once records that the new rows must exist from now on (P9).
+Result<std::unique_ptr<store::Engine>> SnapshotReceiver::Install(store::Disk& disk, ReplicaKey key,
+                                                                 store::Staging& received) {
+  SOMETIMES(snapshot_installed);
+  auto rows = received.Commit();
+  if (!rows) return rows;
+  if (DECREE_BUG_SESSIONS_LEFT_OUT) (void)(*rows)->Write(SessionRows(**rows));
+  const auto facts = store::ReadFacts(**rows);
+  if (!facts) return facts.error();
+  if (*facts) disk.log().Trim(key, (*facts)->applied);
+  return rows;
+}
+
+}  // namespace decree::node

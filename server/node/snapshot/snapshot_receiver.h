@@ -1,0 +1,73 @@
+// A replica as the target of snapshots. It runs one SnapshotFetch at a time and keeps what carries
+// over between attempts: received files, reserved space, and which source to avoid.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "consensus/replica.h"
+#include "kv/engine/disk.h"
+#include "server/node/replica/replica_context.h"
+#include "server/node/snapshot/snapshot_fetch.h"
+
+namespace decree::node {
+
+class SnapshotReceiver {
+ public:
+  class Listener {
+   public:
+    // `staged` is durable, verified, and holds all slots <= `at_least`. The call may destroy the
+    // receiver.
+    virtual void OnSnapshotReceived(Slot at_least, std::unique_ptr<store::Staging> staged) = 0;
+
+   protected:
+    ~Listener() = default;
+  };
+
+  SnapshotReceiver(const ReplicaContext& context, Listener& listener,
+                   const consensus::Replica& replica, store::Disk& disk);
+  SnapshotReceiver(const SnapshotReceiver&) = delete;
+  SnapshotReceiver& operator=(const SnapshotReceiver&) = delete;
+
+  // Replaces the replica's rows. Runs on a background thread of the disk, with no host open.
+  static Result<std::unique_ptr<store::Engine>> Install(store::Disk& disk, ReplicaKey key,
+                                                        store::Staging& received);
+
+  // The replica repeats this for as long as it needs a snapshot, which drives the retries.
+  void OnNeeded(const consensus::SnapshotNeed& need);
+  // FetchPace::kHeld expires unless it is set again.
+  void SetPace(FetchPace pace);
+  void SetReservation(std::shared_ptr<SpacePromise> space) { reservation_ = std::move(space); }
+  void Close();
+
+  const SnapshotFetch* fetch() const { return fetch_.get(); }  // null: none is running
+  const Error& problem() const { return problem_; }            // why the last fetch failed, or kOk
+
+ private:
+  void ExpireHold();
+  bool FetchIsStuck(const consensus::SnapshotNeed& need) const;
+  void DropFetch(bool gone);
+  void DiscardPartial();
+  void OnFetched(Result<std::unique_ptr<store::Staging>> staged);
+  void NoteProblem(const Error& error);
+
+  const ReplicaContext& context_;
+  Listener& listener_;
+  const consensus::Replica& replica_;
+  store::Disk& disk_;
+
+  std::unique_ptr<SnapshotFetch> fetch_;
+  std::shared_ptr<SpacePromise> reservation_;
+  PartialSnapshot partial_;     // left by a failed fetch; empty while one is running
+  std::uint64_t partials_ = 0;  // numbers them, so that a timer discards only its own
+  ReplicaId avoid_;             // the source that failed last
+  bool in_chunks_ = false;      // opening timed out, so do not ask for inline files
+  int referral_failures_ = 0;   // failed sources that another member referred to
+  Instant next_fetch_;
+  FetchPace pace_ = FetchPace::kUsual;
+  Instant hold_ends_;
+  Error problem_{Errc::kOk};
+};
+
+}  // namespace decree::node

@@ -1,0 +1,90 @@
+#include "server/node/snapshot/snapshot_sender.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+namespace {
+
+// A placeholder for files that another member serves.
+class NoFiles : public store::SnapshotSource {
+ public:
+  const std::vector<store::SnapshotFile>& files() const override { return files_; }
+  Result<std::string> Read(const std::string& file, std::uint64_t /*offset*/,
+                           std::size_t /*size*/) const override {
+    return Error(Errc::kNotFound, "no snapshot file " + file);
+  }
+
+ private:
+  const std::vector<store::SnapshotFile> files_;
+};
+
+Error SnapshotSourceClosing() { return Error(Errc::kUnavailable, "the replica is closing"); }
+
+}  // namespace
+
+// The log is pinned first: the checkpoint will hold at least what is applied now.
+void SnapshotSender::Open(ReplicaId reader, Done done) {
+  if (context_.closed()) return done(SnapshotSourceClosing());
+  const std::uint64_t pin = reader ? pins_.Begin(reader, machine_.facts().applied) : 0;
+  const std::uint64_t id = ++last_opening_;
+  opening_[id] = std::move(done);
+  engine_.Checkpoint(context_.OnWorker(
+      [this, id, pin](Result<Files> files) { OnCheckpoint(id, pin, std::move(files)); }));
+}
+
+void SnapshotSender::OnCheckpoint(std::uint64_t id, std::uint64_t pin, Result<Files> files) {
+  const auto opening = opening_.extract(id);
+  DECREE_CHECK(!opening.empty());  // only Close answers early, and then this does not run
+  if (files) {
+    pins_.Frozen(pin, *files);
+  } else {
+    pins_.End(pin);
+  }
+  opening.mapped()(std::move(files));
+}
+
+std::optional<FitSource> SnapshotSender::FindSource(ReplicaId reader, ReplicaId avoid) const {
+  if (context_.closed() || !replica_.ReadyLeader()) return std::nullopt;
+  const consensus::Config& config = replica_.config();
+  const consensus::Member* lagging = config.Find(reader);
+  if (lagging == nullptr || lagging->node == context_.env().node()) return std::nullopt;
+  const Instant oldest = context_.Now() - context_.config().consensus.election_min;
+  std::optional<FitSource> best;
+  for (const consensus::Member& member : config.voters) {
+    if (member.id == context_.key().replica || member.id == reader || member.id == avoid) continue;
+    const std::optional<Slot> durable = replica_.DurableChosenOf(member.id);
+    const std::optional<Instant> heard = replica_.HeardAt(member.id);
+    if (!durable || !heard || *heard < oldest || *durable < replica_.trimmed()) continue;
+    if (durable->value + context_.config().catch_up_gap < machine_.facts().applied.value) continue;
+    const bool nearer = member.node == lagging->node;
+    if (!best || nearer || *durable > best->slot) best = FitSource{member, *durable};
+    if (nearer) break;
+  }
+  return best;
+}
+
+SnapshotSender::Files SnapshotSender::PinLog(ReplicaId reader, Slot slot) {
+  Files pin = std::make_shared<NoFiles>();
+  pins_.Frozen(pins_.Begin(reader, slot), pin);
+  return pin;
+}
+
+std::optional<Slot> SnapshotSender::LowestPin() {
+  const auto durable = [this](ReplicaId member) { return replica_.DurableChosenOf(member); };
+  return pins_.Lowest(context_.Now(), durable);
+}
+
+void SnapshotSender::Close() {
+  DECREE_CHECK(context_.closed());
+  if (!opening_.empty()) SOMETIMES(snapshot_refused_while_closing);
+  const auto refused = std::exchange(opening_, {});
+  for (const auto& [id, done] : refused) done(SnapshotSourceClosing());
+  pins_.Clear();
+}
+
+}  // namespace decree::node

@@ -1,0 +1,61 @@
+// A replica as the source of snapshots: it creates checkpoints, picks a follower to serve in the
+// leader's place, and pins the log that receivers will need. SnapshotServer transfers the files.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "consensus/replica.h"
+#include "kv/state/state_machine.h"
+#include "server/node/replica/replica_context.h"
+#include "server/node/snapshot/snapshot_pins.h"
+
+namespace decree::node {
+
+// A follower that can serve a snapshot in the leader's place. The log above `slot` must be kept.
+struct FitSource {
+  consensus::Member member;
+  Slot slot;
+};
+
+class SnapshotSender {
+ public:
+  using Files = std::shared_ptr<store::SnapshotSource>;
+  using Done = std::function<void(Result<Files>)>;
+
+  SnapshotSender(const ReplicaContext& context, const consensus::Replica& replica,
+                 store::Engine& engine, const store::StateMachine& machine)
+      : context_(context), replica_(replica), engine_(engine), machine_(machine) {}
+  SnapshotSender(const SnapshotSender&) = delete;
+  SnapshotSender& operator=(const SnapshotSender&) = delete;
+
+  // Creates a checkpoint and pins the log above it until `reader` reports a slot of its own. Reader
+  // 0 is not a member and pins nothing. Calls `done` once, with kUnavailable if the host closes
+  // first.
+  void Open(ReplicaId reader, Done done);
+  // A responsive follower that is nearly caught up, if this replica leads. None for a reader on
+  // this node, where the files already are.
+  std::optional<FitSource> FindSource(ReplicaId reader, ReplicaId avoid) const;
+  // Pins the log above `slot` for a reader that another member serves, while the result lives.
+  Files PinLog(ReplicaId reader, Slot slot);
+  // Drops the pins that have ended and returns the lowest remaining one.
+  std::optional<Slot> LowestPin();
+  void Close();
+
+ private:
+  void OnCheckpoint(std::uint64_t id, std::uint64_t pin, Result<Files> files);
+
+  const ReplicaContext& context_;
+  const consensus::Replica& replica_;
+  store::Engine& engine_;
+  const store::StateMachine& machine_;
+
+  SnapshotPins pins_;
+  std::uint64_t last_opening_ = 0;
+  std::map<std::uint64_t, Done> opening_;  // checkpoints in progress
+};
+
+}  // namespace decree::node
