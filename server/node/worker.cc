@@ -24,20 +24,20 @@ constexpr Duration kWakeSpread = 1ms;
 constexpr std::uint64_t kAllTimed = 64;
 constexpr std::uint64_t kSampled = 16;
 
-RpcResponse Refuse(Errc code, std::string detail = {}) {
+RpcResponse Reject(Errc code, std::string detail = {}) {
   RpcResponse response;
   response.code = code;
   response.detail = std::move(detail);
   return response;
 }
 
-RpcResponse Overloaded() { return Refuse(Errc::kBusy, "this node is overloaded; retry later"); }
+RpcResponse Overloaded() { return Reject(Errc::kBusy, "this node is overloaded; retry later"); }
 
 // Decodes a body and runs the handler, or refuses what does not decode.
 template <class Body, class Handler>
 void With(const RpcRequest& request, RpcReply& reply, Handler&& handler) {
   Result<Body> body = Decode<Body>(request.body);
-  if (!body) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));
+  if (!body) return reply(Reject(Errc::kInvalidArgument, "malformed request body"));
   handler(std::move(*body), std::move(reply));
 }
 
@@ -45,7 +45,7 @@ void With(const RpcRequest& request, RpcReply& reply, Handler&& handler) {
 template <class Body>
 bool WithinLimits(const Body& body, const RpcReply& reply) {
   const Status limits = CheckLimits(body);
-  if (!limits) reply(Refuse(limits.error().code(), limits.error().detail()));
+  if (!limits) reply(Reject(limits.error().code(), limits.error().detail()));
   return static_cast<bool>(limits);
 }
 
@@ -76,7 +76,7 @@ bool OfShard(ShardId shard, const std::shared_ptr<const ShardMap>& map, const Bo
   const auto shards = static_cast<std::uint32_t>(map->shards.size());
   const std::string* stranger = Stranger(body, shard, shards);
   if (!stranger) return true;
-  reply(Refuse(Errc::kInvalidArgument, "a key belongs to shard " +
+  reply(Reject(Errc::kInvalidArgument, "a key belongs to shard " +
                                            ToString(ShardOf(*stranger, shards)) +
                                            ", not to the requested shard " + ToString(shard)));
   return false;
@@ -364,7 +364,7 @@ void Worker::WakeSleepersOf(NodeId leader) {
 void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) {
   if (closed_) {
     executor_->Post(
-        [reply = std::move(reply)] { reply(Refuse(Errc::kUnavailable, "this node is stopping")); });
+        [reply = std::move(reply)] { reply(Reject(Errc::kUnavailable, "this node is stopping")); });
     return;
   }
   if (to && to != node()) {
@@ -417,14 +417,14 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
   const auto host = FindShard(request.shard);
   if (!host) {
     SOMETIMES(request_for_an_absent_replica);
-    RpcResponse response = Refuse(Errc::kStaleMap, "this node has no replica of the shard");
+    RpcResponse response = Reject(Errc::kStaleMap, "this node has no replica of the shard");
     response.map_version = map_version();
     return reply(std::move(response));
   }
   switch (request.method) {
     case Method::kWrite:
       return With<Command>(request, reply, [&](Command&& command, RpcReply&& r) {
-        if (command.kind == CommandKind::kPlacement) return r(Refuse(Errc::kInvalidArgument));
+        if (command.kind == CommandKind::kPlacement) return r(Reject(Errc::kInvalidArgument));
         if (!WithinLimits(command, r)) return;
         if (!OfShard(request.shard, caller_->map(), command, r)) return;
         Write(*host, milliseconds(request.timeout_ms), std::move(command), std::move(r));
@@ -455,7 +455,7 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
       return host->ReadSlot(std::move(reply));
     case Method::kBackupOpen:
       return With<BackupOpen>(request, reply, [&](BackupOpen&& open, RpcReply&& r) {
-        if (request.shard == kPlacementShard) return r(Refuse(Errc::kInvalidArgument));
+        if (request.shard == kPlacementShard) return r(Reject(Errc::kInvalidArgument));
         backups_.Lend(*host, open, *this, std::move(r));
       });
     case Method::kChangeMembers:
@@ -465,11 +465,11 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
     case Method::kSnapshotOpen:
       return With<SnapshotOpen>(request, reply, [&](SnapshotOpen&& open, RpcReply&& r) {
         const auto source = Find(open.key);
-        if (!source) return r(Refuse(Errc::kNotFound, "no such replica on this node"));
+        if (!source) return r(Reject(Errc::kNotFound, "no such replica on this node"));
         snapshots_.Open(*source, open, *this, std::move(r));
       });
     default:
-      reply(Refuse(Errc::kInvalidArgument,
+      reply(Reject(Errc::kInvalidArgument,
                    "unknown method " + std::to_string(static_cast<unsigned>(request.method))));
   }
 }
@@ -507,7 +507,7 @@ void Worker::WriteInTurn(ShardId shard, Duration patience, Command&& command, Rp
       reply(std::move(response));
     };
     const auto host = FindShard(shard);
-    if (!host) return leave(Refuse(Errc::kStaleMap, "the shard moved off this node"));
+    if (!host) return leave(Reject(Errc::kStaleMap, "the shard moved off this node"));
     host->Write(std::move(command), std::move(leave));
   };
   const Instant now = executor_->Now();
@@ -527,7 +527,7 @@ void Worker::LeaveTheGate(ShardId shard, std::size_t bytes, Instant entered) {
 
 void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {
   Result<StatusRequest> status = Decode<StatusRequest>(request.body);
-  if (!status) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));
+  if (!status) return reply(Reject(Errc::kInvalidArgument, "malformed request body"));
   const auto host = status->key.replica ? Find(status->key) : FindShard(status->key.shard);
   rebalance::ReplicaStatus answer;
   // Whoever asks for one replica has plans for the shard, and waits for word of a leader.

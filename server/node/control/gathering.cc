@@ -7,8 +7,8 @@
 namespace decree::node {
 namespace {
 
-constexpr Duration kPause = 200ms;
-constexpr std::uint64_t kAnswerMs = 1000;
+constexpr Duration kGatherPause = 200ms;
+constexpr std::uint64_t kGatherTimeoutMs = 1000;
 
 bool Lower(const GatherAnswer& a, const GatherAnswer& b) {
   return std::tie(a.address, a.token) < std::tie(b.address, b.token);
@@ -34,7 +34,7 @@ void Gathering::Run() {
   for (const std::string& address : node_->config.join) {
     node_->transport->CallAddress(
         node_->control_executor(), address,
-        RpcRequest{Method::kGather, kPlacementShard, kAnswerMs, {}},
+        RpcRequest{Method::kGather, kPlacementShard, kGatherTimeoutMs, {}},
         [self = shared_from_this()](RpcResponse response) { self->OnAnswer(response); });
   }
 }
@@ -58,7 +58,7 @@ void Gathering::OnRound() {
   if (enough && lowest) return done_(Part::kFounder);
   LogProgress();
   Executor& executor = node_->control_executor();
-  executor.RunAt(executor.Now() + kPause, [self = shared_from_this()] { self->Run(); });
+  executor.RunAt(executor.Now() + kGatherPause, [self = shared_from_this()] { self->Run(); });
 }
 
 void Gathering::LogProgress() {

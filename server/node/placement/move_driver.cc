@@ -12,10 +12,10 @@ namespace decree::node {
 namespace {
 
 constexpr Duration kScanEvery = 100ms;
-constexpr Duration kShortestPause = 10ms;
-constexpr Duration kLongestPause = 500ms;
+constexpr Duration kMinPollInterval = 10ms;
+constexpr Duration kMaxPollInterval = 500ms;
 constexpr int kPausePart = 8;  // of the time that the stage has taken so far
-constexpr Duration kMarkPatience =
+constexpr Duration kDigestTimeout =
     5s;  // digests that do not come (a replica restarted): mark again
 // After a switch whose writes did not drain in time; doubled from one to the next.
 constexpr Duration kFirstSwitchPause = 1s;
@@ -342,7 +342,7 @@ void MoveDriver::Execute(const TaskPtr& task, const rebalance::MoveRecord& move,
 void MoveDriver::Wait(const TaskPtr& task, const rebalance::MoveRecord& move) {
   const Instant now = port_->executor().Now();
   const bool verifying = move.stage == rebalance::Stage::kVerify && task->view.mark;
-  if (verifying && now - task->marked_at > kMarkPatience) {
+  if (verifying && now - task->marked_at > kDigestTimeout) {
     SOMETIMES(move_marked_again);
     task->view.mark = {};
   }
@@ -372,8 +372,8 @@ void MoveDriver::PollSoon(const TaskPtr& task, bool succeeded) {
   if (succeeded && !task->repeats) return Poll(task);
   Executor& executor = port_->executor();
   const Instant now = executor.Now();
-  const Duration pause =
-      std::clamp<Duration>((now - task->stage_began) / kPausePart, kShortestPause, kLongestPause);
+  const Duration pause = std::clamp<Duration>((now - task->stage_began) / kPausePart,
+                                              kMinPollInterval, kMaxPollInterval);
   executor.RunAt(now + pause, [this, task] { Poll(task); });
 }
 

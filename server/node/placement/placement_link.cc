@@ -9,7 +9,7 @@
 namespace decree::node {
 namespace {
 
-constexpr Duration kPause = 30ms;    // between two rounds of questions
+constexpr Duration kLeaderRetryPause = 30ms;  // between two rounds of questions
 constexpr Duration kOneTry = 600ms;  // of a call that may be repeated: then somebody else is asked
 
 }  // namespace
@@ -87,14 +87,14 @@ void PlacementLink::OnAnswer(const std::shared_ptr<Attempt>& attempt, NodeId ask
   const bool hinted = response.leader && response.leader != asked;
   leader_ = hinted ? response.leader : NodeId{};
   if (silence && attempt->repeat == Repeat::kNotDone) return attempt->reply(std::move(response));
-  if (executor.Now() + kPause > attempt->deadline) {
+  if (executor.Now() + kLeaderRetryPause > attempt->deadline) {
     SOMETIMES(placement_not_found_in_time);
     if (response.code != Errc::kOutcomeUnknown) response.code = Errc::kUnavailable;
     if (response.detail.empty()) response.detail = "no response from the placement group leader";
     return attempt->Answer(std::move(response));
   }
   if (hinted && attempt->asked % 4 != 0) return Try(attempt);
-  executor.RunAt(executor.Now() + kPause, [this, attempt] { Try(attempt); });
+  executor.RunAt(executor.Now() + kLeaderRetryPause, [this, attempt] { Try(attempt); });
 }
 
 }  // namespace decree::node
