@@ -42,6 +42,16 @@ class HttpParser final : private boost::beast::http::basic_parser<true> {
                        int version, error_code& error) override;
   void on_response_impl(int, string_view, int, error_code&) override {}
   void on_field_impl(Field field, string_view name, string_view value, error_code& error) override;
+  // Trailers are ignored. Recent versions of Beast require this callback. Older ones lack it, hence
+  // no `override`, and pass trailers to on_field_impl.
+#ifdef __clang__
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Winconsistent-missing-override"
+#endif
+  void on_trailer_field_impl(Field, string_view, string_view, error_code&) {}
+#ifdef __clang__
+#pragma clang diagnostic pop
+#endif
   void on_header_impl(error_code& error) override;
   void on_body_init_impl(const boost::optional<std::uint64_t>& length, error_code&) override;
   std::size_t on_body_impl(string_view bytes, error_code& error) override;
