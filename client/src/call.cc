@@ -28,9 +28,12 @@ int Conditions(const WriteOptions& options) {
 template <class Write>
 Status Apply(const WriteOptions& options, Write& write) {
   if (Conditions(options) > 1) {
-    return Error(Errc::kInvalidArgument, "if_absent, if_present and if_version exclude each other");
+    return Error(Errc::kInvalidArgument,
+                 "if_absent, if_present and if_version are mutually exclusive");
   }
-  if (options.ttl.count() < 0) return Error(Errc::kInvalidArgument, "the ttl is negative");
+  if (options.ttl.count() < 0)
+    return Error(Errc::kInvalidArgument,
+                 "ttl must not be negative, got " + std::to_string(options.ttl.count()) + " ms");
   if (options.if_absent) write.condition.kind = ConditionKind::kAbsent;
   if (options.if_present) write.condition.kind = ConditionKind::kPresent;
   if (options.if_version) {
@@ -43,7 +46,7 @@ Status Apply(const WriteOptions& options, Write& write) {
 
 Status CheckDelete(const WriteOptions& options) {
   if (!options.if_absent && options.ttl.count() == 0) return {};
-  return Error(Errc::kInvalidArgument, "a delete knows neither if_absent nor ttl");
+  return Error(Errc::kInvalidArgument, "a delete does not accept if_absent or ttl");
 }
 
 }  // namespace
@@ -54,15 +57,18 @@ Status CheckRetry(const RetryPolicy& retry) {
     return time.count() > 0 && time <= kLongest;
   };
   if (fits(retry.backoff_first) && fits(retry.backoff_max)) return {};
-  return Error(Errc::kInvalidArgument, "a backoff is above zero and at most a minute");
+  return Error(Errc::kInvalidArgument,
+               "backoff_first and backoff_max must be above zero and at most 1 minute");
 }
 
 Result<BatchOp> MakeBatchOp(WriteBatch::Op from) {
   if (from.options.timeout.count() != 0 || from.options.retry != RetryPolicy{}) {
-    return Error(Errc::kInvalidArgument, "timeout and retry are those of the whole call");
+    return Error(Errc::kInvalidArgument,
+                 "timeout and retry cannot be set per operation; set them on the call");
   }
   if (!from.options.idempotency_key.empty()) {
-    return Error(Errc::kInvalidArgument, "the idempotency key is that of the whole batch");
+    return Error(Errc::kInvalidArgument,
+                 "idempotency_key cannot be set per operation; set it on the batch");
   }
   BatchOp op;
   if (from.kind == WriteBatch::Kind::kDelete) {
@@ -130,7 +136,8 @@ Result<Operation> MakeDel(DelCall call) {
 
 Result<Operation> MakeCas(CasCall call) {
   if (Conditions(call.options) > 0) {
-    return Error(Errc::kInvalidArgument, "cas brings its own condition");
+    return Error(Errc::kInvalidArgument,
+                 "compare-and-swap does not accept if_absent, if_present or if_version");
   }
   if (auto ok = CheckValue(call.expected); !ok) return ok.error();
   auto operation = MakePut({std::move(call.key), std::move(call.value), call.options});
@@ -177,9 +184,9 @@ Result<KeyRange> MakeRange(ScanOptions options) {
 Result<Operation> MakeScan(ScanShardCall call) {
   const ScanOptions& options = call.options;
   if (!options.start.empty() || !options.end.empty() || options.keys_only) {
-    return Error(Errc::kInvalidArgument, "start, end and keys_only are for Scan");
+    return Error(Errc::kInvalidArgument, "start, end and keys_only are valid only for Scan");
   }
-  if (call.options.limit == 0) return Error(Errc::kInvalidArgument, "the limit is zero");
+  if (call.options.limit == 0) return Error(Errc::kInvalidArgument, "limit must be above zero");
   Operation operation;
   operation.kind = OperationKind::kScan;
   operation.shard = ShardId{call.shard};

@@ -59,7 +59,9 @@ void Refuse(const StatePtr& state, Done<T> done, const Error& error) {
   state->backend->Post([done = std::move(done), error] { done(error); });
 }
 
-Error NoTimeLeft() { return {Errc::kDeadlineExceeded, "no time was left"}; }
+Error NoTimeLeft() {
+  return {Errc::kDeadlineExceeded, "the timeout expired before the request was sent"};
+}
 
 // No time given: that of the client.
 std::chrono::milliseconds TimeoutOf(const StatePtr& state, std::chrono::milliseconds wanted) {
@@ -94,8 +96,9 @@ constexpr std::chrono::milliseconds kLookForFailure{200};
 template <class T>
 Result<T> Await(const StatePtr& state, const std::function<void(Done<T>)>& start) {
   if (state->backend->OnOwnThread()) {
-    return Error(Errc::kInvalidArgument,
-                 "a blocking call inside a completion handler would wait for itself: use Async");
+    return Error(
+        Errc::kInvalidArgument,
+        "a blocking call inside a completion handler would deadlock; use the Async variant");
   }
   auto promise = std::make_shared<std::promise<Result<T>>>();
   auto future = promise->get_future();

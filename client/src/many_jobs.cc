@@ -53,7 +53,7 @@ std::vector<KeyGroup> MultiGetJob::Take(const KeyGroup& group, OperationResult r
   std::vector<ReadResult>& rows = result.many.rows;
   if (result.code == Errc::kOk && (rows.empty() || rows.size() > group.places.size())) {
     result.code = Errc::kCorruption;
-    result.detail = "an answer for other keys than were asked for";
+    result.detail = "the response does not match the requested keys";
   }
   if (result.code != Errc::kOk) {
     for (const std::size_t place : group.places) results_[place] = ToError(result);
@@ -151,7 +151,7 @@ std::vector<KeyGroup> MultiWriteJob::Take(const KeyGroup& group, OperationResult
   const bool alone = group.places.size() == 1;
   if (result.code == Errc::kOk && !alone && ops.size() != group.places.size()) {
     result.code = Errc::kOutcomeUnknown;
-    result.detail = "an answer for another number of writes than were sent";
+    result.detail = "the response does not match the number of writes sent";
   }
   std::vector<KeyGroup> next;
   for (std::size_t i = 0; i < group.places.size(); ++i) {

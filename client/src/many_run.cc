@@ -89,7 +89,8 @@ void ManyRun::SendMore() {
 ManyRun::Sends ManyRun::ChooseNext() {
   Sends next;
   const auto left = deadline_ - steady_clock::now();
-  if (left <= left.zero()) End(Errc::kDeadlineExceeded, "the time ran out before it was sent");
+  if (left <= left.zero())
+    End(Errc::kDeadlineExceeded, "the timeout expired before the request was sent");
   while (!waiting_.empty() && (end_ || under_way_.size() < kMostUnderWay)) {
     KeyGroup group = std::move(waiting_.front());
     waiting_.pop_front();
@@ -121,7 +122,7 @@ void ManyRun::Cancel() {
   std::vector<std::uint64_t> calls;
   {
     const std::lock_guard lock(mutex_);
-    End(Errc::kCancelled, "cancelled by its caller");
+    End(Errc::kCancelled, "cancelled by the caller");
     Split(1);
     for (const auto& [call, group] : under_way_) calls.push_back(call);
   }

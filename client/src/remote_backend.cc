@@ -204,7 +204,8 @@ Status CheckEndpoints(const ClientOptions& options) {
     const auto parsed = ParseClientUri("decree://" + endpoint);
     if (!parsed) return parsed.error();
     if (parsed->endpoints.size() != 1) {
-      return Error(Errc::kInvalidArgument, "several endpoints in one: '" + endpoint + "'");
+      return Error(Errc::kInvalidArgument,
+                   "each entry of endpoints must be a single host:port, got '" + endpoint + "'");
     }
   }
   return {};

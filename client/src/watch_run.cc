@@ -206,8 +206,9 @@ std::uint64_t WatchStream::cursor() const { return run_->cursor(); }
 Result<WatchEvent> WatchStream::Next(std::chrono::milliseconds timeout) {
   if (auto event = run_->TryNext()) return std::move(*event);
   if (run_->backend().OnOwnThread()) {
-    return Error(Errc::kInvalidArgument,
-                 "a blocking call inside a completion handler would wait for itself: use Async");
+    return Error(
+        Errc::kInvalidArgument,
+        "a blocking call inside a completion handler would deadlock; use the Async variant");
   }
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   const std::uint64_t wait = run_->NewWait();
@@ -221,7 +222,7 @@ Result<WatchEvent> WatchStream::Next(std::chrono::milliseconds timeout) {
     if (future.wait_for(look) == std::future_status::ready) return future.get();
     if (run_->backend().Failed()) return Error(Errc::kUnavailable, "the node has failed");
     if (std::chrono::steady_clock::now() >= deadline && run_->Forget(wait)) {
-      return Error(Errc::kDeadlineExceeded, "nothing was written in this time");
+      return Error(Errc::kDeadlineExceeded, "no watch event arrived before the timeout");
     }
   }
 }

@@ -11,6 +11,20 @@ namespace {
 
 constexpr char kDefault[] = "default";  // the source of a value that nobody gave
 
+constexpr char kHelpFooter[] = R"(Examples:
+  # Start a single node.
+  decreed --data ./n1
+
+  # Add a second node on the same machine.
+  decreed --data ./n2 --listen 127.0.0.1:4741 --http 127.0.0.1:4781 \
+    --join 127.0.0.1:4740
+
+  # Show the effective configuration.
+  decreed --config decreed.toml --print-config
+
+Flags override environment variables (DECREE_LISTEN for --listen, and so on),
+which override the --config file. Defaults are in brackets. See decreed(8).)";
+
 // What the command line said.
 struct Flags {
   RawValues values;
@@ -37,44 +51,64 @@ std::string ShownDefault(const Setting& setting) {
   return std::string(" [") + setting.fallback + "]";
 }
 
+// CLI11 2.1 indents the lines of a description but does not wrap them.
+std::string WrapHelp(std::string text) {
+  constexpr std::size_t kWidth = 50;  // descriptions start at column 30 of 80
+  for (std::size_t line = 0; text.size() - line > kWidth;) {
+    const std::size_t space = text.rfind(' ', line + kWidth);
+    if (space == std::string::npos || space < line) break;
+    text[space] = '\n';
+    line = space + 1;
+  }
+  return text;
+}
+
+void AddRecoveryFlags(CLI::App& app, Flags& flags) {
+  const std::string group = "Unsafe recovery (after permanent loss of a quorum)";
+  const auto add = [&](const char* flag, std::string& value, const char* placeholder,
+                       const char* help) {
+    return app.add_option(flag, value, WrapHelp(help))->type_name(placeholder)->group(group);
+  };
+  auto* recover = add("--recover", flags.recover, "all|SHARD,...",
+                      "Recover these shards on a stopped node by dropping their lost voters. A dry "
+                      "run unless --accept-loss is given.");
+  add("--lost", flags.lost, "NODE,...", "IDs of the permanently lost nodes.")->needs(recover);
+  add("--left", flags.left, "NODE,...", "IDs of all surviving nodes, including this one.")
+      ->needs(recover);
+  add("--surveys", flags.surveys, "DIR",
+      "Directory in which the surviving nodes exchange replica reports.")
+      ->needs(recover);
+  app.add_flag("--accept-loss", flags.accept_loss,
+               WrapHelp("Perform the recovery. Acknowledged writes may be lost."))
+      ->group(group)
+      ->needs(recover);
+}
+
 void AddFlags(CLI::App& app, Flags& flags, std::map<std::string, bool>& switches) {
   for (const Setting& setting : AllSettings()) {
     const std::string flag = std::string("--") + setting.name;
-    const std::string help = setting.help + ShownDefault(setting);
+    const std::string help = WrapHelp(setting.help + ShownDefault(setting));
     if (setting.kind == SettingKind::kSwitch) {
-      app.add_flag(flag, switches[setting.name], help);
+      app.add_flag(flag, switches[setting.name], help)->group(setting.group);
       continue;
     }
     auto* option = app.add_option(flag, flags.values[setting.name], help);
-    option->type_name(setting.placeholder)->allow_extra_args(false);
+    option->type_name(setting.placeholder)->allow_extra_args(false)->group(setting.group);
     if (setting.kind != SettingKind::kList) option->expected(1);
     if (std::string_view(setting.name) == "join") option->delimiter(',');
   }
-  app.add_option("--config", flags.config_file, "TOML file with these settings as keys")
+  app.add_option("--config", flags.config_file, "TOML file with setting names as keys.")
       ->type_name("FILE.toml");
   app.add_flag("--print-config", flags.print_config,
-               "print every value and where it came from, then end");
-  auto* recover = app.add_option("--recover", flags.recover,
-                                 "last resort, of a node that does not run: its replicas of these "
-                                 "shards go on without their lost voters; tells what that costs")
-                      ->type_name("all|SHARD,...");
-  app.add_option("--lost", flags.lost, "with --recover: the nodes that are lost for good")
-      ->type_name("NODE,...")
-      ->needs(recover);
-  app.add_option("--left", flags.left, "with --recover: all other nodes, this one too")
-      ->type_name("NODE,...")
-      ->needs(recover);
-  app.add_option("--surveys", flags.surveys,
-                 "with --recover: where the nodes that are left tell each other what they have")
-      ->type_name("FOLDER")
-      ->needs(recover);
-  app.add_flag("--accept-loss", flags.accept_loss, "with --recover: do it")->needs(recover);
+               "Print each setting and its source, then exit.");
+  AddRecoveryFlags(app, flags);
   app.set_version_flag("--version", "decreed " DECREE_VERSION);
 }
 
 // Nullopt: parsed. Else help, version or a usage error, as CLI11 words it.
 std::optional<ConfigOutcome> ParseFlags(std::vector<std::string> arguments, Flags* flags) {
-  CLI::App app{"one node of a Decree cluster", "decreed"};
+  CLI::App app{"Run one node of a Decree cluster.", "decreed"};
+  app.footer(kHelpFooter);
   std::map<std::string, bool> switches;
   AddFlags(app, *flags, switches);
   std::reverse(arguments.begin(), arguments.end());  // as CLI11 takes a vector
@@ -179,7 +213,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
   DaemonConfig config;
   net::ServerOptions& server = config.server;
   server.dirs = settings.at("data").values;
-  if (server.dirs.empty()) return Error(Errc::kInvalidArgument, "--data DIR is needed");
+  if (server.dirs.empty()) return Error(Errc::kInvalidArgument, "--data DIR is required");
   server.listen = Text(settings, "listen");
   server.http = Text(settings, "http");
   if (const std::string& own = Text(settings, "admin-http"); !own.empty()) server.admin_http = own;

@@ -11,7 +11,7 @@ namespace decree {
 namespace {
 
 Error NoData(const std::string& dir) {
-  return {Errc::kInvalidArgument, dir + " has no data of a node: nothing can be recovered there"};
+  return {Errc::kInvalidArgument, dir + " contains no node data to recover; check --data"};
 }
 
 Result<std::unique_ptr<store::Disk>> OpenExisting(const std::string& dir) {
@@ -57,10 +57,10 @@ Result<std::vector<node::Survey>> Exchange(const std::string& folder, const std:
   const std::string own = folder + "/node-" + ToString(ours.node) + kSuffix;
   const std::string told = Encode(Answer{question, ours});
   if (const auto before = store::ReadWholeFile(files, own); before && *before != told) {
-    return Error(Errc::kConflict,
-                 own +
-                     " answers another question, or this node has run or was recovered since: if "
-                     "it is not done, begin again on all nodes with a new folder");
+    return Error(Errc::kConflict, own +
+                                      " was written with different options, or this node has run "
+                                      "or been recovered since; if recovery is incomplete, repeat "
+                                      "it on all surviving nodes with a new --surveys directory");
   }
   if (Status written = store::ReplaceFile(files, own, told); !written) return written.error();
   const auto names = files.List(folder);
@@ -94,7 +94,7 @@ Result<Recovery> RecoverAlone(const std::vector<std::string>& dirs, node::Loss l
     recovery.cluster = (*identity)->cluster;
     if (loss.nodes.contains(recovery.node) || !loss.left.contains(recovery.node)) {
       return Error(Errc::kInvalidArgument,
-                   "node " + ToString(recovery.node) + " is this one: name it in --left");
+                   "node " + ToString(recovery.node) + " is this node; list it in --left");
     }
     if (Status added = node::AddToSurvey(**disk, loss, survey); !added) return added.error();
     disks.emplace_back().first = *std::move(disk);

@@ -99,7 +99,7 @@ int Daemon::Run() {
   net::ServerOptions options = config_.server;
   options.log = log_;
   options.on_fatal = [log = log_](const std::string& reason) {
-    log(LogLevel::kError, "stopped by a failed check: " + reason);
+    log(LogLevel::kError, "stopped by a failed internal check: " + reason);
     std::abort();
   };
   options.on_disks_lost = [log = log_](const std::string& reason) {
@@ -118,14 +118,16 @@ int Daemon::Run() {
   // Of an earlier start: nobody else runs on these directories now.
   if (!config_.ports_file.empty()) std::remove(config_.ports_file.c_str());
   const net::ServerPorts ports = server_->ports();
-  Log(LogLevel::kInfo, "decreed " DECREE_VERSION " listens for peers and clients on port " +
+  Log(LogLevel::kInfo, "decreed " DECREE_VERSION " listening for peers and clients on port " +
                            std::to_string(ports.rpc) + ", for HTTP on port " +
                            std::to_string(ports.http) + DashboardNote(config_.server, ports));
   const bool joins = !config_.server.join.empty() && config_.server.bootstrap_expect == 0;
   for (const std::string& given : config_.for_new_cluster) {
     if (!server_->rejoins() && !joins) break;
-    const char* const why = server_->rejoins() ? "there is data already" : "this node joins others";
-    Log(LogLevel::kWarn, given + " is ignored: " + why + ", and it is for new clusters");
+    const char* const why = server_->rejoins() ? "this node already has data"
+                                               : "this node is joining an existing cluster";
+    Log(LogLevel::kWarn,
+        given + " is ignored: " + why + ", and the setting applies only to a new cluster");
   }
   return Serve();
 }
@@ -179,7 +181,7 @@ int Daemon::AwaitSignal() {
     } else if (signal == SIGHUP) {
       ReadAgain();
     } else if (signal == SIGTERM || signal == SIGINT) {
-      Log(LogLevel::kInfo, "stopping: leaderships are handed over, requests in flight finish");
+      Log(LogLevel::kInfo, "stopping: transferring leadership and finishing in-flight requests");
       return 0;
     }
   }
@@ -192,7 +194,7 @@ bool Daemon::OnReady() {
   }
   const std::string who = "node " + ToString(server_->core().id()) + " of cluster " +
                           net::ClusterName(server_->core().cluster());
-  Log(LogLevel::kInfo, who + " serves");
+  Log(LogLevel::kInfo, who + " is serving");
   if (!WritePortsFile()) return false;
   notify_.Ready(who);
   return true;
@@ -218,13 +220,17 @@ bool Daemon::WritePortsFile() const {
 void Daemon::ReadAgain() {
   if (config_.server.tls.any() || !config_.server.auth_file.empty()) {
     const Status read = server_->ReadKeysAgain();
-    if (read) Log(LogLevel::kInfo, "certificates and tokens read again");
-    if (!read) Log(LogLevel::kError, "what was read before stays: " + read.error().ToString());
+    if (read) Log(LogLevel::kInfo, "reloaded certificates and tokens");
+    if (!read)
+      Log(LogLevel::kError,
+          "failed to reload certificates and tokens; keeping the previous ones: " +
+              read.error().ToString());
   }
   const ConfigOutcome outcome = LoadConfig(arguments_, ::getenv);
-  if (!outcome.run) return Log(LogLevel::kError, "configuration not read again: " + outcome.text);
+  if (!outcome.run)
+    return Log(LogLevel::kError, "failed to reload the configuration: " + outcome.text);
   SetDaemonLogLevel(outcome.config.log_level);
-  Log(LogLevel::kInfo, "log level read again");
+  Log(LogLevel::kInfo, "reloaded the log level");
 }
 
 int Main(std::vector<std::string> arguments) {

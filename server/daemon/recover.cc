@@ -12,18 +12,18 @@ namespace decree {
 namespace {
 
 constexpr char kWarning[] = R"(
-WARNING. This is the last resort, for voters that are lost for good.
-  * Writes that were acknowledged may be missing afterwards: those that this node had not heard of.
-  * The lost nodes must never run again with their old data: they would go on without this one,
-    and there would be two truths. Destroy that data first.
-  * While a majority can still be started, start it instead: nothing is lost then.
-  * Of several nodes that are left, each goes on with the shards of which it knows most: do the same
-    on all of them, with the same flags and surveys, before any is started.
+WARNING. Unsafe recovery is only for voters that are permanently lost.
+  * Acknowledged writes that this node did not receive will be lost.
+  * The lost nodes must never run again with their old data: they would form a second, diverging
+    cluster (split brain). Destroy that data first.
+  * If a quorum can still be started, start it instead. That loses no data.
+  * If several nodes survive, each recovers the shards for which it has the newest replica. Run this
+    command on all of them, with the same flags and --surveys reports, before starting any.
 )";
 
 constexpr char kNext[] = R"(
-Done. Start this node as usual; it serves these shards alone. 'decree log' tells what was given up.
-Then start new nodes with --join: each shard gets its copies again.
+Done. Start this node as usual; it is now the only voter of these shards. 'decree log' lists the
+dropped voters. Then start new nodes with --join to restore each shard's replicas.
 )";
 
 RecoverOutcome Fail(int exit_code, const std::string& why) {
@@ -48,8 +48,9 @@ Result<std::optional<std::set<ShardId>>> ParseShards(const std::string& text) {
     }
     const auto id = ParseId<ShardId>(word);
     if (!id) {
-      return Error(Errc::kInvalidArgument,
-                   "'" + word + "' is no shard: say all, numbers, or placement");
+      return Error(
+          Errc::kInvalidArgument,
+          "'" + word + "' is not a shard: --recover takes 'all', or shard numbers and 'placement'");
     }
     shards.insert(*id);
   }
@@ -61,32 +62,31 @@ Result<std::set<NodeId>> ParseNodes(const std::string& text, const std::string& 
   for (const std::string& word : SplitList(text)) {
     const auto id = ParseId<NodeId>(word);
     if (!id || !*id) {
-      return Error(Errc::kInvalidArgument,
-                   "'" + word + "' is no node: --" + which + " takes their numbers");
+      return Error(Errc::kInvalidArgument, "'" + word + "' is not a node ID: --" + which +
+                                               " takes comma-separated node numbers");
     }
     nodes.insert(*id);
   }
   if (!nodes.empty()) return nodes;
-  return Error(Errc::kInvalidArgument,
-               "which nodes are " + which + "? Name all of them with --" + which);
+  return Error(Errc::kInvalidArgument, "list all nodes that are " + which + " with --" + which);
 }
 
 std::string NameOf(ShardId shard) {
   return shard == kPlacementShard ? "the placement group" : "shard " + ToString(shard);
 }
 
-// "shard 5 gives up node 2, node 3; it has slots up to 120, the last 2 of them uncertain"
+// "shard 5 drops its voters on node 2, node 3; it has slots up to 120"
 std::string Describe(const node::LoneReplica& lone, NodeId self) {
   std::string lost;
   for (const consensus::Member& voter : lone.epoch.former.voters) {
     if (voter.id == lone.key.replica) continue;
     lost += (lost.empty() ? "" : ", ") + ("node " + ToString(voter.node));
-    if (voter.node == self) lost += " (another replica here)";
+    if (voter.node == self) lost += " (another replica on this node)";
   }
-  std::string line = "  " + NameOf(lone.key.shard) + " gives up " + lost + "; it has slots up to " +
-                     ToString(lone.epoch.last);
+  std::string line = "  " + NameOf(lone.key.shard) + " drops its voters on " + lost +
+                     "; it has slots up to " + ToString(lone.epoch.last);
   if (lone.epoch.taken > 0) {
-    line += ", the last " + std::to_string(lone.epoch.taken) + " of them uncertain";
+    line += ", the last " + std::to_string(lone.epoch.taken) + " of them not known to be committed";
   }
   return line + "\n";
 }
@@ -94,12 +94,12 @@ std::string Describe(const node::LoneReplica& lone, NodeId self) {
 std::string WhoIsMissing(const std::set<NodeId>& unheard) {
   std::string names;
   for (const NodeId node : unheard) names += (names.empty() ? "node " : ", node ") + ToString(node);
-  return "no survey of " + names +
-         ", which may have newer copies; nothing was changed.\nStop every node that is left and "
-         "run "
-         "this on each, with the same --recover, --lost and --left, and with --surveys FOLDER: a "
-         "new one, "
-         "which you carry from node to node. When it has all surveys, run it on each again.";
+  return "missing the replica report (survey) of " + names +
+         ", which may have newer replicas; nothing was changed.\n"
+         "Stop every surviving node and run this command on each, with the same --recover, --lost "
+         "and --left.\n"
+         "Pass a new directory as --surveys and copy it from node to node.\n"
+         "Once it holds every node's report, run the command on each node again.";
 }
 
 }  // namespace
@@ -117,14 +117,16 @@ RecoverOutcome Recover(const DaemonConfig& config) {
   if (!recovery->unheard.empty()) return Fail(1, WhoIsMissing(recovery->unheard));
   if (recovery->lone.empty()) {
     return Fail(1,
-                "none of these shards needs it here: they have a majority without the lost nodes, "
-                "another node that is left goes on with them, or this one has no vote");
+                "nothing to recover on this node: each selected shard still has a quorum, is "
+                "recovered by another surviving node, or has no voter here");
   }
   std::string text = "node " + ToString(recovery->node) + " of cluster " +
                      net::ClusterName(recovery->cluster) + ":\n";
   for (const node::LoneReplica& lone : recovery->lone) text += Describe(lone, recovery->node);
   text += kWarning;
-  text += config.accept_loss ? kNext : "\nNothing was changed. With --accept-loss it is done.\n";
+  text += config.accept_loss
+              ? kNext
+              : "\nNothing was changed. Add --accept-loss to perform the recovery.\n";
   return {0, std::move(text)};
 }
 

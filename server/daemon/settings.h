@@ -16,6 +16,7 @@ struct Setting {
   SettingKind kind;
   const char* fallback;  // the default; empty: unset
   const char* placeholder;
+  const char* group;  // the heading in --help
   const char* help;
 };
 const std::vector<Setting>& AllSettings();

@@ -127,8 +127,8 @@ void LocalBackend::Admin(AdminCall call, std::function<void(Result<AdminReply>)>
     const Instant deadline = access.workers[0]->Now() + call.timeout;
     const Errc late =
         OnlyReads(call.method, call.target) ? Errc::kUnavailable : Errc::kOutcomeUnknown;
-    access.workers[0]->RunAt(deadline,
-                             [once, late] { once->Answer(Error(late, "no answer in time")); });
+    access.workers[0]->RunAt(
+        deadline, [once, late] { once->Answer(Error(late, "timed out waiting for a response")); });
     AdminRequest request{.method = call.method,
                          .target = call.target,
                          .body = call.body,

@@ -111,7 +111,8 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
     return Error(Errc::kInvalidArgument, "a node needs at least one directory (dirs)");
   }
   if (!options.join.empty() && !options.listen) {
-    return Error(Errc::kInvalidArgument, "a node that joins others must be reachable: set listen");
+    return Error(Errc::kInvalidArgument,
+                 "join requires listen, so that other nodes can reach this node");
   }
   auto gate = std::make_shared<NodeGate>();
   options.on_fatal = [gate, tell = std::move(options.on_fatal)](const std::string& reason) {
@@ -142,7 +143,8 @@ Result<std::uint64_t> Node::MoveShard(std::uint32_t shard, std::uint32_t from_no
   const json::value answer = json::parse(reply->body, ignored);
   const auto* object = answer.if_object();
   const json::value* id = object ? object->if_contains("id") : nullptr;
-  if (!id || !id->is_number()) return Error(Errc::kCorruption, "no move id in: " + reply->body);
+  if (!id || !id->is_number())
+    return Error(Errc::kCorruption, "the response has no move ID: " + reply->body);
   return id->to_number<std::uint64_t>(ignored);
 }
 

@@ -101,7 +101,7 @@ class Event {
   bool happened_ = false;
 };
 
-Error Invalid(std::string detail) { return {Errc::kInvalidArgument, std::move(detail)}; }
+Error BadOption(std::string detail) { return {Errc::kInvalidArgument, std::move(detail)}; }
 
 // Encrypted, and whoever comes must say who he is.
 bool IsProtected(const ServerOptions& options) {
@@ -111,25 +111,27 @@ bool IsProtected(const ServerOptions& options) {
 Status CheckListenAddress(const std::optional<std::string>& address, const char* what, bool open) {
   if (!address) return {};
   const auto parsed = ParseHostPort(*address);
-  if (!parsed) return Invalid(std::string(what) + ": " + parsed.error().detail());
+  if (!parsed) return BadOption(std::string(what) + ": " + parsed.error().detail());
   if (open || IsLoopback(*parsed)) return {};
-  return Invalid(
+  return BadOption(
       std::string(what) + ": " + *address +
-      " is not a loopback address: it needs --tls-cert and --tls-key, and --tls-ca or --auth-file, "
-      "or else --insecure (in a program: insecure = true), which protects nothing");
+      " is not a loopback address: set --tls-cert and --tls-key with --tls-ca or --auth-file, or "
+      "allow unprotected access with --insecure (embedded: insecure = true)");
 }
 
 Status CheckTls(const ServerOptions& options) {
   const TlsFiles& tls = options.tls;
   if (tls.cert.empty() != tls.key.empty()) {
-    return Invalid("tls-cert and tls-key belong together");
+    return BadOption("tls-cert and tls-key must be set together");
   }
   if (!tls.ca.empty() && tls.cert.empty()) {
-    return Invalid("tls-ca: a node has a certificate itself: tls-cert and tls-key are needed");
+    return BadOption("tls-ca requires tls-cert and tls-key");
   }
   const bool guarded = !tls.cert.empty() || !options.auth_file.empty();
   if (guarded && tls.ca.empty() && !options.join.empty()) {
-    return Invalid("join: nodes know each other by their certificates: tls-ca is needed");
+    return BadOption(
+        "join requires tls-ca when TLS or tokens are configured: nodes authenticate each other by "
+        "certificate");
   }
   return {};
 }
@@ -142,7 +144,7 @@ Result<std::string> Advertised(const std::string& wanted, const HostPort& bound,
     return ToString(IsUnspecified(bound) ? HostPort{OwnHost(bound.host), bound.port} : bound);
   }
   auto address = ParseHostPort(wanted);
-  if (!address) return Invalid(std::string(option) + ": " + address.error().detail());
+  if (!address) return BadOption(std::string(option) + ": " + address.error().detail());
   if (address->port == 0) address->port = bound.port;
   return ToString(*address);
 }
@@ -160,22 +162,31 @@ Status CheckAddresses(const ServerOptions& options) {
   for (const auto& [address, what] :
        {std::pair(&options.listen, "listen"), std::pair(&options.http, "http")}) {
     if (*address != options.admin_http) continue;
-    return Invalid("admin-http: " + **address + " is the address of " + what +
-                   " already; without admin-http, http serves administration, too");
+    return BadOption(
+        "admin-http: " + **address + " is the address of " + what +
+        " already; choose another address, or omit admin-http to serve the admin API on http");
   }
   return {};
 }
 
 // A follower misses one heartbeat before it campaigns, and never before a lease is over.
+std::string InMillis(Duration duration) { return std::to_string(duration / 1ms) + " ms"; }
+
 Status CheckTimes(const consensus::Options& times) {
   if (times.heartbeat < 1ms || 2 * times.heartbeat > times.election_min) {
-    return Invalid("heartbeat: from 1 ms to half of the shortest election timeout");
+    return BadOption("heartbeat: " + InMillis(times.heartbeat) +
+                     " must be from 1 ms to half of the minimum election timeout (" +
+                     InMillis(times.election_min) + ")");
   }
   if (times.election_min > times.election_max || times.election_max > 60s) {
-    return Invalid("election: the shortest timeout is above the longest, or that above a minute");
+    return BadOption("election: the maximum timeout (" + InMillis(times.election_max) +
+                     ") must be from the minimum (" + InMillis(times.election_min) +
+                     ") to 60000 ms");
   }
   if (times.lease < 1ms || times.lease >= times.election_min) {
-    return Invalid("lease: from 1 ms to less than the shortest election timeout");
+    return BadOption("lease: " + InMillis(times.lease) +
+                     " must be at least 1 ms and below the minimum election timeout (" +
+                     InMillis(times.election_min) + ")");
   }
   return {};
 }
@@ -183,35 +194,36 @@ Status CheckTimes(const consensus::Options& times) {
 }  // namespace
 
 Status CheckOptions(const ServerOptions& options) {
-  if (options.dirs.empty()) return Invalid("at least one data directory is needed");
+  if (options.dirs.empty()) return BadOption("at least one data directory is required");
   for (auto dir = options.dirs.begin(); dir != options.dirs.end(); ++dir) {
-    if (dir->empty()) return Invalid("a data directory without a name");
+    if (dir->empty()) return BadOption("the path of a data directory is empty");
     if (std::find(options.dirs.begin(), dir, *dir) == dir) continue;
-    return Invalid("the data directory " + *dir + " is given twice");
+    return BadOption("the data directory " + *dir + " is given twice");
   }
   if (const Status addresses = CheckAddresses(options); !addresses) return addresses;
   for (const std::string& address : options.join) {
     const auto parsed = ParseHostPort(address);
-    if (!parsed) return Invalid("join: " + parsed.error().detail());
+    if (!parsed) return BadOption("join: " + parsed.error().detail());
   }
   if (options.bootstrap_expect > 1 && options.join.empty()) {
-    return Invalid("bootstrap-expect: join is needed, with the addresses of the other nodes");
+    return BadOption("bootstrap-expect requires join with the addresses of the other nodes");
   }
   if (!options.join.empty() && !options.listen) {
-    return Invalid("a node that joins others must be reachable: listen is needed");
+    return BadOption("join requires listen, so that other nodes can reach this node");
   }
   if (const Status tls = CheckTls(options); !tls) return tls;
   if (const Status times = CheckTimes(options.consensus); !times) return times;
   if (options.workers > kMostWorkers) {
-    return Invalid("workers: " + std::to_string(options.workers) + " is more than " +
-                   std::to_string(kMostWorkers));
+    return BadOption("workers: " + std::to_string(options.workers) + " exceeds the limit of " +
+                     std::to_string(kMostWorkers));
   }
   if (!std::has_single_bit(options.shards) || options.shards > 4096) {
-    return Invalid("shards: " + std::to_string(options.shards) +
-                   " is no power of two from 1 to 4096");
+    return BadOption("shards: " + std::to_string(options.shards) +
+                     " is not a power of two from 1 to 4096");
   }
   if (options.replicas < 1 || options.replicas > 5) {
-    return Invalid("replicas: " + std::to_string(options.replicas) + " is not 1 to 5");
+    return BadOption("replicas: " + std::to_string(options.replicas) +
+                     " is outside the range 1 to 5");
   }
   return {};
 }
@@ -286,7 +298,8 @@ Status Server::Impl::OpenDisks() {
   if (disks.empty()) return errors.front();
   lost_disk = errors.front();
   for (const Error& error : errors) {
-    if (options.log) options.log(LogLevel::kError, "a disk is left out: " + error.ToString());
+    if (options.log)
+      options.log(LogLevel::kError, "skipping an unusable data directory: " + error.ToString());
   }
   return {};
 }
@@ -494,7 +507,7 @@ Result<std::unique_ptr<Server>> Server::Open(ServerOptions options) {
   });
   const Runtime& runtime = (*server)->impl_->runtime;
   if (!outcome->known.Await(runtime, std::chrono::hours(24 * 365))) {
-    return Error(Errc::kShuttingDown, "the node failed while it started");
+    return Error(Errc::kShuttingDown, "the node failed during startup");
   }
   if (!outcome->status) return outcome->status.error();
   return server;

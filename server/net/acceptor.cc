@@ -159,8 +159,7 @@ void Acceptor::Impl::OnSocket(Worker& worker, tcp::socket socket) {
   seats->MakeRoom([self = shared_from_this(), &worker, held](bool made) {
     if (made) {
       self->Tell(self->told_room,
-                 "is crowded: whoever comes takes the place of the connection that has been idle "
-                 "for longest");
+                 "is near its connection limit: each new connection closes the longest-idle one");
     }
     self->Admit(worker, std::move(*held), !made);
     self->Accept();
@@ -170,8 +169,8 @@ void Acceptor::Impl::OnSocket(Worker& worker, tcp::socket socket) {
 void Acceptor::Impl::Admit(Worker& worker, tcp::socket socket, bool crowded) {
   if (seats->taken() >= max_connections) {
     return Tell(told_full, "has " + std::to_string(max_connections) +
-                               " connections, none of them idle, more are closed at once: the "
-                               "limit of open files (ulimit -n) allows no more");
+                               " connections, none of them idle, and is rejecting new ones; raise "
+                               "the open file limit (ulimit -n)");
   }
   auto held = std::make_shared<tcp::socket>(std::move(socket));
   worker.Post([this, self = shared_from_this(), &worker, held = std::move(held),
@@ -213,9 +212,9 @@ void Acceptor::Impl::Secure(Worker& worker, std::shared_ptr<const TlsContext> tl
                                              crowded, guard, visitor});
                          }
                          if (log && guard->NoteStranger(remote)) {
-                           log(LogLevel::kInfo, "no TLS with " + remote + " on port " +
-                                                    std::to_string(bound.port) + ": " +
-                                                    begun->wire.WhyNot(error));
+                           log(LogLevel::kInfo, "TLS handshake failed with " + remote +
+                                                    " on port " + std::to_string(bound.port) +
+                                                    ": " + begun->wire.WhyNot(error));
                          }
                          Dismiss(begun);
                        });
@@ -227,7 +226,8 @@ void Acceptor::Impl::Tell(bool& told, const std::string& what) {
 }
 
 void Acceptor::Impl::OnError(const boost::system::error_code& error) {
-  if (!std::exchange(told_error, true) && log) log(LogLevel::kError, "accept: " + error.message());
+  if (!std::exchange(told_error, true) && log)
+    log(LogLevel::kError, "cannot accept a connection: " + error.message());
   Worker& worker = runtime.worker(0);
   worker.RunAt(worker.Now() + kPauseAfterError, [self = shared_from_this()] { self->Accept(); });
 }

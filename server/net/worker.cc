@@ -149,7 +149,7 @@ void Worker::Loop() {
   } catch (const std::exception& failure) {
     fail_(failure.what());
   } catch (...) {
-    fail_("an exception that is no std::exception");
+    fail_("unknown exception (not a std::exception)");
   }
 }
 

@@ -228,12 +228,12 @@ TEST_F(LinkTest, NobodyWaitsForALinkThatFailedBefore) {
   options.connect_timeout = 50ms;
   Dial("127.0.0.1:" + std::to_string(acceptor.local_endpoint().port()), options);
   RpcResponse response = Call();
-  EXPECT_EQ(response.detail.find("tried again"), std::string::npos) << response.detail;
+  EXPECT_EQ(response.detail.find("reconnecting"), std::string::npos) << response.detail;
   do {
     response = Call();
     EXPECT_EQ(response.code, Errc::kUnavailable);
-    EXPECT_NE(response.detail.find("in time"), std::string::npos) << response.detail;
-  } while (response.detail.find("tried again") == std::string::npos);
+    EXPECT_NE(response.detail.find("timed out"), std::string::npos) << response.detail;
+  } while (response.detail.find("reconnecting") == std::string::npos);
 }
 
 TEST_F(LinkTest, CloseAnswersWhatIsPending) {

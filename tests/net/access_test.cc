@@ -368,7 +368,7 @@ TEST_F(NativeTokenTest, RoomForLargeFramesIsMadeForThoseWhoAreKnown) {
   RawSocket stranger(node_.port());
   stranger.Send(Hello(""));
   Read(stranger, large);
-  EXPECT_TRUE(node_.log.WaitFor("a frame larger than it may send"));
+  EXPECT_TRUE(node_.log.WaitFor("a frame above the size limit"));
 }
 
 TEST_F(NativeTokenTest, ATokenMakesNoNode) {
@@ -376,7 +376,7 @@ TEST_F(NativeTokenTest, ATokenMakesNoNode) {
   liar.Send(Greeting(7, 1));
   liar.ReadToEnd();
   EXPECT_TRUE(liar.ended());
-  EXPECT_TRUE(node_.log.WaitFor("has shown no certificate of a node"));
+  EXPECT_TRUE(node_.log.WaitFor("presented no node certificate"));
 }
 
 }  // namespace

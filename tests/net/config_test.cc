@@ -228,6 +228,14 @@ TEST_F(ConfigTest, VersionAndHelpEndWellAndSayWhatTheyAre) {
   EXPECT_FALSE(Load({"--help"}).run);
 }
 
+TEST_F(ConfigTest, HelpGroupsTheOptionsAndShowsExamples) {
+  const std::string help = Load({"--help"}).text;
+  for (const char* heading :
+       {"Network:", "Cluster:", "Security:", "Unsafe recovery", "Examples:"}) {
+    EXPECT_TRUE(Has(help, heading)) << heading;
+  }
+}
+
 TEST(DaemonLogTest, ALineStaysALineWhateverIsInIt) {
   EXPECT_EQ(FormatLogLine(LogFormat::kLogfmt, LogLevel::kWarn, "T", "a \"b\"\n\\"),
             "ts=T level=warn msg=\"a \\\"b\\\"\\u000a\\\\\"");

@@ -24,7 +24,7 @@ TEST(ConnectionsTest, AConnectionWithoutAHelloIsClosed) {
   RawSocket silent(b.port());
   silent.ReadToEnd();
   EXPECT_TRUE(silent.ended());
-  EXPECT_TRUE(b.log.WaitFor("no Hello in time"));
+  EXPECT_TRUE(b.log.WaitFor("timed out waiting for the Hello"));
 }
 
 TEST(ConnectionsTest, OneThatSaidHelloMayStaySilent) {
@@ -51,7 +51,7 @@ TEST(ConnectionsTest, AFullPortClosesMoreAndServesThoseItHas) {
   }
   RawSocket more(b.port());
   EXPECT_EQ(more.ReadToEnd(), "");
-  EXPECT_TRUE(b.log.WaitFor("more are closed at once"));
+  EXPECT_TRUE(b.log.WaitFor("is rejecting new ones"));
   held.clear();
   Net a(7, 1);
   a.Knows(2, b);
@@ -106,7 +106,7 @@ TEST(ConnectionsTest, TheLastQuarterIsForNodesOfTheCluster) {
   RawSocket client(b.port());
   client.Send(Greeting(0, 0));
   client.ReadToEnd();
-  EXPECT_TRUE(b.log.WaitFor("kept for the nodes"));
+  EXPECT_TRUE(b.log.WaitFor("reserved for nodes"));
   Net a(7, 1);
   a.Knows(2, b);
   EXPECT_EQ(a.Call(2, Ask("a peer")).body, "echo:a peer");

@@ -113,23 +113,25 @@ TEST_F(HttpBatchTest, WhatIsWrongIsNamedByIndexAndField) {
   const std::string good = R"({"op":"put","key":"a","value":"1"},)";
   const std::pair<const char*, const char*> wrong[] = {
       {R"({"op":"put","key":"b"})", "a put needs a value"},
-      {R"({"op":"delete","key":"b","value":"x"})", "only a put has a value or a ttl"},
+      {R"({"op":"delete","key":"b","value":"x"})", "only a put accepts a value or a ttl"},
       {R"({"op":"check","key":"b","if_absent":true,"ttl":"1s"})",
-       "only a put has a value or a ttl"},
-      {R"({"op":"delete","key":"b","if_absent":true})", "a delete takes if_version only"},
+       "only a put accepts a value or a ttl"},
+      {R"({"op":"delete","key":"b","if_absent":true})",
+       "a delete does not accept if_absent; use if_version"},
       {R"({"op":"check","key":"b"})", "a check needs if_version or if_absent"},
       {R"({"op":"check","key":"b","if_absent":false})", "a check needs if_version or if_absent"},
       {R"({"op":"put","key":"b","value":"x","if_absent":true,"if_version":"3"})",
-       "if_version and if_absent exclude each other"},
+       "if_version and if_absent are mutually exclusive"},
       {R"({"op":"get","key":"b"})", "'op' must be put, delete or check"},
       {R"({"key":"b","value":"x"})", "'op' must be put, delete or check"},
       {R"({"op":7,"key":"b"})", "'op' must be put, delete or check"},
-      {R"({"op":"put","value":"x"})", "it has no key"},
+      {R"({"op":"put","value":"x"})", "the key is missing"},
       {R"({"op":"put","key":"","value":"x"})", "the key is empty"},
       {R"({"op":"put","key":7,"value":"x"})", "'key' must be a string"},
-      {R"({"op":"put","key":"b","key_b64":"Yg==","value":"x"})", "it has two fields for its key"},
+      {R"({"op":"put","key":"b","key_b64":"Yg==","value":"x"})",
+       "more than one field sets the key"},
       {R"({"op":"put","key":"b","value":"x","value_b64":"eA=="})",
-       "it has two fields for its value"},
+       "more than one field sets the value"},
       {R"({"op":"put","key":"b","value_b64":"?"})", "'value_b64' must be base64"},
       {R"({"op":"put","key":"b","value":null})", "'value' must be a string"},
       {R"({"op":"put","key":"b","value":"x","if_version":"1x"})", "'if_version' must be a version"},
@@ -138,9 +140,9 @@ TEST_F(HttpBatchTest, WhatIsWrongIsNamedByIndexAndField) {
       {R"({"op":"put","key":"b","value":"x","if_absent":"yes"})", "'if_absent' must be true or"},
       {R"({"op":"put","key":"b","value":"x","ttl":30})", "'ttl' must be a duration"},
       {R"({"op":"put","key":"b","value":"x","ttl":"0s"})", "'ttl' must be a duration"},
-      {R"({"op":"put","key":"b","value":"x","vlaue":"x"})", "'vlaue' means nothing here"},
+      {R"({"op":"put","key":"b","value":"x","vlaue":"x"})", "'vlaue' is an unknown field"},
       {R"({"op":"put","key":"a","value":"x"})", "it writes the key of operation 0"},
-      {"[]", "it must be an object"}};
+      {"[]", "must be an object"}};
   for (const auto& [op, why] : wrong) {
     const std::string detail = WhyNot(good + op);
     EXPECT_TRUE(detail.starts_with("operation 1: " + std::string(why))) << detail;

@@ -50,7 +50,7 @@ TEST_F(HttpSeatsTest, WhoComesTakesTheSeatOfWhoHasBeenIdleForLongest) {
   for (const std::size_t stays : {0, 4, 5}) EXPECT_TRUE(Serves(*crowd[stays])) << stays;
   EXPECT_NE(Ask("GET", "/metrics").body.find("decree_http_idle_closed_total 4\n"),
             std::string::npos);
-  EXPECT_EQ(log.Count("is crowded"), 1u);
+  EXPECT_EQ(log.Count("is near its connection limit"), 1u);
 }
 
 TEST_F(HttpSeatsTest, WhoAsksOrIsAnsweredKeepsItsSeat) {
@@ -96,7 +96,7 @@ TEST_F(HttpSeatsTest, WhoWasIdleForAMomentOnlyKeepsItsSeat) {
   const Sockets all = Come(kMost);
   RawSocket more(port());
   more.ReadToEnd();
-  EXPECT_TRUE(log.WaitFor("more are closed at once"));
+  EXPECT_TRUE(log.WaitFor("is rejecting new ones"));
   for (const auto& socket : all) EXPECT_TRUE(Serves(*socket));
 }
 
@@ -157,7 +157,7 @@ TEST_F(NativeSeatsTest, WhoAsksOrWatchesKeepsItsSeatAndNodesGetIn) {
   }
   ASSERT_TRUE(node_.door.monitor.Wait([&] { return held.size() == 4; }));
   Come(Request("visitor"));
-  EXPECT_TRUE(node_.log.WaitFor("kept for the nodes"));
+  EXPECT_TRUE(node_.log.WaitFor("reserved for nodes"));
   Net peer(7, 1);
   peer.Knows(2, node_);
   EXPECT_EQ(peer.Call(2, Ask("a node")).code, Errc::kOk);

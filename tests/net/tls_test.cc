@@ -76,7 +76,7 @@ TEST_F(TlsTest, AClientsCertificateMakesNoNode) {
   EXPECT_EQ(Ask(client, b, Method::kReport).code, Errc::kUnauthorized);
   Member liar(files, 1);
   EXPECT_NE(Ask(liar, b).code, Errc::kOk);
-  EXPECT_TRUE(b.net->log.WaitFor("has shown no certificate of a node"));
+  EXPECT_TRUE(b.net->log.WaitFor("presented no node certificate"));
 }
 
 TEST_F(TlsTest, PlainTextGetsACleanEndAndHarmsNobody) {
@@ -88,7 +88,7 @@ TEST_F(TlsTest, PlainTextGetsACleanEndAndHarmsNobody) {
   plain.FinishSending();
   plain.ReadToEnd();
   EXPECT_TRUE(plain.ended());
-  EXPECT_TRUE(b.net->log.WaitFor("no TLS with 127.0.0.1"));
+  EXPECT_TRUE(b.net->log.WaitFor("TLS handshake failed with 127.0.0.1"));
   EXPECT_EQ(a.net->Call(2, net::Ask("after")).code, Errc::kOk);
 }
 

@@ -323,7 +323,7 @@ void ExpectRefused(Net& net, const std::string& bytes, const std::string& log_li
 
 TEST(NativePortTest, GarbageIsClosedWithALogLine) {
   Net b(7, 2);
-  ExpectRefused(b, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "no frame");
+  ExpectRefused(b, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "not a Decree protocol frame");
 }
 
 TEST(NativePortTest, AFrameLongerThanTheLimitIsRefusedAtItsHeader) {
@@ -332,21 +332,21 @@ TEST(NativePortTest, AFrameLongerThanTheLimitIsRefusedAtItsHeader) {
   std::string header;
   AppendFrame(header, static_cast<std::uint16_t>(FrameType::kRequest), "x");
   header[8] = header[9] = header[10] = header[11] = '\x7f';
-  ExpectRefused(b, frame + header, "no frame");
+  ExpectRefused(b, frame + header, "not a Decree protocol frame");
 }
 
 TEST(NativePortTest, AFlippedBitIsRefused) {
   Net b(7, 2);
   std::string bytes = Greeting(0, 0);
   bytes.back() = static_cast<char>(bytes.back() ^ 1);
-  ExpectRefused(b, bytes, "no frame");
+  ExpectRefused(b, bytes, "not a Decree protocol frame");
 }
 
 TEST(NativePortTest, ARequestBeforeHelloIsRefused) {
   Net b(7, 2);
   std::string bytes;
   AppendFrame(bytes, static_cast<std::uint16_t>(FrameType::kRequest), "xxxx");
-  ExpectRefused(b, bytes, "no Hello");
+  ExpectRefused(b, bytes, "not a Hello");
 }
 
 TEST(NativePortTest, AMalformedRequestIsRefused) {
@@ -361,7 +361,7 @@ TEST(NativePortTest, ConsensusMessagesOfAClientAreRefused) {
   std::string bytes = Greeting(0, 0);
   AppendFrame(bytes, static_cast<std::uint16_t>(FrameType::kConsensus),
               Encode(std::vector<Envelope>{Beat(1, 2, 1)}));
-  ExpectRefused(b, bytes, "no node of this cluster");
+  ExpectRefused(b, bytes, "not a node of this cluster");
   EXPECT_TRUE(b.door.envelopes.empty());
 }
 
@@ -400,7 +400,7 @@ TEST(NativePortTest, MessagesInAnothersNameAreDropped) {
   socket.Send(bytes);
   ASSERT_TRUE(b.door.monitor.Wait([&] { return b.door.envelopes.size() == 1; }));
   EXPECT_EQ(b.door.envelopes[0].from.node, NodeId{3});
-  EXPECT_TRUE(b.log.WaitFor("in the name of node 1"));
+  EXPECT_TRUE(b.log.WaitFor("claiming to be from node 1"));
 }
 
 TEST(NativePortTest, AClientWithTooManyOpenRequestsIsNotReadUntilTheyAreAnswered) {

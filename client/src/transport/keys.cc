@@ -12,13 +12,13 @@ Result<Keys> LoadKeys(const ClientOptions& options) {
     std::ifstream file(options.token_file);
     if (!(file >> keys.token)) {  // one word
       return Error(Errc::kInvalidArgument,
-                   "there is no token in the file '" + options.token_file + "'");
+                   "cannot read a token from the file '" + options.token_file + "'");
     }
   }
   const TlsFiles files{options.tls_cert, options.tls_key, options.tls_ca};
   if (!files.any()) return keys;
   if (files.ca.empty()) {
-    return Error(Errc::kInvalidArgument, "tls-ca is needed, to know the nodes' certificates by");
+    return Error(Errc::kInvalidArgument, "tls-ca is required to verify the nodes' certificates");
   }
   auto tls = TlsContext::Load(files);
   if (!tls) return tls.error();

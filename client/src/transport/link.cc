@@ -51,7 +51,8 @@ Link::Link(IoLoop& loop, std::shared_ptr<LinkShared> shared, std::string address
 
 void Link::Call(RpcRequest request, RpcReply reply) {
   if (request.body.size() > kMaxFramePayload - kRequestOverhead) {
-    return Refuse(std::move(reply), Errc::kTooLarge, "the request exceeds a frame of 16 MiB");
+    return Refuse(std::move(reply), Errc::kTooLarge,
+                  "the request exceeds the frame limit of 16 MiB");
   }
   if (out_.size() + waiting_bytes_ > options_.max_queued_bytes) {
     return Refuse(std::move(reply), Errc::kUnavailable,
@@ -62,7 +63,7 @@ void Link::Call(RpcRequest request, RpcReply reply) {
   if (resting()) return Refuse(std::move(reply), Errc::kUnavailable, failure_);
   if (failed_ && state_ != State::kOpen) {
     if (state_ == State::kIdle) Connect();
-    return Refuse(std::move(reply), Errc::kUnavailable, failure_ + "; it is being tried again");
+    return Refuse(std::move(reply), Errc::kUnavailable, failure_ + "; reconnecting");
   }
   const std::uint64_t id = next_id_++;
   Pending& pending = pending_[id];
@@ -98,7 +99,7 @@ void Link::Connect() {
   out_.clear();
   loop_.RunAt(loop_.Now() + options_.connect_timeout, Guard([](Link& link) {
                 if (link.open()) return;
-                link.Fail(Errc::kUnavailable, "no answer from " + link.address_ + " in time");
+                link.Fail(Errc::kUnavailable, "timed out connecting to " + link.address_);
               }));
   const std::string host = HostOf(address_);
   const std::uint16_t port = PortOf(address_);
@@ -141,8 +142,8 @@ void Link::Secure() {
   wire_.StartTls(shared_->keys.tls->NewDialled(HostOf(address_)), false,
                  Guard([](Link& link, const ErrorCode& code) {
                    if (!code) return link.OnConnected();
-                   link.Fail(Errc::kUnavailable,
-                             "no TLS with " + link.address_ + ": " + link.wire_.WhyNot(code));
+                   link.Fail(Errc::kUnavailable, "TLS handshake failed with " + link.address_ +
+                                                     ": " + link.wire_.WhyNot(code));
                  }));
 }
 
@@ -188,7 +189,9 @@ bool Link::OnBytes() {
     if (state == FrameState::kIncomplete) break;
     if (state == FrameState::kBad || !OnFrame(frame.type, frame.payload)) {
       if (generation == generation_) {
-        Fail(Errc::kUnavailable, address_ + " does not speak Decree's protocol");
+        Fail(Errc::kUnavailable, address_ +
+                                     " does not speak Decree's protocol; check that it is the "
+                                     "node's --listen port, not its HTTP port");
       }
       return false;
     }
@@ -384,17 +387,17 @@ void Link::EndLate() {
   }
   for (Pending& pending : late) {
     if (!pending.sent && connected) {
-      pending.reply(Failure(Errc::kBusy, address_ + " does not keep up"));
+      pending.reply(Failure(Errc::kBusy, address_ + " is overloaded"));
       continue;
     }
     pending.reply(Failure(pending.sent ? Errc::kOutcomeUnknown : Errc::kUnavailable,
-                          "no answer from " + address_ + " in time"));
+                          "timed out waiting for a response from " + address_));
   }
 }
 
 void Link::EndSilence() {
   if (open() && silent() && loop_.Now() - silent_since_ >= kGiveUpAfter) {
-    Fail(Errc::kUnavailable, address_ + " has stopped answering");
+    Fail(Errc::kUnavailable, address_ + " has stopped responding");
   }
 }
 

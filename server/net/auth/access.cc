@@ -21,10 +21,10 @@ constexpr std::string_view kScheme = "Bearer ";
 constexpr std::string_view kChallenge = "Bearer realm=\"decree\"";
 
 std::string Forbidden(Role needed) {
-  return "that needs the role " + std::string(RoleName(needed));
+  return "this request requires the role " + std::string(RoleName(needed));
 }
 
-std::string WholeStoreOnly() { return "that needs a token without a prefix"; }
+std::string WholeStoreOnly() { return "this request requires a token without a prefix"; }
 
 // ---- HTTP ----
 
@@ -150,7 +150,9 @@ std::optional<HttpResponse> Refusal(Guard& guard, const Visitor& visitor, HttpRe
   const Access& access = *known;
   if (access.role == Role::kNone) {
     if (token) return UnknownToken(guard, visitor);
-    return Unauthorized("a token is needed, or a certificate signed by the CA of this cluster", "");
+    return Unauthorized(
+        "credentials required: send a token, or a client certificate signed by the cluster's CA",
+        "");
   }
   const Role needed = Needed(request, path);
   if (access.role < needed) return ForbiddenResponse(Forbidden(needed));
@@ -166,15 +168,15 @@ std::optional<HttpResponse> RefusalToPage(const HttpRequest& request, std::strin
   const std::string name = request.page.substr(0, request.page.rfind(':'));
   const bool address = name.starts_with('[') || name.find_first_not_of("0123456789.") == name.npos;
   if (address || name.find('.') == name.npos || name.ends_with(".localhost")) return std::nullopt;
-  return ForbiddenResponse("a page at " + name +
-                           " may change something only where tokens or certificates are asked for: "
-                           "call this node by its address, or name it with --advertise-http");
+  return ForbiddenResponse("a web page at " + name +
+                           " cannot make changes while authentication is off: open this node by "
+                           "its IP address, or set --advertise-http to this host name");
 }
 
 std::string WhyNot(const Access& access, RpcRequest& request) {
   if (access.role == Role::kAdmin) return {};
   if (access.role == Role::kNone) {
-    return "a token is needed, or a certificate signed by the CA of this cluster";
+    return "credentials required: send a token, or a client certificate signed by the cluster's CA";
   }
   const Role needed = Needed(request);
   if (access.role < needed) return Forbidden(needed);

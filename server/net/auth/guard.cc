@@ -13,7 +13,7 @@ Instant Now() {
 // Blank lines and those that begin with # say nothing.
 Result<std::vector<TokenEntry>> ReadTokens(const std::string& path) {
   std::ifstream file(path);
-  if (!file) return Error(Errc::kInvalidArgument, "the tokens '" + path + "': cannot be read");
+  if (!file) return Error(Errc::kInvalidArgument, "cannot read the token file '" + path + "'");
   std::vector<TokenEntry> tokens;
   std::size_t number = 0;
   for (std::string line; std::getline(file, line);) {
@@ -22,13 +22,13 @@ Result<std::vector<TokenEntry>> ReadTokens(const std::string& path) {
     if (begin == std::string::npos || line[begin] == '#') continue;
     auto entry = ParseTokenLine(line.substr(0, line.find_last_not_of(" \t\r") + 1));
     if (!entry) {
-      return Error(Errc::kInvalidArgument, "the tokens '" + path + "', line " +
+      return Error(Errc::kInvalidArgument, "invalid token file '" + path + "', line " +
                                                std::to_string(number) + ": " +
                                                entry.error().detail());
     }
     tokens.push_back(std::move(*entry));
   }
-  if (file.bad()) return Error(Errc::kInvalidArgument, "the tokens '" + path + "': cannot be read");
+  if (file.bad()) return Error(Errc::kInvalidArgument, "cannot read the token file '" + path + "'");
   return tokens;
 }
 
@@ -118,8 +118,8 @@ bool Guard::NoteUnknown(const Visitor& visitor) {
   }
   if (log_ && count <= FailureLimit::kAllowed) {
     const bool last = count == FailureLimit::kAllowed;
-    log_(LogLevel::kWarn, "an unknown token from " + visitor.address +
-                              (last ? "; more are not told of for a while" : ""));
+    log_(LogLevel::kWarn, "rejected an unknown token from " + visitor.address +
+                              (last ? "; further warnings are temporarily suppressed" : ""));
   }
   return count <= FailureLimit::kAllowed;
 }

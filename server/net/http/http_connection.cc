@@ -12,8 +12,8 @@
 namespace decree::net {
 namespace {
 
-constexpr std::size_t kFirstBuffer = std::size_t{8} << 10;
-constexpr std::size_t kLargestBuffer = std::size_t{128} << 10;
+constexpr std::size_t kFirstHttpBuffer = std::size_t{8} << 10;
+constexpr std::size_t kLargestHttpBuffer = std::size_t{128} << 10;
 constexpr std::size_t kPipeline = 32;
 constexpr std::size_t kLargestAnswer = (std::size_t{1} << 20) + 1024;  // a value and its header
 constexpr std::size_t kSmallAnswer = std::size_t{4} << 10;  // is given however much is held
@@ -37,7 +37,7 @@ HttpConnection::HttpConnection(Acceptor::Accepted accepted, HttpPart part, HttpR
       guard_(accepted.guard),
       visitor_(accepted.visitor),
       wire_(std::move(accepted.wire)),
-      buffer_(kFirstBuffer) {}
+      buffer_(kFirstHttpBuffer) {}
 
 void HttpConnection::Start() {
   TuneSocket(wire_.socket(), tuning_.write_timeout);  // it may read slowly
@@ -86,11 +86,11 @@ void HttpConnection::Parse() {
     const std::size_t before = begin_;
     ParseSome();
     if (held_ || begin_ != before) continue;
-    if (end_ - begin_ < kLargestBuffer) return;
+    if (end_ - begin_ < kLargestHttpBuffer) return;
     // The buffer is full of something the parser wants to see the end of.
     const bool in_body = parser_ && parser_->header_done();
-    Refuse(in_body ? BadRequest("the line before a chunk, or a trailer, has no end")
-                   : ToResponse({431, "too_large", "the header has no end"}));
+    Refuse(in_body ? BadRequest("a chunk header or trailer is too long")
+                   : ToResponse({431, "too_large", "the request header is too long"}));
   }
 }
 
@@ -174,7 +174,8 @@ void HttpConnection::Complete(std::uint64_t sequence, HttpResponse response) {
   if (phase_ == Phase::kClosed) return;
   Slot& slot = slots_[sequence - first_sequence_];
   if (Overloaded(slot, response)) {
-    response = ErrorResponse(Errc::kBusy, "too many answers wait for clients that do not read");
+    response =
+        ErrorResponse(Errc::kBusy, "too many responses are buffered for slow clients; retry later");
   }
   ready_bytes_ += response.body.size();
   slot.response = std::move(response);
@@ -356,7 +357,7 @@ void HttpConnection::Read() {
 void HttpConnection::MakeRoom() {
   const std::size_t held = end_ - begin_;
   const bool full = end_ == buffer_.size();
-  if ((full || held == buffer_.size()) && buffer_.size() < kLargestBuffer) {
+  if ((full || held == buffer_.size()) && buffer_.size() < kLargestHttpBuffer) {
     std::vector<char> next(buffer_.size() * 2);
     std::memcpy(next.data(), buffer_.data() + begin_, held);
     buffer_.swap(next);
@@ -447,9 +448,9 @@ void HttpConnection::Sweep(Instant now) {
     return;
   }
   if (waiting) return;  // it is us who are slow: the request is read when its turn comes
-  Refuse(ToResponse(
-      {408, ErrcName(Errc::kDeadlineExceeded),
-       phase_ == Phase::kHeader ? "the header took too long" : "the body took too long"}));
+  Refuse(ToResponse({408, ErrcName(Errc::kDeadlineExceeded),
+                     phase_ == Phase::kHeader ? "timed out reading the request header"
+                                              : "timed out reading the request body"}));
   Pump();
 }
 

@@ -127,13 +127,14 @@ HttpResponse BadRequest(std::string detail) {
 
 HttpResponse MethodNotAllowed(std::string_view method, std::string_view allow) {
   HttpResponse response = ToResponse(
-      {405, "method_not_allowed", std::string(method) + " is not among " + std::string(allow)});
+      {405, "method_not_allowed",
+       std::string(method) + " is not allowed here; allowed methods: " + std::string(allow)});
   response.AddField("Allow", allow);
   return response;
 }
 
 HttpResponse NotFoundRoute(std::string_view path) {
-  return ToResponse({404, "no_such_route", "nothing is served at " + std::string(path)});
+  return ToResponse({404, "no_such_route", "no route matches " + std::string(path)});
 }
 
 void AppendResponse(std::string& out, const HttpResponse& response, const Framing& framing) {

@@ -118,15 +118,16 @@ ProcessFigures ProcessFigures::Now() {
 namespace {
 
 void Add(Text& text, const ProcessFigures& process) {
-  text.Family("process_cpu_seconds_total", "counter", "User and system time.");
+  text.Family("process_cpu_seconds_total", "counter", "User and system CPU time of the process.");
   text.Sample("process_cpu_seconds_total", Seconds(process.cpu_seconds));
-  text.Gauge("process_resident_memory_bytes", "Memory in use.", process.resident_bytes);
+  text.Gauge("process_resident_memory_bytes", "Resident memory of the process.",
+             process.resident_bytes);
   text.Gauge("process_open_fds", "Open files and sockets.", process.open_files);
-  text.Gauge("process_max_fds", "The most it may have open.", process.most_files);
+  text.Gauge("process_max_fds", "Limit on open files and sockets.", process.most_files);
 }
 
 void AddBuild(Text& text, const NodeFacts& facts) {
-  text.Family("decree_build_info", "gauge", "Which version runs as which node.");
+  text.Family("decree_build_info", "gauge", "Version and identity of this node, as labels.");
   text.Sample("decree_build_info{version=\"" + std::string(facts.version) + "\",node=\"" +
                   std::to_string(facts.node) + "\"}",
               "1");
@@ -134,23 +135,28 @@ void AddBuild(Text& text, const NodeFacts& facts) {
 
 void AddRequests(Text& text, const node::HostTimes& times) {
   const char* const name = "decree_request_duration_seconds";
-  text.Family(name, "histogram",
-              "From arrival to answer at the shard, by any protocol; under load of every 16th.");
+  text.Family(
+      name, "histogram",
+      "Request latency at the shard, over all protocols. Under load, 1 in 16 requests is sampled.");
   text.Durations(name, "op=\"read\"", times.reads);
   text.Durations(name, "op=\"write\"", times.writes);
 }
 
 void Add(Text& text, const node::HostTimes& times) {
   AddRequests(text, times);
-  text.Family("decree_requests_total", "counter", "Reads and writes that shards here were asked.");
+  text.Family("decree_requests_total", "counter",
+              "Read and write requests received by shards on this node.");
   text.Sample("decree_requests_total{op=\"read\"}", std::to_string(times.reads_asked));
   text.Sample("decree_requests_total{op=\"write\"}", std::to_string(times.writes_asked));
-  text.Family("decree_elections_won_total", "counter", "By replicas here; hand-overs count, too.");
+  text.Family("decree_elections_won_total", "counter",
+              "Elections won by replicas on this node, including leadership transfers.");
   text.Sample("decree_elections_won_total", std::to_string(times.elections_won));
   text.DurationFamily("decree_commit_duration_seconds",
-                      "From the proposal of a batch of writes until it is chosen.", times.commits);
+                      "Time from proposing a batch of writes until it is committed.",
+                      times.commits);
   text.DurationFamily("decree_apply_duration_seconds",
-                      "Of applying what was chosen together to the rows.", times.applies);
+                      "Time to apply one batch of committed slots to the state machine.",
+                      times.applies);
 }
 
 void AddPeers(Text& text, const std::vector<node::PeerFigures>& peers) {
@@ -163,19 +169,21 @@ void AddPeers(Text& text, const std::vector<node::PeerFigures>& peers) {
   };
   using node::PeerFigures;
   of_peers("decree_peer_up", "gauge",
-           "1 while there is a link; it is dialled when there is something to send.",
+           "1 while connected to the peer. Connections are opened on demand.",
            [](const PeerFigures& peer) { return static_cast<int>(peer.up); });
-  of_peers("decree_peer_losses_total", "counter", "How often a working link was lost.",
+  of_peers("decree_peer_losses_total", "counter",
+           "Established connections to the peer that were lost.",
            [](const PeerFigures& peer) { return peer.losses; });
   of_peers("decree_peer_protocol", "gauge",
-           "The protocol that the link speaks; 0: there was none yet.",
+           "Protocol version negotiated with the peer, or 0 before the first connection.",
            [](const PeerFigures& peer) { return peer.protocol; });
-  of_peers("decree_peer_sent_bytes_total", "counter", "Handed to the network.",
+  of_peers("decree_peer_sent_bytes_total", "counter", "Bytes sent to the peer.",
            [](const PeerFigures& peer) { return peer.sent_bytes; });
-  of_peers("decree_peer_queued_bytes", "gauge", "That wait for the network.",
+  of_peers("decree_peer_queued_bytes", "gauge", "Bytes queued for sending to the peer.",
            [](const PeerFigures& peer) { return peer.queued_bytes; });
   const char* const round_trip = "decree_peer_round_trip_seconds";
-  text.Family(round_trip, "gauge", "To the node and back, as the kernel has seen it lately.");
+  text.Family(round_trip, "gauge",
+              "Recent TCP round-trip time to the peer, as estimated by the kernel.");
   for (const PeerFigures& peer : peers) {
     if (peer.round_trip == Duration{}) continue;
     text.Sample(std::string(round_trip) + "{peer=\"" + ToString(peer.node) + "\"}",
@@ -189,37 +197,47 @@ void Add(Text& text, const node::MoveCounts& moves) {
   text.Family(name.c_str(), "counter", "Moves that ended while this node led the placement group.");
   text.Sample(name + "{outcome=\"done\"}", std::to_string(moves.done));
   text.Sample(name + "{outcome=\"rolled_back\"}", std::to_string(moves.rolled_back));
-  text.DurationFamily("decree_move_duration_seconds", "Of these moves, from decision to end.",
+  text.DurationFamily("decree_move_duration_seconds", "Time from the start to the end of a move.",
                       moves.durations, kLongBounds);
-  text.DurationFamily("decree_move_pause_seconds", "How long writes waited for their switches.",
+  text.DurationFamily("decree_move_pause_seconds",
+                      "Time for which writes were paused during the cutover of a move.",
                       moves.pauses);
 }
 
 // Of the placement leader only: the others do not know. Alerts take what any node says.
 void Add(Text& text, const node::NodeFigures::Placement& placement) {
   const node::ClusterCounts& cluster = placement.cluster;
-  text.Gauge("decree_nodes_up", "Nodes that report.", cluster.nodes_up);
-  text.Gauge("decree_nodes", "Nodes of the cluster.", cluster.nodes_total);
-  text.Gauge("decree_shards_healthy", "With a leader and all votes.", cluster.shards_healthy);
-  text.Gauge("decree_shards_under_replicated", "With fewer live voters than wanted.",
+  text.Gauge("decree_nodes_up", "Nodes that are up and reporting to the placement leader.",
+             cluster.nodes_up);
+  text.Gauge("decree_nodes", "Nodes in the cluster, excluding removed nodes.", cluster.nodes_total);
+  text.Gauge("decree_shards_healthy", "Shards with a leader and all voters live.",
+             cluster.shards_healthy);
+  text.Gauge("decree_shards_under_replicated", "Shards with fewer live voters than the target.",
              cluster.shards_under_replicated);
-  text.Gauge("decree_shards_leaderless", "That answer nobody now.", cluster.shards_leaderless);
-  text.Gauge("decree_shards_missing_copies", "With fewer live copies than wanted.",
+  text.Gauge("decree_shards_leaderless", "Shards without a leader.", cluster.shards_leaderless);
+  text.Gauge("decree_shards_missing_copies",
+             "Shards with fewer live replicas than the target, counting learners.",
              cluster.shards_missing_copies);
-  text.Gauge("decree_moves_active", "Moves under way; on the placement leader only.",
+  text.Gauge("decree_moves_active", "Moves in progress. Reported by the placement leader only.",
              placement.moves);
-  text.Gauge("decree_alarms", "As `decree status` shows them; on the placement leader only.",
+  text.Gauge("decree_alarms",
+             "Active alarms, as listed by `decree status`. Reported by the placement leader only.",
              placement.alarms);
   text.DurationFamily("decree_plan_duration_seconds",
-                      "Of planning moves; on the placement leader only.", placement.plans);
+                      "Time to compute a rebalancing plan. Reported by the placement leader only.",
+                      placement.plans);
 }
 
 void Add(Text& text, const node::NodeFigures& figures) {
   text.Gauge("decree_replicas", "Replicas on this node.", figures.replicas);
   text.Gauge("decree_leaders", "Shards that this node leads.", figures.leaders);
-  text.Gauge("decree_replicas_behind", "Replicas that wait for a snapshot.", figures.behind);
-  text.Gauge("decree_data_bytes", "Keys and values in all replicas here.", figures.bytes);
-  text.Family("decree_move_share", "gauge", "Part of the rate of moves that requests here bear.");
+  text.Gauge("decree_replicas_behind", "Replicas on this node that are waiting for a snapshot.",
+             figures.behind);
+  text.Gauge("decree_data_bytes", "Size of the keys and values in all replicas on this node.",
+             figures.bytes);
+  text.Family(
+      "decree_move_share", "gauge",
+      "Fraction of the configured move rate allowed after throttling for requests on this node.");
   text.Sample("decree_move_share", Seconds(figures.move_share));
   const auto of_disks = [&](const char* name, const char* type, const char* help, auto value) {
     text.Family(name, type, help);
@@ -229,32 +247,38 @@ void Add(Text& text, const node::NodeFigures& figures) {
     }
   };
   using node::DiskFigures;
-  of_disks("decree_disk_capacity_bytes", "gauge", "Size of its file system.",
+  of_disks("decree_disk_capacity_bytes", "gauge", "Size of the disk's file system.",
            [](const DiskFigures& disk) { return disk.capacity_bytes; });
-  of_disks("decree_disk_used_bytes", "gauge", "Used on it, by everybody.",
+  of_disks("decree_disk_used_bytes", "gauge",
+           "Space used on the disk's file system, including by other programs.",
            [](const DiskFigures& disk) { return disk.used_bytes; });
-  of_disks("decree_disk_failed", "gauge", "1 once the disk was taken out.",
+  of_disks("decree_disk_failed", "gauge", "1 if the disk has failed and is out of service.",
            [](const DiskFigures& disk) { return static_cast<int>(disk.failed); });
-  of_disks("decree_disk_moved_bytes_total", "counter", "Rows that moves copied or compared.",
+  of_disks("decree_disk_moved_bytes_total", "counter",
+           "Bytes of replica data that moves copied or verified.",
            [](const DiskFigures& disk) { return disk.moved_bytes; });
-  of_disks("decree_disk_log_bytes_total", "counter", "Written to the log that all shards share.",
+  of_disks("decree_disk_log_bytes_total", "counter",
+           "Bytes written to the disk's shared write-ahead log.",
            [](const DiskFigures& disk) { return disk.counts.log_bytes; });
-  of_disks("decree_disk_flushed_bytes_total", "counter", "Rows written from memory to tables.",
+  of_disks("decree_disk_flushed_bytes_total", "counter",
+           "Bytes of replica data flushed from memory to table files.",
            [](const DiskFigures& disk) { return disk.counts.flushed_bytes; });
-  of_disks("decree_disk_compacted_bytes_total", "counter", "Tables written to merge others.",
+  of_disks("decree_disk_compacted_bytes_total", "counter", "Bytes written by compactions.",
            [](const DiskFigures& disk) { return disk.counts.compacted_bytes; });
-  of_disks("decree_disk_pending_compaction_bytes", "gauge", "Of tables that wait to be merged.",
+  of_disks("decree_disk_pending_compaction_bytes", "gauge",
+           "Bytes of table files awaiting compaction.",
            [](const DiskFigures& disk) { return disk.counts.pending_bytes; });
   of_disks("decree_disk_stalls_total", "counter",
-           "How often a shard turned writes away as its rows could not keep up.",
+           "Write stalls: times a shard rejected writes because its database could not keep up.",
            [](const DiskFigures& disk) { return disk.counts.stalls; });
-  of_disks("decree_disk_unflushed_bytes", "gauge",
-           "Rows that are in memory only; the log has them.",
-           [](const DiskFigures& disk) { return disk.counts.unflushed_bytes; });
-  of_disks("decree_disk_cached_bytes", "gauge", "Rows and indexes in the block cache.",
+  of_disks(
+      "decree_disk_unflushed_bytes", "gauge",
+      "Bytes of replica data in memory and in the write-ahead log, but not yet in table files.",
+      [](const DiskFigures& disk) { return disk.counts.unflushed_bytes; });
+  of_disks("decree_disk_cached_bytes", "gauge", "Bytes of data and indexes in the block cache.",
            [](const DiskFigures& disk) { return disk.counts.cached_bytes; });
   text.Family("decree_disk_sync_duration_seconds", "histogram",
-              "One write to the log and its fdatasync, for all that waited.");
+              "Time for one group commit to the write-ahead log, including fdatasync.");
   for (const DiskFigures& disk : figures.disks) {
     text.Durations("decree_disk_sync_duration_seconds", "disk=\"" + Escaped(disk.path) + "\"",
                    disk.counts.syncs);
@@ -278,16 +302,17 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
                          const node::NodeFigures& figures, const ProcessFigures& process) {
   Text text;
   AddBuild(text, facts);
-  text.Family("decree_ready", "gauge", "1 while /readyz answers 200.");
+  text.Family("decree_ready", "gauge", "1 while /readyz returns 200.");
   text.Sample("decree_ready", facts.ready ? "1" : "0");
   if (facts.certificate_ends != 0) {
     const char* const name = "decree_tls_certificate_expiry_timestamp_seconds";
-    text.Family(name, "gauge", "When this node's certificate ends, since 1970.");
+    text.Family(name, "gauge",
+                "Expiry time of this node's certificate, in seconds since the Unix epoch.");
     text.Sample(name, std::to_string(facts.certificate_ends));
   }
-  text.Family("decree_uptime_seconds", "gauge", "Since the HTTP port was opened.");
+  text.Family("decree_uptime_seconds", "gauge", "Time since the HTTP port was opened.");
   text.Sample("decree_uptime_seconds", Seconds(facts.uptime_seconds));
-  text.Family("decree_http_requests_total", "counter", "Answers by status.");
+  text.Family("decree_http_requests_total", "counter", "HTTP responses by status code.");
   for (std::size_t status = 0; status < metrics.by_status.size(); ++status) {
     if (metrics.by_status[status] == 0) continue;
     text.Sample("decree_http_requests_total{code=\"" + std::to_string(status) + "\"}",
@@ -300,10 +325,10 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
   text.Family("decree_http_connections", "gauge", "Open HTTP connections.");
   text.Sample("decree_http_connections", std::to_string(metrics.connections));
   text.Family("decree_http_idle_closed_total", "counter",
-              "Idle connections closed to make room for others.");
+              "Idle HTTP connections closed to admit new ones.");
   text.Sample("decree_http_idle_closed_total", std::to_string(metrics.gave_way));
   text.Family("decree_http_kv_duration_seconds", "histogram",
-              "Time from a request for a key to its answer.");
+              "Latency of single-key HTTP requests.");
   text.Durations("decree_http_kv_duration_seconds", "op=\"read\"", metrics.reads);
   text.Durations("decree_http_kv_duration_seconds", "op=\"write\"", metrics.writes);
   Add(text, figures);

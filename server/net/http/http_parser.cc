@@ -84,11 +84,14 @@ HttpParser::Fed HttpParser::Parse(std::string_view bytes) {
 void HttpParser::RefuseFor(const error_code& error, std::string_view bytes) {
   error_code ignored;
   if (error != http::error::header_limit) {
-    return Refuse(BadRequest("this is no HTTP request: " + error.message()), ignored);
+    return Refuse(BadRequest("malformed HTTP request: " + error.message()), ignored);
   }
   // Within the first line, it is the target that is too long.
   if (request_.method.empty() && bytes.find('\n') == std::string_view::npos) {
-    return Refuse(ToResponse({414, "too_large", "the target is too long"}), ignored);
+    return Refuse(ToResponse({414, "too_large",
+                              "the request target exceeds " + std::to_string(limits_.target_bytes) +
+                                  " bytes"}),
+                  ignored);
   }
   Refuse(HeaderTooLarge(limits_.header_bytes), ignored);
 }
@@ -107,7 +110,10 @@ void HttpParser::on_request_impl(http::verb verb, string_view method, string_vie
   request_.target.assign(target.data(), target.size());
   request_.http10 = version < 11;
   if (target.size() > limits_.target_bytes) {
-    Refuse(ToResponse({414, "too_large", "the target is too long"}), error);
+    Refuse(ToResponse(
+               {414, "too_large",
+                "the request target exceeds " + std::to_string(limits_.target_bytes) + " bytes"}),
+           error);
   }
 }
 
@@ -133,7 +139,8 @@ void HttpParser::on_field_impl(Field field, string_view name, string_view value,
       request_.authorization = text();
       break;
     case Field::content_range:
-      Refuse(ToResponse({400, ErrcName(Errc::kInvalidArgument), "values are written whole"}),
+      Refuse(ToResponse({400, ErrcName(Errc::kInvalidArgument),
+                         "Content-Range is not supported; send the whole value"}),
              error);
       break;
     case Field::content_type:
@@ -145,14 +152,16 @@ void HttpParser::on_field_impl(Field field, string_view name, string_view value,
     case Field::expect:
       expects_continue_ = boost::beast::iequals(value, "100-continue");
       if (!expects_continue_) {
-        Refuse(ToResponse(
-                   {417, ErrcName(Errc::kInvalidArgument), "only 100-continue can be expected"}),
+        Refuse(ToResponse({417, ErrcName(Errc::kInvalidArgument),
+                           "unsupported Expect header; only 100-continue is supported"}),
                error);
       }
       break;
     case Field::transfer_encoding:
       if (!boost::beast::iequals(value, "chunked")) {
-        Refuse(ToResponse({501, "not_implemented", "Transfer-Encoding: chunked only"}), error);
+        Refuse(ToResponse({501, "not_implemented",
+                           "unsupported Transfer-Encoding; only chunked is supported"}),
+               error);
       }
       break;
     default:
@@ -168,11 +177,14 @@ void HttpParser::on_header_impl(error_code& error) {
   request_.has_length = length.has_value() || chunked();
   request_.keep_alive = keep_alive();
   if (hosts_ > 1 || (hosts_ == 0 && !request_.http10)) {
-    return Refuse(BadRequest("HTTP/1.1 needs one Host field"), error);
+    return Refuse(BadRequest("HTTP/1.1 requires exactly one Host header"), error);
   }
   if (!request_.safe() && origin_ && !IsSameSite(*origin_, host_)) {
-    return Refuse(
-        ToResponse({403, "forbidden", "a page of another site asks for this: " + *origin_}), error);
+    return Refuse(ToResponse({403, "forbidden",
+                              "cross-origin request refused: the Host header, which a proxy must "
+                              "forward, does not match Origin " +
+                                  *origin_}),
+                  error);
   }
   if (!request_.safe() && origin_) request_.page = host_;
   body_bytes_ = BodyLimit();

@@ -63,7 +63,7 @@ std::optional<HttpResponse> WrongType(const HttpRequest& request) {
 // Nobody should believe that a change was protected.
 std::optional<HttpResponse> WrongCondition(const HttpRequest& request) {
   if (request.safe() || !(request.if_match || request.if_none_match)) return std::nullopt;
-  return BadRequest("If-Match and If-None-Match are for single keys");
+  return BadRequest("If-Match and If-None-Match are supported only for single keys");
 }
 
 bool IsAdministration(std::string_view path) {
@@ -75,9 +75,9 @@ bool IsAdministration(std::string_view path) {
 std::optional<HttpResponse> WrongPort(HttpPart part, std::string_view path) {
   std::string detail(path);
   if (part == HttpPart::kData && IsAdministration(path)) {
-    detail += " is not served at this port: administration has its own (decreed --admin-http)";
+    detail += " is not served at this port; use the admin port (decreed --admin-http)";
   } else if (part == HttpPart::kAdmin && IsData(path)) {
-    detail += " is not served at this port: it is for administration, keys are at --http";
+    detail += " is not served at this port; use the data port (decreed --http)";
   } else {
     return std::nullopt;
   }
@@ -143,7 +143,8 @@ HttpResponse HttpRoutes::Ready() const {
 
 void HttpRoutes::Key(std::size_t worker, HttpRequest request, HttpDone done) {
   if (!IsKvVerb(request)) return done(MethodNotAllowed(request.method, kKvAllow));
-  if (request.too_large) return done(ErrorResponse(Errc::kTooLarge, "a value has up to 1 MiB"));
+  if (request.too_large)
+    return done(ErrorResponse(Errc::kTooLarge, "the value exceeds the limit of 1 MiB"));
   if (request.verb == Verb::kPut && !request.has_length) {
     return done(ToResponse({411, ErrcName(Errc::kInvalidArgument), "PUT needs a Content-Length"}));
   }
@@ -205,10 +206,11 @@ void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Tar
 void HttpRoutes::Events(std::size_t worker, const HttpRequest& request, const Target& target,
                         const HttpDone& done) {
   if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
-  if (!target.query.empty()) return done(BadRequest("this takes no parameters"));
+  if (!target.query.empty()) return done(BadRequest("this route accepts no query parameters"));
   const auto& viewers = viewers_[worker];
   if (*viewers >= kMaxViewers) {
-    return done(ErrorResponse(Errc::kBusy, "too many look on through this node"));
+    return done(ErrorResponse(
+        Errc::kBusy, "too many event streams on this node; retry later or use another node"));
   }
   HttpResponse response;
   response.content_type = "text/event-stream";
@@ -221,7 +223,8 @@ void HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& t
                        HttpDone done) {
   if (request.verb != Verb::kPost) return done(MethodNotAllowed(request.method, "POST"));
   if (request.too_large) {
-    return done(ErrorResponse(Errc::kTooLarge, "the body of a batch has up to 4 MiB"));
+    return done(ErrorResponse(Errc::kTooLarge,
+                              "the batch body exceeds the limit of 4 MiB; split the batch"));
   }
   if (!request.has_length) {
     return done(ToResponse({411, ErrcName(Errc::kInvalidArgument), "POST needs a Content-Length"}));

@@ -63,7 +63,8 @@ Result<Target> ParseTarget(std::string_view text) {
     auto name = url::FormDecode(parameter.name);
     auto value = url::FormDecode(parameter.value);
     if (!name || !value) {
-      return Error(Errc::kInvalidArgument, "the query has a % without two hexadecimal digits");
+      return Error(Errc::kInvalidArgument,
+                   "the query has a % without two hexadecimal digits; write a literal % as %25");
     }
     for (const auto& [known, ignored] : target.query) {
       if (known != *name) continue;
@@ -104,11 +105,12 @@ std::optional<Duration> ParseDuration(std::string_view text) {
 
 Result<std::string> ParseKey(std::string_view encoded) {
   if (encoded.find('/') != std::string_view::npos) {
-    return Error(Errc::kInvalidArgument, "a key is one path segment: write / as %2F");
+    return Error(Errc::kInvalidArgument, "a key must be one path segment: write / as %2F");
   }
   auto key = url::PercentDecode(encoded);
   if (!key) {
-    return Error(Errc::kInvalidArgument, "the key has a % without two hexadecimal digits");
+    return Error(Errc::kInvalidArgument,
+                 "the key has a % without two hexadecimal digits; write a literal % as %25");
   }
   if (key->empty()) return Error(Errc::kInvalidArgument, "the key is empty");
   if (key->size() > kMaxKeyBytes) {
@@ -121,12 +123,12 @@ Result<std::string> ParseKey(std::string_view encoded) {
 Result<Condition> ParseCondition(const std::optional<std::string>& if_match,
                                  const std::optional<std::string>& if_none_match) {
   if (if_match && if_none_match) {
-    return Error(Errc::kInvalidArgument, "If-Match and If-None-Match exclude each other");
+    return Error(Errc::kInvalidArgument, "If-Match and If-None-Match are mutually exclusive");
   }
   if (if_match) return ParseIfMatch(*if_match);
   if (!if_none_match) return Condition{};
   if (Trimmed(*if_none_match) != "*") {
-    return Error(Errc::kInvalidArgument, "a write takes If-None-Match: * only");
+    return Error(Errc::kInvalidArgument, "If-None-Match must be * on a write");
   }
   return Condition{ConditionKind::kAbsent, 0, {}};
 }

@@ -74,13 +74,13 @@ void FrameLink::ShrinkWriting() {
 
 void FrameLink::Read() {
   if (closed_ || read_busy_ || parsing_ || !owner_->MayRead()) return;
-  if (!MakeRoom()) return Fail("a frame larger than it may send");
+  if (!MakeRoom()) return Fail("received a frame above the size limit");
   read_busy_ = true;
   wire_.AsyncReadSome(
       asio::buffer(buffer_.get() + end_, size_ - end_),
       [self = shared_from_this()](boost::system::error_code error, std::size_t size) {
         self->read_busy_ = false;
-        if (error == asio::error::eof) return self->Fail("the other side closed it");
+        if (error == asio::error::eof) return self->Fail("closed by the remote side");
         if (error) return self->Fail("read: " + error.message());
         self->OnRead(size);
       });
@@ -127,7 +127,7 @@ void FrameLink::ParseAll() {
     const FrameState state = ParseFrame({buffer_.get() + begin_, end_ - begin_}, &frame, &consumed);
     if (state == FrameState::kIncomplete) break;
     if (state == FrameState::kBad) {
-      Fail("what came is no frame of Decree's protocol");
+      Fail("received data that is not a Decree protocol frame");
       break;
     }
     begin_ += consumed;

@@ -44,7 +44,7 @@ NativeSession::NativeSession(Acceptor::Accepted accepted, NodeDoor& door,
 void NativeSession::Start(Duration hello_timeout) {
   worker_.RunAt(worker_.Now() + hello_timeout, [weak = weak_from_this()] {
     const auto self = weak.lock();
-    if (self && !self->greeted_) self->Close("no Hello in time");
+    if (self && !self->greeted_) self->Close("timed out waiting for the Hello handshake");
   });
   seat_->Offer([weak = weak_from_this()] {
     const auto self = weak.lock();
@@ -109,34 +109,34 @@ bool NativeSession::IsPeer() const {
 void NativeSession::OnFrame(const Frame& frame) {
   const auto type = static_cast<FrameType>(frame.type);
   if (type == FrameType::kHello) return OnHello(frame);
-  if (!greeted_) return Close("its first frame is no Hello");
+  if (!greeted_) return Close("the first frame is not a Hello handshake");
   if (type == FrameType::kRequest) return OnRequest(frame);
   if (type == FrameType::kConsensus) return OnConsensus(frame);
   if (frame.type == kTokenFrame) return OnToken(frame);
-  Close("a frame of unknown type " + std::to_string(frame.type));
+  Close("unknown frame type " + std::to_string(frame.type));
 }
 
 // A node that joins says Hello again once it knows who it is.
 void NativeSession::OnHello(const Frame& frame) {
   const auto hello = Decode<Hello>(frame.payload);
-  if (!hello) return Close("a malformed Hello");
+  if (!hello) return Close("malformed Hello handshake");
   const auto protocol = CommonProtocol(identity_.ToHello(), *hello);
   if (!protocol) return Close(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};
   if (ours && hello->cluster && hello->cluster != ours) {
-    return Close("it belongs to cluster " + ClusterName(hello->cluster) + ", this node to " +
-                 ClusterName(ours));
+    return Close("the remote side belongs to cluster " + ClusterName(hello->cluster) +
+                 ", this node to " + ClusterName(ours));
   }
-  if (hello_.node && hello->node != hello_.node) return Close("it changed its node id");
+  if (hello_.node && hello->node != hello_.node) return Close("the peer changed its node ID");
   if (hello->node && guard_ != nullptr && !guard_->AdmitsNode(visitor_)) {
-    return Close("it calls itself node " + ToString(hello->node) +
-                 " and has shown no certificate of a node");
+    return Close("the peer claims to be node " + ToString(hello->node) +
+                 " but presented no node certificate");
   }
   hello_ = *hello;
   protocol_ = *protocol;
   greeted_ = true;
   if (crowded_ && !IsPeer()) {
-    Close("too many connections: the last ones are kept for the nodes of this cluster");
+    Close("too many connections: the remaining slots are reserved for nodes of this cluster");
   }
 }
 
@@ -160,11 +160,11 @@ Status NativeSession::Admit(RpcRequest& request) {
     return reason.empty() ? Status() : Status(Error(Errc::kUnauthorized, std::move(reason)));
   };
   if (IsBetweenNodes(request.method) && !IsPeer() && identity_.cluster.load() != 0) {
-    return unless("only nodes of this cluster may ask for that");
+    return unless("only nodes of this cluster may send this request");
   }
   if (guard_ == nullptr || !guard_->closed() || IsPeer()) return {};
   if (request.method >= Method::kJoin) {
-    return unless(guard_->AdmitsNode(visitor_) ? "" : "a certificate of a node is needed");
+    return unless(guard_->AdmitsNode(visitor_) ? "" : "a node certificate is required");
   }
   // What it may do ends when its token does, not when its connection does.
   if (token_ && generation_ != guard_->generation()) Recognize();
@@ -176,7 +176,7 @@ Status NativeSession::Admit(RpcRequest& request) {
 void NativeSession::OnRequest(const Frame& frame) {
   std::uint64_t id = 0;
   RpcRequest request;
-  if (!ParseCallFrame(frame.payload, &id, &request)) return Close("a malformed request");
+  if (!ParseCallFrame(frame.payload, &id, &request)) return Close("malformed request");
   const bool peer = IsPeer();
   const bool between_nodes = IsBetweenNodes(request.method);
   if (const Status admitted = Admit(request); !admitted) {
@@ -186,7 +186,7 @@ void NativeSession::OnRequest(const Frame& frame) {
   if (request.method == Method::kWatch && !draining_) return OnWatch(id, std::move(request));
   ++unanswered_;
   if (unanswered_ > kMaxUnansweredPeer && peer) {
-    return Refuse(id, Errc::kBusy, "too many requests of this node wait for their answers");
+    return Refuse(id, Errc::kBusy, "too many pending requests from this peer");
   }
   if (draining_ && !between_nodes) {
     return Refuse(id, Errc::kUnavailable, "this node is stopping");
@@ -204,7 +204,7 @@ void NativeSession::OnRequest(const Frame& frame) {
 void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request) {
   if (watches_ >= (IsPeer() ? kMaxWatchesPeer : kMaxWatches)) {
     ++unanswered_;
-    return Refuse(id, Errc::kBusy, "too many watches wait on this connection");
+    return Refuse(id, Errc::kBusy, "too many pending watches on this connection");
   }
   ++watches_;
   Pass pass{generation_, token_, access_ ? access_->prefix : std::string()};
@@ -238,7 +238,7 @@ void NativeSession::Reply(std::uint64_t id, const RpcResponse& response) {
   if (!AppendCallFrame(frame, FrameType::kResponse, id, response)) {
     RpcResponse too_large;
     too_large.code = Errc::kTooLarge;
-    too_large.detail = "the answer exceeds a frame";
+    too_large.detail = "the response exceeds the frame size limit";
     AppendCallFrame(frame, FrameType::kResponse, id, too_large);
   }
   const Outbox::Appended appended = outbox_.Append(std::move(frame));
@@ -248,7 +248,7 @@ void NativeSession::Reply(std::uint64_t id, const RpcResponse& response) {
   if (!appended.wake && !appended.refused && !resume) return;
   worker_.PostLast([self = shared_from_this(), refused = appended.refused] {
     if (!self->link_) return;
-    if (refused) return self->Close("it does not read its answers");
+    if (refused) return self->Close("the remote side is not reading its responses");
     self->UseSeat();
     self->link_->Kick();
     self->link_->Resume();
@@ -269,16 +269,16 @@ bool NativeSession::MayRead() {
 }
 
 void NativeSession::OnConsensus(const Frame& frame) {
-  if (!IsPeer()) return Close("a consensus message from something that is no node of this cluster");
+  if (!IsPeer()) return Close("consensus message from a sender that is not a node of this cluster");
   auto envelopes = Decode<std::vector<consensus::Envelope>>(frame.payload);
-  if (!envelopes) return Close("a malformed consensus message");
+  if (!envelopes) return Close("malformed consensus message");
   if (envelopes_.empty()) envelopes_.reserve(envelopes->size());
   for (consensus::Envelope& envelope : *envelopes) {
     if (envelope.from.node == hello_.node) {
       envelopes_.push_back(std::move(envelope));
     } else if (!std::exchange(told_strange_, true) && log_) {
       log_(LogLevel::kError, "node " + ToString(hello_.node) +
-                                 " sent a message in the name of node " +
+                                 " sent a message claiming to be from node " +
                                  ToString(envelope.from.node) + ": dropped");
     }
   }

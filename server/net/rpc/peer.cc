@@ -67,8 +67,8 @@ void Peer::Call(Executor& on, const RpcRequest& request, RpcReply reply) {
   const Outbox::Appended appended =
       fits ? outbox_.Append(std::move(frame)) : Outbox::Appended{true, false, 0};
   if (appended.refused) {
-    return Refuse(id, fits ? Error(Errc::kUnavailable, "the link to " + Name() + " is full")
-                           : Error(Errc::kTooLarge, "the request exceeds a frame"));
+    return Refuse(id, fits ? Error(Errc::kUnavailable, "the send queue to " + Name() + " is full")
+                           : Error(Errc::kTooLarge, "the request exceeds the frame size limit"));
   }
   {
     std::lock_guard lock(mutex_);
@@ -119,7 +119,7 @@ void Peer::IdentityChanged() {
   if (up_.load()) Send(EncodeFrame(FrameType::kHello, identity_.ToHello()));
   worker_.Post([self = shared_from_this()] {
     if (self->state_ != State::kGreeting) return;
-    self->CloseLink("this node learned who it is");
+    self->CloseLink("reconnecting with this node's newly assigned identity");
     self->retry_at_ = Instant{};
   });
 }
@@ -215,26 +215,26 @@ void Peer::OnFrame(const Frame& frame) {
   if (state_ == State::kUp && frame.type == static_cast<std::uint16_t>(FrameType::kResponse)) {
     return OnResponse(frame);
   }
-  CloseLink("an unexpected frame of type " + std::to_string(frame.type));
+  CloseLink("unexpected frame type " + std::to_string(frame.type));
 }
 
 void Peer::OnHello(const Frame& frame) {
   const auto hello = Decode<Hello>(frame.payload);
-  if (!hello) return CloseLink("a malformed Hello");
+  if (!hello) return CloseLink("malformed Hello handshake");
   const auto protocol = CommonProtocol(identity_.ToHello(), *hello);
   if (!protocol) return CloseLink(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};
   if (ours && hello->cluster && hello->cluster != ours) {
-    return CloseLink("it belongs to cluster " + ClusterName(hello->cluster) + ", this node to " +
-                         ClusterName(ours),
+    return CloseLink("the remote side belongs to cluster " + ClusterName(hello->cluster) +
+                         ", this node to " + ClusterName(ours),
                      Errc::kWrongCluster);
   }
   if (node_ && hello->node != node_) {
-    return CloseLink("node " + ToString(hello->node) + " answers there");
+    return CloseLink("node " + ToString(hello->node) + " is listening at that address instead");
   }
   if (state_ == State::kUp) return;
   if (said_node_ != identity_.node.load()) {
-    CloseLink("this node learned who it is");
+    CloseLink("reconnecting with this node's newly assigned identity");
     retry_at_ = Instant{};
     return;
   }
@@ -251,7 +251,7 @@ void Peer::OnHello(const Frame& frame) {
 void Peer::OnResponse(const Frame& frame) {
   std::uint64_t id = 0;
   RpcResponse response;
-  if (!ParseCallFrame(frame.payload, &id, &response)) return CloseLink("a malformed answer");
+  if (!ParseCallFrame(frame.payload, &id, &response)) return CloseLink("malformed response");
   Pending pending;
   if (TakeCall(id, &pending)) Answer(std::move(pending), std::move(response));
 }
@@ -282,7 +282,7 @@ void Peer::Down(const std::string& reason, Errc unsent) {
   retry_at_ = worker_.Now() + Duration(static_cast<Duration::rep>(wait));
   if (!std::exchange(told_, true) && log_) {
     log_(unsent == Errc::kWrongCluster ? LogLevel::kError : LogLevel::kInfo,
-         "link to " + Name() + " is down: " + reason);
+         "connection to " + Name() + " is down: " + reason);
   }
   FailCalls(outbox_.Drop(), unsent, Name() + ": " + reason);
   if (was_up && on_down_) on_down_();
@@ -329,7 +329,7 @@ void Peer::SweepAfter(Instant deadline) {
 
 void Peer::Sweep(Instant now) {
   sweep_for_ = kNever;
-  if (now >= state_deadline_) CloseLink("no answer to the dial");
+  if (now >= state_deadline_) CloseLink("timed out resolving the address or connecting");
   if (state_ == State::kUp && now >= measure_at_) {
     round_trip_ = link_->RoundTrip();
     measure_at_ = now + kMeasureEvery;
@@ -360,7 +360,7 @@ void Peer::Expire(Instant now) {
   for (auto& [pending, sent] : late) {
     RpcResponse answer;
     answer.code = sent ? Errc::kOutcomeUnknown : Errc::kUnavailable;
-    answer.detail = "no answer from " + Name() + " in time";
+    answer.detail = "no response from " + Name() + " before the timeout";
     Answer(std::move(pending), std::move(answer));
   }
 }

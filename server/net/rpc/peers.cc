@@ -25,7 +25,7 @@ void AppendEnvelopes(std::string& out, std::span<const Envelope* const> envelope
   }
   out.resize(begin);
   if (envelopes.size() == 1) {
-    if (log) log(LogLevel::kError, "a consensus message exceeds a frame and is dropped");
+    if (log) log(LogLevel::kError, "dropped a consensus message that exceeds the frame size limit");
     return;
   }
   const std::size_t half = envelopes.size() / 2;

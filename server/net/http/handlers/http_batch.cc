@@ -51,7 +51,7 @@ Status SetBytes(std::string_view name, const json::value& value,
                 std::optional<std::string>* bytes) {
   const bool coded = name.ends_with("_b64");
   const std::string_view plain = name.substr(0, name.find('_'));
-  if (*bytes) return Invalid("it has two fields for its " + std::string(plain));
+  if (*bytes) return Invalid("more than one field sets the " + std::string(plain));
   if (!value.is_string()) return Wrong(name, "a string");
   const std::string_view text = TextOf(value);
   if (!coded) return *bytes = std::string(text), Status();
@@ -90,7 +90,7 @@ Status SetField(std::string_view name, const json::value& value, OpDraft* draft)
   if (name == "value" || name == "value_b64") return SetBytes(name, value, &draft->value);
   if (name == "if_version") return SetVersion(value, draft);
   if (name == "ttl") return SetTtl(value, draft);
-  if (name != "if_absent") return Invalid(Quoted(name) + " means nothing here");
+  if (name != "if_absent") return Invalid(Quoted(name) + " is an unknown field");
   if (!value.is_bool()) return Wrong(name, "true or false");
   draft->if_absent = value.get_bool();
   return {};
@@ -99,20 +99,21 @@ Status SetField(std::string_view name, const json::value& value, OpDraft* draft)
 // Whether the fields belong together.
 Status CheckShape(const OpDraft& draft) {
   if (!draft.kind) return Wrong("op", "put, delete or check");
-  if (!draft.key) return Invalid("it has no key");
+  if (!draft.key) return Invalid("the key is missing");
   // 413 is for bodies, as at /v1/kv.
   if (draft.key->size() > kMaxKeyBytes) {
-    return Invalid("its key has " + std::to_string(draft.key->size()) + " bytes, the limit is " +
+    return Invalid("the key has " + std::to_string(draft.key->size()) + " bytes, the limit is " +
                    std::to_string(kMaxKeyBytes));
   }
   const bool put = *draft.kind == BatchOpKind::kPut;
   if (put && !draft.value) return Invalid("a put needs a value");
-  if (!put && (draft.value || draft.ttl_ms != 0)) return Invalid("only a put has a value or a ttl");
+  if (!put && (draft.value || draft.ttl_ms != 0))
+    return Invalid("only a put accepts a value or a ttl");
   if (draft.if_version && draft.if_absent) {
-    return Invalid("if_version and if_absent exclude each other");
+    return Invalid("if_version and if_absent are mutually exclusive");
   }
   if (*draft.kind == BatchOpKind::kDelete && draft.if_absent) {
-    return Invalid("a delete takes if_version only");
+    return Invalid("a delete does not accept if_absent; use if_version");
   }
   if (*draft.kind == BatchOpKind::kCheck && !draft.if_version && !draft.if_absent) {
     return Invalid("a check needs if_version or if_absent");
@@ -121,7 +122,7 @@ Status CheckShape(const OpDraft& draft) {
 }
 
 Result<BatchOp> ParseOp(const json::value& value) {
-  if (!value.is_object()) return Invalid("it must be an object");
+  if (!value.is_object()) return Invalid("must be an object");
   OpDraft draft;
   for (const json::key_value_pair& field : value.get_object()) {
     const std::string_view name(field.key().data(), field.key().size());
@@ -142,11 +143,11 @@ Result<BatchOp> ParseOp(const json::value& value) {
 Result<std::vector<BatchOp>> ParseOps(std::string_view body) {
   boost::system::error_code bad;
   const json::value root = json::parse(json::string_view(body.data(), body.size()), bad);
-  if (bad) return Invalid("the body is no JSON: " + bad.message());
+  if (bad) return Invalid("the body is not valid JSON: " + bad.message());
   const json::object* object = root.if_object();
   const json::value* list = object != nullptr ? object->if_contains("ops") : nullptr;
   if (list == nullptr || !list->is_array() || object->size() != 1) {
-    return Invalid("the body must be {\"ops\":[..]} and nothing else");
+    return Invalid("the body must be {\"ops\":[..]} with no other fields");
   }
   std::vector<BatchOp> ops;
   for (const json::value& each : list->get_array()) {
@@ -184,7 +185,8 @@ Result<Operation> ParseBatch(const Target& target, std::string_view body) {
   Operation operation;
   operation.kind = OperationKind::kBatch;
   for (const auto& [name, value] : target.query) {
-    if (name != "timeout") return Invalid("the parameter '" + name + "' means nothing here");
+    if (name != "timeout")
+      return Invalid("the parameter '" + name + "' is not supported for this request");
     const auto timeout = ParseTimeout(value);
     if (!timeout) return timeout.error();
     operation.timeout = *timeout;

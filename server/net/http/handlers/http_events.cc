@@ -18,7 +18,7 @@ constexpr int kRests = 9;
 constexpr Duration kLongestRest = 5s;
 constexpr char kDecrees[] = "decrees";
 
-std::string Event(const std::string& name, const std::string& data) {
+std::string FormatEvent(const std::string& name, const std::string& data) {
   return "event: " + name + "\ndata: " + data + "\n\n";
 }
 
@@ -109,7 +109,7 @@ void HttpEvents::OnAnswer(Topic& topic, Instant asked, const AdminResponse& answ
 
 void HttpEvents::Tell(Topic& topic, const std::string& data) {
   const std::size_t hash = std::hash<std::string>()(data);
-  if (std::exchange(topic.told, hash) != hash) text_ += Event(topic.name, data);
+  if (std::exchange(topic.told, hash) != hash) text_ += FormatEvent(topic.name, data);
 }
 
 void HttpEvents::OnPart() {
@@ -119,7 +119,7 @@ void HttpEvents::OnPart() {
 // Also without news: whoever hears nothing for some seconds knows that something is wrong.
 void HttpEvents::EndRound() {
   if (!ready_) return;
-  text_ += Event("round", problem_.empty() ? "{}" : "{\"problem\":" + problem_ + "}");
+  text_ += FormatEvent("round", problem_.empty() ? "{}" : "{\"problem\":" + problem_ + "}");
   problem_.clear();
   RoundAt(round_began_ + kRound);
   ready_();

@@ -25,7 +25,8 @@ Status SetParameters(const Target& target, Operation* operation) {
       if (!duration) return BadParameter(name, value, "a duration such as 30s, 500ms, 5m, 1h");
       operation->ttl_ms = static_cast<std::uint64_t>(duration->count() / 1'000'000);
     } else {
-      return Error(Errc::kInvalidArgument, "the parameter '" + name + "' means nothing here");
+      return Error(Errc::kInvalidArgument,
+                   "the parameter '" + name + "' is not supported for this request");
     }
   }
   operation->consistency = bound.consistency();
@@ -43,7 +44,8 @@ HttpResponse ReadResponse(const KvRequest& request, OperationResult& result) {
   HttpResponse response;
   const ReadResult& read = result.read;
   if (request.if_match && !NamesVersion(*request.if_match, read.version, false)) {
-    response = ErrorResponse(Errc::kPreconditionFailed, "the key has another version");
+    response = ErrorResponse(Errc::kPreconditionFailed,
+                             "the key's version does not satisfy the condition");
   } else if (request.if_none_match && NamesVersion(*request.if_none_match, read.version)) {
     response.status = 304;
   } else {
@@ -102,20 +104,21 @@ std::string DetailOf(Errc code, const OperationResult& result) {
   if (!result.command.detail.empty()) return result.command.detail;
   switch (code) {
     case Errc::kNotFound:
-      return "there is no such key";
+      return "key not found";
     case Errc::kPreconditionFailed:
-      return result.command.version == 0 ? "the key does not exist" : "the key has another version";
+      return result.command.version == 0 ? "the key does not exist"
+                                         : "the key's version does not satisfy the condition";
     case Errc::kUnavailable:
-      return "no quorum answered; the request was certainly not applied";
+      return "no quorum responded; the request was not applied";
     case Errc::kOutcomeUnknown:
-      return "no answer came in time; the request may have been applied";
+      return "timed out waiting for a response; the request may have been applied";
     default:
       return std::string(ErrcName(code));
   }
 }
 
 Error BadParameter(const std::string& name, const std::string& value, const char* wanted) {
-  return {Errc::kInvalidArgument, "?" + name + "=" + value + ": " + wanted};
+  return {Errc::kInvalidArgument, "?" + name + "=" + value + ": expected " + wanted};
 }
 
 Result<bool> ReadBound::Take(const std::string& name, const std::string& value) {
@@ -172,7 +175,7 @@ Result<KvRequest> ParseKvRequest(HttpRequest& request, const Target& target) {
   auto condition = ParseCondition(request.if_match, request.if_none_match);
   if (!condition) return condition.error();
   if (operation.kind == OperationKind::kDelete && condition->kind == ConditionKind::kAbsent) {
-    return Error(Errc::kInvalidArgument, "DELETE takes If-Match only");
+    return Error(Errc::kInvalidArgument, "DELETE does not accept If-None-Match; use If-Match");
   }
   if (const Status key = SetIdempotencyKey(request, &operation); !key) return key.error();
   operation.condition = std::move(*condition);

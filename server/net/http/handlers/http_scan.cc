@@ -39,7 +39,7 @@ Status SetLimit(const std::string& text, std::uint32_t* limit) {
 Status SetCursor(const std::string& text, std::string* after) {
   if (text.empty()) return {};
   auto key = FromCursor(text);
-  if (!key) return BadParameter("cursor", text, "what an earlier page gave as its cursor");
+  if (!key) return BadParameter("cursor", text, "the cursor of a previous page");
   *after = std::move(*key);
   return {};
 }
@@ -63,7 +63,8 @@ Status SetParameter(const std::string& name, const std::string& value, ScanQuery
     query->timeout = *timeout;
     return {};
   }
-  return Error(Errc::kInvalidArgument, "the parameter '" + name + "' means nothing here");
+  return Error(Errc::kInvalidArgument,
+               "the parameter '" + name + "' is not supported for this request");
 }
 
 }  // namespace

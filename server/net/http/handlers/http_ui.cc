@@ -44,7 +44,7 @@ HttpResponse UiResponse(const HttpRequest& request, std::string_view path) {
     response.status = 308;
     response.content_type = "text/plain";
     response.body =
-        "Decree: keys are at /v1/kv/{key}, the dashboard at /ui/, all else is told by "
+        "Decree: keys are at /v1/kv/{key}, the dashboard at /ui/, the API reference at "
         "/openapi.json\n";
     response.AddField("Location", kUiPrefix);
     return response;

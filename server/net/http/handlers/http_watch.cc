@@ -34,7 +34,7 @@ Result<WallMs> ParseCursor(const std::string& text) {
   const auto [at, bad] = std::from_chars(text.data(), end, cursor);
   if (bad == std::errc() && at == end) return cursor;
   return Error(Errc::kInvalidArgument,
-               "Last-Event-ID: " + text + ": what an earlier event gave as its id");
+               "Last-Event-ID: " + text + ": expected the id of a previous event");
 }
 
 }  // namespace
@@ -49,7 +49,8 @@ Result<WatchQuery> ParseWatchQuery(const HttpRequest& request, const Target& tar
       if (!timeout) return timeout.error();
       query.timeout = *timeout;
     } else {
-      return Error(Errc::kInvalidArgument, "the parameter '" + name + "' means nothing here");
+      return Error(Errc::kInvalidArgument,
+                   "the parameter '" + name + "' is not supported for this request");
     }
   }
   WatchRequest limits;
@@ -91,7 +92,8 @@ HttpWatch::HttpWatch(NodeDoor& door, std::size_t worker, Executor& executor, Wat
 }
 
 void HttpWatch::Run() {
-  if (*watchers_ > kMaxWatchers) return Refuse(Errc::kBusy, "too many watch through this node");
+  if (*watchers_ > kMaxWatchers)
+    return Refuse(Errc::kBusy, "too many watches on this node; retry later or use another node");
   door_.CountShards(worker_, query_.timeout,
                     [self = shared_from_this()](Result<std::uint32_t> count) {
                       if (!count) return self->Refuse(count.error().code(), count.error().detail());
