@@ -70,11 +70,11 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
 Status ShardHost::CheckRows(Slot trimmed, Slot watermark) const {
   if (facts().applied >= trimmed && replica_->chosen() >= watermark) return {};
   if (DECREE_BUG_LOST_ROWS_ACCEPTED) return {};
-  return Error(
-      Errc::kCorruption,
-      disk_->RowsPath(key()) + ": the rows were lost or are an old copy: they end at slot " +
-          ToString(facts().applied) + ", and the disk's log keeps only what is above slot " +
-          ToString(trimmed) + " of " + ToString(std::max(trimmed, watermark)) + " chosen");
+  return Error(Errc::kCorruption,
+               disk_->RowsPath(key()) + ": replica data is missing or outdated: it ends at slot " +
+                   ToString(facts().applied) + ", but the log holds only slots above " +
+                   ToString(trimmed) + " and slot " + ToString(std::max(trimmed, watermark)) +
+                   " is known to be chosen");
 }
 
 ShardHost::Rows ShardHost::Install(store::Disk& disk, ReplicaKey key, store::Staging& received) {

@@ -83,7 +83,7 @@ void WatchDesk::GiveUpOnHistory(const RpcResponse& frame, Instant now) {
     SOMETIMES(watch_gave_up_on_history);
     RpcResponse response = frame;
     response.code = Errc::kUnavailable;
-    response.detail = "the shard could not be watched in time";
+    response.detail = "timed out enabling watch history on the shard; retry";
     poll.reply(std::move(response));
   }
 }

@@ -8,6 +8,7 @@
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
+#include "rebalance/placement/display_text.h"
 
 namespace decree::node {
 namespace {
@@ -124,9 +125,9 @@ void SnapshotReceiver::OnFetched(Result<std::unique_ptr<store::Staging>> staged)
 // Each kind of failure is logged once, because the replica retries five times a second.
 void SnapshotReceiver::NoteProblem(const Error& error) {
   if (problem_ != error && context_.config().log) {
-    context_.config().log(LogLevel::kWarn,
-                          "replica " + ToString(context_.key()) +
-                              " does not get the snapshot it needs: " + error.ToString());
+    context_.config().log(LogLevel::kWarn, "replica " + ToString(context_.key()) +
+                                               " failed to fetch a snapshot and will retry: " +
+                                               rebalance::DisplayText(error.ToString()));
   }
   problem_ = error;
 }

@@ -159,7 +159,7 @@ void SnapshotServer::Read(const SnapshotRead& read, HostEnv& env, RpcReply reply
       env.move_gate(*open->second.disk).Take(executor.Now(), read.size, read.lane, kLongestWait);
   if (!wait) {
     SOMETIMES(snapshot_source_is_busy);
-    return reply(Refuse(Error(Errc::kBusy, "the disk of the source carries enough moves")));
+    return reply(Refuse(Error(Errc::kBusy, "the source disk is at its transfer rate limit")));
   }
   if (*wait == Duration::zero()) return ReadNow(read, executor, std::move(reply));
   executor.RunAt(executor.Now() + *wait, [this, read, &executor, reply = std::move(reply)] {
@@ -184,13 +184,17 @@ void SnapshotServer::ReadNow(const SnapshotRead& read, Executor& executor, RpcRe
 void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env, RpcReply reply) {
   host.ApplyWaiting();
   if (host.facts().applied < open.at_least) {
-    return reply(Refuse(Error(Errc::kBusy, "the rows of this replica are behind")));
+    return reply(
+        Refuse(Error(Errc::kBusy, "replica has applied slot " + ToString(host.facts().applied) +
+                                      " but the backup needs slot " + ToString(open.at_least) +
+                                      "; retry later")));
   }
   Executor& executor = env.executor();
   MoveGate& gate = env.move_gate(host.disk());
   if (open_.size() + lending_ >= kMostLent ||
       !gate.Take(executor.Now(), gate.ChunkBytes(Lane::kUsual), Lane::kUsual, kLongestWait)) {
-    return reply(Refuse(Error(Errc::kBusy, "this node serves enough backups and moves")));
+    return reply(
+        Refuse(Error(Errc::kBusy, "too many backups and moves on this node; retry later")));
   }
   // A client does not notice that a node has started anew: the numbers of its former life mean
   // nothing now.

@@ -179,7 +179,8 @@ TEST_F(ShardHostSnapshotsTest, AFetchThatFailsIsClosedAndSaysWhyOnce) {
   EXPECT_EQ(Source().snapshots_open(), 0u);
   EXPECT_NE(target.host->Describe().problem.find("do not fit on mem"), std::string::npos);
   ASSERT_EQ(lines.size(), 1u);
-  EXPECT_NE(lines[0].find("replica 3/4 does not get the snapshot it needs"), std::string::npos);
+  EXPECT_NE(lines[0].find("replica 3/4 failed to fetch a snapshot and will retry"),
+            std::string::npos);
   target.disk->SetFull(false);
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }));
   EXPECT_EQ(target.host->Describe().problem, "");
