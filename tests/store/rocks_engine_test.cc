@@ -74,6 +74,15 @@ TEST_F(RocksDiskTest, AnIdleReplicaHoldsNoMoreDescriptorsThanItsShareCounts) {
   EXPECT_LE(OpenOnes(dir_.Sub("data/rows")), 8 * OpenFileShare::kIdle);
 }
 
+TEST_F(RocksDiskTest, ASnapshotListsNoEmptyFile) {
+  const auto disk = Open(10'000);
+  const auto engine = *disk->OpenRows(Key(1, 1));
+  Flushed(*engine, 1);
+  const auto snapshot = CheckpointAndWait(*engine);
+  ASSERT_TRUE(snapshot);
+  for (const SnapshotFile& file : (*snapshot)->files()) EXPECT_GT(file.bytes, 0u) << file.name;
+}
+
 // It takes milliseconds, and a worker would have all its shards wait.
 TEST_F(RocksDiskTest, RowsAreClosedOnABackgroundThread) {
   const auto disk = Open(10'000);

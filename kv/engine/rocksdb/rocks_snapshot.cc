@@ -29,6 +29,8 @@ class RocksSnapshot : public SnapshotSource {
       if (!file) return file.error();
       const Result<std::uint64_t> bytes = (*file)->Size();
       if (!bytes) return bytes.error();
+      // Unlike 7.8, newer RocksDB versions add the unused write-ahead log to a checkpoint.
+      if (*bytes == 0 && name.ends_with(".log")) continue;
       const auto sum = sums.find(name);
       files_.push_back({name, *bytes, sum == sums.end() ? std::string() : sum->second});
     }
