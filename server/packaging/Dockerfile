@@ -1,4 +1,4 @@
-# One node of a Decree store, from the packages that `cpack` makes:
+# One Decree node, installed from the packages built by `cpack`:
 #   docker build -t decree -f server/packaging/Dockerfile build/packages
 #   docker run -p 127.0.0.1:4780:4780 -v decree:/var/lib/decree decree
 FROM debian:12-slim
@@ -10,8 +10,8 @@ RUN apt-get update \
 USER 4740
 VOLUME /var/lib/decree
 EXPOSE 4740 4780
-# Nothing is encrypted: publish the ports only where the network is trusted. A node of a cluster needs
-# DECREE_ADVERTISE and DECREE_ADVERTISE_HTTP, its addresses as the others see them, and DECREE_JOIN.
+# Traffic is not encrypted: publish the ports only on a trusted network. In a cluster, set
+# DECREE_JOIN, and set DECREE_ADVERTISE and DECREE_ADVERTISE_HTTP to addresses that peers can reach.
 ENV DECREE_DATA=/var/lib/decree/data DECREE_INSECURE=true \
     DECREE_LISTEN=0.0.0.0:4740 DECREE_ADVERTISE=localhost:4740 \
     DECREE_HTTP=0.0.0.0:4780 DECREE_ADVERTISE_HTTP=localhost:4780

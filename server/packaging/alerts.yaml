@@ -1,6 +1,6 @@
-# Alert rules for Prometheus: in its configuration,
+# Prometheus alert rules. Add to the Prometheus configuration:
 #   rule_files: [/usr/share/doc/decree-server/examples/alerts.yaml]
-# What only the placement leader knows, any one node tells; so the rules take the greatest.
+# Only the placement leader exports cluster-wide metrics, so the rules take the maximum over nodes.
 groups:
   - name: decree
     rules:
@@ -9,84 +9,84 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} shards answer nobody'
-          action: 'decree shard list names them; start the nodes that are down'
+          summary: '{{ $value }} shards have no leader and are unavailable'
+          action: 'Run `decree shard list` to find them, and start the nodes that are down.'
       - alert: DecreeNoPlacementLeader
         expr: absent(decree_nodes_up)
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: nobody leads the placement group, so nothing is moved or repaired
-          action: 'two of its three nodes are down: start one'
+          summary: The placement group has no leader, so moves and repairs have stopped
+          action: 'Start the nodes that are down to restore the quorum of the placement group.'
       - alert: DecreeNodeDown
         expr: max(decree_nodes) - max(decree_nodes_up) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} nodes do not report'
-          action: 'decree node list names them; after dead_node_delay_s their copies are made anew elsewhere'
+          summary: '{{ $value }} nodes are not sending heartbeats'
+          action: 'Run `decree node list` to find them. After dead_node_delay_s, their replicas are rebuilt on other nodes.'
       - alert: DecreeCopiesMissing
         expr: max(decree_shards_missing_copies) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} shards have had too few copies for half an hour'
-          action: 'decree plan --explain says why they are not replaced'
+          summary: '{{ $value }} shards have had too few replicas for 30 minutes'
+          action: 'Run `decree plan --explain` to see why the replicas are not replaced.'
       - alert: DecreeAlarm
         expr: max(decree_alarms) > 0
         labels: {severity: critical}
         annotations:
-          summary: a move has stalled, or copies of a shard differed
-          action: 'decree status says which'
+          summary: A move has stalled, or replicas of a shard have diverged
+          action: 'Run `decree status` for details.'
       - alert: DecreeMovesRolledBack
         expr: sum(increase(decree_moves_total{outcome="rolled_back"}[1h])) > 3
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value | humanize }} moves were rolled back within an hour'
-          action: 'decree move list says why; the balancer tries again, with pauses'
+          summary: '{{ $value | humanize }} moves were rolled back in the last hour'
+          action: 'Run `decree move list` for the reasons. The balancer retries with backoff.'
       - alert: DecreeCertificateEnds
         expr: decree_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: 'the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
-          action: 'put a new one in its place and send SIGHUP; after its end no other node speaks with this one'
+          summary: 'The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
+          action: 'Replace the certificate and send SIGHUP. Other nodes reject an expired certificate.'
       - alert: DecreeDiskFailed
         expr: decree_disk_failed > 0
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} has taken {{ $labels.disk }} out'
-          action: 'replace the disk, and give the node an empty directory'
+          summary: 'Disk {{ $labels.disk }} on {{ $labels.instance }} has failed'
+          action: 'Replace the disk and restart the node with an empty directory on it.'
       - alert: DecreeDiskFull
         expr: decree_disk_used_bytes / decree_disk_capacity_bytes > 0.85
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.disk }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
-          action: 'make room, or add a node'
+          summary: 'Disk {{ $labels.disk }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
+          action: 'Free disk space or add a node.'
       - alert: DecreeDiskSlow
         expr: histogram_quantile(0.99, sum by (instance, disk, le) (rate(decree_disk_sync_duration_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'one in 100 syncs of {{ $labels.disk }} on {{ $labels.instance }} takes {{ $value | humanizeDuration }}'
-          action: 'every write waits for them: look at the disk and at who else uses it'
+          summary: 'p99 sync latency of {{ $labels.disk }} on {{ $labels.instance }} is {{ $value | humanizeDuration }}'
+          action: 'Every write waits for a sync. Check the disk and other processes that use it.'
       - alert: DecreeRefusesRequests
         expr: sum by (instance) (rate(decree_http_requests_total{code=~"429|503|504"}[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} refuses {{ $value | humanize }} requests a second'
-          action: 'no quorum, or too much load: decree status, and the disks above'
+          summary: '{{ $labels.instance }} rejects {{ $value | humanize }} requests per second'
+          action: 'A quorum is lost or the node is overloaded. Run `decree status` and check the disk alerts.'
       - alert: DecreeLinkUnstable
         expr: increase(decree_peer_losses_total[10m]) > 5
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has lost its link to node {{ $labels.peer }} {{ $value | humanize }} times in ten minutes'
-          action: 'look at the network between them, and at whether that node starts again and again'
+          summary: '{{ $labels.instance }} lost its connection to node {{ $labels.peer }} {{ $value | humanize }} times in 10 minutes'
+          action: 'Check the network between the nodes, and whether the peer keeps restarting.'
       - alert: DecreeFilesRunOut
         expr: process_open_fds / process_max_fds > 0.85
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open'
-          action: 'raise LimitNOFILE'
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its open file limit'
+          action: 'Raise LimitNOFILE in the systemd unit.'

@@ -1,9 +1,9 @@
-# Three nodes that form one cluster; the image is built by the Dockerfile beside this. Inside the
-# namespace the store is decree://decree:4740 and http://decree:4780.
+# A three-node cluster. Build the image with the Dockerfile in this directory. Clients in the same
+# namespace connect to decree://decree:4740 or http://decree:4780.
 #   kubectl apply -f server/packaging/kubernetes.yaml
-# `kubectl scale statefulset decree --replicas=4` adds a node, which gets its share by itself. Before
-# one is taken away: `decree node drain N` and `decree node remove N`.
-# Nothing is encrypted: keep others out by a NetworkPolicy.
+# `kubectl scale statefulset decree --replicas=4` adds a node, and shards rebalance automatically.
+# Before scaling down, run `decree node drain N` and `decree node remove N`.
+# Traffic is not encrypted: restrict access with a NetworkPolicy.
 apiVersion: v1
 kind: Service
 metadata:
@@ -22,7 +22,7 @@ kind: PodDisruptionBudget
 metadata:
   name: decree
 spec:
-  maxUnavailable: 1  # of three copies one may be away
+  maxUnavailable: 1  # three replicas tolerate one failure
   selector:
     matchLabels: {app: decree}
 ---
@@ -33,8 +33,8 @@ metadata:
 spec:
   serviceName: decree
   replicas: 3
-  podManagementPolicy: Parallel  # they wait for each other
-  minReadySeconds: 10            # to catch up, before the next one is restarted
+  podManagementPolicy: Parallel  # bootstrap needs all three pods
+  minReadySeconds: 10            # time to catch up before the next pod restarts
   selector:
     matchLabels: {app: decree}
   template:
@@ -42,7 +42,7 @@ spec:
       labels: {app: decree}
     spec:
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30  # leaderships are handed over, requests finish
+      terminationGracePeriodSeconds: 30  # time to transfer leadership and finish requests
       securityContext:
         runAsNonRoot: true
         runAsUser: 4740
@@ -74,7 +74,7 @@ spec:
           ports:
             - {name: rpc, containerPort: 4740}
             - {name: http, containerPort: 4780}
-          startupProbe:  # a long log takes its time to be read
+          startupProbe:  # replaying a long log can take minutes
             httpGet: {path: /livez, port: http}
             failureThreshold: 300
             periodSeconds: 2
