@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""What a cluster of three costs when nobody asks anything of it, how long a node takes to start,
-and how long a dead leader is missed: bench/calm.py [--build build] [--shards 1024,4096]
+"""Measure the idle CPU and memory use, restart time and leader failover time of a three-node
+cluster: bench/calm.py [--build build] [--shards 1024,4096]
 [--kills 25] [--json FILE]"""
 import argparse
 import json
@@ -25,7 +25,7 @@ def _ready_after(node):
     """Seconds from the start of the process until it serves."""
     begun = time.monotonic()
     node.start(120)
-    wait_until("it is ready", lambda: node.call("GET", "/readyz").status == 200, 120, every=0.01)
+    wait_until("readiness", lambda: node.call("GET", "/readyz").status == 200, 120, every=0.01)
     return time.monotonic() - begun
 
 
@@ -103,13 +103,13 @@ def failover(build, kills):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default="build", help="folder with decreed and decree")
-    parser.add_argument("--shards", default="1024,4096", help="of the idle clusters")
-    parser.add_argument("--kills", type=int, default=25)
-    parser.add_argument("--json", help="write the report to this file")
+    parser.add_argument("--build", default="build", help="Directory with decreed and decree.")
+    parser.add_argument("--shards", default="1024,4096", help="Shard counts of the idle clusters.")
+    parser.add_argument("--kills", type=int, default=25, help="Number of leader kills.")
+    parser.add_argument("--json", help="Write the report to this file.")
     options = parser.parse_args()
     build = os.path.abspath(options.build)
-    print("| shards | CPU of a node, % of a core | resident, MiB | ready after, s |\n"
+    print("| shards | CPU per node, % of a core | resident, MiB | ready after, s |\n"
           "| --: | --: | --: | --: |")
     calm = []
     for shards in map(int, options.shards.split(",")):
@@ -118,8 +118,8 @@ def main():
         print(f"| {shards:,} | {one['cpu_percent_of_a_core']:.2f} | {one['resident_mib']:.0f} "
               f"| {one['ready_after_s']:.2f} |", flush=True)
     killed = failover(build, options.kills)
-    print(f"\nLeader killed {killed['kills']} times: longest time without a success "
-          f"{killed['median_s']:.2f} s at the median, {killed['worst_s']:.2f} s at the worst")
+    print(f"\nLeader killed {killed['kills']} times: write outage "
+          f"{killed['median_s']:.2f} s median, {killed['worst_s']:.2f} s max")
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:
             json.dump({"benchmark": "calm", "idle": calm, "failover": killed}, file)

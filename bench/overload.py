@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Ten times the requests that three nodes can use, for a minute and in four ways; then thousands of
-idle and slow connections beside an ordinary load: bench/overload.py [--build build] [--seconds 60]
+"""Overload three nodes tenfold in four ways, then measure a normal load alongside thousands of
+idle and slow connections: bench/overload.py [--build build] [--seconds 60]
 [--idle 5000,10000] [--json FILE]"""
 import argparse
 import json
@@ -98,7 +98,7 @@ class _Native:
     levels, value_bytes = (256, 1000, 4000), 256
 
     def __init__(self, patience):
-        self.name = f"{_TIMES * self.levels[-1]:,} in flight, patience {patience}"
+        self.name = f"{_TIMES * self.levels[-1]:,} in flight, timeout {patience}"
         self._patience = patience
 
     def measure(self, cluster, seconds, level):
@@ -112,7 +112,7 @@ class _Native:
         """Requests a second: asked, served in time, of unknown outcome."""
         benches = [_Bench(cluster, seconds, *self._each(peak), "--value-bytes", self.value_bytes,
                           timeout=self._patience) for _ in range(_LOADS)]
-        wait_until("all have begun", lambda: all(", run 1" in one.out() for one in benches), 60)
+        wait_until("all loads start", lambda: all(", run 1" in one.out() for one in benches), 60)
         begun = time.monotonic()
         told = [bench.results()[0] for bench in benches]
         lasted = max(seconds, time.monotonic() - begun - _WARM_UP_S)  # an open loop may lag
@@ -128,7 +128,7 @@ class _Rate(_Native):
 
     def __init__(self, patience):
         super().__init__(patience)
-        self.name = f"ten times the rate, 16 KiB, patience {patience}"
+        self.name = f"ten times the rate, 16 KiB, timeout {patience}"
 
     def _each(self, peak):
         return "--rate", _TIMES * peak / _LOADS
@@ -159,11 +159,11 @@ def overload(cluster, way, seconds):
     before, level = max((way.measure(cluster, seconds / 12, level), level) for level in way.levels)
     ports = [node.http for node in cluster.nodes]
     with crowd.Visitor(ports) as visitor, _Memory(cluster) as memory:
-        wait_until("some visits", lambda: len(visitor.visits) > _VISITS_BEFORE, 60)
+        wait_until("baseline probes", lambda: len(visitor.visits) > _VISITS_BEFORE, 60)
         usual_s, begun = visitor.usual_s(), time.monotonic()
         told = way.overload(cluster, seconds, before)
         end = time.monotonic()
-        served = wait_until("visitors are served as before",
+        served = wait_until("probe latency recovers",
                             lambda: visitor.served_within(2 * usual_s, end), 120)
     return {"way": way.name, **told, "before": before, "recovered_after_s": served - end,
             "after": way.measure(cluster, seconds / 12, level), "resident_mib": memory.seen,
@@ -210,29 +210,29 @@ def rows(over):
     peak, memory = (over["before"] + over["after"]) / 2, over["resident_mib"]
     yield "peak before, puts/s", over["before"], None
     yield "peak after", over["after"], None
-    yield "asked, of their mean", over["asked"] / peak, None
-    yield "served in time, of their mean", over["served"] / peak, (">=", 0.8)
-    yield "unknown outcomes, % of those asked", 100 * over["unknown"] / over["asked"], None
-    yield "visitors served, %", 100 * over["visits"].get("served", 0) / sum(
+    yield "offered load vs mean peak", over["asked"] / peak, None
+    yield "goodput vs mean peak", over["served"] / peak, (">=", 0.8)
+    yield "unknown outcomes, % of requests", 100 * over["unknown"] / over["asked"], None
+    yield "probes served, %", 100 * over["visits"].get("served", 0) / sum(
         over["visits"].values()), None
-    yield "resident MiB of the largest node, as it begins", memory[0], None
-    yield "the same, at most", max(memory), ("<=", _MOST_MIB)
-    yield "s until visitors are served as before", over["recovered_after_s"], ("<=", 1)
+    yield "resident MiB of the largest node, at start", memory[0], None
+    yield "resident MiB of the largest node, max", max(memory), ("<=", _MOST_MIB)
+    yield "s until probe latency recovers", over["recovered_after_s"], ("<=", 1)
 
 
 def _show(overloads, crowds):
-    print("| |", " | ".join(over["way"] for over in overloads), "| wanted |")
+    print("| |", " | ".join(over["way"] for over in overloads), "| target |")
     print("| --- |" + " --: |" * (len(overloads) + 1))
     for row in zip(*map(rows, overloads)):
         figure, _, wanted = row[0]
         cells = " | ".join(_cell(value, wanted) for _, value, _ in row)
         print(f"| {figure} | {cells} | {' '.join(map(str, wanted or ()))} |")
-    print("\n| beside an ordinary load | held | its puts/s, of those without | its p99, of that "
-          "without | visitors turned away | no effect |\n| --- | --: | --: | --: | --: | --- |")
+    print("\n| extra connections | kept open | puts/s vs baseline | p99 vs baseline "
+          "| probes rejected | no effect |\n| --- | --: | --: | --: | --: | --- |")
     for one in crowds:
         served = [f"{one['ratios'][figure]:.2f}" for figure in ("ops_per_s", "p99_ms")]
         if one["with"]["ops_per_s"] == 0:
-            served = ["not let in", ""]
+            served = ["rejected", ""]
         print(f"| {one['crowd']} | {one['held']:,} | {' | '.join(served)} | {one['turned_away']} "
               f"| {'yes' if one['met'] else '**no**'} |")
 
@@ -246,10 +246,10 @@ def _cell(value, wanted):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default="build", help="folder with decreed and decree")
-    parser.add_argument("--seconds", type=float, default=60, help="of the overload")
-    parser.add_argument("--idle", default="5000,10000", help="connections, to all nodes together")
-    parser.add_argument("--json", help="write the report to this file")
+    parser.add_argument("--build", default="build", help="Directory with decreed and decree.")
+    parser.add_argument("--seconds", type=float, default=60, help="Duration of each overload.")
+    parser.add_argument("--idle", default="5000,10000", help="Total idle connection counts.")
+    parser.add_argument("--json", help="Write the report to this file.")
     options = parser.parse_args()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Decree beside etcd and Redis in one run on this machine, one after the other, each as fresh
+"""Compare Decree with etcd and Redis on this machine. The systems run one at a time, as fresh
 processes on the same disk: bench/peers.py [--build build] [--quick] [--json FILE]"""
 import argparse
 import json
@@ -68,8 +68,8 @@ def add_ratios(rows):
 
 
 def print_table(rows):
-    print("| system | work | connections | ops/s | p50 ms | p99 ms | CPU us/op | failed "
-          "| Decree's ops/s, of it | Decree's CPU, of it |\n"
+    print("| system | workload | connections | ops/s | p50 ms | p99 ms | CPU us/op | failed "
+          "| ops/s, Decree vs peer | CPU, Decree vs peer |\n"
           "| --- | --- | --: | --: | --: | --: | --: | --: | --: | --: |")
     for row in rows:
         ratios = [f"{row[name]:.2f}" if row.get(name) else "" for name in
@@ -81,10 +81,10 @@ def print_table(rows):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default="build", help="folder with decreed and decree")
-    parser.add_argument("--seconds", type=float, default=5, help="of each row")
-    parser.add_argument("--quick", action="store_true", help="2 seconds a row")
-    parser.add_argument("--json", help="write the report to this file")
+    parser.add_argument("--build", default="build", help="Directory with decreed and decree.")
+    parser.add_argument("--seconds", type=float, default=5, help="Duration of each workload.")
+    parser.add_argument("--quick", action="store_true", help="Run each workload for 2 seconds.")
+    parser.add_argument("--json", help="Write the report to this file.")
     options = parser.parse_args()
     seconds = 2 if options.quick else options.seconds
     build = os.path.abspath(options.build)
@@ -100,7 +100,7 @@ def main():
     add_ratios(rows)
     print_table(rows)
     for name, programs in missing.items():
-        print(f"\nNot measured: {name}{_SYSTEMS[name].part}, for want of {' and '.join(programs)}")
+        print(f"\nNot measured: {name}{_SYSTEMS[name].part}; install {' and '.join(programs)}")
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:
             json.dump({"benchmark": "peers", "machine": machine, "seconds": seconds, "rows": rows,

@@ -13,8 +13,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PICTURE = os.path.join(ROOT, "bench/rebalance.svg")
 COMMAND = ["bench", "rebalance", "--nodes", "3", "--grow", "1", "--keys", "60000", "--shards", "64",
            "--phase-seconds", "10", "--no-control"]
-SHOWN = {"baseline": "three nodes", "add_node": "a fourth joins and is filled",
-         "moves": "shards move by hand", "drain": "a node is drained", "after": "at rest"}
+SHOWN = {"baseline": "three nodes", "add_node": "a fourth node joins and fills",
+         "moves": "manual shard moves", "drain": "a node is drained", "after": "no moves"}
 WIDTH, LEFT, RIGHT = 860, 62, 846
 STYLE = """
 :root{--ground:#fff;--line:#dfe3e9;--ink:#18202b;--soft:#5a6676;--main:#0b4f8a;--thin:#5f9fd0;
@@ -85,13 +85,13 @@ def draw_load(drawing):
     seconds = drawing.report["each_second"]
     step = 10 ** math.floor(math.log10(max(seconds["ops"])))
     top = math.ceil(max(seconds["ops"]) / step) * step
-    drawing.add("text", "operations a second", x=LEFT, y=92, kind="ink")
+    drawing.add("text", "operations per second", x=LEFT, y=92, kind="ink")
     throughput = lambda value: 180 - 78 * value / top
     drawing.grid([0, top / 2, top], throughput, "{:,.0f}".format)
     drawing.line(seconds["ops"], throughput, "")
     lowest = math.floor(math.log10(max(min(seconds["p50_ms"]), 0.1)))
     highest = math.ceil(math.log10(max(seconds["p99_ms"])))
-    drawing.add("text", "latency: p99, and thin the median", x=LEFT, y=210, kind="ink")
+    drawing.add("text", "latency: p99 (thick) and median (thin)", x=LEFT, y=210, kind="ink")
     latency = lambda value: (
         320 - 100 * (math.log10(max(value, 10 ** lowest)) - lowest) / (highest - lowest))
     drawing.grid([10 ** power for power in range(lowest, highest + 1)], latency,
@@ -102,7 +102,7 @@ def draw_load(drawing):
 
 def draw_moves(drawing):
     """Bars in as few rows as keep them apart; returns what is below them."""
-    drawing.add("text", "shards on their way", x=LEFT, y=348, kind="ink")
+    drawing.add("text", "active moves", x=LEFT, y=348, kind="ink")
     rows = []
     for move in sorted(drawing.report["moved"], key=lambda one: one["from_s"]):
         row = next((i for i, end in enumerate(rows) if end <= move["from_s"]), len(rows))

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Redis Cluster under the open load of `decree bench rebalance` while slots move, as a report that
-`decree bench report` shows, alone or beside one of Decree: bench/redis_rebalance.py --json FILE
+"""Measure Redis Cluster under the open-loop load of `decree bench rebalance` while slots move.
+View or compare the result with `decree bench report`: bench/redis_rebalance.py --json FILE
 [--rate 3000] [--keys 60000] [--shards 16] [--moves 4] [--phase-seconds 10]"""
 import argparse
 import binascii
@@ -161,15 +161,16 @@ def measure(options):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--json", required=True, help="write the report to this file")
-    parser.add_argument("--rate", type=float, default=3000, help="operations a second")
-    parser.add_argument("--keys", type=int, default=60_000, help="of 1 KiB each")
-    parser.add_argument("--shards", type=int, default=16, help="a move takes one of so many parts")
-    parser.add_argument("--moves", type=int, default=4)
-    parser.add_argument("--phase-seconds", type=float, default=10)
+    parser.add_argument("--json", required=True, help="Write the report to this file.")
+    parser.add_argument("--rate", type=float, default=3000, help="Operations per second.")
+    parser.add_argument("--keys", type=int, default=60_000, help="Number of keys (1 KiB values).")
+    parser.add_argument("--shards", type=int, default=16, help="A move is 1/SHARDS of the slots.")
+    parser.add_argument("--moves", type=int, default=4, help="Number of moves.")
+    parser.add_argument("--phase-seconds", type=float, default=10,
+                        help="Duration of each phase without moves.")
     options = parser.parse_args()
     if missing := RedisCluster.missing():
-        sys.exit(f"Redis Cluster cannot be measured for want of {' and '.join(missing)}")
+        sys.exit(f"cannot measure Redis Cluster: install {' and '.join(missing)}")
     report = measure(options)
     with open(options.json, "w", encoding="utf-8") as file:
         json.dump(report, file)

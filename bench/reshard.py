@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""How fast a part of the keys changes its node: a shard of Decree beside slots of Redis Cluster, in
+"""Compare the speed of a Decree shard move with a Redis Cluster reshard, in
 one run on this machine: bench/reshard.py [--build build] [--mib 64] [--json FILE]"""
 import argparse
 import json
@@ -31,7 +31,7 @@ class RedisCluster(peer_systems.System):
                        "--cluster-port", str(self.cluster.free_port()),
                        "--cluster-allow-replica-migration", "no",  # a master may become empty
                        "--dir", self.cluster.path(str(port)))
-        wait_until("all answer", lambda: all("PONG" in self.ask(port, "PING")
+        wait_until("Redis is up", lambda: all("PONG" in self.ask(port, "PING")
                                              for port in self.ports), 30)
         self.manage("create", *(f"127.0.0.1:{port}" for port in self.ports),
                     "--cluster-replicas", "1")
@@ -76,8 +76,8 @@ def measure_redis(mib):
     with RedisCluster("") as redis:
         redis.fill(mib)
         first, second = redis.ports[:2]
-        yield "100 keys a round trip", *redis.reshard(first, second, "--cluster-pipeline", "100")
-        yield "10 keys, as it does by itself", *redis.reshard(second, first)
+        yield "100 keys per batch", *redis.reshard(first, second, "--cluster-pipeline", "100")
+        yield "10 keys per batch (default)", *redis.reshard(second, first)
 
 
 def measure_decree(build, mib):
@@ -91,16 +91,16 @@ def measure_decree(build, mib):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default="build", help="folder with decreed and decree")
-    parser.add_argument("--mib", type=int, default=64, help="of values that change their node")
-    parser.add_argument("--json", help="write the report to this file")
+    parser.add_argument("--build", default="build", help="Directory with decreed and decree.")
+    parser.add_argument("--mib", type=int, default=64, help="MiB of values to move.")
+    parser.add_argument("--json", help="Write the report to this file.")
     options = parser.parse_args()
     seconds, speed = measure_decree(os.path.abspath(options.build), options.mib)
-    print(f"| system | MiB/s | of Decree's |\n| --- | --: | --: |\n"
+    print(f"| system | MiB/s | vs Decree |\n| --- | --: | --: |\n"
           f"| Decree, digests compared, synced | {speed:.1f} | 1 |", flush=True)
     rows = [{"system": "decree", "mib_per_s": speed, "seconds": seconds}]
     if missing := RedisCluster.missing():
-        print(f"\nNot measured: Redis Cluster, for want of {' and '.join(missing)}")
+        print(f"\nNot measured: Redis Cluster; install {' and '.join(missing)}")
         return 0
     for how, took, moved in measure_redis(options.mib):
         rows.append({"system": "redis", "how": how, "mib_per_s": moved / took, "seconds": took})

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Median and spread over several reports of one command, as a table for README.md:
+"""Print the median and range of several reports of one benchmark as a Markdown table:
 bench/summary.py rebalance-*.json"""
 import json
 import statistics
@@ -17,19 +17,19 @@ def _phases(report):
 
 
 def _rebalance(report):
-    yield "most, operations/s", report["most_ops_per_s"]
+    yield "peak, operations/s", report["most_ops_per_s"]
     yield "offered, operations/s", report["offered_ops_per_s"]
     yield from _phases(report)
     for name in ("moves", "add_node", "drain"):
         moves = report[name]
         yield f"{name}: MiB/s", moves["bytes_per_s"] / 2**20
-        yield f"{name}: seconds a move, median", moves["move_median_s"]
-        yield f"{name}: switches", moves["switch_pauses"]
-        yield f"{name}: switches with waiting writes", moves["switch_pauses_waited"]
-        yield f"{name}: pause of those, median ms", moves["switch_pause_waited_median_ms"]
+        yield f"{name}: seconds per move, median", moves["move_median_s"]
+        yield f"{name}: cutovers", moves["switch_pauses"]
+        yield f"{name}: cutovers with waiting writes", moves["switch_pauses_waited"]
+        yield f"{name}: cutover pause, median ms", moves["switch_pause_waited_median_ms"]
         yield f"{name}: longest pause, ms", moves["switch_pause_max_ms"]
-    yield "filling: bytes, of the least", report["filling"].get("bytes_of_least", 0)
-    yield "filling: replicas from the mean", report["filling"].get("furthest_from_mean", 0)
+    yield "scale-out: bytes moved vs minimum", report["filling"].get("bytes_of_least", 0)
+    yield "scale-out: replicas from the mean", report["filling"].get("furthest_from_mean", 0)
     for figure in ("failed", "retries", "redirects"):
         yield f"{figure}, all phases", sum(phase[figure] for phase in report["phases"])
 
@@ -57,7 +57,7 @@ def main(paths):
     print(f"{len(reports)} runs on {machine['cpus']} x {machine['processor']}, "
           f"fdatasync of 4 KiB {min(syncs):.0f}-{max(syncs):.0f} us, "
           f"{json.dumps(reports[0]['settings'])}\n")
-    print("| figure | median | least | most |\n| --- | --: | --: | --: |")
+    print("| figure | median | min | max |\n| --- | --: | --: | --: |")
     for name, values in figures.items():
         print(f"| {name} | {statistics.median(values):.2f} | {min(values):.2f} "
               f"| {max(values):.2f} |")

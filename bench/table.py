@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The table of targets, each row measured on this machine, with its verdict:
+"""Measure every performance target on this machine and report whether it is met:
 bench/table.py [--build build] [--runs 3] [--seconds 4] [--kills 10] [--all] [--json FILE]"""
 import argparse
 import json
@@ -61,7 +61,7 @@ class Figures:
         for name, kind in (("decree", peer_systems.Decree), ("etcd", peer_systems.Etcd),
                            ("redis", peer_systems.Redis)):
             if kind.missing():
-                sys.exit(f"{name} cannot be measured for want of {' and '.join(kind.missing())}")
+                sys.exit(f"cannot measure {name}: install {' and '.join(kind.missing())}")
             with kind(self.build) as system:
                 for work, load in system.works(64, seconds):
                     self.note_row(f"{name} {work}", peers.measure(system, 64, work, load))
@@ -131,7 +131,7 @@ def rows(figures):
     return [
         ("HTTP put, 64 connections", "times etcd's operations", (">=", 5),
          ratio(f"{http_put} ops_per_s", "etcd HTTP put ops_per_s")),
-        ("", "of etcd's CPU an operation", ("<=", 0.2),
+        ("", "times etcd's CPU per operation", ("<=", 0.2),
          ratio(f"{http_put} cpu_us_per_op", "etcd HTTP put cpu_us_per_op")),
         ("HTTP linearizable get, 64 connections", "times etcd's operations", (">=", 5),
          ratio(f"{http_get} ops_per_s", "etcd HTTP get ops_per_s")),
@@ -152,36 +152,36 @@ def rows(figures):
         ("consensus only, batched, 1 group", "times phxpaxos (63,600/s)", (">=", 1),
          [value / _PHXPAXOS[0] for value in of[f"{lone} ops_per_s"]]),
         ("", "CPU us/value", ("<=", _PHXPAXOS[1]), of[f"{lone} cpu_us"]),
-        ("", "64 groups, times 1 group, 64 under way", (">=", 1), figures.groups_apart(64)),
-        ("", "the same, 1,024 under way", (">=", 1), figures.groups_apart(1024)),
+        ("", "64 groups, times 1 group, 64 in flight", (">=", 1), figures.groups_apart(64)),
+        ("", "64 groups, times 1 group, 1,024 in flight", (">=", 1), figures.groups_apart(1024)),
         ("native linearizable get, 64 in flight", "operations/s", (">=", 100_000),
          of["native get 64 ops_per_s"]),
         ("", "CPU us/operation", ("<=", 8), of["native get 64 cpu_us_per_op"]),
         ("one connection", "put p50, ms", ("<=", 0.30), of["native put 1 p50_ms"]),
         ("", "get p50, ms", ("<=", 0.08), of["native get 1 p50_ms"]),
-        (f"leader killed, {figures.options.kills} times", "longest silence, median, s",
+        (f"leader killed, {figures.options.kills} times", "write outage, median, s",
          ("<=", 0.5), of["killed median"]),
         ("", "worst, s", ("<=", 1), of["killed worst"]),
-        ("1,024 idle shards a node", "% of a core", ("<=", 1), of["idle cpu_percent_of_a_core"]),
+        ("1,024 idle shards per node", "% of a core", ("<=", 1), of["idle cpu_percent_of_a_core"]),
         ("", "resident, MiB", ("<=", 256), of["idle resident_mib"]),
         ("", "restart to ready, s", ("<=", 5), of["idle ready_after_s"]),
-        ("values of 1 KiB", "bytes written by a replica for each put", ("<=", 4), of["disk"]),
+        ("values of 1 KiB", "write amplification per replica", ("<=", 4), of["disk"]),
     ]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default="build", help="folder with the programs")
-    parser.add_argument("--runs", type=int, default=3, help="of what is compared; median and range")
-    parser.add_argument("--seconds", type=float, default=4, help="of each load")
-    parser.add_argument("--kills", type=int, default=10)
+    parser.add_argument("--build", default="build", help="Build directory.")
+    parser.add_argument("--runs", type=int, default=3, help="Runs per measurement.")
+    parser.add_argument("--seconds", type=float, default=4, help="Duration of each run.")
+    parser.add_argument("--kills", type=int, default=10, help="Number of leader kills.")
     parser.add_argument("--all", action="store_true",
-                        help="also what has no target: sizes of values, YCSB, one HTTP connection")
-    parser.add_argument("--json", help="write the report to this file")
+                        help="Also measure other value sizes, YCSB and a single HTTP connection.")
+    parser.add_argument("--json", help="Write the report to this file.")
     figures = Figures(parser.parse_args())
     figures.measure()
     told = []
-    print("| work | figure | wanted | median | least | most | met |\n"
+    print("| workload | figure | target | median | min | max | met |\n"
           "| --- | --- | --: | --: | --: | --: | --- |")
     for work, figure, (sign, wanted), values in rows(figures):
         median = statistics.median(values)
@@ -192,7 +192,7 @@ def main():
                  for value in (median, min(values), max(values))]
         print(f"| {work} | {figure} | {sign} {wanted:,} | {' | '.join(cells)} "
               f"| {'yes' if met else '**no**'} |")
-    print("\n| work | operations/s | p50 ms | p99 ms | CPU us |\n| --- | --: | --: | --: | --: |")
+    print("\n| workload | ops/s | p50 ms | p99 ms | CPU us |\n| --- | --: | --: | --: | --: |")
     for work in figures.works:
         ops, p50, p99, cpu = (statistics.median(figures.of[f"{work} {one}"]) for one in _OF_A_ROW)
         print(f"| {work} | {ops:,.0f} | {p50:.2f} | {p99:.2f} | {cpu:.1f} |")

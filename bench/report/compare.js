@@ -3,13 +3,13 @@
 const latencies = (group, all) => [[group, 'p50, ms', all.p50_ms], [group, 'p99, ms', all.p99_ms],
                                    [group, 'p99.9, ms', all.p999_ms]];
 
-const BASES = {ratios_to_baseline: 'before', ratios_to_control: 'the control run'};
+const BASES = {ratios_to_baseline: 'baseline', ratios_to_control: 'the control run'};
 
 function ratiosOf(report, phase, group) {
   return Object.entries(BASES).flatMap(([base, words]) => {
     const ratio = report[base]?.[phase] ?? {};
-    return [[group, `operations, of ${words}`, ratio.throughput],
-            [group, `p99, of ${words}`, ratio.p99]];
+    return [[group, `throughput vs ${words}`, ratio.throughput],
+            [group, `p99 vs ${words}`, ratio.p99]];
   });
 }
 
@@ -17,9 +17,9 @@ function movesOf(report, phase, group) {
   const moves = report[phase];
   return moves?.done === undefined ? [] : [
     [group, 'MiB/s moved', moves.bytes_per_s / 2 ** 20],
-    [group, 'seconds a move, median', moves.move_median_s],
-    [group, 'writes held by a switch, median ms', moves.switch_pause_waited_median_ms],
-    [group, 'writes held by a switch, most ms', moves.switch_pause_max_ms]];
+    [group, 'seconds per move, median', moves.move_median_s],
+    [group, 'cutover pause, median ms', moves.switch_pause_waited_median_ms],
+    [group, 'cutover pause, max ms', moves.switch_pause_max_ms]];
 }
 
 // What is compared: [group, name, value] each.
@@ -30,14 +30,14 @@ const FIGURES = {
       return [[group, 'operations/s', one.ops_per_s], ...latencies(group, one.all),
               ...ratiosOf(report, one.phase, group), ...movesOf(report, one.phase, group)];
     }),
-    ['filling', 'bytes, of the least', report.filling?.bytes_of_least],
-    ['filling', 'replicas from the mean', report.filling?.furthest_from_mean],
+    ['scale-out', 'bytes moved vs minimum', report.filling?.bytes_of_least],
+    ['scale-out', 'replicas from the mean', report.filling?.furthest_from_mean],
     ['all phases', 'failed requests', sum(report.phases.map((phase) => phase.failed))]],
   move: (report) => [
     ['cp and sync', 'MiB/s', report.copy_mib_per_s],
     ...Object.entries(STAGES).flatMap(([stage, group]) => [
       [group, 'MiB/s', report[stage].mib_per_s],
-      [group, 'of cp and sync', report[stage].of_copy]])],
+      [group, 'vs cp and sync', report[stage].of_copy]])],
 };
 
 // Those of `put`, `get` and `ycsb` are medians already.
@@ -77,7 +77,7 @@ function summaryTable(reports) {
   const cells = (values) => [short(median(values)), short(Math.min(...values)),
                              short(Math.max(...values)), spread(values)];
   const rows = figureRows(reports, (values) => cells(Object.values(values)));
-  return section('Medians and spread', table(['', 'median', 'least', 'most', 'each run'], rows));
+  return section('Medians and spread', table(['', 'median', 'min', 'max', 'each run'], rows));
 }
 
 const settingsThatDiffer = (a, b) =>
@@ -89,7 +89,7 @@ function pairTable(a, b) {
   const one = (value) => (value === undefined ? '–' : short(value));
   const cells = ([first, second]) =>
     [one(first), one(second), first > 0 && second !== undefined ? times(second / first) : '–'];
-  return table(['', a.file, b.file, 'second, of the first'], figureRows([a, b], cells));
+  return table(['', a.file, b.file, 'second / first'], figureRows([a, b], cells));
 }
 
 // Two runs that can be chosen, on the same scales.
@@ -106,9 +106,9 @@ function sideBySide(reports) {
     const different = settingsThatDiffer(a, b);
     plots.length = 0;
     place.replaceChildren(make('p', {}, different.length
-      ? `Their settings differ: ${different.join('; ')}.` : 'Both had the same settings.'));
+      ? `Settings differ: ${different.join('; ')}.` : 'Both runs used the same settings.'));
     for (const {file, system, about} of [a, b].filter((run) => run.system)) {
-      place.append(make('p', {}, `${file} is of ${system}. ${about}`));
+      place.append(make('p', {}, `${file} measures ${system}. ${about}`));
     }
     if (a.benchmark === 'rebalance') {
       const scale = scaleOf([a, b]);

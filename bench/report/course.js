@@ -1,12 +1,12 @@
 // The course of a run over one axis of time: what was served, how fast, and what moved meanwhile.
 
 const PHASES = {
-  warm_up: 'warm-up', baseline: 'before', moves: 'moves by hand', add_node: 'nodes join',
+  warm_up: 'warm-up', baseline: 'baseline', moves: 'manual moves', add_node: 'nodes join',
   drain: 'a node drains', after: 'after',
 };
 const NARROW = {...PHASES, moves: 'moves', add_node: 'joins', drain: 'drain'};
 const MOVING = ['moves', 'add_node', 'drain'];
-const nameOf = (phase) => PHASES[phase] ?? 'the most it can do';
+const nameOf = (phase) => PHASES[phase] ?? 'peak throughput';
 const PAUSE_WANTED_MS = 20;
 
 // With the moments at which they began and ended. What was done before the open load is none.
@@ -52,7 +52,7 @@ class Course {
     this.moves = rowsOf(run.moved.filter((move) => move.to_s > 0));
     this.rows = Math.max(1, ...this.moves.map((move) => move.row + 1));
     this.bottom = 34;  // of what was drawn
-    this.svg = picture(width, 1, `${run.moved.length} moves and what was served meanwhile`);
+    this.svg = picture(width, 1, `Throughput and latency during ${run.moved.length} moves`);
   }
 
   // Room for the next part, with its name above it: its top and bottom.
@@ -78,7 +78,7 @@ class Course {
   }
 
   operations() {
-    const [top, bottom] = this.part('Operations a second', 96);
+    const [top, bottom] = this.part('Operations per second', 96);
     const ticks = steps(this.scale.ops, 3);
     const y = linear(0, ticks.at(-1), bottom, top);
     grid(this.svg, ticks, y, this.left, this.right, count);
@@ -88,7 +88,7 @@ class Course {
   }
 
   latency() {
-    const [top, bottom] = this.part('Latency, from the moment a request was due', 150);
+    const [top, bottom] = this.part('Latency from scheduled send time', 150);
     const ticks = roundValues(this.scale.latency);
     const y = logarithmic(ticks[0], ticks.at(-1), bottom, top);
     grid(this.svg, ticks, y, this.left, this.right, roundMs);
@@ -103,11 +103,11 @@ class Course {
   moving() {
     const each = Math.min(9, 110 / this.rows);
     const height = Math.max(18, this.rows * each);
-    const [top] = this.part('Moves, each from its decree to its end', height);
+    const [top] = this.part('Moves, start to finish', height);
     for (const move of this.moves) {
       const from = this.x(Math.max(0, move.from_s));
-      const text = `shard ${move.shard}: ${move.from ? `node ${move.from}` : 'a new copy'} to node `
-        + `${move.to}, ${mib(move.bytes)} in ${short(move.to_s - move.from_s)} s`;
+      const text = `shard ${move.shard}: ${move.from ? `node ${move.from}` : 'new replica'} `
+        + `to node ${move.to}, ${mib(move.bytes)} in ${short(move.to_s - move.from_s)} s`;
       this.svg.append(draw('rect', {class: move.done ? 'move' : 'move back', x: from,
                                     width: Math.max(2, this.x(move.to_s) - from),
                                     y: top + move.row * each, height: Math.max(1.5, each - 2)},
@@ -116,7 +116,7 @@ class Course {
   }
 
   pauses() {
-    const [top, bottom] = this.part('How long each switch held writes', 44);
+    const [top, bottom] = this.part('Write pause at each cutover', 44);
     const y = linear(0, this.scale.pause, bottom, top);
     grid(this.svg, [0, PAUSE_WANTED_MS], y, this.left, this.right, roundMs);
     for (const {shard, to_s: at, switch_pause_ms: pause} of this.moves) {
@@ -185,9 +185,9 @@ class Course {
 }
 
 function courseOf(run, title, scale = scaleOf([run])) {
-  const about = 'Each point is one second. Where it is shaded, shards moved.'
-    + (run.control_run ? ' Dashed: the control run (its p99), in which nothing moved.' : '');
-  const words = make('p', {class: 'readout'}, 'Point at a second to read its figures.');
+  const about = 'Each point is one second. Shading marks phases with moves.'
+    + (run.control_run ? ' Dashed: throughput and p99 of the control run, without moves.' : '');
+  const words = make('p', {class: 'readout'}, 'Hover over the chart for per-second values.');
   const say = (second) => {
     const one = run.each_second;
     const phase = phasesOf(run).find(({to}) => second < to);

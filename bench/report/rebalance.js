@@ -5,7 +5,7 @@ const phaseNamed = (run, name) => run.phases.find(({phase}) => phase === name);
 // What a phase is compared with: the control run if there was one.
 const comparedWith = (report) =>
   (report.ratios_to_control ? ['ratios_to_control', 'the control run'] :
-    ['ratios_to_baseline', 'the phase before']);
+    ['ratios_to_baseline', 'the baseline']);
 
 function verdict(name, value, about, good) {
   const state = good === undefined ? undefined : good ? 'good' : 'bad';
@@ -17,7 +17,7 @@ function headline(report) {
   const moved = report.moved.filter((move) => move.done).length;
   const failed = sum(report.phases.map((phase) => phase.failed));
   return `Shards moved ${plural(moved, 'time')} under ${count(report.offered_ops_per_s)} `
-    + 'operations a second; '
+    + 'operations per second; '
     + `${failed ? count(failed) : 'no'} request${failed > 1 ? 's' : ''} failed`;
 }
 
@@ -27,23 +27,23 @@ function verdicts(report) {
   const [ratios, base] = comparedWith(report);
   const phase = phaseNamed(report, 'moves');
   const list = [
-    verdict('The history', history.linearizable ? 'linearizable' : 'not linearizable',
-            `${count(history.operations)} operations judged, `
-            + `${count(history.violations)} out of order`,
+    verdict('History', history.linearizable ? 'linearizable' : 'not linearizable',
+            `${count(history.operations)} operations checked, `
+            + `${count(history.violations)} violations`,
             history.linearizable),
-    verdict('The replicas', digests.unequal ? `${digests.unequal} shards differ` : 'all equal',
+    verdict('Replicas', digests.unequal ? `${digests.unequal} shards differ` : 'all equal',
             `${digests.shards} shards, compared by digest before and after`, digests.unequal === 0),
-    verdict('Targets', `${reached} of ${targets.length} reached`, 'each is listed below',
+    verdict('Targets', `${reached} of ${targets.length} met`, 'listed below',
             reached === targets.length),
   ];
   if (phase) {
     const ratio = report[ratios].moves?.p99;
-    list.push(verdict('p99 while shards moved', ms(phase.all.p99_ms),
-                      ratio ? `${times(ratio)} ${base}` : 'nothing to compare with'));
+    list.push(verdict('p99 during moves', ms(phase.all.p99_ms),
+                      ratio ? `${times(ratio)} ${base}` : 'no baseline'));
   }
-  list.push(verdict('Writes held by a switch', ms(moves.switch_pause_waited_median_ms),
-                    `median of ${moves.switch_pauses_waited} that held any, of `
-                    + `${moves.switch_pauses} moved by hand`));
+  list.push(verdict('Cutover pause', ms(moves.switch_pause_waited_median_ms),
+                    `median of ${moves.switch_pauses_waited} cutovers that delayed writes, in `
+                    + `${moves.switch_pauses} manual moves`));
   return make('dl', {class: 'verdicts'}, ...list);
 }
 
@@ -54,9 +54,9 @@ function phaseTable(report) {
     ms(phase.all.p50_ms), ms(phase.all.p99_ms), ms(phase.all.p999_ms), count(phase.failed),
     times(report[ratios][phase.phase]?.throughput), times(report[ratios][phase.phase]?.p99)];
   return section('Phase by phase',
-                 table(['', 'length', 'operations/s', 'p50', 'p99', 'p99.9', 'failed',
-                        'operations ×', 'p99 ×'], report.phases.map(row)),
-                 make('small', {}, `×: of the same in ${base}.`));
+                 table(['', 'duration', 'operations/s', 'p50', 'p99', 'p99.9', 'failed',
+                        'throughput ×', 'p99 ×'], report.phases.map(row)),
+                 make('small', {}, `×: relative to ${base}.`));
 }
 
 function silence(report) {
@@ -66,16 +66,16 @@ function silence(report) {
     dots: phase.longest_gaps_ms.map((value, shard) =>
       ({value, text: `shard ${shard}: ${ms(value)}`})),
   }));
-  return plot('Longest silence of each shard',
-              'A dot is the longest time in which a shard answered nothing; at the right, the '
-              + 'longest of all.',
-              (width) => dotRows(rows, width, 'Longest silence of each shard in each phase'));
+  return plot('Longest response gap per shard',
+              'Each dot is the longest time without a response from one shard. '
+              + 'The maximum is on the right.',
+              (width) => dotRows(rows, width, 'Longest response gap per shard and phase'));
 }
 
 // The mean is that of the disks that take part: a drained one does not.
 function diskLoad(report, figure, title, format) {
   const groups = report.disks.filter(({phase}) => phase !== 'warm_up').map(({phase, disks}) => ({
-    label: PHASES[phase].replace(/^a node /, '').replace(/ by hand$/, ''),
+    label: PHASES[phase].replace(/^a node /, '').replace(/^manual /, ''),
     mean: sum(disks.map((disk) => disk[figure])) / disks.filter(({state}) => state === 'up').length,
     bars: disks.map((disk) => ({
       name: disk.disk ? `${disk.node}.${disk.disk}` : disk.node,
@@ -84,14 +84,14 @@ function diskLoad(report, figure, title, format) {
         + `${format(disk[figure])}, ${disk.replicas} replicas`,
     })),
   }));
-  return plot(title, 'For each disk as a phase ended; the line is the mean.',
+  return plot(title, 'Measured at the end of each phase; the line is the mean.',
               (width) => barGroups(groups, width, title));
 }
 
 function targetTable(targets) {
   const mark = (met) => make('span', {'data-state': met ? 'good' : 'bad'}, met ? '✓ yes' : '✗ no');
   return section('Targets', table(
-    ['', 'wanted', 'measured', 'reached'],
+    ['', 'target', 'measured', 'met'],
     targets.map(({target, wanted, reached, met}) =>
       [target, wanted.replace('>=', '≥').replace('<=', '≤'),
        reached === null ? '–' : short(reached), mark(met)])));
@@ -111,7 +111,7 @@ function rebalancePage(report) {
   if (report.system) return peerPage(report);
   document.title = 'Decree: a live rebalance';
   const joined = plural(report.nodes_joined_s.length, 'node');
-  const where = report.settings.running ? 'a cluster that was running' :
+  const where = report.settings.running ? 'on an existing cluster' :
     `all on one machine; ${joined} joined, and one was drained`;
   return [
     make('h1', {}, headline(report)),
@@ -124,7 +124,7 @@ function rebalancePage(report) {
     section('Shards and disks', make(
       'div', {class: 'plots'}, silence(report),
       diskLoad(report, 'bytes', 'Bytes on each disk', mib),
-      diskLoad(report, 'ops_per_s', 'Operations a second on each disk', count))),
+      diskLoad(report, 'ops_per_s', 'Operations per second on each disk', count))),
     targetTable(report.targets),
   ];
 }

@@ -30,20 +30,20 @@ function servePage(report) {
     one.server_cpu_us_per_op ? `${short(one.server_cpu_us_per_op.median)} µs` : '–',
     one.disk_bytes_per_byte_put ? short(one.disk_bytes_per_byte_put.median) : '–']);
   return [
-    make('h1', {}, `${count(best.ops_per_s.median)} operations a second: ${workloadOf(best)}`),
+    make('h1', {}, `${count(best.ops_per_s.median)} operations per second: ${workloadOf(best)}`),
     make('p', {class: 'lead'},
          `${plural(cluster.nodes, 'node')} with ${plural(cluster.shards, 'shard')}; values of `
          + `${count(settings.value_bytes)} bytes, ${count(settings.keys)} keys, `
          + `${plural(settings.runs, 'run')} of ${settings.seconds} s each.`
-         + (settings.runs > 1 ? ' Medians; the thin line spans the runs.' : '')),
-    section('What was served', table(
-      ['', 'operations/s', 'p50', 'p99', 'p99.9', 'failed', 'servers’ CPU/operation',
+         + (settings.runs > 1 ? ' Medians; the thin line shows the range.' : '')),
+    section('Throughput and latency', table(
+      ['', 'operations/s', 'p50', 'p99', 'p99.9', 'failed', 'server CPU/operation',
        'disk bytes/byte put'], rows)),
   ];
 }
 
-const STAGES = {up_to_catch_up: 'has the rows, durable', up_to_verify: 'has the log as well',
-                verified: 'is compared by digest', done: 'is in the old one’s place'};
+const STAGES = {up_to_catch_up: 'has a durable snapshot', up_to_verify: 'has caught up',
+                verified: 'is verified by digest', done: 'has replaced the old one'};
 
 function movePage(report) {
   const fastest = Math.max(report.copy_mib_per_s, ...Object.keys(STAGES).map((name) =>
@@ -57,12 +57,12 @@ function movePage(report) {
   });
   return [
     make('h1', {},
-         `A shard moves at ${short(report.done.mib_per_s)} MiB a second, compared and switched`),
+         `A shard moves at ${short(report.done.mib_per_s)} MiB/s, with verification and cutover`),
     make('p', {class: 'lead'}, `Medians of ${plural(report.moves.length, 'move')} of `
-         + `${report.settings.mib} MiB there and back, without load.`),
-    section('Up to the moment when…', table(
-      ['', 'speed', 'after', 'of cp and sync', 'of Redis’s reshard under load',
-       'of its best, idle'],
+         + `${report.settings.mib} MiB back and forth, without load.`),
+    section('Time to each stage', table(
+      ['', 'speed', 'elapsed', 'vs cp and sync', 'vs Redis reshard under load',
+       'vs best idle Redis reshard'],
       [...rows, ['cp and sync of the same files', speed(report.copy_mib_per_s), '', '', '', '']])),
     targetTable(report.targets),
   ];
