@@ -16,8 +16,6 @@ namespace {
 // One read a quarter of a MiB instead of one a block, of 4 KiB.
 constexpr std::size_t kReadAhead = std::size_t{256} << 10;
 
-rocksdb::Slice Slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
-
 Result<std::optional<std::string>> GetRow(const RocksDatabase& database,
                                           const rocksdb::ReadOptions& options,
                                           std::string_view key) {

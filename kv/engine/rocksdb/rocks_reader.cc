@@ -10,8 +10,6 @@
 namespace decree::store {
 namespace {
 
-rocksdb::Slice Slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
-
 class ReadOnlyCursor : public RowCursor {
  public:
   ReadOnlyCursor(std::unique_ptr<rocksdb::Iterator> iterator, std::string path)

@@ -4,6 +4,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/env.h>
 #include <rocksdb/options.h>
+#include <rocksdb/slice.h>
 #include <rocksdb/status.h>
 #include <rocksdb/write_buffer_manager.h>
 
@@ -11,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "decree/result.h"
 #include "kv/base/log_sink.h"
@@ -66,6 +68,8 @@ class RocksShared {
   const std::shared_ptr<rocksdb::Logger> logger_;
   const std::shared_ptr<rocksdb::Env> env_;  // its threads serve every database of the process
 };
+
+inline rocksdb::Slice Slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 
 enum class RocksAccess : std::uint8_t { kReadWrite, kReadOnly };
 
