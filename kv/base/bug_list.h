@@ -52,7 +52,7 @@
       "a read counts answers to rounds that began before it")                                     \
   BUG(READ_BEFORE_BARRIER, "reads", "consensus/reads.cc",                                         \
       "a new leader reads before its own barrier is chosen")                                      \
-  BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/shard_host_requests.cc",         \
+  BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/read_queue.cc",                  \
       "a removed replica answers reads of clients with a stale map")                              \
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \
       "a leader that hands over keeps its lease")                                                 \
@@ -70,7 +70,7 @@
       "who reads past the worker goes on when the lease was given up")                            \
   BUG(FAILED_SYNC_IGNORED, "log", "server/node/replica/shard_host.cc",                            \
       "a replica goes on after a failed fsync as if it had succeeded (P8)")                       \
-  BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/replica/shard_host_rows.cc",                       \
+  BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/replica/log_truncator.cc",                         \
       "the log is trimmed above the durable rows (P10)")                                          \
   BUG(TRIM_ONE_TOO_MANY, "log", "kv/wal/log_merge.cc",                                            \
       "a trim of the log takes the slot above with it")                                           \
@@ -88,11 +88,11 @@
       "a retry is told that its own first try failed its condition")                              \
   BUG(EXPIRED_SESSION_EXECUTES, "session", "kv/state/kv_apply.cc",                                \
       "a command of an expired session runs")                                                     \
-  BUG(CAS_AT_PROPOSE, "session", "server/node/replica/shard_host_requests.cc",                    \
+  BUG(CAS_AT_PROPOSE, "session", "server/node/replica/write_pipeline.cc",                         \
       "a condition is decided when it is proposed, not when it is applied")                       \
   BUG(DELETE_FORGETS_VERSION, "session", "kv/state/kv_apply.cc",                                  \
       "a key that was deleted begins again at its first version")                                 \
-  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/shard_host.cc",                    \
+  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/write_pipeline.cc",                \
       "a write that may be chosen later is answered as not done")                                 \
   BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller_sessions.cc",                       \
       "a write that may have run goes again under another session when its own is lost")          \
@@ -110,7 +110,7 @@
       "a watch goes on over events that were trimmed, without a reset")                           \
   BUG(CURSOR_OF_THE_LATEST, "watch", "kv/routing/key_watch.cc",                                   \
       "a watch resumes from the time of its latest shard, not of its earliest")                   \
-  BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/replica/shard_host_snapshots.cc",               \
+  BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/snapshot/snapshot_receiver.cc",                 \
       "the session table is left out of a snapshot")                                              \
   BUG(IMPORT_KEEPS_OLD_ROWS, "snapshot",                                                          \
       "tests/support/mem_disk.cc kv/engine/rocksdb/file_disk_rows.cc",                            \

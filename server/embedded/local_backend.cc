@@ -7,6 +7,7 @@
 #include "decree/detail/answer_once.h"
 #include "kv/base/own_thread.h"
 #include "kv/routing/caller.h"
+#include "server/node/worker_assignment.h"
 
 namespace decree {
 namespace {
@@ -123,12 +124,13 @@ void LocalBackend::Admin(AdminCall call, std::function<void(Result<AdminReply>)>
   auto once =
       std::make_shared<AnswerOnce<Reply>>(std::move(done), []() -> Reply { return Gone(); });
   if (gate_->refusing()) return AnswerElsewhere(std::move(once));
-  PostTo(0, [call = std::move(call), once](const NodeGate::Access& access) {
-    const Instant deadline = access.workers[0]->Now() + call.timeout;
+  PostTo(node::kControlWorker, [call = std::move(call), once](const NodeGate::Access& access) {
+    Executor& control = *access.workers[node::kControlWorker];
+    const Instant deadline = control.Now() + call.timeout;
     const Errc late =
         OnlyReads(call.method, call.target) ? Errc::kUnavailable : Errc::kOutcomeUnknown;
-    access.workers[0]->RunAt(
-        deadline, [once, late] { once->Answer(Error(late, "timed out waiting for a response")); });
+    control.RunAt(deadline,
+                  [once, late] { once->Answer(Error(late, "timed out waiting for a response")); });
     AdminRequest request{.method = call.method,
                          .target = call.target,
                          .body = call.body,

@@ -413,7 +413,8 @@ Status Server::Impl::MakeCore() {
 
 // The schema NodeItself of openapi.yaml.
 void Server::Impl::TellOfItself(const std::function<void(std::string)>& done) {
-  (http ? http->metrics() : *metrics).Tell(0, [this, done](const std::string& page) {
+  auto& source = http ? http->metrics() : *metrics;
+  source.Tell(node::kControlWorker, [this, done](const std::string& page) {
     namespace json = boost::json;
     json::array log;
     for (const RecentLog::Line& line : recent->lines()) {

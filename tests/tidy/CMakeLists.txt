@@ -1,5 +1,4 @@
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
-set(python ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1 ${Python3_EXECUTABLE})
+set(python ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1 ${DECREE_PYTHON})
 
 # The house rules, on every file of the tree; its self-test runs first.
 add_test(NAME tidy_test COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py

@@ -52,6 +52,12 @@ EDGES = {
     "tests": {"*"},
 }
 
+# Dependencies inside a layer that point one way: (files, headers they must not reach, what to do).
+ONE_WAY_INCLUDES = [
+    (["server/node/worker*", "server/node/replica/*", "server/node/snapshot/*"],
+     "server/node/control/*", "report through WorkerListener or HostEnv"),
+]
+
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
                "rocks_test", "tests"}
@@ -67,7 +73,8 @@ SYSTEM_INCLUDES = [
     (r"boost/(asio|beast).*",
      {"trust", "net", "client", "client_public", "cli", "examples", "tests", "bench"}),
     (r"openssl/.*", {"trust", "tests"}),
-    (r"boost/(json|url).*",
+    (r"boost/url.*", {"base"}),
+    (r"boost/json.*",
      {"node", "net", "client", "cli", "main", "rebalance_main", "tests", "bench"}),
     (r"(spdlog|fmt|CLI|toml\+\+)/.*", {"main", "cli", "rebalance_main", "tests", "bench"}),
     (r"(fstream|filesystem|unistd\.h|fcntl\.h|sys/.*|csignal|signal\.h)",
@@ -174,6 +181,8 @@ COVERED_BY = {
     "kv/routing/caller_routing.cc": ("tests/api/caller_test.cc", "hints, maps, other replicas"),
     "kv/routing/caller_sessions.cc":
         ("tests/api/exactly_once_test.cc", "sessions opened, replaced"),
+    "rebalance/placement/display_templates.cc":
+        ("tests/rebalance/display_text_test.cc", "the translation table"),
     "rebalance/planner/layout.cc":
         ("tests/rebalance/planner_test.cc", "the planner's view of things"),
     "rebalance/planner/leading.cc":
@@ -198,15 +207,35 @@ COVERED_BY = {
     # A shard's host is tested through its front; a snapshot's two ends through each other.
     "server/node/replica/member_change.cc":
         ("tests/node/replica/shard_host_test.cc", "ReplacementTest"),
-    "server/node/replica/shard_host_requests.cc":
-        ("tests/node/replica/shard_host_test.cc", "writes and reads"),
-    "server/node/replica/shard_host_rows.cc":
-        ("tests/node/replica/shard_host_test.cc", "flush, trim, snapshots"),
+    "server/node/replica/applier.cc":
+        ("tests/node/replica/shard_host_apply_test.cc", "FollowerApplyTest"),
+    "server/node/replica/digest_runner.cc":
+        ("tests/node/replica/shard_host_test.cc", "ReplacementTest compares digests"),
+    "server/node/replica/leadership_tracker.cc":
+        ("tests/node/replica/shard_host_test.cc", "LeadershipGoesToAPeerThatIsHeard"),
+    "server/node/replica/log_truncator.cc":
+        ("tests/node/replica/shard_host_log_test.cc", "ShardHostLogTest"),
+    "server/node/replica/membership_changer.cc":
+        ("tests/node/replica/shard_host_test.cc", "ReplacementTest"),
+    "server/node/replica/read_queue.cc":
+        ("tests/node/replica/shard_host_reads_test.cc", "ManyReadsTest"),
+    "server/node/replica/replica_context.cc":
+        ("tests/node/replica/shard_host_test.cc", "refusals, closed hosts"),
+    "server/node/replica/watch_service.cc":
+        ("tests/node/replica/shard_host_watch_test.cc", "WatchTest"),
+    "server/node/replica/write_pipeline.cc":
+        ("tests/node/replica/shard_host_test.cc", "writes, expiry, stalls"),
+    "server/node/snapshot/snapshot_receiver.cc":
+        ("tests/node/replica/shard_host_snapshots_test.cc", "ShardHostSnapshotsTest"),
+    "server/node/snapshot/snapshot_sender.cc":
+        ("tests/node/replica/shard_host_snapshots_test.cc", "FollowerSnapshotsTest"),
     "server/node/snapshot/snapshot_fetch.cc":
         ("tests/node/replica/shard_host_test.cc", "LearnerInstalls..."),
     # Start, join, restart, reports and placement are the work of whole nodes.
     "server/node/control/gathering.cc": ("tests/node/control/boot_test.cc", "GatherTest"),
     "server/node/control/cluster_search.cc": ("tests/node/control/boot_test.cc", "coming back"),
+    "server/node/control/control_dispatcher.cc":
+        ("tests/node/control/control_test.cc", "requests and failures of whole nodes"),
     "server/node/control/control_replicas.cc":
         ("tests/node/control/control_test.cc", "replicas come and go"),
     "server/node/control/log_relief.cc":

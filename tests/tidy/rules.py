@@ -37,6 +37,22 @@ def include_edges(tree):
                 yield path, include.line, f"{source} must not include {layer} ({include.path})"
 
 
+def one_way_includes(tree):
+    """Workers and replicas do not include the control plane, even through another header."""
+    for sources, forbidden, advice in config.ONE_WAY_INCLUDES:
+        pending = [p for p in tree.paths(*CXX) if any(fnmatch(p, s) for s in sources)]
+        origin = {path: path for path in pending}
+        while pending:
+            path = pending.pop()
+            for include in cxx.includes(tree.files[path]):
+                target = _resolve(tree, include.path)
+                if target and fnmatch(target, forbidden):
+                    yield path, include.line, f"{origin[path]} depends on {target}: {advice}"
+                elif target and target not in origin:
+                    origin[target] = origin[path]
+                    pending.append(target)
+
+
 def include_form(tree):
     """Own headers are included in quotes, from the root; no path climbs."""
     for path in tree.paths(*CXX):
@@ -156,7 +172,7 @@ def dead_files(tree):
                 for path in tree.paths(*CXX) for include in cxx.includes(tree.files[path])}
     for path in tree.paths(".cc"):
         named = re.search(r"(?<![\w.])" + re.escape(os.path.basename(path)), lists)
-        built = f"/{path}" in tree.build_graph if tree.build_graph else _globbed(tree, path)
+        built = path in tree.build_graph if tree.build_graph else _globbed(tree, path)
         if not named and not built:
             yield path, 1, "belongs to no target"
     for path in tree.paths(".h"):
@@ -290,6 +306,7 @@ def planted_bugs(tree):
             yield path, line, f"DECREE_BUG_{name} is not in {source}"
 
 
-ALL = [include_edges, include_form, system_includes, edge_calls, program_calls, function_length,
+ALL = [include_edges, one_way_includes,
+       include_form, system_includes, edge_calls, program_calls, function_length,
        file_size, white_space, left_undone, dead_files, tests_mirror, config_is_true, honest_tests,
        links, document_commands, scenarios_have_tests, cmake_options, planted_bugs]

@@ -5,6 +5,8 @@ from tree import Tree
 
 _LONG = "void Long() {\n" + "  Step();\n" * 69 + "}\n"
 _BUG = 'BUG(A, "log", "consensus/a.cc", "what")'
+_CONTROL = "server/node/control/control.h"
+_USES_CONTROL = f'#include "{_CONTROL}"\n'
 _FITS = "void Fits() {\n" + "  Step();\n" * 68 + "}\n"
 
 
@@ -12,15 +14,23 @@ def _scenarios(cell, left_out=0):
     """All have their tests; but for one, also those with real processes."""
     shown = scenarios.PROCESSES - {left_out}
     numbers = "".join(f"{number:02}_" for number in sorted(shown))
-    rows = [(n, cell + ", [test_b](cluster/test_b.py)" if n in shown else cell)
+    rows = [(n, cell + ", [test_b](../tests/cluster/test_b.py)" if n in shown else cell)
             for n in range(1, 59)]
     return {"tests/a_test.cc": "".join(f"TEST(A, Scenario{n:02}_Holds) {{}}\n" for n, _ in rows),
             "tests/cluster/test_b.py": f"def test_scenario_{numbers}hold(cluster):\n",
-            "tests/README.md": "".join(f"| {n:02} | Title | {links} |\n" for n, links in rows)}
+            "docs/testing.md": "".join(f"| {n:02} | Title | {links} |\n" for n, links in rows)}
 
 
 # (rule, files, part of the finding expected; None: nothing may be found)
 CASES = [
+    *((rules.one_way_includes, {f"server/node/{name}": _USES_CONTROL, _CONTROL: ""},
+       f"{name} depends on {_CONTROL}")
+      for name in ("worker.h", "worker.cc", "replica/a.cc", "snapshot/a.h")),
+    (rules.one_way_includes, {"server/node/worker.cc": '#include "server/node/a.h"\n',
+                              "server/node/a.h": _USES_CONTROL, _CONTROL: ""},
+     "a.h:1: server/node/worker.cc depends on"),
+    (rules.one_way_includes, {"server/node/node_core.cc": _USES_CONTROL, "server/node/worker.h": "",
+                              _CONTROL: '#include "server/node/worker.h"\n'}, None),
     (rules.include_edges, {"consensus/a.cc": '#include "server/node/b.h"\n', "server/node/b.h": ""},
      "consensus must not include node"),
     (rules.include_edges, {"kv/state/a.cc": '#include "kv/engine/rocksdb/b.h"\n',
@@ -93,12 +103,12 @@ CASES = [
     (rules.scenarios_have_tests, {"tests/a_test.cc": "TEST(A, Scenario07_Holds) {}\n"},
      "scenario 07 has no row"),
     (rules.scenarios_have_tests, {"tests/a_test.cc": "TEST(A,\n     Scenario07_Holds) {}\n",
-                                  "tests/README.md": "| 07 | A hole | [B](b_test.cc) |\n"},
-     "scenario 07 is shown by [A](a_test.cc)"),
+                                  "docs/testing.md": "| 07 | A hole | [B](b_test.cc) |\n"},
+     "scenario 07 is shown by [A](../tests/a_test.cc)"),
     (rules.scenarios_have_tests, {"tests/cluster/test_b.py": "def test_scenario_7_holds(c):\n"},
      "is named Scenario07_"),
-    (rules.scenarios_have_tests, _scenarios("[A](a_test.cc)"), None),
-    (rules.scenarios_have_tests, _scenarios("[A](a_test.cc)", 25),
+    (rules.scenarios_have_tests, _scenarios("[A](../tests/a_test.cc)"), None),
+    (rules.scenarios_have_tests, _scenarios("[A](../tests/a_test.cc)", 25),
      "no test named test_scenario_25_"),
     (rules.document_commands, {"README.md": "```sh\nscripts/gone.sh\n```\n"}, "scripts/gone.sh"),
     (rules.document_commands, {"README.md": "```sh\nbuild/gone --x\n```\n"}, "no target builds"),

@@ -31,7 +31,7 @@ def main():
     parser.add_argument("--root", default=os.path.dirname(os.path.dirname(here)))
     parser.add_argument("--build", help="build folder, to see which sources its targets use")
     parser.add_argument("--write-scenarios", action="store_true",
-                        help="write the table of scenarios in tests/README.md anew, and end")
+                        help="regenerate the table of scenarios in docs/testing.md and exit")
     options = parser.parse_args()
     if options.write_scenarios:
         tree = read_tree(options.root)
