@@ -87,7 +87,9 @@ void MapFetcher::Retry(Errc reason, std::string detail) {
   // What cannot get better by asking again is told as it is; the rest means "nobody answers".
   const bool final = reason == Errc::kWrongCluster || reason == Errc::kUnauthorized;
   last_code_ = final ? reason : Errc::kUnavailable;
-  last_error_ = Error(reason, std::move(detail)).ToString();
+  // Callers report last_code_ beside this text, so the text does not repeat it.
+  const bool same_code = reason == last_code_ && !detail.empty();
+  last_error_ = same_code ? std::move(detail) : Error(reason, std::move(detail)).ToString();
   const std::uint64_t attempt = ++attempt_;
   if (!DropExpired()) return;
   After(FullJitter(executor_, options_, pauses_++), [attempt](MapFetcher& self) {

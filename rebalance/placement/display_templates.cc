@@ -18,6 +18,18 @@ constexpr DisplayTemplate kDisplayTemplates[] = {
     {"its zone is *", "zone changed to $1"},
     {"disk # (*) has another size", "disk $1 ($2) changed capacity"},
 
+    // Replica and snapshot errors, which become the reason of a failed move.
+    {"another change of members is on its way", "another membership change is in progress"},
+    {"the shard is in another epoch", "the shard's epoch does not match the request"},
+    {"the pipeline did not drain in time", "timed out waiting for in-flight writes to finish"},
+    {"the rows of this replica are behind", "the source replica is lagging"},
+    {"the snapshot is gone", "the snapshot is no longer available at the source"},
+    {"a snapshot chunk arrived damaged", "snapshot chunk has the wrong size or checksum"},
+    {"a snapshot chunk did not arrive", "failed to fetch a snapshot chunk"},
+    {"a malformed answer to SnapshotOpen", "malformed response from the snapshot source"},
+    {"# bytes of rows do not fit on *, where # are free and # of them promised to other replicas",
+     "not enough free space on $2: $1 bytes needed, $3 free, $4 reserved for other replicas"},
+
     // Decree reasons and outcomes.
     {"asked for by an operator", "requested by an operator"},
     {"plan # of # moves and # transfers of leaders", "plan $1 of $2 moves and $3 leader transfers"},

@@ -1,17 +1,22 @@
-"""The commands of the operator's guide, typed as they stand; only ports, addresses and the build's
-place differ."""
+"""Runs the commands of the manual (only ports, addresses and paths differ), and checks that its
+reference pages are complete."""
+import glob
+import json
 import os
+import re
 
 from certificates import Authority
 from harness import expect, http_call, wait_until
-from test_7_readme import Shell, commands_of, commands_within
+from test_7_readme import (ROOT, Shell, commands_of, commands_within, follow_getting_started,
+                           manual, output_of, section_of)
 
-GUIDE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "client", "GUIDE.md")
+GUIDE = manual("cli")  # test_27_scripts checks its table of JSON fields.
+PAGES = ("getting-started", "http-api", "cli", "configuration", "errors", "deployment",
+         "operations", "upgrades", "backup-and-recovery", "monitoring", "security")
 
-
-# What stands for something else in the commands within its sentences.
-MEANT = {"on\\|off [balance\\|repair\\|drain]": "on balance", "NAME VALUE": "threshold_percent 5",
-         "COMMAND": "get", "FILE": "records", "DIR": "backups", " N": " 1", " S": " 0"}
+# Values for the placeholders of commands within sentences.
+MEANT = {"--to NODE": "--to 2", "NODE": "1", "SHARD": "0", "ID": "1", "NAME": "app",
+         "COMMAND": "get", "FILE": "records", "DIR": "backups"}
 
 
 def test_backups(cluster):
@@ -19,11 +24,12 @@ def test_backups(cluster):
     try:
         shell.run("build/decreed --data n1 --shards 8 &")
         shell.run("for i in $(seq 20); do build/decree put user/$i value$i; done")
-        outputs = {line: shell.run(line) for line in commands_of(GUIDE, "## Backups")}
+        outputs = {**shell.follow(manual("backup-and-recovery"), "## Back up"),
+                   **shell.follow(manual("backup-and-recovery"), "## Restore")}
         whole = outputs["build/decree backup verify backups/monday"]
-        expect("20 records in 8 shards: the backup is whole" in whole, whole)
+        expect("20 records in 8 shards: the backup is intact" in whole, whole)
         restored = next(out for line, out in outputs.items() if " restore " in line)
-        expect("20 records in 16 shards, read back and equal" in restored, restored)
+        expect("20 records in 16 shards, restored and verified" in restored, restored)
     finally:
         shell.end()
 
@@ -31,7 +37,9 @@ def test_backups(cluster):
 def test_the_walk(cluster):
     shell = Shell(cluster)
     try:
-        outputs = {line: shell.run(line) for line in commands_of(GUIDE, "## A walk")}
+        follow_getting_started(shell)
+        shell.run("seq 100 | sed 's|.*|user/&\\tvalue &|' | build/decree import -")
+        outputs = shell.follow(manual("operations"))
         expect(len(shell.background) == 4, "four nodes were started")
         expect("all replicas are equal" in outputs["build/decree check"], f"{outputs}")
         plan = next(out for line, out in outputs.items() if "plan --explain" in line)
@@ -43,14 +51,13 @@ def test_the_walk(cluster):
         shell.end()
 
 
-
 def test_three_machines_that_start_together(cluster):
     shell = Shell(cluster)
     try:
         ca = Authority(cluster.folder)
         ca.issue("node", names="IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3")
         ca.issue_to_client("client")
-        [command] = commands_of(GUIDE, "## On machines of their own")
+        [command] = commands_of(manual("deployment"), "## Three machines")
         for machine in "123":
             own = "build/" + command.replace("/var/lib/decree", f"machine{machine}")
             for door in ("--listen", "--http"):
@@ -74,12 +81,81 @@ def test_commands_within_sentences(cluster):
     shell = Shell(cluster)
     try:
         shell.run("build/decreed --data n1 --shards 8 &")
-        with open(GUIDE, encoding="utf-8") as file:
-            commands = commands_within(file.read())
+        commands = [command for page in PAGES for command in commands_within(_text(page))]
         expect(len(commands) > 15, f"{commands}")
         for command in sorted(set(commands)):
             for word, meant in MEANT.items():
                 command = command.replace(word, meant)
-            shell.expect_known(command.replace("decree ", "build/decree ", 1))
+            shell.expect_known(re.sub(r"^decree ", "build/decree ", command))
     finally:
         shell.end()
+
+
+def test_unsafe_recovery(cluster):
+    survivor = cluster.of(3, 2)[0]
+    expect(survivor.call("PUT", "/v1/kv/k?timeout=9s", b"v").status == 201, "a key is written")
+    cluster.expect_equal_replicas()
+    for node in cluster.nodes:
+        node.kill()
+    Shell(cluster).follow(manual("backup-and-recovery"), "## Unsafe recovery")
+    survivor.start()
+    wait_until("the survivor serves", lambda: survivor.call("GET", "/v1/kv/k").body == b"v", 30)
+
+
+def test_examples_of_the_reference_pages(cluster):
+    [settings] = re.findall(r"(?ms)^```toml\n(.*?)^```", _text("configuration"))
+    with open(cluster.path("decreed.toml"), "w", encoding="utf-8") as file:
+        file.write(settings)
+    shell = Shell(cluster)
+    try:
+        shell.run("build/decreed --data n1 --shards 8 &")
+        outputs = {}
+        for page in ("http-api", "cli", "configuration", "monitoring"):
+            outputs.update(shell.follow(manual(page)))
+        for command, wanted in (("prefix=user/", '"key":"user/1","value":"Ada"'),
+                                ("/v1/batch", '"created":true'),
+                                ("--print-config", 'zone = "rack-1"'),
+                                ("/metrics", "decree_ready 1")):
+            expect(wanted in output_of(outputs, command), f"{command}: {outputs}")
+        expect('{"key":"city/2","value":"Lima"}' in shell.run("cat cities.jsonl"), "the export")
+        changed = json.loads(shell.run("build/decree -o json rebalance status"))
+        expect(changed["move_rate_bytes_per_s"] == 32 << 20, f"{changed}")
+        _expect_documented("configuration", changed, at_least=10)
+    finally:
+        shell.end()
+
+
+def test_the_reference_pages_are_complete(cluster):
+    shell = Shell(cluster)
+    flags = re.findall(r"--[a-z][a-z-]+", shell.run("build/decreed --help"))
+    _expect_documented("configuration", flags, at_least=37)
+    commands = re.findall(r"at='decree ([a-z -]+)'", shell.run("build/decree completion bash"))
+    _expect_documented("cli", commands, at_least=50)
+
+    enumerators = re.search(r"(?s)enum class Errc .*?kOk = 0,(.*?)\};",
+                            _sources("kv/include/decree/result.h"))[1]
+    codes = [re.sub(r"\B([A-Z])", r"_\1", name).lower()
+             for name in re.findall(r"\bk(\w+) = ", enumerators)]
+    server = _sources("server/**/*.cc")
+    codes += re.findall(r'\{\s*[45]\d\d,\s*"([a-z_]+)"', server)
+    _expect_documented("errors", codes, at_least=26)
+    # From the source, because a node exports some metrics only with TLS or as placement leader.
+    metrics = re.findall(r'"((?:decree|process)_[a-z_]+)', server)
+    _expect_documented("monitoring", metrics, at_least=50)
+
+
+def _text(page):
+    return section_of(manual(page), "")
+
+
+def _sources(pattern):
+    paths = glob.glob(os.path.join(glob.escape(ROOT), pattern), recursive=True)
+    return "".join(section_of(path, "") for path in paths)
+
+
+def _expect_documented(page, names, at_least):
+    """Each name begins a code span. `at_least` catches a search that no longer finds the names."""
+    names, text = sorted(set(names)), _text(page)
+    expect(len(names) >= at_least, f"only {len(names)} names found for {page}.md: {names}")
+    missing = [name for name in names if not re.search(f"`{re.escape(name)}[` {{]", text)]
+    expect(not missing, f"docs/{page}.md does not mention {missing}")

@@ -184,7 +184,7 @@ def test_a_start_without_one_of_its_disks_says_so(cluster):
     shutil.rmtree(second)
     node.spawn()
     wait_until("the log names what is missing",
-               lambda: "on a directory that is not here or was emptied" in node.log(100_000), 20)
+               lambda: "a data directory that is missing or was emptied" in node.log(100_000), 20)
 
 
 def test_a_node_told_to_join_another_cluster_stays_and_says_so(cluster):

@@ -196,7 +196,8 @@ def test_nodes_and_leaders(cluster):
     wait_until("it is drained", lambda: _state(first, fourth) == "drained", 30)
     third = cluster.nodes[2]
     refused = cluster.cli("node", "drain", str(third.id))
-    expect(refused.returncode == 1 and b"3 copies" in refused.stderr, f"what is missing: {refused}")
+    expect(refused.returncode == 1 and b"3 replicas" in refused.stderr,
+           f"what is missing: {refused}")
     _problem(_post(first, f"/v1/admin/nodes/{third.id}:drain"), 422, "impossible")
     _problem(_post(first, f"/v1/admin/nodes/{third.id}:remove"), 422, "impossible")
     undrained = _post(first, f"/v1/admin/nodes/{fourth.id}:undrain")

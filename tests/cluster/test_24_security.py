@@ -11,7 +11,7 @@ import subprocess
 
 from certificates import Authority
 from harness import die_with_parent, expect, http_call, wait_until
-from test_7_readme import Shell, commands_of
+from test_7_readme import Shell, manual
 
 ROUTES = [("GET", "/v1/kv/k"), ("PUT", "/v1/kv/k"), ("DELETE", "/v1/kv/k"), ("GET", "/v1/kv"),
           ("GET", "/v1/watch"), ("POST", "/v1/batch"), ("GET", "/v1/admin/cluster"),
@@ -83,7 +83,8 @@ def test_whoever_has_no_certificate_of_a_node_does_not_join(cluster):
         stranger = cluster.new_node(*flags, *more)
         stranger.spawn()
         wait_until("it is told why", lambda: "certificate" in first.log(20000) or
-                   "no TLS with" in first.log(20000) or "certificate" in stranger.log(20000), 20)
+                   "TLS handshake failed with" in first.log(20000) or
+                   "certificate" in stranger.log(20000), 20)
         stranger.kill()
     nodes = first.get_json("/v1/admin/nodes")["nodes"]
     expect(len(nodes) == 1, f"nobody joined: {nodes}")
@@ -140,7 +141,7 @@ def test_certificates_are_read_again(cluster):
     with open(ca.path("node1.crt"), "w", encoding="utf-8") as f:
         f.write("no certificate")
     os.kill(node.process.pid, signal.SIGHUP)
-    wait_until("the log says what is wrong", lambda: "read before stays" in node.log(), 10)
+    wait_until("the log says what is wrong", lambda: "keeping the previous" in node.log(), 10)
     expect(serial() == renewed, "the one from before still serves")
 
     ca.issue("node1")
@@ -215,22 +216,16 @@ def test_https_for_curl_and_browsers_that_have_no_certificate(cluster):
         pass
 
 
-SECURITY = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "server",
-                        "SECURITY.md")
-
-
 def test_the_recipe(cluster):
-    """server/SECURITY.md, typed as it stands."""
+    """The commands of docs/security.md."""
     shell = Shell(cluster)
     try:
-        outputs = {}
-        for line in commands_of(SECURITY, "## In five minutes"):
-            outputs[line] = shell.run(line)
-        expect(len(shell.background) == 2, "two nodes were started")
+        outputs = shell.follow(manual("security"))
+        expect(len(shell.background) == 3, "three nodes were started")
         got = next(out for line, out in outputs.items() if "get app/greeting" in line)
         expect(got == "hello", f"{outputs}")
         nodes = next(out for line, out in outputs.items() if "node list" in line)
-        expect(nodes.count("127.0.0.1") >= 2, nodes)
+        expect(sum("127.0.0.1" in row for row in nodes.splitlines()) == 3, nodes)
     finally:
         shell.end()
 
@@ -325,7 +320,8 @@ def test_a_debug_bundle_behind_tls_and_tokens(cluster):
     with open(ca.path("node2.crt"), "w", encoding="utf-8") as f:
         f.write("no certificate")
     os.kill(second.process.pid, signal.SIGHUP)
-    wait_until("an error is there to tell of", lambda: "read before stays" in second.log(), 10)
+    wait_until("an error is there to tell of",
+               lambda: "keeping the previous" in second.log(), 10)
     folder = cluster.path("bundle")
     done = subprocess.run(
         [cluster.program("decree"), "--endpoints", f"localhost:{first.rpc}", "--tls-ca", ca.cert,
@@ -382,7 +378,7 @@ class _User:
         return done.stderr
 
     def renew(self, *flags):
-        expect(b"counts no more" in self._make(flags), "it says what that does")
+        expect(b"is revoked" in self._make(flags), "it says what that does")
 
     def status(self, node, method, target, body=b"v"):
         return http_call(node.http, method, target, body, _bearer(self.token),
@@ -474,6 +470,6 @@ def test_tokens_by_decree_survive_a_restart(cluster):
 def test_where_nobody_is_asked_a_token_says_so(cluster):
     node = cluster.first(8)
     made = cluster.cli("token", "add", "app", "--timeout", "20s")
-    expect(made.returncode == 0 and b"nobody is asked" in made.stderr, f"{made}")
+    expect(made.returncode == 0 and b"authentication is disabled" in made.stderr, f"{made}")
     expect(len(made.stdout.strip()) == 64, f"nothing but the token goes into a file: {made}")
     expect(node.call("PUT", "/v1/kv/k", b"v").status == 201, "and the door stays open")

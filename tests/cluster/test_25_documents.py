@@ -16,7 +16,7 @@ def test_the_demo(cluster):
         file.writelines(f"user/{i}\tvalue {i}\n" for i in range(500))
     said = shell.run("build/decree demo --input records.tsv --shards 8 --phase-seconds 1 "
                      "--rate 100 --http-rate 20 --kill")
-    expect(re.search(r"\n  records +500 .*\neverything is right", said, re.DOTALL), said)
+    expect(re.search(r"\n  records +500 .*\nall checks passed", said, re.DOTALL), said)
 
 
 def test_commands_for_developers(cluster):

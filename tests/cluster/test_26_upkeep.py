@@ -35,6 +35,6 @@ def test_without_a_majority_status_says_who_answers(cluster):
     for command in (["status"], ["node", "list"]):
         told = cluster.cli(*command)
         lines = told.stderr.decode().splitlines()
-        expect(f"  {addresses[0]} answers" in lines, f"who is there: {lines}")
+        expect(f"  {addresses[0]} is reachable" in lines, f"who is there: {lines}")
         for address in addresses[1:]:
-            expect(f"  {address} does not answer" in lines, f"who is not: {lines}")
+            expect(f"  {address} is unreachable" in lines, f"who is not: {lines}")

@@ -40,11 +40,11 @@ def test_what_is_left_of_a_cluster_goes_on_alone(cluster):
     unnamed = _recover(left, "all")
     expect(unnamed.returncode == 2 and "--lost" in unnamed.stderr, f"who is lost? {unnamed}")
     some = _recover(left, "all", "--lost", str(lost[0].id), "--accept-loss")
-    expect(some.returncode == 1 and "no survey of node" in some.stderr, f"one more is left: {some}")
+    expect(some.returncode == 1 and "(survey) of node" in some.stderr, f"one more is left: {some}")
     asked = _recover(left, "all", "--lost", gone)
     expect(asked.returncode == 0 and "WARNING" in asked.stdout, f"it warns first: {asked}")
     expect("Nothing was changed" in asked.stdout, f"it says that it did nothing: {asked.stdout}")
-    for line in ("the placement group gives up node", "shard 7 gives up node"):
+    for line in ("the placement group drops its voters on node", "shard 7 drops its voters on node"):
         expect(line in asked.stdout, f"{line!r} is missing: {asked.stdout}")
     done = _recover(left, "all", "--lost", gone, "--accept-loss")
     expect(done.returncode == 0 and "Done" in done.stdout, f"it is done: {done}")
@@ -112,10 +112,10 @@ def test_shards_that_lost_their_majority_go_on_beside_the_others(cluster):
     alone = 0
     for node in left:
         done = _recover(node, *question, "--accept-loss")
-        alone += done.stdout.count(" gives up ")
+        alone += done.stdout.count(" drops its voters on ")
         expect("placement" not in done.stdout, f"it has its majority: {done.stdout}")
     changed = _recover(last, *question)
-    expect(changed.returncode == 1 and "new folder" in changed.stderr, f"{changed}")
+    expect(changed.returncode == 1 and "new --surveys directory" in changed.stderr, f"{changed}")
     expect(alone == len(dead), f"{alone} shards go on alone, of {len(dead)}")
     for node in left:
         node.spawn()
@@ -136,7 +136,7 @@ def test_recovery_finds_no_fault_where_there_is_none(cluster):
     node = cluster.of(1, 1)[0]
     node.terminate()
     alone = _recover(node, "all", "--lost", "2", "--accept-loss")
-    expect(alone.returncode == 1 and "none of these shards" in alone.stderr, f"{alone}")
+    expect(alone.returncode == 1 and "nothing to recover on this node" in alone.stderr, f"{alone}")
     for wrong in ("7x", "-1"):
         told = _recover(node, wrong, "--lost", "2")
         expect(told.returncode == 2, f"{wrong}: {told}")

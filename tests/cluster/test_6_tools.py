@@ -50,7 +50,7 @@ def test_the_planner_can_be_asked_without_a_cluster(cluster):
     expect(added["bytes_moved"] <= 1.1 * added["bytes_least"], "bytes of the fourth node")
     expect(sum(d["copies"] for d in killed["disks"]) == 192, f"a dead one: {killed['disks']}")
     status, out, _ = ask(described)
-    expect(status == 0 and out.count(b"at rest") == 3, f"as text: {status} {out!r}")
+    expect(status == 0 and out.count(b"converged") == 3, f"as text: {status} {out!r}")
     expect(ask(described.replace('"kill": 2', '"kill": 7'))[0] == 1, "a refused event is 1")
     for bad in ("", "[]", "{}", described.replace("kill", "slay"),
                 described.replace("64", "0"), described.replace("1000000", '"x"')):

@@ -1,23 +1,19 @@
-"""The README's quick start, typed as it stands; only ports and the build's place differ."""
+"""Runs the commands of the README and of getting-started.md; only ports and paths differ."""
 import os
 import re
 import signal
-import socket
 import ssl
 import subprocess
 
 from harness import die_with_parent, expect, http_call, wait_until
 
-README = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "README.md")
+ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
+README = os.path.join(ROOT, "README.md")
 PORTS = ("4740", "4741", "4742", "4743", "4780", "4781", "4782", "4783")
 
 
-def _free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
+def manual(page):
+    return os.path.join(ROOT, "docs", page + ".md")
 
 
 def section_of(document, heading):
@@ -45,7 +41,7 @@ class Shell:
 
     def __init__(self, cluster):
         self.folder, self.build = cluster.folder, cluster.build
-        self.ports = dict(zip(PORTS, _free_ports(len(PORTS))))
+        self.ports = {port: cluster.free_port() for port in PORTS}
         self.background = []
         # Who is ended early leaves nothing outside of the test's folder.
         self.environment = {**os.environ, "TMPDIR": self.folder,
@@ -53,8 +49,8 @@ class Shell:
 
     def translate(self, line):
         line = line.replace("build/", self.build + "/")
-        for port, ours in self.ports.items():
-            line = line.replace(f":{port}", f":{ours}")
+        # One pass: an assigned port such as 47412 begins with a documented one.
+        line = re.sub(r":(\d+)", lambda port: f":{self.ports.get(port[1], port[1])}", line)
         if "decreed" in line and "--listen" not in line:
             line = line.replace("decreed", f"decreed --listen 127.0.0.1:{self.ports['4740']} "
                                            f"--http 127.0.0.1:{self.ports['4780']}")
@@ -69,6 +65,12 @@ class Shell:
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False)
         expect(done.returncode == 0, f"$ {line}: {done.returncode} {done.stdout!r} {done.stderr!r}")
         return done.stdout.decode()
+
+    def follow(self, document, heading=""):
+        """Runs the shell blocks of a document or section. Returns the output of each line."""
+        lines = commands_of(document, heading)
+        expect(lines, f"no commands in {document} {heading}")
+        return {line: self.run(line) for line in lines}
 
     def _start(self, command):
         port = int(re.search(r"--http \S+:(\d+)", command).group(1))
@@ -107,30 +109,36 @@ class Shell:
             process.wait()
 
 
+def output_of(outputs, part):
+    """The output of the first command that contains `part`."""
+    return next(out for line, out in outputs.items() if part in line)
+
+
+def follow_getting_started(shell):
+    """Leaves three nodes running."""
+    return {**shell.follow(manual("getting-started"), "## Run one node"),
+            **shell.follow(manual("getting-started"), "## Grow to three nodes")}
+
+
 def test_quick_start_by_hand(cluster):
     shell = Shell(cluster)
     try:
-        outputs = {}
-        for line in commands_of(README, "## Quick start by hand"):
-            if not line.startswith("cmake "):
-                if line == "build/decree check":
-                    _wait_for_three_copies(shell)
-                outputs[line] = shell.run(line)
-        expect("hello" in outputs["curl http://127.0.0.1:4782/v1/kv/greeting"], f"{outputs}")
-        expect(outputs["build/decree get fruit/1"].strip() == "apple", f"{outputs}")
-        expect(outputs["build/decree scan --prefix fruit/"] == "fruit/1\tapple\n", f"{outputs}")
-        page = next(out for line, out in outputs.items() if "prefix=fruit/&limit" in line)
-        expect('"key":"fruit/1","value":"apple"' in page and '"complete":true' in page, page)
-        expect(len(shell.background) == 3, "three nodes were started")
-        for command in commands_within(section_of(README, "## Quick start by hand")):
-            shell.expect_known(command)
+        outputs = shell.follow(README, "## Quick start")
+        expect(outputs["curl http://127.0.0.1:4780/v1/kv/greeting"] == "hello", f"{outputs}")
+        expect(outputs["build/decree get greeting"] == "hello", f"{outputs}")
     finally:
         shell.end()
 
 
-def _wait_for_three_copies(shell):
-    def complete():
-        answer = http_call(shell.ports["4780"], "GET", "/v1/admin/cluster")
-        return answer.status == 200 and answer.json()["shards_under_replicated"] == 0
-
-    wait_until("three copies of every shard", complete, 60)
+def test_getting_started(cluster):
+    shell = Shell(cluster)
+    try:
+        outputs = follow_getting_started(shell)
+        expect(outputs["curl http://127.0.0.1:4782/v1/kv/fruit%2F1"] == "apple", f"{outputs}")
+        expect(outputs["build/decree get fruit/1"].strip() == "apple", f"{outputs}")
+        expect(outputs["build/decree scan --prefix fruit/"] == "fruit/1\tapple\n", f"{outputs}")
+        page = output_of(outputs, "prefix=fruit/&limit")
+        expect('"key":"fruit/1","value":"apple"' in page and '"complete":true' in page, page)
+        expect(len(shell.background) == 3, "three nodes were started")
+    finally:
+        shell.end()

@@ -22,14 +22,14 @@ def test_idle_connections_cost_neither_a_disk_nor_others_their_place(cluster):
     idle = [socket.create_connection(("127.0.0.1", port), timeout=10)
             for _ in range(OPEN_FILES) for port in (node.rpc, node.http)]
     wait_until("the node says that it closes connections",
-               lambda: "more are closed at once" in node.log(100_000), 20)
+               lambda: "is rejecting new ones" in node.log(100_000), 20)
     expect(node.alive(), f"the node ended: {node.log()}")
     wait_until("the idle ones give way", lambda: _puts(node, "room"), 20)
     for i in range(200):
         expect(_puts(node, f"k{i}"), f"PUT k{i}")
     put = cluster.cli("put", "native", "too")
     expect(put.returncode == 0, f"a native client among idle ones: {put}")
-    expect(node.log(100_000).count("is crowded") <= 2, "a port says it once")
+    expect(node.log(100_000).count("is near its connection limit") <= 2, "a port says it once")
     for connection in idle:
         connection.close()
     expect("failed and is taken out" not in node.log(100_000), f"a disk failed: {node.log()}")
@@ -96,7 +96,7 @@ def test_the_log_level_is_read_again(cluster):
     expect(node.log() == "", f"nothing has failed: {node.log()}")
     choose("info")
     os.kill(node.process.pid, signal.SIGHUP)
-    wait_until("it says more", lambda: "log level read again" in node.log(), 20)
+    wait_until("it says more", lambda: "reloaded the log level" in node.log(), 20)
 
 
 def _status_of(connection):
