@@ -1,4 +1,5 @@
-// The messages of one shard's replicas. Plain structs; PROTOCOL.md maps each to handler and rule.
+// The messages of one shard's replicas. Plain structs; docs/consensus.md maps each to handler and
+// rule.
 #pragma once
 
 #include <cstdint>

@@ -86,7 +86,7 @@ struct Command {
   DECREE_FIELDS(kind, session, key, value, condition, ttl_ms, ops, once)
 };
 
-// What a CommandBatch decree carries. The replicated clock: never falls, see PROTOCOL.md.
+// What a CommandBatch decree carries. The replicated clock: never falls, see docs/consensus.md.
 struct CommandBatch {
   WallMs time_ms = 0;
   std::vector<Command> commands;

@@ -11,7 +11,7 @@
 namespace decree {
 
 // The versions of all other frames that this program speaks; when to raise which:
-// kv/FORMATS.md, "An upgrade node by node".
+// docs/storage-formats.md, "An upgrade node by node".
 inline constexpr std::uint64_t kNewestProtocol = 1;
 inline constexpr std::uint64_t kOldestProtocol = 1;
 

@@ -1,5 +1,6 @@
 // The forms of a shard's rows: one place that knows how keys and values of each kind are laid out
-// (FORMATS.md). Numbers inside keys are big endian, so that bytewise order is numeric order.
+// (docs/storage-formats.md). Numbers inside keys are big endian, so that bytewise order is numeric
+// order.
 //
 //   "mfacts"                   format, MachineFacts
 //   "d" key                    format, version, expires_at_ms (0: never), value bytes to the end

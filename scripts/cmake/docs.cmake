@@ -7,7 +7,7 @@ endif()
 
 set(DOXYGEN_PROJECT_NAME Decree)
 set(DOXYGEN_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/docs)
-set(DOXYGEN_USE_MDFILE_AS_MAINPAGE client/REFERENCE.md)
+set(DOXYGEN_USE_MDFILE_AS_MAINPAGE docs/cpp.md)
 set(DOXYGEN_FILTER_PATTERNS *.h=${PROJECT_SOURCE_DIR}/scripts/doc_filter.py)
 set(DOXYGEN_STRIP_FROM_INC_PATH client/include server/include kv/include)
 # What other libraries of Decree need of the headers, not programs that use them.
@@ -19,5 +19,5 @@ set(DOXYGEN_SORT_MEMBER_DOCS NO)
 set(DOXYGEN_HAVE_DOT NO)
 set(DOXYGEN_QUIET YES)
 set(DOXYGEN_WARN_AS_ERROR FAIL_ON_WARNINGS)
-doxygen_add_docs(docs client/REFERENCE.md client/include server/include kv/include
+doxygen_add_docs(docs docs/cpp.md client/include server/include kv/include
   COMMENT "The reference: ${DOXYGEN_OUTPUT_DIRECTORY}/html/index.html")

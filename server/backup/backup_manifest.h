@@ -1,4 +1,5 @@
-// The manifest of a backup as text (kv/FORMATS.md), and where things lie in its directory.
+// The manifest of a backup as text (docs/storage-formats.md), and where things lie in its
+// directory.
 #pragma once
 
 #include <cstdint>

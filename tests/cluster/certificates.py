@@ -1,4 +1,4 @@
-"""A certificate authority for one test, made with openssl as server/SECURITY.md says."""
+"""A certificate authority for one test, made with openssl as docs/security.md says."""
 import os
 import ssl
 import subprocess

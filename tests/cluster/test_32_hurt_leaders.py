@@ -1,4 +1,4 @@
-"""Scenarios of tests/README.md with real processes: leaders, leases, clocks and cut links."""
+"""Scenarios of docs/testing.md with real processes: leaders, leases, clocks and cut links."""
 import os
 import signal
 import time

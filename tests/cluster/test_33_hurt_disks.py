@@ -1,4 +1,4 @@
-"""Scenarios of tests/README.md with real processes: disks that fail, fill, are slow or forget."""
+"""Scenarios of docs/testing.md with real processes: disks that fail, fill, are slow or forget."""
 import contextlib
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""Scenarios of tests/README.md with real processes: moves whose nodes die, stop, hear old orders or
+"""Scenarios of docs/testing.md with real processes: moves whose nodes die, stop, hear old orders or
 were cut off, and many moves at once."""
 import json
 import os

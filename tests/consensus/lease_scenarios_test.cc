@@ -1,4 +1,4 @@
-// Scenarios of leases (tests/README.md): who may read locally, and what grants forbid.
+// Scenarios of leases (docs/testing.md): who may read locally, and what grants forbid.
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

@@ -1,4 +1,5 @@
-// Who has a vote after a move, and moves that take a copy away and bring none (MOVES.md).
+// Who has a vote after a move, and moves that take a copy away and bring none
+// (docs/rebalancing.md).
 #include "move_fixture.h"
 
 namespace decree::rebalance {

@@ -1,4 +1,4 @@
-// NextAction, stage by stage: what is done in which situation (MOVES.md).
+// NextAction, stage by stage: what is done in which situation (docs/rebalancing.md).
 #include "move_fixture.h"
 
 namespace decree::rebalance {

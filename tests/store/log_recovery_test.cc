@@ -1,4 +1,5 @@
-// What FileLog accepts, cuts and refuses when it opens (FORMATS.md, "Torn or corrupt").
+// What FileLog accepts, cuts and refuses when it opens (docs/storage-formats.md, "Torn or
+// corrupt").
 #include <gtest/gtest.h>
 
 #include <algorithm>

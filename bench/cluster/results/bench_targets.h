@@ -25,7 +25,7 @@ bool AllMet(const std::vector<Target>& targets);
 
 // Resharding of 103 MiB in a Redis 7 cluster of three masters and three replicas on a machine with
 // two cores, in MiB/s: under 40 % of its full load, and its best, idle with a pipeline of 100 keys
-// (the table in bench/README.md).
+// (the table in docs/benchmarks.md).
 inline constexpr double kRedisLoadedMibPerS = 5.9;
 inline constexpr double kRedisIdleMibPerS = 28.8;
 

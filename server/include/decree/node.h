@@ -44,7 +44,7 @@ struct NodeOptions {  // only `dirs` is needed
   std::string advertise_http{};
   // PEM files: the certificate of this node, its key, and who signs those of others. With the first
   // two the ports speak TLS; with the third whoever comes must show a certificate, or a token of
-  // `auth_file`. server/SECURITY.md says who may do what.
+  // `auth_file`. docs/security.md says who may do what.
   std::string tls_cert{};
   std::string tls_key{};
   std::string tls_ca{};
@@ -58,7 +58,7 @@ struct NodeOptions {  // only `dirs` is needed
   // promised, turn it off, on every node; reads then ask a majority each time.
   bool leases = true;
   // How soon a dead leader is replaced, and how long a lease is; the same on every node. The
-  // defaults are for one site; wide-area values are in consensus/PROTOCOL.md. Wanted: 2 x heartbeat
+  // defaults are for one site; wide-area values are in docs/consensus.md. Wanted: 2 x heartbeat
   // <= election_min <= election_max, and lease < election_min. A shorter lease than the running
   // cluster's needs leases off first, on every node.
   std::chrono::milliseconds heartbeat{50};

@@ -1,4 +1,4 @@
-// Scenarios (tests/README.md) that need the host around a replica: rows, snapshots, sessions.
+// Scenarios (docs/testing.md) that need the host around a replica: rows, snapshots, sessions.
 #include <gtest/gtest.h>
 
 #include "kv/api/payload.h"

@@ -194,7 +194,7 @@ ClusterOptions WithAnnouncements(ClusterOptions options, std::uint64_t seed) {
 }
 
 // Leases may be on at some machines only, and change when one is started again, as they do while
-// an operator turns them on or off (PROTOCOL.md, A5).
+// an operator turns them on or off (docs/consensus.md, A5).
 ClusterOptions WithMixedLeases(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x6c6561736573);
   options.mixed_leases = options.consensus.leases && random.Chance(0.15);
@@ -233,8 +233,8 @@ std::size_t WeightOf(Fault fault) {
   return fault == Fault::kDiskMove || fault == Fault::kCrash ? 2 : 1;
 }
 
-// Jumps are beyond what leases assume (PROTOCOL.md, A2); another speed, as far as it is drawn, is
-// not.
+// Jumps are beyond what leases assume (docs/consensus.md, A2); another speed, as far as it is
+// drawn, is not.
 bool BreaksLeases(Fault fault) { return fault == Fault::kSuspend; }
 
 // Kinds that came later are drawn apart, so that a seed without them is what it was before.

@@ -1,4 +1,4 @@
-// Scenarios of clients (tests/README.md) with whole nodes.
+// Scenarios of clients (docs/testing.md) with whole nodes.
 #include <algorithm>
 
 #include "tests/sim/scenarios/scenario_fixture.h"

@@ -1,4 +1,4 @@
-// Scenarios of disks (tests/README.md) with whole nodes.
+// Scenarios of disks (docs/testing.md) with whole nodes.
 #include <algorithm>
 
 #include "tests/sim/scenarios/scenario_fixture.h"

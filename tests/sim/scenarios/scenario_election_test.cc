@@ -1,4 +1,4 @@
-// Scenarios of elections (tests/README.md) with whole nodes.
+// Scenarios of elections (docs/testing.md) with whole nodes.
 #include <algorithm>
 #include <map>
 #include <set>

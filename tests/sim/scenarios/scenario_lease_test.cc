@@ -1,4 +1,4 @@
-// Scenarios of leases (tests/README.md) with whole nodes: clocks that stop, jump and drift.
+// Scenarios of leases (docs/testing.md) with whole nodes: clocks that stop, jump and drift.
 #include <algorithm>
 #include <map>
 

@@ -1,4 +1,4 @@
-// Scenarios of sleep (tests/README.md) with whole nodes: shards that nobody asks for anything.
+// Scenarios of sleep (docs/testing.md) with whole nodes: shards that nobody asks for anything.
 #include <algorithm>
 #include <map>
 
