@@ -53,7 +53,7 @@ class Shell:
         line = re.sub(r":(\d+)", lambda port: f":{self.ports.get(port[1], port[1])}", line)
         if "decreed" in line and "--listen" not in line:
             line = line.replace("decreed", f"decreed --listen 127.0.0.1:{self.ports['4740']} "
-                                           f"--http 127.0.0.1:{self.ports['4780']}")
+                                           f"--http 127.0.0.1:{self.ports['4780']}", 1)
         return line
 
     def run(self, line):

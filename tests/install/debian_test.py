@@ -113,12 +113,12 @@ def install(machine, packages):
 
 
 def follow_the_guide(machine, source, packages):
-    """What "Installing" says, on packages that are there already; nothing can be started here."""
+    """What deployment.md says, on packages that are there already; nothing can be started here."""
     machine.step("the guide")
     shutil.copytree(packages, machine.path("root/build/packages"),
                     ignore=shutil.ignore_patterns("_CPack*"))
-    with open(os.path.join(source, "client/GUIDE.md"), encoding="utf-8") as file:
-        section = file.read().partition("\n## Installing\n")[2]
+    with open(os.path.join(source, "docs/deployment.md"), encoding="utf-8") as file:
+        section = file.read().partition("\n## Debian packages\n")[2]
     lines = section.partition("```sh\n")[2].partition("```")[0].splitlines()
     for line in lines:
         if "cpack" not in line:
