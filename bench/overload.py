@@ -98,7 +98,7 @@ class _Native:
     levels, value_bytes = (256, 1000, 4000), 256
 
     def __init__(self, patience):
-        self.name = f"{_TIMES * self.levels[-1]:,} in flight, timeout {patience}"
+        self.name = f"{_TIMES * self.levels[-1]:,} in flight, patience {patience}"
         self._patience = patience
 
     def measure(self, cluster, seconds, level):
@@ -128,7 +128,7 @@ class _Rate(_Native):
 
     def __init__(self, patience):
         super().__init__(patience)
-        self.name = f"ten times the rate, 16 KiB, timeout {patience}"
+        self.name = f"ten times the rate, 16 KiB, patience {patience}"
 
     def _each(self, peak):
         return "--rate", _TIMES * peak / _LOADS
@@ -221,7 +221,9 @@ def rows(over):
 
 
 def _show(overloads, crowds):
-    print("| |", " | ".join(over["way"] for over in overloads), "| target |")
+    # "way" identifies a row of the JSON report, so it is reworded only for display.
+    titles = (over["way"].replace("patience", "timeout") for over in overloads)
+    print("| |", " | ".join(titles), "| target |")
     print("| --- |" + " --: |" * (len(overloads) + 1))
     for row in zip(*map(rows, overloads)):
         figure, _, wanted = row[0]

@@ -16,6 +16,9 @@ VALUE_BYTES = 1024
 SLOTS = 16384
 _MASTERS = 3
 _PART = SLOTS // _MASTERS  # of the slots: all that one master has
+# Scripts select rows of the JSON report by label, so it keeps the labels of earlier releases.
+_JSON_LABELS = {"100 keys per batch": "100 keys a round trip",
+                "10 keys per batch (default)": "10 keys, as it does by itself"}
 
 
 class RedisCluster(peer_systems.System):
@@ -103,7 +106,8 @@ def main():
         print(f"\nNot measured: Redis Cluster; install {' and '.join(missing)}")
         return 0
     for how, took, moved in measure_redis(options.mib):
-        rows.append({"system": "redis", "how": how, "mib_per_s": moved / took, "seconds": took})
+        rows.append({"system": "redis", "how": _JSON_LABELS.get(how, how),
+                     "mib_per_s": moved / took, "seconds": took})
         print(f"| Redis, {how} | {moved / took:.1f} | 1/{speed * took / moved:.0f} |", flush=True)
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:

@@ -17,6 +17,15 @@ _SHARDS = (1, 16, 64, 256)
 _OF_A_ROW = ("ops_per_s", "p50_ms", "p99_ms", "cpu_us_per_op")
 _ETCD_GRPC = 15_600  # puts a second, 1,000 clients: no loader for it is packaged
 _PHXPAXOS = (63_600, 17.8)  # one group: values a second, CPU us; there is no package of it
+# Scripts select rows of the JSON report by label, so it keeps the labels of earlier releases.
+_JSON_LABELS = {
+    "times etcd's CPU per operation": "of etcd's CPU an operation",
+    "64 groups, times 1 group, 64 in flight": "64 groups, times 1 group, 64 under way",
+    "64 groups, times 1 group, 1,024 in flight": "the same, 1,024 under way",
+    "write outage, median, s": "longest silence, median, s",
+    "1,024 idle shards per node": "1,024 idle shards a node",
+    "write amplification per replica": "bytes written by a replica for each put",
+}
 
 
 def _program(build, name, *arguments):
@@ -186,7 +195,8 @@ def main():
     for work, figure, (sign, wanted), values in rows(figures):
         median = statistics.median(values)
         met = median >= wanted if sign == ">=" else median <= wanted
-        told.append({"work": work or told[-1]["work"], "figure": figure, "wanted": [sign, wanted],
+        told.append({"work": _JSON_LABELS.get(work, work) or told[-1]["work"],
+                     "figure": _JSON_LABELS.get(figure, figure), "wanted": [sign, wanted],
                      "values": values, "median": median, "met": met})
         cells = [f"{value:,.0f}" if value >= 1000 else f"{value:.2f}"
                  for value in (median, min(values), max(values))]
