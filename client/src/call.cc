@@ -1,5 +1,6 @@
 #include "client/src/call.h"
 
+#include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 
 namespace decree::detail {
@@ -163,7 +164,7 @@ Result<Operation> MakeBatch(BatchCall call) {
     }
     operation.ops.push_back(std::move(*op));
   }
-  if (auto ok = CheckBatchLimits(operation.ops); !ok) return ok.error();
+  if (auto ok = CheckBatchForDisplay(operation.ops); !ok) return ok.error();
   return operation;
 }
 

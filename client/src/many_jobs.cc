@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/src/call.h"
+#include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
 
@@ -96,8 +97,9 @@ Status MultiWriteJob::Prepare(KeyWrite&& from, Write* write) const {
   Result<BatchOp> made = MakeBatchOp(std::move(op));
   if (!made) return made.error();
   write->op = std::move(*made);
-  return CheckWriteLimits(CommandKind::kPut, write->op.key, write->op.value, write->op.condition,
-                          write->op.ttl_ms);
+  return DisplayLimits(CheckWriteLimits(CommandKind::kPut, write->op.key, write->op.value,
+                                        write->op.condition, write->op.ttl_ms),
+                       write->op.ttl_ms);
 }
 
 std::vector<KeyGroup> MultiWriteJob::Split(std::uint32_t shards) {

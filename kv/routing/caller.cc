@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
@@ -36,10 +37,11 @@ Status CheckOperation(const Operation& operation) {
     case OperationKind::kWatch:
       return CheckLimits(operation.watch);
     case OperationKind::kBatch:
-      return CheckBatchLimits(operation.ops);
+      return CheckBatchForDisplay(operation.ops);
     default:
-      return CheckWriteLimits(KindOf(operation), operation.key, operation.value,
-                              operation.condition, operation.ttl_ms);
+      return DisplayLimits(CheckWriteLimits(KindOf(operation), operation.key, operation.value,
+                                            operation.condition, operation.ttl_ms),
+                           operation.ttl_ms);
   }
 }
 

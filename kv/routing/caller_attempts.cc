@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/display_detail.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
 
@@ -93,7 +94,7 @@ bool DecodeBody(const CallerOp& op, const std::string& body, OperationResult* re
   if (op.IsWatch()) return take(result->watch);
   if (!take(result->command)) return false;
   result->code = result->command.code;
-  result->detail = result->command.detail;
+  result->detail = DisplayDetail(result->command.detail);
   return true;
 }
 

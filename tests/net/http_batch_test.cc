@@ -141,7 +141,7 @@ TEST_F(HttpBatchTest, WhatIsWrongIsNamedByIndexAndField) {
       {R"({"op":"put","key":"b","value":"x","ttl":30})", "'ttl' must be a duration"},
       {R"({"op":"put","key":"b","value":"x","ttl":"0s"})", "'ttl' must be a duration"},
       {R"({"op":"put","key":"b","value":"x","vlaue":"x"})", "'vlaue' is an unknown field"},
-      {R"({"op":"put","key":"a","value":"x"})", "it writes the key of operation 0"},
+      {R"({"op":"put","key":"a","value":"x"})", "duplicate key, already written by operation 0"},
       {"[]", "must be an object"}};
   for (const auto& [op, why] : wrong) {
     const std::string detail = WhyNot(good + op);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "decree/types.h"
+#include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 #include "kv/base/base64.h"
 #include "server/net/http/handlers/http_kv.h"
@@ -155,7 +156,7 @@ Result<std::vector<BatchOp>> ParseOps(std::string_view body) {
     if (!op) return Invalid("operation " + std::to_string(ops.size()) + ": " + op.error().detail());
     ops.push_back(std::move(*op));
   }
-  if (const Status limits = CheckBatchLimits(ops); !limits) return limits.error();
+  if (const Status limits = CheckBatchForDisplay(ops); !limits) return limits.error();
   return ops;
 }
 
