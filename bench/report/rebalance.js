@@ -92,8 +92,8 @@ function targetTable(targets) {
   const mark = (met) => make('span', {'data-state': met ? 'good' : 'bad'}, met ? '✓ yes' : '✗ no');
   return section('Targets', table(
     ['', 'target', 'measured', 'met'],
-    targets.map(({target, wanted, reached, met}) =>
-      [target, wanted.replace('>=', '≥').replace('<=', '≤'),
+    targets.map(({target, target_text: label, wanted, reached, met}) =>
+      [label ?? target, wanted.replace('>=', '≥').replace('<=', '≤'),
        reached === null ? '–' : short(reached), mark(met)])));
 }
 

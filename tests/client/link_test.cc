@@ -194,7 +194,7 @@ TEST_F(LinkTest, ANodeThatNoLongerSpeaksThisProtocolIsNamed) {
   Dial(server.address());
   const RpcResponse response = Call();
   EXPECT_EQ(response.code, Errc::kUnavailable);
-  EXPECT_NE(response.detail.find("a newer Decree is needed here"), std::string::npos)
+  EXPECT_NE(response.detail.find("upgrade this build"), std::string::npos)
       << response.detail;
 }
 

@@ -171,7 +171,7 @@ def test_one_that_is_broken_off_is_none_and_goes_on(cluster):
     expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
     for command in (["backup", "verify"], ["restore"]):
         refused = cluster.cli(*command, directory)
-        expect(refused.returncode == 1 and b"never finished" in refused.stderr, f"{refused}")
+        expect(refused.returncode == 1 and b"is incomplete" in refused.stderr, f"{refused}")
     cluster.live()[0].set(move_rate_bytes_per_s=64 * MIB)
     expect(_backup(cluster, directory)["records"] == 200, "the same command ends it")
     expect(cluster.cli("backup", "verify", directory).returncode == 0, "it is whole")

@@ -95,7 +95,7 @@ def test_peers_that_are_not_installed_are_named(cluster):
         env={**os.environ, "PATH": cluster.folder}, timeout=240, check=False,
         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     expect(done.returncode == 0, f"peers.py: {done}")
-    expect("Not measured: etcd, for want of etcd and wrk" in done.stdout, done.stdout)
+    expect("Not measured: etcd; install etcd and wrk" in done.stdout, done.stdout)
     expect("| decree | native put | 64 |" in done.stdout, done.stdout)
     with open(path, encoding="utf-8") as file:
         report = json.load(file)

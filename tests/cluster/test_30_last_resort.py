@@ -44,7 +44,8 @@ def test_what_is_left_of_a_cluster_goes_on_alone(cluster):
     asked = _recover(left, "all", "--lost", gone)
     expect(asked.returncode == 0 and "WARNING" in asked.stdout, f"it warns first: {asked}")
     expect("Nothing was changed" in asked.stdout, f"it says that it did nothing: {asked.stdout}")
-    for line in ("the placement group drops its voters on node", "shard 7 drops its voters on node"):
+    for line in ("the placement group drops its voters on node",
+                 "shard 7 drops its voters on node"):
         expect(line in asked.stdout, f"{line!r} is missing: {asked.stdout}")
     done = _recover(left, "all", "--lost", gone, "--accept-loss")
     expect(done.returncode == 0 and "Done" in done.stdout, f"it is done: {done}")

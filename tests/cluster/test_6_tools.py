@@ -97,7 +97,8 @@ def test_a_rebalance_is_measured_beside_a_run_without_moves(cluster):
     expect(len(report["targets"]) == 8, f"{report['targets']}")
     reports = [cluster.path("report.json")] * 2
     summary = subprocess.run([SUMMARY, *reports], timeout=30, check=False, stdout=subprocess.PIPE)
-    expect(b"2 runs" in summary.stdout and b"| filling: bytes, of the least |" in summary.stdout,
+    expect(b"2 runs" in summary.stdout
+           and b"| scale-out: bytes moved vs minimum |" in summary.stdout,
            f"{summary}")
 
 

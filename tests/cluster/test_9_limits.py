@@ -128,7 +128,7 @@ def test_without_a_quorum_reads_say_so(cluster):
     bound = last.call("GET", kv("a") + "?consistency=stale&max_staleness=500ms&timeout=700ms")
     expect(bound.status == 503, f"nobody knows how old it is: {bound}")
     detail = answer.json()["detail"]
-    expect("has no leader" in detail or "no answer from node" in detail, f"says why: {detail}")
+    expect("has no leader" in detail or "no response from node" in detail, f"says why: {detail}")
 
 
 def _expect_interruptible(cluster, node):

@@ -284,7 +284,7 @@ TEST(UpgradeTest, ANodeThatNoLongerSpeaksThisProtocolIsLeftAlone) {
   Net a(7, 1);
   a.peers().SetAddresses({{NodeId{2}, next.address()}});
   EXPECT_EQ(a.Call(2, Ask("hello")).code, Errc::kUnavailable);
-  EXPECT_TRUE(a.log.WaitFor("a newer Decree is needed here"));
+  EXPECT_TRUE(a.log.WaitFor("upgrade this build"));
 }
 
 TEST(UpgradeTest, WhoeverStillSpeaksThisProtocolIsWelcome) {
@@ -303,8 +303,8 @@ TEST(UpgradeTest, WhoeverSpeaksNewerProtocolsOnlyIsToldAndTurnedAway) {
   next.Send(Greeting({.newest = kNext + 1, .oldest = kNext}));
   next.ReadToEnd();
   EXPECT_TRUE(next.ended());
-  EXPECT_TRUE(b.log.WaitFor("it speaks protocols " + std::to_string(kNext) + " to " +
-                            std::to_string(kNext + 1) + ", this side protocol"));
+  EXPECT_TRUE(b.log.WaitFor("the peer supports protocols " + std::to_string(kNext) + " to " +
+                            std::to_string(kNext + 1) + ", this build supports protocol"));
 }
 
 // ---- bad company on the port ----

@@ -41,7 +41,7 @@ int NewTokenFor(Context& context, const TokenArgs& args) {
 int AddTokenFor(Context& context, const TokenArgs& args) {
   const std::string token = NewToken();
   const TokenEntry entry{args.name, {ParseRole(args.role), args.prefix}, HashToken(token)};
-  if (const Status sound = CheckToken(entry); !sound) return context.Fail(sound.error());
+  if (const Status sound = CheckTokenInput(entry); !sound) return context.Fail(sound.error());
   int exit = kExitOk;
   const json::object asked{
       {"role", args.role}, {"prefix", args.prefix}, {"hash", ToText(entry.hash)}};

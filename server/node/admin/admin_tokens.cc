@@ -34,7 +34,7 @@ Result<TokenEntry> ReadToken(const AdminCall& call) {
   const Result<TokenHash> hash = ParseTokenHash(*text);
   if (!hash) return hash.error();
   TokenEntry token{call.target.item, {ParseRole(*role), *prefix}, *hash};
-  const Status sound = CheckToken(token);
+  const Status sound = CheckTokenInput(token);
   if (!sound) return sound.error();
   return token;
 }
