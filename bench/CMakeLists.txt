@@ -3,7 +3,7 @@
 find_package(benchmark REQUIRED)
 file(GLOB micro_sources CONFIGURE_DEPENDS micro/*.cc)
 decree_program(decree-bench-micro SOURCES ${micro_sources}
-  DEPS decree_node decree_rocks decree_rebalance benchmark::benchmark_main)
+  DEPS decree_node decree_rocks decree_plan_script benchmark::benchmark_main)
 if(DECREE_TESTS)
   # Proves that each benchmark runs; its figures mean nothing here.
   add_test(NAME bench_test COMMAND decree-bench-micro --benchmark_min_time=0.001)

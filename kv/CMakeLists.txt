@@ -1,5 +1,13 @@
 file(GLOB base_sources CONFIGURE_DEPENDS base/*.cc)
-decree_library(decree_base SOURCES ${base_sources} DEPS Boost::headers PkgConfig::XXHASH)
+decree_library(decree_base SOURCES ${base_sources}
+  DEPS Boost::headers ${DECREE_CLIENT_BOOST} PkgConfig::XXHASH)
+if(NOT DECREE_CLIENT_BOOST)
+  # An object of its own, which the linker skips if the application brings its own Boost.URL.
+  set(boost_url ${CMAKE_CURRENT_BINARY_DIR}/boost_url.cc)
+  file(CONFIGURE OUTPUT ${boost_url} CONTENT "#include <boost/url/src.hpp>\n")
+  set_source_files_properties(${boost_url} PROPERTIES COMPILE_OPTIONS ${DECREE_COLD_OPTIONS})
+  target_sources(decree_base PRIVATE ${boost_url})
+endif()
 
 file(GLOB api_sources CONFIGURE_DEPENDS api/*.cc routing/*.cc)
 decree_library(decree_api SOURCES ${api_sources} DEPS decree_base)

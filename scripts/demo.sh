@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# The main job on one screen, from a fresh Debian 12 machine: installs packages, builds, and moves
-# real data between real nodes while clients read and write. Exit status 1 if anything is wrong.
-#   scripts/demo.sh                  the machine's own package index, some 60,000 records
+# Installs packages, builds Decree, and moves shards between nodes while clients read and write.
+# Exits with status 1 if a request fails or a record is wrong.
+#   scripts/demo.sh                  the machine's own package index, about 60,000 records
 #   scripts/demo.sh --input FILE     your own records: JSON lines {"key":..,"value":..} or TSV
 # More arguments go to `decree demo`.
 set -euo pipefail
@@ -24,14 +24,18 @@ if [[ -n $input && ! -r $input ]]; then
   echo "error: cannot read $input" >&2
   exit 1
 fi
+if [[ -z $input ]] && ! command -v apt-cache >/dev/null; then
+  echo "error: this system has no apt package index to use as data; pass --input FILE" >&2
+  exit 1
+fi
 
 total=4
-phase $total "packages" "1-4 min the first time"
-scripts/install-deps.sh
+phase $total "packages" "1 min the first time"
+scripts/install-deps.sh --demo
 phase_done
 
-phase $total "release build of decreed and decree" "3-6 min on 2 cores the first time"
-configure_and_build release build decreed decree
+phase $total "release build of decreed and decree" "4 min on 2 cores the first time"
+configure_and_build release build -DDECREE_TESTS=OFF -DDECREE_BENCH=OFF decreed decree
 phase_done
 
 phase $total "input" "5 s"
@@ -49,5 +53,5 @@ else
 fi
 phase_done
 
-phase $total "the main job" "2-3 min"
+phase $total "live rebalancing under load" "1 min"
 build/decree demo ${arguments[@]+"${arguments[@]}"}

@@ -1,28 +1,55 @@
 #!/usr/bin/env bash
-# Installs what Decree needs on Debian 12: compilers, build tools, libraries. Safe to run again;
-# asks the network for nothing when everything is there.
-#   scripts/install-deps.sh [--tests] [--sanitizers]
-# --tests adds what drives a node in tests and what it is installed on there, --sanitizers what
-# readable reports need.
+# Installs Decree's build dependencies on Debian 12 or 13, and lists them on other systems.
+# Uses neither the network nor root if nothing is missing.
+#   scripts/install-deps.sh [OPTION...]   without options: what `cmake --preset release` needs
+#   --demo        only what decreed and decree need
+#   --tests       also the programs that scripts/test.sh runs
+#   --sanitizers  also clang, its sanitizers and its symbolizer
+#   --lint        also the linters
+#   --packaging   also what builds and tests the Debian packages and the API reference
 set -euo pipefail
 
+# shellcheck source=/dev/null
+system=$(source "${DECREE_OS_RELEASE:-/etc/os-release}" 2>/dev/null &&
+  echo "${ID:-unknown} ${VERSION_ID:-}" || uname -s)
+boost=  # Debian 12's default Boost is too old.
+[[ $system != "debian 12" ]] || boost=1.81
+
 packages=(
-  g++ cmake ninja-build pkg-config ccache mold python3 curl dpkg-dev file
-  libboost1.81-dev libboost-json1.81-dev libboost-url1.81-dev
+  g++ cmake ninja-build pkg-config ccache mold python3 python3-yaml curl
+  "libboost$boost-dev" "libboost-json$boost-dev" "libboost-url$boost-dev"
   librocksdb-dev libxxhash-dev zlib1g-dev libmimalloc-dev libssl-dev
   libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
-  libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev
-  clang-19 libclang-rt-19-dev
-  python3-yaml
 )
-
+development=(dpkg-dev file libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev)
 for option in "$@"; do
   case "$option" in
-    --tests) packages+=(chromium wrk hey nodejs doxygen debootstrap zsh iproute2) ;;
-    --sanitizers) packages+=(llvm-19) ;;
-    *) echo "usage: scripts/install-deps.sh [--tests] [--sanitizers]" >&2; exit 2 ;;
+    --demo) development=() ;;
+    --tests) packages+=(chromium wrk hey nodejs zsh iproute2 openssl git) ;;
+    --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
+    --lint)
+      packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy nodejs git)
+      command -v npm >/dev/null || packages+=(npm)  # Some builds of Node.js include it.
+      ;;
+    --packaging) packages+=(doxygen debootstrap git) ;;
+    -h | --help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    *) echo "error: unknown option $option; see scripts/install-deps.sh --help" >&2; exit 2 ;;
   esac
 done
+mapfile -t packages < <(printf '%s\n' "${packages[@]}" "${development[@]}" | sort -u)
+
+if [[ $system != "debian 12" && $system != "debian 13" ]]; then
+  cat <<EOF
+Packages are installed automatically only on Debian 12 and 13. This system is $system.
+Install these yourself; the build names any that it cannot find:
+  g++ 12+ or clang 19+, CMake 3.25+, Ninja, pkg-config, Python 3.9+ with PyYAML
+  Boost 1.81+ (headers, JSON, URL), RocksDB 7.8 to 11, OpenSSL 3, xxHash, zlib
+  spdlog, fmt, CLI11, toml++; optionally ccache, mold and mimalloc
+Debian's names for everything that this command needs:
+EOF
+  echo "${packages[*]}" | fold -sw 96 | sed 's/^/  /'
+  exit 0
+fi
 
 missing=()
 for package in "${packages[@]}"; do
@@ -36,7 +63,11 @@ fi
 
 root=()
 if [[ $(id -u) -ne 0 ]]; then
-  command -v sudo >/dev/null || { echo "error: run this as root, or install sudo" >&2; exit 1; }
+  if ! command -v sudo >/dev/null; then
+    echo "error: missing packages: ${missing[*]}" >&2
+    echo "Run as root: scripts/install-deps.sh $*" >&2
+    exit 1
+  fi
   root=(sudo)
 fi
 
@@ -56,6 +87,6 @@ apt_get() {
 
 echo "Reading package lists..."
 apt_get update
-echo "Installing ${#missing[@]} of ${#packages[@]} packages (1-4 minutes): ${missing[*]}"
+echo "Installing ${#missing[@]} of ${#packages[@]} packages: ${missing[*]}"
 apt_get install --no-install-recommends "${missing[@]}"
 echo "Installed."

@@ -1,6 +1,9 @@
 # Shared by the scripts of this folder: numbered phases with expected and real time.
 # shellcheck shell=bash
 
+# The oldest release that this tree must stay compatible with (0.1.0).
+release_commit=ae61a56
+
 phase_number=0
 phase_started=0
 
@@ -17,12 +20,12 @@ phase_done() {
   printf '   done in %d:%02d\n' $((took / 60)) $((took % 60))
 }
 
-# Two compilations need about 3 GiB: fewer jobs than cores where memory is short.
+# A bundle needs up to 3 GiB to compile: fewer jobs than cores where memory is short.
 build_jobs() {
   local cores memory_kib fitting
   cores=$(nproc)
   memory_kib=$(awk '/^MemAvailable:/ {print $2}' /proc/meminfo)
-  fitting=$((memory_kib / 1500000))
+  fitting=$((memory_kib / 3000000))
   ((fitting < 1)) && fitting=1
   echo $((cores < fitting ? cores : fitting))
 }
@@ -43,5 +46,16 @@ configure_and_build() {
     return 1
   fi
   rm -f "$log"
-  NINJA_STATUS='[%f/%t %e s] ' ninja -C "$directory" -j "$(build_jobs)" "$@"
+  # Huge pages for the compiler's heap save page faults, which are slow in virtual machines.
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 NINJA_STATUS='[%f/%t %e s] ' \
+    ninja -C "$directory" -j "$(build_jobs)" "$@"
+}
+
+require_release_commit() {
+  git cat-file -e "$release_commit^{commit}" 2>/dev/null && return
+  if [[ $(git rev-parse --is-shallow-repository 2>/dev/null) == true ]]; then
+    git fetch --quiet --unshallow && return
+  fi
+  echo "error: commit $release_commit is not in this checkout; use a full git clone" >&2
+  return 1
 }

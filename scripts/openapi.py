@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """Turns server/openapi.yaml into what GET /openapi.json answers.
 
-  scripts/openapi.py           says whether server/net/http/handlers/openapi.cc is up to date
-  scripts/openapi.py --write   writes that file
+  scripts/openapi.py OUTPUT.cc   the build runs this
 Needs python3-yaml.
 """
 import json
@@ -11,10 +10,9 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SOURCE = os.path.join(ROOT, "server", "openapi.yaml")
-TARGET = os.path.join(ROOT, "server", "net", "http", "handlers", "openapi.cc")
 WIDTH = 92  # of a literal, before it is quoted
 
-HEAD = """// Made by scripts/openapi.py from server/openapi.yaml: change that, then write this anew.
+HEAD = """// Made by scripts/openapi.py from server/openapi.yaml.
 #include "server/net/http/handlers/openapi.h"
 
 namespace decree::net {
@@ -58,16 +56,11 @@ def generated():
 
 
 def main():
-    if sys.argv[1:] == ["--write"]:
-        with open(TARGET, "w", encoding="utf-8") as file:
-            file.write(generated())
-        return 0
-    with open(TARGET, encoding="utf-8") as file:
-        if file.read() == generated():
-            return 0
-    print("server/net/http/handlers/openapi.cc is not what scripts/openapi.py --write makes",
-          file=sys.stderr)
-    return 1
+    if len(sys.argv) != 2 or sys.argv[1].startswith("-"):
+        return __doc__
+    with open(sys.argv[1], "w", encoding="utf-8") as file:
+        file.write(generated())
+    return 0
 
 
 if __name__ == "__main__":

@@ -15,9 +15,9 @@ if(page MATCHES "(src|href)=")
 endif()
 
 file(WRITE ${TARGET} "// Made by bench/report/embed.cmake.
-#include \"bench/cluster/results/bench_save.h\"
+#include <string_view>
 
 namespace decree::cli {
-const std::string_view kBenchPage = R\"decree_file(${page})decree_file\";
+extern const std::string_view kBenchPage = R\"decree_file(${page})decree_file\";
 }  // namespace decree::cli
 ")

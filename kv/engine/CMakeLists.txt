@@ -3,5 +3,4 @@ file(GLOB store_sources CONFIGURE_DEPENDS *.cc ../fs/*.cc ../state/*.cc ../wal/*
 file(GLOB rocks_sources CONFIGURE_DEPENDS rocksdb/*.cc)
 decree_library(decree_store SOURCES ${store_sources}
                DEPS decree_api decree_consensus Threads::Threads)
-decree_alone(rocksdb/rocks_engine.cc)
 decree_library(decree_rocks SOURCES ${rocks_sources} DEPS decree_store ${DECREE_ROCKSDB})

@@ -4,30 +4,15 @@ include_guard(GLOBAL)
 
 set(DECREE_SOURCE_DIR ${CMAKE_CURRENT_SOURCE_DIR})
 
-set(THREADS_PREFER_PTHREAD_FLAG ON)
-find_package(Threads REQUIRED)
-find_package(Boost 1.81 REQUIRED COMPONENTS json url)
-find_package(OpenSSL 3 REQUIRED)
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
-if(DECREE_ROCKSDB_ROOT)
-  list(PREPEND CMAKE_PREFIX_PATH ${DECREE_ROCKSDB_ROOT})
-endif()
-find_package(RocksDB REQUIRED)
-set(DECREE_ROCKSDB RocksDB::rocksdb)
-if(DECREE_SANITIZE STREQUAL "thread")  # tests/tsan.supp names what is in the shared library
-  set(DECREE_ROCKSDB RocksDB::rocksdb-shared)
-  if(NOT TARGET ${DECREE_ROCKSDB})
-    message(FATAL_ERROR "The thread sanitizer's build needs RocksDB's shared library.")
-  endif()
-endif()
+include(${CMAKE_CURRENT_LIST_DIR}/dependencies.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/bundles.cmake)
 
 if(PROJECT_IS_TOP_LEVEL)
   find_program(DECREE_CCACHE ccache)
   if(DECREE_CCACHE)
-    # Without the sloppiness ccache takes no part where headers are precompiled.
+    # With a base directory, checkouts in different places share the cache.
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-      CCACHE_SLOPPINESS=pch_defines,time_macros ${DECREE_CCACHE})
+      CCACHE_BASEDIR=${DECREE_SOURCE_DIR} ${DECREE_CCACHE})
   endif()
   find_program(DECREE_MOLD mold)
   if(DECREE_MOLD)
@@ -65,9 +50,9 @@ target_compile_options(decree_warnings INTERFACE -ffp-contract=off)
 # run time: GCC then inlines none but those of headers and unnamed namespaces.
 target_compile_options(decree_warnings INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
-if(CMAKE_CXX_COMPILER_ID MATCHES Clang)  # with its time in it, ccache keeps no precompiled header
-  target_compile_options(decree_warnings INTERFACE "SHELL:-Xclang -fno-pch-timestamp")
-endif()
+# GCC collects garbage from a heap of 128 MiB on, which costs a tenth of a bundle's compile time.
+target_compile_options(decree_warnings INTERFACE
+  $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
 
 # What tests under a sanitizer need in their environment.
 set(DECREE_TEST_ENVIRONMENT)
@@ -85,54 +70,42 @@ if(DECREE_SANITIZE)
     TSAN_OPTIONS=second_deadlock_stack=1:suppressions=${suppressions}${symbolizer})
 endif()
 
-# Half of an unoptimised compilation is the reading of these. Only for the sanitizers' builds.
-function(decree_sanitizer_headers name)
-  if(DECREE_SANITIZE)
-    target_precompile_headers(${name} PRIVATE ${ARGN})
-  endif()
-endfunction()
+# For code that is on no request's path: command-line parsing, administration, reports.
+set(DECREE_COLD_OPTIONS $<$<CONFIG:Release>:-O1>)
 
-# Sources whose local names another one of their target has, too: release and sanitizers' builds
-# compile the others in bundles, which takes half the time and lets small functions be inlined.
-function(decree_alone)
-  set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-endfunction()
-
-# decree_library(NAME [EDGE] SOURCES... [DEPS ...])
+# decree_library(NAME [EDGE] SOURCES... [COLD SOURCE...] [DEPS ...])
 # EDGE: it parses, prints or waits for others. The sanitizers' builds leave it unoptimised, which
 # takes 40 % of the time to compile; what the simulator runs a million times stays optimised.
+# COLD: compiled with DECREE_COLD_OPTIONS, whether or not SOURCES names them too.
 function(decree_library name)
-  cmake_parse_arguments(ARG "EDGE" "" "SOURCES;DEPS" ${ARGN})
-  add_library(${name} STATIC ${ARG_SOURCES})
+  cmake_parse_arguments(ARG "EDGE" "" "SOURCES;COLD;DEPS" ${ARGN})
+  add_library(${name} STATIC)
+  list(REMOVE_ITEM ARG_SOURCES ${ARG_COLD})
+  decree_bundle(${name} main ${ARG_SOURCES})
+  decree_bundle(${name} cold ${ARG_COLD} OPTIONS ${DECREE_COLD_OPTIONS})
   set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE ON)
   target_link_libraries(${name} PUBLIC decree_flags ${ARG_DEPS}
     PRIVATE $<BUILD_INTERFACE:decree_warnings>)
-  if(CMAKE_BUILD_TYPE STREQUAL "Release")
-    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
-  endif()
   if(ARG_EDGE AND DECREE_SANITIZE)
     target_compile_options(${name} PRIVATE $<BUILD_INTERFACE:-O0>)
   endif()
-  decree_sanitizer_headers(${name} <algorithm> <functional> <map> <memory> <optional> <set> <string>
-    <variant> <vector> ${DECREE_SOURCE_DIR}/kv/base/codec.h)
   if(DECREE_FUZZ)  # the fuzzer follows the product's branches, not the targets'
     target_compile_options(${name} PRIVATE $<BUILD_INTERFACE:-fsanitize=fuzzer-no-link>)
   endif()
 endfunction()
 
-# decree_program(NAME SOURCES... [DEPS ...]); the binary lands at the top of the build folder.
+# decree_program(NAME [SOURCES ...] [COLD SOURCE...] [DEPS ...]); the binary lands at the top of the
+# build folder.
 function(decree_program name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
+  cmake_parse_arguments(ARG "" "" "SOURCES;COLD;DEPS" ${ARGN})
+  add_executable(${name})
+  decree_bundle(${name} main ${ARG_SOURCES})
+  decree_bundle(${name} cold ${ARG_COLD} OPTIONS ${DECREE_COLD_OPTIONS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   target_link_libraries(${name} PRIVATE decree_flags decree_warnings ${ARG_DEPS})
-endfunction()
-
-# A gtest program that CI runs in the release build, too: under sanitizers it does a small share of
-# its seeds only.
-function(decree_in_every_stage name)
-  set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL OFF)
-  set_tests_properties(${name} PROPERTIES LABELS seeds)
+  if(DECREE_SANITIZE)
+    target_compile_options(${name} PRIVATE -O0)
+  endif()
 endfunction()
 
 # decree_threads(TEST...): these have more than one thread. The target with_threads builds them, for
@@ -152,24 +125,15 @@ endfunction()
 # decree_test(NAME SOURCES... [DEPS ...]): a gtest program registered with ctest as one test.
 function(decree_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
+  add_executable(${name})
+  decree_bundle(${name} main ${ARG_SOURCES})
   if(NOT DECREE_UNIT_TESTS)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
   target_link_libraries(${name} PRIVATE
     decree_flags decree_warnings ${ARG_DEPS} GTest::gmock GTest::gtest_main)
-  # Tests at -O1: half the time to compile, and GCC 12 at -O3 sees overflows in std::string's
-  # operator+ that are not there. The product under test keeps its own flags.
-  # In bundles, as the sanitizers' builds: most of the time goes into what all of them include.
-  if(CMAKE_BUILD_TYPE STREQUAL "Release")
-    target_compile_options(${name} PRIVATE -O1)
-    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
-  elseif(DECREE_SANITIZE)
-    target_compile_options(${name} PRIVATE -O0)
-  endif()
-  target_precompile_headers(${name} PRIVATE <gtest/gtest.h> <string> <vector> <map> <functional>)
-  target_compile_definitions(${name} PRIVATE
-    DECREE_TESTDATA="${DECREE_SOURCE_DIR}/tests/testdata" DECREE_BINARIES="${CMAKE_BINARY_DIR}")
+  # Optimising a test takes longer than running it. The product under test keeps its own flags.
+  target_compile_options(${name} PRIVATE -O0)
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
   set_tests_properties(${name} PROPERTIES LABELS unit ENVIRONMENT "${DECREE_TEST_ENVIRONMENT}")
 endfunction()

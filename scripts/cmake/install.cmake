@@ -12,10 +12,16 @@ set(node_targets decree_consensus decree_store decree_rocks decree_rebalance dec
   decree_net decree_node)
 set_target_properties(decree_client PROPERTIES EXPORT_NAME client)
 set_target_properties(decree_client_shared PROPERTIES EXPORT_NAME client_shared)
-set_target_properties(decree_node PROPERTIES EXPORT_NAME node)
+set(parts client)
+if(DECREE_WITH_NODE)
+  list(APPEND parts node)
+  set_target_properties(decree_node PROPERTIES EXPORT_NAME node)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/server/include/decree
+    DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT decree_node FILES_MATCHING PATTERN "*.h")
+endif()
 target_include_directories(decree_flags INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 
-foreach(part client node)
+foreach(part ${parts})
   install(TARGETS ${${part}_targets} EXPORT decree_${part}_targets
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT decree_${part})
   install(EXPORT decree_${part}_targets NAMESPACE decree:: FILE decree-${part}.cmake
@@ -29,19 +35,18 @@ install(EXPORT decree_client_shared_targets NAMESPACE decree:: FILE decree-clien
 install(DIRECTORY
   ${PROJECT_SOURCE_DIR}/kv/include/decree ${PROJECT_SOURCE_DIR}/client/include/decree
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT decree_client FILES_MATCHING PATTERN "*.h")
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/server/include/decree
-  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT decree_node FILES_MATCHING PATTERN "*.h")
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/decreeConfig.cmake.in
   ${PROJECT_BINARY_DIR}/decreeConfig.cmake INSTALL_DESTINATION ${package_dir})
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/decreeConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/decreeConfig.cmake
   ${PROJECT_BINARY_DIR}/decreeConfigVersion.cmake
   DESTINATION ${package_dir} COMPONENT decree_client)
 
 # The .pc file finds its prefix from its own place, so that the tree can be moved.
 file(RELATIVE_PATH pc_to_prefix /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
+list(TRANSFORM DECREE_CLIENT_BOOST_COMPONENTS PREPEND -lboost_ OUTPUT_VARIABLE pc_boost)
 configure_file(${CMAKE_CURRENT_LIST_DIR}/decree-client.pc.in
   ${PROJECT_BINARY_DIR}/decree-client.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/decree-client.pc

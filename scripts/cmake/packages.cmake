@@ -38,8 +38,9 @@ set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libdecree-dev)
 set(CPACK_DEBIAN_DEV_DESCRIPTION "client library and embeddable node of the Decree store")
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS
-  "${library} (= ${PROJECT_VERSION})" libboost1.81-dev libboost-json1.81-dev libboost-url1.81-dev
+set(boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR})
+set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "${library} (= ${PROJECT_VERSION})"
+  libboost${boost}-dev libboost-json${boost}-dev libboost-url${boost}-dev
   librocksdb-dev libxxhash-dev libssl-dev zlib1g-dev)
 list(JOIN CPACK_DEBIAN_DEV_PACKAGE_DEPENDS ", " CPACK_DEBIAN_DEV_PACKAGE_DEPENDS)
 include(CPack)

@@ -1,7 +1,7 @@
 # The edges of a node: threads, sockets, HTTP. Asio and Beast are compiled here once.
 file(GLOB_RECURSE net_sources CONFIGURE_DEPENDS *.cc)
 list(APPEND net_sources ../embedded/server.cc)
-decree_alone(asio_impl.cc http/http_connection.cc ../embedded/server.cc)
+decree_alone(asio_impl.cc)
 
 # The files of the dashboard become a source: a table with types and tags (http_ui.h).
 set(ui_source ${PROJECT_SOURCE_DIR}/server/ui)
@@ -11,15 +11,19 @@ file(GLOB ui_files CONFIGURE_DEPENDS ${ui_source}/*.html ${ui_source}/*.css ${ui
 add_custom_command(OUTPUT ${ui_table}
   COMMAND ${CMAKE_COMMAND} -D SOURCE=${ui_source} -D TARGET=${ui_table} -P ${ui_source}/embed.cmake
   DEPENDS ${ui_files} ${ui_source}/embed.cmake VERBATIM)
-set_source_files_properties(${ui_table} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 
-find_package(ZLIB REQUIRED)
-decree_library(decree_net EDGE SOURCES ${net_sources} ${ui_table}
+set(openapi ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc)
+add_custom_command(OUTPUT ${openapi}
+  COMMAND ${DECREE_PYTHON} ${PROJECT_SOURCE_DIR}/scripts/openapi.py ${openapi}
+  DEPENDS ${PROJECT_SOURCE_DIR}/server/openapi.yaml ${PROJECT_SOURCE_DIR}/scripts/openapi.py
+  VERBATIM)
+
+decree_library(decree_net EDGE SOURCES ${net_sources} ${ui_table} ${openapi}
   DEPS decree_node_core decree_rocks decree_trust Threads::Threads ZLIB::ZLIB)
 # Nothing that changes what Asio's functions do (as BOOST_ASIO_NO_DEPRECATED does): a program that
 # links this library may use Asio from its headers, and gets the functions compiled here.
 target_compile_definitions(decree_net PRIVATE
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION
   DECREE_VERSION="${PROJECT_VERSION}")
-target_precompile_headers(decree_net PRIVATE asio.h)
-set_source_files_properties(asio_impl.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+# GCC mistakes the sources that a bundle includes for headers.
+target_compile_options(decree_net PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)

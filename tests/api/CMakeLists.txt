@@ -3,5 +3,4 @@ if(sources)
   decree_test(api_test SOURCES ${sources} DEPS decree_test_support)
 endif()
 # It counts allocations by replacing operator new and delete; GCC 12 takes the pair for mismatched.
-set_source_files_properties(messages_test.cc PROPERTIES COMPILE_OPTIONS
-  "$<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>")
+target_compile_options(api_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)

@@ -1,10 +1,9 @@
 # The dashboard in Debian's headless Chromium, served by real processes, and the
 # pages of benchmarks.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 if(TARGET decreed AND NOT DECREE_SANITIZE)  # cluster_test runs those processes under sanitizers
   foreach(name browser_test report_test)
     add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
-      ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --build ${CMAKE_BINARY_DIR})
+      ${DECREE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --build ${CMAKE_BINARY_DIR})
     set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
   endforeach()
 endif()

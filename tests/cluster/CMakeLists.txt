@@ -1,10 +1,9 @@
 # Real processes: decreed and decree from the build folder, on ports of the kernel's choice.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 # decree_cluster_test(NAME PROGRAM [ARGUMENT...])
 function(decree_cluster_test name program)
   add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
-    ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${program} --build ${CMAKE_BINARY_DIR}
+    ${DECREE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${program} --build ${CMAKE_BINARY_DIR}
     ${ARGN})
   set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE ENVIRONMENT "${DECREE_TEST_ENVIRONMENT}")
   decree_threads(${name})

@@ -1,6 +1,8 @@
 // The last resort: one voter goes on without a majority that is lost for good.
 #include "consensus/alone.h"
 
+#include <gtest/gtest.h>
+
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

@@ -1,4 +1,6 @@
 // How followers hear of what is chosen when nothing more is proposed.
+#include <gtest/gtest.h>
+
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

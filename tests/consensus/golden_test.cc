@@ -1,5 +1,7 @@
 // Golden scripts: each file of tests/testdata/consensus holds commands ("> ...") and the trace they
 // give. DECREE_REWRITE_GOLDEN=1 writes the files anew; review the change as a diff.
+#include <gtest/gtest.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>

@@ -1,4 +1,6 @@
 // Whatever peers send, a replica neither fails a CHECK nor grows without bound.
+#include <gtest/gtest.h>
+
 #include "kv/base/random.h"
 #include "tests/consensus/one_replica.h"
 

@@ -1,6 +1,8 @@
 // The checker itself: each invariant, broken once, is reported.
 #include "tests/support/invariants.h"
 
+#include <gtest/gtest.h>
+
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

@@ -1,4 +1,6 @@
 // Scenarios of leases (docs/testing.md): who may read locally, and what grants forbid.
+#include <gtest/gtest.h>
+
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

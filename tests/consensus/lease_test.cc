@@ -1,4 +1,6 @@
 // Leases: who may read without asking, until when, and what a grantor owes for it.
+#include <gtest/gtest.h>
+
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

@@ -1,5 +1,7 @@
 #include "consensus/membership.h"
 
+#include <gtest/gtest.h>
+
 #include "tests/consensus/bare_host.h"
 
 namespace decree::consensus::testing {

@@ -1,3 +1,5 @@
+#include <gtest/gtest.h>
+
 #include "kv/base/mark.h"
 #include "tests/base/scale.h"
 #include "tests/consensus/random_cluster.h"

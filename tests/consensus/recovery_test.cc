@@ -1,4 +1,6 @@
 // A leader's first phase (P2) and the counting of votes (P4).
+#include <gtest/gtest.h>
+
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

@@ -1,4 +1,6 @@
 // Changing members: the steps of a Seal and the scenarios of the hand-over of an epoch.
+#include <gtest/gtest.h>
+
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

@@ -1,4 +1,6 @@
 // Sleep: when a shard falls silent, what wakes it, and what a sleeping one must not do.
+#include <gtest/gtest.h>
+
 #include "tests/consensus/one_replica.h"
 
 namespace decree::consensus::testing {

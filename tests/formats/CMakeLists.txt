@@ -2,3 +2,4 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 decree_test(formats_test SOURCES ${sources} DEPS decree_cli decree_test_support)
 decree_threads(formats_test)
+target_compile_definitions(formats_test PRIVATE ${testdata})

@@ -1,7 +1,8 @@
 # What the network, the disk and people may send, thrown at what reads it. Each target runs in two
 # ways: a few thousand mutated inputs in fuzz_test, and without end under libFuzzer:
 #   cmake --preset fuzz && cmake --build --preset fuzz && tests/fuzz/run.sh build-asan 60 log
-set(fuzz_targets frame wire placement plan log snapshot http admin records config)
+file(GLOB fuzz_targets CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_fuzz.cc)
+list(TRANSFORM fuzz_targets REPLACE "_fuzz.cc$" "")
 set(frame_deps decree_base)
 set(wire_deps decree_node_core)
 set(placement_deps decree_rebalance)
@@ -14,24 +15,27 @@ set(records_deps decree_cli)
 set(config_deps decree_daemon decree_client)
 set(asio_as_compiled BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION)
 
-file(GLOB sources CONFIGURE_DEPENDS *_fuzz.cc)
-set(deps)
+# Each target is compiled once, for fuzz_test and for its fuzzer.
+set(objects "")
 foreach(target ${fuzz_targets})
-  list(APPEND deps ${${target}_deps})
+  set(object ${target}_fuzz_object)
+  add_library(${object} OBJECT EXCLUDE_FROM_ALL ${target}_fuzz.cc)
+  target_link_libraries(${object} PUBLIC ${${target}_deps} PRIVATE decree_warnings)
+  target_compile_definitions(${object} PRIVATE ${asio_as_compiled})
+  target_compile_options(${object} PRIVATE -O0)  # as tests; the product keeps its own
+  list(APPEND objects ${object})
 endforeach()
-list(REMOVE_DUPLICATES deps)
-decree_alone(${sources})  # each has its Run and its Seeds
-decree_test(fuzz_test SOURCES fuzz_test.cc fuzz_target.cc ${sources} DEPS ${deps})
-target_compile_definitions(fuzz_test PRIVATE ${asio_as_compiled}
+decree_test(fuzz_test SOURCES fuzz_test.cc fuzz_target.cc DEPS ${objects})
+target_compile_definitions(fuzz_test PRIVATE
   DECREE_FUZZ_CORPUS="${CMAKE_CURRENT_SOURCE_DIR}/corpus")
 
 if(DECREE_FUZZ)
   add_custom_target(fuzzers)
+  add_library(fuzzer_entry OBJECT fuzz_target.cc fuzzer_entry.cc)
+  target_link_libraries(fuzzer_entry PRIVATE decree_base decree_warnings)
   foreach(target ${fuzz_targets})
-    decree_program(${target}_fuzz SOURCES ${target}_fuzz.cc fuzz_target.cc fuzzer_entry.cc
-      DEPS ${${target}_deps})
-    target_compile_definitions(${target}_fuzz PRIVATE ${asio_as_compiled})
-    target_compile_options(${target}_fuzz PRIVATE -O0)  # as tests; the product keeps its own
+    decree_program(${target}_fuzz DEPS ${target}_fuzz_object)
+    target_sources(${target}_fuzz PRIVATE $<TARGET_OBJECTS:fuzzer_entry>)
     target_link_options(${target}_fuzz PRIVATE -fsanitize=fuzzer)
     add_dependencies(fuzzers ${target}_fuzz)
   endforeach()

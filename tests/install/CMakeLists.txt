@@ -1,12 +1,11 @@
 # What a user does: install, find_package, build, run; the same from Debian packages.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 if(NOT DECREE_INSTALL)
   return()
 endif()
 
 function(install_test name)
   add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
-    DECREE_BUILD=${CMAKE_BINARY_DIR} ${Python3_EXECUTABLE}
+    DECREE_BUILD=${CMAKE_BINARY_DIR} ${DECREE_PYTHON}
     ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${ARGN})
   set_tests_properties(${name} PROPERTIES TIMEOUT 600)
 endfunction()

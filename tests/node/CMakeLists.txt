@@ -1,4 +1,4 @@
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS *_test.cc *.h)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *_test.cc)
 if(sources)
   decree_test(node_test SOURCES ${sources} ${PROJECT_SOURCE_DIR}/tests/store/test_disk.cc
     ${PROJECT_SOURCE_DIR}/tests/store/faulty_files.cc

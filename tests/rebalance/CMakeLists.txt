@@ -1,8 +1,7 @@
 find_package(rapidcheck REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
 if(sources)
-  decree_alone(placement_moves_test.cc plan_story_test.cc planner_rejects_test.cc
-    planner_start_test.cc planner_test.cc planner_transfers_test.cc)
+  decree_alone(placement_moves_test.cc plan_story_test.cc planner_start_test.cc planner_test.cc)
   decree_test(rebalance_test SOURCES ${sources} DEPS decree_plan_script rapidcheck_gtest)
   set(stories 200)
   if(DECREE_SANITIZE)  # each takes many times as long

@@ -1,5 +1,7 @@
 #include "rebalance/planner/failed_moves.h"
 
+#include <gtest/gtest.h>
+
 #include "placement_fixture.h"
 
 namespace decree::rebalance {

@@ -1,5 +1,7 @@
 // Who has a vote after a move, and moves that take a copy away and bring none
 // (docs/rebalancing.md).
+#include <gtest/gtest.h>
+
 #include "move_fixture.h"
 
 namespace decree::rebalance {

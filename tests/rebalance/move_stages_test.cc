@@ -1,4 +1,6 @@
 // NextAction, stage by stage: what is done in which situation (docs/rebalancing.md).
+#include <gtest/gtest.h>
+
 #include "move_fixture.h"
 
 namespace decree::rebalance {

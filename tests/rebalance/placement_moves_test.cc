@@ -1,3 +1,5 @@
+#include <gtest/gtest.h>
+
 #include "placement_fixture.h"
 
 namespace decree::rebalance {

@@ -1,3 +1,5 @@
+#include <gtest/gtest.h>
+
 #include "planner_fixture.h"
 
 namespace decree::rebalance {

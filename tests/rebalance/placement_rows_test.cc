@@ -1,3 +1,5 @@
+#include <gtest/gtest.h>
+
 #include "kv/base/random.h"
 #include "placement_fixture.h"
 

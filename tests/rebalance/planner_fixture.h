@@ -1,6 +1,8 @@
 // A cluster view for planner tests, and what applying a plan makes of it.
 #pragma once
 
+#include <gtest/gtest.h>
+
 #include <algorithm>
 
 #include "placement_fixture.h"

@@ -1,6 +1,8 @@
 // Random clusters: whatever the nodes, disks, zones, sizes and troubles, a plan is a fixed point,
 // respects the constraints, and never makes the spread worse.
 
+#include <gtest/gtest.h>
+
 #include "kv/base/random.h"
 #include "planner_fixture.h"
 

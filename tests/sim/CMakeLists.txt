@@ -1,28 +1,25 @@
-find_package(CLI11 REQUIRED)
 # The simulated file system, which the tests of the store use, too; then the simulated world.
 file(GLOB_RECURSE fs_sources CONFIGURE_DEPENDS libc_ban.cc sim_f*.cc rocks_*.cc)
 list(FILTER fs_sources EXCLUDE REGEX "/[^/]*_test\\.cc$")
-decree_library(decree_sim_fs SOURCES ${fs_sources} DEPS decree_rocks decree_test_support)
+decree_library(decree_sim_fs COLD ${fs_sources} DEPS decree_rocks decree_test_support)
 file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sim_sources EXCLUDE REGEX "/(main|[^/]*_test|libc_ban|sim_f[^/]*|rocks_[^/]*)\\.cc$")
 # What consensus messages say, for --trace.
 list(APPEND sim_sources ${DECREE_SOURCE_DIR}/tests/consensus/describe.cc)
-decree_alone(workload/load.cc)
-decree_library(decree_sim_world SOURCES ${sim_sources}
+decree_alone(workload/load.cc scenarios/scenario_moves_test.cc)
+decree_library(decree_sim_world COLD ${sim_sources}
   DEPS decree_node_core decree_sim_fs decree_linearizability Boost::json)
-decree_program(decree-sim SOURCES runner/main.cc DEPS decree_sim_world CLI11::CLI11)
+decree_program(decree-sim COLD runner/main.cc DEPS decree_sim_world CLI11::CLI11)
 file(GLOB_RECURSE test_sources CONFIGURE_DEPENDS *_test.cc)
 decree_test(sim_test SOURCES ${test_sources} DEPS decree_sim_world)
-decree_in_every_stage(sim_test)
 set_tests_properties(sim_test PROPERTIES COST 500)  # the longest under a sanitizer: first
 if(DECREE_SANITIZE)  # in two halves, or one core would be idle at the end
   add_test(NAME sim_test_2 COMMAND sim_test --gtest_brief=1)
-  set_tests_properties(sim_test_2 PROPERTIES LABELS seeds COST 500
+  set_tests_properties(sim_test_2 PROPERTIES LABELS unit COST 500
     ENVIRONMENT "${DECREE_TEST_ENVIRONMENT};GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=1")
   set_tests_properties(sim_test PROPERTIES
     ENVIRONMENT "${DECREE_TEST_ENVIRONMENT};GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=0")
 endif()
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_command_line COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
-  ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/runner/command_line_test.py
+  ${DECREE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/runner/command_line_test.py
   --program $<TARGET_FILE:decree-sim>)

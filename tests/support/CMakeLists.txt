@@ -1,4 +1,4 @@
 # In-memory storage and the consensus invariant checker, shared by the tests and the simulator.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-decree_alone(invariants.cc mem_log.cc)
-decree_library(decree_test_support SOURCES ${sources} DEPS decree_store)
+decree_alone(mem_log.cc)
+decree_library(decree_test_support COLD ${sources} DEPS decree_store)
