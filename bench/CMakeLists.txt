@@ -8,4 +8,5 @@ if(DECREE_TESTS)
   # Proves that each benchmark runs; its figures mean nothing here.
   add_test(NAME bench_test COMMAND decree-bench-micro --benchmark_min_time=0.001)
   set_tests_properties(bench_test PROPERTIES FAIL_REGULAR_EXPRESSION "ERROR OCCURRED")
+  decree_label(slow bench_test)
 endif()

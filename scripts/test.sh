@@ -1,122 +1,131 @@
 #!/usr/bin/env bash
-# Everything that must hold, in one command: installs packages, builds, runs all tests.
-#   scripts/test.sh            as CI: --release with two gtest programs only, --asan without real
-#                              processes, --tsan with most of them and what else has threads
-#   scripts/test.sh --release  g++ release build, all tests, fresh simulator seeds
-#   scripts/test.sh --asan     the fuzzers and all tests under address and undefined-behaviour
-#                              sanitizers (clang)
-#   scripts/test.sh --tsan     all tests under the thread sanitizer (clang)
-#   scripts/test.sh --clang    all tests built by clang
-#   scripts/test.sh --long     --release, with 20,000 simulator seeds that must reach all marks,
-#                              every scope of the model checker, and the packages on a clean Debian;
-#                              then the whole of --asan and of --tsan
-# More arguments go to ctest: scripts/test.sh --asan -R store
+# Installs packages, builds Decree and runs its tests.
+#   scripts/test.sh               unit tests, simulator seeds and real-process tests, in build/
+#   scripts/test.sh --compat      upgrades, stored data and programs of release 0.1.0
+#   scripts/test.sh --packaging   installation, Debian packages, FetchContent, public headers
+#   scripts/test.sh --sanitizers  the fuzzers, and a share of the tests under the sanitizers
+#   scripts/test.sh --release     every test of the release build at full length, and 300 seeds
+#   scripts/test.sh --asan        the fuzzers and every test under ASan and UBSan
+#   scripts/test.sh --tsan        every test under the thread sanitizer
+#   scripts/test.sh --clang       every test, built by clang
+#   scripts/test.sh --long        --release, --compat, --asan and --tsan, with 20,000 seeds, the
+#                                 model checker's scopes and the packages on a clean Debian
+# Further arguments go to ctest (scripts/test.sh -R store), or after --compat to the test runner.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
-mode=all
+declare -A phases=([quick]=4 [compat]=4 [packaging]=3 [sanitizers]=6 [release]=4 [asan]=4 [tsan]=3
+  [clang]=3 [long]=12)
+mode=quick
 case "${1:-}" in
-  --release | --long | --asan | --tsan | --clang) mode=${1#--}; shift ;;
   -h | --help) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  --compat | --packaging | --sanitizers | --release | --asan | --tsan | --clang | --long)
+    mode=${1#--}; shift ;;
 esac
 
-# Tests that could go on for ever (seeds, mutated inputs) do this share of it in builds where all is
-# slower (tests/base/scale.h).
-declare -A percent=([asan]=15 [tsan]=15 [clang]=100)
-fuzz_seconds=8
-
-# Last in each stage: ctest's closing line ends the output.
-# run_tests DIRECTORY TIMEOUT [CTEST ARGUMENT...]
-run_tests() {
-  ctest --test-dir "$1" --output-on-failure --no-tests=error --no-label-summary \
-    --timeout "$2" -j "$(nproc)" "${@:3}"
+# step TITLE EXPECTED_TIME COMMAND...
+step() {
+  phase "${phases[$mode]}" "$1" "$2"
+  "${@:3}"
+  phase_done
 }
 
-# run_seeds COUNT EXPECTED [OPTION...]
+# run_tests DIRECTORY PERCENT [CTEST ARGUMENT...]
+# Randomized tests run PERCENT of their iterations (tests/base/scale.h).
+run_tests() {
+  local status=0
+  DECREE_TEST_PERCENT=${DECREE_TEST_PERCENT:-$2} ctest --test-dir "$1" --output-on-failure \
+    --no-tests=error --no-label-summary --timeout 1800 -j "$(nproc)" "${@:3}" || status=$?
+  # ctest hides the output of a passing test, and with it the cases that the test skipped.
+  grep -saE '^\[?SKIPPED' "$1/Testing/Temporary/LastTest.log" || true
+  return $status
+}
+
+# run_seeds COUNT [OPTION...]
 run_seeds() {
-  phase $total "$1 fresh simulator seeds" "$2"
   local first
   first=$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')
   echo "seeds from $first"
-  build/decree-sim --seeds "$first-$((first + $1 - 1))" "${@:3}"
+  build/decree-sim --seeds "$first-$((first + $1 - 1))" "${@:2}"
 }
 
-stage_release() {
-  phase $total "release build with g++, warnings are errors" "5-12 min on 2 cores"
-  local options=()
-  if [[ $mode == all ]]; then  # most gtest programs follow under sanitizers
-    options=(-DDECREE_UNIT_TESTS=OFF)
-    set -- -LE '^unit$' "$@"
-  fi
-  configure_and_build release build ${options[@]+"${options[@]}"}
-  phase_done
-  if [[ $mode == long ]]; then
-    run_seeds 20000 "60 min" --require-marks  # fewer miss the rarest
-    phase_done
-    phase $total "every scope of the model" "15 min"
-    build/model-check --max-states 3000000
-    build/model-check --scope rival
-    build/model-check --scope seal-2
-  else
-    run_seeds 300 "1 min"  # however busy the machine
-  fi
-  phase_done
-  phase $total "tests, release" "8-12 min"
-  # A clean Debian takes the network and rights that not every machine gives. In CI most tests with
-  # real processes run under the thread sanitizer.
-  case $mode in
-    all) set -- -E '^(debian|cluster)_test$' "$@" ;;
-    release) set -- -E '^debian_test$' "$@" ;;
-  esac
-  run_tests build 600 "$@"
+check_model() {
+  build/model-check --max-states 3000000
+  build/model-check --scope rival
+  build/model-check --scope seal-2
 }
 
-# stage_clang PRESET [CTEST ARGUMENT...]
-stage_clang() {
-  local preset=$1
-  shift
-  # In CI what has threads runs under the thread sanitizer, all but real processes under the other.
-  local targets=()
-  if [[ $mode == all && $preset == tsan ]]; then
-    percent[tsan]=5
-    targets=(with_threads)
-    set -- -L '^threads$' "$@"
-  elif [[ $mode == all ]]; then
-    set -- -E '^cluster_(alone_)?test$' "$@"
-  fi
-  phase $total "$preset build with clang" "8-16 min on 2 cores"
-  configure_and_build "$preset" "build-$preset" ${targets[@]+"${targets[@]}"}
-  phase_done
-  if [[ $preset == asan ]]; then
-    phase $total "fuzzers under asan, $fuzz_seconds s each" "1-2 min"
-    tests/fuzz/run.sh build-asan "$fuzz_seconds"
-    phase_done
-  fi
-  phase $total "tests, $preset" "8-10 min"
-  DECREE_TEST_PERCENT=${DECREE_TEST_PERCENT:-${percent[$preset]}} \
-    run_tests "build-$preset" 1800 "$@"
+packages() { step "packages" "2 min the first time" scripts/install-deps.sh "$@"; }
+
+# build PRESET DIRECTORY [TARGET...]
+build() { step "$1 build" "up to 9 min the first time, on 2 cores" configure_and_build "$@"; }
+
+stage_compat() {
+  step "build of release 0.1.0" "8 min the first time" scripts/build-release.sh
+  DECREE_RELEASE_BUILD=$(scripts/build-release.sh) step "compatibility tests" "1 min" \
+    python3 -B tests/cluster/run.py --build build --directory tests/compat "$@"
 }
 
-declare -A phases=([release]=4 [long]=10 [asan]=4 [tsan]=3 [clang]=3 [all]=9)
-total=${phases[$mode]}
-phase $total "packages" "1-4 min the first time"
+stage_asan() {
+  build asan build-asan
+  step "fuzzers, 8 s each" "1 min" tests/fuzz/run.sh build-asan 8
+  step "tests under ASan and UBSan" "6 min or more" run_tests build-asan 15 "$@"
+}
+
+stage_tsan() {
+  build tsan build-tsan
+  step "tests under the thread sanitizer" "20 min or more" run_tests build-tsan 15 "$@"
+}
+
 case $mode in
-  asan | tsan | all | long) scripts/install-deps.sh --tests --sanitizers ;;
-  *) scripts/install-deps.sh --tests ;;
-esac
-phase_done
-case $mode in
-  release) stage_release "$@" ;;
-  long)
-    stage_release "$@"
-    stage_clang asan "$@"
-    stage_clang tsan "$@"
+  quick)
+    packages --tests
+    build release build
+    step "40 fresh simulator seeds" "10 s" run_seeds 40
+    step "tests" "3 min" run_tests build 15 -LE '^(slow|packaging)$' "$@"
     ;;
-  asan | tsan | clang) stage_clang "$mode" "$@" ;;
-  all)
-    stage_release "$@"
-    stage_clang asan "$@"
-    stage_clang tsan "$@"
+  compat)
+    packages
+    build release build decreed decree
+    stage_compat "$@"
+    ;;
+  packaging)
+    packages --packaging
+    build release build
+    step "packaging tests" "2-4 min" run_tests build 100 -L '^packaging$' "$@"
+    ;;
+  sanitizers)  # Real processes run under the thread sanitizer only.
+    packages --tests --sanitizers
+    stage_asan -E '^(cluster|cluster_alone|demo)_test$' "$@"
+    build tsan build-tsan with_threads
+    step "threaded tests under the thread sanitizer" "8 min" \
+      run_tests build-tsan 5 -L '^threads$' "$@"
+    ;;
+  release)  # debian_test needs the network and root.
+    packages --tests --packaging
+    build release build
+    step "300 fresh simulator seeds" "1 min" run_seeds 300
+    step "tests" "12 min" run_tests build 100 -E '^debian_test$' "$@"
+    ;;
+  asan | tsan)
+    packages --tests --sanitizers
+    "stage_$mode" "$@"
+    ;;
+  clang)
+    packages --tests --sanitizers --packaging
+    build clang build-clang
+    step "tests" "30 min or more" run_tests build-clang 100 "$@"
+    ;;
+  long)
+    packages --tests --sanitizers --packaging
+    build release build
+    # Fewer seeds miss the rarest coverage marks.
+    step "20,000 fresh simulator seeds" "60 min" run_seeds 20000 --require-marks
+    step "model checker" "15 min" check_model
+    step "tests" "15 min" run_tests build 100 "$@"
+    stage_compat
+    stage_asan "$@"
+    stage_tsan "$@"
     ;;
 esac

@@ -108,13 +108,18 @@ function(decree_program name)
   endif()
 endfunction()
 
+# decree_label(LABEL TEST...): scripts/test.sh leaves out the labels slow and packaging by default.
+function(decree_label label)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS ${label})
+endfunction()
+
 # decree_threads(TEST...): these have more than one thread. The target with_threads builds them, for
 # the thread sanitizer.
 function(decree_threads)
   if(NOT TARGET with_threads)
     add_custom_target(with_threads)
   endif()
-  set_property(TEST ${ARGN} APPEND PROPERTY LABELS threads)
+  decree_label(threads ${ARGN})
   foreach(test ${ARGN})
     if(TARGET ${test})
       add_dependencies(with_threads ${test})

@@ -6,4 +6,5 @@ if(TARGET decreed AND NOT DECREE_SANITIZE)  # cluster_test runs those processes 
       ${DECREE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --build ${CMAKE_BINARY_DIR})
     set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
   endforeach()
+  decree_label(slow report_test)
 endif()

@@ -10,11 +10,13 @@ function(decree_cluster_test name program)
 endfunction()
 
 if(TARGET decreed AND TARGET decree)
-  decree_cluster_test(cluster_test run.py --group plain)
+  decree_cluster_test(cluster_test run.py --group plain -j $<IF:$<BOOL:${DECREE_SANITIZE}>,2,4>)
   add_dependencies(with_threads decreed decree-plan-sim decree)
   # Five nodes and a load that wants half of the machine: not where each is several times slower.
   if(NOT DECREE_SANITIZE STREQUAL "thread")
     decree_cluster_test(cluster_alone_test run.py --group alone)
+    decree_cluster_test(demo_test run.py -k documents.the_demo)
+    decree_label(slow cluster_alone_test)
   endif()
   if(NOT DECREE_SANITIZE)  # a preloaded library and a sanitizer want the same functions
     add_library(decree_faults MODULE faults.cc)
@@ -23,5 +25,9 @@ if(TARGET decreed AND TARGET decree)
     decree_cluster_test(cluster_hurt_test run.py --group hurt -j 4)  # most of it is waiting
     decree_cluster_test(chaos_test chaos.py --minutes 0.3)
     set_tests_properties(chaos_test PROPERTIES SKIP_RETURN_CODE 77)
+    decree_label(slow chaos_test)
+    # These mostly wait, so unit tests run beside them.
+    set_tests_properties(cluster_test cluster_hurt_test PROPERTIES
+      RUN_SERIAL FALSE RESOURCE_LOCK cluster COST 2000)
   endif()
 endif()

@@ -81,6 +81,7 @@ class Node:
     def __init__(self, cluster, number, flags=()):
         self.cluster = cluster
         self.number = number
+        self.program = cluster.program("decreed")
         self.flags = list(flags)
         self.folder = os.path.join(cluster.folder, f"node{number}")
         self.log_path = self.folder + ".log"
@@ -94,7 +95,7 @@ class Node:
         self.environment = {}  # beside our own
 
     def command(self):
-        return [self.cluster.program("decreed"), "--data", self.folder,
+        return [self.program, "--data", self.folder,
                 "--listen", f"{self.host}:{self.rpc}", "--http", f"{self.host}:{self.http}",
                 "--ports-file", self.ports_path, *self.flags]
 
@@ -269,12 +270,13 @@ class Cluster:
         return (facts["shards_under_replicated"] == 0 and facts["shards_leaderless"] == 0 and
                 facts["moves_active"] == 0)
 
-    def cli(self, *arguments, node=None, stdin=None, seconds=60):
+    def cli(self, *arguments, node=None, stdin=None, seconds=60, program=None):
         """Runs `decree` against all live nodes, or one."""
         nodes = [node] if node else self.live()
         endpoints = ",".join(f"{n.host}:{n.rpc}" for n in nodes)
         return subprocess.run(
-            [self.program("decree"), "--endpoints", endpoints, *self.cli_flags, *arguments],
+            [program or self.program("decree"), "--endpoints", endpoints, *self.cli_flags,
+             *arguments],
             input=stdin, stdin=None if stdin is not None else subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=seconds, check=False)
 

@@ -16,8 +16,9 @@ from harness import Cluster, Failure, Skipped, die_with_parent, expect
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
-def discover():
-    for entry in sorted(os.listdir(HERE)):
+def discover(directory):
+    sys.path.append(directory)
+    for entry in sorted(os.listdir(directory)):
         if entry.startswith("test_") and entry.endswith(".py"):
             module = importlib.import_module(entry[:-3])
             for name, value in vars(module).items():
@@ -49,20 +50,20 @@ def run_one(name, test, build):
             return "failed"
 
 
-def run_captured(name, build):
+def run_captured(name, test, build):
     """In a process of its own, so that what it prints stays in one piece."""
     with contextlib.redirect_stdout(io.StringIO()) as output:
-        outcome = run_one(name, dict(discover())[name], build)
+        outcome = run_one(name, test, build)
     return outcome, output.getvalue()
 
 
 def run_all(tests, build, jobs):
     """How many ended in each way. Most of a test is waiting, so several run at a time; those that
     want the machine for themselves come last, one by one."""
-    together = [name for name, test in tests if group_of(test) != "alone"]
+    together = [(name, test) for name, test in tests if group_of(test) != "alone"]
     outcomes = collections.Counter()
     with futures.ProcessPoolExecutor(jobs, initializer=die_with_parent) as pool:
-        runs = [pool.submit(run_captured, name, build) for name in together]
+        runs = [pool.submit(run_captured, name, test, build) for name, test in together]
         for run in futures.as_completed(runs):
             outcome, output = run.result()
             print(output, end="", flush=True)
@@ -88,9 +89,10 @@ def main():
     parser.add_argument("-j", type=int, default=2, help="tests at a time (default: 2)")
     parser.add_argument("--group", choices=("plain", "hurt", "alone"),
                         help="only tests of this kind")
+    parser.add_argument("--directory", default=HERE, help="where the test_*.py files are")
     parser.add_argument("--list", action="store_true")
     options = parser.parse_args()
-    tests = [(name, test) for name, test in discover()
+    tests = [(name, test) for name, test in discover(os.path.abspath(options.directory))
              if options.k in name and options.group in (None, group_of(test))]
     if options.list:
         print("\n".join(name for name, _ in tests))

@@ -5,13 +5,14 @@ endif()
 
 function(install_test name)
   add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
-    DECREE_BUILD=${CMAKE_BINARY_DIR} ${DECREE_PYTHON}
+    DECREE_BUILD=${CMAKE_BINARY_DIR} DECREE_BOOST=${Boost_VERSION} ${DECREE_PYTHON}
     ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${ARGN})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 1200)
 endfunction()
 
 install_test(install_test --build ${CMAKE_BINARY_DIR} --source ${DECREE_SOURCE_DIR})
 install_test(library_test)
+install_test(fetch_content_test)
 install_test(package_test --build ${CMAKE_BINARY_DIR})
 install_test(container_test)
 install_test(debian_test --build ${CMAKE_BINARY_DIR} --source ${DECREE_SOURCE_DIR})
@@ -19,3 +20,5 @@ install_test(debian_test --build ${CMAKE_BINARY_DIR} --source ${DECREE_SOURCE_DI
 set_tests_properties(package_test PROPERTIES FIXTURES_SETUP packages COST 1000)
 set_tests_properties(container_test debian_test PROPERTIES FIXTURES_REQUIRED packages)
 set_tests_properties(debian_test PROPERTIES SKIP_RETURN_CODE 77 COST 999)
+decree_label(packaging install_test library_test fetch_content_test package_test container_test)
+decree_label(slow debian_test)

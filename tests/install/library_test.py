@@ -25,6 +25,8 @@ EXPORTED = {
 }
 NEEDED = {"libxxhash.so.0", "libssl.so.3", "libcrypto.so.3", "libstdc++.so.6", "libgcc_s.so.1",
           "libm.so.6", "libc.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
+if not os.environ["DECREE_BOOST"].startswith("1.81."):  # see scripts/cmake/dependencies.cmake
+    NEEDED.add(f"libboost_url.so.{os.environ['DECREE_BOOST']}")
 
 
 def told(*command):

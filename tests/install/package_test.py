@@ -34,7 +34,8 @@ NEEDS = {
     "decree-server": ["libc6", "libstdc++6"],
     "decree-tools": ["libc6", "libstdc++6"],
     "libdecree-client0.1": ["libc6", "libstdc++6", "libxxhash0"],
-    "libdecree-dev": ["libdecree-client0.1 (= ", "librocksdb-dev", "libboost1.81-dev"],
+    "libdecree-dev": ["libdecree-client0.1 (= ", "librocksdb-dev",
+                      f"libboost{os.environ['DECREE_BOOST'].rsplit('.', 1)[0]}-dev"],
 }
 
 

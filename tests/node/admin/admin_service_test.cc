@@ -393,7 +393,7 @@ TEST_F(AdminServiceTest, ThePlanIsShownAndNotRun) {
   const AdminResponse early = Ask("POST", "plan");
   ExpectProblem(early, 503, "unavailable");
   EXPECT_THAT(early.body,
-              ::testing::HasSubstr("cannot plan without a recent heartbeat from node 2;"));
+              ::testing::HasSubstr("cannot plan without a recent heartbeat from node 1, node 2;"));
   Report();
   const AdminResponse response = Ask("POST", "plan");
   ASSERT_EQ(response.status, 200u);

@@ -133,7 +133,7 @@ TEST_F(GatherTest, ANodeThatKnowsOnlyItselfSaysWhatItWaitsFor) {
   WorldNode& one = Gatherer(1, {"localhost:1"});
   world_.clock().RunFor(5s);
   EXPECT_FALSE(one.core().ready());
-  EXPECT_THAT(one.log, Contains(HasSubstr("1 of 3 nodes")));
+  EXPECT_THAT(one.log, Contains(HasSubstr("1 of 3 expected nodes")));
   one.Stop();
   EXPECT_TRUE(world_.clock().RunUntil([&] { return one.started.has_value(); }));
 }
