@@ -27,9 +27,9 @@ def test_backups(cluster):
         outputs = {**shell.follow(manual("backup-and-recovery"), "## Back up"),
                    **shell.follow(manual("backup-and-recovery"), "## Restore")}
         whole = outputs["build/decree backup verify backups/monday"]
-        expect("20 records in 8 shards: the backup is intact" in whole, whole)
+        expect("20 records in 8 shards: the backup is whole" in whole, whole)
         restored = next(out for line, out in outputs.items() if " restore " in line)
-        expect("20 records in 16 shards, restored and verified" in restored, restored)
+        expect("20 records in 16 shards, read back and equal" in restored, restored)
     finally:
         shell.end()
 

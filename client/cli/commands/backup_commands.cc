@@ -115,7 +115,8 @@ int Verify(Context& context, const std::string& directory) {
     context.out << json::serialize(answer) << '\n';
   } else if (exit == kExitOk) {
     context.out << FormatCount(static_cast<double>(records)) << " records in " << shards
-                << (shards == 1 ? " shard" : " shards") << ": the backup is intact\n";
+                << (shards == 1 ? " shard" : " shards") << ": the backup is "
+                << (context.format() == Format::kPlain ? "whole" : "intact") << '\n';
   } else {
     context.out << damaged.size() << " of " << shards << " shards are damaged\n";
   }

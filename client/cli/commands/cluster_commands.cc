@@ -107,9 +107,9 @@ int DrainNode(Context& context, const NodeArgs& args) {
   const auto time = DurationOf("--for", args.time);
   if (!time) return context.Fail(time.error());
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
-  return context.AdminDo(
-      "POST", target, json::object{{"for_s", seconds}},
-      "node " + number + " is in maintenance and gives up its leaderships for " + args.time);
+  const char* const state = context.format() == Format::kPlain ? "" : " is in maintenance and";
+  return context.AdminDo("POST", target, json::object{{"for_s", seconds}},
+                         "node " + number + state + " gives up its leaderships for " + args.time);
 }
 
 void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
@@ -150,7 +150,7 @@ void AddClusterCommands(CLI::App& app, Context& context) {
   node->add_subcommand("list", "List all nodes.")->callback([&context] { context.run = NodeList; });
   AddDrain(node, context);
   AddNodeAction(node, context, "undrain", "Allow a node to receive replicas again.",
-                "accepts replicas again");
+                "takes replicas again");
   AddNodeAction(node, context, "remove", "Remove a node from the cluster permanently.",
                 "is being removed");
 }

@@ -114,7 +114,8 @@ void AddMoveAction(CLI::App* group, Context& context, const std::string& action,
   command->callback([&context, args, action] {
     context.run = [args, action](Context& c) {
       const std::string target = "/v1/admin/moves/" + std::to_string(args->id);
-      const std::string done = "move " + std::to_string(args->id) + ": " + action + " requested";
+      const char* const state = c.format() == Format::kPlain ? " asked for" : " requested";
+      const std::string done = "move " + std::to_string(args->id) + ": " + action + state;
       if (action == "cancel") return c.AdminDo("DELETE", target, json::value(), done);
       return c.AdminDo("POST", target + ":" + action, json::value(), done);
     };

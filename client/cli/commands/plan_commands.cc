@@ -67,8 +67,10 @@ int Plan(Context& context, bool explain) {
 }
 
 int ExecutePlan(Context& context, const std::string& id) {
+  const char* const state =
+      context.format() == Format::kPlain ? " runs" : " started; to follow it, run";
   return context.AdminDo("POST", "/v1/admin/plan/" + id + ":execute", json::object(),
-                         "plan " + id + " started; to follow it, run: decree move list");
+                         "plan " + id + state + ": decree move list");
 }
 
 int ShowRebalance(Context& context) {
@@ -139,7 +141,9 @@ void AddPlanCommands(CLI::App& app, Context& context) {
     context.run = [explain, execute, stop](Context& c) {
       if (*stop) {
         return c.AdminDo("DELETE", "/v1/admin/plan", json::value(),
-                         "plan stopped; none of its remaining moves will start");
+                         c.format() == Format::kPlain
+                             ? "no more moves of it start"
+                             : "plan stopped; none of its remaining moves will start");
       }
       return execute->empty() ? Plan(c, *explain) : ExecutePlan(c, *execute);
     };

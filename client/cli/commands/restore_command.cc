@@ -268,8 +268,10 @@ int RestoreRun::Report() const {
     context_.out << json::serialize(answer) << '\n';
     return kExitOk;
   }
+  const char* const state =
+      context_.format() == Format::kPlain ? ", read back and equal" : ", restored and verified";
   context_.out << FormatCount(static_cast<double>(written_)) << " records in " << shards_
-               << (shards_ == 1 ? " shard" : " shards") << ", restored and verified";
+               << (shards_ == 1 ? " shard" : " shards") << state;
   if (expired_ > 0) context_.out << "; " << expired_ << " had expired";
   context_.out << '\n';
   return kExitOk;

@@ -82,9 +82,10 @@ void AddShardCommands(CLI::App& app, Context& context) {
   transfer->callback([&context, args] {
     context.run = [args](Context& c) {
       const json::value body = json::object{{"to", args->to}};
-      return c.AdminDo(
-          "POST", "/v1/admin/shards/" + args->shard + ":transfer-leader", body,
-          "shard " + args->shard + ": transferring leadership to node " + std::to_string(args->to));
+      const char* const state =
+          c.format() == Format::kPlain ? ": leadership goes" : ": transferring leadership";
+      return c.AdminDo("POST", "/v1/admin/shards/" + args->shard + ":transfer-leader", body,
+                       "shard " + args->shard + state + " to node " + std::to_string(args->to));
     };
   });
 }

@@ -73,8 +73,10 @@ int RemoveToken(Context& context, const std::string& name) {
   if (!IsTokenName(name)) {
     return context.Fail(Error(Errc::kNotFound, "invalid token name; see `decree token list`"));
   }
-  return context.AdminDo("DELETE", kTokens + ("/" + name), json::value(),
-                         "token " + name + " revoked");
+  const std::string done = context.format() == Format::kPlain
+                               ? "the token of " + name + " counts no more"
+                               : "token " + name + " revoked";
+  return context.AdminDo("DELETE", kTokens + ("/" + name), json::value(), done);
 }
 
 CLI::App* AddMaker(CLI::App* group, Context& context, const char* name, const char* about,
