@@ -160,10 +160,10 @@ Result<PlacementState> PlacementState::FromRows(
   for (const auto& [key, value] : rows) {
     if (!state.DecodeRow(key, value)) {
       return Error(Errc::kCorruption,
-                   "a placement row of kind '" + key.substr(0, 2) + "' does not decode");
+                   "malformed placement record of kind '" + key.substr(0, 2) + "'");
     }
   }
-  if (!state.Settle()) return Error(Errc::kCorruption, "placement rows are missing");
+  if (!state.Settle()) return Error(Errc::kCorruption, "the placement data is incomplete");
   return state;
 }
 

@@ -78,7 +78,8 @@ void AddShardCommands(CLI::App& app, Context& context) {
       ->check(ShardNames());
   transfer->add_option("--to", args->to, "ID of a node that holds a voter of the shard.")
       ->type_name("NODE")
-      ->required();
+      ->required()
+      ->check(WholeNumber());
   transfer->callback([&context, args] {
     context.run = [args](Context& c) {
       const json::value body = json::object{{"to", args->to}};

@@ -256,7 +256,9 @@ void HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& t
 // The node knows which resources there are and what they take: 404 and 405 are its answers.
 void HttpRoutes::Admin(std::size_t worker, HttpRequest& request, const Target& target,
                        const HttpDone& done) {
-  if (request.too_large) return done(ErrorResponse(Errc::kTooLarge, "the body is too large"));
+  if (request.too_large) {
+    return done(ErrorResponse(Errc::kTooLarge, "the request body exceeds the limit of 1 MiB"));
+  }
   if (auto wrong = WrongType(request)) return done(std::move(*wrong));
   if (auto wrong = WrongCondition(request)) return done(std::move(*wrong));
   Result<Duration> timeout = kAdminTimeout;

@@ -94,7 +94,9 @@ Status PatchOne(const std::string& name, const json::value& value, rebalance::Ch
   if (name == "move_stall_s") {
     return ReadNumber<std::uint64_t>(name, value, 1, kMaxDelay, &s->move_stall_s);
   }
-  return Error(Errc::kInvalidArgument, "unknown setting '" + name + "'");
+  return Error(Errc::kInvalidArgument,
+               "unknown setting '" + name +
+                   "'; list the settings with `decree rebalance status` or GET /v1/admin/settings");
 }
 
 }  // namespace

@@ -63,7 +63,7 @@ void Impl::PutToken(AdminCall&& call) {
 void Impl::DeleteToken(AdminCall&& call) {
   const std::string name = call.target.item;
   if (!port.state()->tokens().contains(name)) {
-    return call.Fail({Errc::kNotFound, "no token has that name"});
+    return call.Fail({Errc::kNotFound, "no token has that name; see `decree token list`"});
   }
   ChangeTokens(std::move(call), rebalance::DropToken{name}, json::object{{"name", name}}, false);
 }
