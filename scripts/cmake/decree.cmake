@@ -143,6 +143,12 @@ function(decree_test name)
   set_tests_properties(${name} PROPERTIES LABELS unit ENVIRONMENT "${DECREE_TEST_ENVIRONMENT}")
 endfunction()
 
+# decree_in_every_stage(TEST): it runs many seeds, and is built even with DECREE_UNIT_TESTS=OFF.
+function(decree_in_every_stage name)
+  set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL OFF)
+  decree_label(seeds ${name})
+endfunction()
+
 # decree_malloc(PROGRAM): its malloc is mimalloc's, where that is installed: a write takes a tenth
 # less processor time than with that of glibc, in a node and in a client.
 function(decree_malloc name)

@@ -5,7 +5,15 @@ list(REMOVE_ITEM harness ${tests})
 decree_library(decree_consensus_harness COLD ${harness} DEPS decree_test_support GTest::gtest)
 decree_alone(announce_test.cc lease_scenarios_test.cc)
 decree_test(consensus_test SOURCES ${tests} DEPS decree_consensus_harness)
+decree_in_every_stage(consensus_test)
 target_compile_definitions(consensus_test PRIVATE ${testdata})
-if(NOT DECREE_SANITIZE)  # It takes all of the random schedules to reach every coverage mark.
-  set_property(TEST consensus_test APPEND PROPERTY ENVIRONMENT DECREE_TEST_PERCENT=100)
+if(NOT DECREE_SANITIZE)
+  # Marks are global, so the random schedules get a process of their own: otherwise they would be
+  # credited with the marks of earlier tests. It takes all schedules to reach every mark.
+  set(random RandomScheduleTest.InvariantsHold*)
+  set_property(TEST consensus_test APPEND PROPERTY ENVIRONMENT GTEST_FILTER=-${random})
+  add_test(NAME consensus_random_test COMMAND consensus_test --gtest_filter=${random})
+  set_tests_properties(consensus_random_test PROPERTIES
+    LABELS unit COST 100 ENVIRONMENT DECREE_TEST_PERCENT=100)
+  decree_label(seeds consensus_random_test)
 endif()

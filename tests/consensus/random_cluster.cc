@@ -272,7 +272,10 @@ BareHost* RandomCluster::Leader() {
 }
 
 void RandomCluster::Client() {
-  Schedule(std::chrono::microseconds(random_.Between(500, 12000)), Event{.kind = Kind::kClient});
+  // A shard falls asleep only with a heartbeat, so clients sometimes stay away for a few of them.
+  const bool away = options_.consensus.sleep_after == 2ms && !healed_ && random_.Chance(0.01);
+  const std::chrono::microseconds pause(random_.Between(500, away ? 300'000 : 12'000));
+  Schedule(pause, Event{.kind = Kind::kClient});
   BareHost* leader = Leader();
   if (leader == nullptr) return WakeSleepers();
   const ReplicaId id = leader->self().id;

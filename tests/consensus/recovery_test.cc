@@ -1,7 +1,9 @@
 // A leader's first phase (P2) and the counting of votes (P4).
 #include <gtest/gtest.h>
 
+#include "kv/base/mark.h"
 #include "tests/consensus/one_replica.h"
+#include "tests/consensus/random_marks.h"
 
 namespace decree::consensus::testing {
 namespace {
@@ -133,6 +135,9 @@ TEST_F(RecoveryTest, PagesOfTwoRenderingsDoNotMix) {
   r.Get(2, Page({Voted(1, B(1, 0, 2), "a")}, 0, 0, 0, 2));
   r.Get(2, Page({Voted(3, B(1, 0, 2), "c")}, 1, 0, 1, 2));  // cut at another chosen
   EXPECT_EQ(r.replica().role(), Role::kCandidate);
+  for (const std::string_view mark : kMarksOfBareReplicas) {
+    EXPECT_TRUE(MarksReached()[std::string(mark)]) << mark << " was never reached";
+  }
 }
 
 TEST_F(RecoveryTest, Scenario11_PromisesOfOtherBallotsDoNotCount) {

@@ -12,6 +12,7 @@ decree_library(decree_sim_world COLD ${sim_sources}
 decree_program(decree-sim COLD runner/main.cc DEPS decree_sim_world CLI11::CLI11)
 file(GLOB_RECURSE test_sources CONFIGURE_DEPENDS *_test.cc)
 decree_test(sim_test SOURCES ${test_sources} DEPS decree_sim_world)
+decree_in_every_stage(sim_test)
 set_tests_properties(sim_test PROPERTIES COST 500)  # the longest under a sanitizer: first
 if(DECREE_SANITIZE)  # in two halves, or one core would be idle at the end
   add_test(NAME sim_test_2 COMMAND sim_test --gtest_brief=1)

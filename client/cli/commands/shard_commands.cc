@@ -78,8 +78,7 @@ void AddShardCommands(CLI::App& app, Context& context) {
       ->check(ShardNames());
   transfer->add_option("--to", args->to, "ID of a node that holds a voter of the shard.")
       ->type_name("NODE")
-      ->required()
-      ->check(WholeNumber());
+      ->required();
   transfer->callback([&context, args] {
     context.run = [args](Context& c) {
       const json::value body = json::object{{"to", args->to}};

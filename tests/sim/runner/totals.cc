@@ -96,7 +96,7 @@ std::string Totals::Table() const {
   std::string never;
   for (const auto& [name, reached] : marks_) {
     const bool elsewhere = !reached && IsShownByRandomTest(name);
-    ++marks[reached ? "reached" : elsewhere ? "shown by random_test" : "never"];
+    ++marks[reached ? "reached" : elsewhere ? "shown by a unit test" : "never"];
     if (!reached && !elsewhere) never += "  NEVER " + name + "\n";
   }
   return Rows("seeds, by storage", tiers_) + Rows("faults", faults_) +
