@@ -50,6 +50,13 @@ int OpenJournal(int fd, int flags) {
   struct stat file;
   if (directory == nullptr || fstat(fd, &file) != 0 || !S_ISREG(file.st_mode)) return -1;
   const std::string path = std::string(directory) + "/" + std::to_string(file.st_ino);
+  // A link keeps the inode from being given to another file after this one is deleted.
+  const std::string self = "/proc/self/fd/" + std::to_string(fd);
+  if ((flags & O_CREAT) != 0 &&
+      linkat(AT_FDCWD, self.c_str(), AT_FDCWD, (path + ".link").c_str(), AT_SYMLINK_FOLLOW) != 0 &&
+      errno != EEXIST && errno != ENOENT) {
+    std::abort();
+  }
   return open(path.c_str(), flags | O_WRONLY | O_CLOEXEC, 0644);
 }
 

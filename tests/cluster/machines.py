@@ -66,7 +66,7 @@ def _take_back(node):
     lost = 0
     for name in os.listdir(node.environment["DECREE_UNSYNCED"]):
         journal = os.path.join(node.environment["DECREE_UNSYNCED"], name)
-        if int(name) in paths:
+        if name.isdigit() and int(name) in paths:
             lost += _play_back(journal, paths[int(name)])
         os.unlink(journal)
     return lost
