@@ -1,12 +1,15 @@
 #!/usr/bin/env bash
 # Installs Decree's build dependencies on Debian 12 or 13, and lists them on other systems.
 # Uses neither the network nor root if nothing is missing.
-#   scripts/install-deps.sh [OPTION...]   without options: what `cmake --preset release` needs
+#   scripts/install-deps.sh [OPTION...]   without options: what every CMake preset needs
+#   --tests       also the programs that any test runs
 #   --demo        only what decreed and decree need
-#   --tests       also the programs that scripts/test.sh runs
-#   --sanitizers  also clang, its sanitizers and its symbolizer
-#   --lint        also the linters
-#   --packaging   also what builds and tests the Debian packages and the API reference
+# These install what `cmake --preset release` needs, and:
+#   --release     nothing else
+#   --quick       the programs that scripts/test.sh runs without options
+#   --sanitizers  clang, its sanitizers and its symbolizer
+#   --lint        the linters
+#   --packaging   what builds and tests the Debian packages and the API reference
 set -euo pipefail
 
 # shellcheck source=/dev/null
@@ -22,17 +25,21 @@ packages=(
   libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
 )
 development=(dpkg-dev file libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev)
-for option in "$@"; do
+options=("$@")
+(($#)) || options+=(--sanitizers)
+[[ " $* " != *" --tests "* ]] || options+=(--sanitizers --packaging)
+for option in "${options[@]}"; do
   case "$option" in
     --demo) development=() ;;
-    --tests) packages+=(chromium wrk hey nodejs zsh iproute2 openssl git) ;;
+    --release) ;;
+    --quick | --tests) packages+=(chromium wrk hey nodejs zsh iproute2 openssl git) ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
       packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy nodejs git)
       command -v npm >/dev/null || packages+=(npm)  # Some builds of Node.js include it.
       ;;
     --packaging) packages+=(doxygen debootstrap git) ;;
-    -h | --help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "error: unknown option $option; see scripts/install-deps.sh --help" >&2; exit 2 ;;
   esac
 done

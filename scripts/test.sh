@@ -80,13 +80,15 @@ stage_tsan() {
 
 case $mode in
   quick)
-    packages --tests
+    packages --quick
     build release build
     step "40 fresh simulator seeds" "10 s" run_seeds 40
-    step "tests" "3 min" run_tests build 15 -LE '^(slow|packaging)$' "$@"
+    # A test that is asked for by name or label runs even if it is slow.
+    [[ " $* " =~ \ -[RL]\  ]] || set -- -LE '^(slow|packaging)$' "$@"
+    step "tests" "4 min" run_tests build 15 "$@"
     ;;
   compat)
-    packages
+    packages --release
     build release build decreed decree
     stage_compat "$@"
     ;;
@@ -96,29 +98,29 @@ case $mode in
     step "packaging tests" "2-4 min" run_tests build 100 -L '^packaging$' "$@"
     ;;
   sanitizers)  # Real processes run under the thread sanitizer only.
-    packages --tests --sanitizers
+    packages --quick --sanitizers
     stage_asan -E '^(cluster|cluster_alone|demo)_test$' "$@"
     build tsan build-tsan with_threads
     step "threaded tests under the thread sanitizer" "8 min" \
       run_tests build-tsan 5 -L '^threads$' "$@"
     ;;
   release)  # debian_test needs the network and root.
-    packages --tests --packaging
+    packages --quick --packaging
     build release build
     step "300 fresh simulator seeds" "1 min" run_seeds 300
     step "tests" "12 min" run_tests build 100 -E '^debian_test$' "$@"
     ;;
   asan | tsan)
-    packages --tests --sanitizers
+    packages --quick --sanitizers
     "stage_$mode" "$@"
     ;;
   clang)
-    packages --tests --sanitizers --packaging
+    packages --tests
     build clang build-clang
     step "tests" "30 min or more" run_tests build-clang 100 "$@"
     ;;
   long)
-    packages --tests --sanitizers --packaging
+    packages --tests
     build release build
     # Fewer seeds miss the rarest coverage marks.
     step "20,000 fresh simulator seeds" "60 min" run_seeds 20000 --require-marks

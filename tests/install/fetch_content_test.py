@@ -56,7 +56,7 @@ class FetchContentTest(unittest.TestCase):
 
     def test_a_client_builds_only_the_client(self):
         missing = without("RocksDB", "spdlog", "CLI11", "tomlplusplus", "ZLIB")
-        for options in ([], missing, ["-DDECREE_CLIENT_ONLY=ON", *missing]):
+        for options in ([], without("ZLIB"), missing, ["-DDECREE_CLIENT_ONLY=ON", *missing]):
             with self.subTest(options=options):
                 self.assertEqual(self.build("use_client", "decree::client", *options),
                                  CLIENT_LIBRARIES)

@@ -75,6 +75,12 @@ class InstallDepsTest(InDirectory):
         self.assertIn("librocksdb-dev", packages)
         self.assertFalse(packages & {"clang-19", "chromium", "libgtest-dev"})
 
+    def test_the_released_options_still_install_the_tools_of_every_stage(self):
+        self.assertIn("libclang-rt-19-dev", self.install("debian", 12)[1])
+        self.assertLessEqual({"clang-19", "chromium", "doxygen", "debootstrap"},
+                             self.install("debian", 12, "--tests")[1])
+        self.assertNotIn("clang-19", self.install("debian", 12, "--quick")[1])
+
     def test_another_system_gets_a_list(self):
         output, packages = self.install("fedora", 41)
         self.assertIn("RocksDB 7.8 to 11", output)
