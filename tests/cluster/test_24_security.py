@@ -296,6 +296,9 @@ def test_tokens_at_the_native_door(cluster):
     expect(b"unauthorized" in run("writer", "rebalance", "off").stderr, "a writer sets nothing")
     expect(run("boss", "rebalance", "off").returncode == 0, "an admin does")
     expect(run("reader", "backup", cluster.path("backup")).returncode == 0, "a reader saves")
+    refused = run("app", "backup", cluster.path("partial")).stderr
+    expect(b"unauthorized" in refused and b"no reachable leader" not in refused,
+           f"a token with a prefix is refused at once: {refused}")
     cluster.cli_flags = []
     done = subprocess.run(
         [cluster.program("decree"), "--endpoints", f"127.0.0.1:{cluster.nodes[0].rpc}", "get",

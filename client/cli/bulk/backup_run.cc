@@ -86,7 +86,7 @@ Status BackupRun::CopyShard(std::uint32_t shard) {
 void BackupRun::Try(std::uint32_t shard, Attempt& attempt) {
   const auto frozen =
       FrozenFiles::Open(calls_, ShardId{shard}, NodeId{writer_.NodeOfBase(shard)}, attempt.failed);
-  attempt.source_failed = !frozen;
+  attempt.source_failed = !frozen && frozen.error() != Errc::kUnauthorized;
   if (!frozen) {
     attempt.status = frozen.error();
     return;

@@ -46,6 +46,7 @@ Result<Barrier> AskLeader(client::NodeCalls& calls, ShardId shard,
     const auto slot = Decode<BackupSlot>(response.body);
     if (response.code == Errc::kOk && slot) return Barrier{node, slot->slot};
     last = ToError(response);
+    if (last == Errc::kUnauthorized) return last;  // every node would say the same
     hint = response.leader != node ? response.leader : NodeId{};
   }
   return Error(Errc::kUnavailable,
