@@ -116,9 +116,7 @@ void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
                    const std::string& help, const std::string& done) {
   auto args = std::make_shared<NodeArgs>();
   auto* command = group->add_subcommand(action, help);
-  command->add_option("NODE", args->node, "Node ID, as shown by `decree node list`.")
-      ->required()
-      ->check(WholeNumber());
+  command->add_option("NODE", args->node, "Node ID, as shown by `decree node list`.")->required();
   command->callback([&context, args, action, done] {
     context.run = [args, action, done](Context& c) {
       const std::string number = std::to_string(args->node);
@@ -131,9 +129,7 @@ void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
 void AddDrain(CLI::App* group, Context& context) {
   auto args = std::make_shared<NodeArgs>();
   auto* drain = group->add_subcommand("drain", "Move all replicas off a node.");
-  drain->add_option("NODE", args->node, "Node ID, as shown by `decree node list`.")
-      ->required()
-      ->check(WholeNumber());
+  drain->add_option("NODE", args->node, "Node ID, as shown by `decree node list`.")->required();
   drain
       ->add_option("--for", args->time,
                    "Maintenance period, such as 10m. Only leaderships move, and the node's "

@@ -110,9 +110,7 @@ void AddMoveAction(CLI::App* group, Context& context, const std::string& action,
                    const std::string& help) {
   auto args = std::make_shared<MoveArgs>();
   auto* command = group->add_subcommand(action, help);
-  command->add_option("ID", args->id, "Move ID, as shown by `decree move list`.")
-      ->required()
-      ->check(WholeNumber());
+  command->add_option("ID", args->id, "Move ID, as shown by `decree move list`.")->required();
   command->callback([&context, args, action] {
     context.run = [args, action](Context& c) {
       const std::string target = "/v1/admin/moves/" + std::to_string(args->id);
@@ -131,10 +129,7 @@ void AddMoveStart(CLI::App* group, Context& context) {
   start->add_option("SHARD", args->shard, "Shard number, or \"placement\".")
       ->required()
       ->check(ShardNames());
-  start->add_option("--from", args->from, "ID of the source node.")
-      ->type_name("NODE")
-      ->required()
-      ->check(WholeNumber());
+  start->add_option("--from", args->from, "ID of the source node.")->type_name("NODE")->required();
   start->add_option("--to", args->to, "ID of the target node, and optionally of its disk.")
       ->type_name("NODE[:DISK]")
       ->required();
@@ -147,9 +142,7 @@ void AddMoveStart(CLI::App* group, Context& context) {
 void AddMoveShow(CLI::App* group, Context& context) {
   auto args = std::make_shared<MoveArgs>();
   auto* show = group->add_subcommand("show", "Show one move.");
-  show->add_option("ID", args->id, "Move ID, as shown by `decree move list`.")
-      ->required()
-      ->check(WholeNumber());
+  show->add_option("ID", args->id, "Move ID, as shown by `decree move list`.")->required();
   show->add_flag("--watch", args->watch,
                  "Show progress until the move ends. Exit with status 1 if it is rolled back.");
   show->callback([&context, args] {
