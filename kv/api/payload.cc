@@ -17,20 +17,24 @@ void SkipCondition(Reader& reader) {
   reader.Sized();                               // value
 }
 
-void SkipOp(Reader& reader) {
-  reader.Varint();                             // kind
-  for (int i = 0; i < 2; ++i) reader.Sized();  // key, value
+std::string_view SkipKeyAndValue(Reader& reader) {
+  const std::string_view key = reader.Sized();
+  reader.Sized();  // value
   SkipCondition(reader);
   reader.Varint();  // ttl_ms
+  return key;
 }
 
-CommandKind SkipCommand(Reader& reader) {
+template <class KeyVisitor>
+CommandKind SkipCommand(Reader& reader, const KeyVisitor& visit) {
   const auto kind = static_cast<CommandKind>(reader.Varint());
   for (int i = 0; i < 4; ++i) reader.Varint();  // session
-  for (int i = 0; i < 2; ++i) reader.Sized();   // key, value
-  SkipCondition(reader);
-  reader.Varint();  // ttl_ms
-  for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) SkipOp(reader);
+  const std::string_view key = SkipKeyAndValue(reader);
+  if (kind == CommandKind::kPut || kind == CommandKind::kDelete) visit(key);
+  for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
+    reader.Varint();  // kind
+    visit(SkipKeyAndValue(reader));
+  }
   const bool once = reader.Varint() != 0;
   for (int i = 0; once && i < 3; ++i) reader.Varint();
   return kind;
@@ -60,9 +64,19 @@ bool PayloadHolds(std::string_view payload, CommandKind kind) {
   reader.Varint();  // time_ms
   bool found = false;
   for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
-    found |= SkipCommand(reader) == kind;
+    found |= SkipCommand(reader, [](std::string_view) {}) == kind;
   }
   return found && reader.done();
+}
+
+void VisitPayloadKeys(std::string_view payload,
+                      const std::function<void(std::string_view)>& visit) {
+  if (!HasKnownFormat(payload)) return;
+  Reader reader(payload.substr(1));
+  reader.Varint();  // time_ms
+  for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
+    SkipCommand(reader, visit);
+  }
 }
 
 }  // namespace decree

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,5 +24,7 @@ std::string EncodePayload(const CommandBatch& batch);
 Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload);
 // Whether the payload holds a command of that kind; without copying keys and values.
 bool PayloadHolds(std::string_view payload, CommandKind kind);
+// Visits the keys that the payload's commands write or check, without copying.
+void VisitPayloadKeys(std::string_view payload, const std::function<void(std::string_view)>& visit);
 
 }  // namespace decree

@@ -102,6 +102,10 @@
       "a row is written as if its key had none: deleted soon, the old one comes back")            \
   BUG(PURGED_ROW_REMEMBERED, "session", "kv/state/kv_apply.cc",                                   \
       "a key that was purged when it had expired still counts as there")                          \
+  BUG(STALE_PREFETCH_USED, "session", "kv/state/row_heads.cc",                                    \
+      "a prefetched head is used although the key has changed since")                             \
+  BUG(FAILED_PREFETCH_IS_ABSENT, "session", "kv/state/state_machine.cc",                          \
+      "a key whose prefetch failed is treated as absent (P9)")                                    \
   BUG(BATCH_CHECKS_AS_IT_GOES, "batch", "kv/state/kv_batch.cc",                                   \
       "a batch is done up to the operation whose condition does not hold")                        \
   BUG(BATCH_LOSES_ITS_LAST_OP, "batch", "kv/state/kv_batch.cc",                                   \

@@ -25,6 +25,23 @@ struct RowWrite {
 };
 using RowBatch = std::vector<RowWrite>;  // later entries win over earlier ones of the same key
 
+using StoredRow = Result<std::optional<std::string>>;  // none: there is no such row
+
+// A non-blocking read fails with kBusy if it would wait for the disk or pass many deleted rows.
+// The caller then repeats it in the background.
+enum class ReadMode : std::uint8_t { kBlocking, kNonBlocking };
+
+template <class T>
+bool WouldBlock(const Result<T>& result) {
+  return !result && result.error() == Errc::kBusy;
+}
+
+struct PrefixRange {
+  std::string_view prefix;
+  ReadMode mode = ReadMode::kBlocking;
+  bool fill_cache = false;  // a long scan must not evict what point reads use
+};
+
 // A cursor over rows in bytewise key order.
 class RowCursor {
  public:
@@ -46,6 +63,11 @@ class RowView {
   virtual std::unique_ptr<RowCursor> NewCursor() const = 0;
   // The same for a walk over most of the rows: it reads ahead.
   virtual std::unique_ptr<RowCursor> NewLongCursor() const { return NewCursor(); }
+  // The same for rows with a prefix. It may end after the last of them, so that deleted rows
+  // further on cost nothing; callers still check the prefix.
+  virtual std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& /*range*/) const {
+    return NewCursor();
+  }
 };
 
 struct SnapshotFile {
@@ -84,7 +106,15 @@ class Engine {
   virtual bool Stalled() const = 0;
   // Any thread.
   virtual Result<std::optional<std::string>> Get(std::string_view key) const = 0;
+  virtual StoredRow TryGet(std::string_view key) const = 0;  // ReadMode::kNonBlocking
   virtual std::unique_ptr<RowView> View() const = 0;
+
+  // These run on the disk's read threads, many at once and in any order. The callback is dropped
+  // if the engine closes first.
+  // Reads the row as of some moment between the call and `done`.
+  virtual void GetInBackground(std::string key, std::function<void(StoredRow)> done) = 0;
+  // Passes `job` a view of the rows as of the call. The job must not keep it.
+  virtual void ReadInBackground(std::function<void(const RowView&)> job) = 0;
 
   // Makes everything written before the call durable, in the background. `done` runs on a
   // background thread (in the simulator: as a task of its own): post to your worker and return.
@@ -93,6 +123,8 @@ class Engine {
   virtual void Checkpoint(SnapshotDone done) = 0;
   // Runs a reading job (a digest) in the background beside other engines' jobs, as Flush.
   virtual void RunInBackground(std::function<void()> job) = 0;
+  // Starts to rewrite the stored rows without the deleted and replaced ones.
+  virtual void Compact() = 0;
 
   virtual std::uint64_t ApproximateBytes() const = 0;
   virtual std::uint64_t UnflushedBytes() const = 0;

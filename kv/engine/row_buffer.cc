@@ -68,12 +68,41 @@ Status RowBuffer::HandOn() const {
   return written;
 }
 
+std::optional<RowOverlay::Changed> RowBuffer::FindBuffered(std::string_view key) const {
+  const std::lock_guard lock(mutex_);
+  const RowOverlay::Changed* changed = rows_.Find(key);
+  if (!changed) return std::nullopt;
+  return std::optional<RowOverlay::Changed>(std::in_place, *changed);
+}
+
 Result<std::optional<std::string>> RowBuffer::Get(std::string_view key) const {
-  {
-    const std::lock_guard lock(mutex_);
-    if (const RowOverlay::Changed* changed = rows_.Find(key)) return *changed;
-  }
+  if (auto buffered = FindBuffered(key)) return *std::move(buffered);
   return engine_->Get(key);
+}
+
+StoredRow RowBuffer::TryGet(std::string_view key) const {
+  if (auto buffered = FindBuffered(key)) return *std::move(buffered);
+  return engine_->TryGet(key);
+}
+
+// If the row is not buffered now, the engine holds its current or a later state from now on.
+void RowBuffer::GetInBackground(std::string key, std::function<void(StoredRow)> done) {
+  auto buffered = FindBuffered(key);
+  if (!buffered) return engine_->GetInBackground(std::move(key), std::move(done));
+  engine_->ReadInBackground(
+      [row = *std::move(buffered), done = std::move(done)](const RowView&) { done(row); });
+}
+
+void RowBuffer::ReadInBackground(std::function<void(const RowView&)> job) {
+  const Status handed_on = HandOn();
+  if (handed_on) return engine_->ReadInBackground(std::move(job));
+  engine_->ReadInBackground(
+      [why = handed_on.error(), job = std::move(job)](const RowView&) { job(FailedView(why)); });
+}
+
+// A batch that the engine refuses stays buffered, and a later call reports the error.
+void RowBuffer::Compact() {
+  if (HandOn()) engine_->Compact();
 }
 
 std::unique_ptr<RowView> RowBuffer::View() const {

@@ -25,8 +25,12 @@ class RowBuffer : public Engine {
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override { return engine_->Stalled(); }
   Result<std::optional<std::string>> Get(std::string_view key) const override;
+  StoredRow TryGet(std::string_view key) const override;
+  void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;
   // These hand on first what is here.
   std::unique_ptr<RowView> View() const override;
+  void ReadInBackground(std::function<void(const RowView&)> job) override;
+  void Compact() override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;
@@ -35,6 +39,7 @@ class RowBuffer : public Engine {
 
  private:
   Status HandOn() const;
+  std::optional<RowOverlay::Changed> FindBuffered(std::string_view key) const;
 
   const std::unique_ptr<Engine> engine_;
   const std::uint64_t limit_;

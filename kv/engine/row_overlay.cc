@@ -51,7 +51,7 @@ Status RowOverlay::Visit(std::string_view prefix, const Visitor& visit,
                          std::string_view from) const {
   from = std::max(prefix, from);
   const std::unique_ptr<RowView> view = engine_.View();
-  const std::unique_ptr<RowCursor> stored = view->NewCursor();
+  const std::unique_ptr<RowCursor> stored = view->NewPrefixCursor({prefix});
   const Order& order = InOrder();
   auto changed = order.lower_bound(from);
   for (stored->Seek(from);;) {

@@ -1,6 +1,9 @@
 #include "kv/fs/background_pool.h"
 
+#include <pthread.h>
+
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 namespace decree::store {
@@ -65,6 +68,7 @@ bool BackgroundPool::Submit(std::shared_ptr<RowsUse> use, Task job) {
     if (stopping_) return false;
     if (use) use->JobQueued();
     jobs_.push_back({std::move(use), std::move(job)});
+    if (jobs_.size() > idle_ && threads_.size() < on_demand_.max_threads) AddThread();
   }
   wake_.notify_one();
   if (later_) {
@@ -73,6 +77,16 @@ bool BackgroundPool::Submit(std::shared_ptr<RowsUse> use, Task job) {
     });
   }
   return true;
+}
+
+// The caller holds the mutex.
+void BackgroundPool::AddThread() {
+  try {
+    threads_.emplace_back([this] { Run(); });
+  } catch (const std::system_error&) {
+    return;  // at the process's thread limit: the job waits, and the next one tries again
+  }
+  pthread_setname_np(threads_.back().native_handle(), on_demand_.thread_name);
 }
 
 void BackgroundPool::Help(const RowsUse& use) {
@@ -87,7 +101,7 @@ void BackgroundPool::Stop() {
   wake_.notify_all();
   for (std::thread& thread : threads_) thread.join();
   threads_.clear();
-  while (later_ && RunFirst()) continue;
+  while (RunFirst()) continue;
 }
 
 void BackgroundPool::Finish(Job job) {
@@ -110,13 +124,17 @@ bool BackgroundPool::RunFirst() {
 
 void BackgroundPool::Run() {
   running_here = this;
+  std::unique_lock lock(mutex_);
   for (;;) {
-    {
-      std::unique_lock lock(mutex_);
-      wake_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });
-      if (jobs_.empty()) return;
-    }
-    RunFirst();  // another thread may have been faster
+    ++idle_;
+    wake_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });
+    --idle_;
+    if (jobs_.empty()) return;
+    Job job = std::move(jobs_.front());
+    jobs_.pop_front();
+    lock.unlock();
+    Finish(std::move(job));
+    lock.lock();
   }
 }
 

@@ -41,6 +41,12 @@ class RowsUse {
 class BackgroundPool {
  public:
   explicit BackgroundPool(std::size_t threads);
+  // Starts a thread only when a job would otherwise wait.
+  struct OnDemand {
+    std::size_t max_threads = 1;
+    const char* thread_name = "";
+  };
+  explicit BackgroundPool(OnDemand on_demand) : on_demand_(on_demand) {}
   // Without threads: `later` runs a task later, on the caller's thread.
   explicit BackgroundPool(std::function<void(Task)> later);
   ~BackgroundPool() { Stop(); }
@@ -57,14 +63,17 @@ class BackgroundPool {
     std::shared_ptr<RowsUse> use;
     Task run;
   };
+  void AddThread();
   void Run();
   bool RunFirst();  // false: nothing is queued
   static void Finish(Job job);
 
   const std::function<void(Task)> later_;
   const std::shared_ptr<BackgroundPool*> self_;  // for tasks that may come after the end
+  const OnDemand on_demand_{0};
   std::mutex mutex_;
   std::condition_variable wake_;
+  std::size_t idle_ = 0;  // threads that wait for a job
   std::deque<Job> jobs_;
   bool stopping_ = false;
   std::vector<std::thread> threads_;

@@ -16,6 +16,7 @@ struct DiskCounts {
   std::uint64_t compacted_bytes = 0;  // tables written to merge others
   std::uint64_t pending_bytes = 0;    // that RocksDB is yet to merge, as of its last flush or merge
   std::uint64_t stalls = 0;           // how often a replica's rows could take no more for a while
+  std::uint64_t background_reads = 0;
 };
 
 }  // namespace decree::store

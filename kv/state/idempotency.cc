@@ -33,7 +33,7 @@ std::string SizeValue(std::uint64_t bytes) {
 Result<std::uint64_t> ParseSize(std::string_view value) {
   Reader reader(value);
   const std::uint64_t bytes = reader.Varint();
-  if (!reader.done()) return Error(Errc::kCorruption, "malformed row: idempotency table size");
+  if (!reader.done()) return Error(Errc::kCorruption, "malformed record: idempotency table size");
   return bytes;
 }
 
@@ -64,7 +64,7 @@ Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& to
   if (!row) return row.error();
   if (*row) {
     Result<Answer> known = Decode<Answer>(**row);
-    if (!known) return Error(Errc::kCorruption, "malformed row: result of an idempotency key");
+    if (!known) return Error(Errc::kCorruption, "malformed record: result of an idempotency key");
     if (!HasExpired(known->expires_at_ms, now) && !DECREE_BUG_IDEMPOTENCY_KEY_FORGOTTEN) {
       if (known->asked == token.asked) {
         SOMETIMES(idempotency_key_answered);

@@ -98,6 +98,8 @@ Status KvApply::PurgeExpired() {
     SOMETIMES(expired_key_purged);
     --facts_.keys;
     facts_.data_bytes -= row.key.size() + row.value_bytes;
+    ++removals_.keys;
+    removals_.bytes += row.key.size() + row.value_bytes;
     Expired(row.key);
     if (!DECREE_BUG_PURGED_ROW_REMEMBERED) heads_.Set(row.key, {});
     rows_.Delete(DataKey(row.key));
@@ -188,7 +190,7 @@ Result<KvApply::Current> KvApply::Load(std::string_view key, const Condition& co
     if (!*bytes) return current;
     const Result<DataRow> row = ParseDataValue(**bytes);
     if (!row) return row.error();
-    current.head = {true, row->version, row->expires_at_ms, row->value.size()};
+    current.head = HeadOf(*row);
     if (with_value) current.value = row->value;
   }
   current.live = current.head.exists && !HasExpired(current.head.expires_at_ms, facts_.time_ms);
@@ -221,6 +223,8 @@ BatchOpResult KvApply::Delete(const std::string& key, const Current& current) {
   BatchOpResult result;
   if (!current.head.exists) return result;
   Forget(key, current);
+  ++removals_.keys;
+  removals_.bytes += key.size() + current.head.value_bytes;
   rows_.Delete(DataKey(key));
   heads_.Set(key, {});
   if (!current.live) return result;  // it had expired: its absence is no news

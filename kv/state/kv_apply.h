@@ -24,6 +24,9 @@ inline constexpr std::size_t kPurgedKeysPerSlot = 512;  // bounds the work of on
 
 CommandResult Refusal(Errc code, std::string detail, std::uint64_t version = 0);
 bool Holds(const Condition& condition, std::uint64_t version, std::string_view value);
+inline RowHead HeadOf(const DataRow& row) {
+  return {true, row.version, row.expires_at_ms, row.value.size()};
+}
 
 class KvApply {
  public:
@@ -43,6 +46,7 @@ class KvApply {
 
   const MachineFacts& facts() const { return facts_; }
   WallMs key_expiry() const { return key_expiry_; }
+  const Removals& removals() const { return removals_; }
 
  private:
   // The row under a key, which may be there although the key has expired and is absent.
@@ -80,6 +84,7 @@ class KvApply {
   History& history_;
   WallMs key_expiry_;
   Slot slot_;
+  Removals removals_;
 };
 
 }  // namespace decree::store

@@ -18,7 +18,7 @@ std::uint64_t LoadBig(std::string_view bytes) {
 }
 
 Error Malformed(const char* what) {
-  return Error(Errc::kCorruption, std::string("malformed row: ") + what);
+  return Error(Errc::kCorruption, std::string("malformed record: ") + what);
 }
 
 }  // namespace

@@ -1,5 +1,8 @@
 #include "kv/state/row_heads.h"
 
+#include "kv/base/bug.h"
+#include "kv/base/mark.h"
+
 namespace decree::store {
 namespace {
 
@@ -9,6 +12,10 @@ constexpr std::size_t kHeadBytes = 120;                    // beside the key, ro
 }  // namespace
 
 const RowHead* RowHeads::Find(std::string_view key) const {
+  if (!prefetched_.empty()) {
+    const auto found = prefetched_.find(key);
+    if (found != prefetched_.end() && found->second.head) return &*found->second.head;
+  }
   for (const Heads* heads : {&recent_, &former_}) {
     const auto found = heads->find(key);
     if (found != heads->end()) return &found->second;
@@ -17,6 +24,7 @@ const RowHead* RowHeads::Find(std::string_view key) const {
 }
 
 void RowHeads::Set(std::string_view key, const RowHead& head) {
+  if (!prefetched_.empty() && !DECREE_BUG_STALE_PREFETCH_USED) prefetched_.erase(key);
   const auto known = recent_.find(key);
   if (known != recent_.end()) {
     known->second = head;
@@ -29,6 +37,26 @@ void RowHeads::Set(std::string_view key, const RowHead& head) {
   }
   recent_.emplace(key, head);
   recent_bytes_ += key.size() + kHeadBytes;
+}
+
+bool RowHeads::BeginPrefetch(std::string_view key, Slot slot) {
+  if (recent_.contains(key) || former_.contains(key)) return false;
+  return prefetched_.emplace(key, Prefetch{slot, std::nullopt}).second;
+}
+
+// An entry of another slot was made after a change, which this read may not have seen.
+void RowHeads::FinishPrefetch(std::string_view key, Slot slot, const RowHead& head) {
+  const auto found = prefetched_.find(key);
+  if (found == prefetched_.end() || found->second.slot != slot) {
+    SOMETIMES(prefetched_head_dropped);
+    return;
+  }
+  found->second.head = head;
+}
+
+void RowHeads::ReleasePrefetched(Slot applied) {
+  if (prefetched_.empty()) return;
+  erase_if(prefetched_, [applied](const auto& entry) { return entry.second.slot <= applied; });
 }
 
 }  // namespace decree::store

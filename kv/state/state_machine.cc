@@ -5,16 +5,15 @@
 #include <utility>
 
 #include "kv/api/payload.h"
+#include "kv/base/bug.h"
 #include "kv/base/unknown_format.h"
 #include "kv/state/kv_apply.h"
+#include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/sessions.h"
 
 namespace decree::store {
 namespace {
-
-constexpr std::size_t kScanPageBytes = std::size_t{4} << 20;  // a page fits into a frame with room
-constexpr std::uint32_t kScanPageRows = 10'000;
 
 Result<std::optional<MachineFacts>> ParseFacts(Result<std::optional<std::string>> row) {
   if (!row) return row.error();
@@ -32,23 +31,13 @@ Result<std::optional<MachineFacts>> ParseFacts(Result<std::optional<std::string>
 
 // The earliest expiry row, kNoExpiry if there is none.
 Result<WallMs> FirstExpiry(const RowView& view) {
-  const std::unique_ptr<RowCursor> cursor = view.NewCursor();
+  const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({"e"});
   cursor->Seek("e");
   if (!cursor->status()) return cursor->status().error();
   if (!cursor->Valid() || !cursor->key().starts_with('e')) return kNoExpiry;
   const Result<ExpiryRow> row = ParseExpiryRow(cursor->key(), cursor->value());
   if (!row) return row.error();
   return row->expires_at_ms;
-}
-
-Result<ReadResult> Find(const Engine& engine, std::string_view key, WallMs now) {
-  const Result<std::optional<std::string>> bytes = engine.Get(DataKey(key));
-  if (!bytes) return bytes.error();
-  if (!*bytes) return Errc::kNotFound;
-  const Result<DataRow> row = ParseDataValue(**bytes);
-  if (!row) return row.error();
-  if (HasExpired(row->expires_at_ms, now)) return Errc::kNotFound;
-  return ReadResult{std::string(row->value), row->version, row->expires_at_ms};
 }
 
 }  // namespace
@@ -63,6 +52,7 @@ struct KvMachine::Impl {
   RowHeads heads;
   WallMs key_expiry = kNoExpiry;
   bool behind = false;  // a batch could not be written: what is in memory ran ahead of the rows
+  Removals removals{};
   // For reads on other threads: facts.time_ms, and a number that is odd while rows and time change.
   std::atomic<WallMs> read_time_ms{0};
   std::atomic<std::uint64_t> turn{0};
@@ -137,23 +127,52 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   if (!written) return written.error();
   impl_->facts = apply.facts();
   impl_->key_expiry = apply.key_expiry();
+  impl_->heads.ReleasePrefetched(impl_->facts.applied);
+  impl_->removals.keys += apply.removals().keys;
+  impl_->removals.bytes += apply.removals().bytes;
   impl_->behind = false;
   return applied;
 }
+
+std::vector<std::string> KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
+  std::vector<std::string> on_disk;
+  if (chosen.decree.kind != consensus::DecreeKind::kCommandBatch) return on_disk;
+  const auto visit = [&](std::string_view key) {
+    if (!impl_->heads.BeginPrefetch(key, chosen.slot)) return;
+    const StoredRow row = impl_->engine.TryGet(DataKey(key));
+    if (!WouldBlock(row)) return OnPrefetched(chosen.slot, key, row);
+    on_disk.emplace_back(key);
+  };
+  VisitPayloadKeys(View(chosen.decree.payload), std::cref(visit));
+  return on_disk;
+}
+
+// After a failure Apply reads the row itself, and reports the error if it persists.
+void KvMachine::OnPrefetched(Slot slot, std::string_view key, const StoredRow& row) {
+  if (!row && !DECREE_BUG_FAILED_PREFETCH_IS_ABSENT) return;
+  if (!row || !*row) return impl_->heads.FinishPrefetch(key, slot, {});
+  const Result<DataRow> data = ParseDataValue(**row);
+  if (data) impl_->heads.FinishPrefetch(key, slot, HeadOf(*data));
+}
+
+const Removals& KvMachine::removals() const { return impl_->removals; }
 
 void KvMachine::Rest() { impl_->heads.Clear(); }
 
 const MachineFacts& KvMachine::facts() const { return impl_->facts; }
 
-Result<ReadResult> KvMachine::Read(const ReadRequest& request) const {
-  return Find(impl_->engine, request.key, impl_->facts.time_ms);
+Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) const {
+  const Engine& engine = impl_->engine;
+  const std::string key = DataKey(request.key);
+  return ToReadResult(mode == ReadMode::kBlocking ? engine.Get(key) : engine.TryGet(key),
+                      impl_->facts.time_ms);
 }
 
 // A row that never expires is the same at any time. Of one that does, time and row must be those of
 // one moment, or a key could be gone before what was written as it went.
 std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) const {
   const std::uint64_t turn = impl_->turn;
-  Result<ReadResult> row = Find(impl_->engine, key, 0);
+  Result<ReadResult> row = ToReadResult(impl_->engine.Get(DataKey(key)), 0);
   if (!row || row->expires_at_ms == 0) return row;
   const WallMs now = impl_->read_time_ms;
   // A store, so that nothing of the read happens after it.
@@ -162,28 +181,8 @@ std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) co
   return row;
 }
 
-Result<ScanResult> KvMachine::Scan(const ScanRequest& request) const {
-  const std::string prefix = DataKey(request.prefix);
-  const std::string after = DataKey(request.after);
-  const std::size_t limit = std::clamp<std::uint32_t>(request.limit, 1, kScanPageRows);
-  const std::unique_ptr<RowView> view = impl_->engine.View();
-  const std::unique_ptr<RowCursor> cursor = view->NewCursor();
-  ScanResult page;
-  std::size_t bytes = 0;
-  for (cursor->Seek(std::max(prefix, after)); cursor->Valid(); cursor->Next()) {
-    if (!cursor->key().starts_with(prefix)) break;
-    if (!request.after.empty() && cursor->key() == after) continue;
-    const Result<DataRow> row = ParseDataValue(cursor->value());
-    if (!row) return row.error();
-    if (HasExpired(row->expires_at_ms, impl_->facts.time_ms)) continue;
-    if (page.rows.size() == limit || bytes >= kScanPageBytes) return page;
-    bytes += cursor->key().size() + row->value.size();
-    page.rows.push_back(
-        {std::string(cursor->key().substr(1)), std::string(row->value), row->version});
-  }
-  if (!cursor->status()) return cursor->status().error();
-  page.complete = true;
-  return page;
+Result<ScanResult> KvMachine::Scan(const ScanRequest& request, ReadMode mode) const {
+  return ScanPage(*impl_->engine.View(), request, impl_->facts.time_ms, mode);
 }
 
 Result<WatchResult> KvMachine::Watch(const WatchRequest& request) const {

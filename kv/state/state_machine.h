@@ -49,6 +49,12 @@ struct MachineFacts {
   DECREE_FIELDS(applied, config, time_ms, last_version, keys, data_bytes, session_bytes, sessions)
 };
 
+// Keys that were deleted or have expired. Their space comes back only with a compaction.
+struct Removals {
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;  // of keys and values
+};
+
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -74,12 +80,19 @@ class KvMachine : public StateMachine {
   // Nothing is written for a while: it gives back memory that only speed needs.
   void Rest();
 
+  // Loads what applying the decree needs to know of its keys, as far as that needs no disk read.
+  // Returns the other keys: read their rows in the background and pass them to OnPrefetched.
+  // Neither call changes what Apply does; it reads whatever it lacks.
+  std::vector<std::string> Prefetch(const consensus::ChosenDecree& chosen);
+  void OnPrefetched(Slot slot, std::string_view key, const StoredRow& row);
+  const Removals& removals() const;  // since the machine was opened
+
   // Reads see everything applied. kNotFound for absent and expired keys.
-  Result<ReadResult> Read(const ReadRequest& request) const;
+  Result<ReadResult> Read(const ReadRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // The same on any thread, while the worker applies. Nothing: it cannot be told from here whether
   // the key has expired.
   std::optional<Result<ReadResult>> ReadBeside(std::string_view key) const;
-  Result<ScanResult> Scan(const ScanRequest& request) const;
+  Result<ScanResult> Scan(const ScanRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // For those who watch the shard. What it answers is whole only while history() says that the
   // shard is watched.
   Result<WatchResult> Watch(const WatchRequest& request) const;

@@ -66,5 +66,17 @@ TEST(PayloadTest, FindsACommandPastEveryFieldOfTheOthers) {
   EXPECT_FALSE(PayloadHolds(EncodePayload({5, {Mark()}}) + "x", CommandKind::kMark));
 }
 
+TEST(PayloadTest, VisitsTheKeysOfWritesAndBatches) {
+  CommandBatch batch;
+  batch.commands = {{.kind = CommandKind::kPut, .key = "a", .value = "1", .once = OnceToken{1, 2}},
+                    {.kind = CommandKind::kOpenSession},
+                    {.kind = CommandKind::kBatch,
+                     .ops = {{BatchOpKind::kCheck, "b"}, {BatchOpKind::kPut, "c", "2"}}},
+                    {.kind = CommandKind::kDelete, .key = "d"}};
+  std::string keys;
+  VisitPayloadKeys(EncodePayload(batch), [&](std::string_view key) { (keys += key) += ' '; });
+  EXPECT_EQ(keys, "a b c d ");
+}
+
 }  // namespace
 }  // namespace decree

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "kv/engine/row_buffer.h"
 #include "tests/store/test_disk.h"
 
@@ -204,6 +206,45 @@ TEST_P(EngineTest, ACleanReopenAfterAFlushFindsEverything) {
   engine_.reset();
   Open();
   EXPECT_EQ(Get("a"), "1");
+}
+
+TEST_P(EngineTest, ANonBlockingGetSeesWhatIsInMemory) {
+  ASSERT_TRUE(engine_->Write({{"a", "1"}, {"b", "2"}, {"b", std::nullopt}}));
+  EXPECT_EQ(RowOr(engine_->TryGet("a")), "1");
+  EXPECT_EQ(RowOr(engine_->TryGet("b")), "-");
+}
+
+TEST_P(EngineTest, ABackgroundGetSeesFlushedAndUnflushedRows) {
+  ASSERT_TRUE(engine_->Write({{"old", "1"}, {"deleted", "2"}}));
+  ASSERT_TRUE(FlushAndWait(*engine_));
+  ASSERT_TRUE(engine_->Write({{"new", "3"}, {"deleted", std::nullopt}}));
+  const auto get = [&](const char* key) {
+    return RowOr(Await<StoredRow>([&](auto done) { engine_->GetInBackground(key, done); }));
+  };
+  EXPECT_EQ(get("old") + get("new") + get("deleted") + get("never"), "13--");
+}
+
+TEST_P(EngineTest, ABackgroundReadSeesTheRowsAsOfItsCall) {
+  ASSERT_TRUE(engine_->Write({{"a", "1"}, {"b", "2"}}));
+  const std::string seen = Await<std::string>([&](auto done) {
+    engine_->ReadInBackground([done](const RowView& view) { done(Dump(view)); });
+    EXPECT_TRUE(engine_->Write({{"a", "3"}, {"b", std::nullopt}}));
+  });
+  EXPECT_EQ(seen, "a=1 b=2");
+}
+
+TEST_P(EngineTest, APrefixCursorReachesEveryRowOfItsPrefix) {
+  const std::vector<std::string> keys = {"a", "a\xff", "a\xff\xff", "b", "\xff", "\xff\xff"};
+  for (const std::string& key : keys) ASSERT_TRUE(WriteRow(*engine_, key, "v"));
+  const auto view = engine_->View();
+  for (const std::string& prefix : keys) {
+    const auto cursor = view->NewPrefixCursor({prefix});
+    std::ptrdiff_t rows = 0;
+    for (cursor->Seek(prefix); cursor->Valid(); cursor->Next()) {
+      rows += cursor->key().starts_with(prefix);
+    }
+    EXPECT_EQ(rows, std::ranges::count_if(keys, [&](auto& k) { return k.starts_with(prefix); }));
+  }
 }
 
 }  // namespace

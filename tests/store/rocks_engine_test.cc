@@ -141,7 +141,7 @@ class RocksEngineTest : public testing::Test {
     database_ = *OpenRocksDatabase(dir_.Sub("rows"), true, tables, shared_);
     EXPECT_TRUE(
         database_->db().SetOptions({{"level0_file_num_compaction_trigger", "100000"}}).ok());
-    return std::make_unique<RocksEngine>(database_, pool_, dir_.Sub("staging"));
+    return std::make_unique<RocksEngine>(database_, EnginePools{pool_}, dir_.Sub("staging"));
   }
   static void AddTables(RocksEngine& engine, int tables) {
     for (int i = 0; i < tables; ++i) {

@@ -31,5 +31,31 @@ TEST(RowHeadsTest, TheyAreBounded) {
   EXPECT_LT(known, 700);
 }
 
+TEST(RowHeadsTest, APrefetchedHeadIsKeptUntilItsSlotIsApplied) {
+  RowHeads heads;
+  ASSERT_TRUE(heads.BeginPrefetch("k", Slot{5}));
+  EXPECT_FALSE(heads.BeginPrefetch("k", Slot{6})) << "it is being read";
+  EXPECT_EQ(heads.Find("k"), nullptr);
+  heads.FinishPrefetch("k", Slot{5}, {true, 7});
+  for (int i = 0; i < 10'000; ++i) heads.Set(std::to_string(i), {});
+  heads.ReleasePrefetched(Slot{4});
+  ASSERT_NE(heads.Find("k"), nullptr);
+  EXPECT_EQ(heads.Find("k")->version, 7u);
+  heads.ReleasePrefetched(Slot{5});
+  EXPECT_EQ(heads.Find("k"), nullptr);
+}
+
+TEST(RowHeadsTest, AReadThatBeganBeforeAChangeIsDropped) {
+  RowHeads heads;
+  ASSERT_TRUE(heads.BeginPrefetch("k", Slot{5}));
+  heads.Set("k", {true, 8});
+  heads.FinishPrefetch("k", Slot{5}, {true, 7});
+  EXPECT_EQ(heads.Find("k")->version, 8u);
+  for (int i = 0; i < 10'000; ++i) heads.Set(std::to_string(i), {});
+  ASSERT_TRUE(heads.BeginPrefetch("k", Slot{9}));
+  heads.FinishPrefetch("k", Slot{5}, {true, 7});
+  EXPECT_EQ(heads.Find("k"), nullptr) << "the read of slot 5 is not the one that slot 9 waits for";
+}
+
 }  // namespace
 }  // namespace decree::store

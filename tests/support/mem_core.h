@@ -14,6 +14,7 @@
 #include "kv/base/executor.h"
 #include "kv/base/ids.h"
 #include "kv/wal/log_merge.h"
+#include "tests/support/read_faults.h"
 
 namespace decree::store {
 
@@ -46,6 +47,8 @@ struct MemCore {
   std::function<void(Task)> background;
   std::function<void(Task)> flush_end;
   std::function<void(ReplicaKey, const consensus::Persist&)> on_durable;
+  ReadFaults reads;
+  std::uint64_t compactions = 0;
   MemImage image;
   bool dead = false;
   bool full = false;

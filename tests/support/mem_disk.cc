@@ -27,6 +27,8 @@ struct MemDisk::Impl {
     for (auto* run : {&core->background, &core->flush_end}) {
       if (!*run) *run = [](Task task) { task(); };
     }
+    core->reads = options.reads;
+    if (!core->reads.run) core->reads.run = core->background;
   }
 
   using Tables = std::vector<std::pair<ReplicaKey, std::shared_ptr<MemTable>>>;
@@ -241,6 +243,11 @@ std::unique_ptr<MemDisk> MemDisk::Crash(MemDiskOptions reborn) {
   disk->impl_->log =
       std::make_unique<MemLog>(disk->impl_->core, disk->impl_->options.log_goal_bytes);
   return disk;
+}
+
+std::uint64_t MemDisk::compactions() const {
+  const std::lock_guard lock(impl_->core->mutex);
+  return impl_->core->compactions;
 }
 
 void MemDisk::FailSyncs() {

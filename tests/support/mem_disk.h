@@ -1,5 +1,5 @@
-// A disk in memory with the contract of the real one, for the simulator and for nodes without data
-// of their own. It knows what is durable: Crash() drops the rest, as a power loss does.
+// A disk in memory with the contract of the real one, for the simulator and tests. It knows what
+// is durable: Crash() drops the rest, as a power loss does.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include "kv/base/executor.h"
 #include "kv/base/random.h"
 #include "kv/engine/disk.h"
+#include "tests/support/read_faults.h"
 
 namespace decree::store {
 
@@ -28,6 +29,7 @@ struct MemDiskOptions {
   std::uint64_t capacity_bytes = std::uint64_t{1} << 40;
   std::uint64_t file_system = 0;                            // DiskSpace::file_system
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;  // above it OldestPin names a replica
+  ReadFaults reads;
 };
 
 class MemDisk : public Disk {
@@ -50,6 +52,8 @@ class MemDisk : public Disk {
   Status RemoveRows(ReplicaKey key) override;
   Result<std::vector<ReplicaKey>> ListRows() override;
   std::string RowsPath(ReplicaKey key) const override;
+
+  std::uint64_t compactions() const;  // calls of Engine::Compact
 
   // ---- faults, for tests ----
   // What a power loss leaves: synced log records, flushed rows, durable facts. Pending background

@@ -27,7 +27,8 @@ class Pinned {
 
 class MemCursor : public RowCursor {
  public:
-  explicit MemCursor(std::shared_ptr<const Pinned> pinned) : pinned_(std::move(pinned)) {}
+  explicit MemCursor(std::shared_ptr<const Pinned> pinned, std::function<bool()> misses = nullptr)
+      : pinned_(std::move(pinned)), misses_(std::move(misses)) {}
   void Seek(std::string_view key) override {
     Settle(pinned_->table().Find(key, false, pinned_->sequence(), &key_, &value_));
   }
@@ -42,12 +43,14 @@ class MemCursor : public RowCursor {
 
  private:
   void Settle(bool found) {
-    const bool damaged = found && pinned_->table().Damaged(key_);
-    if (damaged) status_ = DamagedRow();
-    valid_ = found && !damaged;
+    status_ = {};
+    if (found && pinned_->table().Damaged(key_)) status_ = DamagedRow();
+    if (misses_ && misses_()) status_ = Errc::kBusy;
+    valid_ = found && status_.has_value();
   }
 
   const std::shared_ptr<const Pinned> pinned_;
+  const std::function<bool()> misses_;
   Status status_;
   bool valid_ = false;
   std::string key_;
@@ -61,8 +64,8 @@ std::optional<std::string> Copy(const MemValue& value) {
 
 class MemView : public RowView {
  public:
-  explicit MemView(std::shared_ptr<MemTable> table)
-      : pinned_(std::make_shared<Pinned>(std::move(table))) {}
+  MemView(std::shared_ptr<MemTable> table, std::function<bool()> misses)
+      : pinned_(std::make_shared<Pinned>(std::move(table))), misses_(std::move(misses)) {}
   Result<std::optional<std::string>> Get(std::string_view key) const override {
     if (pinned_->table().Damaged(key)) return DamagedRow();
     return Copy(pinned_->table().Get(key, pinned_->sequence()));
@@ -70,9 +73,14 @@ class MemView : public RowView {
   std::unique_ptr<RowCursor> NewCursor() const override {
     return std::make_unique<MemCursor>(pinned_);
   }
+  std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& range) const override {
+    if (range.mode == ReadMode::kBlocking) return NewCursor();
+    return std::make_unique<MemCursor>(pinned_, misses_);
+  }
 
  private:
   const std::shared_ptr<const Pinned> pinned_;
+  const std::function<bool()> misses_;
 };
 
 bool Dead(MemCore& core) {
@@ -130,7 +138,38 @@ Result<std::optional<std::string>> MemEngine::Get(std::string_view key) const {
   return Copy(table_->Get(key, UINT64_MAX));
 }
 
-std::unique_ptr<RowView> MemEngine::View() const { return std::make_unique<MemView>(table_); }
+StoredRow MemEngine::TryGet(std::string_view key) const {
+  if (core_->reads.misses()) return Errc::kBusy;
+  return Get(key);
+}
+
+std::unique_ptr<RowView> MemEngine::View() const {
+  return std::make_unique<MemView>(table_, core_->reads.misses);
+}
+
+// The completion is a step of its own, so that the row can change between the read and its result.
+void MemEngine::GetInBackground(std::string key, std::function<void(StoredRow)> done) {
+  core_->reads.run([core = core_, table = table_, key = std::move(key), done = std::move(done)] {
+    if (Dead(*core) || table->closed()) return;
+    StoredRow row = MemView(table, nullptr).Get(key);
+    if (core->reads.fails()) row = Error(Errc::kBusy, "injected: too many open files");
+    core->reads.run([core, done, row = std::move(row)] {
+      if (!Dead(*core)) done(row);
+    });
+  });
+}
+
+void MemEngine::ReadInBackground(std::function<void(const RowView&)> job) {
+  const std::shared_ptr<const RowView> view = View();
+  core_->reads.run([core = core_, table = table_, view, job = std::move(job)] {
+    if (!Dead(*core) && !table->closed()) job(*view);
+  });
+}
+
+void MemEngine::Compact() {
+  const std::lock_guard lock(core_->mutex);
+  ++core_->compactions;
+}
 
 void MemEngine::Flush(Done done) {
   core_->background([core = core_, key = key_, table = table_, done = std::move(done)] {

@@ -71,7 +71,11 @@ class MemEngine : public Engine {
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override;
   Result<std::optional<std::string>> Get(std::string_view key) const override;
+  StoredRow TryGet(std::string_view key) const override;
+  void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;
   std::unique_ptr<RowView> View() const override;
+  void ReadInBackground(std::function<void(const RowView&)> job) override;
+  void Compact() override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;

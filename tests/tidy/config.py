@@ -20,9 +20,9 @@ LAYERS = [
     ("client", ["client/*"]),
     ("main", ["server/*"]),
     ("bench", ["bench/*"]),
-    # One keeps RocksDB from compacting; the others are its file system, its environment and its
+    # Two keep RocksDB from compacting; the others are its file system, its environment and its
     # disk in the simulator.
-    ("rocks_test", ["tests/store/rocks_engine_test.cc", "tests/sim/storage/rocks_*"]),
+    ("rocks_test", ["tests/store/rocks_*", "tests/sim/storage/rocks_*"]),
     ("tests", ["tests/*"]),
 ]
 
@@ -118,6 +118,7 @@ TEST_ANTIPATTERNS = [
 EXCEPTIONS = [
     ("tests/cluster/faults.cc", "honest-tests",
      "it is the slow disk of the chaos run, and no test waits in it"),
+    ("tests/cluster/slow_reads.cc", "honest-tests", "it is a slow disk, and no test waits in it"),
     ("server/embedded/server.cc", "include-edges",
      "net::Server is the assembly of a node, for decreed and decree::Node: it opens the disks"),
     ("kv/base/mark.cc", "edge-calls",
@@ -140,6 +141,8 @@ COVERED_BY = {
     "tests/support/mem_engine.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "tests/support/mem_table.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "tests/support/mem_snapshot.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
+    "kv/engine/rocksdb/nonblocking_files.cc":
+        ("tests/store/rocks_view_test.cc", "non-blocking reads of a database"),
     "kv/engine/rocksdb/rocks_checksum.cc": ("tests/store/file_disk_test.cc", "each damaged byte"),
     "kv/engine/rocksdb/rocks_files.cc": ("tests/store/rocks_engine_test.cc", "too many open files"),
     "kv/engine/rocksdb/rocks_reader.cc": ("tests/backup/backup_test.cc", "rows of a backup"),

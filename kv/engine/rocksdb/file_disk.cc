@@ -11,12 +11,15 @@
 namespace decree::store {
 namespace {
 
+// At 1 ms per read, this many threads complete 32,000 reads per second.
+constexpr std::size_t kMaxReadThreads = 32;
+
 struct Parts {
   std::shared_ptr<Files> files;
   std::unique_ptr<FileLock> lock;  // first in, last out
   DiskIdentity identity;
   std::shared_ptr<FailureMark> failure;
-  std::shared_ptr<BackgroundPool> pool;
+  EnginePools pools;
   std::unique_ptr<FileDiskRows> rows;
   std::unique_ptr<FileDiskFacts> facts;
   std::unique_ptr<FileLog> log;
@@ -26,7 +29,11 @@ class FileDisk : public Disk {
  public:
   FileDisk(std::string path, Parts parts) : path_(std::move(path)), parts_(std::move(parts)) {}
   // Background jobs end before what they use goes away.
-  ~FileDisk() override { parts_.pool->Stop(); }
+  ~FileDisk() override {
+    parts_.pools.reads->Stop();
+    parts_.pools.compactions->Stop();
+    parts_.pools.jobs->Stop();
+  }
 
   Incarnation incarnation() const override { return parts_.identity.incarnation; }
   const std::string& path() const override { return path_; }
@@ -40,7 +47,7 @@ class FileDisk : public Disk {
     return counts;
   }
 
-  void RunInBackground(Task job) override { parts_.pool->Submit(nullptr, std::move(job)); }
+  void RunInBackground(Task job) override { parts_.pools.jobs->Submit(nullptr, std::move(job)); }
   Result<std::optional<std::string>> GetMeta(std::string_view key) override {
     return parts_.facts->Get(key);
   }
@@ -103,16 +110,22 @@ Status OpenLog(const FileDiskOptions& options, bool create, Parts* parts) {
   return {};
 }
 
+EnginePools MakePools(const FileDiskOptions& options) {
+  using OnDemand = BackgroundPool::OnDemand;
+  if (options.later) return {std::make_shared<BackgroundPool>(options.later)};
+  return {std::make_shared<BackgroundPool>(static_cast<std::size_t>(options.background_threads)),
+          std::make_shared<BackgroundPool>(OnDemand{kMaxReadThreads, "decree-read"}),
+          std::make_shared<BackgroundPool>(OnDemand{1, "decree-compact"})};
+}
+
 Status OpenParts(const FileDiskOptions& options, Parts* parts) {
   const bool create = parts->identity.fresh;
   const auto shared = MakeShared(options, parts->failure);
-  const auto threads = static_cast<std::size_t>(options.background_threads);
-  parts->pool = options.later ? std::make_shared<BackgroundPool>(options.later)
-                              : std::make_shared<BackgroundPool>(threads);
+  parts->pools = MakePools(options);
   const OpenFileShare open_files(options.open_files != 0 ? options.open_files
                                                          : OpenFileLimit() / 2);
   parts->rows =
-      std::make_unique<FileDiskRows>(options.path, open_files, shared, parts->pool, options.files);
+      std::make_unique<FileDiskRows>(options.path, open_files, shared, parts->pools, options.files);
   if (Status prepared = parts->rows->Prepare(create); !prepared) return prepared;
   if (Status opened = OpenLog(options, create, parts); !opened) return opened;
   if (create) {

@@ -28,13 +28,13 @@ std::optional<ReplicaKey> KeyOf(const std::string& name) {
 }  // namespace
 
 FileDiskRows::FileDiskRows(std::string directory, OpenFileShare open_files,
-                           std::shared_ptr<RocksShared> shared,
-                           std::shared_ptr<BackgroundPool> pool, std::shared_ptr<Files> files)
+                           std::shared_ptr<RocksShared> shared, EnginePools pools,
+                           std::shared_ptr<Files> files)
     : rows_(directory + "/rows"),
       staging_(directory + "/staging"),
       evidence_(directory + "/evidence"),
       shared_(std::move(shared)),
-      pool_(std::move(pool)),
+      pools_(std::move(pools)),
       files_(std::move(files)),
       open_files_(open_files),
       tables_(open_files_.TablesFor(expected_)) {}
@@ -88,7 +88,7 @@ Status FileDiskRows::AwaitClosed(ReplicaKey key) {
     if (it == uses_.end()) return {};
     use = it->second;
   }
-  pool_->Help(*use);
+  pools_.jobs->Help(*use);
   if (Status closed = use->AwaitClosed(); !closed) {
     return Error(Errc::kConflict, RowPath(key) + ": " + closed.error().detail());
   }
@@ -130,7 +130,7 @@ Status FileDiskRows::MakeRoom(const std::string& path) {
   if (tables == tables_) return {};
   tables_ = tables;
   // Not as a job of the rows: whoever waits for those may stand before it in the queue.
-  pool_->Submit(nullptr, [databases = databases_, tables] {
+  pools_.jobs->Submit(nullptr, [databases = databases_, tables] {
     for (const auto& weak : databases) {
       const auto database = weak.lock();
       if (database && database->use()->engine_alive()) database->LimitTables(tables);
@@ -157,7 +157,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::OpenLocked(ReplicaKey key) {
     if (Status synced = SyncRows(); !synced) return synced.error();
   }
   return std::unique_ptr<Engine>(
-      std::make_unique<RocksEngine>(*std::move(database), pool_, staging_));
+      std::make_unique<RocksEngine>(*std::move(database), pools_, staging_));
 }
 
 // Out of the way at once, its bytes freed afterwards. What is left is removed at the next start.
@@ -165,7 +165,7 @@ Status FileDiskRows::MoveAside(const std::string& path) {
   const std::string aside = FreshName();
   if (Status renamed = files_->Rename(path, aside); !renamed) return renamed;
   if (Status synced = SyncRows(); !synced) return synced;
-  pool_->Submit(nullptr, [files = files_, aside] {
+  pools_.jobs->Submit(nullptr, [files = files_, aside] {
     [[maybe_unused]] const Status best_effort = files->RemoveTree(aside);
   });
   return {};

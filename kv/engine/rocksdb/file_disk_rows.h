@@ -21,7 +21,7 @@ namespace decree::store {
 class FileDiskRows {
  public:
   FileDiskRows(std::string directory, OpenFileShare open_files, std::shared_ptr<RocksShared> shared,
-               std::shared_ptr<BackgroundPool> pool, std::shared_ptr<Files> files);
+               EnginePools pools, std::shared_ptr<Files> files);
 
   // At start-up: empties staging and finishes replacements that were decided before a crash.
   // `create` makes the directories; without it missing ones are kCorruption.
@@ -60,7 +60,7 @@ class FileDiskRows {
   const std::string staging_;
   const std::string evidence_;
   const std::shared_ptr<RocksShared> shared_;
-  const std::shared_ptr<BackgroundPool> pool_;
+  const EnginePools pools_;
   const std::shared_ptr<Files> files_;
   std::mutex mutex_;  // one opening, replacing or removing at a time
   std::map<ReplicaKey, std::shared_ptr<RowsUse>> uses_;

@@ -29,10 +29,12 @@ class RocksCounts : public rocksdb::EventListener {
     pending_.erase(db);
   }
   void CountStall() { ++stalls_; }
+  void CountBackgroundRead() { ++background_reads_; }
 
   std::uint64_t flushed_bytes() const { return flushed_; }
   std::uint64_t compacted_bytes() const { return compacted_; }
   std::uint64_t stalls() const { return stalls_; }
+  std::uint64_t background_reads() const { return background_reads_; }
   std::uint64_t pending_bytes() const {
     std::lock_guard lock(mutex_);
     std::uint64_t sum = 0;
@@ -55,6 +57,7 @@ class RocksCounts : public rocksdb::EventListener {
   std::atomic<std::uint64_t> flushed_{0};
   std::atomic<std::uint64_t> compacted_{0};
   std::atomic<std::uint64_t> stalls_{0};
+  std::atomic<std::uint64_t> background_reads_{0};
   mutable std::mutex mutex_;
   std::map<const rocksdb::DB*, std::uint64_t> pending_;  // of those that have any
 };

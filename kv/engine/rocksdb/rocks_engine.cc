@@ -1,30 +1,16 @@
 #include "kv/engine/rocksdb/rocks_engine.h"
 
 #include <rocksdb/db.h>
-#include <rocksdb/iterator.h>
-#include <rocksdb/snapshot.h>
 #include <rocksdb/write_batch.h>
 
 #include <cstdlib>
 #include <utility>
 
 #include "kv/engine/rocksdb/rocks_snapshot.h"
+#include "kv/engine/rocksdb/rocks_view.h"
 
 namespace decree::store {
 namespace {
-
-// One read a quarter of a MiB instead of one a block, of 4 KiB.
-constexpr std::size_t kReadAhead = std::size_t{256} << 10;
-
-Result<std::optional<std::string>> GetRow(const RocksDatabase& database,
-                                          const rocksdb::ReadOptions& options,
-                                          std::string_view key) {
-  std::string value;
-  const rocksdb::Status status = database.db().Get(options, Slice(key), &value);
-  if (status.IsNotFound()) return std::optional<std::string>();
-  if (!status.ok()) return RocksError(status, database.path());
-  return std::optional<std::string>(std::move(value));
-}
 
 std::size_t SizeOf(const RowBatch& batch) {
   constexpr std::size_t kAround = 16;
@@ -34,70 +20,6 @@ std::size_t SizeOf(const RowBatch& batch) {
   }
   return bytes;
 }
-
-// Pins one moment of the database for a view and its cursors.
-class PinnedMoment {
- public:
-  explicit PinnedMoment(std::shared_ptr<RocksDatabase> database)
-      : database_(std::move(database)), snapshot_(database_->db().GetSnapshot()) {}
-  ~PinnedMoment() { database_->db().ReleaseSnapshot(snapshot_); }
-  PinnedMoment(const PinnedMoment&) = delete;
-  PinnedMoment& operator=(const PinnedMoment&) = delete;
-  const RocksDatabase& database() const { return *database_; }
-  rocksdb::ReadOptions options() const {
-    rocksdb::ReadOptions options;
-    options.snapshot = snapshot_;
-    return options;
-  }
-
- private:
-  const std::shared_ptr<RocksDatabase> database_;
-  const rocksdb::Snapshot* const snapshot_;
-};
-
-class RocksCursor : public RowCursor {
- public:
-  RocksCursor(std::shared_ptr<const PinnedMoment> moment, std::size_t ahead)
-      : moment_(std::move(moment)), iterator_(NewIterator(*moment_, ahead)) {}
-  void Seek(std::string_view key) override { iterator_->Seek(Slice(key)); }
-  bool Valid() const override { return iterator_->Valid(); }
-  void Next() override { iterator_->Next(); }
-  std::string_view key() const override { return iterator_->key().ToStringView(); }
-  std::string_view value() const override { return iterator_->value().ToStringView(); }
-  Status status() const override {
-    return ToStatus(iterator_->status(), moment_->database().path());
-  }
-
- private:
-  static rocksdb::Iterator* NewIterator(const PinnedMoment& moment, std::size_t ahead) {
-    rocksdb::ReadOptions options = moment.options();
-    options.readahead_size = ahead;
-    options.fill_cache = false;  // a scan or digest must not push out what point reads use
-    options.total_order_seek = true;
-    return moment.database().db().NewIterator(options);
-  }
-
-  const std::shared_ptr<const PinnedMoment> moment_;
-  const std::unique_ptr<rocksdb::Iterator> iterator_;  // goes before the moment
-};
-
-class RocksView : public RowView {
- public:
-  explicit RocksView(std::shared_ptr<RocksDatabase> database)
-      : moment_(std::make_shared<PinnedMoment>(std::move(database))) {}
-  Result<std::optional<std::string>> Get(std::string_view key) const override {
-    return GetRow(moment_->database(), moment_->options(), key);
-  }
-  std::unique_ptr<RowCursor> NewCursor() const override {
-    return std::make_unique<RocksCursor>(moment_, 0);
-  }
-  std::unique_ptr<RowCursor> NewLongCursor() const override {
-    return std::make_unique<RocksCursor>(moment_, kReadAhead);
-  }
-
- private:
-  const std::shared_ptr<const PinnedMoment> moment_;
-};
 
 std::uint64_t Property(rocksdb::DB& db, const rocksdb::Slice& name) {
   std::uint64_t value = 0;
@@ -146,21 +68,34 @@ Status RocksDatabase::Flush() {
   return flushed;
 }
 
+// An error stops the database as one of an automatic compaction does: the next write reports it.
+void RocksDatabase::Compact() {
+  compaction_queued_ = false;
+  if (closing_ || !Flush()) return;
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.allow_write_stall = true;
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  options.canceled = &closing_;
+  db_->CompactRange(options, nullptr, nullptr).PermitUncheckedError();
+}
+
 void RocksDatabase::LimitTables(int tables) {
   // Failing, it keeps the limit that it has.
   db_->SetDBOptions({{"max_open_files", std::to_string(MaxOpenFiles(tables))}})
       .PermitUncheckedError();
 }
 
-RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database,
-                         std::shared_ptr<BackgroundPool> pool, std::string staging)
-    : database_(std::move(database)), pool_(std::move(pool)), staging_(std::move(staging)) {}
+RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools,
+                         std::string staging)
+    : database_(std::move(database)), pools_(std::move(pools)), staging_(std::move(staging)) {}
 
 // Closing a database takes milliseconds, which a worker does not have.
 RocksEngine::~RocksEngine() {
   const std::shared_ptr<RowsUse> use = database_->use();
   use->EngineGone();
-  pool_->Submit(use, [database = std::move(database_)] {});
+  database_->CancelCompaction();
+  pools_.jobs->Submit(use, [database = std::move(database_)] {});
 }
 
 Status RocksEngine::Write(RowBatch&& batch) {
@@ -190,16 +125,46 @@ bool RocksEngine::Stalled() const {
 }
 
 Result<std::optional<std::string>> RocksEngine::Get(std::string_view key) const {
-  return GetRow(*database_, rocksdb::ReadOptions(), key);
+  return GetRocksRow(*database_, key, ReadMode::kBlocking);
 }
 
-std::unique_ptr<RowView> RocksEngine::View() const {
-  return std::make_unique<RocksView>(database_);
+StoredRow RocksEngine::TryGet(std::string_view key) const {
+  return GetRocksRow(*database_, key, ReadMode::kNonBlocking);
+}
+
+std::unique_ptr<RowView> RocksEngine::View() const { return NewRocksView(database_); }
+
+void RocksEngine::GetInBackground(std::string key, std::function<void(StoredRow)> done) {
+  SubmitRead([database = database_, key = std::move(key), done = std::move(done)] {
+    done(GetRocksRow(*database, key, ReadMode::kBlocking));
+  });
+}
+
+void RocksEngine::ReadInBackground(std::function<void(const RowView&)> job) {
+  SubmitRead([view = std::shared_ptr<RowView>(View()), job = std::move(job)] { job(*view); });
+}
+
+void RocksEngine::SubmitRead(Task read) {
+  database_->CountBackgroundRead();
+  pools_.reads->Submit(database_->use(), [use = database_->use().get(), read = std::move(read)] {
+    if (use->engine_alive()) read();
+  });
+}
+
+// A queued compaction does not hold the database: closing it would wait for the compactions of
+// other replicas.
+void RocksEngine::Compact() {
+  if (!database_->QueueCompaction()) return;
+  pools_.compactions->Submit(nullptr, [weak = std::weak_ptr(database_), use = database_->use()] {
+    use->JobQueued();
+    if (const auto database = weak.lock()) database->Compact();
+    use->JobDone();
+  });
 }
 
 void RocksEngine::Flush(Done done) {
   const auto shared_done = std::make_shared<Done>(std::move(done));
-  const bool queued = pool_->Submit(database_->use(), [database = database_, shared_done] {
+  const bool queued = pools_.jobs->Submit(database_->use(), [database = database_, shared_done] {
     if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));
     (*shared_done)(database->Flush());
   });
@@ -211,7 +176,7 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
   const std::string directory = staging_ + "/frozen-" + std::to_string(++number);
   const auto shared_done = std::make_shared<SnapshotDone>(std::move(done));
   const bool queued =
-      pool_->Submit(database_->use(), [database = database_, shared_done, directory] {
+      pools_.jobs->Submit(database_->use(), [database = database_, shared_done, directory] {
         if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));
         if (Status flushed = database->Flush(); !flushed) return (*shared_done)(flushed.error());
         (*shared_done)(FreezeRocks(database->db(), directory, database->files()));
@@ -220,7 +185,7 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
 }
 
 void RocksEngine::RunInBackground(std::function<void()> job) {
-  pool_->Submit(database_->use(), std::move(job));
+  pools_.jobs->Submit(database_->use(), std::move(job));
 }
 
 std::uint64_t RocksEngine::ApproximateBytes() const {

@@ -31,6 +31,10 @@ class RocksDatabase {
   void LimitTables(int tables);
   // Returns when everything written before the call is durable.
   Status Flush();
+  // False if a compaction is queued already. Otherwise the caller must arrange for Compact.
+  bool QueueCompaction() { return !compaction_queued_.exchange(true); }
+  void Compact();  // returns when it has finished or was cancelled
+  void CancelCompaction() { closing_ = true; }
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by
   // itself counts until the next Flush.
   std::uint64_t unflushed_bytes() const { return written_bytes_ - flushed_bytes_; }
@@ -40,6 +44,7 @@ class RocksDatabase {
   Status Written(const rocksdb::Status& status) const { return shared_->Written(status, path_); }
   const std::shared_ptr<RowsUse>& use() const { return use_; }
   void CountStall() const { shared_->counts().CountStall(); }
+  void CountBackgroundRead() const { shared_->counts().CountBackgroundRead(); }
 
  private:
   const std::string path_;
@@ -49,19 +54,32 @@ class RocksDatabase {
   std::atomic<std::uint64_t> written_bytes_{0};
   std::atomic<std::uint64_t> flushed_bytes_{0};
   std::atomic<std::uint64_t> flushes_{0};
+  std::atomic<bool> compaction_queued_{false};
+  std::atomic<bool> closing_{false};
+};
+
+// The threads of a disk. Reads and compactions have their own, so that neither waits for the other
+// or delays a flush.
+struct EnginePools {
+  std::shared_ptr<BackgroundPool> jobs;
+  std::shared_ptr<BackgroundPool> reads = jobs;
+  std::shared_ptr<BackgroundPool> compactions = jobs;
 };
 
 class RocksEngine : public Engine {
  public:
   // `staging` is a directory for checkpoints on the same file system.
-  RocksEngine(std::shared_ptr<RocksDatabase> database, std::shared_ptr<BackgroundPool> pool,
-              std::string staging);
+  RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools, std::string staging);
   ~RocksEngine() override;
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override;
   Result<std::optional<std::string>> Get(std::string_view key) const override;
+  StoredRow TryGet(std::string_view key) const override;
+  void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;
   std::unique_ptr<RowView> View() const override;
+  void ReadInBackground(std::function<void(const RowView&)> job) override;
+  void Compact() override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;
@@ -69,8 +87,10 @@ class RocksEngine : public Engine {
   std::uint64_t UnflushedBytes() const override;
 
  private:
+  void SubmitRead(Task read);
+
   std::shared_ptr<RocksDatabase> database_;
-  const std::shared_ptr<BackgroundPool> pool_;
+  const EnginePools pools_;
   const std::string staging_;
   mutable bool stalled_ = false;                        // as it was last seen
   mutable std::uint64_t looked_at_stage_ = UINT64_MAX;  // of the database

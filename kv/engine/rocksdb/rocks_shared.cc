@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 
@@ -38,7 +39,8 @@ class SinkLogger : public rocksdb::Logger {
 };
 
 std::shared_ptr<rocksdb::Env> OwnEnv() {
-  return rocksdb::NewCompositeEnv(std::make_shared<RocksFiles>());
+  return rocksdb::NewCompositeEnv(
+      std::make_shared<RocksFiles>(std::make_shared<NonBlockingFiles>()));
 }
 
 // Snapshots, backups and data directories pass between builds with different RocksDB versions, so
@@ -77,6 +79,7 @@ rocksdb::Options RocksShared::CommonOptions() const {
   options.max_open_files = MaxOpenFiles(kFewTables);
   options.table_cache_numshardbits = 0;  // each part of the cache would keep one table open
   options.max_manifest_file_size = std::uint64_t{4} << 20;
+  options.manifest_preallocation_size = 0;  // the default takes 4 MiB of disk for each database
   options.paranoid_checks = true;
   // Later versions changed these defaults of RocksDB 7.8. It advises against switching the level
   // layout of an existing database, and an id in the manifest would travel with every snapshot.
@@ -141,6 +144,7 @@ void RocksShared::Count(DiskCounts& counts) const {
   counts.compacted_bytes = counts_->compacted_bytes();
   counts.pending_bytes = counts_->pending_bytes();
   counts.stalls = counts_->stalls();
+  counts.background_reads = counts_->background_reads();
 }
 
 rocksdb::Status RocksShared::Flush(rocksdb::DB& db) const {

@@ -111,12 +111,10 @@ struct MoveDisks {
 // Thread-safe, except that Stop and the destructor must not run at the same time as anything else.
 class Node {
  public:
-  // Opens, or creates, the store and waits until it serves. Milliseconds for a small store; a node
-  // that joins waits for the cluster, and answers kUnavailable if nobody took it in in time:
-  // try again
-  // with the same directories. kLocked: another process has the directory. kWrongCluster: it
-  // belongs to another cluster. kCorruption, kIo, kNoSpace name the file; kInvalidArgument the
-  // option.
+  // Opens or creates the store and waits until it serves, which takes longer with more shards. A
+  // joining node waits for the cluster, and returns kUnavailable on timeout: try again with the
+  // same directories. kLocked: another process has the directory. kWrongCluster: it belongs to
+  // another cluster. kCorruption, kIo, kNoSpace name the file; kInvalidArgument the option.
   static Result<std::unique_ptr<Node>> Open(NodeOptions options);
 
   ~Node();  // stops at once if Stop was not called

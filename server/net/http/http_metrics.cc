@@ -271,6 +271,9 @@ void Add(Text& text, const node::NodeFigures& figures) {
   of_disks("decree_disk_stalls_total", "counter",
            "Write stalls: times a shard rejected writes because its database could not keep up.",
            [](const DiskFigures& disk) { return disk.counts.stalls; });
+  of_disks("decree_disk_background_reads_total", "counter",
+           "Reads handed to the read threads: page cache misses and long scans.",
+           [](const DiskFigures& disk) { return disk.counts.background_reads; });
   of_disks(
       "decree_disk_unflushed_bytes", "gauge",
       "Bytes of replica data in memory and in the write-ahead log, but not yet in table files.",

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "consensus/slot_log.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/state/kv_rows.h"
 
 namespace decree::node {
 namespace {
@@ -13,61 +15,139 @@ constexpr std::size_t kMaxRun = 256;  // slots in one row batch
 // A follower defers applying for at most this long, and for at most this many slots.
 constexpr Duration kApplyLater = 40ms;
 constexpr std::size_t kAppliedTogether = 32;
+// No further slot is prefetched while this many reads are pending, so that a replica that catches
+// up does not put its whole backlog in front of client reads.
+constexpr std::size_t kMaxPrefetchReads = 64;
 
 }  // namespace
 
-// Membership decrees and marks are never deferred, because a move or a check waits for them. A mark
-// ends its run, so that the rows can be digested as of its slot.
+// Membership decrees and marks are never deferred, because a move or a check waits for them. A
+// leader does not let them wait for the disk either: its barrier is among them, and it relies on
+// having applied all slots of earlier leaders once it is ready.
 void Applier::OnChosen(std::vector<consensus::ChosenDecree>&& chosen) {
-  bool later = may_defer_ && replica_.role() == consensus::Role::kFollower;
+  bool only_commands = true;
+  bool marks = false;
   for (consensus::ChosenDecree& decree : chosen) {
+    DECREE_CHECK(unapplied_.empty() || decree.slot == unapplied_.back().chosen.slot.Next());
     const bool mark = store::HoldsMark(decree.decree);
-    later = later && decree.decree.kind == consensus::DecreeKind::kCommandBatch;
-    unapplied_.push_back(std::move(decree));
-    if (mark || unapplied_.size() == kMaxRun) ApplyWaiting();
-    if (context_.closed()) return;
+    marks = marks || mark;
+    only_commands = only_commands && decree.decree.kind == consensus::DecreeKind::kCommandBatch;
+    unapplied_bytes_ += consensus::SizeOf(decree.decree);
+    unapplied_.push_back({std::move(decree), mark});
   }
-  if (!later || unapplied_.size() >= kAppliedTogether) return ApplyWaiting();
+  const consensus::Role role = replica_.role();
+  if (!kv_ || (role == consensus::Role::kLeader && !only_commands)) return ApplyWaiting();
+  const bool later = role == consensus::Role::kFollower && only_commands && !marks;
+  if (!later || unapplied_.size() >= kAppliedTogether) return ApplyReady();
+  Prefetch();
   if (apply_at_ == kNever && !unapplied_.empty()) apply_at_ = context_.Now() + kApplyLater;
 }
 
 void Applier::ApplyIfDue() {
   if (apply_at_ == kNever) return;
   DECREE_CHECK(!unapplied_.empty());
-  if (apply_at_ <= context_.Now()) ApplyWaiting();
+  if (apply_at_ <= context_.Now()) ApplyReady();
 }
 
 void Applier::ApplyWaiting() {
-  apply_at_ = kNever;
   if (unapplied_.empty()) return;
-  const std::vector<consensus::ChosenDecree> run = std::exchange(unapplied_, {});
-  unapplied_.reserve(std::min(run.size(), kAppliedTogether));
-  if (run.size() > 1) SOMETIMES(slots_applied_together);
-  if (!ApplyRun(run)) return;
-  replica_.Applied(context_.Now(), run.back().slot);
-  listener_.OnAppliedSlotAdvanced();
+  blocking_through_ = unapplied_.back().chosen.slot;
+  ApplyReady();
 }
 
-bool Applier::ApplyRun(const std::vector<consensus::ChosenDecree>& run) {
+void Applier::ApplyReady() {
+  // A reply may call back into the host. The loop below picks up whatever that adds.
+  if (std::exchange(applying_, true)) return;
+  apply_at_ = kNever;
+  while (!unapplied_.empty()) {
+    Prefetch();
+    // A disk that cannot keep up must slow the replica down, or the backlog would fill the memory.
+    if (!IsReady(0) && unapplied_bytes_ > 2 * context_.config().flush_bytes) {
+      SOMETIMES(apply_backlog_blocks);
+      blocking_through_ = unapplied_.front().chosen.slot;
+    }
+    if (!IsReady(0)) break;
+    ApplyRun(TakeRun());
+  }
+  apply_at_ = unapplied_.empty() ? kNever : context_.Now();
+  applying_ = false;
+}
+
+void Applier::Prefetch() {
+  const std::size_t window = std::min(unapplied_.size(), kMaxRun);
+  while (prefetched_ < window && pending_reads_ < kMaxPrefetchReads) {
+    Waiting& waiting = unapplied_[prefetched_++];
+    const Slot slot = waiting.chosen.slot;
+    if (slot <= blocking_through_) continue;
+    for (const std::string& key : kv_->Prefetch(waiting.chosen)) {
+      SOMETIMES(head_prefetched_in_background);
+      ++waiting.pending_reads;
+      ++pending_reads_;
+      watchdog_.OnStarted(context_.Now());
+      engine_.GetInBackground(store::DataKey(key),
+                              context_.OnWorker([this, slot, key](const store::StoredRow& row) {
+                                OnPrefetched(slot, key, row);
+                              }));
+    }
+  }
+}
+
+void Applier::OnPrefetched(Slot slot, std::string_view key, const store::StoredRow& row) {
+  DECREE_CHECK(pending_reads_ > 0);
+  --pending_reads_;
+  watchdog_.OnFinished(context_.Now());
+  kv_->OnPrefetched(slot, key, row);
+  if (!unapplied_.empty() && slot >= unapplied_.front().chosen.slot) {
+    Waiting& waiting = unapplied_.at(slot.value - unapplied_.front().chosen.slot.value);
+    DECREE_CHECK(waiting.pending_reads > 0);
+    --waiting.pending_reads;
+  }
+  Prefetch();
+  if (IsReady(0)) loop_.Pump();
+}
+
+bool Applier::IsReady(std::size_t index) const {
+  if (index >= unapplied_.size()) return false;
+  const Waiting& waiting = unapplied_[index];
+  if (waiting.chosen.slot <= blocking_through_) return true;
+  return index < prefetched_ && waiting.pending_reads == 0;
+}
+
+// A mark ends its run, so that the rows can be digested as of its slot.
+std::vector<consensus::ChosenDecree> Applier::TakeRun() {
+  std::vector<consensus::ChosenDecree> run;
+  run.reserve(std::min(unapplied_.size(), kMaxRun));
+  for (bool mark = false; !mark && run.size() < kMaxRun && IsReady(0);) {
+    mark = unapplied_.front().mark;
+    run.push_back(std::move(unapplied_.front().chosen));
+    unapplied_.pop_front();
+    unapplied_bytes_ -= consensus::SizeOf(run.back().decree);
+    if (prefetched_ > 0) --prefetched_;
+  }
+  if (run.size() > 1) SOMETIMES(slots_applied_together);
+  return run;
+}
+
+void Applier::ApplyRun(const std::vector<consensus::ChosenDecree>& run) {
   DECREE_CHECK(!run.empty() && run.size() <= kMaxRun);
   const Instant started = context_.Now();
   const Result<std::vector<store::AppliedSlot>> results = machine_.Apply(run);
-  if (!results) {
-    loop_.Fail(results.error());
-    return false;
-  }
+  if (!results) return loop_.Fail(results.error());
   DECREE_CHECK(results->size() == run.size() && machine_.facts().applied == run.back().slot);
   const AppliedRun applied{run, *results, machine_, engine_};
   if (HostWatch* watch = context_.config().watch) watch->Applied(context_.key(), applied);
   const Instant ended = context_.Now();
   context_.env().times().applies.Record(ended - started);
   listener_.OnRunApplied(applied, started, ended);
-  return true;
+  replica_.Applied(context_.Now(), run.back().slot);
+  listener_.OnAppliedSlotAdvanced();
 }
 
 void Applier::Close() {
   DECREE_CHECK(context_.closed());
   unapplied_.clear();  // the log still has them
+  unapplied_bytes_ = 0;
+  prefetched_ = 0;
   apply_at_ = kNever;
 }
 

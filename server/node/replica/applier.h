@@ -1,13 +1,19 @@
 // Applies chosen decrees to the state machine in slot order. A leader applies at once, because
 // clients are waiting. A follower collects slots briefly and applies them in one row batch.
+//
+// Applying a write needs the old row's metadata. If that is on disk, the read threads fetch it, and
+// only this shard's apply waits.
 #pragma once
 
+#include <cstddef>
+#include <deque>
 #include <vector>
 
 #include "consensus/replica.h"
 #include "kv/state/state_machine.h"
 #include "server/node/replica/host_loop.h"
 #include "server/node/replica/host_watch.h"
+#include "server/node/replica/read_watchdog.h"
 #include "server/node/replica/replica_context.h"
 
 namespace decree::node {
@@ -26,36 +32,57 @@ class Applier {
   };
 
   Applier(const ReplicaContext& context, HostLoop& loop, Listener& listener,
-          consensus::Replica& replica, const store::Engine& engine, store::StateMachine& machine)
+          consensus::Replica& replica, store::Engine& engine, store::StateMachine& machine,
+          ReadWatchdog& watchdog)
       : context_(context),
         loop_(loop),
         listener_(listener),
         replica_(replica),
         engine_(engine),
         machine_(machine),
-        may_defer_(dynamic_cast<store::KvMachine*>(&machine) != nullptr) {}
+        kv_(dynamic_cast<store::KvMachine*>(&machine)),
+        watchdog_(watchdog) {}
 
-  // These three close the host if the state machine fails.
+  // These four close the host if the state machine fails.
   void OnChosen(std::vector<consensus::ChosenDecree>&& chosen);
+  // Applies the waiting slots up to the first one that needs a disk read.
+  void ApplyReady();
+  // Applies all waiting slots, and blocks on the disk if it has to.
   void ApplyWaiting();
   void ApplyIfDue();
 
-  Instant deadline() const { return apply_at_; }  // for ApplyIfDue
+  Instant deadline() const { return IsReady(0) ? apply_at_ : kNever; }  // for ApplyIfDue
   void Close();
 
  private:
-  bool ApplyRun(const std::vector<consensus::ChosenDecree>& run);
+  struct Waiting {
+    consensus::ChosenDecree chosen;
+    bool mark = false;
+    std::size_t pending_reads = 0;
+  };
+
+  void Prefetch();
+  void OnPrefetched(Slot slot, std::string_view key, const store::StoredRow& row);
+  bool IsReady(std::size_t index) const;
+  std::vector<consensus::ChosenDecree> TakeRun();
+  void ApplyRun(const std::vector<consensus::ChosenDecree>& run);
 
   const ReplicaContext& context_;
   HostLoop& loop_;
   Listener& listener_;
   consensus::Replica& replica_;
-  const store::Engine& engine_;
+  store::Engine& engine_;
   store::StateMachine& machine_;
-  const bool may_defer_;  // false in the placement group
+  store::KvMachine* const kv_;  // null in the placement group, which always applies at once
+  ReadWatchdog& watchdog_;
 
-  std::vector<consensus::ChosenDecree> unapplied_;  // in slot order
-  Instant apply_at_ = kNever;                       // set only while decrees wait
+  std::deque<Waiting> unapplied_;  // consecutive slots
+  std::size_t unapplied_bytes_ = 0;
+  std::size_t prefetched_ = 0;     // this many at the front have had their reads started
+  std::size_t pending_reads_ = 0;  // also of slots that were applied without them
+  Slot blocking_through_;          // slots up to here do not wait for their reads
+  Instant apply_at_ = kNever;      // set only while decrees wait
+  bool applying_ = false;
 };
 
 }  // namespace decree::node

@@ -1,6 +1,5 @@
 #include "server/node/replica/read_queue.h"
 
-#include <string>
 #include <utility>
 
 #include "kv/api/backup.h"
@@ -8,34 +7,19 @@
 #include "kv/base/check.h"
 
 namespace decree::node {
-namespace {
 
-Result<ReadManyResult> ReadEach(const store::KvMachine& rows, const ReadManyRequest& request) {
-  ReadManyResult result;
-  std::size_t bytes = 0;
-  for (const std::string& key : request.keys) {
-    Result<ReadResult> row = rows.Read({key, request.consistency});
-    const bool absent = !row && row.error() == Errc::kNotFound;
-    if (!row && !absent) return row.error();
-    result.rows.push_back(absent ? ReadResult{} : std::move(*row));
-    bytes += result.rows.back().value.size();
-    if (bytes >= kMaxReadBytes) break;
+template <class Request>
+void ReadQueue::Submit(Consistency consistency, Request request, RpcReply&& reply) {
+  Query query = [this, request = std::move(request)](RpcReply&& to) {
+    executor_.Execute(request, std::move(to));
+  };
+  if (consistency == Consistency::kLinearizable || !replica_.config().epoch) {
+    return Enqueue(std::move(query), std::move(reply));
   }
-  return result;
-}
-
-}  // namespace
-
-template <class T>
-RpcResponse ReadQueue::Answer(const Result<T>& result) const {
-  RpcResponse response = context_.AnswerFrame();
-  if (result) {
-    response.body = Encode(*result);
-  } else {
-    response.code = result.error().code();
-    response.detail = result.error().detail();
-  }
-  return response;
+  const Instant arrived = context_.Now();
+  applier_.ApplyReady();  // as fresh as this replica can be without waiting for the disk
+  Execute(true, query, std::move(reply));
+  context_.env().slow_log().NoteRead(context_.key().shard, {arrived, arrived, context_.Now()});
 }
 
 void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply) {
@@ -45,45 +29,31 @@ void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply) {
   if (DECREE_BUG_REMOVED_MEMBER_SERVES_READS && !replica_.config().Find(context_.key().replica)) {
     consistency = Consistency::kStale;
   }
-  auto query = [this, request = std::move(request)] { return Answer(kv_->Read(request)); };
-  Submit(consistency, std::move(query), std::move(reply));
+  Submit(consistency, std::move(request), std::move(reply));
 }
 
-// All keys are read in one turn of the worker, so nothing is applied between them.
 void ReadQueue::ReadMany(ReadManyRequest&& request, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   operations_ += request.keys.size();
   const Consistency consistency = request.consistency;
-  auto query = [this, request = std::move(request)] { return Answer(ReadEach(*kv_, request)); };
-  Submit(consistency, std::move(query), std::move(reply));
+  Submit(consistency, std::move(request), std::move(reply));
 }
 
 void ReadQueue::Scan(ScanRequest&& request, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   ++operations_;
   const Consistency consistency = request.consistency;
-  auto query = [this, request = std::move(request)] { return Answer(kv_->Scan(request)); };
-  Submit(consistency, std::move(query), std::move(reply));
+  Submit(consistency, std::move(request), std::move(reply));
 }
 
 void ReadQueue::ReadSlot(RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
-  auto query = [this] {
+  auto query = [this](RpcReply&& to) {
     RpcResponse response = context_.AnswerFrame();
     response.body = Encode(BackupSlot{kv_->facts().applied});
-    return response;
+    to(std::move(response));
   };
   Enqueue(std::move(query), std::move(reply));
-}
-
-void ReadQueue::Submit(Consistency consistency, Query query, RpcReply&& reply) {
-  if (consistency == Consistency::kLinearizable || !replica_.config().epoch) {
-    return Enqueue(std::move(query), std::move(reply));
-  }
-  const Instant arrived = context_.Now();
-  applier_.ApplyWaiting();  // as fresh as this replica can tell
-  Execute(!context_.closed(), query, reply);
-  context_.env().slow_log().NoteRead(context_.key().shard, {arrived, arrived, context_.Now()});
 }
 
 void ReadQueue::Enqueue(Query query, RpcReply&& reply) {
@@ -108,19 +78,20 @@ void ReadQueue::OnRoundsDecided(const std::vector<consensus::ReadReady>& ready) 
   for (const consensus::ReadReady& round : ready) {
     const auto open = rounds_.find(round.id);
     if (open == rounds_.end()) continue;
-    const std::vector<PendingRead> reads = std::move(open->second);
+    std::vector<PendingRead> reads = std::move(open->second);
     rounds_.erase(open);
     DECREE_CHECK(!reads.empty());
     const Instant decided = context_.Now();
-    for (const PendingRead& read : reads) Execute(round.ok, read.query, read.reply);
+    for (PendingRead& read : reads) Execute(round.ok, read.query, std::move(read.reply));
     context_.env().slow_log().NoteRead(context_.key().shard,
                                        {reads.front().arrived, decided, context_.Now(), !round.ok});
   }
 }
 
-void ReadQueue::Execute(bool allowed, const Query& query, const RpcReply& reply) const {
+void ReadQueue::Execute(bool allowed, const Query& query, RpcReply&& reply) const {
   DECREE_CHECK(kv_ != nullptr);
-  reply(allowed ? query() : context_.Refusal());
+  if (!allowed || context_.closed()) return reply(context_.Refusal());
+  query(std::move(reply));
 }
 
 // Writes that earlier leaders acknowledged may be chosen here but not yet applied. In a new ballot,

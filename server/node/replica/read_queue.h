@@ -1,5 +1,5 @@
 // The read path of a shard. A linearizable read waits for a round in which the replica confirms its
-// leadership, by lease or quorum; a stale read does not. Either then runs its query in Execute. The
+// leadership, by lease or quorum; a stale read does not. Either then goes to the ReadExecutor. The
 // queue also publishes the lease to threads that read directly (read_door.h).
 #pragma once
 
@@ -13,6 +13,7 @@
 #include "kv/state/state_machine.h"
 #include "server/node/replica/applier.h"
 #include "server/node/replica/host_loop.h"
+#include "server/node/replica/read_executor.h"
 #include "server/node/replica/replica_context.h"
 
 namespace decree::node {
@@ -21,8 +22,13 @@ class ReadQueue {
  public:
   // `kv` is null in the placement group, which refuses these reads.
   ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-            const store::KvMachine* kv, Applier& applier)
-      : context_(context), loop_(loop), replica_(replica), kv_(kv), applier_(applier) {}
+            const store::KvMachine* kv, Applier& applier, ReadExecutor& executor)
+      : context_(context),
+        loop_(loop),
+        replica_(replica),
+        kv_(kv),
+        applier_(applier),
+        executor_(executor) {}
   ReadQueue(const ReadQueue&) = delete;
   ReadQueue& operator=(const ReadQueue&) = delete;
 
@@ -40,25 +46,25 @@ class ReadQueue {
   std::uint64_t operations() const;  // direct reads included
 
  private:
-  using Query = std::function<RpcResponse()>;
+  using Query = std::function<void(RpcReply&&)>;
   struct PendingRead {
     Query query;
     RpcReply reply;
     Instant arrived;
   };
 
-  template <class T>
-  RpcResponse Answer(const Result<T>& result) const;
-  void Submit(Consistency consistency, Query query, RpcReply&& reply);
+  template <class Request>
+  void Submit(Consistency consistency, Request request, RpcReply&& reply);
   void Enqueue(Query query, RpcReply&& reply);
   void StartRound();
-  void Execute(bool allowed, const Query& query, const RpcReply& reply) const;
+  void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
 
   const ReplicaContext& context_;
   HostLoop& loop_;
   consensus::Replica& replica_;
   const store::KvMachine* const kv_;
   Applier& applier_;
+  ReadExecutor& executor_;
 
   std::vector<PendingRead> waiting_;  // for the next round; non-empty while StartRound is posted
   std::map<consensus::ReadId, std::vector<PendingRead>> rounds_;  // requested, not yet decided

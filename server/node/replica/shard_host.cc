@@ -22,12 +22,15 @@ ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
       context_(env, key, *replica_),
       leadership_(context_, *replica_),
       writes_(context_, *this, *replica_, *engine_, *machine_),
-      applier_(context_, *this, *this, *replica_, *engine_, *machine_),
-      reads_(context_, *this, *replica_, kv_, applier_),
+      watchdog_(kStallElectionTimeouts * env.config().consensus.election_max),
+      applier_(context_, *this, *this, *replica_, *engine_, *machine_, watchdog_),
+      executor_(context_, *engine_, kv_, watchdog_),
+      reads_(context_, *this, *replica_, kv_, applier_, executor_),
       membership_(context_, *this, *replica_, writes_),
       digests_(context_, disk, *engine_),
       sender_(context_, *replica_, *engine_, *machine_),
       truncator_(context_, *this, *replica_, disk, *engine_, *machine_, sender_),
+      compactions_(*engine_),
       receiver_(context_, *this, *replica_, disk),
       watches_(context_, *this, kv_, leadership_, writes_) {}
 
@@ -83,10 +86,12 @@ ShardHost::Rows ShardHost::Install(store::Disk& disk, ReplicaKey key, store::Sta
 
 void ShardHost::Tick() {
   if (closed()) return;
-  replica_->Tick(Now());
+  const Instant now = Now();
+  replica_->Tick(now);
   writes_.ProposeExpiryIfDue();
   membership_.Step();
-  if (writes_.CheckStall()) GiveUpLeadership();
+  compactions_.CompactIfDue(now);
+  if (watchdog_.CheckStall(now) || writes_.CheckStall()) GiveUpLeadership();
   watches_.Serve();
   Pump();
 }
@@ -117,7 +122,8 @@ void ShardHost::Pump() {
   pumping_ = false;
   if (closed()) return;
   if (kv_ && replica_->asleep()) kv_->Rest();
-  wake = std::min({wake, membership_.deadline(), watches_.deadline(), applier_.deadline()});
+  wake = std::min({wake, membership_.deadline(), watches_.deadline(), applier_.deadline(),
+                   watchdog_.deadline(), compactions_.deadline()});
   env().Wake(*this, std::min(wake, writes_.ScheduleExpiry()));
 }
 
@@ -129,7 +135,9 @@ bool ShardHost::CarryOut(consensus::Output&& output) {
   PersistOutput(output);
   SendAll(output.send);
   if (!output.chosen.empty()) applier_.OnChosen(std::move(output.chosen));
-  if (output.leadership_changed) ApplyWaiting();
+  // A leader starts from the applied state, and one that steps down answers the writes it can.
+  const bool leader = leadership_.leads() || replica_->role() == consensus::Role::kLeader;
+  if (output.leadership_changed && leader) ApplyWaiting();
   if (closed()) return false;
   if (output.leadership_changed) OnLeadershipChange();
   if (!output.reads.empty()) reads_.OnRoundsDecided(output.reads);
@@ -170,6 +178,7 @@ void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
 
 void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant ended) {
   truncator_.OnApplied(run.decrees);
+  if (kv_) compactions_.OnApplied(kv_->removals(), ended);
   writes_.OnApplied(run, started, ended);
   const consensus::ChosenDecree& last = run.decrees.back();
   if (store::HoldsMark(last.decree)) digests_.Start(last.slot);
@@ -290,6 +299,7 @@ void ShardHost::Close() {
   writes_.FailWaiting(answer);
   watches_.FailAll(answer);
   reads_.Close(answer);
+  executor_.Close(answer);
   answer.code = Errc::kOutcomeUnknown;
   writes_.FailProposed(answer);
   membership_.Close(answer);

@@ -18,13 +18,16 @@
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
 #include "server/node/replica/applier.h"
+#include "server/node/replica/compaction_trigger.h"
 #include "server/node/replica/digest_runner.h"
 #include "server/node/replica/host_env.h"
 #include "server/node/replica/host_loop.h"
 #include "server/node/replica/leadership_tracker.h"
 #include "server/node/replica/log_truncator.h"
 #include "server/node/replica/membership_changer.h"
+#include "server/node/replica/read_executor.h"
 #include "server/node/replica/read_queue.h"
+#include "server/node/replica/read_watchdog.h"
 #include "server/node/replica/replica_context.h"
 #include "server/node/replica/watch_service.h"
 #include "server/node/replica/write_pipeline.h"
@@ -88,7 +91,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   }
 
   // ---- storage and snapshots; the parts' headers give the contracts ----
-  // A follower defers applying. Call this before looking at its rows.
+  // Applying may be deferred or wait for the disk. Call this before copying the rows.
   void ApplyWaiting() { applier_.ApplyWaiting(); }
   void Flush() { truncator_.Flush(); }
   void ReleaseLog() { truncator_.ReleaseLog(); }
@@ -150,12 +153,15 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // Each part refers only to members declared above it.
   LeadershipTracker leadership_;
   WritePipeline writes_;
+  ReadWatchdog watchdog_;
   Applier applier_;
+  ReadExecutor executor_;
   ReadQueue reads_;
   MembershipChanger membership_;
   DigestRunner digests_;
   SnapshotSender sender_;
   LogTruncator truncator_;
+  CompactionTrigger compactions_;
   SnapshotReceiver receiver_;
   WatchService watches_;
 };

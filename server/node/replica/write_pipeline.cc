@@ -17,8 +17,6 @@ namespace {
 constexpr Duration kExpiryPause = 50ms;
 // The clocks are read again after this long, however distant the next expiry is.
 constexpr Duration kLongestSleep = 60s;
-// How long a stalled leader refuses writes before it transfers leadership.
-constexpr int kStallElectionTimeouts = 4;
 
 }  // namespace
 

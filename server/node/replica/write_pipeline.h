@@ -16,6 +16,9 @@
 
 namespace decree::node {
 
+// A leader whose disk stalls for this many maximum election timeouts transfers leadership.
+inline constexpr int kStallElectionTimeouts = 4;
+
 class WritePipeline {
  public:
   WritePipeline(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,

@@ -106,6 +106,8 @@ class HostNode : public HostEnv {
   bool deaf = false;                // hears nothing, but is heard
   Duration background_delay = 1ms;  // of the disk's jobs queued from now on
   int background_jobs = 0;          // so far
+  bool cold = false;                // rows that are not buffered must be read from disk
+  Duration read_delay = 1ms;        // of each step of such a read
   int snapshots_opened = 0;
   int snapshots_read = 0;  // chunks
   bool refuses_snapshots = false;
@@ -259,6 +261,10 @@ inline store::MemDiskOptions HostNode::DiskOptions() {
   options.background = [this](Task task) {
     ++background_jobs;
     executor().RunAt(executor().Now() + background_delay, std::move(task));
+  };
+  options.reads.misses = [this] { return cold; };
+  options.reads.run = [this](Task task) {
+    executor().RunAt(executor().Now() + read_delay, std::move(task));
   };
   return options;
 }

@@ -47,6 +47,17 @@ DiskLife Machine::LifeOfDisks(std::shared_ptr<Life> life) {
     world_.At(world_.now() + world_.Between(0, longest), EventKind::kDisk, life, 0,
               std::move(task));
   };
+  // Nothing is drawn where reads never miss, so that those runs do not depend on how reads work.
+  const auto happens = [this](double chance) {
+    return chance > 0 && world_.random().Chance(chance);
+  };
+  options.reads.misses = [this, happens] { return happens(options_.disk_times.read_miss); };
+  options.reads.fails = [this, happens] { return happens(options_.disk_times.read_failure); };
+  options.reads.run = [this, life, happens](Task task) {
+    const DiskTimes& times = options_.disk_times;
+    const Nanos delay = world_.Between(0, happens(times.slow) ? times.max_slow : times.max_read);
+    world_.At(world_.now() + delay, EventKind::kDisk, life, 0, std::move(task));
+  };
   options.background = [this, life = std::move(life)](Task task) {
     const DiskTimes& times = options_.disk_times;
     Nanos delay = world_.Between(times.min_sync, times.max_sync);

@@ -22,6 +22,9 @@ struct DiskTimes {
   Nanos max_slow = 300 * kMillis;
   bool slow_for_good = false;  // all of them, whatever heals
   Nanos max_flush = 0;         // how long writes go on before a flush that began with them ends
+  double read_miss = 0;        // chance that a read finds its row on disk only
+  double read_failure = 0;     // chance that such a read fails
+  Nanos max_read = 1 * kMillis;
 };
 
 struct MachineOptions {

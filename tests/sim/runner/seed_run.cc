@@ -177,6 +177,16 @@ ClusterOptions WithStalls(ClusterOptions options, std::uint64_t seed) {
   return options;
 }
 
+// And rows that have to be read from disk: slowly, out of order, and sometimes without success.
+ClusterOptions WithDiskReads(ClusterOptions options, std::uint64_t seed) {
+  Random random(seed ^ 0x7265616473);
+  if (random.Chance(0.5)) return options;
+  options.disk_times.read_miss = random.Chance(0.5) ? 1 : 0.3;
+  options.disk_times.max_read = static_cast<Nanos>(random.Between(100, 10'000)) * kMicros;
+  if (random.Chance(0.5)) options.disk_times.read_failure = 0.05;
+  return options;
+}
+
 // And how snapshots travel: in chunks or with the answer, from followers or from leaders only.
 ClusterOptions WithSnapshots(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x736e617073686f74);
@@ -205,7 +215,7 @@ ClusterOptions OptionsOf(Random& random, const RunOptions& run) {
   ClusterOptions options = WithSleep(OnStorage(DrawCluster(random), run), run.seed);
   options = WithStalls(WithCopies(std::move(options), run.seed), run.seed);
   options = WithHistory(WithSnapshots(std::move(options), run.seed), run.seed);
-  options = WithAnswers(std::move(options), run.seed);
+  options = WithDiskReads(WithAnswers(std::move(options), run.seed), run.seed);
   options = WithAnnouncements(std::move(options), run.seed);
   return WithMixedLeases(std::move(options), run.seed);
 }

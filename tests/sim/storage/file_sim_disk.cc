@@ -82,6 +82,7 @@ class WatchedLog : public store::Log {
 struct EngineWatch {
   std::shared_ptr<const bool> stalled;
   std::function<void(Task)> flush_end;
+  store::ReadFaults reads;
 };
 
 // The last reader of a table removes it, and RocksDB reads the clock to note when.
@@ -112,6 +113,10 @@ class WatchedView : public store::RowView {
   std::unique_ptr<store::RowCursor> NewCursor() const override {
     return std::make_unique<WatchedCursor>(view_->NewCursor());
   }
+  std::unique_ptr<store::RowCursor> NewPrefixCursor(
+      const store::PrefixRange& range) const override {
+    return std::make_unique<WatchedCursor>(view_->NewPrefixCursor(range));
+  }
 
  private:
   const std::unique_ptr<store::RowView> view_;
@@ -136,6 +141,24 @@ class WatchedEngine : public store::Engine {
   std::unique_ptr<store::RowView> View() const override {
     return std::make_unique<WatchedView>(engine_->View());
   }
+  store::StoredRow TryGet(std::string_view key) const override {
+    if (watch_.reads.misses()) return Errc::kBusy;
+    return engine_->TryGet(key);
+  }
+  void GetInBackground(std::string key, std::function<void(store::StoredRow)> done) override {
+    if (watch_.reads.fails()) {
+      done = [done](const auto&) { done(Error(Errc::kBusy, "injected: too many open files")); };
+    }
+    engine_->GetInBackground(std::move(key), std::move(done));
+  }
+  void ReadInBackground(std::function<void(const store::RowView&)> job) override {
+    engine_->ReadInBackground([job = std::move(job)](const store::RowView& view) {
+      const LibcBanLifted lifted;  // as in WatchedCursor
+      job(view);
+    });
+  }
+  // A manual compaction waits for RocksDB's threads, and the simulator has none.
+  void Compact() override {}
   void Flush(Done done) override {
     engine_->Flush([flush_end = watch_.flush_end, done = std::move(done)](const Status& status) {
       flush_end([done, status] {
@@ -191,7 +214,7 @@ class WatchedDisk : public store::Disk {
   WatchedDisk(std::unique_ptr<store::Disk> disk, std::shared_ptr<Doubts> doubts, DiskLife life)
       : disk_(std::move(disk)),
         log_(disk_->log(), std::move(doubts), std::move(life.on_durable)),
-        watch_{stalled_, std::move(life.flush_end)},
+        watch_{stalled_, std::move(life.flush_end), std::move(life.reads)},
         opens_(std::move(life.opens)) {}
 
   void SetBusy(bool busy) { busy_ = busy; }

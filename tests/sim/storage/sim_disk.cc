@@ -31,6 +31,7 @@ class MemSimDisk : public SimDisk {
     reborn.flush_end = std::move(life.flush_end);
     reborn.opens = std::move(life.opens);
     reborn.on_durable = std::move(life.on_durable);
+    reborn.reads = std::move(life.reads);
     disk_ = disk_->Crash(std::move(reborn));
     if (const Status usable = disk_->Usable(); !usable) return usable.error();
     return disk_.get();

@@ -11,6 +11,7 @@
 
 #include "kv/base/random.h"
 #include "kv/engine/disk.h"
+#include "tests/support/read_faults.h"
 
 namespace decree::sim {
 
@@ -32,6 +33,7 @@ struct DiskLife {
   std::function<void()> opens;  // rows are opened, or could not be
   // Sees each log record when it is durable, before its append reports.
   std::function<void(ReplicaKey, const consensus::Persist&)> on_durable;
+  store::ReadFaults reads;
 };
 
 // Rows and facts of a disk as they were.

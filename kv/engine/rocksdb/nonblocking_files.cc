@@ -1,0 +1,115 @@
+#include "kv/engine/rocksdb/nonblocking_files.h"
+
+#include <fcntl.h>
+#include <rocksdb/version.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <system_error>
+#include <utility>
+
+#include "kv/base/check.h"
+
+namespace decree::store {
+namespace {
+
+thread_local bool must_not_block = false;
+
+// IsTooManyFiles recognises an error by the system's text for it.
+rocksdb::IOStatus TableError(const std::string& what, int error) {
+  const std::string reason = std::generic_category().message(error);
+  if (error == ENOENT) return rocksdb::IOStatus::PathNotFound(what, reason);
+  return rocksdb::IOStatus::IOError(what, reason);
+}
+
+// Replaces RocksDB's file, which does not expose its descriptor.
+class TableFile : public rocksdb::FSRandomAccessFile {
+ public:
+  TableFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
+  ~TableFile() override { ::close(fd_); }
+  TableFile(const TableFile&) = delete;
+  TableFile& operator=(const TableFile&) = delete;
+
+  rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&,
+                         rocksdb::Slice* result, char* scratch,
+                         rocksdb::IODebugContext*) const override {
+    *result = {scratch, 0};
+    if (must_not_block) return ReadCached(offset, size, result, scratch);
+    std::size_t done = 0;
+    while (done < size) {
+      const ssize_t got =
+          ::pread(fd_, scratch + done, size - done, static_cast<off_t>(offset + done));
+      if (got == 0) break;
+      if (got > 0) {
+        done += static_cast<std::size_t>(got);
+      } else if (const int error = errno; error != EINTR) {
+        return TableError("cannot read " + path_, error);
+      }
+    }
+    *result = {scratch, done};
+    return rocksdb::IOStatus::OK();
+  }
+
+  rocksdb::IOStatus Prefetch(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&,
+                             rocksdb::IODebugContext*) override {
+    // Only advice, so a failure does not matter. The call may wait for the disk.
+    if (!must_not_block) ::readahead(fd_, static_cast<off_t>(offset), size);
+    return rocksdb::IOStatus::OK();
+  }
+
+  void Hint(AccessPattern pattern) override {
+    if (pattern == kNormal) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_NORMAL);
+    if (pattern == kRandom) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_RANDOM);
+    if (pattern == kSequential) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_SEQUENTIAL);
+  }
+
+#if ROCKSDB_MAJOR > 10 || (ROCKSDB_MAJOR == 10 && ROCKSDB_MINOR >= 6)
+  rocksdb::IOStatus GetFileSize(std::uint64_t* size) override {
+    const off_t end = ::lseek(fd_, 0, SEEK_END);
+    if (const int error = errno; end < 0) return TableError("cannot size " + path_, error);
+    *size = static_cast<std::uint64_t>(end);
+    return rocksdb::IOStatus::OK();
+  }
+#endif
+
+ private:
+  // Anything but a full read is left to the blocking read that follows: a page cache miss, an
+  // error, or a file system without RWF_NOWAIT.
+  rocksdb::IOStatus ReadCached(std::uint64_t offset, std::size_t size, rocksdb::Slice* result,
+                               char* scratch) const {
+    const iovec buffer{scratch, size};
+    const ssize_t got = ::preadv2(fd_, &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    if (got != static_cast<ssize_t>(size)) return rocksdb::IOStatus::Busy();
+    *result = {scratch, size};
+    return rocksdb::IOStatus::OK();
+  }
+
+  const std::string path_;
+  const int fd_;
+};
+
+}  // namespace
+
+NonBlockingScope::NonBlockingScope(bool active) {
+  DECREE_CHECK(!must_not_block);  // scopes do not nest
+  must_not_block = active;
+}
+
+NonBlockingScope::~NonBlockingScope() { must_not_block = false; }
+
+rocksdb::IOStatus NonBlockingFiles::NewRandomAccessFile(
+    const std::string& path, const rocksdb::FileOptions& options,
+    std::unique_ptr<rocksdb::FSRandomAccessFile>* file, rocksdb::IODebugContext* /*debug*/) {
+  DECREE_CHECK(!options.use_direct_reads && !options.use_mmap_reads);
+  if (must_not_block) return rocksdb::IOStatus::Busy();
+  int fd = -1;
+  do {
+    fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  } while (fd < 0 && errno == EINTR);
+  if (const int error = errno; fd < 0) return TableError("cannot open " + path, error);
+  *file = std::make_unique<TableFile>(path, fd);
+  return rocksdb::IOStatus::OK();
+}
+
+}  // namespace decree::store

@@ -1,0 +1,33 @@
+// Table files that can be read without waiting for the disk. RocksDB's own non-blocking mode sees
+// only its block cache; these files also use the much larger page cache.
+#pragma once
+
+#include <rocksdb/file_system.h>
+
+#include <memory>
+#include <string>
+
+namespace decree::store {
+
+// While it exists, NonBlockingFiles fails every call of this thread that would wait for the disk.
+// RocksDB 7.8 passes nothing from ReadOptions to the file system that could say so.
+class NonBlockingScope {
+ public:
+  explicit NonBlockingScope(bool active);
+  ~NonBlockingScope();
+  NonBlockingScope(const NonBlockingScope&) = delete;
+  NonBlockingScope& operator=(const NonBlockingScope&) = delete;
+};
+
+class NonBlockingFiles : public rocksdb::FileSystemWrapper {
+ public:
+  NonBlockingFiles() : rocksdb::FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  const char* Name() const override { return "DecreeNonBlockingFiles"; }
+
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
+                                        const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override;
+};
+
+}  // namespace decree::store

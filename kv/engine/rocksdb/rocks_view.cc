@@ -1,0 +1,138 @@
+#include "kv/engine/rocksdb/rocks_view.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/iterator.h>
+#include <rocksdb/snapshot.h>
+
+#include <string>
+#include <utility>
+
+#include "kv/engine/rocksdb/nonblocking_files.h"
+#include "kv/engine/rocksdb/rocks_engine.h"
+
+namespace decree::store {
+namespace {
+
+// One read for 256 KiB instead of one for each block of 4 KiB.
+constexpr std::size_t kReadAhead = std::size_t{256} << 10;
+// The most deleted or replaced rows that one step of a non-blocking cursor passes.
+constexpr std::uint64_t kMaxSkippedRows = 256;
+
+// A non-blocking read reports every failure as kBusy. If it was a real one, the blocking read that
+// follows reports it.
+Error ReadError(const rocksdb::Status& status, const RocksDatabase& database, ReadMode mode) {
+  return mode == ReadMode::kNonBlocking ? Error(Errc::kBusy) : RocksError(status, database.path());
+}
+
+StoredRow GetRow(const RocksDatabase& database, const rocksdb::ReadOptions& options,
+                 std::string_view key, ReadMode mode) {
+  const NonBlockingScope scope(mode == ReadMode::kNonBlocking);
+  std::string value;
+  const rocksdb::Status status = database.db().Get(options, Slice(key), &value);
+  if (status.IsNotFound()) return std::optional<std::string>();
+  if (!status.ok()) return ReadError(status, database, mode);
+  return std::optional<std::string>(std::move(value));
+}
+
+// The least key above all keys with the prefix; empty if there is none.
+std::string PrefixEnd(std::string_view prefix) {
+  std::string end(prefix);
+  while (end.ends_with('\xff')) end.pop_back();
+  if (!end.empty()) end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+  return end;
+}
+
+// Pins one moment of the database for a view and its cursors.
+class PinnedMoment {
+ public:
+  explicit PinnedMoment(std::shared_ptr<RocksDatabase> database)
+      : database_(std::move(database)), snapshot_(database_->db().GetSnapshot()) {}
+  ~PinnedMoment() { database_->db().ReleaseSnapshot(snapshot_); }
+  PinnedMoment(const PinnedMoment&) = delete;
+  PinnedMoment& operator=(const PinnedMoment&) = delete;
+  const RocksDatabase& database() const { return *database_; }
+  rocksdb::ReadOptions options() const {
+    rocksdb::ReadOptions options;
+    options.snapshot = snapshot_;
+    return options;
+  }
+
+ private:
+  const std::shared_ptr<RocksDatabase> database_;
+  const rocksdb::Snapshot* const snapshot_;
+};
+
+class RocksCursor : public RowCursor {
+ public:
+  RocksCursor(std::shared_ptr<const PinnedMoment> moment, const PrefixRange& range,
+              std::size_t read_ahead)
+      : moment_(std::move(moment)),
+        mode_(range.mode),
+        end_(PrefixEnd(range.prefix)),
+        end_slice_(end_) {
+    rocksdb::ReadOptions options = moment_->options();
+    options.readahead_size = read_ahead;
+    options.fill_cache = range.fill_cache;
+    options.total_order_seek = true;
+    if (!end_.empty()) options.iterate_upper_bound = &end_slice_;
+    if (non_blocking()) options.max_skippable_internal_keys = kMaxSkippedRows;
+    const NonBlockingScope scope(non_blocking());  // an iterator opens the tables of level 0
+    iterator_.reset(moment_->database().db().NewIterator(options));
+  }
+  void Seek(std::string_view key) override {
+    const NonBlockingScope scope(non_blocking());
+    iterator_->Seek(Slice(key));
+  }
+  bool Valid() const override { return iterator_->Valid(); }
+  void Next() override {
+    const NonBlockingScope scope(non_blocking());
+    iterator_->Next();
+  }
+  std::string_view key() const override { return iterator_->key().ToStringView(); }
+  std::string_view value() const override { return iterator_->value().ToStringView(); }
+  Status status() const override {
+    const rocksdb::Status status = iterator_->status();
+    if (status.ok()) return {};
+    return ReadError(status, moment_->database(), mode_);
+  }
+
+ private:
+  bool non_blocking() const { return mode_ == ReadMode::kNonBlocking; }
+
+  const std::shared_ptr<const PinnedMoment> moment_;
+  const ReadMode mode_;
+  const std::string end_;
+  const rocksdb::Slice end_slice_;
+  std::unique_ptr<rocksdb::Iterator> iterator_;  // refers to the members above
+};
+
+class RocksView : public RowView {
+ public:
+  explicit RocksView(std::shared_ptr<RocksDatabase> database)
+      : moment_(std::make_shared<PinnedMoment>(std::move(database))) {}
+  StoredRow Get(std::string_view key) const override {
+    return GetRow(moment_->database(), moment_->options(), key, ReadMode::kBlocking);
+  }
+  std::unique_ptr<RowCursor> NewCursor() const override { return NewPrefixCursor({}); }
+  std::unique_ptr<RowCursor> NewLongCursor() const override {
+    return std::make_unique<RocksCursor>(moment_, PrefixRange{}, kReadAhead);
+  }
+  std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& range) const override {
+    return std::make_unique<RocksCursor>(moment_, range, 0);
+  }
+
+ private:
+  const std::shared_ptr<const PinnedMoment> moment_;
+};
+
+}  // namespace
+
+StoredRow GetRocksRow(const RocksDatabase& database, std::string_view key, ReadMode mode) {
+  return GetRow(database, rocksdb::ReadOptions(), key, mode);
+}
+
+std::unique_ptr<RowView> NewRocksView(std::shared_ptr<RocksDatabase> database) {
+  return std::make_unique<RocksView>(std::move(database));
+}
+
+}  // namespace decree::store

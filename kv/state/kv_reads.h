@@ -1,0 +1,26 @@
+// Client reads as functions of stored rows and replicated time. They use no state of the machine,
+// so the worker and the read threads run the same code.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "kv/api/command.h"
+#include "kv/api/read_many.h"
+#include "kv/engine/engine.h"
+
+namespace decree::store {
+
+// Interprets the row under DataKey(key). kNotFound if it is absent or has expired.
+Result<ReadResult> ToReadResult(const StoredRow& row, WallMs now);
+
+// Reads keys in order until the result is full. `get` must see one state of the rows.
+Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>& get,
+                                const ReadManyRequest& request, WallMs now);
+
+// Reads one page. A non-blocking scan also fails with kBusy if the page is too long for a worker.
+Result<ScanResult> ScanPage(const RowView& view, const ScanRequest& request, WallMs now,
+                            ReadMode mode);
+
+}  // namespace decree::store

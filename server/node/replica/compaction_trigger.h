@@ -1,0 +1,28 @@
+// Decides when deletes and expiries justify compacting a replica. RocksDB compacts only as writes
+// arrive, so without this the space stays allocated and scans keep passing the deleted keys.
+#pragma once
+
+#include "kv/base/time.h"
+#include "kv/engine/engine.h"
+#include "kv/state/state_machine.h"
+
+namespace decree::node {
+
+class CompactionTrigger {
+ public:
+  explicit CompactionTrigger(store::Engine& engine) : engine_(engine) {}
+
+  // `total` counts all removals since the replica was opened.
+  void OnApplied(const store::Removals& total, Instant now);
+  void CompactIfDue(Instant now);
+  Instant deadline() const;  // for CompactIfDue
+
+ private:
+  store::Engine& engine_;
+  store::Removals total_;
+  store::Removals compacted_;    // total_ at the last compaction
+  Instant idle_at_ = kNever;     // when removals count as having stopped
+  Instant next_check_ = kNever;  // if they do not stop
+};
+
+}  // namespace decree::node

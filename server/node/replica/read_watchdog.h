@@ -1,0 +1,37 @@
+// Counts a replica's background reads and notices when none completes. The worker does not wait for
+// them, so a leader whose disk hangs would otherwise keep sending heartbeats and never be replaced.
+#pragma once
+
+#include <cstddef>
+
+#include "kv/base/check.h"
+#include "kv/base/time.h"
+
+namespace decree::node {
+
+class ReadWatchdog {
+ public:
+  explicit ReadWatchdog(Duration timeout) : timeout_(timeout) {}
+
+  void OnStarted(Instant now) {
+    if (pending_++ == 0) deadline_ = now + timeout_;
+  }
+  void OnFinished(Instant now) {
+    DECREE_CHECK(pending_ > 0);
+    deadline_ = --pending_ == 0 ? kNever : now + timeout_;
+  }
+  // True once per timeout while reads are pending and none completes.
+  bool CheckStall(Instant now) {
+    if (now < deadline_) return false;
+    deadline_ = now + timeout_;
+    return true;
+  }
+  Instant deadline() const { return deadline_; }  // for CheckStall
+
+ private:
+  const Duration timeout_;
+  std::size_t pending_ = 0;
+  Instant deadline_ = kNever;
+};
+
+}  // namespace decree::node

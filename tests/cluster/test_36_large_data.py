@@ -1,0 +1,82 @@
+"""Data that is on disk only: reads that wait for it, and space that deletes give back."""
+import os
+import random
+import struct
+from concurrent import futures
+from pathlib import Path
+
+from harness import Skipped, expect, wait_until
+from load import kv
+
+
+def _table_bytes(node):
+    sizes = []
+    for table in Path(node.folder).glob("**/rows/*/*.sst"):
+        try:
+            sizes.append(table.stat().st_size)
+        except FileNotFoundError:  # compacted meanwhile
+            pass
+    return sum(sizes)
+
+
+def _call(node, method, key, body=None):
+    return node.call(method, kv(key) + "?timeout=30s", body, timeout=40)
+
+
+def _fill(node, keys):
+    """Enough to be flushed to a table."""
+    for key in keys:
+        expect(_call(node, "PUT", key, random.randbytes(1 << 20)).status == 201, "a put failed")
+    wait_until("a table is written", lambda: _table_bytes(node) > 3 << 20, 60)
+
+
+def test_a_hanging_table_read_delays_no_other_shard(cluster):
+    library = cluster.program("tests/cluster/libslow_reads.so")
+    if not os.path.exists(library):
+        raise Skipped("a sanitizer's build cannot preload the library that delays reads")
+    control = Path(cluster.path("slow-reads"))
+    control.write_bytes(bytes(16))
+
+    def set_delay(microseconds):
+        with control.open("r+b") as file:
+            file.write(struct.pack("q", microseconds))
+
+    environment = {"LD_PRELOAD": library, "DECREE_SLOW_READS": str(control)}
+    cluster.outfit = lambda node: setattr(node, "environment", environment)
+    node = cluster.first(2, "--workers", "1")
+    cold = _call(node, "PUT", "{a}1", b"cold").headers["Decree-Shard"]
+    other = next(key for key in map(str, range(100))
+                 if _call(node, "PUT", key, b"").headers["Decree-Shard"] != cold)
+    _fill(node, [f"{{a}}0{i}" for i in range(6)])
+    expect(node.terminate() == 0, "the stop failed")
+    node.start()
+    cluster.wait_healthy()
+    for key in ("{a}z", other):  # Once these are answered, the log has been replayed.
+        _call(node, "PUT", key, b"")
+    set_delay(600_000_000)
+    with futures.ThreadPoolExecutor(2) as pool:
+        try:
+            waiting = []
+            for request in (("GET", "{a}00"), ("PUT", "{a}01", b"replaced")):
+                delayed = control.read_bytes()[8:]
+                waiting.append(pool.submit(_call, node, *request))
+                wait_until("a table read hangs", lambda: control.read_bytes()[8:] != delayed, 20)
+            expect(_call(node, "PUT", other, b"new").status == 200, "the other shard is blocked")
+            expect(_call(node, "GET", other).body == b"new", "the other shard lost a write")
+            expect(not any(request.done() for request in waiting), "nothing waited for the disk")
+        finally:
+            set_delay(0)
+        get, put = (request.result() for request in waiting)
+    expect(get.status == 200 and len(get.body) == 1 << 20, f"the get failed: {get.status}")
+    expect(put.status == 200, f"the put did not see the old value: {put}")
+
+
+def test_deletes_give_their_space_back(cluster):
+    node = cluster.first(1)
+    keys = [f"large{i}" for i in range(6)]
+    _call(node, "PUT", "kept", b"value")
+    _fill(node, keys)
+    for key in keys:
+        expect(_call(node, "DELETE", key).status == 204, "a delete failed")
+    wait_until("the tables shrink", lambda: _table_bytes(node) < 100_000, 60)
+    expect(_call(node, "GET", "kept").body == b"value", "the compaction lost a key")

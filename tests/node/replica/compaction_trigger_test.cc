@@ -1,0 +1,67 @@
+#include "server/node/replica/compaction_trigger.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/node/replica/host_cluster.h"
+
+namespace decree::node {
+namespace {
+
+class CompactionTriggerTest : public ::testing::Test {
+ protected:
+  CompactionTriggerTest() { cluster_.OpenVoters(3); }
+  void Fill(int keys, std::uint64_t ttl_ms = 0) {
+    for (int i = 0; i < keys; ++i) {
+      Verdict(cluster_.Write(
+          {.key = std::to_string(i), .value = std::string(50'000, 'v'), .ttl_ms = ttl_ms}));
+    }
+  }
+  void Delete(int from, int to, Duration pause = 0s) {
+    for (int i = from; i < to; ++i) {
+      Verdict(cluster_.Write({.kind = CommandKind::kDelete, .key = std::to_string(i)}));
+      cluster_.executor().RunFor(pause);
+    }
+  }
+  // Of the three replicas together.
+  std::uint64_t CompactionsAfter(Duration time) {
+    cluster_.executor().RunFor(time);
+    std::uint64_t sum = 0;
+    for (const auto& [id, node] : cluster_.nodes()) sum += node->disk->compactions();
+    return sum;
+  }
+
+  HostCluster cluster_{3};
+};
+
+TEST_F(CompactionTriggerTest, EveryReplicaCompactsOnceWhenDeletesStop) {
+  Fill(10);
+  Delete(0, 10);
+  EXPECT_EQ(CompactionsAfter(1s), 0U);
+  EXPECT_EQ(CompactionsAfter(2s), 3U);
+  EXPECT_EQ(CompactionsAfter(100s), 3U);
+}
+
+TEST_F(CompactionTriggerTest, ExpiredKeysCountAsDeleted) {
+  Fill(10, /*ttl_ms=*/20'000);
+  EXPECT_EQ(CompactionsAfter(19s), 0U);
+  EXPECT_EQ(CompactionsAfter(5s), 3U);
+}
+
+TEST_F(CompactionTriggerTest, SmallSharesOfGarbageAddUp) {
+  Fill(100);
+  Delete(0, 5);
+  EXPECT_EQ(CompactionsAfter(100s), 0U);
+  Delete(5, 15);
+  EXPECT_EQ(CompactionsAfter(3s), 3U);
+}
+
+TEST_F(CompactionTriggerTest, ASteadyStreamOfDeletesNeedsMoreGarbage) {
+  Fill(100);
+  Delete(0, 45, 1s);
+  EXPECT_EQ(CompactionsAfter(0s), 0U);
+  Delete(45, 75, 1s);
+  EXPECT_EQ(CompactionsAfter(0s), 3U);
+}
+
+}  // namespace
+}  // namespace decree::node

@@ -1,0 +1,121 @@
+// Reads that must not block, and compactions, on a real RocksDB.
+#include "kv/engine/rocksdb/rocks_view.h"
+
+#include <gtest/gtest.h>
+#include <rocksdb/db.h>
+
+#include <filesystem>
+#include <latch>
+
+#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/rocks_engine.h"
+#include "tests/store/temp_dir.h"
+#include "tests/store/test_disk.h"
+
+namespace decree::store {
+namespace {
+
+class RocksViewTest : public testing::Test {
+ protected:
+  RocksViewTest() {
+    std::filesystem::create_directories(dir_.Sub("rows"));
+    const auto shared = std::make_shared<RocksShared>(RocksSharedOptions{});
+    database_ = OpenRocksDatabase(dir_.Sub("rows"), true, 10, shared).value();
+    pools_ = {std::make_shared<BackgroundPool>(1),
+              std::make_shared<BackgroundPool>(BackgroundPool::OnDemand{4, "reads"}),
+              std::make_shared<BackgroundPool>(BackgroundPool::OnDemand{1, "compactions"})};
+    engine_ = std::make_unique<RocksEngine>(database_, pools_, dir_.Sub("staging"));
+  }
+  void WriteKeys(const std::string& prefix, int count, const std::optional<std::string>& value) {
+    for (int i = 0; i < count; ++i) {
+      ASSERT_TRUE(engine_->Write({{prefix + std::to_string(i), value}}));
+    }
+  }
+  // The first key with the prefix, "-" for none, or the error.
+  std::string First(const std::string& prefix, ReadMode mode) {
+    const auto cursor = engine_->View()->NewPrefixCursor({prefix, mode});
+    cursor->Seek(prefix);
+    if (!cursor->status()) return std::string(ErrcName(cursor->status().error().code()));
+    return cursor->Valid() ? std::string(cursor->key()) : "-";
+  }
+  void CompactAndWait() {
+    engine_->Compact();
+    Await<bool>([&](auto done) { pools_.compactions->Submit(nullptr, [done] { done(true); }); });
+  }
+
+  TempDir dir_;
+  EnginePools pools_;
+  std::shared_ptr<RocksDatabase> database_;
+  std::unique_ptr<Engine> engine_;
+};
+
+TEST_F(RocksViewTest, ANonBlockingReadOpensNoTable) {
+  ASSERT_TRUE(database_->db().SetOptions({{"disable_auto_compactions", "true"}}).ok());
+  for (int i = 0; i < 30; ++i) {  // only the last ten tables stay open
+    WriteKeys(std::to_string(i) + "-", 1, "v");
+    ASSERT_TRUE(FlushAndWait(*engine_));
+  }
+  EXPECT_TRUE(WouldBlock(engine_->TryGet("10-0")));
+  EXPECT_EQ(RowOr(engine_->Get("10-0")), "v");
+  EXPECT_EQ(RowOr(engine_->TryGet("10-0")), "v");
+}
+
+TEST_F(RocksViewTest, ANonBlockingCursorGivesUpAtManyDeletedRowsOfItsPrefixOnly) {
+  WriteKeys("b", 1000, "v");
+  WriteKeys("b", 1000, std::nullopt);
+  WriteKeys("bz", 1, "v");
+  EXPECT_EQ(First("b", ReadMode::kNonBlocking), ErrcName(Errc::kBusy));
+  EXPECT_EQ(First("b", ReadMode::kBlocking), "bz0");
+  EXPECT_EQ(First("a", ReadMode::kNonBlocking), "-");
+}
+
+TEST_F(RocksViewTest, ACompactionFreesDeletedRowsAndKeepsTheOthers) {
+  WriteKeys("a", 1000, std::string(1000, 'x'));
+  WriteKeys("b", 1, "kept");
+  ASSERT_TRUE(FlushAndWait(*engine_));
+  const std::uint64_t before = engine_->ApproximateBytes();
+  WriteKeys("a", 1000, std::nullopt);
+  CompactAndWait();
+  EXPECT_LT(engine_->ApproximateBytes(), before / 5);
+  EXPECT_EQ(Dump(*engine_->View()), "b0=kept");
+}
+
+TEST_F(RocksViewTest, ACompactionDropsTheTombstonesOfASingleTable) {
+  WriteKeys("a", 1000, "v");
+  WriteKeys("a", 1000, std::nullopt);
+  CompactAndWait();
+  EXPECT_EQ(First("a", ReadMode::kNonBlocking), "-");
+}
+
+TEST_F(RocksViewTest, BackgroundReadsRunAtTheSameTime) {
+  std::latch all_running(4);
+  for (int i = 0; i < 4; ++i) {
+    engine_->ReadInBackground([&](const RowView&) { all_running.arrive_and_wait(); });
+  }
+  pools_.reads->Stop();
+  EXPECT_TRUE(all_running.try_wait());
+}
+
+TEST(PendingReadsTest, AReplicaIsRemovedAfterThem) {
+  const TempDir dir;
+  const auto disk = OpenFileDisk({.path = dir.Sub("data")}).value();
+  auto engine = disk->OpenRows(Key(1, 1)).value();
+  ASSERT_TRUE(WriteRow(*engine, "k", "v"));
+  std::latch reading(1);
+  std::latch closed(1);
+  std::string seen;
+  engine->ReadInBackground([&](const RowView& view) {
+    reading.count_down();
+    closed.wait();
+    seen = Dump(view);
+  });
+  reading.wait();
+  engine->Compact();
+  engine.reset();
+  closed.count_down();
+  EXPECT_TRUE(disk->RemoveRows(Key(1, 1)));
+  EXPECT_EQ(seen, "k=v");
+}
+
+}  // namespace
+}  // namespace decree::store
