@@ -1,6 +1,7 @@
 #include "kv/routing/key_scan.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
@@ -10,7 +11,6 @@
 namespace decree {
 namespace {
 
-constexpr std::uint32_t kPageSlack = 8;  // rows beyond a shard's fair share
 constexpr char kCursorVersion = 1;
 constexpr std::size_t kCursorCheckBytes = 4;
 
@@ -21,8 +21,10 @@ std::size_t SizeOf(const ScanRow& row) { return row.key.size() + row.value.size(
 // less; those that turn out to have more of the first ones are asked again.
 std::uint32_t FirstPage(std::uint32_t limit, std::size_t shards) {
   if (shards == 1) return limit + 1;
-  const auto fair = static_cast<std::uint32_t>(limit / shards);
-  return std::min(limit + 1, fair + fair / 4 + kPageSlack);
+  // A shard's share is close to Poisson distributed, so two standard deviations cover most shards.
+  // One more row shows that the shard has passed the cut, and another one rounds up.
+  const double mean = static_cast<double>(limit) / static_cast<double>(shards);
+  return std::min(limit + 1, static_cast<std::uint32_t>(mean + 2 * std::sqrt(mean)) + 2);
 }
 
 std::string CheckOf(std::string_view bytes) {
