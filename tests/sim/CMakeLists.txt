@@ -20,6 +20,13 @@ if(DECREE_SANITIZE)  # in two halves, or one core would be idle at the end
     ENVIRONMENT "${DECREE_TEST_ENVIRONMENT};GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=1")
   set_tests_properties(sim_test PROPERTIES
     ENVIRONMENT "${DECREE_TEST_ENVIRONMENT};GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=0")
+else()
+  # Every fault, every stage of a move and every seed that once failed: too long for the quick run.
+  set(exhaustive "Every/FaultsTest.*:EveryStage/*:SeedsTest.SeedsThatFailedOnce*")
+  set_property(TEST sim_test APPEND PROPERTY ENVIRONMENT GTEST_FILTER=-${exhaustive})
+  add_test(NAME sim_exhaustive_test COMMAND sim_test --gtest_brief=1 --gtest_filter=${exhaustive})
+  set_tests_properties(sim_exhaustive_test PROPERTIES
+    LABELS "unit;seeds;slow" COST 500 ENVIRONMENT DECREE_TEST_PERCENT=100)
 endif()
 add_test(NAME sim_command_line COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
   ${DECREE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/runner/command_line_test.py
