@@ -95,4 +95,14 @@ std::shared_ptr<Files> FaultyFiles(FaultHook hook) {
   return std::make_shared<HookedFiles>(std::move(hook));
 }
 
+std::shared_ptr<Files> FilesWithSpace(const DiskSpace& space) {
+  struct WithSpace : HookedFiles {
+    explicit WithSpace(const DiskSpace& reported)
+        : HookedFiles([](FileOp, const std::string&) { return 0; }), space(reported) {}
+    DiskSpace Space(const std::string& /*path*/) override { return space; }
+    const DiskSpace& space;
+  };
+  return std::make_shared<WithSpace>(space);
+}
+
 }  // namespace decree::store

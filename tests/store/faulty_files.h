@@ -19,5 +19,7 @@ inline constexpr int kPretend = -1;
 using FaultHook = std::function<int(FileOp op, const std::string& path)>;
 
 std::shared_ptr<Files> FaultyFiles(FaultHook hook);
+// The system's files, which report `space` instead of the real one. It must outlive them.
+std::shared_ptr<Files> FilesWithSpace(const DiskSpace& space);
 
 }  // namespace decree::store

@@ -4,11 +4,14 @@
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
 
+#include <algorithm>
 #include <filesystem>
+#include <fstream>
 #include <latch>
 
 #include "kv/engine/rocksdb/file_disk.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
+#include "tests/store/faulty_files.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 
@@ -19,7 +22,8 @@ class RocksViewTest : public testing::Test {
  protected:
   RocksViewTest() {
     std::filesystem::create_directories(dir_.Sub("rows"));
-    const auto shared = std::make_shared<RocksShared>(RocksSharedOptions{});
+    const auto shared =
+        std::make_shared<RocksShared>(RocksSharedOptions{.files = FilesWithSpace(space_)});
     database_ = OpenRocksDatabase(dir_.Sub("rows"), true, 10, shared).value();
     pools_ = {std::make_shared<BackgroundPool>(1),
               std::make_shared<BackgroundPool>(BackgroundPool::OnDemand{4, "reads"}),
@@ -42,8 +46,23 @@ class RocksViewTest : public testing::Test {
     engine_->Compact();
     Await<bool>([&](auto done) { pools_.compactions->Submit(nullptr, [done] { done(true); }); });
   }
+  // Returns the tables, which are of one level, in key order. One more row is in the memtable.
+  std::vector<rocksdb::LiveFileMetaData> WriteManyTables() {
+    EXPECT_TRUE(database_->db().SetOptions({{"target_file_size_base", "4096"}}).ok());
+    for (int i = 0; i < 2; ++i) {  // two tables that overlap, so that they are rewritten
+      WriteKeys("k", 24000, std::string(100, 'v'));
+      EXPECT_TRUE(FlushAndWait(*engine_));
+    }
+    CompactAndWait();
+    std::vector<rocksdb::LiveFileMetaData> tables;
+    database_->db().GetLiveFilesMetaData(&tables);
+    std::ranges::sort(tables, {}, &rocksdb::LiveFileMetaData::smallestkey);
+    WriteKeys("z", 1, "v");
+    return tables;
+  }
 
   TempDir dir_;
+  DiskSpace space_{.capacity_bytes = std::uint64_t{1} << 40};
   EnginePools pools_;
   std::shared_ptr<RocksDatabase> database_;
   std::unique_ptr<Engine> engine_;
@@ -58,6 +77,42 @@ TEST_F(RocksViewTest, ANonBlockingReadOpensNoTable) {
   EXPECT_TRUE(WouldBlock(engine_->TryGet("10-0")));
   EXPECT_EQ(RowOr(engine_->Get("10-0")), "v");
   EXPECT_EQ(RowOr(engine_->TryGet("10-0")), "v");
+}
+
+TEST_F(RocksViewTest, ANonBlockingCursorNeverSkipsATableThatItCannotRead) {
+  const auto tables = WriteManyTables();
+  ASSERT_GT(tables.size(), 10U) << "all tables fit into the table cache";
+  int refused = 0;
+  for (std::size_t i = 0; i + 1 < tables.size(); ++i) {
+    ASSERT_TRUE(engine_->Get(tables[i].largestkey));
+    const auto cursor = engine_->View()->NewPrefixCursor({"", ReadMode::kNonBlocking});
+    cursor->Seek(tables[i].largestkey);
+    if (cursor->Valid()) cursor->Next();
+    refused += WouldBlock(cursor->status());
+    if (!cursor->status()) continue;
+    ASSERT_TRUE(cursor->Valid());
+    EXPECT_EQ(cursor->key(), tables[i + 1].smallestkey);
+  }
+  EXPECT_GT(refused, 0);
+}
+
+TEST_F(RocksViewTest, ACursorReportsATableWhoseFirstBlockIsDamaged) {
+  const auto tables = WriteManyTables();
+  std::fstream(dir_.Sub("rows") + tables.at(1).name) << "damaged";
+  const auto cursor = engine_->View()->NewCursor();
+  cursor->Seek("");
+  while (cursor->Valid()) cursor->Next();
+  ASSERT_FALSE(cursor->status());
+  EXPECT_EQ(cursor->status().error(), Errc::kCorruption);
+}
+
+TEST_F(RocksViewTest, NoCompactionStartsOnANearlyFullDisk) {
+  WriteKeys("a", 1000, "v");
+  WriteKeys("a", 1000, std::nullopt);
+  space_.used_bytes = space_.capacity_bytes - (std::uint64_t{100} << 20);
+  const std::uint64_t before = engine_->ApproximateBytes();
+  CompactAndWait();
+  EXPECT_EQ(engine_->ApproximateBytes(), before);
 }
 
 TEST_F(RocksViewTest, ANonBlockingCursorGivesUpAtManyDeletedRowsOfItsPrefixOnly) {

@@ -64,7 +64,7 @@ Status FileDiskFacts::Delete(std::string_view key) {
 Result<std::vector<std::pair<std::string, std::string>>> FileDiskFacts::List(
     std::string_view prefix) {
   std::vector<std::pair<std::string, std::string>> facts;
-  const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(rocksdb::ReadOptions()));
+  const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(IteratorOptions()));
   for (it->Seek(Slice(prefix)); it->Valid() && it->key().starts_with(Slice(prefix)); it->Next()) {
     facts.emplace_back(it->key().ToString(), it->value().ToString());
   }

@@ -1,7 +1,6 @@
 #include "kv/engine/rocksdb/nonblocking_files.h"
 
 #include <fcntl.h>
-#include <rocksdb/version.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -15,6 +14,12 @@ namespace decree::store {
 namespace {
 
 thread_local bool must_not_block = false;
+thread_local bool refused_to_block = false;
+
+rocksdb::IOStatus RefuseToBlock() {
+  refused_to_block = true;
+  return rocksdb::IOStatus::Busy();
+}
 
 // IsTooManyFiles recognises an error by the system's text for it.
 rocksdb::IOStatus TableError(const std::string& what, int error) {
@@ -64,15 +69,6 @@ class TableFile : public rocksdb::FSRandomAccessFile {
     if (pattern == kSequential) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_SEQUENTIAL);
   }
 
-#if ROCKSDB_MAJOR > 10 || (ROCKSDB_MAJOR == 10 && ROCKSDB_MINOR >= 6)
-  rocksdb::IOStatus GetFileSize(std::uint64_t* size) override {
-    const off_t end = ::lseek(fd_, 0, SEEK_END);
-    if (const int error = errno; end < 0) return TableError("cannot size " + path_, error);
-    *size = static_cast<std::uint64_t>(end);
-    return rocksdb::IOStatus::OK();
-  }
-#endif
-
  private:
   // Anything but a full read is left to the blocking read that follows: a page cache miss, an
   // error, or a file system without RWF_NOWAIT.
@@ -80,7 +76,7 @@ class TableFile : public rocksdb::FSRandomAccessFile {
                                char* scratch) const {
     const iovec buffer{scratch, size};
     const ssize_t got = ::preadv2(fd_, &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT);
-    if (got != static_cast<ssize_t>(size)) return rocksdb::IOStatus::Busy();
+    if (got != static_cast<ssize_t>(size)) return RefuseToBlock();
     *result = {scratch, size};
     return rocksdb::IOStatus::OK();
   }
@@ -94,7 +90,10 @@ class TableFile : public rocksdb::FSRandomAccessFile {
 NonBlockingScope::NonBlockingScope(bool active) {
   DECREE_CHECK(!must_not_block);  // scopes do not nest
   must_not_block = active;
+  refused_to_block = false;
 }
+
+bool NonBlockingScope::refused() const { return refused_to_block; }
 
 NonBlockingScope::~NonBlockingScope() { must_not_block = false; }
 
@@ -102,7 +101,7 @@ rocksdb::IOStatus NonBlockingFiles::NewRandomAccessFile(
     const std::string& path, const rocksdb::FileOptions& options,
     std::unique_ptr<rocksdb::FSRandomAccessFile>* file, rocksdb::IODebugContext* /*debug*/) {
   DECREE_CHECK(!options.use_direct_reads && !options.use_mmap_reads);
-  if (must_not_block) return rocksdb::IOStatus::Busy();
+  if (must_not_block) return RefuseToBlock();
   int fd = -1;
   do {
     fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);

@@ -17,6 +17,9 @@ class NonBlockingScope {
   ~NonBlockingScope();
   NonBlockingScope(const NonBlockingScope&) = delete;
   NonBlockingScope& operator=(const NonBlockingScope&) = delete;
+
+  // Whether a call has failed for that reason. RocksDB does not report every failed read.
+  bool refused() const;
 };
 
 class NonBlockingFiles : public rocksdb::FileSystemWrapper {

@@ -68,10 +68,18 @@ Status RocksDatabase::Flush() {
   return flushed;
 }
 
+std::uint64_t RocksDatabase::bytes() const {
+  return Property(*db_, rocksdb::DB::Properties::kLiveSstFilesSize) + unflushed_bytes();
+}
+
 // An error stops the database as one of an automatic compaction does: the next write reports it.
 void RocksDatabase::Compact() {
   compaction_queued_ = false;
-  if (closing_ || !Flush()) return;
+  // Old and new tables exist side by side for a while, and a full disk goes out of service.
+  constexpr std::uint64_t kFreeMarginBytes = std::uint64_t{256} << 20;
+  const DiskSpace space = files()->Space(path_);
+  if (closing_ || space.used_bytes + bytes() + kFreeMarginBytes > space.capacity_bytes) return;
+  if (!Flush()) return;
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   options.allow_write_stall = true;
@@ -188,9 +196,7 @@ void RocksEngine::RunInBackground(std::function<void()> job) {
   pools_.jobs->Submit(database_->use(), std::move(job));
 }
 
-std::uint64_t RocksEngine::ApproximateBytes() const {
-  return Property(database_->db(), rocksdb::DB::Properties::kLiveSstFilesSize) + UnflushedBytes();
-}
+std::uint64_t RocksEngine::ApproximateBytes() const { return database_->bytes(); }
 
 std::uint64_t RocksEngine::UnflushedBytes() const { return database_->unflushed_bytes(); }
 

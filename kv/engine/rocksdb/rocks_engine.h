@@ -33,8 +33,9 @@ class RocksDatabase {
   Status Flush();
   // False if a compaction is queued already. Otherwise the caller must arrange for Compact.
   bool QueueCompaction() { return !compaction_queued_.exchange(true); }
-  void Compact();  // returns when it has finished or was cancelled
+  void Compact();  // returns when it has finished; does nothing on a nearly full disk
   void CancelCompaction() { closing_ = true; }
+  std::uint64_t bytes() const;  // of tables and unflushed rows
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by
   // itself counts until the next Flush.
   std::uint64_t unflushed_bytes() const { return written_bytes_ - flushed_bytes_; }

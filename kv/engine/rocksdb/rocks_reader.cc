@@ -44,9 +44,8 @@ class ReadOnlyRows : public RowView {
   }
 
   std::unique_ptr<RowCursor> NewCursor() const override {
-    rocksdb::ReadOptions options;
+    rocksdb::ReadOptions options = IteratorOptions();
     options.fill_cache = false;
-    options.total_order_seek = true;
     options.readahead_size = std::size_t{1} << 20;
     return std::make_unique<ReadOnlyCursor>(
         std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options)), path_);

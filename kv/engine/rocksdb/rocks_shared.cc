@@ -165,6 +165,15 @@ Status RocksShared::Written(const rocksdb::Status& status, const std::string& pa
   return written;
 }
 
+rocksdb::ReadOptions IteratorOptions() {
+  rocksdb::ReadOptions options;
+  options.total_order_seek = true;
+  // Decree writes no range deletions. Looking for them makes RocksDB 7.8 lose the error of a read
+  // between two tables, and silently skip the rest of their level.
+  options.ignore_range_deletions = true;
+  return options;
+}
+
 rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& path,
                           RocksAccess access, std::unique_ptr<rocksdb::DB>* db) {
   DECREE_CHECK(*db == nullptr);

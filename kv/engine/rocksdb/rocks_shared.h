@@ -71,6 +71,9 @@ class RocksShared {
 
 inline rocksdb::Slice Slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 
+// What every iterator starts from.
+rocksdb::ReadOptions IteratorOptions();
+
 enum class RocksAccess : std::uint8_t { kReadWrite, kReadOnly };
 
 // Opens a database with any supported RocksDB version. `*db` must be empty, and is set on success.

@@ -29,6 +29,7 @@ StoredRow GetRow(const RocksDatabase& database, const rocksdb::ReadOptions& opti
   const NonBlockingScope scope(mode == ReadMode::kNonBlocking);
   std::string value;
   const rocksdb::Status status = database.db().Get(options, Slice(key), &value);
+  if (scope.refused()) return Errc::kBusy;
   if (status.IsNotFound()) return std::optional<std::string>();
   if (!status.ok()) return ReadError(status, database, mode);
   return std::optional<std::string>(std::move(value));
@@ -52,7 +53,7 @@ class PinnedMoment {
   PinnedMoment& operator=(const PinnedMoment&) = delete;
   const RocksDatabase& database() const { return *database_; }
   rocksdb::ReadOptions options() const {
-    rocksdb::ReadOptions options;
+    rocksdb::ReadOptions options = IteratorOptions();
     options.snapshot = snapshot_;
     return options;
   }
@@ -73,24 +74,27 @@ class RocksCursor : public RowCursor {
     rocksdb::ReadOptions options = moment_->options();
     options.readahead_size = read_ahead;
     options.fill_cache = range.fill_cache;
-    options.total_order_seek = true;
     if (!end_.empty()) options.iterate_upper_bound = &end_slice_;
     if (non_blocking()) options.max_skippable_internal_keys = kMaxSkippedRows;
     const NonBlockingScope scope(non_blocking());  // an iterator opens the tables of level 0
     iterator_.reset(moment_->database().db().NewIterator(options));
+    refused_ = scope.refused();
   }
   void Seek(std::string_view key) override {
     const NonBlockingScope scope(non_blocking());
     iterator_->Seek(Slice(key));
+    refused_ = refused_ || scope.refused();
   }
-  bool Valid() const override { return iterator_->Valid(); }
+  bool Valid() const override { return !refused_ && iterator_->Valid(); }
   void Next() override {
     const NonBlockingScope scope(non_blocking());
     iterator_->Next();
+    refused_ = refused_ || scope.refused();
   }
   std::string_view key() const override { return iterator_->key().ToStringView(); }
   std::string_view value() const override { return iterator_->value().ToStringView(); }
   Status status() const override {
+    if (refused_) return Errc::kBusy;
     const rocksdb::Status status = iterator_->status();
     if (status.ok()) return {};
     return ReadError(status, moment_->database(), mode_);
@@ -104,6 +108,7 @@ class RocksCursor : public RowCursor {
   const std::string end_;
   const rocksdb::Slice end_slice_;
   std::unique_ptr<rocksdb::Iterator> iterator_;  // refers to the members above
+  bool refused_ = false;  // a read would have blocked, so the position means nothing
 };
 
 class RocksView : public RowView {

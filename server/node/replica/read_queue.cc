@@ -19,6 +19,7 @@ void ReadQueue::Submit(Consistency consistency, Request request, RpcReply&& repl
   const Instant arrived = context_.Now();
   applier_.ApplyReady();  // as fresh as this replica can be without waiting for the disk
   Execute(true, query, std::move(reply));
+  loop_.Pump();  // applying may have released other reads
   context_.env().slow_log().NoteRead(context_.key().shard, {arrived, arrived, context_.Now()});
 }
 

@@ -135,9 +135,12 @@ bool ShardHost::CarryOut(consensus::Output&& output) {
   PersistOutput(output);
   SendAll(output.send);
   if (!output.chosen.empty()) applier_.OnChosen(std::move(output.chosen));
-  // A leader starts from the applied state, and one that steps down answers the writes it can.
-  const bool leader = leadership_.leads() || replica_->role() == consensus::Role::kLeader;
-  if (output.leadership_changed && leader) ApplyWaiting();
+  if (output.leadership_changed) {
+    // A new leader starts from the applied state. One that steps down must not wait for its disk,
+    // which may be the reason why it does.
+    const bool elected = replica_->role() == consensus::Role::kLeader && !leadership_.leads();
+    elected ? applier_.ApplyWaiting() : applier_.ApplyReady();
+  }
   if (closed()) return false;
   if (output.leadership_changed) OnLeadershipChange();
   if (!output.reads.empty()) reads_.OnRoundsDecided(output.reads);

@@ -127,10 +127,13 @@ TEST_F(ColdRowsTest, AFollowerThatFallsFarBehindStopsWaitingForItsReads) {
 TEST_F(ColdRowsTest, ALeaderWhoseReadsHangTransfersLeadership) {
   leader_->read_delay = 1000s;
   const Answer get = StartGet("a");
+  const Answer put = StartPut("b", "3");
   cluster_.executor().RunFor(1s);
   EXPECT_TRUE(leader_->host->leading()) << "a slow read is no reason";
   cluster_.executor().RunFor(2s);
   EXPECT_FALSE(leader_->host->leading());
+  EXPECT_EQ(Await(put).code, Errc::kOutcomeUnknown) << "it blocked on the disk to apply the put";
+  EXPECT_EQ(ValueOf(cluster_.Get("b")), "3");
   EXPECT_EQ(ValueOf(cluster_.Get("a")), "1");
 }
 
