@@ -35,9 +35,8 @@ clang_tidy() {
   for file in "$@"; do  # A header is checked with its source file, if it has one.
     [[ $file == *.h && " $* " == *" ${file%.h}.cc "* ]] || units+=("$file")
   done
-  printf '%s\n' "${units[@]}" | xargs -P "$(build_jobs)" -n 1 \
-    clang-tidy-19 -p build-lint --quiet --warnings-as-errors='*' \
-    --line-filter="[$(printf '{"name":"%s"},' "$@")]" 2>&1 | sed '/ warnings\? generated\.$/d'
+  printf '%s\n' "${units[@]}" |
+    xargs -P "$(build_jobs)" -I UNIT scripts/lint/clang-tidy-cached.sh UNIT "$@"
 }
 
 eslint() {

@@ -44,7 +44,8 @@ class RocksViewTest : public testing::Test {
   }
   void CompactAndWait() {
     engine_->Compact();
-    Await<bool>([&](auto done) { pools_.compactions->Submit(nullptr, [done] { done(true); }); });
+    Await<bool>(
+        [&](const auto& done) { pools_.compactions->Submit(nullptr, [done] { done(true); }); });
   }
   // Returns the tables, which are of one level, in key order. One more row is in the memtable.
   std::vector<rocksdb::LiveFileMetaData> WriteManyTables() {
