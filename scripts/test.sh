@@ -97,9 +97,9 @@ case $mode in
     build release build
     step "packaging tests" "2-4 min" run_tests build 100 -L '^packaging$' "$@"
     ;;
-  sanitizers)  # Real processes run under the thread sanitizer only.
+  sanitizers)  # Real processes run under TSan only. --asan adds the model checker.
     packages --quick --sanitizers
-    stage_asan -E '^(cluster|cluster_alone|demo)_test$' "$@"
+    stage_asan -E '^((cluster|cluster_alone|demo|model|model_bugs)_test|sim_command_line)$' "$@"
     build tsan build-tsan with_threads
     step "threaded tests under the thread sanitizer" "8 min" \
       run_tests build-tsan 5 -L '^threads$' "$@"
