@@ -61,8 +61,14 @@ RocksDatabase::~RocksDatabase() {
 }
 
 Status RocksDatabase::Flush() {
+  // RocksDB retries a flush that lacked a descriptor by itself. In version 11 that retry waits for
+  // all other flush requests, so repeating ours would postpone it forever.
+  if (flush_refused_ && Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
+    return Error(Errc::kBusy, path_ + ": a flush is being retried after too many open files");
+  }
   const std::uint64_t before = written_bytes_;
   Status flushed = Written(shared_->Flush(*db_));
+  flush_refused_ = !flushed && flushed.error() == Errc::kBusy;
   if (flushed) flushed_bytes_ = before;
   ++flushes_;
   return flushed;

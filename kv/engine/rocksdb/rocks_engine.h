@@ -55,6 +55,7 @@ class RocksDatabase {
   std::atomic<std::uint64_t> written_bytes_{0};
   std::atomic<std::uint64_t> flushed_bytes_{0};
   std::atomic<std::uint64_t> flushes_{0};
+  std::atomic<bool> flush_refused_{false};  // the last one, for too many open files
   std::atomic<bool> compaction_queued_{false};
   std::atomic<bool> closing_{false};
 };
