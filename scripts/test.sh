@@ -59,10 +59,10 @@ check_model() {
 packages() { step "packages" "2 min the first time" scripts/install-deps.sh "$@"; }
 
 # build PRESET DIRECTORY [TARGET...]
-build() { step "$1 build" "up to 9 min the first time, on 2 cores" configure_and_build "$@"; }
+build() { step "$1 build" "5-15 min the first time, on 2 cores" configure_and_build "$@"; }
 
 stage_compat() {
-  step "build of release 0.1.0" "8 min the first time" scripts/build-release.sh
+  step "build of release 0.1.0" "6 min the first time" scripts/build-release.sh
   DECREE_RELEASE_BUILD=$(scripts/build-release.sh) step "compatibility tests" "1 min" \
     python3 -B tests/cluster/run.py --build build --directory tests/compat "$@"
 }
