@@ -144,13 +144,13 @@ def _is_stopped(pid):
 def test_a_slow_write_that_is_never_chosen_is_told(cluster):
     """Its leader hears from no majority, and gives up."""
     flags = ["--slow-request-ms", "1", "--election-min-ms", "3000", "--election-max-ms", "4000"]
-    cluster.first(4, *flags)
+    cluster.first(4, *flags).set(rebalance="off")  # or the balancer may change the leader
     for _ in range(2):
         cluster.join(*flags)
     cluster.wait_healthy()
     put = cluster.nodes[0].call("PUT", kv("k"), b"v")
     shard = int(put.headers["Decree-Shard"])
-    leader = next(node for node in cluster.nodes if node.id == cluster.shards()[shard]["leader"])
+    leader = next(node for node in cluster.nodes if node.id == int(put.headers["Decree-Node"]))
     others = [node.process.pid for node in cluster.nodes if node is not leader]
     for pid in others:
         os.kill(pid, signal.SIGSTOP)
