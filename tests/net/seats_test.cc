@@ -147,13 +147,17 @@ TEST_F(NativeSeatsTest, SilentClientsGiveWayToOthersAndNodesDoNot) {
 
 TEST_F(NativeSeatsTest, WhoAsksOrWatchesKeepsItsSeatAndNodesGetIn) {
   std::vector<RpcReply> held;
-  node_.door.on_request = [&](NodeId from, const RpcRequest&, RpcReply reply) {
-    if (from) return reply({});
+  node_.door.on_request = [&](NodeId from, const RpcRequest& request, RpcReply reply) {
+    if (from || request.body == "ping") return reply({.body = "pong"});
     node_.door.monitor.Do([&] { held.push_back(std::move(reply)); });
   };
   for (std::size_t i = 0; i < kOrdinary; ++i) {
     const std::string request = Request("busy", i % 2 == 0 ? Method::kRead : Method::kWatch);
-    Come(i < 4 ? request : request.substr(0, 30));
+    if (i < 4) {
+      Come(request);
+    } else {  // The answer shows that the node has read the unfinished request sent with the ping.
+      ASSERT_TRUE(Brings(Come(Request("ping") + request.substr(0, 30)), "pong"));
+    }
   }
   ASSERT_TRUE(node_.door.monitor.Wait([&] { return held.size() == 4; }));
   Come(Request("visitor"));
