@@ -23,12 +23,17 @@ enum class Method : std::uint8_t {
   kAdmin = 4,     // body: AdminRequest -> AdminResponse; answered by any node
   kWatch = 5,     // body: WatchRequest -> WatchResult; waits, and costs little meanwhile
   kReadMany = 6,  // body: ReadManyRequest -> ReadManyResult (kv/api/read_many.h)
+  kScanShards = 7,  // body: kv/api/scan_shards.h
   // How whole shards are read; bodies: kv/api/backup.h.
   kBackupSlot = 8,
   kBackupOpen = 9,
   kBackupRead = 10,
   kBackupClose = 11,
-  // So may whoever wants to be a node; bodies of these and the next: server/node/node_rpc.h.
+  // Nodes of the cluster only. Release 0.1.0 decodes these numbers and answers with an error.
+  kCompact = 12,
+  kRaiseFormat = 13,
+  kReportChanges = 14,
+  // Whoever wants to be a node may call these; bodies of these and the next: server/node/node_rpc.h.
   kJoin = 16,
   kGather = 17,
   // Nodes of the cluster only: refused (kUnauthorized) on a link whose Hello named none.
@@ -43,7 +48,9 @@ enum class Method : std::uint8_t {
   kRelay = 26,
   kMax = kRelay
 };
-inline bool IsBetweenNodes(Method method) { return method >= Method::kReport; }
+inline bool IsBetweenNodes(Method method) {
+  return method >= Method::kReport || (method >= Method::kCompact && method < Method::kJoin);
+}
 
 struct RpcRequest {
   Method method = Method::kGetMap;
