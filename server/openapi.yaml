@@ -277,6 +277,27 @@ paths:
       responses:
         '200': {description: Cluster status, content: {application/json: {schema: {$ref: '#/components/schemas/Cluster'}}}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/upgrade:finalize:
+    post:
+      tags: [cluster]
+      operationId: finalizeUpgrade
+      summary: Raise the cluster's format level to the newest
+      description: >-
+        Afterwards no node can be downgraded. Answers 409 while a node runs an older release, and
+        503 while a node that is not removed does not respond. Safe to repeat.
+      parameters: [{$ref: '#/components/parameters/timeout'}]
+      responses:
+        '200':
+          description: The cluster is at the newest level
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [format_level, previous_format_level]
+                properties:
+                  format_level: {type: integer}
+                  previous_format_level: {type: integer}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/events:
     get:
       tags: [cluster]
@@ -814,6 +835,8 @@ components:
         repair: {$ref: '#/components/schemas/Switch'}
         drain: {$ref: '#/components/schemas/Switch'}
         spread: {type: number}
+        format_level: {type: integer, description: 'Absent while the placement leader runs release 0.1.0, which means level 1'}
+        upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
         alarms:
           type: array
           description: Stalled moves and digest mismatches. A mismatch is cleared when a later move of the shard succeeds
@@ -982,7 +1005,7 @@ components:
           type: string
           description: >-
             One of bootstrap, settings, plan_execute, token_set, token_drop; node_join, node_update
-            (the outcome lists the changes), node_up, node_dead, node_drain, node_drained,
+            (the outcome lists the changes), node_up, node_dead, node_drain, node_drained, format_level,
             node_remove, node_maintain; move_ followed by a stage, move_cancel, move_pause,
             move_resume; leader_transfer (by the balancer, a plan or an operator; leader changes
             caused by elections and cutovers are not logged); shard_recovered (after unsafe

@@ -8,7 +8,25 @@ namespace decree {
 namespace {
 
 bool HasKnownFormat(std::string_view payload) {
-  return !payload.empty() && static_cast<std::uint8_t>(payload.front()) == kPayloadFormat;
+  return payload.starts_with(kPayloadFormat) || payload.starts_with(kPlainPayloadFormat);
+}
+
+struct PayloadParts {
+  std::optional<std::string_view> header;
+  std::string_view batch;  // empty if the header is cut off
+};
+
+PayloadParts SplitPayload(std::string_view payload) {
+  if (!payload.starts_with(kPayloadFormat)) return {std::nullopt, payload.substr(1)};
+  Reader reader(payload.substr(1));
+  const std::string_view header = reader.Sized();
+  return {header, reader.Raw(reader.left())};
+}
+
+std::string BeginPayload(const PayloadHeader& header) {
+  std::string payload(1, static_cast<char>(kPayloadFormat));
+  Writer(payload).Sized(Encode(header));
+  return payload;
 }
 
 // The fields in their order, as DECREE_FIELDS names them.
@@ -26,7 +44,7 @@ std::string_view SkipKeyAndValue(Reader& reader) {
 }
 
 template <class KeyVisitor>
-CommandKind SkipCommand(Reader& reader, const KeyVisitor& visit) {
+CommandKind SkipCommand(Reader& reader, const KeyVisitor& visit, std::optional<OnceToken>& once) {
   const auto kind = static_cast<CommandKind>(reader.Varint());
   for (int i = 0; i < 4; ++i) reader.Varint();  // session
   const std::string_view key = SkipKeyAndValue(reader);
@@ -35,17 +53,35 @@ CommandKind SkipCommand(Reader& reader, const KeyVisitor& visit) {
     reader.Varint();  // kind
     visit(SkipKeyAndValue(reader));
   }
-  const bool once = reader.Varint() != 0;
-  for (int i = 0; once && i < 3; ++i) reader.Varint();
+  Get(reader, once);
   return kind;
 }
 
 }  // namespace
 
 std::string EncodePayload(const CommandBatch& batch) {
-  std::string payload(1, static_cast<char>(kPayloadFormat));
+  std::string payload(1, static_cast<char>(kPlainPayloadFormat));
   AppendEncoded(payload, batch);
   return payload;
+}
+
+std::string EncodePayload(const PayloadHeader& header, const CommandBatch& batch) {
+  std::string payload = BeginPayload(header);
+  AppendEncoded(payload, batch);
+  return payload;
+}
+
+std::optional<PayloadHeader> DecodePayloadHeader(std::string_view payload) {
+  if (!payload.starts_with(kPayloadFormat)) return std::nullopt;
+  Result<PayloadHeader> header = Decode<PayloadHeader>(*SplitPayload(payload).header);
+  return header ? std::optional(std::move(*header)) : std::nullopt;
+}
+
+std::string WithoutHints(std::string_view payload) {
+  std::optional<PayloadHeader> header = DecodePayloadHeader(payload);
+  if (!header) return std::string(payload);
+  header->heads.clear();
+  return BeginPayload(*header).append(SplitPayload(payload).batch);
 }
 
 Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload) {
@@ -54,29 +90,35 @@ Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload) {
     return UnknownFormat("a batch of commands in the log",
                          static_cast<std::uint8_t>(payload.front()), kPayloadFormat);
   }
-  Result<CommandBatch> batch = Decode<CommandBatch>(payload.substr(1));
+  Result<CommandBatch> batch = Decode<CommandBatch>(SplitPayload(payload).batch);
   return batch ? std::optional(std::move(*batch)) : std::nullopt;
 }
 
 bool PayloadHolds(std::string_view payload, CommandKind kind) {
   if (!HasKnownFormat(payload)) return false;
-  Reader reader(payload.substr(1));
+  Reader reader(SplitPayload(payload).batch);
   reader.Varint();  // time_ms
   bool found = false;
+  std::optional<OnceToken> once;
+  const auto ignore = [](std::string_view) {};
   for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
-    found |= SkipCommand(reader, [](std::string_view) {}) == kind;
+    found |= SkipCommand(reader, ignore, once) == kind;
   }
   return found && reader.done();
 }
 
-void VisitPayloadKeys(std::string_view payload,
-                      const std::function<void(std::string_view)>& visit) {
-  if (!HasKnownFormat(payload)) return;
-  Reader reader(payload.substr(1));
-  reader.Varint();  // time_ms
+WallMs VisitPayloadKeys(std::string_view payload,
+                        const std::function<void(std::string_view)>& visit,
+                        const std::function<void(const OnceToken&)>& visit_once) {
+  if (!HasKnownFormat(payload)) return 0;
+  Reader reader(SplitPayload(payload).batch);
+  const WallMs time_ms = reader.Varint();
+  std::optional<OnceToken> once;
   for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
-    SkipCommand(reader, visit);
+    SkipCommand(reader, visit, once);
+    if (once && visit_once) visit_once(*once);
   }
+  return time_ms;
 }
 
 }  // namespace decree

@@ -5,26 +5,66 @@
 // acknowledged.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "decree/result.h"
 #include "kv/api/command.h"
+#include "kv/base/ids.h"
 
 namespace decree {
 
-inline constexpr std::uint8_t kPayloadFormat = 3;
+inline constexpr std::uint8_t kPlainPayloadFormat = 3;  // format level 1: only the batch
+inline constexpr std::uint8_t kPayloadFormat = 4;       // a PayloadHeader, then the batch
 
-std::string EncodePayload(const CommandBatch& batch);
+// What applying a write needs to know of the row under its key.
+struct RowHead {
+  bool exists = false;  // also if it has expired and is not purged yet
+  std::uint64_t version = 0;
+  WallMs expires_at_ms = 0;
+  std::size_t value_bytes = 0;
+  bool operator==(const RowHead&) const = default;
+  DECREE_FIELDS(exists, version, expires_at_ms, value_bytes)
+};
+
+struct PayloadHeader {
+  std::uint32_t purge_limit = 0;  // the most expired keys that this slot removes
+  // Hints (S2), which never change a result: for each key in the order of VisitKeys, its head at
+  // some slot from `heads_as_of` to the one before the batch's.
+  Slot heads_as_of;
+  std::vector<std::optional<RowHead>> heads;
+  DECREE_FIELDS(purge_limit, heads_as_of, heads)
+};
+
+// Visits each key that the command writes or checks, with its condition.
+template <class Visitor>
+void VisitKeys(const Command& command, const Visitor& visit) {
+  if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
+    visit(command.key, command.condition);
+  }
+  for (const BatchOp& op : command.ops) visit(op.key, op.condition);
+}
+
+std::string EncodePayload(const CommandBatch& batch);  // in the plain format
+std::string EncodePayload(const PayloadHeader& header, const CommandBatch& batch);
+// Nullopt: the payload has none, or a malformed one.
+std::optional<PayloadHeader> DecodePayloadHeader(std::string_view payload);
+// The same payload without its hints, for a log whose earlier slots may have been replaced.
+std::string WithoutHints(std::string_view payload);
 // Nullopt: no batch at all, which does nothing, on every replica alike. kImpossible: a format that
 // this program does not know.
 Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload);
 // Whether the payload holds a command of that kind; without copying keys and values.
 bool PayloadHolds(std::string_view payload, CommandKind kind);
-// Visits the keys that the payload's commands write or check, without copying.
-void VisitPayloadKeys(std::string_view payload, const std::function<void(std::string_view)>& visit);
+// Visits the keys that the payload's commands write or check, and their idempotency keys, without
+// copying. Returns the batch's time.
+WallMs VisitPayloadKeys(std::string_view payload,
+                        const std::function<void(std::string_view)>& visit,
+                        const std::function<void(const OnceToken&)>& visit_once = {});
 
 }  // namespace decree

@@ -33,7 +33,7 @@ enum class Method : std::uint8_t {
   kCompact = 12,
   kRaiseFormat = 13,
   kReportChanges = 14,
-  // Whoever wants to be a node may call these; bodies of these and the next: server/node/node_rpc.h.
+  // For whoever wants to be a node; bodies of these and the next: server/node/node_rpc.h.
   kJoin = 16,
   kGather = 17,
   // Nodes of the cluster only: refused (kUnauthorized) on a link whose Hello named none.

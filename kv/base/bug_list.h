@@ -104,6 +104,8 @@
       "a key that was purged when it had expired still counts as there")                          \
   BUG(STALE_PREFETCH_USED, "session", "kv/state/row_heads.cc",                                    \
       "a prefetched head is used although the key has changed since")                             \
+  BUG(STALE_HINT_USED, "session", "kv/state/row_heads.cc",                                        \
+      "a leader's hint is used although the key may have changed since (S2)")                     \
   BUG(FAILED_PREFETCH_IS_ABSENT, "session", "kv/state/state_machine.cc",                          \
       "a key whose prefetch failed is treated as absent (P9)")                                    \
   BUG(BATCH_CHECKS_AS_IT_GOES, "batch", "kv/state/kv_batch.cc",                                   \
@@ -133,6 +135,11 @@
       "a destroyed replica leaves no tombstone (step 12)")                                        \
   BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/control.cc",                       \
       "a node takes an older shard map for its own")                                              \
+  BUG(OLD_NODE_JOINS, "placement",                                                                \
+      "rebalance/placement/placement_format.cc server/node/control/control.cc",                   \
+      "a node joins although it does not support the format level (F3)")                          \
+  BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/placement/format_upgrader.cc",       \
+      "the format level rises although a node did not respond (F3)")                              \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \

@@ -8,9 +8,11 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "kv/base/executor.h"
+#include "kv/base/format_level.h"
 #include "kv/engine/engine.h"
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/files.h"
@@ -49,6 +51,9 @@ class Disk {
   virtual ~Disk() = default;
 
   virtual Incarnation incarnation() const = 0;
+  // A release that does not know this level refuses the directory. It never falls.
+  virtual FormatLevel format_level() const = 0;
+  virtual Status RaiseFormatLevel(FormatLevel level) = 0;  // durable on return; as PutMeta
   virtual const std::string& path() const = 0;
   virtual Log& log() = 0;
   virtual DiskSpace space() const = 0;
@@ -61,14 +66,17 @@ class Disk {
   // Durable when PutMeta returns; rare. One thread at a time.
   virtual Result<std::optional<std::string>> GetMeta(std::string_view key) = 0;
   virtual Status PutMeta(std::string_view key, std::string_view value) = 0;
+  // The same for several, with one sync. After a failure or a crash any of them may be missing.
+  using MetaBatch = std::vector<std::pair<std::string, std::string>>;
+  virtual Status PutMetaBatch(const MetaBatch& batch) = 0;
   virtual Status DeleteMeta(std::string_view key) = 0;
   // All facts whose key starts with the prefix, in order.
   virtual Result<std::vector<std::pair<std::string, std::string>>> ListMeta(
       std::string_view prefix) = 0;
 
   // ---- replicas ----
-  // Opens the rows of a replica, creating them empty. Takes milliseconds. kImpossible: the limit of
-  // open files allows no more replicas here.
+  // Opens the rows of a replica; new ones are empty, and exist durably from their first flush on.
+  // Takes milliseconds. kImpossible: the limit of open files allows no more replicas here.
   virtual Result<std::unique_ptr<Engine>> OpenRows(ReplicaKey key) = 0;
   virtual Result<std::unique_ptr<Staging>> Stage(ReplicaKey key) = 0;
   // Removes the rows; the engine must be closed.

@@ -136,6 +136,11 @@ Status History::Trim(WallMs now, RowOverlay& rows) {
   return {};
 }
 
+std::optional<RowRange> History::TrimRange(WallMs now) const {
+  if (!Overdue(now)) return std::nullopt;
+  return RowRange{HistoryKey(facts_.first), HistoryKey(UINT64_MAX), limits_.trims_per_slot};
+}
+
 void History::WriteFacts(RowOverlay& rows) {
   if (!std::exchange(changed_, false)) return;
   rows.Put(std::string(kHistoryFactsKey), kRowFormat + Encode(facts_));

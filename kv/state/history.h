@@ -10,12 +10,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "decree/result.h"
 #include "kv/api/watch.h"
 #include "kv/engine/row_overlay.h"
+#include "kv/state/row_range.h"
 
 namespace decree::store {
 
@@ -50,6 +52,8 @@ class History {
            WallMs now, RowOverlay& rows);
   Status Trim(WallMs now, RowOverlay& rows);  // at the end of a slot
   void WriteFacts(RowOverlay& rows);          // at the end of a batch
+  // The first rows that Trim would read at that time, if any.
+  std::optional<RowRange> TrimRange(WallMs now) const;
 
   // ---- reading; `last_version` and `now` are those of the view ----
   Result<WatchResult> Read(const RowView& view, std::uint64_t last_version, WallMs now,

@@ -129,6 +129,12 @@ Status IdempotencyTable::Purge(WallMs now, RowOverlay& rows) {
   return {};
 }
 
+std::optional<RowRange> IdempotencyTable::PurgeRange(WallMs now) const {
+  if (first_expiry_ > now) return std::nullopt;
+  return RowRange{OnceExpiryKey(first_expiry_, {}), OnceExpiryKey(now + 1, {}),
+                  limits_.purged_per_slot};
+}
+
 void IdempotencyTable::WriteSize(RowOverlay& rows) {
   if (bytes_ == written_bytes_) return;
   // Replicas write after different slots: none may keep a row of nothing that another never had.

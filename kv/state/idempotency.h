@@ -18,6 +18,7 @@
 #include "kv/api/command.h"
 #include "kv/engine/row_overlay.h"
 #include "kv/state/kv_rows.h"
+#include "kv/state/row_range.h"
 
 namespace decree::store {
 
@@ -43,6 +44,9 @@ class IdempotencyTable {
   Status Purge(WallMs now, RowOverlay& rows);
   // Writes the sum of the sizes if it changed since the last call.
   void WriteSize(RowOverlay& rows);
+
+  // The rows that Purge would read at that time, if any.
+  std::optional<RowRange> PurgeRange(WallMs now) const;
 
   std::uint64_t bytes() const { return bytes_; }
 

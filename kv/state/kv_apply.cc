@@ -40,10 +40,11 @@ Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) 
   AppliedSlot applied{chosen.slot, {}, false};
   slot_ = chosen.slot;
   if (chosen.decree.kind == consensus::DecreeKind::kCommandBatch) {
-    const auto batch = DecodePayload(View(chosen.decree.payload));
+    const std::string_view payload = View(chosen.decree.payload);
+    const auto batch = DecodePayload(payload);
     if (!batch) return batch.error();
     if (*batch) {
-      const Status done = ApplyCommands(**batch, &applied);
+      const Status done = ApplyCommands(**batch, DecodePayloadHeader(payload), &applied);
       if (!done) return done.error();
     }
   } else {
@@ -53,9 +54,13 @@ Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) 
   return applied;
 }
 
-Status KvApply::ApplyCommands(const CommandBatch& batch, AppliedSlot* applied) {
+Status KvApply::ApplyCommands(const CommandBatch& batch, const std::optional<PayloadHeader>& header,
+                              AppliedSlot* applied) {
+  // The hints of later slots are no older than those of this one.
+  heads_.BeginSlot(slot_, header ? header->heads_as_of : slot_.Prev());
+  hints_ = header && heads_.KnowsChangesAfter(header->heads_as_of) ? Hints(header->heads) : Hints();
   facts_.time_ms = std::max(facts_.time_ms, batch.time_ms);
-  if (const Status purged = PurgeExpired(); !purged) return purged;
+  if (const Status purged = PurgeExpired(PurgeLimit(header)); !purged) return purged;
   if (const Status purged = answers_.Purge(facts_.time_ms, rows_); !purged) return purged;
   sessions_.ExpireIdle(facts_.time_ms, rows_);
   applied->results.reserve(batch.commands.size());
@@ -63,12 +68,15 @@ Status KvApply::ApplyCommands(const CommandBatch& batch, AppliedSlot* applied) {
     Result<CommandResult> result = RunOnce(command, applied);
     if (!result) return result.error();
     applied->results.push_back(std::move(*result));
+    std::size_t keys = 0;
+    VisitKeys(command, [&keys](std::string_view, const Condition&) { ++keys; });
+    hints_ = hints_.subspan(std::min(keys, hints_.size()));
   }
   return history_.Trim(facts_.time_ms, rows_);
 }
 
-Status KvApply::PurgeExpired() {
-  if (key_expiry_ > facts_.time_ms) return {};
+Status KvApply::PurgeExpired(std::size_t limit) {
+  if (limit == 0 || key_expiry_ > facts_.time_ms) return {};
   struct Due {
     std::string row_key;
     std::string key;
@@ -84,7 +92,7 @@ Status KvApply::PurgeExpired() {
       error = row.error();
       return false;
     }
-    if (!HasExpired(row->expires_at_ms, facts_.time_ms) || due.size() == kPurgedKeysPerSlot) {
+    if (!HasExpired(row->expires_at_ms, facts_.time_ms) || due.size() == limit) {
       key_expiry_ = row->expires_at_ms;
       return false;
     }
@@ -163,7 +171,7 @@ Result<CommandResult> KvApply::Run(const Command& command, AppliedSlot* applied)
 }
 
 Result<CommandResult> KvApply::Mutate(const Command& command) {
-  const Result<Current> current = Load(command.key, command.condition);
+  const Result<Current> current = Load(command.key, command.condition, 0);
   if (!current) return current.error();
   if (!Holds(command.condition, current->version(), current->value)) {
     SOMETIMES(condition_failed_at_apply);
@@ -179,21 +187,37 @@ Result<CommandResult> KvApply::Mutate(const Command& command) {
   return result;
 }
 
-Result<KvApply::Current> KvApply::Load(std::string_view key, const Condition& condition) const {
+Result<KvApply::Current> KvApply::Load(std::string_view key, const Condition& condition,
+                                       std::size_t index) const {
   const bool with_value = condition.kind == ConditionKind::kValueIs;
-  Current current;
-  if (const RowHead* known = with_value ? nullptr : heads_.Find(key)) {
-    current.head = *known;
-  } else {
-    const Result<std::optional<std::string>> bytes = rows_.Get(DataKey(key));
-    if (!bytes) return bytes.error();
-    if (!*bytes) return current;
-    const Result<DataRow> row = ParseDataValue(**bytes);
-    if (!row) return row.error();
-    current.head = HeadOf(*row);
-    if (with_value) current.value = row->value;
+  const RowHead* known = with_value ? nullptr : KnownHead(key, index);
+  if (known && verify_heads_) {
+    const Result<Current> stored = ReadRow(key, false);
+    DECREE_CHECK(!stored || stored->head == *known);
   }
-  current.live = current.head.exists && !HasExpired(current.head.expires_at_ms, facts_.time_ms);
+  Result<Current> current = known ? Current{*known, false, {}} : ReadRow(key, with_value);
+  if (!current) return current;
+  current->live = current->head.exists && !HasExpired(current->head.expires_at_ms, facts_.time_ms);
+  return current;
+}
+
+// A key that changed after the leader read it is among the known heads, so they come first.
+const RowHead* KvApply::KnownHead(std::string_view key, std::size_t index) const {
+  if (const RowHead* known = heads_.Find(key)) return known;
+  if (index >= hints_.size() || !hints_[index]) return nullptr;
+  SOMETIMES(head_hint_used);
+  return &*hints_[index];
+}
+
+Result<KvApply::Current> KvApply::ReadRow(std::string_view key, bool with_value) const {
+  Current current;
+  const Result<std::optional<std::string>> bytes = rows_.Get(DataKey(key));
+  if (!bytes) return bytes.error();
+  if (!*bytes) return current;
+  const Result<DataRow> row = ParseDataValue(**bytes);
+  if (!row) return row.error();
+  current.head = HeadOf(*row);
+  if (with_value) current.value = row->value;
   return current;
 }
 

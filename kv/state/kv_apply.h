@@ -2,8 +2,10 @@
 // batch. Nothing here changes the engine; a failure leaves facts and rows as they were.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,12 +22,15 @@
 
 namespace decree::store {
 
-inline constexpr std::size_t kPurgedKeysPerSlot = 512;  // bounds the work of one batch
-
 CommandResult Refusal(Errc code, std::string detail, std::uint64_t version = 0);
 bool Holds(const Condition& condition, std::uint64_t version, std::string_view value);
 inline RowHead HeadOf(const DataRow& row) {
   return {true, row.version, row.expires_at_ms, row.value.size()};
+}
+
+inline std::size_t PurgeLimit(const std::optional<PayloadHeader>& header) {
+  return header ? std::min<std::size_t>(header->purge_limit, kPurgedKeysPerSlot)
+                : kPurgedKeysPerSlot;
 }
 
 class KvApply {
@@ -41,6 +46,7 @@ class KvApply {
         history_(history),
         key_expiry_(key_expiry) {}
 
+  void VerifyHeads() { verify_heads_ = true; }  // as in KvMachine
   Result<AppliedSlot> ApplyDecree(const consensus::ChosenDecree& chosen);
   RowBatch TakeBatch();  // with the facts row
 
@@ -57,14 +63,19 @@ class KvApply {
     std::uint64_t version() const { return live ? head.version : 0; }
   };
 
-  Status ApplyCommands(const CommandBatch& batch, AppliedSlot* applied);
-  Status PurgeExpired();
+  using Hints = std::span<const std::optional<RowHead>>;
+
+  Status ApplyCommands(const CommandBatch& batch, const std::optional<PayloadHeader>& header,
+                       AppliedSlot* applied);
+  Status PurgeExpired(std::size_t limit);
   Result<CommandResult> RunOnce(const Command& command, AppliedSlot* applied);
   Result<CommandResult> Execute(const Command& command, AppliedSlot* applied);
   Result<CommandResult> Run(const Command& command, AppliedSlot* applied);
   Result<CommandResult> Mutate(const Command& command);
-  // What the condition and a change need to know.
-  Result<Current> Load(std::string_view key, const Condition& condition) const;
+  // What the condition and a change need to know. `index` counts the running command's keys.
+  Result<Current> Load(std::string_view key, const Condition& condition, std::size_t index) const;
+  const RowHead* KnownHead(std::string_view key, std::size_t index) const;
+  Result<Current> ReadRow(std::string_view key, bool with_value) const;
   BatchOpResult Put(const std::string& key, const std::string& value, std::uint64_t ttl_ms,
                     const Current& current);
   BatchOpResult Delete(const std::string& key, const Current& current);
@@ -84,7 +95,9 @@ class KvApply {
   History& history_;
   WallMs key_expiry_;
   Slot slot_;
+  Hints hints_;  // from the running command on; empty if the slot has none that can be used
   Removals removals_;
+  bool verify_heads_ = false;
 };
 
 }  // namespace decree::store

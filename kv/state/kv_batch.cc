@@ -13,7 +13,7 @@ Result<CommandResult> KvApply::RunBatch(const std::vector<BatchOp>& ops) {
   std::vector<Current> found;
   CommandResult result;
   for (const BatchOp& op : ops) {
-    Result<Current> current = Load(op.key, op.condition);
+    Result<Current> current = Load(op.key, op.condition, found.size());
     if (!current) return current.error();
     if (!Holds(op.condition, current->version(), current->value)) {
       SOMETIMES(batch_condition_failed);

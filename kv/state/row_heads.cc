@@ -1,5 +1,7 @@
 #include "kv/state/row_heads.h"
 
+#include <utility>
+
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 
@@ -30,13 +32,25 @@ void RowHeads::Set(std::string_view key, const RowHead& head) {
     known->second = head;
     return;
   }
-  if (recent_bytes_ > kMostBytes) {
-    former_.swap(recent_);
-    recent_.clear();
-    recent_bytes_ = 0;
-  }
   recent_.emplace(key, head);
   recent_bytes_ += key.size() + kHeadBytes;
+}
+
+void RowHeads::Reset(Slot applied) {
+  *this = {};
+  recent_after_ = former_after_ = applied;
+}
+
+void RowHeads::BeginSlot(Slot slot, Slot keep_after) {
+  if (recent_bytes_ <= kMostBytes || recent_after_ > keep_after) return;
+  former_.swap(recent_);
+  recent_.clear();
+  recent_bytes_ = 0;
+  former_after_ = std::exchange(recent_after_, slot.Prev());
+}
+
+bool RowHeads::KnowsChangesAfter(Slot slot) const {
+  return slot >= former_after_ || DECREE_BUG_STALE_HINT_USED;
 }
 
 bool RowHeads::BeginPrefetch(std::string_view key, Slot slot) {

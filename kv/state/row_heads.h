@@ -9,19 +9,11 @@
 #include <string>
 #include <string_view>
 
+#include "kv/api/payload.h"
 #include "kv/base/flat_map.h"
 #include "kv/base/ids.h"
-#include "kv/base/time.h"
 
 namespace decree::store {
-
-// The row under a key.
-struct RowHead {
-  bool exists = false;  // also if it has expired and is not purged yet
-  std::uint64_t version = 0;
-  WallMs expires_at_ms = 0;
-  std::size_t value_bytes = 0;
-};
 
 class RowHeads {
  public:
@@ -29,7 +21,12 @@ class RowHeads {
   const RowHead* Find(std::string_view key) const;
   // Every change of a data row has to be told.
   void Set(std::string_view key, const RowHead& head);
-  void Clear() { *this = {}; }
+  // Forgets everything. The rows are as of `applied`.
+  void Reset(Slot applied);
+  // Call before the changes of each slot. It may forget the changes of slots up to `keep_after`.
+  void BeginSlot(Slot slot, Slot keep_after);
+  // If true, a key that Find does not know has not changed after `slot`.
+  bool KnowsChangesAfter(Slot slot) const;
 
   // Announces a read of the key's head for `slot`. False if the head is known or being read.
   bool BeginPrefetch(std::string_view key, Slot slot);
@@ -48,6 +45,8 @@ class RowHeads {
   Heads recent_;
   Heads former_;
   std::size_t recent_bytes_ = 0;
+  Slot recent_after_;  // recent_ has every key that changed after this slot
+  Slot former_after_;  // the same for both together
   FlatMap<std::string, Prefetch> prefetched_;  // only keys unchanged since their read began
 };
 

@@ -1,6 +1,7 @@
 #include "kv/state/state_machine.h"
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <utility>
 
@@ -57,7 +58,11 @@ struct KvMachine::Impl {
   std::atomic<WallMs> read_time_ms{0};
   std::atomic<std::uint64_t> turn{0};
 
+  bool verify_heads = false;
+  std::string loaded_ranges{};  // the first keys of those that the last Prefetch with any found
+
   Status Load();
+  void FindColdRanges(WallMs now, std::size_t purge_limit, std::vector<RowRange>& cold);
 };
 
 Status KvMachine::Impl::Load() {
@@ -69,14 +74,34 @@ Status KvMachine::Impl::Load() {
   if (const Status loaded = sessions.Load(*view); !loaded) return loaded;
   if (const Status loaded = answers.Load(*view); !loaded) return loaded;
   if (const Status loaded = history.Load(*view); !loaded) return loaded;
-  heads.Clear();
   facts = MachineFacts{};
   facts.config = genesis;
   if (*stored) facts = std::move(**stored);
+  heads.Reset(facts.applied);
   key_expiry = *expiry;
   read_time_ms = facts.time_ms;
   behind = false;
   return {};
+}
+
+// The ranges follow from the applied state, so the slots of a backlog all name the same ones.
+void KvMachine::Impl::FindColdRanges(WallMs now, std::size_t purge_limit,
+                                     std::vector<RowRange>& cold) {
+  std::optional<RowRange> expired;
+  if (purge_limit > 0 && key_expiry <= now) {
+    expired = {ExpiryKey(key_expiry, {}), ExpiryKey(now + 1, {}), purge_limit};
+  }
+  const std::array ranges = {std::move(expired), answers.PurgeRange(now), history.TrimRange(now)};
+  std::string first_keys;
+  for (const std::optional<RowRange>& range : ranges) {
+    if (range) first_keys += range->from;
+  }
+  if (first_keys.empty() || first_keys == loaded_ranges) return;
+  loaded_ranges = std::move(first_keys);
+  const std::unique_ptr<RowView> view = engine.View();
+  for (const std::optional<RowRange>& range : ranges) {
+    if (range && !LoadRange(*view, *range, ReadMode::kNonBlocking)) cold.push_back(*range);
+  }
 }
 
 KvMachine::KvMachine(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -115,6 +140,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   impl_->behind = true;  // until the batch is written
   KvApply apply(impl_->engine, impl_->facts, impl_->sessions, impl_->answers, impl_->history,
                 impl_->heads, impl_->key_expiry);
+  if (impl_->verify_heads) apply.VerifyHeads();
   for (const consensus::ChosenDecree& decree : decrees) {
     Result<AppliedSlot> slot = apply.ApplyDecree(decree);
     if (!slot) return slot.error();
@@ -134,30 +160,47 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   return applied;
 }
 
-std::vector<std::string> KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
-  std::vector<std::string> on_disk;
-  if (chosen.decree.kind != consensus::DecreeKind::kCommandBatch) return on_disk;
+ColdRows KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
+  ColdRows cold;
+  if (chosen.decree.kind != consensus::DecreeKind::kCommandBatch) return cold;
+  const std::string_view payload = View(chosen.decree.payload);
+  const std::optional<PayloadHeader> header = DecodePayloadHeader(payload);
+  const bool usable = header && impl_->heads.KnowsChangesAfter(header->heads_as_of);
+  std::size_t index = 0;
   const auto visit = [&](std::string_view key) {
-    if (!impl_->heads.BeginPrefetch(key, chosen.slot)) return;
+    const bool hinted = usable && index < header->heads.size() && header->heads[index];
+    ++index;
+    if (hinted || !impl_->heads.BeginPrefetch(key, chosen.slot)) return;
     const StoredRow row = impl_->engine.TryGet(DataKey(key));
     if (!WouldBlock(row)) return OnPrefetched(chosen.slot, key, row);
-    on_disk.emplace_back(key);
+    cold.keys.emplace_back(key);
   };
-  VisitPayloadKeys(View(chosen.decree.payload), std::cref(visit));
-  return on_disk;
+  const auto visit_once = [&](const OnceToken& token) {
+    const std::string row_key = OnceKey(token);
+    if (WouldBlock(impl_->engine.TryGet(row_key))) cold.ranges.push_back({row_key, row_key, 0});
+  };
+  const WallMs time_ms = VisitPayloadKeys(payload, std::cref(visit), std::cref(visit_once));
+  impl_->FindColdRanges(std::max(time_ms, impl_->facts.time_ms), PurgeLimit(header), cold.ranges);
+  return cold;
 }
 
 // After a failure Apply reads the row itself, and reports the error if it persists.
 void KvMachine::OnPrefetched(Slot slot, std::string_view key, const StoredRow& row) {
-  if (!row && !DECREE_BUG_FAILED_PREFETCH_IS_ABSENT) return;
-  if (!row || !*row) return impl_->heads.FinishPrefetch(key, slot, {});
-  const Result<DataRow> data = ParseDataValue(**row);
-  if (data) impl_->heads.FinishPrefetch(key, slot, HeadOf(*data));
+  Result<RowHead> head = HeadOf(row);
+  if (!row && DECREE_BUG_FAILED_PREFETCH_IS_ABSENT) head = RowHead{};
+  if (head) impl_->heads.FinishPrefetch(key, slot, *head);
 }
+
+Result<RowHead> KvMachine::TryHead(std::string_view key) const {
+  if (const RowHead* known = impl_->heads.Find(key)) return *known;
+  return HeadOf(impl_->engine.TryGet(DataKey(key)));
+}
+
+void KvMachine::VerifyHeads() { impl_->verify_heads = true; }
 
 const Removals& KvMachine::removals() const { return impl_->removals; }
 
-void KvMachine::Rest() { impl_->heads.Clear(); }
+void KvMachine::Rest() { impl_->heads.Reset(impl_->facts.applied); }
 
 const MachineFacts& KvMachine::facts() const { return impl_->facts; }
 
@@ -203,6 +246,16 @@ WallMs KvMachine::NextExpiry() const {
     if (due != 0) next = std::min(next, due);
   }
   return next == kNoExpiry ? 0 : next;
+}
+
+bool KvMachine::HasExpiredKeys(WallMs now) const { return impl_->key_expiry <= now; }
+
+Result<RowHead> HeadOf(const StoredRow& row) {
+  if (!row) return row.error();
+  if (!*row) return RowHead{};
+  const Result<DataRow> data = ParseDataValue(**row);
+  if (!data) return data.error();
+  return HeadOf(*data);
 }
 
 bool HoldsMark(const consensus::Decree& decree) {

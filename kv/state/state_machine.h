@@ -19,11 +19,15 @@
 
 #include "consensus/output.h"
 #include "kv/api/command.h"
+#include "kv/api/payload.h"
 #include "kv/engine/engine.h"
 #include "kv/state/history.h"
+#include "kv/state/row_range.h"
 #include "kv/state/sessions.h"
 
 namespace decree::store {
+
+inline constexpr std::size_t kPurgedKeysPerSlot = 512;  // bounds the work of one batch
 
 // Results of the commands of one slot, in their order; empty for decrees without commands.
 struct AppliedSlot {
@@ -55,6 +59,15 @@ struct Removals {
   std::uint64_t bytes = 0;  // of keys and values
 };
 
+// What applying a slot would have to read from disk.
+struct ColdRows {
+  std::vector<std::string> keys;  // read their data rows, and pass those to OnPrefetched
+  std::vector<RowRange> ranges;   // pass each to LoadRange
+};
+
+// The head of a data row that was read from the engine.
+Result<RowHead> HeadOf(const StoredRow& row);
+
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -80,11 +93,13 @@ class KvMachine : public StateMachine {
   // Nothing is written for a while: it gives back memory that only speed needs.
   void Rest();
 
-  // Loads what applying the decree needs to know of its keys, as far as that needs no disk read.
-  // Returns the other keys: read their rows in the background and pass them to OnPrefetched.
+  // Loads what applying the decree needs, as far as that needs no disk read, and returns the rest.
   // Neither call changes what Apply does; it reads whatever it lacks.
-  std::vector<std::string> Prefetch(const consensus::ChosenDecree& chosen);
+  ColdRows Prefetch(const consensus::ChosenDecree& chosen);
   void OnPrefetched(Slot slot, std::string_view key, const StoredRow& row);
+  Result<RowHead> TryHead(std::string_view key) const;  // non-blocking; as of the applied slot
+  // From now on Apply asserts that each cached, prefetched or hinted head equals the stored one.
+  void VerifyHeads();
   const Removals& removals() const;  // since the machine was opened
 
   // Reads see everything applied. kNotFound for absent and expired keys.
@@ -103,6 +118,7 @@ class KvMachine : public StateMachine {
   // leader proposes an empty batch when it falls due. An early answer corrects itself when that
   // batch is applied.
   WallMs NextExpiry() const;
+  bool HasExpiredKeys(WallMs now) const;  // that are not purged yet; it may err towards true
 
  private:
   struct Impl;

@@ -24,6 +24,7 @@ class LogAppender {
                        const std::function<void(std::string&)>& encode);
   Status Sync();
   std::uint64_t end() const { return end_; }  // in its segment, of what is synced
+  std::uint64_t segment_bytes() const { return current_.header.bytes; }
   // Bytes of records that certainly fit before another segment begins.
   std::uint64_t room() const;
 

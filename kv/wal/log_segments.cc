@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::string_view kSuffix = ".log";
 constexpr std::size_t kDigits = 16;
+// Filling a whole segment would be most of the time that it takes to open a new store.
+constexpr std::uint64_t kFirstSegmentBytes = std::uint64_t{2} << 20;
 
 std::optional<std::uint64_t> SequenceOf(const std::string& name) {
   if (name.size() != kDigits + kSuffix.size() || !name.ends_with(kSuffix)) return std::nullopt;
@@ -90,7 +92,9 @@ Result<OpenSegment> LogSegments::Begin(std::uint64_t sequence, std::uint64_t fir
   header.salt = salts_.Next();
   header.first = first;
   // One record larger than a segment gets a segment of its own.
-  header.bytes = std::max(segment_bytes_, kSegmentHeaderBytes + least_bytes);
+  header.bytes = std::max(sequence == 1 ? std::min(segment_bytes_, kFirstSegmentBytes)
+                                        : segment_bytes_,
+                          kSegmentHeaderBytes + least_bytes);
   if (spares_.empty() || header.bytes != segment_bytes_) return Create(header);
   return Recycle(header);
 }

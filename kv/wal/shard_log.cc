@@ -251,7 +251,9 @@ FileLog::Items FileLog::TakeLocked() {
 void FileLog::Turn(Items items) {
   if (!items.empty()) Commit(items);
   if (check_tail_ && !failed_) RecycleOldest();
-  if (!failed_) segments_->PrepareUpTo(2 * appender_.end());
+  // The next segment is to be ready when this one is half full, also if this one is shorter.
+  const auto scale = std::max<std::uint64_t>(1, options_.segment_bytes / appender_.segment_bytes());
+  if (!failed_) segments_->PrepareUpTo(2 * scale * appender_.end());
   written_ = 0;
 }
 

@@ -43,6 +43,14 @@ void Describe(const RegisterNode& change, DecreeRecord& record) {
   record.kind = change.node.id ? "node_update" : "node_join";
   record.reason = change.node.id ? "node " + ToString(change.node.id) + " at " + at : at;
 }
+void Describe(const BootstrapAtLevel& change, DecreeRecord& record) {
+  Describe(change.bootstrap, record);
+}
+void Describe(const JoinAtLevel& change, DecreeRecord& record) { Describe(change.join, record); }
+void Describe(const RaiseFormatLevel& change, DecreeRecord& record) {
+  record.kind = "format_level";
+  record.reason = "level " + std::to_string(change.level);
+}
 void Describe(const SetNodeState& change, DecreeRecord& record) {
   constexpr std::array<const char*, 5> kKinds = {"node_up", "node_dead", "node_drain",
                                                  "node_drained", "node_remove"};
@@ -176,11 +184,18 @@ CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCo
   CommandResult result = std::visit(
       [&](const auto& change) {
         Describe(change, record);
-        const bool first = std::is_same_v<std::decay_t<decltype(change)>, Bootstrap>;
+        using Change = std::decay_t<decltype(change)>;
+        const bool first =
+            std::is_same_v<Change, Bootstrap> || std::is_same_v<Change, BootstrapAtLevel>;
         if (!first && !bootstrapped()) return Refuse(Errc::kUnavailable, "there is no cluster yet");
         return On(change, now);
       },
       command.change);
+  // F2: an older node may have joined just before. It ignores this command, and its rows must
+  // remain equal to ours.
+  if (std::holds_alternative<RaiseFormatLevel>(command.change) && result.code != Errc::kOk) {
+    return result;
+  }
   if (std::holds_alternative<StartMove>(command.change)) {
     record.move = MoveId{result.version};
     if (const MoveRecord* move = Move(record.move))

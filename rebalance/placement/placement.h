@@ -17,6 +17,7 @@
 #include "kv/api/command.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/codec.h"
+#include "kv/base/format_level.h"
 #include "kv/base/ids.h"
 #include "kv/base/token_entry.h"
 
@@ -288,9 +289,30 @@ struct DropToken {
   std::string name;
   DECREE_FIELDS(name)
 };
-using PlacementChange = std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove,
-                                     CancelMove, ChangeSettings, PauseMove, Maintain, ApprovePlan,
-                                     NoteTransfer, RememberAnswer, FollowLog, SetToken, DropToken>;
+// Bootstrap, for a cluster that starts above the first format level.
+struct BootstrapAtLevel {
+  Bootstrap bootstrap;
+  FormatLevel level = kFirstFormatLevel;
+  DECREE_FIELDS(bootstrap, level)
+};
+// RegisterNode, for a node that joins a cluster above the first format level. Refused (kConflict)
+// if the cluster is at another level by now.
+struct JoinAtLevel {
+  RegisterNode join;
+  FormatLevel level = kFirstFormatLevel;
+  DECREE_FIELDS(join, level)
+};
+// F3: `members` have durably raised their data directories to the level. Refused (kConflict) unless
+// they are exactly the nodes that are not removed.
+struct RaiseFormatLevel {
+  FormatLevel level = kFirstFormatLevel;
+  std::vector<NodeId> members;
+  DECREE_FIELDS(level, members)
+};
+using PlacementChange =
+    std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
+                 ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
+                 FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;
@@ -343,6 +365,8 @@ class PlacementState {
   // recovered: the epoch in which it went on then stands above them.
   std::uint64_t version() const { return version_; }
   bool recovered() const { return version_ >= kSlotsOfAVersion; }
+  FormatLevel format_level() const { return format_level_; }
+  std::vector<NodeId> Members() const;  // the nodes that are not removed, in order
   const Settings& settings() const { return settings_; }
   const std::map<NodeId, NodeRecord>& nodes() const { return nodes_; }
   const std::vector<ShardRecord>& shards() const { return shards_; }
@@ -351,6 +375,8 @@ class PlacementState {
   const std::map<MoveId, MoveRecord>& moves() const { return moves_; }
   std::vector<const MoveRecord*> ActiveMoves() const;
   bool Moving() const;  // some move is active and not paused
+  // No move, drain, maintenance, dead node or failed disk: nothing that time alone could change.
+  bool Steady() const;
   // Moves of an approved plan that were neither started nor refused yet, in its order.
   const std::map<std::uint64_t, StartMove>& approved() const { return approved_; }
   const std::map<DecreeKey, DecreeRecord>& decrees() const { return decrees_; }
@@ -403,6 +429,10 @@ class PlacementState {
   CommandResult On(const FollowLog& change, const Moment& now);
   CommandResult On(const SetToken& change, const Moment& now);
   CommandResult On(const DropToken& change, const Moment& now);
+  CommandResult On(const BootstrapAtLevel& change, const Moment& now);
+  CommandResult On(const JoinAtLevel& change, const Moment& now);
+  CommandResult On(const RaiseFormatLevel& change, const Moment& now);
+  CommandResult Register(const RegisterNode& change, const Moment& now);
   CommandResult Start(const StartMove& change, ShardRecord& shard, bool approved,
                       const Moment& now);
   bool ForgetApproved(const StartMove& change);  // whether it was approved
@@ -427,6 +457,7 @@ class PlacementState {
 
   ShardRecord* MutableShard(ShardId id);
   void TouchHead();
+  void SetFormatLevel(FormatLevel level);
   void TouchNode(NodeId id);
   void TouchShard(ShardId id);
   void TouchMove(MoveId id);
@@ -439,6 +470,7 @@ class PlacementState {
 
   ClusterId cluster_;
   std::uint64_t version_ = 0;
+  FormatLevel format_level_ = kFirstFormatLevel;
   Settings settings_;
   std::map<NodeId, NodeRecord> nodes_;
   std::vector<ShardRecord> shards_;

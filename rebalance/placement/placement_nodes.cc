@@ -118,7 +118,7 @@ NodeRecord* PlacementState::FindRegistered(const NodeRecord& told) {
   return nullptr;
 }
 
-CommandResult PlacementState::On(const RegisterNode& change, const Moment& now) {
+CommandResult PlacementState::Register(const RegisterNode& change, const Moment& now) {
   if (change.node.disks.empty() || !change.node.disks.front().incarnation) {
     return Refuse(Errc::kInvalidArgument, "a node needs a disk with an incarnation");
   }
@@ -180,6 +180,17 @@ std::string PlacementState::WhyGone(const ReplicaPlace& place) const {
   if (disk->state == DiskState::kFailed)
     return "disk " + disk->path + " of " + name + " has failed";
   return {};
+}
+
+bool PlacementState::Steady() const {
+  const auto works = [](const DiskRecord& disk) { return disk.state == DiskState::kOk; };
+  const auto steady = [&](const auto& item) {
+    const NodeRecord& node = item.second;
+    if (node.state == NodeState::kRemoved) return true;
+    return node.state == NodeState::kUp && node.maintained_until_ms == 0 &&
+           std::ranges::all_of(node.disks, works);
+  };
+  return active_.empty() && approved_.empty() && std::ranges::all_of(nodes_, steady);
 }
 
 bool PlacementState::HoldsReplicas(NodeId id) const {

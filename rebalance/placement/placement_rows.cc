@@ -1,6 +1,7 @@
 // The placement state as rows: each record a row of its own, so that a command writes what it
 // changed.
 //   pc                    cluster id, map version, settings, last move id
+//   pf                    format level; absent at the first
 //   pn + node (4 bytes)   NodeRecord
 //   ps + shard (4 bytes)  ShardRecord; the placement group's own under its shard number
 //   pm + move (8 bytes)   MoveRecord
@@ -15,6 +16,7 @@ namespace decree::rebalance {
 namespace {
 
 constexpr char kTokensRow[] = "pt";
+constexpr char kFormatLevelRow[] = "pf";
 
 struct Head {
   ClusterId cluster;
@@ -64,6 +66,11 @@ std::string RowKey(const DecreeKey& key) {
 }
 
 void PlacementState::TouchHead() { changed_.insert(HeadRowKey()); }
+void PlacementState::SetFormatLevel(FormatLevel level) {
+  if (level <= format_level_) return;
+  format_level_ = level;
+  changed_.insert(kFormatLevelRow);
+}
 void PlacementState::TouchNode(NodeId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchShard(ShardId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchMove(MoveId id) { changed_.insert(RowKey(id)); }
@@ -85,6 +92,8 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
   switch (key[1]) {
     case 'c':
       return Encode(Head{cluster_, version_, settings_, last_move_});
+    case 'f':
+      return Encode(format_level_);
     case 'n':
       return EncodeFound(nodes_, NodeId{static_cast<std::uint32_t>(FromBigEndian(id))});
     case 's': {
@@ -124,6 +133,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
     return true;
   }
   if (key == kTokensRow) return DecodeInto(tokens_slot_, value);
+  if (key == kFormatLevelRow) return DecodeInto(format_level_, value);
   if (key.size() < 3 || key[0] != 'p') return false;
   const std::string_view id = std::string_view(key).substr(2);
   if (key[1] == 't') return DecodeInto(tokens_[std::string(id)], value);

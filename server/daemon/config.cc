@@ -240,11 +240,12 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
         SetNumber(settings, "workers", &workers), SetNumber(settings, "shards", &server.shards),
         SetNumber(settings, "replicas", &server.replicas),
         SetNumber(settings, "bootstrap-expect", &server.bootstrap_expect),
+        SetNumber(settings, "format-level", &server.format_level),
         SetLog(settings, &config)}) {
     if (!status) return status.error();
   }
   server.workers = workers;
-  for (const char* name : {"shards", "replicas"}) {
+  for (const char* name : {"shards", "replicas", "format-level"}) {
     const std::string& source = settings.at(name).source;
     if (source == kDefault) continue;
     config.for_new_cluster.push_back(std::string(name) + " " + Text(settings, name) + " (" +

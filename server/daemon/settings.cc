@@ -158,6 +158,8 @@ const std::vector<Setting>& AllSettings() {
        "Target number of replicas per shard in a new cluster, from 1 to 5."},
       {"bootstrap-expect", kNumber, "0", "N", "Cluster",
        "Form a new cluster from N nodes that start together. Requires --join."},
+      {"format-level", kNumber, "2", "N", "Cluster",
+       "Format level of a new cluster. Level 1 lets nodes of release 0.1.0 join it."},
       {"ports-file", kText, "", "FILE", "Network",
        "Write the ports and node ID to this JSON file once the node is listening and registered."},
       {"log-level", kText, "info", "LEVEL", "Logging", "Log level: debug, info, warn or error."},

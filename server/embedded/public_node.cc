@@ -34,6 +34,7 @@ net::ServerOptions ToServerOptions(NodeOptions options) {
   server.join_timeout = options.join_timeout;
   server.shards = options.shards;
   server.replicas = options.replicas;
+  if (options.format_level != 0) server.format_level = options.format_level;
   server.name = std::move(options.name);
   server.zone = std::move(options.zone);
   server.workers = options.workers;
@@ -154,6 +155,12 @@ Status Node::Drain(std::uint32_t node) {
 
 Status Node::Undrain(std::uint32_t node) {
   return Drop(Administer(client(), "POST", "/v1/admin/nodes/" + std::to_string(node) + ":undrain"));
+}
+
+Status Node::FinalizeUpgrade() {
+  Status done = Drop(Administer(client(), "POST", "/v1/admin/upgrade:finalize"));
+  if (done || done.error() != Errc::kNotFound) return done;
+  return Error(Errc::kConflict, "the placement leader runs release 0.1.0; upgrade all nodes first");
 }
 
 Result<std::string> Node::StatusJson() {

@@ -221,6 +221,10 @@ Status CheckOptions(const ServerOptions& options) {
     return BadOption("shards: " + std::to_string(options.shards) +
                      " is not a power of two from 1 to 4096");
   }
+  if (options.format_level < kFirstFormatLevel || options.format_level > kNewestFormatLevel) {
+    return BadOption("format-level: " + std::to_string(options.format_level) +
+                     " is outside the range 1 to " + std::to_string(kNewestFormatLevel));
+  }
   if (options.replicas < 1 || options.replicas > 5) {
     return BadOption("replicas: " + std::to_string(options.replicas) +
                      " is outside the range 1 to 5");
@@ -383,6 +387,7 @@ Status Server::Impl::MakeCore() {
   config.join = options.join;
   config.join_timeout = options.join_timeout;
   config.bootstrap_expect = options.bootstrap_expect;
+  config.format_level = options.format_level;
   config.consensus = options.consensus;
   config.shards = options.shards;
   config.replicas = options.replicas;

@@ -33,6 +33,7 @@ struct ServerOptions {
   std::uint32_t shards = 64;   // new cluster only
   std::uint32_t replicas = 3;  // new cluster only
   std::uint32_t bootstrap_expect = 0;
+  FormatLevel format_level = kNewestFormatLevel;  // new cluster only
   std::size_t workers = 0;       // 0: half of the cores
   TlsFiles tls;                  // with a CA, whoever comes must show a certificate or a token
   std::string auth_file;         // the tokens

@@ -49,6 +49,13 @@ struct LinkIdentity {
   Hello ToHello() const {
     return {.cluster = ClusterId{cluster.load()}, .node = NodeId{node.load()}};
   }
+  // Clients may always use the oldest protocol, but nodes must support the format level (F3).
+  std::atomic<std::uint64_t> oldest_peer_protocol{kOldestProtocol};
+  Hello ToPeerHello() const {
+    Hello hello = ToHello();
+    hello.oldest = oldest_peer_protocol.load();
+    return hello;
+  }
 };
 
 }  // namespace decree::net

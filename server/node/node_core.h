@@ -18,6 +18,7 @@
 #include "consensus/replica.h"
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
+#include "kv/base/format_level.h"
 #include "kv/base/log_sink.h"
 #include "kv/base/token_entry.h"
 #include "kv/engine/disk.h"
@@ -42,6 +43,10 @@ struct NodeConfig {
   std::uint32_t bootstrap_expect = 0;
   std::uint32_t shards = 64;   // new cluster only; a power of two
   std::uint32_t replicas = 3;  // new cluster only
+  // New cluster only: the highest level to start at.
+  FormatLevel format_level = kNewestFormatLevel;
+  // What this node supports. Tests lower it to act as an earlier release.
+  FormatLevel newest_format_level = kNewestFormatLevel;
   consensus::Options consensus;
   Duration report_every = 500ms;
   Duration suspect_after = 3s;  // no report for this long: not up
@@ -68,6 +73,7 @@ struct NodeConfig {
   bool snapshots_from_followers = true;
   LogSink log;
   Duration slow_request = 1s;  // what takes longer is logged, with its steps; 0: nothing is
+  bool verify_heads = false;   // KvMachine::VerifyHeads, for the simulator
   HostWatch* watch = nullptr;  // outlives the node
   // Answers /v1/admin/nodes/{id}:inspect for this node, in JSON, on worker 0. Unset: 404.
   std::function<void(const std::function<void(std::string)>&)> tell_of_itself;

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "consensus/decree.h"
@@ -11,6 +13,7 @@
 #include "kv/api/rpc.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/codec.h"
+#include "kv/base/format_level.h"
 #include "kv/engine/engine.h"
 #include "rebalance/move/move.h"
 #include "rebalance/placement/placement.h"
@@ -18,7 +21,30 @@
 
 namespace decree::node {
 
-// kJoin -> JoinAnswer; at the placement leader (others answer kNotLeader with a hint).
+// A body of release 0.1.0, followed by a format level. That release rejects the longer form.
+template <class Body>
+struct WithLevel {
+  Body body;
+  FormatLevel level = 0;  // 0: the sender used the short form
+  DECREE_FIELDS(body, level)
+};
+template <class Body>
+Result<WithLevel<Body>> DecodeWithLevel(std::string_view bytes) {
+  if (auto longer = Decode<WithLevel<Body>>(bytes)) return longer;
+  Result<Body> body = Decode<Body>(bytes);
+  if (!body) return body.error();
+  return WithLevel<Body>{*std::move(body), 0};
+}
+
+// kRaiseFormat -> the newest FormatLevel that the node supports. With neither field it only asks.
+struct RaiseFormat {
+  FormatLevel directories = 0;  // durably raise all data directories to this level
+  FormatLevel cluster = 0;      // the same, and use the level: the cluster has reached it
+  DECREE_FIELDS(directories, cluster)
+};
+
+// kJoin -> JoinAnswer; at the placement leader (others answer kNotLeader with a hint). A request
+// with the newest level that the node supports gets an answer with the cluster's level.
 struct JoinRequest {
   rebalance::NodeRecord node;  // id 0: new
   ClusterId cluster;           // 0: new; else must match
@@ -38,7 +64,8 @@ struct SearchCall {
   DECREE_FIELDS(address, map)
 };
 
-// kGather -> GatherAnswer; from nodes that have no cluster yet, too (gathering.h).
+// kGather -> GatherAnswer; from nodes that have no cluster yet, too (gathering.h). A request
+// with any body gets an answer with the highest level at which the node would found a cluster.
 struct GatherAnswer {
   ClusterId cluster;     // set: there is a cluster to join
   bool gathers = false;  // waits, as the asker does, for enough nodes to found one
@@ -59,6 +86,7 @@ struct ReplicaReport {
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;
   double ops_per_s = 0;
+  bool operator==(const ReplicaReport&) const = default;
   DECREE_FIELDS(key, disk, leader, voter, behind, epoch, applied, keys, bytes, ops_per_s)
 };
 struct DiskReport {
@@ -78,6 +106,15 @@ struct NodeReport {
   rebalance::TokensVersion tokens;  // what this node has
   bool guarded = false;             // its doors ask who comes
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
+};
+// kReportChanges -> ReportAnswer; in place of kReport from format level 2 on. Refused (kConflict)
+// if the receiver has neither the list `base` nor the list `id`.
+struct ReportChanges {
+  std::uint64_t id = 0;    // of the sender's list of replicas after these changes
+  std::uint64_t base = 0;  // of the list before them; 0: the empty one
+  NodeReport report;       // with only the new and changed replicas, in key order
+  std::vector<ReplicaKey> removed;
+  DECREE_FIELDS(id, base, report, removed)
 };
 struct ReportAnswer {
   std::optional<ShardMap> map;  // set if newer than the reporter's

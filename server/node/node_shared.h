@@ -27,6 +27,7 @@ struct NodeShared {
   std::atomic<std::uint32_t> node_id{0};
   std::atomic<std::uint64_t> cluster_id{0};
   std::atomic<std::uint64_t> map_version{0};
+  std::atomic<FormatLevel> format_level{kFirstFormatLevel};  // never above the cluster's
   std::atomic<bool> serving{false};
   std::atomic<bool> stopping{false};
   KeptLog kept_log;  // any thread

@@ -10,6 +10,7 @@
 #include "consensus/messages.h"
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
+#include "kv/base/format_level.h"
 #include "server/node/node_figures.h"
 
 namespace decree::node {
@@ -35,6 +36,8 @@ class Transport {
   virtual void SetAddresses(std::map<NodeId, std::string> rpc_addresses) = 0;
   // Who this node is, for Hello: known after bootstrap, join or restart. Any thread.
   virtual void SetIdentity(ClusterId cluster, NodeId node) = 0;
+  // From now on, nodes that do not support the level get no link. Any thread.
+  virtual void RequireFormatLevel(FormatLevel /*level*/) {}
   virtual std::vector<PeerFigures> Figures() { return {}; }  // of those it has met. Any thread
 };
 

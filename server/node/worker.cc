@@ -120,6 +120,7 @@ MachineFactory KvFactory(const NodeConfig& config) {
                 const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
         auto machine = store::KvMachine::OpenWith(config.sessions, engine, genesis, config.history);
         if (!machine) return machine.error();
+        if (config.verify_heads) (*machine)->VerifyHeads();
         return std::unique_ptr<store::StateMachine>(std::move(*machine));
       };
 }
@@ -156,6 +157,7 @@ Worker::~Worker() { CloseAll(); }
 NodeId Worker::node() const { return node_->node(); }
 const NodeConfig& Worker::config() const { return node_->config; }
 KeptLog& Worker::kept_log() { return node_->kept_log; }
+FormatLevel Worker::format_level() const { return node_->format_level.load(); }
 MoveGate& Worker::move_gate(const store::Disk& disk) { return node_->move_gates.at(&disk); }
 std::shared_ptr<SpaceLedger> Worker::space_ledger(const store::Disk& disk) {
   return node_->space_ledgers.at(&disk);
@@ -260,6 +262,18 @@ void Worker::ForEach(const std::function<void(ShardHost&)>& visit) const {
   }
 }
 
+void Worker::NoteChanged(ShardHost& host) {
+  if (!host.SetChanged(true)) changed_.push_back(host.key());
+}
+
+std::vector<ReplicaKey> Worker::TakeChanged() {
+  for (const ReplicaKey& key : changed_) {
+    const auto found = hosts_.find(key);
+    if (found != hosts_.end()) found->second->SetChanged(false);
+  }
+  return std::exchange(changed_, {});
+}
+
 // ---- consensus traffic ----
 
 void Worker::Deliver(std::vector<consensus::Envelope> envelopes) {
@@ -300,6 +314,7 @@ void Worker::FlushOutbox() {
 // An earlier appointment stays, and finds nothing to do: a busy shard puts its own off with every
 // message. One that falls asleep has none.
 void Worker::Wake(ShardHost& host, Instant when) {
+  NoteChanged(host);  // a host calls this after every event
   const auto former = wake_of_.find(host.key());
   if (when != kNever) when.ns += kWakeGridNs - 1 - (when.ns + kWakeGridNs - 1) % kWakeGridNs;
   if (former != wake_of_.end()) {
@@ -396,6 +411,7 @@ void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
                         method == Method::kReadMany || method == Method::kScan;
     std::uint64_t& asked = method == Method::kWrite ? times_.writes_asked : times_.reads_asked;
     const bool timed = counts && (++asked <= kAllTimed || asked % kSampled == 0);
+    if (counts) purge_budget_.OnClientRequest(arrived);
     if (timed) Time(arrived, method, reply);
     Handle(std::move(request), std::move(reply));
   });
@@ -421,6 +437,7 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
     response.map_version = map_version();
     return reply(std::move(response));
   }
+  NoteChanged(*host);
   switch (request.method) {
     case Method::kWrite:
       return With<Command>(request, reply, [&](Command&& command, RpcReply&& r) {
@@ -540,14 +557,17 @@ void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {
 // ---- what hosts tell ----
 
 void Worker::HostChanged(ShardHost& host) {
+  NoteChanged(host);
   if (host.key().shard == kPlacementShard) listener_->OnPlacementChanged();
 }
 
 void Worker::ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) {
+  NoteChanged(host);
   listener_->OnSnapshotReceived(host.disk(), host.key(), std::move(rows));
 }
 
 void Worker::HostFailed(ShardHost& host, const Error& error) {
+  NoteChanged(host);
   listener_->OnReplicaFailed(host.disk(), host.key(), error);
 }
 

@@ -52,12 +52,16 @@ class Worker : public HostEnv {
   void WakeSleepersOf(NodeId leader);
   Caller& caller() { return *caller_; }
   HostTimes TakeTimes() { return std::exchange(times_, HostTimes()); }  // since the last call
+  // The replicas that opened, closed or did anything since the last call, in no particular order.
+  std::vector<ReplicaKey> TakeChanged();
 
   // ---- HostEnv ----
   NodeId node() const override;
   const NodeConfig& config() const override;
   std::uint64_t map_version() const override;
   KeptLog& kept_log() override;
+  FormatLevel format_level() const override;
+  PurgeBudget& purge_budget() override { return purge_budget_; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   MoveGate& move_gate(const store::Disk& disk) override;
@@ -83,6 +87,7 @@ class Worker : public HostEnv {
   void WriteInTurn(ShardId shard, Duration patience, Command&& command, RpcReply&& reply);
   void LeaveTheGate(ShardId shard, std::size_t bytes, Instant entered);
   void HandleStatus(const RpcRequest& request, const RpcReply& reply);
+  void NoteChanged(ShardHost& host);
   void FlushOutbox();
   void ArmTimer(Instant when);
   void OnTimer();
@@ -103,6 +108,8 @@ class Worker : public HostEnv {
   HostTimes times_;
   std::size_t writes_under_way_ = 0;
   Duration last_write_took_{};  // until its answer
+  std::vector<ReplicaKey> changed_;
+  PurgeBudget purge_budget_;
   SlowLog slow_log_;
   WriteGate gate_;
   SnapshotServer snapshots_;

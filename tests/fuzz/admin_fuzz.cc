@@ -6,6 +6,7 @@
 #include <stdexcept>
 
 #include "server/node/admin/admin_service.h"
+#include "server/node/placement/format_upgrader.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "tests/fuzz/fuzz_target.h"
@@ -64,7 +65,8 @@ class Desk {
   PlacementWorld world_;
   PlacementLeader leader_{world_};
   MoveDriver mover_{world_};
-  AdminService service_{world_, leader_, mover_};
+  FormatUpgrader upgrader_{world_};
+  AdminService service_{world_, leader_, mover_, upgrader_};
 };
 
 constexpr const char* kMethods[] = {"GET", "POST", "PATCH", "DELETE", "PUT"};

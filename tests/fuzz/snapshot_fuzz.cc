@@ -24,6 +24,8 @@ class Source : public HostEnv {
   const NodeConfig& config() const override { return config_; }
   std::uint64_t map_version() const override { return 1; }
   KeptLog& kept_log() override { return kept_log_; }
+  FormatLevel format_level() const override { return kNewestFormatLevel; }
+  PurgeBudget& purge_budget() override { return purges_; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   node::MoveGate& move_gate(const store::Disk&) override { return gate_; }
@@ -50,6 +52,7 @@ class Source : public HostEnv {
   VirtualExecutor executor_;
   NodeConfig config_;
   KeptLog kept_log_;
+  PurgeBudget purges_;
   HostTimes times_;
   SlowLog slow_log_{1s, nullptr};
   node::MoveGate gate_;

@@ -116,27 +116,27 @@ TEST_F(FileDiskTest, ADamagedOrForeignIdentityIsRefused) {
 // Whoever goes back to an earlier version finds no damage, and loses no disk.
 TEST_F(FileDiskTest, WhatANewerDecreeWroteIsNamedAsThatAndLeftAlone) {
   { Open(); }
-  const auto refused = [this](const std::string& file, const std::string& newer) {
+  const auto refused = [this](const std::string& file, const std::string& newer, char format) {
     std::ifstream in(Path(file), std::ios::binary);
     const std::string good{std::istreambuf_iterator<char>(in), {}};
     Write(Path(file), newer + good.substr(std::min(newer.size(), good.size())));
     const auto disk = TryOpen();
     EXPECT_FALSE(disk);
     EXPECT_EQ(disk.error(), Errc::kImpossible) << disk.error().ToString();
-    EXPECT_NE(disk.error().detail().find(file + " has format 2"), std::string::npos);
+    EXPECT_NE(disk.error().detail().find(file + " has format " + format), std::string::npos);
     EXPECT_NE(disk.error().detail().find("a newer Decree wrote it"), std::string::npos);
     Write(Path(file), good);
     EXPECT_TRUE(TryOpen());
   };
-  std::string identity = "decree data directory\nformat 2\nincarnation and much more than that\n";
+  std::string identity = "decree data directory\nformat 3\nincarnation and much more than that\n";
   char check[17];
   std::snprintf(check, sizeof check, "%016llx", static_cast<unsigned long long>(Hash64(identity)));
-  refused("IDENTITY", identity + "check " + check + "\n");
+  refused("IDENTITY", identity + "check " + check + "\n", '3');
   std::string header = EncodeSegmentHeader({.sequence = 1, .salt = 7, .bytes = 1 << 16});
   header.replace(0, 7, "DCRLOG2");
   const std::uint64_t sum = Hash64(std::string_view(header).substr(0, kSegmentHeaderBytes - 8));
   std::memcpy(header.data() + kSegmentHeaderBytes - 8, &sum, sizeof sum);
-  refused("log/0000000000000001.log", header);
+  refused("log/0000000000000001.log", header, '2');
 }
 
 TEST_F(FileDiskTest, PartsThatVanishedAreDamageNeverSilentlyFresh) {
@@ -390,6 +390,7 @@ TEST_F(FileDiskTest, RowsHeldByAViewAreNotReplacedUnderIt) {
   auto disk = Open();
   auto engine = *disk->OpenRows(key_);
   ASSERT_TRUE(WriteRow(*engine, "a", "1"));
+  ASSERT_TRUE(FlushAndWait(*engine));
   auto view = engine->View();
   engine.reset();
   EXPECT_EQ(disk->OpenRows(key_).error(), Errc::kConflict);

@@ -71,7 +71,22 @@ TEST_F(RocksDiskTest, AnIdleReplicaHoldsNoMoreDescriptorsThanItsShareCounts) {
   std::vector<std::unique_ptr<Engine>> engines;
   for (std::uint32_t shard = 1; shard <= 8; ++shard)
     engines.push_back(*disk->OpenRows(Key(shard, 1)));
-  EXPECT_LE(OpenOnes(dir_.Sub("data/rows")), 8 * OpenFileShare::kIdle);
+  EXPECT_EQ(OpenOnes(dir_.Sub("data/rows")), 0u);
+  for (const auto& engine : engines) Flushed(*engine, 1);
+  EXPECT_EQ(OpenOnes(dir_.Sub("data/rows")), 8u * 2) << "a manifest and a table each";
+}
+
+TEST_F(RocksDiskTest, ReplicasShareTheDescriptorsForTheirTables) {
+  const auto disk = Open(10);
+  std::vector<std::unique_ptr<Engine>> engines;
+  for (std::uint32_t shard = 1; shard <= 5; ++shard) {
+    engines.push_back(*disk->OpenRows(Key(shard, 1)));
+    Flushed(*engines.back(), 3);
+  }
+  for (const auto& engine : engines) {
+    for (const char* key : {"a0", "a1", "b2"}) EXPECT_EQ(RowOr(engine->Get(key)), "v");
+  }
+  EXPECT_EQ(OpenOnes(dir_.Sub("data/rows")), 10u);
 }
 
 TEST_F(RocksDiskTest, ASnapshotListsNoEmptyFile) {
@@ -87,6 +102,7 @@ TEST_F(RocksDiskTest, ASnapshotListsNoEmptyFile) {
 TEST_F(RocksDiskTest, RowsAreClosedOnABackgroundThread) {
   const auto disk = Open(10'000);
   auto engine = *disk->OpenRows(Key(1, 1));
+  Flushed(*engine, 1);
   std::promise<void> release;
   const auto gate = release.get_future().share();
   for (int thread = 0; thread < 8; ++thread) disk->RunInBackground([gate] { gate.wait(); });
@@ -97,7 +113,7 @@ TEST_F(RocksDiskTest, RowsAreClosedOnABackgroundThread) {
 }
 
 TEST_F(RocksDiskTest, ReplicasBeyondTheDescriptorsAreRefusedSayingWhatToDo) {
-  const auto disk = Open(3 * (OpenFileShare::kIdle + OpenFileShare::kUsualTables));
+  const auto disk = Open(3 * 2);
   std::vector<std::unique_ptr<Engine>> engines;
   for (std::uint32_t shard = 1; shard <= 3; ++shard)
     engines.push_back(*disk->OpenRows(Key(shard, 1)));
@@ -115,15 +131,19 @@ TEST_F(RocksDiskTest, TooManyOpenFilesAreBusyAndTheSameDatabaseGoesOnLater) {
   const auto engine = *disk->OpenRows(Key(1, 1));
   Flushed(*engine, 1);
   ASSERT_TRUE(WriteRow(*engine, "late", "1"));
+  const auto fresh = *disk->OpenRows(Key(3, 1));
+  ASSERT_TRUE(WriteRow(*fresh, "first", "3"));
   rlimit usual{};
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &usual), 0);
   const rlimit none{3, usual.rlim_max};
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
   const Status refused = FlushAndWait(*engine);
-  const auto unopened = disk->OpenRows(Key(2, 1));
+  const Status uncreated = FlushAndWait(*fresh);
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
   EXPECT_EQ(refused.error(), Errc::kBusy) << refused.error().ToString();
-  EXPECT_EQ(unopened.error(), Errc::kBusy) << unopened.error().ToString();
+  EXPECT_EQ(uncreated.error(), Errc::kBusy) << uncreated.error().ToString();
+  EXPECT_TRUE(FlushAndWait(*fresh));
+  EXPECT_EQ(RowOr(fresh->Get("first")), "3");
   EXPECT_TRUE(WriteRow(*engine, "later", "2"));
   Status flushed = FlushAndWait(*engine);
   while (!flushed && flushed.error() == Errc::kBusy) flushed = FlushAndWait(*engine);
@@ -138,7 +158,8 @@ class RocksEngineTest : public testing::Test {
   std::unique_ptr<RocksEngine> Open(int tables) {
     fs::create_directories(dir_.Sub("rows"));
     fs::create_directories(dir_.Sub("staging"));
-    database_ = *OpenRocksDatabase(dir_.Sub("rows"), true, tables, shared_);
+    shared_->tables().SetLimit(static_cast<std::size_t>(tables));
+    database_ = *OpenRocksDatabase(dir_.Sub("rows"), true, shared_);
     EXPECT_TRUE(
         database_->db().SetOptions({{"level0_file_num_compaction_trigger", "100000"}}).ok());
     return std::make_unique<RocksEngine>(database_, EnginePools{pool_}, dir_.Sub("staging"));
@@ -166,7 +187,7 @@ TEST_F(RocksEngineTest, NoMoreTablesAreOpenThanItsShareAllows) {
   read_all();
   EXPECT_GT(OpenOnes(".sst"), 10u);
   EXPECT_LE(OpenOnes(".sst"), 20u);
-  database_->LimitTables(10);
+  shared_->tables().SetLimit(10);
   read_all();
   EXPECT_LE(OpenOnes(".sst"), 10u);
 }

@@ -24,7 +24,8 @@ class RocksViewTest : public testing::Test {
     std::filesystem::create_directories(dir_.Sub("rows"));
     const auto shared =
         std::make_shared<RocksShared>(RocksSharedOptions{.files = FilesWithSpace(space_)});
-    database_ = OpenRocksDatabase(dir_.Sub("rows"), true, 10, shared).value();
+    shared->tables().SetLimit(10);
+    database_ = OpenRocksDatabase(dir_.Sub("rows"), true, shared).value();
     pools_ = {std::make_shared<BackgroundPool>(1),
               std::make_shared<BackgroundPool>(BackgroundPool::OnDemand{4, "reads"}),
               std::make_shared<BackgroundPool>(BackgroundPool::OnDemand{1, "compactions"})};

@@ -14,6 +14,7 @@ TEST(RowHeadsTest, TheLastThatWasToldCounts) {
   heads.Set("k", {true, 7, 0, 3});
   EXPECT_EQ(heads.Find("k")->version, 7u);
   for (int i = 0; i < 1000; ++i) heads.Set("other" + std::to_string(i), {true, 8, 0, 3});
+  heads.BeginSlot(Slot{2}, Slot{1});
   ASSERT_NE(heads.Find("k"), nullptr) << "among the former ones";
   heads.Set("k", {});
   EXPECT_FALSE(heads.Find("k")->exists);
@@ -22,7 +23,12 @@ TEST(RowHeadsTest, TheLastThatWasToldCounts) {
 TEST(RowHeadsTest, TheyAreBounded) {
   RowHeads heads;
   constexpr int kMany = 10'000;
-  for (int i = 0; i < kMany; ++i) heads.Set(std::string(200, 'k') + std::to_string(i), {true});
+  for (std::uint64_t i = 0; i < kMany; ++i) {
+    heads.BeginSlot(Slot{i + 1}, Slot{i});
+    heads.Set(std::string(200, 'k') + std::to_string(i), {true});
+  }
+  EXPECT_FALSE(heads.KnowsChangesAfter(Slot{kMany - 700}));
+  EXPECT_TRUE(heads.KnowsChangesAfter(Slot{kMany - 300}));
   int known = 0;
   for (int i = 0; i < kMany; ++i) {
     known += heads.Find(std::string(200, 'k') + std::to_string(i)) != nullptr;
@@ -51,7 +57,10 @@ TEST(RowHeadsTest, AReadThatBeganBeforeAChangeIsDropped) {
   heads.Set("k", {true, 8});
   heads.FinishPrefetch("k", Slot{5}, {true, 7});
   EXPECT_EQ(heads.Find("k")->version, 8u);
-  for (int i = 0; i < 10'000; ++i) heads.Set(std::to_string(i), {});
+  for (const Slot slot : {Slot{6}, Slot{7}}) {
+    for (int i = 0; i < 10'000; ++i) heads.Set(std::to_string(i), {});
+    heads.BeginSlot(slot, slot.Prev());
+  }
   ASSERT_TRUE(heads.BeginPrefetch("k", Slot{9}));
   heads.FinishPrefetch("k", Slot{5}, {true, 7});
   EXPECT_EQ(heads.Find("k"), nullptr) << "the read of slot 5 is not the one that slot 9 waits for";

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "kv/base/executor.h"
+#include "kv/base/format_level.h"
 #include "kv/base/ids.h"
 #include "kv/wal/log_merge.h"
 #include "tests/support/read_faults.h"
@@ -39,6 +40,7 @@ struct MemImage {
   std::map<std::string, std::string, std::less<>> meta;
   std::map<ReplicaKey, std::string> damaged_rows;  // a row of the replica that cannot be read
   std::optional<Error> unusable;                   // why the disk does not open any more
+  FormatLevel format_level = kFirstFormatLevel;
 };
 
 // Lock order: a table's mutex before the core's; neither is held while foreign code runs.

@@ -175,6 +175,26 @@ Status MemDisk::PutMeta(std::string_view key, std::string_view value) {
   return {};
 }
 
+Status MemDisk::PutMetaBatch(const MetaBatch& batch) {
+  for (const auto& [key, value] : batch) {
+    if (Status put = PutMeta(key, value); !put) return put;
+  }
+  return {};
+}
+
+FormatLevel MemDisk::format_level() const {
+  const std::lock_guard lock(impl_->core->mutex);
+  return impl_->core->image.format_level;
+}
+
+Status MemDisk::RaiseFormatLevel(FormatLevel level) {
+  const std::lock_guard lock(impl_->core->mutex);
+  if (level <= impl_->core->image.format_level) return {};
+  if (impl_->core->full) return Error(Errc::kNoSpace, "injected: the disk is full");
+  impl_->core->image.format_level = level;
+  return {};
+}
+
 Status MemDisk::DeleteMeta(std::string_view key) {
   const std::lock_guard lock(impl_->core->mutex);
   if (impl_->core->full) return Error(Errc::kNoSpace, "injected: the disk is full");

@@ -38,12 +38,15 @@ class MemDisk : public Disk {
   ~MemDisk() override;
 
   Incarnation incarnation() const override;
+  FormatLevel format_level() const override;
+  Status RaiseFormatLevel(FormatLevel level) override;
   const std::string& path() const override;
   Log& log() override;
   DiskSpace space() const override;
   void RunInBackground(Task job) override;
   Result<std::optional<std::string>> GetMeta(std::string_view key) override;
   Status PutMeta(std::string_view key, std::string_view value) override;
+  Status PutMetaBatch(const MetaBatch& batch) override;
   Status DeleteMeta(std::string_view key) override;
   Result<std::vector<std::pair<std::string, std::string>>> ListMeta(
       std::string_view prefix) override;

@@ -143,6 +143,17 @@ COVERED_BY = {
     "tests/support/mem_snapshot.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "kv/engine/rocksdb/nonblocking_files.cc":
         ("tests/store/rocks_view_test.cc", "non-blocking reads of a database"),
+    "kv/engine/rocksdb/replica_files.cc":
+        ("tests/store/rocks_engine_test.cc", "descriptors of an idle replica"),
+    "kv/fs/file_limit.cc": ("tests/store/rocks_engine_test.cc", "the disk's default share"),
+    "rebalance/placement/placement_format.cc":
+        ("tests/node/control/format_level_test.cc", "upgrades of whole nodes"),
+    "server/node/control/format_keeper.cc":
+        ("tests/node/control/format_level_test.cc", "upgrades of whole nodes"),
+    "server/node/placement/format_upgrader.cc":
+        ("tests/node/control/format_level_test.cc", "upgrades of whole nodes"),
+    "server/node/control/replica_survey.cc":
+        ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
     "kv/engine/rocksdb/rocks_checksum.cc": ("tests/store/file_disk_test.cc", "each damaged byte"),
     "kv/engine/rocksdb/rocks_files.cc": ("tests/store/rocks_engine_test.cc", "too many open files"),
     "kv/engine/rocksdb/rocks_reader.cc": ("tests/backup/backup_test.cc", "rows of a backup"),

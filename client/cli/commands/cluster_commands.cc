@@ -44,6 +44,11 @@ int ShowStatus(Context& context) {
     add("replica imbalance", FormatCount(100 * Number(*cluster, "spread")) +
                                  " % (max - min per disk, relative to the mean)");
   }
+  if (Number(*cluster, "format_level") > 0) {
+    const bool due = Field(*cluster, "upgrade_due") == "true";
+    const char* const note = due ? " (all nodes are upgraded; run `decree upgrade finalize`)" : "";
+    add("format level", Field(*cluster, "format_level") + note);
+  }
   for (const json::value& alarm : List(*cluster, "alarms")) {
     add("ALARM", "shard " + Field(alarm, "shard") + ", move " + Field(alarm, "move") + ": " +
                      DisplayField(alarm, "reason", context.format()));

@@ -2,10 +2,12 @@
 
 #include <utility>
 
+#include "kv/base/check.h"
 #include "kv/engine/rocksdb/file_disk_facts.h"
 #include "kv/engine/rocksdb/file_disk_failure.h"
 #include "kv/engine/rocksdb/file_disk_identity.h"
 #include "kv/engine/rocksdb/file_disk_rows.h"
+#include "kv/fs/file_limit.h"
 #include "kv/wal/shard_log.h"
 
 namespace decree::store {
@@ -36,6 +38,14 @@ class FileDisk : public Disk {
   }
 
   Incarnation incarnation() const override { return parts_.identity.incarnation; }
+  FormatLevel format_level() const override { return parts_.identity.format_level; }
+  Status RaiseFormatLevel(FormatLevel level) override {
+    DECREE_CHECK(level <= kNewestFormatLevel);
+    if (level <= format_level()) return {};
+    Status written = WriteIdentity(*parts_.files, path_, {incarnation(), false, level});
+    if (written) parts_.identity.format_level = level;
+    return written;
+  }
   const std::string& path() const override { return path_; }
   Log& log() override { return *parts_.log; }
 
@@ -54,6 +64,7 @@ class FileDisk : public Disk {
   Status PutMeta(std::string_view key, std::string_view value) override {
     return parts_.facts->Put(key, value);
   }
+  Status PutMetaBatch(const MetaBatch& batch) override { return parts_.facts->PutAll(batch); }
   Status DeleteMeta(std::string_view key) override { return parts_.facts->Delete(key); }
   Result<std::vector<std::pair<std::string, std::string>>> ListMeta(
       std::string_view prefix) override {
@@ -122,8 +133,8 @@ Status OpenParts(const FileDiskOptions& options, Parts* parts) {
   const bool create = parts->identity.fresh;
   const auto shared = MakeShared(options, parts->failure);
   parts->pools = MakePools(options);
-  const OpenFileShare open_files(options.open_files != 0 ? options.open_files
-                                                         : OpenFileLimit() / 2);
+  const std::uint64_t open_files =
+      options.open_files != 0 ? options.open_files : OpenFileLimit() / 2;
   parts->rows =
       std::make_unique<FileDiskRows>(options.path, open_files, shared, parts->pools, options.files);
   if (Status prepared = parts->rows->Prepare(create); !prepared) return prepared;

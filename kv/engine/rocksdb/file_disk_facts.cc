@@ -2,6 +2,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/iterator.h>
+#include <rocksdb/write_batch.h>
 #include <sys/prctl.h>
 
 namespace decree::store {
@@ -15,10 +16,10 @@ rocksdb::WriteOptions Synced() {
 
 // The first database of a process starts RocksDB's timer thread, which wakes for each database
 // every ten seconds, to flush a log that we do not have. A thread inherits by how much it may be
-// woken late: with this, a thousand shards wake it five times a second instead of a hundred.
+// woken late: with this, a thousand shards wake it once a second instead of a hundred times.
 rocksdb::Status OpenWithLazyTimers(const rocksdb::Options& options, const std::string& path,
                                    std::unique_ptr<rocksdb::DB>* db) {
-  constexpr unsigned long kLateNs = 200'000'000;
+  constexpr unsigned long kLateNs = 1'000'000'000;
   const auto usual = static_cast<unsigned long>(::prctl(PR_GET_TIMERSLACK));
   ::prctl(PR_SET_TIMERSLACK, kLateNs);
   rocksdb::Status status = OpenRocks(options, path, RocksAccess::kReadWrite, db);
@@ -55,6 +56,14 @@ Result<std::optional<std::string>> FileDiskFacts::Get(std::string_view key) {
 
 Status FileDiskFacts::Put(std::string_view key, std::string_view value) {
   return shared_->Written(db_->Put(Synced(), Slice(key), Slice(value)), path_);
+}
+
+Status FileDiskFacts::PutAll(const std::vector<std::pair<std::string, std::string>>& facts) {
+  rocksdb::WriteBatch batch;
+  for (const auto& [key, value] : facts) {
+    if (const auto status = batch.Put(key, value); !status.ok()) return RocksError(status, path_);
+  }
+  return shared_->Written(db_->Write(Synced(), &batch), path_);
 }
 
 Status FileDiskFacts::Delete(std::string_view key) {

@@ -25,6 +25,7 @@ class FileDiskFacts {
 
   Result<std::optional<std::string>> Get(std::string_view key);
   Status Put(std::string_view key, std::string_view value);
+  Status PutAll(const std::vector<std::pair<std::string, std::string>>& facts);
   Status Delete(std::string_view key);
   Result<std::vector<std::pair<std::string, std::string>>> List(std::string_view prefix);
 

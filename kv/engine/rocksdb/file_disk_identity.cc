@@ -12,7 +12,6 @@ namespace {
 
 constexpr std::string_view kTitle = "decree data directory\nformat ";
 constexpr std::string_view kCheck = "check ";
-constexpr std::uint64_t kFormat = 1;
 
 std::string Hex(std::uint64_t value) {
   char text[17];
@@ -25,9 +24,9 @@ std::string WithCheck(std::string text) {
   return text.append(kCheck).append(Hex(check)).append("\n");
 }
 
-std::string Render(Incarnation incarnation) {
-  return WithCheck(std::string(kTitle) + std::to_string(kFormat) + "\nincarnation " +
-                   Hex(incarnation.value) + "\n");
+std::string Render(const DiskIdentity& identity) {
+  return WithCheck(std::string(kTitle) + std::to_string(identity.format_level) + "\nincarnation " +
+                   Hex(identity.incarnation.value) + "\n");
 }
 
 // Of whichever version of Decree wrote it: title, format and check stay where they are. 0: damaged.
@@ -39,20 +38,20 @@ std::uint64_t FormatOf(const std::string& text) {
   return format;
 }
 
-Result<Incarnation> Parse(Files& files, const std::string& path) {
+Result<DiskIdentity> Parse(Files& files, const std::string& path) {
   const Result<std::string> text = ReadWholeFile(files, path);
   if (!text) return text.error();
   const std::uint64_t format = FormatOf(*text);
-  if (format > kFormat) return UnknownFormat(path, format, kFormat);
+  if (format > kNewestFormatLevel) return UnknownFormat(path, format, kNewestFormatLevel);
   constexpr std::string_view kLabel = "\nincarnation ";
   const std::size_t at = text->find(kLabel);
   unsigned long long value = 0;
   if (at != std::string::npos) std::sscanf(text->c_str() + at + kLabel.size(), "%16llx", &value);
-  const Incarnation incarnation{value};
-  if (!incarnation || Render(incarnation) != *text) {
+  const DiskIdentity identity{Incarnation{value}, false, static_cast<FormatLevel>(format)};
+  if (!identity.incarnation || format < kFirstFormatLevel || Render(identity) != *text) {
     return Error(Errc::kCorruption, path + ": damaged identity file");
   }
-  return incarnation;
+  return identity;
 }
 
 // Empty but for what an operating system or the lock leaves in every directory.
@@ -93,12 +92,12 @@ Result<DiskIdentity> ReadIdentity(Files& files, const std::string& directory) {
   const std::string path = directory + "/IDENTITY";
   const std::string unfinished = path + ".new";
   if (MayExist(files, path)) {  // in doubt reading it says what is wrong
-    const Result<Incarnation> incarnation = Parse(files, path);
-    if (!incarnation) return incarnation.error();
+    const Result<DiskIdentity> identity = Parse(files, path);
+    if (!identity) return identity.error();
     // It may have got its name just before a process was killed; a power loss that took the name
     // back would make an unfinished directory of one that is in use.
     if (Status synced = files.SyncDirectory(directory); !synced) return synced.error();
-    return DiskIdentity{*incarnation, false};
+    return *identity;
   }
   if (MayExist(files, unfinished)) {
     if (Status cleared = ClearUnfinished(files, directory); !cleared) return cleared.error();
@@ -106,17 +105,21 @@ Result<DiskIdentity> ReadIdentity(Files& files, const std::string& directory) {
     [[maybe_unused]] const Status maybe = files.RemoveFile(unfinished + ".tmp");
     if (Status empty = CheckEmpty(files, directory); !empty) return empty.error();
   }
-  const Incarnation incarnation = DrawIncarnation(files);
-  if (Status written = ReplaceFile(files, unfinished, Render(incarnation)); !written) {
+  const DiskIdentity identity{DrawIncarnation(files), true};
+  if (Status written = ReplaceFile(files, unfinished, Render(identity)); !written) {
     return written.error();
   }
-  return DiskIdentity{incarnation, true};
+  return identity;
 }
 
 Status ConfirmIdentity(Files& files, const std::string& directory) {
   const std::string path = directory + "/IDENTITY";
   if (Status renamed = files.Rename(path + ".new", path); !renamed) return renamed;
   return files.SyncDirectory(directory);
+}
+
+Status WriteIdentity(Files& files, const std::string& directory, const DiskIdentity& identity) {
+  return ReplaceFile(files, directory + "/IDENTITY", Render(identity));
 }
 
 }  // namespace decree::store

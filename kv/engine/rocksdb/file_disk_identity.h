@@ -6,6 +6,7 @@
 #include <string>
 
 #include "decree/result.h"
+#include "kv/base/format_level.h"
 #include "kv/base/ids.h"
 #include "kv/fs/files.h"
 
@@ -17,6 +18,7 @@ Result<std::unique_ptr<FileLock>> LockDirectory(Files& files, const std::string&
 struct DiskIdentity {
   Incarnation incarnation;
   bool fresh = false;  // the directory has yet to be furnished: then call ConfirmIdentity
+  FormatLevel format_level = kFirstFormatLevel;
 };
 
 // Reads the identity of a directory, or draws a new one if the directory is empty. kCorruption,
@@ -24,5 +26,7 @@ struct DiskIdentity {
 Result<DiskIdentity> ReadIdentity(Files& files, const std::string& directory);
 // The furnishing of a fresh directory is durable: from now on missing parts are damage.
 Status ConfirmIdentity(Files& files, const std::string& directory);
+// Replaces a confirmed identity. After a crash the directory has the old one or the new one.
+Status WriteIdentity(Files& files, const std::string& directory, const DiskIdentity& identity);
 
 }  // namespace decree::store

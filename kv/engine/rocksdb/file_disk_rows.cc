@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kv/base/bug.h"
+#include "kv/engine/rocksdb/deferred_engine.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 
 namespace decree::store {
@@ -27,7 +28,7 @@ std::optional<ReplicaKey> KeyOf(const std::string& name) {
 
 }  // namespace
 
-FileDiskRows::FileDiskRows(std::string directory, OpenFileShare open_files,
+FileDiskRows::FileDiskRows(std::string directory, std::uint64_t open_files,
                            std::shared_ptr<RocksShared> shared, EnginePools pools,
                            std::shared_ptr<Files> files)
     : rows_(directory + "/rows"),
@@ -36,8 +37,7 @@ FileDiskRows::FileDiskRows(std::string directory, OpenFileShare open_files,
       shared_(std::move(shared)),
       pools_(std::move(pools)),
       files_(std::move(files)),
-      open_files_(open_files),
-      tables_(open_files_.TablesFor(expected_)) {}
+      open_files_(open_files) {}
 
 std::string FileDiskRows::RowPath(ReplicaKey key) const { return rows_ + "/" + NameOf(key); }
 
@@ -69,8 +69,6 @@ Status FileDiskRows::Prepare(bool create) {
   if (Status synced = SyncRows(); !synced) return synced;
   const Result<std::vector<std::string>> names = files_->List(rows_);
   if (!names) return names.error();
-  expected_ = std::max<std::size_t>(1, names->size());
-  tables_ = open_files_.TablesFor(expected_);
   for (const std::string& name : *names) {
     const std::string path = rows_ + "/" + name;
     if (!name.ends_with(kNew)) continue;
@@ -106,56 +104,60 @@ Status FileDiskRows::CheckUnused(ReplicaKey key) const {
 
 Result<std::unique_ptr<Engine>> FileDiskRows::Open(ReplicaKey key) {
   if (Status closed = AwaitClosed(key); !closed) return closed.error();
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (Status unused = CheckUnused(key); !unused) return unused.error();
-  return OpenLocked(key);
+  return OpenAndUnlock(key, std::move(lock));
 }
 
-// One more database: refused if there are no descriptors for it. More of them have fewer tables
-// open each, those too that are open already.
+// One more replica: refused unless there is a descriptor for its manifest and one for a table.
 Status FileDiskRows::MakeRoom(const std::string& path) {
-  std::erase_if(databases_, [](const auto& database) {
-    const auto open = database.lock();
-    return !open || !open->use()->engine_alive();  // or about to close
-  });
-  const std::size_t open = databases_.size();
-  if (open >= open_files_.most_databases()) {
+  std::uint64_t open = uses_.size();
+  if (open >= open_files_ / 2) {  // some of them may have closed
+    const auto alive = [](const auto& entry) { return entry.second->engine_alive(); };
+    open = static_cast<std::uint64_t>(std::ranges::count_if(uses_, alive));
+  }
+  if (open >= open_files_ / 2) {
     return Error(Errc::kImpossible, path + ": " + std::to_string(open) +
                                         " replicas are open on this disk, the maximum for " +
-                                        std::to_string(open_files_.descriptors()) +
+                                        std::to_string(open_files_) +
                                         " open files; raise the limit (ulimit -n)");
   }
-  expected_ = std::max(expected_, open + 1);
-  const int tables = open_files_.TablesFor(expected_);
-  if (tables == tables_) return {};
-  tables_ = tables;
-  // Not as a job of the rows: whoever waits for those may stand before it in the queue.
-  pools_.jobs->Submit(nullptr, [databases = databases_, tables] {
-    for (const auto& weak : databases) {
-      const auto database = weak.lock();
-      if (database && database->use()->engine_alive()) database->LimitTables(tables);
-    }
-  });
+  shared_->tables().SetLimit(open_files_ - open - 1);
   return {};
 }
 
-Result<std::unique_ptr<Engine>> FileDiskRows::OpenLocked(ReplicaKey key) {
+// The entry in uses_ keeps others away from the directory, so databases open side by side.
+Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key,
+                                                            std::unique_lock<std::mutex> lock) {
   const std::string path = RowPath(key);
   if (Status finished = FinishReplace(path); !finished) return finished.error();
   if (Status room = MakeRoom(path); !room) return room.error();
   const Result<bool> create = NeverCreated(path);
   if (!create) return create.error();
-  if (*create) {  // RocksDB calls a missing directory an error in its log
+  if (*create) {
     if (Status made = files_->MakeDirectory(path); !made) return made.error();
   }
-  Result<std::shared_ptr<RocksDatabase>> database =
-      OpenRocksDatabase(path, *create, tables_, shared_);
-  if (!database) return database.error();
-  databases_.push_back(*database);
-  uses_[key] = (*database)->use();
-  if (*create) {
+  const auto use = uses_[key] = std::make_shared<RowsUse>();
+  lock.unlock();
+  if (*create) {  // the pools stop before this object goes
+    return NewDeferredEngine([this, path, use] { return OpenDatabase(path, true, use); }, pools_,
+                             use);
+  }
+  Result<std::unique_ptr<Engine>> engine = OpenDatabase(path, false, use);
+  if (!engine) {
+    use->EngineGone();
+    use->DatabaseClosed();
+  }
+  return engine;
+}
+
+Result<std::unique_ptr<Engine>> FileDiskRows::OpenDatabase(const std::string& path, bool create,
+                                                           std::shared_ptr<RowsUse> use) {
+  if (create) {
     if (Status synced = SyncRows(); !synced) return synced.error();
   }
+  auto database = OpenRocksDatabase(path, create, shared_, std::move(use));
+  if (!database) return database.error();
   return std::unique_ptr<Engine>(
       std::make_unique<RocksEngine>(*std::move(database), pools_, staging_));
 }
@@ -240,7 +242,7 @@ Status FileDiskRows::CheckStaged(const std::string& staged, const FileChecksums&
 
 Result<std::unique_ptr<Engine>> FileDiskRows::Replace(ReplicaKey key, const std::string& staged) {
   if (Status closed = AwaitClosed(key); !closed) return closed.error();
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (Status unused = CheckUnused(key); !unused) return unused.error();
   const std::string path = RowPath(key);
   if (Status finished = FinishReplace(path); !finished) return finished.error();
@@ -248,7 +250,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::Replace(ReplicaKey key, const std:
     return renamed.error();
   }
   if (Status synced = SyncRows(); !synced) return synced.error();
-  return OpenLocked(key);
+  return OpenAndUnlock(key, std::move(lock));
 }
 
 }  // namespace decree::store

@@ -13,14 +13,14 @@
 #include "kv/engine/disk.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
-#include "kv/fs/file_limit.h"
 #include "kv/fs/files.h"
 
 namespace decree::store {
 
 class FileDiskRows {
  public:
-  FileDiskRows(std::string directory, OpenFileShare open_files, std::shared_ptr<RocksShared> shared,
+  // `open_files` descriptors are for the replicas: one for each manifest, the rest for tables.
+  FileDiskRows(std::string directory, std::uint64_t open_files, std::shared_ptr<RocksShared> shared,
                EnginePools pools, std::shared_ptr<Files> files);
 
   // At start-up: empties staging and finishes replacements that were decided before a crash.
@@ -48,7 +48,9 @@ class FileDiskRows {
   Status AwaitClosed(ReplicaKey key);
   Status CheckUnused(ReplicaKey key) const;
   Result<bool> NeverCreated(const std::string& path) const;
-  Result<std::unique_ptr<Engine>> OpenLocked(ReplicaKey key);
+  Result<std::unique_ptr<Engine>> OpenAndUnlock(ReplicaKey key, std::unique_lock<std::mutex> lock);
+  Result<std::unique_ptr<Engine>> OpenDatabase(const std::string& path, bool create,
+                                               std::shared_ptr<RowsUse> use);
   Status MakeRoom(const std::string& path);
   Status MoveAside(const std::string& path);
   Status TakeOut(ReplicaKey key, Status (FileDiskRows::*aside)(const std::string& path));
@@ -62,12 +64,9 @@ class FileDiskRows {
   const std::shared_ptr<RocksShared> shared_;
   const EnginePools pools_;
   const std::shared_ptr<Files> files_;
-  std::mutex mutex_;  // one opening, replacing or removing at a time
+  std::mutex mutex_;  // of uses_, and of the names in rows/
   std::map<ReplicaKey, std::shared_ptr<RowsUse>> uses_;
-  const OpenFileShare open_files_;
-  std::vector<std::weak_ptr<RocksDatabase>> databases_;  // some may be closed
-  std::size_t expected_ = 1;  // databases, from the number of directories at the start on
-  int tables_ = 0;            // that each may have open
+  const std::uint64_t open_files_;
   std::atomic<std::uint64_t> fresh_{0};
 };
 

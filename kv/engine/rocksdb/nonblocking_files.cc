@@ -25,31 +25,33 @@ rocksdb::IOStatus RefuseToBlock() {
 rocksdb::IOStatus TableError(const std::string& what, int error) {
   const std::string reason = std::generic_category().message(error);
   if (error == ENOENT) return rocksdb::IOStatus::PathNotFound(what, reason);
-  return rocksdb::IOStatus::IOError(what, reason);
+  rocksdb::IOStatus status = rocksdb::IOStatus::IOError(what, reason);
+  status.SetRetryable(error == EMFILE || error == ENFILE);
+  return status;
 }
 
 // Replaces RocksDB's file, which does not expose its descriptor.
 class TableFile : public rocksdb::FSRandomAccessFile {
  public:
-  TableFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
-  ~TableFile() override { ::close(fd_); }
-  TableFile(const TableFile&) = delete;
-  TableFile& operator=(const TableFile&) = delete;
+  explicit TableFile(std::unique_ptr<CachedFile> file) : file_(std::move(file)) {}
 
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&,
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext*) const override {
     *result = {scratch, 0};
     if (must_not_block) return ReadCached(offset, size, result, scratch);
+    int open_error = 0;
+    const auto fd = file_->Open(&open_error);
+    if (!fd) return TableError("cannot open " + file_->path(), open_error);
     std::size_t done = 0;
     while (done < size) {
       const ssize_t got =
-          ::pread(fd_, scratch + done, size - done, static_cast<off_t>(offset + done));
+          ::pread(fd->get(), scratch + done, size - done, static_cast<off_t>(offset + done));
       if (got == 0) break;
       if (got > 0) {
         done += static_cast<std::size_t>(got);
       } else if (const int error = errno; error != EINTR) {
-        return TableError("cannot read " + path_, error);
+        return TableError("cannot read " + file_->path(), error);
       }
     }
     *result = {scratch, done};
@@ -59,14 +61,15 @@ class TableFile : public rocksdb::FSRandomAccessFile {
   rocksdb::IOStatus Prefetch(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&,
                              rocksdb::IODebugContext*) override {
     // Only advice, so a failure does not matter. The call may wait for the disk.
-    if (!must_not_block) ::readahead(fd_, static_cast<off_t>(offset), size);
+    const auto fd = must_not_block ? nullptr : file_->IfOpen();
+    if (fd) ::readahead(fd->get(), static_cast<off_t>(offset), size);
     return rocksdb::IOStatus::OK();
   }
 
   void Hint(AccessPattern pattern) override {
-    if (pattern == kNormal) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_NORMAL);
-    if (pattern == kRandom) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_RANDOM);
-    if (pattern == kSequential) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_SEQUENTIAL);
+    if (pattern == kNormal) file_->Advise(POSIX_FADV_NORMAL);
+    if (pattern == kRandom) file_->Advise(POSIX_FADV_RANDOM);
+    if (pattern == kSequential) file_->Advise(POSIX_FADV_SEQUENTIAL);
   }
 
  private:
@@ -74,15 +77,16 @@ class TableFile : public rocksdb::FSRandomAccessFile {
   // error, or a file system without RWF_NOWAIT.
   rocksdb::IOStatus ReadCached(std::uint64_t offset, std::size_t size, rocksdb::Slice* result,
                                char* scratch) const {
+    const auto fd = file_->IfOpen();
+    if (!fd) return RefuseToBlock();
     const iovec buffer{scratch, size};
-    const ssize_t got = ::preadv2(fd_, &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    const ssize_t got = ::preadv2(fd->get(), &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT);
     if (got != static_cast<ssize_t>(size)) return RefuseToBlock();
     *result = {scratch, size};
     return rocksdb::IOStatus::OK();
   }
 
-  const std::string path_;
-  const int fd_;
+  const std::unique_ptr<CachedFile> file_;
 };
 
 }  // namespace
@@ -102,12 +106,9 @@ rocksdb::IOStatus NonBlockingFiles::NewRandomAccessFile(
     std::unique_ptr<rocksdb::FSRandomAccessFile>* file, rocksdb::IODebugContext* /*debug*/) {
   DECREE_CHECK(!options.use_direct_reads && !options.use_mmap_reads);
   if (must_not_block) return RefuseToBlock();
-  int fd = -1;
-  do {
-    fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  } while (fd < 0 && errno == EINTR);
-  if (const int error = errno; fd < 0) return TableError("cannot open " + path, error);
-  *file = std::make_unique<TableFile>(path, fd);
+  auto table = std::make_unique<CachedFile>(tables_, path);
+  if (int error = 0; !table->Open(&error)) return TableError("cannot open " + path, error);
+  *file = std::make_unique<TableFile>(std::move(table));
   return rocksdb::IOStatus::OK();
 }
 

@@ -6,6 +6,9 @@
 
 #include <memory>
 #include <string>
+#include <utility>
+
+#include "kv/fs/file_cache.h"
 
 namespace decree::store {
 
@@ -24,13 +27,18 @@ class NonBlockingScope {
 
 class NonBlockingFiles : public rocksdb::FileSystemWrapper {
  public:
-  NonBlockingFiles() : rocksdb::FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  NonBlockingFiles(const std::shared_ptr<rocksdb::FileSystem>& base,
+                   std::shared_ptr<FileCache> tables)
+      : rocksdb::FileSystemWrapper(base), tables_(std::move(tables)) {}
   const char* Name() const override { return "DecreeNonBlockingFiles"; }
 
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
                                         const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override;
+
+ private:
+  const std::shared_ptr<FileCache> tables_;
 };
 
 }  // namespace decree::store

@@ -94,12 +94,6 @@ void RocksDatabase::Compact() {
   db_->CompactRange(options, nullptr, nullptr).PermitUncheckedError();
 }
 
-void RocksDatabase::LimitTables(int tables) {
-  // Failing, it keeps the limit that it has.
-  db_->SetDBOptions({{"max_open_files", std::to_string(MaxOpenFiles(tables))}})
-      .PermitUncheckedError();
-}
-
 RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools,
                          std::string staging)
     : database_(std::move(database)), pools_(std::move(pools)), staging_(std::move(staging)) {}
@@ -207,16 +201,15 @@ std::uint64_t RocksEngine::ApproximateBytes() const { return database_->bytes();
 std::uint64_t RocksEngine::UnflushedBytes() const { return database_->unflushed_bytes(); }
 
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(const std::string& path, bool create,
-                                                         int tables,
-                                                         std::shared_ptr<RocksShared> shared) {
-  rocksdb::Options options = shared->RowOptions(tables);
+                                                         std::shared_ptr<RocksShared> shared,
+                                                         std::shared_ptr<RowsUse> use) {
+  rocksdb::Options options = shared->RowOptions();
   options.create_if_missing = create;
   std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenRocks(options, path, RocksAccess::kReadWrite, &db); !status.ok()) {
     return RocksError(status, path);
   }
-  return std::make_shared<RocksDatabase>(path, std::move(db), std::move(shared),
-                                         std::make_shared<RowsUse>());
+  return std::make_shared<RocksDatabase>(path, std::move(db), std::move(shared), std::move(use));
 }
 
 }  // namespace decree::store

@@ -27,8 +27,6 @@ class RocksDatabase {
   rocksdb::DB& db() const { return *db_; }
   const std::string& path() const { return path_; }
   const std::shared_ptr<Files>& files() const { return shared_->files(); }
-  // In effect for tables that are opened from now on. Waits for the disk.
-  void LimitTables(int tables);
   // Returns when everything written before the call is durable.
   Status Flush();
   // False if a compaction is queued already. Otherwise the caller must arrange for Compact.
@@ -99,8 +97,8 @@ class RocksEngine : public Engine {
 };
 
 // Opens the rows in a directory; `create` makes an empty database of a missing or empty directory.
-Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(const std::string& path, bool create,
-                                                         int tables,
-                                                         std::shared_ptr<RocksShared> shared);
+Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(
+    const std::string& path, bool create, std::shared_ptr<RocksShared> shared,
+    std::shared_ptr<RowsUse> use = std::make_shared<RowsUse>());
 
 }  // namespace decree::store

@@ -15,6 +15,7 @@
 
 #include "kv/base/check.h"
 #include "kv/engine/rocksdb/nonblocking_files.h"
+#include "kv/engine/rocksdb/replica_files.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 
@@ -38,9 +39,12 @@ class SinkLogger : public rocksdb::Logger {
   const LogSink sink_;
 };
 
-std::shared_ptr<rocksdb::Env> OwnEnv() {
-  return rocksdb::NewCompositeEnv(
-      std::make_shared<RocksFiles>(std::make_shared<NonBlockingFiles>()));
+std::shared_ptr<rocksdb::Env> OwnEnv(const std::shared_ptr<rocksdb::FileSystem>& files) {
+  return rocksdb::NewCompositeEnv(std::make_shared<RocksFiles>(files));
+}
+
+std::shared_ptr<rocksdb::Env> RowEnv(const std::shared_ptr<FileCache>& tables) {
+  return OwnEnv(std::make_shared<NonBlockingFiles>(std::make_shared<ReplicaFiles>(), tables));
 }
 
 // Snapshots, backups and data directories pass between builds with different RocksDB versions, so
@@ -59,7 +63,8 @@ RocksShared::RocksShared(const RocksSharedOptions& options)
       cache_(rocksdb::NewLRUCache(options.block_cache_bytes)),
       write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes)),
       logger_(std::make_shared<SinkLogger>(options.log)),
-      env_(options.env ? options.env : OwnEnv()) {
+      row_env_(options.env ? options.env : RowEnv(tables_)),
+      env_(options.env ? options.env : OwnEnv(rocksdb::FileSystem::Default())) {
   env_->IncBackgroundThreadsIfNeeded(options.background_threads, rocksdb::Env::LOW);
   env_->IncBackgroundThreadsIfNeeded(1, rocksdb::Env::HIGH);
 }
@@ -76,7 +81,7 @@ rocksdb::Options RocksShared::CommonOptions() const {
   options.skip_stats_update_on_db_open = true;
   options.max_file_opening_threads = 1;
   options.max_background_jobs = options_.background_threads + 1;
-  options.max_open_files = MaxOpenFiles(kFewTables);
+  options.max_open_files = 20;  // the minimum
   options.table_cache_numshardbits = 0;  // each part of the cache would keep one table open
   options.max_manifest_file_size = std::uint64_t{4} << 20;
   options.manifest_preallocation_size = 0;  // the default takes 4 MiB of disk for each database
@@ -93,9 +98,10 @@ rocksdb::Options RocksShared::CommonOptions() const {
   return options;
 }
 
-rocksdb::Options RocksShared::RowOptions(int tables) const {
+rocksdb::Options RocksShared::RowOptions() const {
   rocksdb::Options options = CommonOptions();
-  options.max_open_files = MaxOpenFiles(tables);
+  options.env = row_env_.get();
+  options.max_open_files = 1024;  // bounds the table readers; tables_ bounds their descriptors
   options.file_checksum_gen_factory = WholeFileChecksums();
   options.listeners.push_back(counts_);
   rocksdb::BlockBasedTableOptions table = PortableTableOptions();

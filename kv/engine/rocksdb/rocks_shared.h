@@ -18,6 +18,7 @@
 #include "kv/base/log_sink.h"
 #include "kv/engine/rocksdb/rocks_counts.h"
 #include "kv/fs/disk_counts.h"
+#include "kv/fs/file_cache.h"
 #include "kv/fs/posix_file.h"
 
 namespace rocksdb {
@@ -41,13 +42,11 @@ struct RocksSharedOptions {
 
 class RocksShared {
  public:
-  static constexpr int kFewTables = 10;  // the fewest that RocksDB keeps
-
   explicit RocksShared(const RocksSharedOptions& options);
   // Rows of a replica: WAL off (the disk's log replays what a crash loses), so nothing is flushed
   // on closing either.
-  // `tables` of a database may be open at once.
-  rocksdb::Options RowOptions(int tables = kFewTables) const;
+  rocksdb::Options RowOptions() const;
+  FileCache& tables() const { return *tables_; }  // the descriptors of all replicas' tables
   // The disk's facts: few, small, each write synced.
   rocksdb::Options FactOptions() const;
   const std::shared_ptr<Files>& files() const { return options_.files; }
@@ -66,6 +65,8 @@ class RocksShared {
   const std::shared_ptr<rocksdb::WriteBufferManager> write_buffers_;
   const std::shared_ptr<RocksCounts> counts_ = std::make_shared<RocksCounts>();
   const std::shared_ptr<rocksdb::Logger> logger_;
+  const std::shared_ptr<FileCache> tables_ = std::make_shared<FileCache>(SIZE_MAX);
+  const std::shared_ptr<rocksdb::Env> row_env_;
   const std::shared_ptr<rocksdb::Env> env_;  // its threads serve every database of the process
 };
 
@@ -79,9 +80,6 @@ enum class RocksAccess : std::uint8_t { kReadWrite, kReadOnly };
 // Opens a database with any supported RocksDB version. `*db` must be empty, and is set on success.
 rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& path,
                           RocksAccess access, std::unique_ptr<rocksdb::DB>* db);
-
-// RocksDB's option for so many open tables: it takes some descriptors off for itself.
-inline int MaxOpenFiles(int tables) { return tables + 10; }
 
 // `path` is named in the detail. Whatever is not a full disk, too many open files (kBusy) or a
 // failed call means that stored bytes are not what they should be.

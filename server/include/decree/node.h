@@ -76,8 +76,8 @@ struct NodeOptions {  // only `dirs` is needed
   // How long Open waits to be taken in by one of them. Zero: as long as it takes.
   std::chrono::milliseconds join_timeout{60'000};
   // New cluster only: number of shards (a power of two, 1..4096) and wanted copies of each. A shard
-  // holds about ten files open; a node takes up to three quarters of the process's limit (ulimit
-  // -n) and answers kImpossible where that is not enough. Raise it before Open for many shards.
+  // needs two open files; a node takes up to three quarters of the process's limit (ulimit -n) and
+  // answers kImpossible where that is not enough. Raise it before Open for many shards.
   std::uint32_t shards = 64;
   std::uint32_t replicas = 3;
 
@@ -98,6 +98,8 @@ struct NodeOptions {  // only `dirs` is needed
   LogSink log{};  // from any thread; empty: nothing is logged
   // Requests that take longer are logged, with what took their time, but no keys. 0: none.
   std::chrono::milliseconds slow_request{1000};
+  // New cluster only: its format level. 0 selects the newest; 1 lets nodes of release 0.1.0 join.
+  std::uint32_t format_level = 0;
 };
 
 // Which disks a move is between: places in `dirs` of the nodes, from 0. Unset: the source's is
@@ -143,6 +145,9 @@ class Node {
   // Moves everything off a node, and lets it take replicas again. Returns once that is decided.
   Status Drain(std::uint32_t node);
   Status Undrain(std::uint32_t node);
+  // Raises the cluster's format level to the newest, after which no node can be downgraded.
+  // Succeeds also if it is there already. kConflict: a node still runs an older release.
+  Status FinalizeUpgrade();
   // GET /v1/admin/cluster as JSON. Moves, nodes and shards: client().Admin("GET",
   // "/v1/admin/moves").
   Result<std::string> StatusJson();

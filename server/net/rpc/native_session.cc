@@ -120,7 +120,8 @@ void NativeSession::OnFrame(const Frame& frame) {
 void NativeSession::OnHello(const Frame& frame) {
   const auto hello = Decode<Hello>(frame.payload);
   if (!hello) return Close("malformed Hello handshake");
-  const auto protocol = CommonProtocol(identity_.ToHello(), *hello);
+  const auto protocol =
+      CommonProtocol(hello->node ? identity_.ToPeerHello() : identity_.ToHello(), *hello);
   if (!protocol) return Close(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};
   if (ours && hello->cluster && hello->cluster != ours) {

@@ -116,7 +116,7 @@ void Peer::SetAddress(const std::string& address) {
 // A link that is up is told before anything that is sent from now on; one that is being greeted
 // said something else in its Hello and begins again.
 void Peer::IdentityChanged() {
-  if (up_.load()) Send(EncodeFrame(FrameType::kHello, identity_.ToHello()));
+  if (up_.load()) Send(EncodeFrame(FrameType::kHello, identity_.ToPeerHello()));
   worker_.Post([self = shared_from_this()] {
     if (self->state_ != State::kGreeting) return;
     self->CloseLink("reconnecting with this node's newly assigned identity");
@@ -205,7 +205,7 @@ void Peer::OnConnected() {
   Wire wire = std::move(*std::exchange(dialling_, nullptr));
   state_ = State::kGreeting;
   link_ = std::make_shared<FrameLink>(std::move(wire), shared_from_this(), outbox_);
-  const Hello hello = identity_.ToHello();
+  const Hello hello = identity_.ToPeerHello();
   said_node_ = hello.node.value;
   link_->Start(EncodeFrame(FrameType::kHello, hello));
 }
@@ -221,7 +221,7 @@ void Peer::OnFrame(const Frame& frame) {
 void Peer::OnHello(const Frame& frame) {
   const auto hello = Decode<Hello>(frame.payload);
   if (!hello) return CloseLink("malformed Hello handshake");
-  const auto protocol = CommonProtocol(identity_.ToHello(), *hello);
+  const auto protocol = CommonProtocol(identity_.ToPeerHello(), *hello);
   if (!protocol) return CloseLink(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};
   if (ours && hello->cluster && hello->cluster != ours) {

@@ -214,4 +214,10 @@ void Peers::SetIdentity(ClusterId cluster, NodeId node) {
   for (auto& peer : impl_->all) peer->IdentityChanged();
 }
 
+// Existing links stay: every member has a release that supports the level.
+void Peers::RequireFormatLevel(FormatLevel level) {
+  constexpr std::uint64_t kProtocolOfLevel2 = 2;
+  if (level >= kFormatLevel2) impl_->identity.oldest_peer_protocol = kProtocolOfLevel2;
+}
+
 }  // namespace decree::net

@@ -32,6 +32,7 @@ class Peers final : public node::Transport {
                    RpcReply reply) override;
   void SetAddresses(std::map<NodeId, std::string> rpc_addresses) override;
   void SetIdentity(ClusterId cluster, NodeId node) override;
+  void RequireFormatLevel(FormatLevel level) override;
   std::vector<node::PeerFigures> Figures() override;
 
  private:

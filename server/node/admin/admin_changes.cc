@@ -400,4 +400,17 @@ void Impl::CheckShard(AdminCall&& call) {
   checks.Run(*shard, LeaderOf(*shard), patience, answer);
 }
 
+void AdminService::Impl::FinalizeUpgrade(AdminCall&& call) {
+  const FormatLevel before = port.state()->format_level();
+  const Duration timeout = call.patience;
+  upgrader.Finalize(timeout, [call = std::move(call), before](const Result<FormatLevel>& level) {
+    if (level) {
+      return call.done(AdminOk({{"format_level", *level}, {"previous_format_level", before}}));
+    }
+    const Error& error = level.error();
+    const bool deposed = error == Errc::kNotLeader || error == Errc::kOutcomeUnknown;
+    deposed ? call.FailHere(error) : call.Fail(error);
+  });
+}
+
 }  // namespace decree::node

@@ -13,6 +13,7 @@
 #include "server/node/admin/admin_service.h"
 #include "server/node/admin/admin_target.h"
 #include "server/node/admin/shard_check.h"
+#include "server/node/placement/format_upgrader.h"
 
 namespace decree::node {
 
@@ -43,6 +44,7 @@ struct AdminService::Impl {
   PlacementPort& port;
   PlacementLeader& leader;
   MoveDriver& mover;
+  FormatUpgrader& upgrader;
   struct ShownPlan {
     std::uint64_t number = 0;
     std::vector<rebalance::StartMove> moves;
@@ -81,6 +83,7 @@ struct AdminService::Impl {
   void Drain(AdminCall&& call, rebalance::SetNodeState change);
   void Maintain(AdminCall&& call, NodeId node);
   void ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms);
+  void FinalizeUpgrade(AdminCall&& call);
   void PatchSettings(AdminCall&& call);
   void GetTokens(AdminCall&& call);
   void PutToken(AdminCall&& call);

@@ -42,7 +42,7 @@ struct Route {
   std::string_view takes = {};  // parameters of a GET, fields of another's body; *: any
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 26> kRoutes = {{
+constexpr std::array<Route, 27> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
     {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s"},
@@ -64,6 +64,7 @@ constexpr std::array<Route, 26> kRoutes = {{
     {"decrees", false, "", "GET", &Impl::GetDecrees, false, "from last limit"},
     {"settings", false, "", "GET", &Impl::GetSettings},
     {"settings", false, "", "PATCH", &Impl::PatchSettings, false, "*"},
+    {"upgrade", false, "finalize", "POST", &Impl::FinalizeUpgrade},
     {"tokens", false, "", "GET", &Impl::GetTokens},
     {"tokens", true, "", "PUT", &Impl::PutToken, true, "role prefix hash"},
     {"tokens", true, "", "DELETE", &Impl::DeleteToken, true},
@@ -108,8 +109,9 @@ AdminResponse AdminOk(const json::value& body, std::uint32_t status) {
   return response;
 }
 
-AdminService::AdminService(PlacementPort& port, PlacementLeader& leader, MoveDriver& mover)
-    : impl_(std::make_shared<Impl>(Impl{port, leader, mover})) {}
+AdminService::AdminService(PlacementPort& port, PlacementLeader& leader, MoveDriver& mover,
+                           FormatUpgrader& upgrader)
+    : impl_(std::make_shared<Impl>(Impl{port, leader, mover, upgrader})) {}
 AdminService::~AdminService() = default;
 
 void AdminService::Handle(AdminRequest request, std::function<void(AdminResponse)> done) {
@@ -181,7 +183,12 @@ AdminView Impl::View() const { return {*port.state(), leader, mover, port.self()
 
 // ---- reading ----
 
-void Impl::GetCluster(AdminCall&& call) { call.done(AdminOk(ClusterJson(View()))); }
+void Impl::GetCluster(AdminCall&& call) {
+  json::object cluster = ClusterJson(View());
+  cluster["format_level"] = port.state()->format_level();
+  cluster["upgrade_due"] = upgrader.UpgradeIsDue();
+  call.done(AdminOk(cluster));
+}
 void Impl::GetNodes(AdminCall&& call) { call.done(AdminOk(NodesJson(View()))); }
 void Impl::GetShards(AdminCall&& call) { call.done(AdminOk(ShardsJson(View()))); }
 void Impl::GetPlacement(AdminCall&& call) {

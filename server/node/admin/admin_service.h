@@ -11,6 +11,7 @@
 
 namespace decree::node {
 
+class FormatUpgrader;
 class MoveDriver;
 class PlacementLeader;
 
@@ -19,8 +20,9 @@ AdminResponse AdminProblem(Errc code, const std::string& detail);
 
 class AdminService {
  public:
-  // All three outlive the service.
-  AdminService(PlacementPort& port, PlacementLeader& leader, MoveDriver& mover);
+  // All four outlive the service.
+  AdminService(PlacementPort& port, PlacementLeader& leader, MoveDriver& mover,
+               FormatUpgrader& upgrader);
   ~AdminService();
 
   // Answers once, perhaps inside the call.

@@ -32,10 +32,10 @@ Result<AdminTarget> ParseAdminTarget(std::string_view target) {
   const url::Parts parts = url::SplitPathAndQuery(target);
   const std::string_view path = parts.path.substr(kPrefix.size());
   AdminTarget parsed;
-  const auto [collection, item] = SplitAt(path, '/');
-  const auto [name, action] = SplitAt(item, ':');
+  const auto [resource, action] = SplitAt(path, ':');
+  const auto [collection, name] = SplitAt(resource, '/');
   if (collection.empty() || name.find('/') != std::string_view::npos) return unknown;
-  if (path.size() > collection.size() && name.empty()) return unknown;
+  if (resource.size() > collection.size() && name.empty()) return unknown;
   parsed.collection = collection;
   parsed.item = name;
   parsed.action = action;

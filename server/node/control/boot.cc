@@ -1,5 +1,6 @@
 #include "server/node/control/boot.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/histogram.h"
@@ -118,9 +119,31 @@ void Boot::Rejoin(const Identity& identity) {
   // A disk may be missing only if the node served before: else it may be a founder whose shells lie
   // on that disk.
   if (lost_disk_ && (!served || catalogs_->Working().empty())) return Finish(*lost_disk_);
+  const FormatLevel level = AlignFormatLevels();
   OnEachDisk([&](Catalog& catalog) { return Adopt(catalog, identity, served); });
   if (catalogs_->Working().empty()) return Finish(*lost_disk_);
-  Finish(BootResult{identity, std::move(newest), {}});
+  Finish(BootResult{identity, std::move(newest), {}, level});
+}
+
+// Brings new disks, and those that missed a change, to the levels of the others. A disk without an
+// identity has no say: it may be left over from an interrupted start in another cluster.
+FormatLevel Boot::AlignFormatLevels() {
+  FormatLevel directories = kFirstFormatLevel;
+  FormatLevel cluster = kFirstFormatLevel;
+  OnEachDisk([&](Catalog& catalog) -> Status {
+    const Result<std::optional<Identity>> identity = catalog.LoadIdentity();
+    const Result<FormatLevel> level = catalog.LoadFormatLevel();
+    if (!identity || !level) return identity ? level.error() : identity.error();
+    if (!*identity) return {};
+    directories = std::max(directories, catalog.disk().format_level());
+    cluster = std::max(cluster, *level);
+    return {};
+  });
+  OnEachDisk([&](Catalog& catalog) -> Status {
+    if (Status raised = catalog.disk().RaiseFormatLevel(directories); !raised) return raised;
+    return catalog.SaveFormatLevel(cluster);
+  });
+  return cluster;
 }
 
 // A new disk of a node that has served holds nothing of it.
@@ -145,7 +168,7 @@ void Boot::Begin() {
     const Status cleared = Clear(*catalog);
     if (!cleared) return Finish(cleared.error());
   }
-  if (node_->config.join.empty()) return Found();
+  if (node_->config.join.empty()) return Found(FoundingLevel(node_->config));
   if (node_->config.join_timeout > Duration{0}) {
     join_by_ = node_->control_executor().Now() + node_->config.join_timeout;
   }
@@ -153,7 +176,10 @@ void Boot::Begin() {
   Join(0);
 }
 
-Status Boot::SaveIdentity(const Identity& identity) {
+Status Boot::SaveIdentity(const Identity& identity, FormatLevel level) {
+  for (Catalog* catalog : catalogs_->Working()) {
+    if (Status saved = catalog->SaveFormatLevel(level); !saved) return saved;
+  }
   for (Catalog* catalog : catalogs_->Working()) {
     const Status saved = catalog->SaveIdentity(identity);
     if (!saved) return saved;
@@ -162,62 +188,73 @@ Status Boot::SaveIdentity(const Identity& identity) {
 }
 
 // Shells first, identity last: a crash in between leaves a directory without identity.
-void Boot::Found() {
+void Boot::Found(FormatLevel level) {
   Executor& executor = node_->control_executor();
   const NodeId node{1};
   const Status written = WriteFoundersShells(node);
   if (!written) return Finish(written.error());
   const Identity identity{ClusterId{executor.RandomWord() | 1}, node, node_->config.shards,
                           node_->config.replicas, true};
-  const Status saved = SaveIdentity(identity);
+  const Status saved = SaveIdentity(identity, level);
   if (!saved) return Finish(saved.error());
-  Finish(BootResult{identity, std::nullopt, {}});
+  Finish(BootResult{identity, std::nullopt, {}, level});
 }
 
 // Shard i on disk i modulo their number, as rebalance::BootstrapDisk says.
 Status Boot::WriteFoundersShells(NodeId node) {
   const std::vector<Catalog*> disks = catalogs_->Working();
-  Status written = disks.front()->SaveShell({{kPlacementShard, ReplicaId{1}}, Genesis(node), {}});
-  for (std::uint32_t shard = 0; written && shard < node_->config.shards; ++shard) {
-    Catalog& disk = *disks[shard % disks.size()];
-    written = disk.SaveShell({{ShardId{shard}, ReplicaId{1}}, Genesis(node), {}});
+  std::vector<std::vector<ReplicaShell>> shells(disks.size());
+  shells.front().push_back({{kPlacementShard, ReplicaId{1}}, Genesis(node), {}});
+  for (std::uint32_t shard = 0; shard < node_->config.shards; ++shard) {
+    shells[shard % disks.size()].push_back({{ShardId{shard}, ReplicaId{1}}, Genesis(node), {}});
+  }
+  Status written;
+  for (std::size_t i = 0; written && i < disks.size(); ++i) {
+    written = disks[i]->SaveShells(shells[i]);
   }
   return written;
 }
 
 void Boot::Gather() {
-  std::make_shared<Gathering>(*node_, [self = shared_from_this()](Result<Gathering::Part> part) {
-    if (!part) return self->Finish(part.error());
-    *part == Gathering::Part::kFounder ? self->Found() : self->Join(0);
-  })->Run();
+  const auto gathered = [self = shared_from_this()](Result<Gathering::Outcome> outcome) {
+    if (!outcome) return self->Finish(outcome.error());
+    outcome->founder ? self->Found(outcome->format_level) : self->Join(0);
+  };
+  std::make_shared<Gathering>(*node_, gathered)->Run();
 }
 
 // ---- joining ----
 
-void Boot::Join(std::size_t next) {
+void Boot::Join(std::size_t next, bool with_level) {
   if (node_->stopping) return Finish(Error(Errc::kShuttingDown, "stopped while joining"));
   const auto& join = node_->config.join;
-  JoinRequest body{DescribeNode(*node_, NodeId{}), ClusterId{}};
-  RpcRequest request{Method::kJoin, kPlacementShard, 2000, Encode(body)};
-  node_->transport->CallAddress(node_->control_executor(), join[next % join.size()],
-                                std::move(request),
-                                [self = shared_from_this(), next](RpcResponse response) {
-                                  self->OnJoinAnswer(next, response);
-                                });
+  const WithLevel<JoinRequest> call{{DescribeNode(*node_, NodeId{}), ClusterId{}},
+                                    node_->config.newest_format_level};
+  RpcRequest request{Method::kJoin, kPlacementShard, 2000,
+                     with_level ? Encode(call) : Encode(call.body)};
+  node_->transport->CallAddress(
+      node_->control_executor(), join[next % join.size()], std::move(request),
+      [self = shared_from_this(), next, with_level](RpcResponse response) {
+        self->OnJoinAnswer(next, with_level, response);
+      });
 }
 
-void Boot::OnJoinAnswer(std::size_t asked, const RpcResponse& response) {
+void Boot::OnJoinAnswer(std::size_t asked, bool with_level, const RpcResponse& response) {
   if (node_->stopping) return Finish(Error(Errc::kShuttingDown, "stopped while joining"));
-  Result<JoinAnswer> answer = Errc::kUnavailable;
-  if (response.code == Errc::kOk) answer = Decode<JoinAnswer>(response.body);
+  // The answer of release 0.1.0 to a request with a level.
+  if (with_level && response.code == Errc::kInvalidArgument) return Join(asked, false);
+  Result<WithLevel<JoinAnswer>> answer = Errc::kUnavailable;
+  if (response.code == Errc::kOk) answer = DecodeWithLevel<JoinAnswer>(response.body);
   if (response.code == Errc::kImpossible || response.code == Errc::kWrongCluster) {
     return Finish(Error(response.code, rebalance::DisplayText(response.detail)));
   }
   if (!answer) return OnRefusal(asked, response);
-  const Identity identity{answer->map.cluster, answer->node, 0, 0, false};
-  const Status saved = SaveIdentity(identity);
+  JoinAnswer& joined = answer->body;
+  const FormatLevel level = std::max(answer->level, kFirstFormatLevel);
+  const Identity identity{joined.map.cluster, joined.node, 0, 0, false};
+  const Status saved = SaveIdentity(identity, level);
   if (!saved) return Finish(saved.error());
-  Finish(BootResult{identity, std::move(answer->map), std::move(answer->tokens)});
+  Finish(BootResult{identity, std::move(joined.map), std::move(joined.tokens), level});
 }
 
 void Boot::OnRefusal(std::size_t asked, const RpcResponse& response) {

@@ -20,6 +20,7 @@ struct BootResult {
   Identity identity;
   std::optional<ShardMap> map;  // the last one known; none for a founder before its first decree
   rebalance::TokenList tokens;  // of a node that has just joined
+  FormatLevel format_level = kFirstFormatLevel;
 };
 
 class Boot : public std::enable_shared_from_this<Boot> {
@@ -34,12 +35,13 @@ class Boot : public std::enable_shared_from_this<Boot> {
   void Rejoin(const Identity& identity);
   static Status Adopt(Catalog& catalog, const Identity& identity, bool served);
   void Begin();
-  Status SaveIdentity(const Identity& identity);
-  void Found();
+  FormatLevel AlignFormatLevels();
+  Status SaveIdentity(const Identity& identity, FormatLevel level);
+  void Found(FormatLevel level);
   Status WriteFoundersShells(NodeId node);
   void Gather();
-  void Join(std::size_t next);
-  void OnJoinAnswer(std::size_t asked, const RpcResponse& response);
+  void Join(std::size_t next, bool with_level = true);
+  void OnJoinAnswer(std::size_t asked, bool with_level, const RpcResponse& response);
   void OnRefusal(std::size_t asked, const RpcResponse& response);
   void Finish(Result<BootResult> result);
 

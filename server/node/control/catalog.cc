@@ -6,6 +6,7 @@ namespace decree::node {
 namespace {
 
 constexpr const char* kIdentityKey = "identity";
+constexpr const char* kFormatLevelKey = "format";
 constexpr const char* kMapKey = "map";
 constexpr const char* kTokensKey = "tokens";
 constexpr const char* kShellPrefix = "replica/";
@@ -37,6 +38,19 @@ Status Catalog::SaveIdentity(const Identity& identity) {
   return disk_->PutMeta(kIdentityKey, Encode(identity));
 }
 
+Result<FormatLevel> Catalog::LoadFormatLevel() {
+  const auto level = LoadFact<FormatLevel>(*disk_, kFormatLevelKey);
+  if (!level) return level.error();
+  return level->value_or(kFirstFormatLevel);
+}
+
+Status Catalog::SaveFormatLevel(FormatLevel level) {
+  if (Status raised = disk_->RaiseFormatLevel(level); !raised) return raised;
+  const Result<FormatLevel> saved = LoadFormatLevel();
+  if (!saved) return saved.error();
+  return *saved == level ? Status() : disk_->PutMeta(kFormatLevelKey, Encode(level));
+}
+
 Result<std::vector<ReplicaShell>> Catalog::LoadShells() {
   auto facts = disk_->ListMeta(kShellPrefix);
   if (!facts) return facts.error();
@@ -55,6 +69,12 @@ Result<std::optional<ReplicaShell>> Catalog::LoadShell(ReplicaKey key) {
 
 Status Catalog::SaveShell(const ReplicaShell& shell) {
   return disk_->PutMeta(ShellKey(shell.key), Encode(shell));
+}
+
+Status Catalog::SaveShells(const std::vector<ReplicaShell>& shells) {
+  store::Disk::MetaBatch batch;
+  for (const ReplicaShell& shell : shells) batch.emplace_back(ShellKey(shell.key), Encode(shell));
+  return disk_->PutMetaBatch(batch);
 }
 
 Status Catalog::DropShell(ReplicaKey key) { return disk_->DeleteMeta(ShellKey(key)); }

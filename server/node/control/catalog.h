@@ -38,9 +38,14 @@ class Catalog {
   Result<std::optional<Identity>> LoadIdentity();
   Status SaveIdentity(const Identity& identity);
 
+  // The cluster's level, as far as this node knows. Saving it raises the directory's level first.
+  Result<FormatLevel> LoadFormatLevel();
+  Status SaveFormatLevel(FormatLevel level);
+
   Result<std::vector<ReplicaShell>> LoadShells();
   Result<std::optional<ReplicaShell>> LoadShell(ReplicaKey key);
   Status SaveShell(const ReplicaShell& shell);
+  Status SaveShells(const std::vector<ReplicaShell>& shells);
   Status DropShell(ReplicaKey key);
 
   // The highest replica id of the shard that was removed from this node, as far as this disk knows.

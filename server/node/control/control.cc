@@ -36,6 +36,7 @@ Control::Control(ControlContext& node)
     : node_(&node),
       catalogs_(node.disks),
       tokens_(node, catalogs_),
+      format_(node, catalogs_),
       relay_(node),
       link_(node),
       reporter_(node),
@@ -55,6 +56,8 @@ bool Control::Owns(Method method) {
     case Method::kDestroyReplica:
     case Method::kGather:
     case Method::kRelay:
+    case Method::kRaiseFormat:
+    case Method::kReportChanges:
       return true;
     default:
       return false;
@@ -76,6 +79,7 @@ void Control::OnBooted(Result<BootResult> boot) {
   identity_ = boot->identity;
   node_->node_id = identity_.node.value;
   node_->cluster_id = identity_.cluster.value;
+  format_.Use(boot->format_level);
   node_->transport->SetIdentity(identity_.cluster, identity_.node);
   tokens_.Start(std::move(boot->tokens));
   if (boot->map) OfferMap(std::move(*boot->map));
@@ -183,7 +187,10 @@ void Control::ProposeBootstrap() {
   bootstrap_proposed_ = true;
   rebalance::Bootstrap bootstrap{identity_.cluster, identity_.shards, identity_.replicas,
                                  DescribeNode(*node_, identity_.node)};
-  desk_.Propose(std::move(bootstrap), [this](CommandResult result) {
+  const FormatLevel level = node_->format_level;
+  rebalance::PlacementChange change = bootstrap;
+  if (level > kFirstFormatLevel) change = rebalance::BootstrapAtLevel{std::move(bootstrap), level};
+  desk_.Propose(std::move(change), [this](CommandResult result) {
     bootstrap_proposed_ = result.code == Errc::kOk;  // else again when this node leads again
   });
 }
@@ -259,6 +266,7 @@ void Control::Handle(NodeId from, RpcRequest&& request, RpcReply&& reply) {
   if (request.method == Method::kGather) {
     RpcResponse response;
     response.body = Encode(DescribeGatherer(*node_, identity_.cluster));
+    if (!request.body.empty()) AppendEncoded(response.body, FoundingLevel(node_->config));
     return reply(std::move(response));
   }
   if (!identity_.cluster) {
@@ -272,7 +280,10 @@ void Control::Handle(NodeId from, RpcRequest&& request, RpcReply&& reply) {
     case Method::kJoin:
       return HandleJoin(from, std::move(request), std::move(reply));
     case Method::kReport:
+    case Method::kReportChanges:
       return HandleReport(std::move(request), std::move(reply));
+    case Method::kRaiseFormat:
+      return reply(format_.Handle(request));
     case Method::kCreateReplica: {
       Result<CreateReplica> create = Decode<CreateReplica>(request.body);
       if (!create) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));
@@ -380,9 +391,9 @@ void Control::PassAdminOn(NodeId from, RpcRequest&& request, RpcReply&& reply, b
 }
 
 void Control::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply) {
-  Result<JoinRequest> join = Decode<JoinRequest>(request.body);
+  const auto join = DecodeWithLevel<JoinRequest>(request.body);
   if (!join) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));
-  if (join->cluster && join->cluster != identity_.cluster) {
+  if (join->body.cluster && join->body.cluster != identity_.cluster) {
     return reply(Refuse(Errc::kWrongCluster,
                         "the joining node belongs to a different cluster; check --join"));
   }
@@ -391,33 +402,46 @@ void Control::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply) {
   link_.Call(std::move(request), Repeat::kUnanswered, std::move(reply));
 }
 
-void Control::RegisterJoiner(const JoinRequest& join, RpcReply&& reply) {
-  desk_.Propose(rebalance::RegisterNode{join.node},
-                [this, reply = std::move(reply)](CommandResult result) {
-                  const rebalance::PlacementState* state = desk_.state();
-                  if (result.code == Errc::kOk && !state) result.code = Errc::kUnavailable;
-                  RpcResponse response = Refuse(result.code, result.detail);
-                  if (result.code == Errc::kOk) {
-                    const NodeId id{static_cast<std::uint32_t>(result.version)};
-                    response.body = Encode(JoinAnswer{id, state->Map(), state->Tokens()});
-                  }
-                  reply(std::move(response));
-                });
+void Control::RegisterJoiner(const WithLevel<JoinRequest>& join, RpcReply&& reply) {
+  const FormatLevel level = desk_.state()->format_level();
+  const FormatLevel supported = std::max(join.level, kFirstFormatLevel);
+  if (supported < level && !DECREE_BUG_OLD_NODE_JOINS) {
+    SOMETIMES(old_node_refused);
+    return reply(Refuse(Errc::kImpossible, "the cluster uses format level " +
+                                               std::to_string(level) + ", this node supports " +
+                                               std::to_string(supported) + "; upgrade this node"));
+  }
+  const rebalance::RegisterNode plain{join.body.node};
+  rebalance::PlacementChange change = plain;
+  if (level > kFirstFormatLevel) change = rebalance::JoinAtLevel{plain, level};
+  const FormatLevel told = std::min(join.level, level);
+  desk_.Propose(std::move(change), [this, told, reply = std::move(reply)](CommandResult result) {
+    const rebalance::PlacementState* state = desk_.state();
+    if (result.code == Errc::kOk && !state) result.code = Errc::kUnavailable;
+    RpcResponse response = Refuse(result.code, result.detail);
+    if (result.code == Errc::kOk) {
+      const NodeId id{static_cast<std::uint32_t>(result.version)};
+      response.body = Encode(JoinAnswer{id, state->Map(), state->Tokens()});
+      if (told != 0) AppendEncoded(response.body, told);
+    }
+    reply(std::move(response));
+  });
 }
 
 void Control::HandleReport(RpcRequest&& request, RpcReply&& reply) {
-  Result<NodeReport> report = Decode<NodeReport>(request.body);
-  if (!report) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));
   const rebalance::PlacementState* state = desk_.state();
   if (!PlacementLeaderHost() || !state) {
     SOMETIMES(control_report_to_no_leader);
     return reply(PlacementRefusal());
   }
+  Result<NodeReport> report = desk_.DecodeReport(request);
+  if (!report) return reply(Refuse(report.error().code(), report.error().detail()));
   ReportAnswer answer;
   const NodeId reporter = report->node.id;
   if (map_ && map_->version > report->map_version) answer.map = *map_;
   if (state->tokens_version() > report->tokens) answer.tokens = state->Tokens();
-  desk_.OnReport(std::move(*report));
+  desk_.OnReport(std::move(*report),
+                 request.method == Method::kReport ? kFirstFormatLevel : kFormatLevel2);
   const PlacementLeader::PartInMoves part = desk_.PartInMovesOf(reporter);
   answer.moving = part.moving;
   answer.move_share = part.share;

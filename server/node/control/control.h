@@ -16,6 +16,7 @@
 #include "server/node/control/catalogs.h"
 #include "server/node/control/cluster_search.h"
 #include "server/node/control/control_context.h"
+#include "server/node/control/format_keeper.h"
 #include "server/node/control/log_relief.h"
 #include "server/node/control/relay.h"
 #include "server/node/control/reporter.h"
@@ -82,7 +83,7 @@ class Control {
                RpcRequest&& request, RpcReply&& reply);
   void PassAdminOn(NodeId from, RpcRequest&& request, RpcReply&& reply, bool unsure);
   void HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply);
-  void RegisterJoiner(const JoinRequest& join, RpcReply&& reply);
+  void RegisterJoiner(const WithLevel<JoinRequest>& join, RpcReply&& reply);
   void HandleCreate(const CreateReplica& create, RpcReply&& reply);
   void HandleDestroy(const DestroyReplica& destroy, RpcReply&& reply);
   void HandleReport(RpcRequest&& request, RpcReply&& reply);
@@ -101,6 +102,7 @@ class Control {
   ControlContext* node_;
   Catalogs catalogs_;
   TokenKeeper tokens_;
+  FormatKeeper format_;
   std::function<void(Status)> ready_;
   Identity identity_;
   std::shared_ptr<const ShardMap> map_;

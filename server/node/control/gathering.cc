@@ -25,37 +25,43 @@ GatherAnswer DescribeGatherer(const ControlContext& node, ClusterId cluster) {
   return self;
 }
 
+FormatLevel FoundingLevel(const NodeConfig& config) {
+  return std::min(config.format_level, config.newest_format_level);
+}
+
 void Gathering::Run() {
   if (node_->stopping) {
     return done_(Error(Errc::kShuttingDown, "stopped while waiting to bootstrap"));
   }
   present_ = {DescribeGatherer(*node_, ClusterId{})};
+  level_ = FoundingLevel(node_->config);
   missing_ = node_->config.join.size();
   for (const std::string& address : node_->config.join) {
     node_->transport->CallAddress(
         node_->control_executor(), address,
-        RpcRequest{Method::kGather, kPlacementShard, kGatherTimeoutMs, {}},
+        RpcRequest{Method::kGather, kPlacementShard, kGatherTimeoutMs, Encode(level_)},
         [self = shared_from_this()](RpcResponse response) { self->OnAnswer(response); });
   }
 }
 
 void Gathering::OnAnswer(const RpcResponse& response) {
-  Result<GatherAnswer> answer = Errc::kUnavailable;
-  if (response.code == Errc::kOk) answer = Decode<GatherAnswer>(response.body);
-  if (answer && answer->cluster) cluster_found_ = true;
-  const auto same = [&](const GatherAnswer& known) { return known.token == answer->token; };
-  if (answer && answer->gathers && std::none_of(present_.begin(), present_.end(), same)) {
-    present_.push_back(std::move(*answer));
+  Result<WithLevel<GatherAnswer>> answer = Errc::kUnavailable;
+  if (response.code == Errc::kOk) answer = DecodeWithLevel<GatherAnswer>(response.body);
+  if (answer && answer->body.cluster) cluster_found_ = true;
+  const auto same = [&](const GatherAnswer& known) { return known.token == answer->body.token; };
+  if (answer && answer->body.gathers && std::none_of(present_.begin(), present_.end(), same)) {
+    level_ = std::clamp(answer->level, kFirstFormatLevel, level_);
+    present_.push_back(std::move(answer->body));
   }
   if (--missing_ == 0) OnRound();
 }
 
 void Gathering::OnRound() {
   if (node_->stopping) return Run();
-  if (cluster_found_) return done_(Part::kJoiner);
+  if (cluster_found_) return done_(Outcome{});
   const bool enough = present_.size() >= node_->config.bootstrap_expect;
   const bool lowest = std::min_element(present_.begin(), present_.end(), Lower) == present_.begin();
-  if (enough && lowest) return done_(Part::kFounder);
+  if (enough && lowest) return done_(Outcome{true, level_});
   LogProgress();
   Executor& executor = node_->control_executor();
   executor.RunAt(executor.Now() + kGatherPause, [self = shared_from_this()] { self->Run(); });

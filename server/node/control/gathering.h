@@ -17,11 +17,16 @@ namespace decree::node {
 
 // What this node says of itself to those that gather.
 GatherAnswer DescribeGatherer(const ControlContext& node, ClusterId cluster);
+// The highest format level at which this node would found a cluster.
+FormatLevel FoundingLevel(const NodeConfig& config);
 
 class Gathering : public std::enable_shared_from_this<Gathering> {
  public:
-  enum class Part : std::uint8_t { kFounder, kJoiner };
-  using Done = std::function<void(Result<Part>)>;
+  struct Outcome {
+    bool founder = false;
+    FormatLevel format_level = kFirstFormatLevel;  // the highest that all those present accept
+  };
+  using Done = std::function<void(Result<Outcome>)>;
 
   Gathering(ControlContext& node, Done done) : node_(&node), done_(std::move(done)) {}
   void Run();
@@ -34,6 +39,7 @@ class Gathering : public std::enable_shared_from_this<Gathering> {
   ControlContext* node_;
   Done done_;
   std::vector<GatherAnswer> present_;  // in this round, each once; this node is the first
+  FormatLevel level_ = kFirstFormatLevel;  // the lowest of theirs
   std::size_t missing_ = 0;
   std::size_t logged_ = 0;
   bool cluster_found_ = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/payload.h"
 #include "kv/state/state_machine.h"
 
 namespace decree::node {
@@ -56,6 +57,16 @@ ReplicaId Furthest(ShardId shard, const Loss& loss) {
   return best.replica;
 }
 
+// The kept votes may come from different leaders. A hint in one of them describes that leader's
+// history, which need not be the one that these votes form together.
+void DropHints(consensus::Persist& record) {
+  for (consensus::ChosenDecree& chosen : record.chosen) {
+    Blob& payload = chosen.decree.payload;
+    if (chosen.decree.kind != consensus::DecreeKind::kCommandBatch || !payload) continue;
+    payload = std::make_shared<const std::string>(WithoutHints(*payload));
+  }
+}
+
 Epoch LatestInMaps(ShardId shard, const Loss& loss) {
   Epoch latest;
   for (const Survey& survey : loss.surveys) {
@@ -96,6 +107,7 @@ Result<std::vector<LoneReplica>> FindLone(store::Disk& disk, const Loss& loss) {
         consensus::SealAlone(key.replica, std::move(recovered), LatestInMaps(key.shard, loss));
     if (!epoch || HasMajority(epoch->former, loss)) return {};
     if (!epoch->whole) return RowsLost(disk, key);
+    DropHints(epoch->record);
     found.push_back({key, *std::move(epoch)});
     return {};
   };

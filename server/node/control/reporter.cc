@@ -15,7 +15,7 @@ struct Reporter::Collection {
 };
 
 void Reporter::Start() {
-  for (const auto& worker : node_->workers) counts_[worker.get()];
+  for (const auto& worker : node_->workers) surveys_[worker.get()];
   Tick(++generation_);
 }
 
@@ -40,13 +40,13 @@ void Reporter::Collect(std::uint64_t generation) {
   }
   for (const auto& worker : node_->workers) {
     worker->executor().Post([this, generation, collection, worker = worker.get()] {
-      auto replicas = std::make_shared<std::vector<ReplicaReport>>(DescribeReplicas(*worker));
+      auto replicas = std::make_shared<ReplicaSurvey::Changes>(surveys_.at(worker).Take(*worker));
       auto times = std::make_shared<HostTimes>(worker->TakeTimes());
       node_->control_executor().Post([this, generation, collection, replicas, times] {
-        auto& all = collection->report.replicas;
-        all.insert(all.end(), replicas->begin(), replicas->end());
+        MergeReplicas(replicas_, replicas->changed, replicas->removed);
         collection->times.Merge(*times);
         if (--collection->missing > 0) return;
+        collection->report.replicas = replicas_;
         Pace(collection->times);
         times_.Merge(collection->times);
         collection->report.move_share = pace_.share();
@@ -88,57 +88,43 @@ void Reporter::Pace(const HostTimes& times) {
   for (auto& [disk, gate] : node_->move_gates) gate.SetShare(move_rate_, share);
 }
 
-std::vector<ReplicaReport> Reporter::DescribeReplicas(Worker& worker) {
-  std::vector<ReplicaReport> reports;
-  FlatMap<ReplicaKey, Count>& counts = counts_.find(&worker)->second;
-  FlatMap<ReplicaKey, Count> next(counts.size());
-  reports.reserve(counts.size());
-  const Instant now = worker.executor().Now();
-  worker.ForEach([&](ShardHost& host) {
-    ReplicaReport report;
-    report.key = host.key();
-    report.disk = host.disk().incarnation();
-    report.leader = host.leading();
-    report.voter = host.replica().config().IsVoter(host.key().replica);
-    report.behind = host.fetching();
-    report.epoch = host.replica().config().epoch;
-    report.applied = host.facts().applied;
-    report.keys = host.facts().keys;
-    report.bytes = host.facts().data_bytes;
-    const auto former = counts.find(host.key());
-    if (former != counts.end() && now > former->second.at) {
-      const double seconds = std::chrono::duration<double>(now - former->second.at).count();
-      const std::uint64_t before = former->second.operations;  // more: it was opened again
-      report.ops_per_s =
-          static_cast<double>(host.operations() - std::min(before, host.operations())) / seconds;
-    }
-    next[host.key()] = {host.operations(), now};
-    reports.push_back(std::move(report));
-  });
-  counts = std::move(next);
-  return reports;
-}
-
 void Reporter::Submit(std::uint64_t generation, NodeReport&& report) {
   if (generation != generation_ || node_->stopping) return;
   report.map_version = node_->map_version;
   report.tokens = node_->control->tokens().version();
+  if (node_->format_level < kFormatLevel2) {
+    return Send(Method::kReport, Encode(report), [this](const auto& answer) { OnAnswer(answer); });
+  }
+  if (!encoder_) encoder_.emplace(node_->control_executor().RandomWord());
+  SendChanges(encoder_->Next(std::move(report)));
+}
+
+void Reporter::SendChanges(const ReportChanges& changes) {
+  Send(Method::kReportChanges, Encode(changes),
+       [this, whole = changes.base == 0](const RpcResponse& response) {
+         const bool missed = response.code == Errc::kConflict && !whole && !node_->stopping;
+         missed ? SendChanges(encoder_->Whole()) : OnAnswer(response);
+       });
+}
+
+void Reporter::Send(Method method, std::string body, RpcReply reply) {
   const auto timeout = static_cast<std::uint64_t>(node_->config.report_every / milliseconds(1));
-  RpcRequest request{Method::kReport, kPlacementShard, timeout, Encode(report)};
-  const auto on_answer = [this](const RpcResponse& response) {
-    if (response.code != Errc::kOk || node_->stopping) return;
-    Result<ReportAnswer> answer = Decode<ReportAnswer>(response.body);
-    if (answer && answer->map) node_->control->OfferMap(std::move(*answer->map));
-    if (!answer) return;
-    if (answer->removed) return node_->control->OnRemoved(!heard_);
-    if (answer->tokens) node_->control->tokens().Offer(std::move(*answer->tokens));
-    heard_ = true;
-    move_rate_ = answer->move_rate_bytes_per_s;
-    moving_ = answer->moving;
-    others_share_ = answer->move_share;
-    for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
-  };
-  node_->control->link().Call(std::move(request), Repeat::kUnanswered, on_answer);
+  node_->control->link().Call({method, kPlacementShard, timeout, std::move(body)},
+                              Repeat::kUnanswered, std::move(reply));
+}
+
+void Reporter::OnAnswer(const RpcResponse& response) {
+  if (response.code != Errc::kOk || node_->stopping) return;
+  Result<ReportAnswer> answer = Decode<ReportAnswer>(response.body);
+  if (answer && answer->map) node_->control->OfferMap(std::move(*answer->map));
+  if (!answer) return;
+  if (answer->removed) return node_->control->OnRemoved(!heard_);
+  if (answer->tokens) node_->control->tokens().Offer(std::move(*answer->tokens));
+  heard_ = true;
+  move_rate_ = answer->move_rate_bytes_per_s;
+  moving_ = answer->moving;
+  others_share_ = answer->move_share;
+  for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
 }
 
 }  // namespace decree::node

@@ -7,12 +7,14 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
-#include "kv/base/flat_map.h"
 #include "server/node/control/control_context.h"
+#include "server/node/control/replica_survey.h"
 #include "server/node/node_figures.h"
 #include "server/node/node_rpc.h"
+#include "server/node/placement/report_changes.h"
 #include "server/node/snapshot/move_pace.h"
 
 namespace decree::node {
@@ -29,18 +31,18 @@ class Reporter {
   void Tick(std::uint64_t generation);
   void Collect(std::uint64_t generation);
   void Submit(std::uint64_t generation, NodeReport&& report);
-  std::vector<ReplicaReport> DescribeReplicas(Worker& worker);
+  void SendChanges(const ReportChanges& changes);
+  void Send(Method method, std::string body, RpcReply reply);
+  void OnAnswer(const RpcResponse& response);
   NodeFigures Sum(const NodeReport& report) const;
   void Pace(const HostTimes& times);
 
   ControlContext* node_;
   std::uint64_t generation_ = 0;
-  struct Count {
-    std::uint64_t operations = 0;
-    Instant at;
-  };
   // Only that worker touches its element.
-  std::map<const Worker*, FlatMap<ReplicaKey, Count>> counts_;
+  std::map<const Worker*, ReplicaSurvey> surveys_;
+  std::vector<ReplicaReport> replicas_;  // of all workers, in key order
+  std::optional<ReportEncoder> encoder_;
   std::uint64_t move_rate_ = std::uint64_t{64} << 20;  // as the placement leader last said
   std::uint64_t moved_bytes_ = 0;                      // through all gates, so far
   bool moving_ = false;      // elsewhere, rows of a shard that it has a copy of

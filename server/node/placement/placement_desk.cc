@@ -15,7 +15,8 @@ PlacementDesk::PlacementDesk(ControlContext& node)
       mover_(
           *this, [this](NodeId node) { return leader_.Silent(node); }, node.config.catch_up_gap,
           [this](MoveId move) { return leader_.TurnOf(move); }),
-      admin_(*this, leader_, mover_) {}
+      upgrader_(*this),
+      admin_(*this, leader_, mover_, upgrader_) {}
 
 PlacementDesk::~PlacementDesk() = default;
 
@@ -40,10 +41,22 @@ void PlacementDesk::Stop() {
   mover_.Stop();
   ended_moves_.Stop();
   leader_.Stop();
+  reports_ = {};
 }
 
-void PlacementDesk::OnReport(NodeReport report) {
-  if (leading_) leader_.OnReport(std::move(report));
+Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request) {
+  if (request.method == Method::kReport) {
+    if (auto report = Decode<NodeReport>(request.body)) return report;
+  } else if (auto changes = Decode<ReportChanges>(request.body)) {
+    return reports_.Expand(*std::move(changes));
+  }
+  return Error(Errc::kInvalidArgument, "malformed request body");
+}
+
+void PlacementDesk::OnReport(NodeReport report, FormatLevel used) {
+  if (!leading_) return;
+  upgrader_.OnReport(report.node.id, used);
+  leader_.OnReport(std::move(report));
 }
 
 PlacementLeader::PartInMoves PlacementDesk::PartInMovesOf(NodeId node) const {

@@ -12,9 +12,11 @@
 #include "server/node/node_figures.h"
 #include "server/node/node_rpc.h"
 #include "server/node/placement/ended_moves.h"
+#include "server/node/placement/format_upgrader.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "server/node/placement/placement_port.h"
+#include "server/node/placement/report_changes.h"
 #include "server/node/replica/shard_host.h"
 
 namespace decree::node {
@@ -28,7 +30,8 @@ class PlacementDesk : public PlacementPort {
 
   // A placement replica of this node changed: leadership, applied state, or it closed.
   void OnHost();
-  void OnReport(NodeReport report);
+  Result<NodeReport> DecodeReport(const RpcRequest& request);  // kReport or kReportChanges
+  void OnReport(NodeReport report, FormatLevel used);
   PlacementLeader::PartInMoves PartInMovesOf(NodeId node) const;
   std::vector<NodeId> Suspects() const;  // that should be up and have not reported for a while
   // None if this node does not lead the placement group.
@@ -53,6 +56,8 @@ class PlacementDesk : public PlacementPort {
   PlacementLeader leader_;
   MoveDriver mover_;
   EndedMoves ended_moves_;
+  ReportDecoder reports_;
+  FormatUpgrader upgrader_;
   AdminService admin_;
 };
 

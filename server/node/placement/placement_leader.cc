@@ -10,6 +10,7 @@ namespace {
 
 constexpr Duration kTick = 100ms;
 constexpr Duration kReplanEvery = 1s;
+constexpr Duration kReplanIdleEvery = 10s;
 // A node is called dead, and moves to it are given up, after this many suspect windows of silence.
 // Its replicas are replaced much later (settings.dead_node_delay_s).
 constexpr int kDeadAfterWindows = 4;
@@ -29,6 +30,7 @@ constexpr Duration kApprovedTransfer = 30s;  // so long it is tried again
 constexpr Duration kBetweenApproved = 25ms;
 
 using rebalance::NodeState;
+using Seconds = std::chrono::duration<double>;
 
 // A node that is there to serve: up, or not yet empty; and nobody has declared it dead.
 bool IsExpected(const rebalance::NodeRecord& node) {
@@ -77,6 +79,7 @@ void PlacementLeader::Start() {
   following_.clear();
   proposing_moves_ = 0;
   planned_at_ = {};
+  idle_since_.reset();
   load_transfers_at_ = {};
   load_uneven_since_.reset();
   lasting_ops_.clear();
@@ -128,6 +131,7 @@ void PlacementLeader::OnReport(NodeReport report) {
   if (!std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key)) {
     std::ranges::sort(report.replicas, {}, &ReplicaReport::key);
   }
+  if (heard_[node].report.replicas != report.replicas) idle_since_.reset();
   const NodeReport& told = (heard_[node] = {std::move(report), now}).report;
   FollowLogs(told);
 }
@@ -457,11 +461,12 @@ rebalance::Plan PlacementLeader::Plan() const {
 }
 
 void PlacementLeader::FollowLoads(const rebalance::ClusterView& view) {
-  constexpr double kOfTheNew = 1.0 / 30;  // once a second
-  followed_at_ = port_->executor().Now();
+  const Instant now = port_->executor().Now();
+  const double idle_weight = std::min(1.0, Seconds(now - std::exchange(followed_at_, now)) / 30s);
   for (const auto& [shard, load] : view.loads) {
     const auto [known, fresh] = lasting_ops_.try_emplace(shard, load.ops_per_s);
-    if (!fresh) known->second += (load.ops_per_s - known->second) * kOfTheNew;
+    const double weight = load.ops_per_s > 0 ? 1.0 / 30 : idle_weight;  // under load: each second
+    if (!fresh) known->second += (load.ops_per_s - known->second) * weight;
   }
 }
 
@@ -483,12 +488,20 @@ void PlacementLeader::StartMoves() {
   const Seen seen = SeenNow();
   const bool changed = planned_for_ != seen;
   if (!changed && planned_at_.ns > 0 && now - planned_at_ < kReplanEvery) return;
+  const rebalance::DecreeKey last_decree = port_->state()->decrees().rbegin()->first;
+  const bool idle = !changed && idle_since_ == last_decree && port_->state()->Steady();
+  if (idle && now - planned_at_ < kReplanIdleEvery) return;
   planned_at_ = now;
   planned_for_ = seen;
   const rebalance::ClusterView view = View();
   if (now - followed_at_ >= kReplanEvery) FollowLoads(view);
   const rebalance::Plan plan = rebalance::MakePlan(view, kPlanLimit);
   plan_times_.Record(port_->executor().Now() - now);
+  idle_since_.reset();
+  const auto unused = [](const auto& shard) { return shard.second.ops_per_s == 0; };
+  if (plan.moves.empty() && plan.transfers.empty() && std::ranges::all_of(view.loads, unused)) {
+    idle_since_ = last_decree;
+  }
   if (!plan.load_is_uneven) load_uneven_since_.reset();
   if (plan.load_is_uneven && !load_uneven_since_) load_uneven_since_ = now;
   HandLeadersOver(plan);

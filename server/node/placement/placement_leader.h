@@ -107,6 +107,8 @@ class PlacementLeader {
   std::set<ShardId> following_;             // FollowLog is on its way
   std::size_t proposing_moves_ = 0;
   Instant planned_at_;
+  // The last audit record at a plan that had nothing to do. None once a replica has changed.
+  std::optional<rebalance::DecreeKey> idle_since_;
   Histogram plan_times_;
   Instant load_transfers_at_;
   std::optional<Instant> load_uneven_since_;           // so much that copies would move for it

@@ -77,26 +77,38 @@ void Applier::Prefetch() {
   const std::size_t window = std::min(unapplied_.size(), kMaxRun);
   while (prefetched_ < window && pending_reads_ < kMaxPrefetchReads) {
     Waiting& waiting = unapplied_[prefetched_++];
-    const Slot slot = waiting.chosen.slot;
-    if (slot <= blocking_through_) continue;
-    for (const std::string& key : kv_->Prefetch(waiting.chosen)) {
-      SOMETIMES(head_prefetched_in_background);
-      ++waiting.pending_reads;
-      ++pending_reads_;
-      watchdog_.OnStarted(context_.Now());
-      engine_.GetInBackground(store::DataKey(key),
-                              context_.OnWorker([this, slot, key](const store::StoredRow& row) {
-                                OnPrefetched(slot, key, row);
-                              }));
-    }
+    if (waiting.chosen.slot > blocking_through_) StartReads(waiting);
   }
 }
 
-void Applier::OnPrefetched(Slot slot, std::string_view key, const store::StoredRow& row) {
+void Applier::StartReads(Waiting& waiting) {
+  const Slot slot = waiting.chosen.slot;
+  const store::ColdRows cold = kv_->Prefetch(waiting.chosen);
+  waiting.pending_reads = cold.keys.size() + cold.ranges.size();
+  pending_reads_ += waiting.pending_reads;
+  for (const std::string& key : cold.keys) {
+    SOMETIMES(head_prefetched_in_background);
+    watchdog_.OnStarted(context_.Now());
+    engine_.GetInBackground(store::DataKey(key),
+                            context_.OnWorker([this, slot, key](const store::StoredRow& row) {
+                              kv_->OnPrefetched(slot, key, row);
+                              OnRead(slot);
+                            }));
+  }
+  for (const store::RowRange& range : cold.ranges) {
+    watchdog_.OnStarted(context_.Now());
+    auto loaded = context_.OnWorker([this, slot] { OnRead(slot); });
+    engine_.ReadInBackground([range, loaded](const store::RowView& view) mutable {
+      store::LoadRange(view, range, store::ReadMode::kBlocking);  // Apply reports what fails
+      loaded();
+    });
+  }
+}
+
+void Applier::OnRead(Slot slot) {
   DECREE_CHECK(pending_reads_ > 0);
   --pending_reads_;
   watchdog_.OnFinished(context_.Now());
-  kv_->OnPrefetched(slot, key, row);
   if (!unapplied_.empty() && slot >= unapplied_.front().chosen.slot) {
     Waiting& waiting = unapplied_.at(slot.value - unapplied_.front().chosen.slot.value);
     DECREE_CHECK(waiting.pending_reads > 0);

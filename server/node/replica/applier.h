@@ -1,8 +1,8 @@
 // Applies chosen decrees to the state machine in slot order. A leader applies at once, because
 // clients are waiting. A follower collects slots briefly and applies them in one row batch.
 //
-// Applying a write needs the old row's metadata. If that is on disk, the read threads fetch it, and
-// only this shard's apply waits.
+// Applying a write needs the old row's metadata, which the leader usually sends along. Whatever a
+// slot still needs from disk, the read threads fetch, and only this shard's apply waits.
 #pragma once
 
 #include <cstddef>
@@ -62,7 +62,8 @@ class Applier {
   };
 
   void Prefetch();
-  void OnPrefetched(Slot slot, std::string_view key, const store::StoredRow& row);
+  void StartReads(Waiting& waiting);
+  void OnRead(Slot slot);
   bool IsReady(std::size_t index) const;
   std::vector<consensus::ChosenDecree> TakeRun();
   void ApplyRun(const std::vector<consensus::ChosenDecree>& run);

@@ -9,6 +9,7 @@
 #include "server/node/node_core.h"
 #include "server/node/replica/host_times.h"
 #include "server/node/replica/kept_log.h"
+#include "server/node/replica/purge_budget.h"
 #include "server/node/replica/read_door.h"
 #include "server/node/slow_log.h"
 #include "server/node/snapshot/move_gate.h"
@@ -27,6 +28,8 @@ class HostEnv {
   virtual const NodeConfig& config() const = 0;
   virtual std::uint64_t map_version() const = 0;
   virtual KeptLog& kept_log() = 0;  // of the node
+  virtual FormatLevel format_level() const = 0;  // that the host may write; it never falls
+  virtual PurgeBudget& purge_budget() = 0;
   virtual HostTimes& times() = 0;
   virtual SlowLog& slow_log() = 0;
   virtual MoveGate& move_gate(const store::Disk& disk) = 0;

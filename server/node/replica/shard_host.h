@@ -116,6 +116,8 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   WallMs Time() { return writes_.Time(); }  // replicated; leading only
   bool closed() const { return context_.closed(); }
   std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
+  // For the worker's list of replicas that may have changed. Returns the previous value.
+  bool SetChanged(bool changed) { return std::exchange(changed_, changed); }
   rebalance::ReplicaStatus Describe() const;
   RpcResponse Refusal() const { return context_.Refusal(); }
 
@@ -149,11 +151,12 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   const std::unique_ptr<consensus::Replica> replica_;
   ReplicaContext context_;
   bool pumping_ = false;
+  bool changed_ = false;
 
   // Each part refers only to members declared above it.
   LeadershipTracker leadership_;
-  WritePipeline writes_;
   ReadWatchdog watchdog_;
+  WritePipeline writes_;
   Applier applier_;
   ReadExecutor executor_;
   ReadQueue reads_;

@@ -21,14 +21,17 @@ constexpr Duration kLongestSleep = 60s;
 }  // namespace
 
 WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
-                             consensus::Replica& replica, const store::Engine& engine,
-                             const store::StateMachine& machine)
+                             consensus::Replica& replica, store::Engine& engine,
+                             const store::StateMachine& machine, ReadWatchdog& watchdog)
     : context_(context),
       loop_(loop),
       replica_(replica),
       engine_(engine),
       machine_(machine),
-      kv_(dynamic_cast<const store::KvMachine*>(&machine)) {}
+      kv_(dynamic_cast<const store::KvMachine*>(&machine)),
+      purges_(context.env().purge_budget()) {
+  if (kv_) hints_.emplace(context, engine, *kv_, watchdog, [this] { ScheduleProposals(); });
+}
 
 void WritePipeline::Write(Command&& command, RpcReply&& reply) {
   const bool accepts = replica_.role() == consensus::Role::kLeader || ElectingAfterCutover();
@@ -89,22 +92,40 @@ void WritePipeline::ProposeWaiting() {
 // False: nothing was proposed; waiting writes go out when a slot is chosen or leadership settles.
 bool WritePipeline::ProposeOneBatch() {
   if (!replica_.ReadyLeader()) return false;
+  const bool with_header = hints_ && context_.env().format_level() >= kFormatLevel2;
+  const std::size_t ready = with_header ? hints_->Collect(queue_) : WriteQueue::kMaxBatchCommands;
+  if (ready == 0 && queue_.HasWaiting()) return false;
   if (replica_.inflight() >= context_.config().max_open_batches) return false;
   const WallMs floor = std::max(machine_.facts().time_ms, proposed_time_ms_);
-  CommandBatch batch{ReadClock(floor), queue_.TakeBatch()};
+  CommandBatch batch{ReadClock(floor), queue_.TakeBatch(ready)};
   DECREE_CHECK(batch.time_ms >= floor);  // replicated time never falls
   consensus::Decree decree;
   decree.kind = consensus::DecreeKind::kCommandBatch;
-  decree.payload = std::make_shared<const std::string>(EncodePayload(batch));
+  decree.payload = std::make_shared<const std::string>(with_header ? EncodeWithHeader(batch)
+                                                                   : EncodePayload(batch));
   const Blob payload = decree.payload;
   const consensus::ProposeResult result = replica_.Propose(context_.Now(), std::move(decree));
   if (result.code != consensus::ProposeCode::kProposed) {
     queue_.PutBack(std::move(batch.commands));
     return false;
   }
+  if (with_header) hints_->Pop(batch.commands.size());
   proposed_time_ms_ = batch.time_ms;
   queue_.Opened(result.slot, payload, context_.Now());
   return true;
+}
+
+std::string WritePipeline::EncodeWithHeader(const CommandBatch& batch) {
+  PayloadHeader header = hints_->Header(batch.commands.size());
+  if (kv_->HasExpiredKeys(batch.time_ms)) {
+    header.purge_limit = purges_.LimitFor(batch, context_.Now());
+  }
+  return EncodePayload(header, batch);
+}
+
+WriteSteps WritePipeline::FailWaiting(const RpcResponse& answer) {
+  if (hints_) hints_->Clear();
+  return queue_.FailWaiting(answer);
 }
 
 void WritePipeline::OnApplied(const AppliedRun& run, Instant started, Instant ended) {
@@ -146,7 +167,7 @@ Instant WritePipeline::ScheduleExpiry() {
   // Keep an earlier deadline, or a steady stream of reads would postpone it forever.
   expiry_at_ =
       std::min(expiry_at_, context_.Now() + std::max<Duration>(milliseconds(left), kExpiryPause));
-  return expiry_at_;
+  return expiry_at_ = std::max(expiry_at_, purges_.next_at());
 }
 
 // Keys and sessions expire when an applied batch carries a later time. If there are no writes, the
@@ -175,7 +196,7 @@ bool WritePipeline::OnNotLeader() {
     SOMETIMES(writers_wait_over_a_switch);
     return true;
   }
-  NoteFailed(queue_.FailWaiting(context_.Refusal()));
+  NoteFailed(FailWaiting(context_.Refusal()));
   return false;
 }
 

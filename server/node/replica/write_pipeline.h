@@ -7,9 +7,11 @@
 
 #include "consensus/replica.h"
 #include "kv/state/state_machine.h"
+#include "server/node/replica/hint_collector.h"
 #include "server/node/replica/host_loop.h"
 #include "server/node/replica/host_watch.h"
 #include "server/node/replica/member_change.h"
+#include "server/node/replica/purge_budget.h"
 #include "server/node/replica/replica_context.h"
 #include "server/node/replica/replicated_clock.h"
 #include "server/node/replica/write_queue.h"
@@ -22,7 +24,7 @@ inline constexpr int kStallElectionTimeouts = 4;
 class WritePipeline {
  public:
   WritePipeline(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-                const store::Engine& engine, const store::StateMachine& machine);
+                store::Engine& engine, const store::StateMachine& machine, ReadWatchdog& watchdog);
   WritePipeline(const WritePipeline&) = delete;
   WritePipeline& operator=(const WritePipeline&) = delete;
 
@@ -49,7 +51,7 @@ class WritePipeline {
   // Fails all proposed writes. Waiting writes are refused too, unless this replica is a candidate
   // for the epoch after a cutover: then they stay queued and the result is true.
   bool OnNotLeader();
-  void FailWaiting(const RpcResponse& answer) { queue_.FailWaiting(answer); }
+  WriteSteps FailWaiting(const RpcResponse& answer);
   void FailProposed(const RpcResponse& answer) { queue_.FailOpen(answer); }
 
   // ---- the write pause of a cutover ----
@@ -68,6 +70,7 @@ class WritePipeline {
   void ScheduleProposals();
   void ProposeWaiting();
   bool ProposeOneBatch();
+  std::string EncodeWithHeader(const CommandBatch& batch);
   void NoteSteps(Slot slot, Instant chosen, Instant applied);
   void NoteFailed(const WriteSteps& steps);
 
@@ -79,6 +82,8 @@ class WritePipeline {
   const store::KvMachine* const kv_;  // null in the placement group
 
   WriteQueue queue_;
+  std::optional<HintCollector> hints_;  // none in the placement group
+  PurgePacer purges_;
   bool proposals_scheduled_ = false;
   ReplicatedClock clock_;
   WallMs proposed_time_ms_ = 0;  // of the last batch since the election

@@ -16,14 +16,14 @@ bool WriteQueue::Push(Command&& command, RpcReply&& reply, Instant now) {
   return true;
 }
 
-std::vector<Command> WriteQueue::TakeBatch() {
+std::vector<Command> WriteQueue::TakeBatch(std::size_t max_commands) {
   DECREE_CHECK(taken_.empty());
   std::vector<Command> commands;
-  commands.reserve(std::min(waiting_.size(), kMaxBatchCommands));
+  commands.reserve(std::min(waiting_.size(), max_commands));
   taken_.reserve(commands.capacity());
   std::size_t bytes = 0;
   if (!waiting_.empty()) taken_arrived_ = waiting_.front().arrived;
-  while (!waiting_.empty() && commands.size() < kMaxBatchCommands) {
+  while (!waiting_.empty() && commands.size() < max_commands) {
     Waiting& next = waiting_.front();
     if (!commands.empty() && bytes + next.bytes > kMaxBatchBytes) break;
     bytes += next.bytes;

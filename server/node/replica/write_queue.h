@@ -25,10 +25,12 @@ class WriteQueue {
   // False: the queue is full; nothing was taken.
   bool Push(Command&& command, RpcReply&& reply, Instant now);
   bool HasWaiting() const { return !waiting_.empty(); }
+  std::size_t waiting() const { return waiting_.size(); }
+  const Command& At(std::size_t index) const { return waiting_[index].command; }
 
   // Moves the next batch out of the waiting line into `commands`; Propose'd with Open, or given
   // back.
-  std::vector<Command> TakeBatch();
+  std::vector<Command> TakeBatch(std::size_t max_commands = kMaxBatchCommands);
   // The batch taken last was proposed at `slot` with this payload.
   void Opened(Slot slot, Blob payload, Instant now);
   // It was refused: its commands wait again, first in line.

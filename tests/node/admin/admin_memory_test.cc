@@ -35,7 +35,7 @@ class AdminMemoryTest : public AdminServiceTest {
 TEST_F(AdminMemoryTest, ARequestThatIsSentAgainGetsTheFirstAnswer) {
   const AdminResponse first = AskOnce(service_, "one", kMove);
   ASSERT_EQ(first.status, 202u) << first.body;
-  AdminService next(world_, leader_, mover_);
+  AdminService next(world_, leader_, mover_, upgrader_);
   for (AdminService* leader : {&service_, &next}) {
     const AdminResponse again = AskOnce(*leader, "one", kMove);
     EXPECT_EQ(again.status, 202u);

@@ -5,6 +5,7 @@
 #include <boost/json/value.hpp>
 
 #include "server/node/admin/admin_service.h"
+#include "server/node/placement/format_upgrader.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "tests/node/placement/placement_world.h"
@@ -27,7 +28,8 @@ class AdminReportsTest : public ::testing::Test {
   PlacementWorld world_;
   PlacementLeader leader_{world_};
   MoveDriver mover_{world_};
-  AdminService service_{world_, leader_, mover_};
+  FormatUpgrader upgrader_{world_};
+  AdminService service_{world_, leader_, mover_, upgrader_};
   std::optional<AdminResponse> answer_;
 };
 

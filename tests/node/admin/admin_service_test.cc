@@ -470,7 +470,7 @@ TEST_F(AdminServiceTest, APlanIsKnownToTheNextLeaderAsLongAsItWouldMakeTheSame) 
   Report();
   const json::value plan = json::parse(Ask("POST", "plan").body);
   const std::string id = std::to_string(plan.at("id").to_number<std::uint64_t>());
-  AdminService next(world_, leader_, mover_);
+  AdminService next(world_, leader_, mover_, upgrader_);
   std::vector<std::uint32_t> answers;
   const auto execute = [&] {
     next.Handle({"POST", "/v1/admin/plan/" + id + ":execute", ""},

@@ -76,6 +76,8 @@ class HostNode : public HostEnv {
   const NodeConfig& config() const override { return config_; }
   std::uint64_t map_version() const override { return 1; }
   KeptLog& kept_log() override { return kept_log_; }
+  FormatLevel format_level() const override { return config_.format_level; }
+  PurgeBudget& purge_budget() override { return purges; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   MoveGate& move_gate(const store::Disk&) override { return gate; }
@@ -100,6 +102,7 @@ class HostNode : public HostEnv {
   MachineFactory factory =
       MachineFactory(store::KvMachine::Open);  // of replicas opened from now on
   MoveGate gate;
+  PurgeBudget purges;
   const std::shared_ptr<SpaceLedger> ledger = std::make_shared<SpaceLedger>();
   std::optional<Error> failure;
   bool cut_off = false;

@@ -31,6 +31,8 @@ Machine& Cluster::Add() {
   machine.config.replicas = options_.replicas;
   machine.config.consensus = options_.consensus;
   machine.mixed_leases = options_.mixed_leases;
+  machine.old_release = options_.old_release;
+  machine.config.format_level = options_.format_level;
   machine.config.flush_bytes = options_.flush_bytes;
   machine.config.kept_log_bytes = options_.kept_log_bytes;
   machine.config.max_open_batches = options_.max_open_batches;

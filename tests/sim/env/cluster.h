@@ -38,6 +38,8 @@ struct ClusterOptions {
   store::HistoryLimits history;
   consensus::Options consensus;
   bool mixed_leases = false;  // on or off at each machine, for one life
+  FormatLevel format_level = kNewestFormatLevel;  // at which the cluster is founded
+  double old_release = 0;                         // as in MachineOptions
 };
 
 struct ClusterFacts {

@@ -1,7 +1,11 @@
 #include "tests/sim/env/machine.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
+
+#include "kv/api/payload.h"
+#include "server/node/placement/placement_machine.h"
 
 namespace decree::sim {
 
@@ -20,11 +24,24 @@ void MachineWatch::Stepped(ReplicaKey key, const consensus::Replica& replica,
   checker_.Lease(key, replica, until ? std::optional(clock_.WorldTime(*until)) : std::nullopt);
 }
 
+// F2: a node never meets what its release could not read.
+void MachineWatch::Applied(ReplicaKey key, const node::AppliedRun& run) {
+  checker_.Applied(key, run);
+  if (supported_ >= kFormatLevel2) return;
+  const auto* placement = dynamic_cast<const node::PlacementMachine*>(&run.machine);
+  const bool newer = std::ranges::any_of(run.decrees, [](const consensus::ChosenDecree& chosen) {
+    return DecodePayloadHeader(View(chosen.decree.payload)).has_value();
+  });
+  if (newer || (placement != nullptr && placement->state().format_level() > supported_)) {
+    world_.Fail("replica " + ToString(key) + " of an old release met format level 2");
+  }
+}
+
 Machine::Machine(World& world, Network& network, MachineOptions options)
     : world_(world),
       network_(network),
       options_(std::move(options)),
-      watch_(network.core_checker(), options_.atlas, options_.clock) {
+      watch_(world, network.core_checker(), options_.atlas, options_.clock) {
   slots_.resize(options_.disks);
   for (std::size_t i = 0; i < slots_.size(); ++i) ReplaceDisk(i);
 }
@@ -73,6 +90,7 @@ node::NodeConfig Machine::ConfigOfThisLife(const std::shared_ptr<Life>& life) {
   config.advertise_rpc = AddressOf(options_.id);
   if (options_.mixed_leases) config.consensus.leases = world_.random().Chance(0.5);
   config.watch = &watch_;
+  config.verify_heads = true;
   config.log = [this](LogLevel, std::string_view line) { world_.Say(options_.id, line); };
   config.on_disks_lost = [this, life](const std::string& why) {
     if (!life->alive) return;  // it dies in a disk call: nothing works any more, and nobody hears
@@ -105,6 +123,18 @@ std::vector<store::Disk*> Machine::OpenDisks(const std::shared_ptr<Life>& life,
   return disks;
 }
 
+// An operator may upgrade or downgrade at each start. The old release refuses a raised directory.
+// A machine that has lost one would be refused by the handshake, which is not simulated.
+FormatLevel Machine::DrawRelease(const std::vector<store::Disk*>& disks) {
+  const auto raised = [](const store::Disk* disk) { return disk->format_level() >= kFormatLevel2; };
+  const auto replaced = [](const Slot& slot) { return slot.replaced > 1; };
+  const bool may_be_old = options_.old_release > 0 && disks.size() == slots_.size() &&
+                          std::ranges::none_of(disks, raised) &&
+                          std::ranges::none_of(slots_, replaced);
+  const bool old = may_be_old && world_.random().Chance(options_.old_release);
+  return old ? kFirstFormatLevel : kNewestFormatLevel;
+}
+
 std::unique_ptr<Machine::Running> Machine::MakeRunning() {
   auto running = std::make_unique<Running>();
   watch_.Reborn();
@@ -120,6 +150,8 @@ std::unique_ptr<Machine::Running> Machine::MakeRunning() {
   node::NodeConfig config = ConfigOfThisLife(running->life);
   const std::vector<store::Disk*> disks = OpenDisks(running->life, config);
   if (disks.empty()) return nullptr;
+  config.newest_format_level = DrawRelease(disks);
+  watch_.SetSupportedLevel(config.newest_format_level);
   running->transport = std::make_unique<SimTransport>(world_, network_, running->life);
   running->core =
       std::make_unique<node::NodeCore>(std::move(config), workers, *running->transport, disks);
@@ -151,7 +183,9 @@ void Machine::OnStarted(const std::shared_ptr<Life>& life, const Status& status)
   if (status || running_->stopping) return;
   // kUnavailable: nobody to join was found. kBusy: too many files were open just then.
   const bool passing = status.error() == Errc::kUnavailable || status.error() == Errc::kBusy;
-  if (!passing && expected_losses_ == 0) {
+  const bool too_old = status.error().detail().ends_with("upgrade this node");
+  if (too_old) options_.old_release = 0;
+  if (!passing && !too_old && expected_losses_ == 0) {
     return world_.Fail("a node does not start: " + status.error().ToString());
   }
   Exit(life);

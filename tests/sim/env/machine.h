@@ -38,18 +38,19 @@ struct MachineOptions {
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;
   Atlas* atlas = nullptr;     // is told of the members of shards
   bool mixed_leases = false;  // whether leases are on is drawn for each life
+  double old_release = 0;     // chance that a life runs release 0.1.0, if its disks allow that
   node::NodeConfig config;    // advertise_rpc, log and on_disks_lost are filled in
 };
 
 // The checker as the node of one machine feeds it: a lease is told on that machine's clock.
 class MachineWatch : public node::HostWatch {
  public:
-  MachineWatch(CoreChecker& checker, Atlas* atlas, const Clock& clock)
-      : checker_(checker), atlas_(atlas), clock_(clock) {}
+  MachineWatch(World& world, CoreChecker& checker, Atlas* atlas, const Clock& clock)
+      : world_(world), checker_(checker), atlas_(atlas), clock_(clock) {}
   void Opened(ReplicaKey key, const consensus::Replica& replica) override;
   void Stepped(ReplicaKey key, const consensus::Replica& replica,
                const consensus::Output& output) override;
-  void Applied(ReplicaKey key, const node::AppliedRun& run) override { checker_.Applied(key, run); }
+  void Applied(ReplicaKey key, const node::AppliedRun& run) override;
   void ReadAsked(ReplicaKey key, const consensus::Replica& replica,
                  consensus::ReadId read) override {
     checker_.ReadAsked(key, replica, read);
@@ -61,8 +62,11 @@ class MachineWatch : public node::HostWatch {
   }
   // A new life may begin with an older map: that is a hint, and faults put old ones back.
   void Reborn() { map_version_ = 0; }
+  void SetSupportedLevel(FormatLevel level) { supported_ = level; }
 
  private:
+  World& world_;
+  FormatLevel supported_ = kNewestFormatLevel;
   CoreChecker& checker_;
   Atlas* const atlas_;
   const Clock& clock_;
@@ -142,6 +146,7 @@ class Machine {
   DiskLife LifeOfDisks(std::shared_ptr<Life> life);
   std::vector<store::Disk*> OpenDisks(const std::shared_ptr<Life>& life, node::NodeConfig& config);
   node::NodeConfig ConfigOfThisLife(const std::shared_ptr<Life>& life);
+  FormatLevel DrawRelease(const std::vector<store::Disk*>& disks);
   void OnStarted(const std::shared_ptr<Life>& life, const Status& status);
   void Exit(const std::shared_ptr<Life>& life);
   std::unique_ptr<Running> MakeRunning();

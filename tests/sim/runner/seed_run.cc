@@ -211,12 +211,21 @@ ClusterOptions WithMixedLeases(ClusterOptions options, std::uint64_t seed) {
   return options;
 }
 
+// Some clusters start at the first format level, with nodes of both releases.
+ClusterOptions WithUpgrade(ClusterOptions options, std::uint64_t seed) {
+  Random random(seed ^ 0x75706772616465);
+  if (random.Chance(0.5)) return options;
+  options.format_level = kFirstFormatLevel;
+  options.old_release = random.Chance(0.5) ? 0.15 : 0.4;
+  return options;
+}
+
 ClusterOptions OptionsOf(Random& random, const RunOptions& run) {
   ClusterOptions options = WithSleep(OnStorage(DrawCluster(random), run), run.seed);
   options = WithStalls(WithCopies(std::move(options), run.seed), run.seed);
   options = WithHistory(WithSnapshots(std::move(options), run.seed), run.seed);
   options = WithDiskReads(WithAnswers(std::move(options), run.seed), run.seed);
-  options = WithAnnouncements(std::move(options), run.seed);
+  options = WithUpgrade(WithAnnouncements(std::move(options), run.seed), run.seed);
   return WithMixedLeases(std::move(options), run.seed);
 }
 
@@ -340,6 +349,7 @@ class Run {
     load_.Start();
     watchers_.Start();
     faults_.Start(plan_);
+    if (cluster_.options().format_level < kNewestFormatLevel) TryToFinalize(begin + length_);
     world_.RunFor(length_);
     loaded_ = world_.now() - begin;
     if (lively_) {
@@ -356,6 +366,18 @@ class Run {
     world_.RunUntil([this] { return load_.Idle(); }, 30 * kSeconds);
     moves_ended_ = MovesEnded() - ended_before;
     loaded_operations_ = history_.counts().called;
+  }
+
+  // Again and again among the faults: most attempts meet an old or a silent node.
+  void TryToFinalize(Nanos until) {
+    world_.After(world_.Between(0, 6 * kSeconds), [this, until] {
+      if (world_.now() >= until) return;
+      if (const auto door = cluster_.AnyUp()) {
+        cluster_.StartAdmin(*door, {"POST", "/v1/admin/upgrade:finalize", ""},
+                            [](const AdminResponse&) {});
+      }
+      TryToFinalize(until);
+    });
   }
 
   // So long that sessions expire: after it, clients have to begin new ones.

@@ -221,6 +221,8 @@ class WatchedDisk : public store::Disk {
   void SetStalled(bool stalled) { *stalled_ = stalled; }
 
   Incarnation incarnation() const override { return disk_->incarnation(); }
+  FormatLevel format_level() const override { return disk_->format_level(); }
+  Status RaiseFormatLevel(FormatLevel level) override { return disk_->RaiseFormatLevel(level); }
   const std::string& path() const override { return disk_->path(); }
   store::Log& log() override { return log_; }
   store::DiskSpace space() const override { return disk_->space(); }
@@ -231,6 +233,7 @@ class WatchedDisk : public store::Disk {
   Status PutMeta(std::string_view key, std::string_view value) override {
     return disk_->PutMeta(key, value);
   }
+  Status PutMetaBatch(const MetaBatch& batch) override { return disk_->PutMetaBatch(batch); }
   Status DeleteMeta(std::string_view key) override { return disk_->DeleteMeta(key); }
   Result<std::vector<std::pair<std::string, std::string>>> ListMeta(
       std::string_view prefix) override {
@@ -369,7 +372,13 @@ class FileSimDisk : public SimDisk {
     rocks.path = options_.path;
     rocks.fs = fs_;
     rocks.log_goal_bytes = options_.log_goal_bytes;
-    rocks.later = later;
+    // A job may create a database, and RocksDB reads clocks where it opens.
+    rocks.later = [later](Task job) {
+      later([job = std::move(job)] {
+        const LibcBanLifted lifted;
+        job();
+      });
+    };
     rocks.rocks_later = std::move(later);
     rocks.now_ns = std::move(now_ns);
     return rocks;

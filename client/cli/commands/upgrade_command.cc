@@ -1,0 +1,41 @@
+// upgrade finalize
+#include <string>
+
+#include "client/cli/context.h"
+
+namespace decree::cli {
+namespace {
+
+int FinalizeUpgrade(Context& context) {
+  int exit = kExitOk;
+  const auto cluster = context.AdminGet("/v1/admin/cluster", &exit);
+  if (!cluster) return exit;
+  if (Number(*cluster, "format_level") == 0) {
+    return context.FailWith(kExitError, "node " + Field(*cluster, "leader") + " runs release 0.1.0",
+                            "upgrade all nodes first");
+  }
+  const auto answer = context.Admin("POST", "/v1/admin/upgrade:finalize", json::value(), &exit);
+  if (!answer) return exit;
+  if (context.json_wanted()) return context.Show(*answer, {});
+  const std::string level = Field(*answer, "format_level");
+  const std::string before = Field(*answer, "previous_format_level");
+  if (level == before) {
+    context.out << "the format level is already " << level << ", the newest\n";
+  } else {
+    context.out << "raised the format level from " << before << " to " << level << "\n";
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddUpgradeCommand(CLI::App& app, Context& context) {
+  auto* upgrade = app.add_subcommand("upgrade", "Finish a rolling upgrade.");
+  upgrade->require_subcommand(1);
+  upgrade
+      ->add_subcommand("finalize",
+                       "Raise the cluster's format level. Afterwards no node can be downgraded.")
+      ->callback([&context] { context.run = FinalizeUpgrade; });
+}
+
+}  // namespace decree::cli

@@ -1,0 +1,27 @@
+// This node's side of the format level: raises its data directories, and tells its workers and its
+// transport which level the cluster has reached. Control executor only.
+#pragma once
+
+#include "server/node/control/catalogs.h"
+#include "server/node/control/control_context.h"
+#include "server/node/node_rpc.h"
+
+namespace decree::node {
+
+class FormatKeeper {
+ public:
+  FormatKeeper(ControlContext& node, Catalogs& catalogs) : node_(node), catalogs_(catalogs) {}
+
+  // The cluster has reached `level`, and the disks have recorded it.
+  void Use(FormatLevel level);
+  // Answers Method::kRaiseFormat.
+  RpcResponse Handle(const RpcRequest& request);
+
+ private:
+  Status Raise(const RaiseFormat& raise);
+
+  ControlContext& node_;
+  Catalogs& catalogs_;
+};
+
+}  // namespace decree::node

@@ -1,0 +1,116 @@
+#include "server/node/placement/format_upgrader.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+
+namespace decree::node {
+namespace {
+
+constexpr Duration kSupportPoll = 1s;
+
+Result<FormatLevel> SupportedLevel(NodeId node, const RpcResponse& response) {
+  if (response.code == Errc::kOk) return Decode<FormatLevel>(response.body);
+  // Release 0.1.0 takes the call for a request to the placement group with an unknown method.
+  const bool unknown = response.code == Errc::kInvalidArgument || response.code == Errc::kStaleMap;
+  if (unknown) return kFirstFormatLevel;
+  const std::string name = "node " + ToString(node);
+  const std::string cause = Error(response.code, response.detail).ToString();
+  if (!IsRetryable(response.code) && !MaybeApplied(response.code)) {
+    return Error(Errc::kConflict, name + " could not raise its format level: " + cause);
+  }
+  return Error(Errc::kUnavailable,
+               name + " did not respond (" + cause + "); start it, or drain and remove it");
+}
+
+Status CheckSupport(NodeId node, const Result<FormatLevel>& supported, FormatLevel level) {
+  if (!supported) return DECREE_BUG_FINALIZE_SKIPS_SILENT_NODES ? Status() : supported.error();
+  if (*supported >= level) return {};
+  return Error(Errc::kConflict, "node " + ToString(node) + " supports only format level " +
+                                    std::to_string(*supported) + "; upgrade it first");
+}
+
+}  // namespace
+
+struct FormatUpgrader::Attempt {
+  FormatLevel level;
+  std::vector<NodeId> members;
+  Duration step_timeout;
+  Done done;
+};
+
+void FormatUpgrader::OnReport(NodeId node, FormatLevel used) {
+  const rebalance::PlacementState* state = port_.state();
+  if (state == nullptr || state->Node(node) == nullptr) return;
+  const FormatLevel level = state->format_level();
+  if (used >= level && level >= port_.config().newest_format_level) return;
+  const Instant now = port_.executor().Now();
+  if (now < support_[node].ask_at) return;
+  support_[node].ask_at = now + kSupportPoll;
+  Ask(node, {0, used < level ? level : 0}, kSupportPoll, [](const Result<FormatLevel>&) {});
+}
+
+bool FormatUpgrader::UpgradeIsDue() const {
+  const rebalance::PlacementState& state = *port_.state();
+  return std::ranges::all_of(state.Members(), [&](NodeId node) {
+    const auto known = support_.find(node);
+    return known != support_.end() && known->second.newest > state.format_level();
+  });
+}
+
+// The first round changes nothing, so that all nodes can still be downgraded if one is not ready.
+void FormatUpgrader::Finalize(Duration timeout, Done done) {
+  const rebalance::PlacementState& state = *port_.state();
+  const FormatLevel level = port_.config().newest_format_level;
+  if (state.format_level() >= level) return done(state.format_level());
+  const auto attempt = std::make_shared<const Attempt>(
+      Attempt{level, state.Members(), timeout / 3, std::move(done)});
+  AskAll(*attempt, {}, [this, attempt](const Status& supported) {
+    if (!supported) return attempt->done(supported.error());
+    AskAll(*attempt, {attempt->level, 0}, [this, attempt](const Status& raised) {
+      raised ? Commit(attempt) : attempt->done(raised.error());
+    });
+  });
+}
+
+void FormatUpgrader::Commit(const std::shared_ptr<const Attempt>& attempt) {
+  const auto committed = [this, attempt](const CommandResult& result) {
+    if (result.code != Errc::kOk) return attempt->done(Error(result.code, result.detail));
+    // A node that misses this round is told after its next report.
+    AskAll(*attempt, {0, attempt->level},
+           [attempt](const Status&) { attempt->done(attempt->level); });
+  };
+  port_.Propose(rebalance::RaiseFormatLevel{attempt->level, attempt->members}, committed);
+}
+
+void FormatUpgrader::AskAll(const Attempt& attempt, RaiseFormat raise, Step done) {
+  struct Round {
+    std::size_t missing;
+    Step done;
+    Status status;
+  };
+  DECREE_CHECK(!attempt.members.empty());
+  const auto round = std::make_shared<Round>(Round{attempt.members.size(), std::move(done), {}});
+  for (const NodeId node : attempt.members) {
+    Ask(node, raise, attempt.step_timeout,
+        [round, node, level = attempt.level](const Result<FormatLevel>& supported) {
+          if (round->status) round->status = CheckSupport(node, supported, level);
+          if (--round->missing == 0) round->done(round->status);
+        });
+  }
+}
+
+void FormatUpgrader::Ask(NodeId node, RaiseFormat raise, Duration timeout, Done done) {
+  const auto timeout_ms = static_cast<std::uint64_t>(std::max<Duration>(timeout, 1ms) / 1ms);
+  port_.CallNode(node, {Method::kRaiseFormat, kPlacementShard, timeout_ms, Encode(raise)},
+                 [this, node, done = std::move(done)](const RpcResponse& response) {
+                   const Result<FormatLevel> supported = SupportedLevel(node, response);
+                   support_[node].newest = supported ? *supported : kFirstFormatLevel;
+                   done(supported);
+                 });
+}
+
+}  // namespace decree::node

@@ -1,0 +1,67 @@
+#include "server/node/placement/report_changes.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+
+void MergeReplicas(std::vector<ReplicaReport>& list, const std::vector<ReplicaReport>& changed,
+                   const std::vector<ReplicaKey>& removed) {
+  if (changed.empty() && removed.empty()) return;
+  std::vector<ReplicaReport> merged;
+  merged.reserve(list.size() + changed.size());
+  // Of two equal keys, set_union takes the one from its first range.
+  std::ranges::set_union(changed, list, std::back_inserter(merged), {}, &ReplicaReport::key,
+                         &ReplicaReport::key);
+  std::erase_if(merged, [&](const ReplicaReport& replica) {
+    return std::ranges::binary_search(removed, replica.key);
+  });
+  list = std::move(merged);
+}
+
+ReportChanges ReportEncoder::Next(NodeReport report) {
+  DECREE_CHECK(std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key));
+  std::vector<ReplicaReport> replicas = std::exchange(report.replicas, {});
+  ReportChanges changes{id_, std::exchange(started_, true) ? id_ : 0, report, {}};
+  auto old = last_.replicas.begin();
+  const auto end = last_.replicas.end();
+  for (const ReplicaReport& replica : replicas) {
+    for (; old != end && old->key < replica.key; ++old) changes.removed.push_back(old->key);
+    const bool known = old != end && old->key == replica.key;
+    if (!known || *old != replica) changes.report.replicas.push_back(replica);
+    if (known) ++old;
+  }
+  for (; old != end; ++old) changes.removed.push_back(old->key);
+  // An unchanged list keeps its id, so that losing such a report does no harm.
+  if (!changes.removed.empty() || !changes.report.replicas.empty()) id_ += 2;
+  changes.id = id_;
+  last_ = std::move(report);
+  last_.replicas = std::move(replicas);
+  return changes;
+}
+
+Result<NodeReport> ReportDecoder::Expand(ReportChanges changes) {
+  NodeReport& report = changes.report;
+  if (!std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key) ||
+      !std::ranges::is_sorted(changes.removed)) {
+    return Error(Errc::kInvalidArgument, "the replicas of a report are out of order");
+  }
+  List& list = lists_[report.node.id];
+  if (changes.base == 0) list = {};
+  if (changes.base == list.id) {
+    MergeReplicas(list.replicas, report.replicas, changes.removed);
+    list.id = changes.id;
+  }
+  if (changes.id != list.id) {
+    SOMETIMES(report_changes_missed);
+    return Error(Errc::kConflict, "an earlier report is missing");
+  }
+  report.replicas = list.replicas;
+  return std::move(report);
+}
+
+}  // namespace decree::node
