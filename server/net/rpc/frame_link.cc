@@ -114,18 +114,29 @@ bool FrameLink::MakeRoom() {
 void FrameLink::OnRead(std::size_t size) {
   if (closed_) return;
   end_ += size;
-  ParseAll();
+  ParseAndRead();
+}
+
+// Another thread may end a pause at any moment. A read that began with whole frames in the buffer
+// would leave them there until the remote side sends more.
+void FrameLink::ParseAndRead() {
+  while (!ParseAll()) {
+    if (closed_ || !owner_->MayRead()) return;
+  }
   Read();
 }
 
-void FrameLink::ParseAll() {
+// True: no whole frame is left.
+bool FrameLink::ParseAll() {
   const auto owner = owner_;  // Close lets go of it
+  bool drained = false;
   parsing_ = true;
   while (!closed_ && owner->MayRead()) {
     Frame frame;
     std::size_t consumed = 0;
     const FrameState state = ParseFrame({buffer_.get() + begin_, end_ - begin_}, &frame, &consumed);
-    if (state == FrameState::kIncomplete) break;
+    drained = state == FrameState::kIncomplete;
+    if (drained) break;
     if (state == FrameState::kBad) {
       Fail("received data that is not a Decree protocol frame");
       break;
@@ -135,13 +146,13 @@ void FrameLink::ParseAll() {
   }
   parsing_ = false;
   owner->OnReadDone();
+  return drained;
 }
 
 void FrameLink::Resume() {
   if (closed_ || read_busy_ || parsing_) return;
   const auto self = shared_from_this();  // the owner may let go of it while frames are handled
-  ParseAll();
-  Read();
+  ParseAndRead();
 }
 
 Duration FrameLink::RoundTrip() {

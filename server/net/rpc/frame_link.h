@@ -44,7 +44,8 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
  private:
   void Read();
   void OnRead(std::size_t size);
-  void ParseAll();
+  void ParseAndRead();
+  bool ParseAll();
   bool MakeRoom();
   void Write();
   void ShrinkWriting();
