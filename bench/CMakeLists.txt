@@ -9,4 +9,6 @@ if(DECREE_TESTS)
   add_test(NAME bench_test COMMAND decree-bench-micro --benchmark_min_time=0.001)
   set_tests_properties(bench_test PROPERTIES FAIL_REGULAR_EXPRESSION "ERROR OCCURRED")
   decree_label(slow bench_test)
+  add_test(NAME large_bench_test
+    COMMAND ${DECREE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/large_test.py)
 endif()

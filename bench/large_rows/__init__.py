@@ -1,0 +1,1 @@
+"""The rows of bench/large.py, and the clusters, loads and report that they share."""

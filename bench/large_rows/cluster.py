@@ -1,0 +1,123 @@
+"""Nodes in one directory, with table reads that can be slowed down."""
+import os
+import re
+import shutil
+import struct
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from .node import Node, wait_until
+
+
+class Cluster:
+    """`command` runs decreed. `close` kills the nodes, which is quick and loses no write."""
+
+    def __init__(self, directory: Path, command: Sequence[str],
+                 slow_reads_library: Path | None = None) -> None:
+        self.nodes: list[Node] = []
+        self._directory = directory
+        self._command = list(command)
+        self._control = directory / "slow-reads"
+        self._environment = dict(os.environ)
+        if slow_reads_library:
+            self._control.write_bytes(bytes(16))
+            self._environment |= {"LD_PRELOAD": str(slow_reads_library),
+                                  "DECREE_SLOW_READS": str(self._control)}
+
+    def close(self) -> None:
+        while self.nodes:
+            self.nodes.pop().close()
+
+    @property
+    def entry(self) -> Node:
+        """The node that receives the load."""
+        return self.nodes[0]
+
+    def start(self, node: Node, *flags: str) -> None:
+        node.start([*self._command, *flags], self._environment)
+
+    def start_existing(self) -> None:
+        for ports_file in sorted(self._directory.glob("ports*.json")):
+            self.nodes.append(Node(self._directory, int(ports_file.stem.removeprefix("ports"))))
+            self.start(self.nodes[-1])
+
+    def add_node(self, *flags: str) -> Node:
+        """The first node creates the cluster, and later ones join it."""
+        join = ["--join", self.entry.rpc] if self.nodes else []
+        node = Node(self._directory, max((n.number + 1 for n in self.nodes), default=0))
+        self.nodes.append(node)
+        self.start(node, *join, *flags)
+        return node
+
+    def grow_to_three(self, timeout_s: float = 300) -> None:
+        while len(self.nodes) < 3:
+            self.add_node()
+        self.wait_until_settled(timeout_s=timeout_s)
+
+    def remove_drained(self, node: Node) -> None:
+        self.entry.admin(f"nodes/{node.id}:remove", "POST", {})
+        self.nodes.remove(node)
+        node.close()
+        node.ports_file.unlink()
+        shutil.rmtree(node.data)
+
+    def shards(self) -> list[dict[str, Any]]:
+        return list(self.entry.admin("shards")["shards"])
+
+    def key_count(self) -> int:
+        """As of the nodes' last reports, which are up to 500 ms old."""
+        return sum(shard["keys"] for shard in self.shards())
+
+    def last_decree_slot(self) -> int:
+        return int(self.entry.admin("decrees?last=1")["decrees"][-1]["slot"])
+
+    def is_healthy(self) -> bool:
+        summary = self.entry.admin("cluster")
+        return (all(node.pid for node in self.nodes) and
+                summary["nodes_up"] == len(self.nodes) and
+                summary["shards_healthy"] == summary["shards"] and summary["moves_active"] == 0)
+
+    def is_balanced(self) -> bool:
+        """No leader transfer or move is running or planned."""
+        if not self.is_healthy():
+            return False
+        plan = self.entry.admin("plan", "POST", {})
+        return not plan["moves"] and not plan["transfers"]
+
+    def _is_caught_up(self) -> bool:
+        return all(len({replica["applied"] for replica in shard["replicas"]}) == 1
+                   for shard in self.shards())
+
+    def wait_until_settled(self, stable_s: float = 1, timeout_s: float = 300) -> None:
+        """Until replicas have caught up, and the balancer has had nothing to do for `stable_s`."""
+        def settled() -> bool:
+            slot = self.last_decree_slot()
+            if not self.is_balanced() or not self._is_caught_up():
+                return False
+            time.sleep(stable_s)
+            return self.is_balanced() and self.last_decree_slot() == slot
+        wait_until("the cluster has settled", settled, timeout_s, every=0.3)
+
+    def metric(self, name: str) -> float:
+        """The sum over all nodes and labels."""
+        pages = b"".join(node.call("GET", "/metrics").body for node in self.nodes).decode()
+        samples = re.findall(rf"(?m)^{name}(?:{{.*}})? (\S+)$", pages)
+        if not samples:
+            raise RuntimeError(f"no node reports the metric {name}")
+        return sum(map(float, samples))
+
+    def set_read_delay(self, microseconds: int) -> None:
+        with self._control.open("r+b") as file:
+            file.write(struct.pack("q", microseconds))
+
+    def delayed_reads(self) -> int:
+        return int(struct.unpack("qq", self._control.read_bytes())[1])
+
+    def cpu_seconds(self) -> float:
+        return sum(node.cpu_seconds() for node in self.nodes)
+
+    def peak_rss_mib(self) -> float:
+        """Of the node that used the most."""
+        return max(node.peak_rss_mib() for node in self.nodes)

@@ -1,0 +1,44 @@
+"""An empty embedded store with default options, measured by bench/micro/open_bench.cc."""
+import json
+import os
+import statistics
+import subprocess
+from collections.abc import Iterator
+
+from .report import Figure, at_most
+from .subject import Subject
+
+
+def figures(output: str) -> Iterator[Figure]:
+    """From Google Benchmark's JSON, which is empty if no case matched."""
+    runs = json.loads(output)["benchmarks"] if output.strip() else []
+
+    def median(case: str, field: str) -> float:
+        matching = [run for run in runs
+                    if run["name"].startswith(case) and run["run_type"] == "iteration"]
+        if not matching:
+            raise RuntimeError(f"decree-bench-micro has no case {case}; rebuild it")
+        for run in matching:
+            if run.get("error_occurred"):
+                raise RuntimeError(f"{case}: {run['error_message']}")
+        return float(statistics.median(run[field] for run in matching))
+
+    open_ms = median("OpenEmptyNode", "real_time")
+    yield Figure("embedded: disk, MiB", median("OpenEmptyNode", "disk_bytes") / 2**20, at_most(32))
+    yield Figure("embedded: descriptors", median("OpenEmptyNode", "descriptors"), at_most(40))
+    yield Figure("embedded: open, ms", open_ms)
+    yield Figure("embedded: open / RocksDB's", open_ms / median("OpenEmptyRocks", "real_time"),
+                 at_most(6))
+
+
+def measure(subject: Subject) -> Iterator[Figure]:
+    program = subject.build / "decree-bench-micro"
+    if not program.exists():
+        raise RuntimeError("this build has no decree-bench-micro")
+    with subject.scratch() as directory:
+        output = subprocess.check_output(
+            [program, "--benchmark_filter=OpenEmpty",
+             f"--benchmark_repetitions={3 * subject.sizes.rounds}",
+             "--benchmark_enable_random_interleaving", "--benchmark_format=json"],
+            env=os.environ | {"TMPDIR": str(directory)}, text=True)
+    yield from figures(output)

@@ -1,0 +1,44 @@
+-- A load for wrk. Arguments: put, timed-put, get, mixed, scan or a fixed URL path; the number of
+-- keys; the size of a value; a seed.
+local kind, keys
+local values = {}
+
+-- Prints the successful requests of each Unix second when the next one begins.
+local second, successes = os.time(), 0
+local function count_response(status)
+  local now = os.time()
+  if now ~= second then
+    io.write(string.format("second %d %d\n", second, successes))
+    second, successes = now, 0
+  end
+  if status < 300 then successes = successes + 1 end
+end
+
+function init(args)
+  kind, keys = args[1], tonumber(args[2])
+  math.randomseed(tonumber(args[4]))
+  -- wrk parses responses only if this function exists, which would slow the other loads.
+  if kind == "timed-put" then kind, response = "put", count_response end
+  if kind ~= "put" and kind ~= "mixed" then return end
+  for i = 1, 4096 do
+    local bytes = {}
+    for j = 1, tonumber(args[3]) do bytes[j] = string.char(math.random(0, 255)) end
+    values[i] = table.concat(bytes)
+  end
+end
+
+function request()
+  if kind:sub(1, 1) == "/" then return wrk.format("GET", kind) end
+  local key = string.format("key%010d", math.random(0, keys - 1))
+  if kind == "scan" then return wrk.format("GET", "/v1/kv?limit=50&start=" .. key) end
+  if kind == "put" or (kind == "mixed" and math.random(2) == 1) then
+    return wrk.format("PUT", "/v1/kv/" .. key, nil, values[math.random(#values)])
+  end
+  return wrk.format("GET", "/v1/kv/" .. key)
+end
+
+function done(summary)
+  local errors = summary.errors
+  io.write(string.format("\ntotal %d %f %d %d\n", summary.requests, summary.duration / 1e6,
+    errors.status, errors.connect + errors.read + errors.write + errors.timeout))
+end

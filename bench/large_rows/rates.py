@@ -1,0 +1,72 @@
+"""Throughput of the filled cluster: puts, gets, scans and imports."""
+import random
+from collections.abc import Iterator
+
+from . import records
+from .report import Figure, Target, at_least, at_most
+from .subject import Subject
+
+SLOW_READ_US = 1000
+_HOT_KEYS = 1000
+
+
+def _rate(subject: Subject, name: str, target: Target | None = None) -> Iterator[Figure]:
+    cluster, kind, slow = subject.cluster, name.split()[-1], name.startswith("slow")
+    delayed = cluster.delayed_reads()
+    cluster.set_read_delay(SLOW_READ_US if slow else 0)
+    result = subject.load(kind, subject.sizes.seconds, 16 if kind == "scan" else 64,
+                          _HOT_KEYS if name.startswith("hot") else None).wait()
+    cluster.set_read_delay(0)
+    yield Figure(f"{name}/s", result.rate, target)
+    yield Figure(f"{name}: failed requests", result.failed, at_most(0))
+    if slow:
+        yield Figure(f"{name}: delayed reads per request",
+                     (cluster.delayed_reads() - delayed) / max(1, result.requests))
+
+
+def _ratio(subject: Subject, part: str, whole: str, minimum: float) -> Figure:
+    return Figure(f"{part} / {whole}", subject.latest[f"{part}/s"] / subject.latest[f"{whole}/s"],
+                  at_least(minimum))
+
+
+def hot_put(subject: Subject) -> Iterator[Figure]:
+    yield from _rate(subject, "hot put")
+
+
+def put(subject: Subject) -> Iterator[Figure]:
+    yield from _rate(subject, "put")
+    yield _ratio(subject, "put", "hot put", 0.8)
+
+
+def slow_put(subject: Subject) -> Iterator[Figure]:
+    yield from _rate(subject, "slow put")
+    yield _ratio(subject, "slow put", "put", 0.6)
+
+
+def get(subject: Subject) -> Iterator[Figure]:
+    yield from _rate(subject, "get")
+
+
+def slow_get(subject: Subject) -> Iterator[Figure]:
+    yield from _rate(subject, "slow get")
+    yield _ratio(subject, "slow get", "get", 0.6)
+
+
+def scan(subject: Subject) -> Iterator[Figure]:
+    yield from _rate(subject, "scan", at_least(3, of_release=True))
+
+
+def slow_scan(subject: Subject) -> Iterator[Figure]:
+    yield from _rate(subject, "slow scan", at_least(10, of_release=True))
+
+
+def import_existing(subject: Subject) -> Iterator[Figure]:
+    """Default flags. The records come from a file, so that generating them is not timed."""
+    sizes = subject.sizes
+    numbers = random.sample(range(sizes.keys), min(sizes.keys, sizes.imported_keys))
+    with subject.scratch() as directory:
+        path = directory / "records.tsv"
+        with path.open("wb") as file:
+            file.writelines(records.tsv(numbers, sizes.value_bytes))
+        seconds = records.run_import(subject.cli(subject.cluster, "import", str(path)))
+    yield Figure("import: records/s", len(numbers) / seconds, at_least(3, of_release=True))

@@ -1,0 +1,67 @@
+"""The first row of a prefix after many deletes before it, as in a queue."""
+import math
+import statistics
+import time
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from . import records, wrk
+from .node import Node
+from .report import Figure, at_most
+from .subject import Subject
+
+_MAX_SLOWDOWN = 3
+_RECOVERY_S = 10
+_OTHER_KEYS = 1000
+
+
+class Sample(NamedTuple):
+    """Mean latencies in seconds."""
+    first_row: float
+    get: float
+
+
+def _sample(node: Node) -> Sample:
+    """For one second, one client reads the first row and another gets other keys."""
+    with (wrk.Load(node.http, "/v1/kv?prefix=%7Bqueue%7D/&limit=1", 1, 1) as first_row,
+          wrk.Load(node.http, "get", 1, 1, _OTHER_KEYS) as get):
+        results = first_row.wait(), get.wait()
+    if any(result.failed for result in results):
+        raise RuntimeError("a read failed")
+    return Sample(*(1 / max(1, result.rate) for result in results))
+
+
+def measure(subject: Subject) -> Iterator[Figure]:
+    sizes = subject.sizes
+    with subject.temporary_cluster(sizes.shards) as cluster:
+        cluster.grow_to_three()
+        # Reads go to the queue's leader, whose worker skips the tombstones. It must stay leader.
+        cluster.entry.admin("settings", "PATCH", {"rebalance": "off"})
+        subject.fill(cluster, records.tsv(range(_OTHER_KEYS), 256))
+        keys = records.batches("queue", sizes.removed_keys, one_shard=True)
+        records.put(cluster.entry, keys)
+        last = cluster.entry.call("PUT", "/v1/kv/%7Bqueue%7D%2Flast", records.random_text(256))
+        leader = cluster.shards()[int(last.headers["Decree-Shard"])]["leader"]
+        node = next(node for node in cluster.nodes if node.id == leader)
+        cluster.wait_until_settled()
+        samples = [_sample(node) for _ in range(sizes.seconds)]
+        before = Sample(statistics.median(sample.first_row for sample in samples),
+                        statistics.median(sample.get for sample in samples))
+
+        records.delete(node, keys)
+        deleted, recovered_s = time.monotonic(), math.inf
+        after: list[Sample] = []
+        while recovered_s == math.inf and time.monotonic() - deleted < _RECOVERY_S + 2:
+            after.append(_sample(node))
+            if after[-1].first_row <= _MAX_SLOWDOWN * before.first_row:
+                recovered_s = time.monotonic() - deleted
+    yield Figure("deletes: first row before, ms", before.first_row * 1000)
+    yield Figure("deletes: first row in the first second / before",
+                 after[0].first_row / before.first_row)
+    yield Figure("deletes: first row at the end / before", after[-1].first_row / before.first_row,
+                 at_most(_MAX_SLOWDOWN))
+    yield Figure(f"deletes: s until at most {_MAX_SLOWDOWN} times", recovered_s,
+                 at_most(_RECOVERY_S))
+    yield Figure("deletes: latency of other gets meanwhile / before",
+                 statistics.harmonic_mean([sample.get for sample in after]) / before.get,
+                 at_most(1.5))

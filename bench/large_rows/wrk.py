@@ -1,0 +1,53 @@
+"""HTTP load from wrk."""
+import random
+import re
+import signal
+import subprocess
+from pathlib import Path
+from typing import NamedTuple
+
+UNTIL_STOPPED = 24 * 3600
+
+
+class Result(NamedTuple):
+    requests: int
+    rate: float  # of successful requests
+    failed: int
+    per_second: dict[int, int]  # successful requests by Unix second; only for "timed-put"
+
+
+def parse(output: str) -> Result:
+    total = re.search(r"(?m)^total (\d+) (\S+) (\d+) (\d+)$", output)
+    if not total:
+        raise RuntimeError(f"wrk printed no result: {output.strip()}")
+    requests, rejected, broken = int(total[1]), int(total[3]), int(total[4])
+    seconds = re.findall(r"(?m)^second (\d+) (\d+)$", output)
+    return Result(requests, (requests - rejected) / float(total[2]), rejected + broken,
+                  {int(second): int(count) for second, count in seconds})
+
+
+class Load:
+    """Starts at once. load.lua lists the kinds."""
+
+    def __init__(self, address: str, kind: str, connections: int, seconds: int, keys: int = 1,
+                 value_bytes: int = 256) -> None:
+        self._process = subprocess.Popen(
+            ["wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout", "10s",
+             "-s", str(Path(__file__).with_name("load.lua")), f"http://{address}",
+             "--", kind, str(keys), str(value_bytes), str(random.getrandbits(31))],
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    def __enter__(self) -> "Load":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._process.kill()
+        self._process.wait()
+
+    def wait(self) -> Result:
+        with self:
+            return parse(self._process.communicate()[0])
+
+    def stop(self) -> Result:
+        self._process.send_signal(signal.SIGINT)
+        return self.wait()
