@@ -105,7 +105,9 @@ Status Demo::Import() {
   Title("importing " + FormatCount(static_cast<double>(records_.size())) + " records from " +
         input_name_);
   const auto began = Clock::now();
-  Importer importer(*db_, 256, context_.patience());
+  const auto shards = db_->ShardCount();
+  if (!shards) return shards.error();
+  Importer importer(*db_, *shards, 256, context_.patience());
   Progress bar = Bar("import", records_.size());
   for (std::size_t i = 0; i < records_.size(); ++i) {
     if (Interrupted()) return GivenUp();

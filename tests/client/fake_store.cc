@@ -40,6 +40,8 @@ void FakeStore::Handle(const RpcRequest& request, const FakeServer::Respond& res
       return Write(request, respond);
     case Method::kScan:
       return Scan(request, respond);
+    case Method::kScanShards:  // as release 0.1.0
+      return respond({.code = Errc::kInvalidArgument, .detail = "unknown method"});
     default:
       return respond({});
   }
@@ -126,6 +128,7 @@ void FakeStore::Write(const RpcRequest& request, const FakeServer::Respond& resp
 }
 
 CommandResult FakeStore::Batch(const std::vector<BatchOp>& ops) {
+  ++batches;
   CommandResult result;
   for (const BatchOp& op : ops) {
     const auto found = rows.find(op.key);

@@ -39,6 +39,7 @@ class FakeStore {
   std::atomic<bool> swallow_scans{false};
   // The next write is not read: its connection ends.
   std::atomic<bool> hang_up{false};
+  std::atomic<int> batches{0};  // so far
   // Requests for several keys so far, and for how many of them one is answered.
   std::atomic<int> group_reads{0};
   std::atomic<std::size_t> group_rows{SIZE_MAX};

@@ -1,6 +1,11 @@
 #include "client/cli/bulk/importer.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "client/cli/bulk/complaints.h"
+#include "kv/api/limits.h"
+#include "kv/api/shard_map.h"
 
 namespace decree::cli {
 namespace {
@@ -8,6 +13,18 @@ namespace {
 // A record is written again after an unknown outcome: writing the same value twice is writing it
 // once.
 constexpr int kTries = 3;
+// A replica applies a batch in one step, during which its worker serves nothing else.
+constexpr std::size_t kImportBatchRecords = 256;
+constexpr std::size_t kImportBatchBytes = std::size_t{128} << 10;  // the last record may exceed it
+constexpr std::size_t kImportBytesInFlight = std::size_t{32} << 20;
+static_assert(kImportBatchRecords <= kMaxBatchOps);
+static_assert(kImportBatchBytes + kImportBatchRecords * kBatchOpOverhead <= kMaxValueBytes,
+              "a batch that ends with the largest record fits into a command");
+
+template <class T>
+Status WithoutValue(const Result<T>& result) {
+  return result ? Status() : Status(result.error());
+}
 
 }  // namespace
 
@@ -17,44 +34,94 @@ bool NotTheRecords(const Error& error) {
 }
 
 void Importer::Put(std::uint64_t line, Record record) {
-  window_.Acquire();
-  {
-    std::unique_lock lock(mutex_);
-    key_ended_.wait(lock, [&] { return keys_.insert(record.key).second; });
-    open_.insert(line);
-    last_line_ = line;
+  const std::uint32_t id = ShardOf(record.key, static_cast<std::uint32_t>(shards_.size())).value;
+  const std::size_t bytes = record.key.size() + record.value.size();
+  std::unique_lock lock(mutex_);
+  batch_ended_.wait(lock, [&] {
+    return keys_.size() < in_flight_ && bytes_ < kImportBytesInFlight &&
+           keys_.insert(record.key).second;
+  });
+  open_.insert(open_.end(), line);
+  last_line_ = line;
+  bytes_ += bytes;
+  Batch& next = shards_[id].next;
+  next.lines.push_back({line, std::move(record)});
+  next.bytes += bytes;
+  const bool full = next.lines.size() == kImportBatchRecords || next.bytes >= kImportBatchBytes;
+  if (!full && shards_[id].writes > 0) return;
+  const BatchPtr batch = TakeNext(id);
+  lock.unlock();
+  Send(batch, kTries - 1);
+}
+
+Importer::BatchPtr Importer::TakeNext(std::uint32_t shard) {
+  ++shards_[shard].writes;
+  shards_[shard].next.shard = shard;
+  return std::make_shared<const Batch>(std::exchange(shards_[shard].next, {}));
+}
+
+// A single record is a put, whose error does not speak of a batch.
+void Importer::Send(const BatchPtr& batch, int tries_left) {
+  const auto done = [this, batch, tries_left](const auto& result) {
+    OnResult(batch, tries_left, WithoutValue(result));
+  };
+  if (batch->lines.size() == 1) {
+    const Record& record = batch->lines.front().record;
+    WriteOptions options;
+    options.timeout = timeout_ / kTries;
+    return db_.AsyncPut(record.key, record.value, options, done);
   }
-  Start(line, std::move(record), kTries - 1);
+  WriteBatch writes;
+  for (const Line& line : batch->lines) writes.Put(line.record.key, line.record.value);
+  db_.AsyncBatch(std::move(writes), BatchOptions{timeout_ / kTries}, done);
 }
 
-void Importer::Start(std::uint64_t line, Record record, int tries_left) {
-  auto shared = std::make_shared<Record>(std::move(record));
-  WriteOptions options;
-  options.timeout = timeout_ / kTries;
-  db_.AsyncPut(shared->key, shared->value, options,
-               [this, line, shared, tries_left](Result<Version> result) {
-                 const bool again =
-                     !result && tries_left > 0 && !cut_off_ && NotTheRecords(result.error());
-                 if (again) return Start(line, std::move(*shared), tries_left - 1);
-                 Done(line, shared->key, result);
-               });
+void Importer::OnResult(const BatchPtr& batch, int tries_left, const Status& result) {
+  if (result) return End(*batch, result);
+  if (NotTheRecords(result.error())) {
+    if (tries_left > 0 && !cut_off_) return Send(batch, tries_left - 1);
+    cut_off_ = true;
+  } else if (batch->lines.size() > 1) {
+    return SendSingly(*batch);
+  }
+  End(*batch, result);
 }
 
-void Importer::Done(std::uint64_t line, const std::string& key, const Result<Version>& result) {
+// One bad record fails its whole batch. Alone, the others are written and it gets its own error.
+void Importer::SendSingly(const Batch& batch) {
+  {
+    const std::lock_guard lock(mutex_);
+    shards_[batch.shard].writes += batch.lines.size() - 1;
+  }
+  for (const Line& line : batch.lines) {
+    const std::size_t bytes = line.record.key.size() + line.record.value.size();
+    Send(std::make_shared<const Batch>(Batch{batch.shard, {line}, bytes}), kTries - 1);
+  }
+}
+
+void Importer::End(const Batch& batch, const Status& result) {
   if (result) {
-    ++written_;
-    const std::lock_guard lock(mutex_);
-    open_.erase(line);
+    written_ += batch.lines.size();
   } else {
-    if (NotTheRecords(result.error())) cut_off_ = true;
-    Reject(line, result.error());
+    for (const Line& line : batch.lines) Reject(line.number, result.error());
   }
-  {
-    const std::lock_guard lock(mutex_);
-    keys_.erase(key);
+  std::unique_lock lock(mutex_);
+  for (const Line& line : batch.lines) {
+    if (result) open_.erase(line.number);
+    keys_.erase(line.record.key);
   }
-  key_ended_.notify_one();
-  window_.Release();
+  bytes_ -= batch.bytes;
+  batch_ended_.notify_all();  // with the mutex held: after Drain this object may be gone
+  Shard& shard = shards_[batch.shard];
+  if (--shard.writes > 0 || shard.next.lines.empty()) return;
+  const BatchPtr next = TakeNext(batch.shard);
+  lock.unlock();
+  Send(next, kTries - 1);
+}
+
+void Importer::Drain() {
+  std::unique_lock lock(mutex_);
+  batch_ended_.wait(lock, [this] { return keys_.empty(); });
 }
 
 void Importer::Reject(std::uint64_t line, const Error& error) {

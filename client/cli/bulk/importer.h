@@ -1,18 +1,19 @@
 // Writes records through a client, many under way at once, and keeps count of what went wrong
-// where.
+// where. Records of one shard are written in batches. A batch leaves when it is full or its shard
+// has no other write under way, so no record waits for further input.
 #pragma once
 
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
-#include <functional>
+#include <memory>
 #include <mutex>
 #include <set>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "client/cli/bulk/rows.h"
-#include "client/cli/bulk/window.h"
 #include "decree/client.h"
 
 namespace decree::cli {
@@ -22,17 +23,19 @@ bool NotTheRecords(const Error& error);
 
 class Importer {
  public:
-  // `timeout`: of a record, with all its tries.
-  Importer(Client& db, std::size_t in_flight, std::chrono::milliseconds timeout)
-      : db_(db), window_(in_flight), timeout_(timeout) {}
-  ~Importer() { window_.Drain(); }
+  // `in_flight`: records that were accepted and have not ended. `timeout`: of a record, with all
+  // its tries.
+  Importer(Client& db, std::uint32_t shards, std::size_t in_flight,
+           std::chrono::milliseconds timeout)
+      : db_(db), in_flight_(in_flight), timeout_(timeout), shards_(shards) {}
+  ~Importer() { Drain(); }
 
   // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
   // must come in increasing order.
   void Put(std::uint64_t line, Record record);
   // A line that is no record.
   void Reject(std::uint64_t line, const Error& error);
-  void Drain() { window_.Drain(); }
+  void Drain();
 
   std::uint64_t written() const { return written_; }
   std::uint64_t failed() const { return failed_; }
@@ -45,19 +48,39 @@ class Importer {
   std::vector<std::string> errors() const;
 
  private:
-  void Start(std::uint64_t line, Record record, int tries_left);
-  void Done(std::uint64_t line, const std::string& key, const Result<Version>& result);
+  struct Line {
+    std::uint64_t number;
+    Record record;
+  };
+  struct Batch {
+    std::uint32_t shard = 0;
+    std::vector<Line> lines;
+    std::size_t bytes = 0;
+  };
+  using BatchPtr = std::shared_ptr<const Batch>;
+  struct Shard {
+    Batch next;
+    std::size_t writes = 0;  // under way; not 0 while `next` has lines
+  };
+
+  BatchPtr TakeNext(std::uint32_t shard);  // with the mutex held
+  void Send(const BatchPtr& batch, int tries_left);
+  void OnResult(const BatchPtr& batch, int tries_left, const Status& result);
+  void SendSingly(const Batch& batch);
+  void End(const Batch& batch, const Status& result);
 
   Client& db_;
-  Window window_;
+  const std::size_t in_flight_;
   const std::chrono::milliseconds timeout_;
   std::atomic<std::uint64_t> written_{0};
   std::atomic<std::uint64_t> failed_{0};
   std::atomic<bool> cut_off_{false};
   mutable std::mutex mutex_;
-  std::set<std::uint64_t> open_;  // lines under way, and those that failed
-  std::set<std::string> keys_;    // under way
-  std::condition_variable key_ended_;
+  std::vector<Shard> shards_;
+  std::set<std::uint64_t> open_;          // lines under way, and those that failed
+  std::unordered_set<std::string> keys_;  // under way
+  std::size_t bytes_ = 0;                 // of their records
+  std::condition_variable batch_ended_;
   std::uint64_t last_line_ = 0;
   std::vector<std::string> errors_;
 };

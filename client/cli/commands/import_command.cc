@@ -3,6 +3,7 @@
 #include <fstream>
 #include <iostream>
 #include <map>
+#include <optional>
 
 #include "client/cli/bulk/importer.h"
 #include "client/cli/bulk/rows.h"
@@ -15,7 +16,7 @@ namespace {
 
 struct ImportArgs {
   std::string file;
-  std::size_t in_flight = 256;
+  std::size_t in_flight = 4096;
   std::uint64_t skip = 0;
   bool resume = false;
 };
@@ -44,10 +45,7 @@ void WriteState(const std::string& file, const Place& place) {
 class ImportRun {
  public:
   ImportRun(Context& context, const ImportArgs& args, std::istream& in)
-      : context_(context),
-        args_(args),
-        reader_(in),
-        importer_(context.db(), args.in_flight, context.patience()) {}
+      : context_(context), args_(args), reader_(in) {}
 
   int Run() {
     const Place done = args_.resume ? ReadState(args_.file) : Place();
@@ -61,10 +59,12 @@ class ImportRun {
     }
     if (done.line > 0) context_.err << "resuming after line " << done.line << '\n';
     // Nobody there is said at once, not after all tries of the first records.
-    if (const auto there = context_.db().ShardCount(); !there) return context_.Fail(there.error());
+    const auto shards = context_.db().ShardCount();
+    if (!shards) return context_.Fail(shards.error());
+    importer_.emplace(context_.db(), *shards, args_.in_flight, context_.patience());
     const InterruptGuard guard(InterruptGuard::End::kSoon);
     Progress progress(context_.err, context_.err_is_terminal, "import", TotalBytes());
-    while (!Interrupted() && !importer_.cut_off()) {
+    while (!Interrupted() && !importer_->cut_off()) {
       auto record = reader_.Next();
       if (!record) break;
       if (reader_.line() > args_.skip) Take(std::move(*record));
@@ -72,7 +72,7 @@ class ImportRun {
       if (reader_.line() % 64 == 0 && Clock::now() >= next_save_) SaveState();
     }
     if (Interrupted()) SaveState();  // what is under way may take longer than anybody waits
-    importer_.Drain();
+    importer_->Drain();
     progress.Finish(reader_.bytes(), Note());
     return Report();
   }
@@ -85,8 +85,8 @@ class ImportRun {
     return none ? 0 : size;
   }
   std::string Note() const {
-    std::string note = FormatCount(static_cast<double>(importer_.written())) + " records";
-    if (importer_.failed() > 0) note += ", " + std::to_string(importer_.failed()) + " failed";
+    std::string note = FormatCount(static_cast<double>(importer_->written())) + " records";
+    if (importer_->failed() > 0) note += ", " + std::to_string(importer_->failed()) + " failed";
     return note;
   }
   // Whether the file still begins with these lines.
@@ -97,16 +97,16 @@ class ImportRun {
   }
   void Take(Result<Record> record) {
     // Behind a line that failed no import goes on.
-    if (from_file() && importer_.failed() == 0) digests_[reader_.line()] = reader_.digest();
+    if (from_file() && importer_->failed() == 0) digests_[reader_.line()] = reader_.digest();
     if (record) {
-      importer_.Put(reader_.line(), std::move(*record));
+      importer_->Put(reader_.line(), std::move(*record));
     } else {
-      importer_.Reject(reader_.line(), record.error());
+      importer_->Reject(reader_.line(), record.error());
     }
   }
   void SaveState() {
     next_save_ = Clock::now() + std::chrono::milliseconds(500);
-    auto place = digests_.upper_bound(importer_.done_up_to());
+    auto place = digests_.upper_bound(importer_->done_up_to());
     if (place == digests_.begin() || !from_file()) return;
     --place;
     WriteState(args_.file, {place->first, place->second});
@@ -114,24 +114,24 @@ class ImportRun {
   }
 
   int Report() {
-    for (const std::string& error : importer_.errors()) context_.err << "error: " << error << '\n';
-    const std::uint64_t hidden = importer_.failed() - importer_.errors().size();
+    for (const std::string& error : importer_->errors()) context_.err << "error: " << error << '\n';
+    const std::uint64_t hidden = importer_->failed() - importer_->errors().size();
     if (hidden > 0) context_.err << "error: and " << hidden << " more\n";
-    if (importer_.cut_off()) {
+    if (importer_->cut_off()) {
       context_.err << "error: import stopped because the cluster is not responding\n";
     }
     if (context_.json_wanted()) {
-      const json::object answer{{"written", importer_.written()}, {"failed", importer_.failed()}};
+      const json::object answer{{"written", importer_->written()}, {"failed", importer_->failed()}};
       context_.out << json::serialize(answer) << '\n';
     }
-    const bool complete = importer_.failed() == 0 && !Interrupted();
+    const bool complete = importer_->failed() == 0 && !Interrupted();
     std::error_code ignored;
     if (complete && from_file()) std::filesystem::remove(StatePath(args_.file), ignored);
     if (complete) return kExitOk;
     SaveState();
     if (from_file()) {
       context_.err << "  next: "
-                   << (importer_.cut_off() || Interrupted() ? "" : "fix the errors above and ")
+                   << (importer_->cut_off() || Interrupted() ? "" : "fix the errors above and ")
                    << "run `decree import --resume " << args_.file << "`\n";
     }
     return Interrupted() ? kExitInterrupted : kExitError;
@@ -143,7 +143,7 @@ class ImportRun {
   const ImportArgs& args_;
   Clock::time_point next_save_;
   RecordReader reader_;
-  Importer importer_;
+  std::optional<Importer> importer_;  // once the number of shards is known
   // Of the lines up to each, as far back as one may still be under way.
   std::map<std::uint64_t, std::uint64_t> digests_;
 };
@@ -175,7 +175,7 @@ void AddImportCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<ImportArgs>();
   auto* command = app.add_subcommand("import", kImportHelp);
   command->add_option("FILE", args->file, "Input file. Use - for standard input.")->required();
-  command->add_option("--in-flight", args->in_flight, "Maximum number of concurrent writes.")
+  command->add_option("--in-flight", args->in_flight, "Maximum number of records being written.")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
   auto* resume = command->add_flag("--resume", args->resume,

@@ -2,6 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
+
+#include "tests/client/fake_store.h"
+
 namespace decree::cli {
 namespace {
 
@@ -10,7 +14,7 @@ TEST(ImporterTest, ARecordThatFindsNoClusterAfterItsTriesEndsTheImport) {
   options.endpoints = {"127.0.0.1:1"};  // nobody listens there
   Result<Client> db = Client::Connect(options);
   ASSERT_TRUE(db);
-  Importer importer(*db, 4, std::chrono::milliseconds(50));
+  Importer importer(*db, 1, 4, std::chrono::milliseconds(50));
   importer.Put(1, {"a", "1"});
   importer.Drain();
   EXPECT_TRUE(importer.cut_off());
@@ -23,7 +27,7 @@ TEST(ImporterTest, AKeyIsWrittenAgainWhenItsEarlierLineHasEnded) {
   options.endpoints = {"127.0.0.1:1"};
   Result<Client> db = Client::Connect(options);
   ASSERT_TRUE(db);
-  Importer importer(*db, 4, std::chrono::milliseconds(300));
+  Importer importer(*db, 1, 4, std::chrono::milliseconds(300));
   importer.Put(1, {"a", "1"});
   importer.Put(2, {"a", "2"});
   EXPECT_GE(importer.failed(), 1u);
@@ -34,10 +38,72 @@ TEST(ImporterTest, ABadLineDoesNotEndTheImport) {
   options.endpoints = {"127.0.0.1:1"};
   Result<Client> db = Client::Connect(options);
   ASSERT_TRUE(db);
-  Importer importer(*db, 4, std::chrono::milliseconds(50));
+  Importer importer(*db, 1, 4, std::chrono::milliseconds(50));
   importer.Reject(1, Error(Errc::kInvalidArgument, "not JSON"));
   EXPECT_FALSE(importer.cut_off());
   EXPECT_EQ(importer.failed(), 1u);
+}
+
+class ImporterBatchTest : public testing::Test {
+ protected:
+  static Client Connect(const test::FakeStore& store) {
+    ClientOptions options;
+    options.endpoints = {store.address()};
+    return Client::Connect(options).value();
+  }
+  // While the client's thread is held, no write ends, so records of a shard gather.
+  template <class Puts>
+  void Gather(const Puts& puts) {
+    std::promise<void> release;
+    std::promise<void> entered;
+    db_.AsyncGet("k", [&entered, held = release.get_future().share()](const Result<Value>&) {
+      entered.set_value();
+      held.wait();
+    });
+    entered.get_future().wait();
+    puts();
+    release.set_value();
+    importer_.Drain();
+  }
+
+  test::FakeStore store_;
+  Client db_ = Connect(store_);
+  Importer importer_{db_, db_.ShardCount().value(), 4096, std::chrono::seconds(60)};
+};
+
+TEST_F(ImporterBatchTest, RecordsOfAShardShareABatch) {
+  Gather([this] {
+    for (std::uint64_t i = 1; i <= 400; ++i) importer_.Put(i, {"k" + std::to_string(i), "v"});
+  });
+  EXPECT_EQ(store_.rows.size(), 400u);
+  EXPECT_EQ(store_.batches, 4) << "one for each shard, after its first record";
+  EXPECT_EQ(importer_.written(), 400u);
+  EXPECT_EQ(importer_.done_up_to(), 400u);
+}
+
+TEST_F(ImporterBatchTest, ABadRecordFailsAloneWithItsLine) {
+  Gather([this] {
+    for (std::uint64_t i = 1; i <= 9; ++i) {
+      importer_.Put(i, {"{t}" + std::to_string(i), std::string(i == 5 ? 2 << 20 : 1, 'v')});
+    }
+  });
+  EXPECT_EQ(store_.rows.size(), 8u);
+  EXPECT_EQ(importer_.done_up_to(), 4u);
+  EXPECT_FALSE(importer_.cut_off());
+  ASSERT_EQ(importer_.errors().size(), 1u);
+  const Error alone = db_.Put("k", std::string(2 << 20, 'v')).error();
+  EXPECT_EQ(importer_.errors().front(), "line 5: " + alone.ToString());
+}
+
+TEST_F(ImporterBatchTest, TheLastLineOfAKeyWins) {
+  for (std::uint64_t i = 1; i <= 300; ++i) {
+    importer_.Put(i, {"{t}" + std::to_string(i % 10), std::to_string(i)});
+  }
+  importer_.Drain();
+  EXPECT_EQ(importer_.written(), 300u);
+  for (int i = 291; i <= 300; ++i) {
+    EXPECT_EQ(store_.rows["{t}" + std::to_string(i % 10)], std::to_string(i));
+  }
 }
 
 }  // namespace
