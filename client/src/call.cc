@@ -168,7 +168,8 @@ Result<Operation> MakeBatch(BatchCall call) {
   return operation;
 }
 
-Result<KeyRange> MakeRange(ScanOptions options) {
+Result<Operation> MakeScan(ScanCall call) {
+  ScanOptions& options = call.options;
   KeyRange range;
   range.prefix = std::move(options.prefix);
   range.start = std::move(options.start);
@@ -179,7 +180,9 @@ Result<KeyRange> MakeRange(ScanOptions options) {
   range.consistency = ConsistencyOf(options.read);
   if (const Status limits = CheckLimits(range); !limits) return limits.error();
   if (const Status retry = CheckRetry(options.read.retry); !retry) return retry.error();
-  return range;
+  Operation operation = ToOperation(std::move(range), options.read.timeout);
+  operation.retry = options.read.retry;
+  return operation;
 }
 
 Result<Operation> MakeScan(ScanShardCall call) {

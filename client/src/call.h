@@ -15,7 +15,7 @@ Result<Operation> MakeDel(DelCall call);
 Result<Operation> MakeCas(CasCall call);
 Result<Operation> MakeBatch(BatchCall call);
 Result<Operation> MakeScan(ScanShardCall call);
-Result<KeyRange> MakeRange(ScanOptions options);
+Result<Operation> MakeScan(ScanCall call);
 Result<BatchOp> MakeBatchOp(WriteBatch::Op op);
 Status CheckRetry(const RetryPolicy& retry);
 

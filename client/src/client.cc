@@ -11,7 +11,6 @@
 #include "client/src/many_jobs.h"
 #include "client/src/many_run.h"
 #include "client/src/remote_backend.h"
-#include "client/src/scan_run.h"
 #include "client/src/single_run.h"
 #include "client/src/watch_run.h"
 #include "decree/client_backend.h"
@@ -177,16 +176,7 @@ void Launch(const StatePtr& state, std::uint64_t call, ScanShardCall scan, Done<
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, ScanCall scan, Done<ScanPage> done) {
-  const auto wanted = scan.options.read.timeout;
-  const RetryPolicy retry = scan.options.read.retry;
-  if (wanted.count() < 0) return Refuse<ScanPage>(state, std::move(done), NoTimeLeft());
-  auto range = MakeRange(std::move(scan.options));
-  if (!range) return Refuse<ScanPage>(state, std::move(done), range.error());
-  const auto timeout = TimeoutOf(state, wanted);
-  const auto run =
-      std::make_shared<ScanRun>(state->backend, std::move(*range), timeout, std::move(done), retry);
-  Remember(state, call, run);
-  run->Start();
+  Start(state, call, MakeScan(std::move(scan)), std::move(done), ToScanPage);
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, CountShardsCall count,

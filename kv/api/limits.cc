@@ -31,6 +31,12 @@ Status CheckOp(const BatchOp& op) {
   return CheckWriteLimits(CommandKind::kPut, op.key, op.value, op.condition, op.ttl_ms);
 }
 
+Status CheckScanCount(const char* what, std::size_t count, std::size_t limit) {
+  if (count >= 1 && count <= limit) return {};
+  return Error(Errc::kInvalidArgument, "a scan request needs 1 to " + std::to_string(limit) + " " +
+                                           what + ", got " + std::to_string(count));
+}
+
 bool HasOwnWrite(const Command& command) {
   return !command.key.empty() || !command.value.empty() || command.ttl_ms != 0 ||
          command.condition.kind != ConditionKind::kNone || !command.condition.value.empty();
@@ -117,6 +123,26 @@ Status CheckLimits(const ReadManyRequest& request) { return CheckReadKeys(reques
 Status CheckLimits(const ScanRequest& request) {
   if (Status prefix = CheckSize("prefix", request.prefix, kMaxKeyBytes); !prefix) return prefix;
   return CheckSize("'after' key", request.after, kMaxKeyBytes);
+}
+
+// The start after a key of the greatest length is that key and a zero byte.
+Status CheckLimits(const ScanShardsRequest& request) {
+  for (const Status& checked :
+       {CheckScanCount("shards", request.shards.size(), kMaxScanShards),
+        CheckScanCount("rows", request.max_rows, kMaxScanRows + 1),
+        CheckScanCount("rows per shard", request.max_rows_per_shard, request.max_rows),
+        CheckScanCount("bytes", request.max_bytes, kMaxScanBytes),
+        CheckSize("prefix", request.prefix, kMaxKeyBytes),
+        CheckSize("start key", request.start, kMaxKeyBytes + 1),
+        CheckSize("end key", request.end, kMaxKeyBytes)}) {
+    if (!checked) return checked;
+  }
+  for (const ShardPosition& position : request.shards) {
+    if (Status start = CheckSize("start key", position.start, kMaxKeyBytes + 1); !start) {
+      return start;
+    }
+  }
+  return {};
 }
 
 Status CheckLimits(const WatchRequest& request) {

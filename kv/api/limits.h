@@ -18,6 +18,7 @@
 #include "decree/types.h"
 #include "kv/api/command.h"
 #include "kv/api/read_many.h"
+#include "kv/api/scan_shards.h"
 #include "kv/api/watch.h"
 #include "kv/base/frame.h"
 
@@ -42,6 +43,7 @@ Status CheckBatchLimits(const std::vector<BatchOp>& ops);
 Status CheckLimits(const ReadRequest& request);
 Status CheckLimits(const ReadManyRequest& request);
 Status CheckLimits(const ScanRequest& request);
+Status CheckLimits(const ScanShardsRequest& request);
 Status CheckLimits(const WatchRequest& request);
 Status CheckKey(const std::string& key);
 Status CheckReadKeys(const std::vector<std::string>& keys);  // 1 to kMaxReadKeys of them

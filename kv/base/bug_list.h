@@ -54,6 +54,8 @@
       "a new leader reads before its own barrier is chosen")                                      \
   BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/read_queue.cc",                  \
       "a removed replica answers reads of clients with a stale map")                              \
+  BUG(SCAN_SKIPS_DROPPED_ROWS, "reads", "server/node/scan/scan_merge.cc",                         \
+      "a shard's page continues after the rows that the merge dropped")                           \
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \
       "a leader that hands over keeps its lease")                                                 \
   BUG(LEASE_KEPT_AT_SEAL, "lease", "consensus/lease.cc",                                          \

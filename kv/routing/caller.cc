@@ -34,6 +34,10 @@ Status CheckOperation(const Operation& operation) {
       return CheckReadKeys(operation.keys);
     case OperationKind::kScan:
       return CheckLimits(operation.scan);
+    case OperationKind::kScanRange:
+      return CheckLimits(*operation.range);
+    case OperationKind::kScanShards:
+      return CheckLimits(*operation.scan_shards);
     case OperationKind::kWatch:
       return CheckLimits(operation.watch);
     case OperationKind::kBatch:
@@ -231,7 +235,11 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   ReleaseSequence(op);
   op_bytes -= op.bytes;
   watches -= op.IsWatch();
+  const std::unique_ptr<CallerScan> scan = std::move(op.scan);
   ops.erase(op.id);
+  if (scan) {
+    for (const std::uint64_t part : scan->parts) Cancel(part);
+  }
   if (opens_session) OnOpened(shard, result);
   PumpWaiting(shard);
   if (done) done(std::move(result));

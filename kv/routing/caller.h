@@ -20,11 +20,14 @@
 #include "kv/api/command.h"
 #include "kv/api/read_many.h"
 #include "kv/api/rpc.h"
+#include "kv/api/scan_shards.h"
 #include "kv/api/shard_map.h"
 #include "kv/api/watch.h"
 #include "kv/base/executor.h"
 
 namespace decree {
+
+struct KeyRange;  // kv/routing/key_scan.h
 
 class Courier {
  public:
@@ -49,7 +52,9 @@ enum class OperationKind : std::uint8_t {
   kClaim,
   kWatch,
   kGetMany,
-  kSkip
+  kSkip,
+  kScanRange,  // of all shards
+  kScanShards  // one request of such a scan
 };
 
 struct Operation {
@@ -61,9 +66,11 @@ struct Operation {
   Consistency consistency = Consistency::kLinearizable;
   ShardId shard;     // scan, mark, skip, watch, get many: the shard; others: computed from the keys
   ScanRequest scan;  // scan
-  std::vector<BatchOp> ops;       // batch; keys of several shards are refused (kImpossible)
-  WatchRequest watch;             // watch; it waits no longer than half of the time-out
-  std::vector<std::string> keys;  // get many; all of the shard
+  std::vector<BatchOp> ops;               // batch; keys of several shards are refused (kImpossible)
+  WatchRequest watch;                     // watch; it waits no longer than half of the time-out
+  std::vector<std::string> keys;          // get many; all of the shard
+  std::shared_ptr<const KeyRange> range;  // scan range
+  std::shared_ptr<const ScanShardsRequest> scan_shards;  // scan shards; `shard` is its first
   // put, delete, batch: whoever asks for the same under the same key within an hour gets the first
   // answer, and for something else kImpossible (kv/routing/idempotency.h). Empty: none.
   std::string idempotency_key;
@@ -77,10 +84,12 @@ struct OperationResult {
   std::string detail;
   CommandResult command;         // put, delete, mark, batch
   ReadResult read;               // get
-  ScanResult scan;               // scan
+  ScanResult scan;               // scan, scan range
+  ScanShardsResult scan_shards;  // scan shards
   WatchResult watch;             // watch
   ReadManyResult many;           // get many; perhaps not of all keys
   std::optional<ShardId> shard;  // none: it ended before the shard was known
+  ShardId last_shard;            // scan range: the highest one read; `shard` is the lowest
   Epoch epoch;                   // as the node knew it that answered or refused; 0: not known
   NodeId node;                   // who answered or refused last; 0: nobody did
   std::uint64_t attempts = 0;    // how often it was sent

@@ -90,6 +90,7 @@ bool DecodeBody(const CallerOp& op, const std::string& body, OperationResult* re
   };
   if (op.operation.kind == OperationKind::kGet && !op.opens_session) return take(result->read);
   if (op.operation.kind == OperationKind::kScan) return take(result->scan);
+  if (op.operation.kind == OperationKind::kScanShards) return take(result->scan_shards);
   if (op.operation.kind == OperationKind::kGetMany) return take(result->many);
   if (op.IsWatch()) return take(result->watch);
   if (!take(result->command)) return false;
@@ -102,6 +103,7 @@ bool DecodeBody(const CallerOp& op, const std::string& body, OperationResult* re
 
 void Caller::Impl::Advance(CallerOp& op) {
   if (!map) return NeedMap(op);
+  if (op.operation.kind == OperationKind::kScanRange) return StartScan(op);
   if (!Locate(op)) return;
   const bool batch = op.operation.kind == OperationKind::kBatch;
   if (batch && op.once && !op.claimed) return Claim(op);
@@ -154,6 +156,9 @@ RpcRequest Caller::Impl::BuildRequest(const CallerOp& op) const {
   } else if (op.operation.kind == OperationKind::kGetMany) {
     request.method = Method::kReadMany;
     request.body = Encode(ReadManyRequest{op.operation.keys, op.operation.consistency});
+  } else if (op.operation.kind == OperationKind::kScanShards) {
+    request.method = Method::kScanShards;
+    request.body = Encode(*op.operation.scan_shards);
   } else if (op.IsWatch()) {
     request.method = Method::kWatch;
     WatchRequest watch = op.operation.watch;

@@ -7,7 +7,8 @@
 //
 // caller.cc holds start and end, caller_attempts.cc what answers and silence mean,
 // caller_routing.cc where an attempt goes, caller_sessions.cc the sessions, caller_claims.cc what a
-// batch with an idempotency key needs before its session, caller_queues.cc who waits for room.
+// batch with an idempotency key needs before its session, caller_queues.cc who waits for room,
+// caller_scans.cc scans of all shards.
 #pragma once
 
 #include <algorithm>
@@ -18,10 +19,12 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "kv/routing/alarms.h"
 #include "kv/routing/caller.h"
+#include "kv/routing/key_scan.h"
 #include "kv/routing/map_fetcher.h"
 
 namespace decree {
@@ -89,6 +92,17 @@ struct CallerQueue {
   Instant heard_at;                 // its last answer
 };
 
+// A scan of all shards in progress.
+struct CallerScan {
+  CallerScan(KeyRange range, std::uint32_t shards) : keys(std::move(range), shards) {}
+
+  KeyScan keys;
+  std::vector<std::uint64_t> parts;  // its operations; some may have ended
+  bool per_shard = false;            // uses Method::kScan
+  bool refused = false;              // because a node refused Method::kScanShards
+  OperationResult result;            // who has answered so far
+};
+
 enum class CallerPhase : std::uint8_t {
   kNeedsMap,
   kNeedsClaim,
@@ -96,6 +110,7 @@ enum class CallerPhase : std::uint8_t {
   kNeedsSession,
   kSent,
   kPaused,
+  kScanning,
   kRefused
 };
 
@@ -116,6 +131,7 @@ struct CallerOp {
   Instant deadline;
   std::shared_ptr<CallerSession> session;  // writes, once they have a sequence
   std::uint64_t sequence = 0;
+  std::unique_ptr<CallerScan> scan;  // in phase kScanning
 
   std::uint64_t attempt = 0;  // number of the latest one; only its answer steers what comes next
   NodeId target;              // of the latest attempt
@@ -137,10 +153,13 @@ struct CallerOp {
     return deadline - now < std::min<Duration>(50ms, operation.timeout / 4);
   }
   bool IsWatch() const { return operation.kind == OperationKind::kWatch && !opens_session; }
+  bool IsScan() const {
+    return operation.kind == OperationKind::kScan || operation.kind == OperationKind::kScanShards ||
+           operation.kind == OperationKind::kScanRange;
+  }
   bool IsWrite() const {
-    return opens_session ||
-           (operation.kind != OperationKind::kGet && operation.kind != OperationKind::kGetMany &&
-            operation.kind != OperationKind::kScan && !IsWatch());
+    return opens_session || (operation.kind != OperationKind::kGet &&
+                             operation.kind != OperationKind::kGetMany && !IsScan() && !IsWatch());
   }
 };
 
@@ -192,6 +211,15 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   void Claim(CallerOp& op);
   void OnClaimed(std::uint64_t id, const OperationResult& result);
 
+  // ---- scans of all shards (caller_scans.cc) ----
+  void StartScan(CallerOp& op);
+  void ContinueScan(CallerOp& op);
+  std::optional<std::uint64_t> ScanRoute(const CallerOp& op, ShardId shard);
+  void OnScanPart(std::uint64_t id, OperationKind kind, const ScanShardsRequest& request,
+                  OperationResult result);
+  void NoteScanPages(CallerScan& scan, const ScanShardsRequest& request,
+                     const OperationResult& result);
+
   // ---- crowded nodes (caller_queues.cc) ----
   bool Enqueue(CallerOp& op, NodeId node);  // false: there is room
   void Dequeue(const CallerOp& op);
@@ -220,6 +248,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   std::size_t watches = 0;  // of ops
   std::unordered_map<ShardId, CallerShard> shards;
   std::unordered_map<NodeId, CallerQueue> queues;
+  Instant per_shard_scans_until;  // a node lacks Method::kScanShards
 };
 
 }  // namespace decree

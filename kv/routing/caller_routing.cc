@@ -36,8 +36,7 @@ bool Caller::Impl::Locate(CallerOp& op) {
       return false;
     }
     op.operation.shard = *shard;
-  } else if (op.operation.kind != OperationKind::kScan &&
-             op.operation.kind != OperationKind::kGetMany &&
+  } else if (!op.IsScan() && op.operation.kind != OperationKind::kGetMany &&
              op.operation.kind != OperationKind::kSkip &&
              op.operation.kind != OperationKind::kMark && !op.IsWatch()) {
     op.operation.shard = ShardOf(op.operation.key, count);

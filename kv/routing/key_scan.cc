@@ -6,6 +6,7 @@
 #include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/base64.h"
+#include "kv/base/check.h"
 #include "kv/base/frame.h"
 
 namespace decree {
@@ -13,18 +14,19 @@ namespace {
 
 constexpr char kCursorVersion = 1;
 constexpr std::size_t kCursorCheckBytes = 4;
+// After so many, a shard gets a request of its own, which is retried until it is read or fails.
+constexpr unsigned kMaxGroupFailures = 2;
 
 bool LowerKey(const ScanRow& a, const ScanRow& b) { return a.key < b.key; }
-std::size_t SizeOf(const ScanRow& row) { return row.key.size() + row.value.size(); }
 
-// One row more than wanted tells whether more follow. Several shards share the rows evenly, more or
-// less; those that turn out to have more of the first ones are asked again.
-std::uint32_t FirstPage(std::uint32_t limit, std::size_t shards) {
-  if (shards == 1) return limit + 1;
-  // A shard's share is close to Poisson distributed, so two standard deviations cover most shards.
-  // One more row shows that the shard has passed the cut, and another one rounds up.
-  const double mean = static_cast<double>(limit) / static_cast<double>(shards);
-  return std::min(limit + 1, static_cast<std::uint32_t>(mean + 2 * std::sqrt(mean)) + 2);
+// The least key above `key`.
+std::string KeyAbove(const std::string& key) { return key + '\0'; }
+
+// Shards share the rows evenly, more or less; those that turn out to have more of the first ones
+// are asked again. A share is close to Poisson distributed, so two standard deviations cover most.
+// One more row rounds up.
+std::uint32_t RowsToRequest(double expected, std::uint32_t limit) {
+  return static_cast<std::uint32_t>(std::min(limit + 1.0, expected + 2 * std::sqrt(expected) + 1));
 }
 
 std::string CheckOf(std::string_view bytes) {
@@ -63,53 +65,126 @@ Status CheckLimits(const KeyRange& range) {
                                            std::to_string(range.limit));
 }
 
-KeyScan::KeyScan(KeyRange range, std::uint32_t shards) : range_(std::move(range)) {
-  const std::string after = std::max(KeyBelow(range_.start), range_.after);
+KeyScan::KeyScan(KeyRange range, std::uint32_t shards)
+    : range_(std::move(range)),
+      start_(std::max(range_.start, range_.after.empty() ? "" : KeyAbove(range_.after))) {
   if (!range_.end.empty()) cut_ = range_.end;
   if (NamesOneShard(range_.prefix)) {
-    shards_.push_back({ShardOf(range_.prefix, shards), after});
+    shards_.push_back({ShardOf(range_.prefix, shards), {}});
   } else {
-    for (std::uint32_t i = 0; i < shards; ++i) shards_.push_back({ShardId{i}, after});
+    shards_.reserve(shards);
+    for (std::uint32_t i = 0; i < shards; ++i) shards_.push_back({ShardId{i}, {}});
   }
   for (Shard& shard : shards_) {
-    shard.rows = FirstPage(range_.limit, shards_.size());
-    waiting_.push_back(shard.id);
+    shard.expected_rows = range_.limit / static_cast<double>(shards_.size());
+    unfinished_.push_back(shard.id);
   }
+  StartRoundIfIdle();
 }
 
-std::optional<KeyScan::Page> KeyScan::Next() {
-  while (!waiting_.empty() && under_way_ < kScanPagesAtOnce) {
-    const Shard& shard = Find(waiting_.front());
-    waiting_.pop_front();
-    if (!Below(shard.after)) continue;
-    ++under_way_;
-    return Page{shard.id, {range_.prefix, shard.after, shard.rows, range_.consistency}};
+// Only a whole round sets the cut. Before that, nearly every shard would seem to need more rows.
+void KeyScan::StartRoundIfIdle() {
+  if (!waiting_.empty() || under_way_ > 0) return;
+  for (const ShardId id : std::exchange(unfinished_, {})) {
+    if (Below(StartOf(Find(id)))) waiting_.push_back(id);
   }
-  return std::nullopt;
+  round_shards_ = waiting_.size();
 }
 
-Status KeyScan::Take(ShardId id, ScanResult page) {
+std::vector<ShardId> KeyScan::TakeGroup(const Route& route) {
+  const auto route_of = [&](ShardId id) {
+    return Find(id).failures < kMaxGroupFailures ? route(id) : std::nullopt;
+  };
+  std::vector<ShardId> group{waiting_.front()};
+  waiting_.pop_front();
+  const std::optional<std::uint64_t> shared = route_of(group.front());
+  if (!shared) return group;
+  std::deque<ShardId> others;
+  for (const ShardId id : waiting_) {
+    if (group.size() < kMaxScanShards && route_of(id) == shared) {
+      group.push_back(id);
+    } else {
+      others.push_back(id);
+    }
+  }
+  waiting_ = std::move(others);
+  return group;
+}
+
+std::optional<ScanShardsRequest> KeyScan::Next(const Route& route) {
+  if (waiting_.empty() || under_way_ == kScanPagesAtOnce) return std::nullopt;
+  ++under_way_;
+  ScanShardsRequest request;
+  double total_rows = 0;
+  double most_rows = 0;
+  for (const ShardId id : TakeGroup(route)) {
+    const Shard& shard = Find(id);
+    request.shards.push_back({id, shard.start});
+    total_rows += shard.expected_rows;
+    most_rows = std::max(most_rows, shard.expected_rows);
+  }
+  request.prefix = range_.prefix;
+  request.start = start_;
+  request.end = cut_.value_or("");
+  request.max_rows = RowsToRequest(total_rows, range_.limit);
+  request.max_rows_per_shard = RowsToRequest(most_rows, range_.limit);
+  const std::size_t bytes = std::min(range_.max_bytes, kMaxScanBytes);
+  request.max_bytes = std::max<std::size_t>(1, bytes * request.shards.size() / round_shards_);
+  request.keys_only = range_.keys_only;
+  request.consistency = range_.consistency;
+  return request;
+}
+
+Status KeyScan::Take(const ScanShardsRequest& request, ScanShardsResult result) {
+  DECREE_CHECK(under_way_ > 0);
   --under_way_;
-  Shard& shard = Find(id);
-  const bool moved_on = !page.rows.empty() && page.rows.back().key > shard.after;
-  if (!moved_on && !page.complete) {
-    return Error(Errc::kCorruption,
-                 "shard " + ToString(id) + " returned a scan page that makes no progress");
+  const ShardId first = request.shards.front().shard;
+  if (result.pages.size() != request.shards.size()) {
+    return Error(Errc::kCorruption, "the response to a scan of shard " + ToString(first) +
+                                        " has the wrong number of pages");
   }
-  if (!page.rows.empty()) shard.after = page.rows.back().key;
+  bool progress = false;
+  for (std::size_t i = 0; i < result.pages.size(); ++i) {
+    ShardPage& page = result.pages[i];
+    Shard& shard = Find(request.shards[i].shard);
+    if (page.code != Errc::kOk) {
+      ++shard.failures;
+      waiting_.push_back(shard.id);
+      continue;
+    }
+    // The cut may have passed a shard while it waited for another try.
+    progress = progress || !page.next || *page.next > StartOf(shard) || !Below(*page.next);
+    TakePage(shard, std::move(page));
+  }
+  if (!progress) {
+    return Error(Errc::kCorruption,
+                 "shard " + ToString(first) + " returned a scan page that makes no progress");
+  }
+  StartRoundIfIdle();
+  return {};
+}
+
+void KeyScan::TakePage(Shard& shard, ShardPage page) {
   for (ScanRow& row : page.rows) {
     if (!Below(row.key)) break;
     Keep(std::move(row));
   }
-  if (page.complete || !Below(shard.after)) return {};
-  shard.rows = std::min(range_.limit + 1, 2 * shard.rows);
-  waiting_.push_back(id);
-  return {};
+  if (!page.next) return;
+  shard.start = *std::move(page.next);
+  shard.expected_rows = 2.0 * RowsToRequest(shard.expected_rows, range_.limit);
+  shard.failures = 0;
+  unfinished_.push_back(shard.id);
+}
+
+void KeyScan::Retry(const ScanShardsRequest& request) {
+  DECREE_CHECK(under_way_ > 0);
+  --under_way_;
+  for (const ShardPosition& position : request.shards) waiting_.push_back(position.shard);
 }
 
 void KeyScan::Keep(ScanRow row) {
   if (range_.keys_only) row.value.clear();
-  bytes_ += SizeOf(row);
+  bytes_ += ScanBytes(row);
   rows_.push_back(std::move(row));
   std::push_heap(rows_.begin(), rows_.end(), LowerKey);
   while (rows_.size() > range_.limit || (bytes_ > range_.max_bytes && rows_.size() > 1)) {
@@ -119,7 +194,7 @@ void KeyScan::Keep(ScanRow row) {
 
 void KeyScan::LetGoOfGreatest() {
   std::pop_heap(rows_.begin(), rows_.end(), LowerKey);
-  bytes_ -= SizeOf(rows_.back());
+  bytes_ -= ScanBytes(rows_.back());
   cut_ = std::move(rows_.back().key);
   cut_short_ = true;
   rows_.pop_back();
@@ -130,14 +205,31 @@ ScanResult KeyScan::TakeResult() {
   return {std::move(rows_), !cut_short_};
 }
 
-Operation ToOperation(KeyScan::Page page, Duration left) {
+Operation ToOperation(KeyRange range, Duration timeout) {
   Operation operation;
-  operation.kind = OperationKind::kScan;
-  operation.shard = page.shard;
-  operation.consistency = page.request.consistency;
-  operation.scan = std::move(page.request);
-  operation.timeout = std::max<Duration>(left, 1ms);
+  operation.kind = OperationKind::kScanRange;
+  operation.consistency = range.consistency;
+  operation.range = std::make_shared<const KeyRange>(std::move(range));
+  operation.timeout = timeout;
   return operation;
+}
+
+// Its result does not name the next key, so one more row shows that the shard has passed the cut.
+ScanRequest ToScanRequest(const ScanShardsRequest& request) {
+  DECREE_CHECK(request.shards.size() == 1);
+  return {request.prefix, KeyBelow(std::max(request.start, request.shards.front().start)),
+          request.max_rows_per_shard + 1, request.consistency};
+}
+
+ScanShardsResult ToScanShardsResult(const ScanShardsRequest& request, ScanResult result) {
+  ScanShardsResult converted;
+  ShardPage& page = converted.pages.emplace_back();
+  if (!result.complete) {
+    page.next = result.rows.empty() ? std::max(request.start, request.shards.front().start)
+                                    : KeyAbove(result.rows.back().key);
+  }
+  page.rows = std::move(result.rows);
+  return converted;
 }
 
 bool NamesOneShard(const std::string& prefix) { return HashedPart(prefix).size() < prefix.size(); }

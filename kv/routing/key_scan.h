@@ -3,32 +3,33 @@
 // shard for its first rows, and for more of them where they may still be among the first of all.
 //
 // The state is small: the rows below a cut, which falls whenever there are more of them than were
-// asked for. A shard is done with when its rows have passed the cut. So what is held is bounded by
-// `limit` and `max_bytes` and by the pages on their way, however many shards there are.
+// asked for. A shard is finished when its next key has passed the cut. Requests go out in rounds,
+// one for all shards of a node, and those of a round share `max_bytes`. So the caller holds at most
+// twice `max_bytes` and one row per pending request, however many shards there are.
 //
 // Each page of a shard is consistent in itself, pages are not with each other: a key written while
 // the scan runs may or may not be seen; one that was there before and stays is seen.
 //
-// Pure, single-threaded: whoever uses it asks for Next() and carries the pages.
+// Pure, single-threaded: whoever uses it asks for Next() and carries the requests.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "decree/result.h"
+#include "kv/api/scan_shards.h"
 #include "kv/base/ids.h"
 #include "kv/routing/caller.h"
 
 namespace decree {
 
-inline constexpr std::uint32_t kMaxScanRows = 10'000;               // of one KeyScan
-inline constexpr std::size_t kMaxScanBytes = std::size_t{4} << 20;  // keys and values
-inline constexpr std::size_t kScanPagesAtOnce = 16;                 // asked for at a time
+inline constexpr std::size_t kScanPagesAtOnce = 16;  // pending requests of one scan
 
 struct KeyRange {
   std::string prefix;                     // only keys that start with it
@@ -48,14 +49,15 @@ class KeyScan {
   // A range that CheckLimits has passed; `shards` as in the shard map.
   KeyScan(KeyRange range, std::uint32_t shards);
 
-  struct Page {
-    ShardId shard;
-    ScanRequest request;
-  };
-  // What to ask for next. Nothing: pages that are on their way come first, or it is finished.
-  std::optional<Page> Next();
-  // The answer to one of them. kCorruption: no shard answers like that.
-  Status Take(ShardId shard, ScanResult page);
+  // Shards with equal routes share a request; one without a route gets its own.
+  using Route = std::function<std::optional<std::uint64_t>(ShardId)>;
+  // What to ask for next. Nothing: pending requests come first, or it is finished.
+  std::optional<ScanShardsRequest> Next(const Route& route);
+  // The answer to one of them. Shards that were not read are requested again.
+  // kCorruption: no node answers like that.
+  Status Take(const ScanShardsRequest& request, ScanShardsResult result);
+  // Instead of Take: none of its shards was read.
+  void Retry(const ScanShardsRequest& request);
   bool finished() const { return waiting_.empty() && under_way_ == 0; }
 
   // Once finished: rows in key order; complete: nothing follows in the range.
@@ -64,17 +66,27 @@ class KeyScan {
  private:
   struct Shard {
     ShardId id;
-    std::string after;
-    std::uint32_t rows = 0;  // of its next page
+    std::string start;         // where it continues; empty: at `start_`
+    double expected_rows = 0;  // of its next page
+    unsigned failures = 0;     // requests in a row that did not read it
   };
   bool Below(const std::string& key) const { return !cut_ || key < *cut_; }
   Shard& Find(ShardId id) { return shards_.size() == 1 ? shards_[0] : shards_[id.value]; }
+  const std::string& StartOf(const Shard& shard) const {
+    return shard.start.empty() ? start_ : shard.start;
+  }
+  std::vector<ShardId> TakeGroup(const Route& route);
+  void TakePage(Shard& shard, ShardPage page);
+  void StartRoundIfIdle();
   void Keep(ScanRow row);
   void LetGoOfGreatest();
 
   const KeyRange range_;
+  const std::string start_;  // inclusive
   std::vector<Shard> shards_;
-  std::deque<ShardId> waiting_;  // to be asked, also those that have passed the cut meanwhile
+  std::deque<ShardId> waiting_;      // to be requested in this round
+  std::vector<ShardId> unfinished_;  // for the next round, unless the cut falls below them
+  std::size_t round_shards_ = 0;
   std::size_t under_way_ = 0;
   std::optional<std::string> cut_;  // keys at it and above are of no interest
   bool cut_short_ = false;          // rows of the range were left out
@@ -82,8 +94,12 @@ class KeyScan {
   std::size_t bytes_ = 0;
 };
 
-// The operation that brings a page, within what is left of the scan's time.
-Operation ToOperation(KeyScan::Page page, Duration left);
+// The operation that runs the scan in a Caller.
+Operation ToOperation(KeyRange range, Duration timeout);
+
+// A request for one shard as Method::kScan, which release 0.1.0 serves, and its result.
+ScanRequest ToScanRequest(const ScanShardsRequest& request);
+ScanShardsResult ToScanShardsResult(const ScanShardsRequest& request, ScanResult result);
 
 // With a whole {tag} in the prefix, every key that starts so is in one shard.
 bool NamesOneShard(const std::string& prefix);

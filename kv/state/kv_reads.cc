@@ -8,8 +8,6 @@
 namespace decree::store {
 namespace {
 
-constexpr std::size_t kScanPageBytes = std::size_t{4} << 20;  // well below the frame limit
-constexpr std::uint32_t kScanPageRows = 10'000;
 // A short scan costs less than handing it to another thread. Expired rows count.
 constexpr std::size_t kShortScanRows = 128;
 constexpr std::size_t kShortScanBytes = std::size_t{256} << 10;
@@ -40,33 +38,50 @@ Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>
   return result;
 }
 
-Result<ScanResult> ScanPage(const RowView& view, const ScanRequest& request, WallMs now,
-                            ReadMode mode) {
-  const std::string prefix = DataKey(request.prefix);
-  const std::string after = DataKey(request.after);
-  const std::size_t limit = std::clamp<std::uint32_t>(request.limit, 1, kScanPageRows);
+Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, WallMs now,
+                           ReadMode mode) {
+  const std::string prefix = DataKey(bounds.prefix);
   const std::unique_ptr<RowCursor> cursor =
-      view.NewPrefixCursor({prefix, mode, /*fill_cache=*/limit <= kShortScanRows});
-  ScanResult page;
-  std::size_t bytes = 0;
+      view.NewPrefixCursor({prefix, mode, /*fill_cache=*/bounds.max_rows <= kShortScanRows});
+  ShardPage page;
+  std::size_t kept_bytes = 0;
+  std::size_t read_bytes = 0;
   std::size_t visited = 0;
-  for (cursor->Seek(std::max(prefix, after)); cursor->Valid(); cursor->Next()) {
-    if (!cursor->key().starts_with(prefix)) break;
-    if (!request.after.empty() && cursor->key() == after) continue;
+  cursor->Seek(DataKey(std::max(bounds.prefix, bounds.start)));
+  for (; cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
+    const std::string_view key = cursor->key().substr(1);
     const Result<DataRow> row = ParseDataValue(cursor->value());
     if (!row) return row.error();
     const bool expired = HasExpired(row->expires_at_ms, now);
-    if (!expired && (page.rows.size() == limit || bytes >= kScanPageBytes)) return page;
-    const bool is_long = ++visited > kShortScanRows || bytes + row->value.size() > kShortScanBytes;
+    const std::string_view value = bounds.keys_only ? std::string_view() : row->value;
+    const std::size_t reserved = bounds.may_exceed ? 0 : key.size() + value.size();
+    const bool full = page.rows.size() == bounds.max_rows ||
+                      kept_bytes + reserved > bounds.max_bytes || read_bytes > kMaxScanBytes;
+    if ((full && !expired) || (!bounds.end.empty() && key >= bounds.end)) {
+      page.next = key;
+      return page;
+    }
+    const bool is_long =
+        ++visited > kShortScanRows || read_bytes + row->value.size() > kShortScanBytes;
     if (is_long && mode == ReadMode::kNonBlocking) return Errc::kBusy;
     if (expired) continue;
-    bytes += cursor->key().size() + row->value.size();
-    page.rows.push_back(
-        {std::string(cursor->key().substr(1)), std::string(row->value), row->version});
+    read_bytes += key.size() + row->value.size();
+    page.rows.push_back({std::string(key), std::string(value), row->version});
+    kept_bytes += ScanBytes(page.rows.back());
   }
   if (!cursor->status()) return cursor->status().error();
-  page.complete = true;
   return page;
+}
+
+Result<ScanResult> ScanPage(const RowView& view, const ScanRequest& request, WallMs now,
+                            ReadMode mode) {
+  const std::string start = request.after.empty() ? "" : request.after + '\0';
+  const PageBounds bounds{.prefix = request.prefix,
+                          .start = start,
+                          .max_rows = std::clamp<std::uint32_t>(request.limit, 1, kMaxScanRows)};
+  Result<ShardPage> page = ReadPage(view, bounds, now, mode);
+  if (!page) return page.error();
+  return ScanResult{std::move(page->rows), !page->next};
 }
 
 }  // namespace decree::store

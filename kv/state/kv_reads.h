@@ -2,12 +2,14 @@
 // so the worker and the read threads run the same code.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <string>
 #include <string_view>
 
 #include "kv/api/command.h"
 #include "kv/api/read_many.h"
+#include "kv/api/scan_shards.h"
 #include "kv/engine/engine.h"
 
 namespace decree::store {
@@ -19,7 +21,21 @@ Result<ReadResult> ToReadResult(const StoredRow& row, WallMs now);
 Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>& get,
                                 const ReadManyRequest& request, WallMs now);
 
-// Reads one page. A non-blocking scan also fails with kBusy if the page is too long for a worker.
+struct PageBounds {
+  std::string_view prefix;
+  std::string_view start;  // inclusive
+  std::string_view end;    // exclusive; empty: unbounded
+  std::size_t max_rows = 1;
+  std::size_t max_bytes = kMaxScanBytes;
+  bool may_exceed = true;  // the row that exceeds max_bytes is the last; else it is the next
+  bool keys_only = false;
+};
+
+// Reads one page. It also ends once kMaxScanBytes were read, omitted values included. A
+// non-blocking scan also fails with kBusy if the page is too long for a worker.
+Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, WallMs now,
+                           ReadMode mode);
+// The same for Method::kScan.
 Result<ScanResult> ScanPage(const RowView& view, const ScanRequest& request, WallMs now,
                             ReadMode mode);
 

@@ -9,6 +9,7 @@
 #include "kv/base/mark.h"
 #include "server/node/node_shared.h"
 #include "server/node/placement/placement_machine.h"
+#include "server/node/scan/node_scan.h"
 #include "server/node/timed_reply.h"
 
 namespace decree::node {
@@ -393,7 +394,8 @@ void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
                    reply = std::move(reply)]() mutable {
     const Method method = request.method;
     const bool counts = method == Method::kWrite || method == Method::kRead ||
-                        method == Method::kReadMany || method == Method::kScan;
+                        method == Method::kReadMany || method == Method::kScan ||
+                        method == Method::kScanShards;
     std::uint64_t& asked = method == Method::kWrite ? times_.writes_asked : times_.reads_asked;
     const bool timed = counts && (++asked <= kAllTimed || asked % kSampled == 0);
     if (timed) Time(arrived, method, reply);
@@ -446,6 +448,8 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
         if (!WithinLimits(scan, r)) return;
         host->Scan(std::move(scan), std::move(r));
       });
+    case Method::kScanShards:
+      return ScanShards(*node_, request, std::move(reply));
     case Method::kWatch:
       return With<WatchRequest>(request, reply, [&](WatchRequest&& watch, RpcReply&& r) {
         if (!WithinLimits(watch, r)) return;

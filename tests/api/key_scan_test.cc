@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/random.h"
 
@@ -12,17 +13,61 @@ namespace {
 
 using Keys = std::map<std::string, std::string>;
 
-// Shards that answer as those of a node do.
+// Shards that answer as those of nodes do.
 class Shards {
  public:
   Shards(std::uint32_t count, const Keys& keys) : rows_(count) {
     for (const auto& [key, value] : keys) rows_[ShardOf(key, count).value][key] = value;
   }
-  ScanResult Answer(const KeyScan::Page& page) {
-    ++pages;
-    const ScanRequest& request = page.request;
+  ScanShardsResult Answer(const ScanShardsRequest& request, Random& random) {
+    EXPECT_TRUE(CheckLimits(request));
+    ++requests;
+    pages += request.shards.size();
+    if (nodes == 0) {
+      return ToScanShardsResult(request, Page(request.shards[0].shard, ToScanRequest(request)));
+    }
+    ScanShardsResult result;
+    result.pages.resize(request.shards.size());
+    std::map<std::string, std::size_t> merged;  // key -> page
+    for (std::size_t i = 0; i < request.shards.size(); ++i) {
+      if (i > 0 && random.Chance(failures)) {
+        result.pages[i].code = Errc::kNotLeader;
+        continue;
+      }
+      const std::string& start = std::max(request.start, request.shards[i].start);
+      for (const auto& [key, value] : rows_[request.shards[i].shard.value]) {
+        if (key >= start && key.starts_with(request.prefix)) merged[key] = i;
+      }
+    }
+    std::size_t rows = 0;
+    std::size_t bytes = 0;
+    for (const auto& [key, i] : merged) {
+      ShardPage& page = result.pages[i];
+      const bool full = rows == request.max_rows || bytes > request.max_bytes ||
+                        page.rows.size() == request.max_rows_per_shard;
+      if (!page.next && (full || (!request.end.empty() && key >= request.end))) page.next = key;
+      if (page.next) continue;
+      const std::string& value = rows_[request.shards[i].shard.value][key];
+      page.rows.push_back({key, request.keys_only ? "" : value, 1});
+      ++rows;
+      bytes += ScanBytes(page.rows.back());
+    }
+    return result;
+  }
+  std::optional<std::uint64_t> Route(ShardId shard) const {
+    return nodes == 0 ? std::nullopt : std::optional<std::uint64_t>(shard.value % nodes);
+  }
+  std::uint32_t size() const { return static_cast<std::uint32_t>(rows_.size()); }
+
+  std::uint64_t nodes = 3;  // 0: each shard is asked with Method::kScan
+  double failures = 0;
+  std::size_t requests = 0;
+  std::size_t pages = 0;
+
+ private:
+  ScanResult Page(ShardId shard, const ScanRequest& request) {
     ScanResult result;
-    for (const auto& [key, value] : rows_[page.shard.value]) {
+    for (const auto& [key, value] : rows_[shard.value]) {
       if (!key.starts_with(request.prefix) || key <= request.after) continue;
       if (result.rows.size() == request.limit) return result;
       result.rows.push_back({key, value, 1});
@@ -30,25 +75,26 @@ class Shards {
     result.complete = true;
     return result;
   }
-  std::uint32_t size() const { return static_cast<std::uint32_t>(rows_.size()); }
 
-  std::size_t pages = 0;
-
- private:
   std::vector<Keys> rows_;
 };
 
-// Pages come back in any order.
+// Responses come back in any order.
 ScanResult Scan(const KeyRange& range, Shards& shards, Random& random) {
   EXPECT_TRUE(CheckLimits(range));
   KeyScan scan(range, shards.size());
-  std::vector<KeyScan::Page> under_way;
+  std::vector<ScanShardsRequest> under_way;
   while (true) {
-    while (auto page = scan.Next()) under_way.push_back(std::move(*page));
+    while (auto request = scan.Next([&](ShardId shard) { return shards.Route(shard); })) {
+      under_way.push_back(std::move(*request));
+    }
     EXPECT_LE(under_way.size(), kScanPagesAtOnce);
+    std::size_t bytes = 0;
+    for (const ScanShardsRequest& request : under_way) bytes += request.max_bytes - 1;
+    EXPECT_LE(bytes, range.max_bytes);
     if (scan.finished()) return scan.TakeResult();
     std::swap(under_way[random.Below(under_way.size())], under_way.back());
-    EXPECT_TRUE(scan.Take(under_way.back().shard, shards.Answer(under_way.back())));
+    EXPECT_TRUE(scan.Take(under_way.back(), shards.Answer(under_way.back(), random)));
     under_way.pop_back();
   }
 }
@@ -90,6 +136,8 @@ TEST(KeyScanTest, GivesWhatOneSortedTableWouldGive) {
       keys[AnyKey(random)] = std::string(random.Below(30), 'v');
     }
     Shards shards(1u << random.Below(7), keys);
+    shards.nodes = random.Below(5);
+    if (random.Below(3) == 0) shards.failures = 0.3;
     KeyRange range;
     if (random.Below(3) == 0) range.prefix = AnyKey(random).substr(0, 1 + random.Below(4));
     if (random.Below(3) == 0) range.start = AnyKey(random);
@@ -168,11 +216,41 @@ TEST(KeyScanTest, EvenlySpreadRowsTakeAboutOnePageOfEachShard) {
   EXPECT_LT(shards.pages, 64u * 2);
 }
 
+TEST(KeyScanTest, AShortPageTakesAboutOneRequestPerNode) {
+  Random random(13);
+  Keys keys;
+  for (int i = 1'000; i < 3'000; ++i) keys["k" + std::to_string(i)] = "v";
+  Shards shards(64, keys);
+  KeyRange range;
+  range.limit = 50;
+  for (int i = 1'000; i < 2'000; i += 50) {
+    range.start = "k" + std::to_string(i);
+    EXPECT_EQ(Scan(range, shards, random).rows.size(), 50u);
+  }
+  EXPECT_LT(shards.requests, 20u * 4);
+  EXPECT_LT(shards.pages, 20u * 66);
+}
+
+TEST(KeyScanTest, ARequestNamesALimitedNumberOfShards) {
+  Random random(14);
+  Shards shards(1024, {{"k", "v"}});
+  shards.nodes = 1;
+  EXPECT_EQ(Scan({}, shards, random).rows.size(), 1u);
+  EXPECT_EQ(shards.requests, 1024 / kMaxScanShards);
+}
+
 TEST(KeyScanTest, AShardThatNeverEndsIsAnError) {
   KeyScan scan({}, 1);
-  const auto page = scan.Next();
-  ASSERT_TRUE(page);
-  EXPECT_EQ(scan.Take(page->shard, ScanResult{}).error(), Errc::kCorruption);
+  const auto request = scan.Next([](ShardId) { return std::nullopt; });
+  ASSERT_TRUE(request);
+  EXPECT_EQ(scan.Take(*request, ToScanShardsResult(*request, {})).error(), Errc::kCorruption);
+}
+
+TEST(KeyScanTest, AResponseWithoutAPageForEachShardIsAnError) {
+  KeyScan scan({}, 2);
+  const auto request = scan.Next([](ShardId) { return 1; });
+  ASSERT_TRUE(request);
+  EXPECT_EQ(scan.Take(*request, {{ShardPage{}}}).error(), Errc::kCorruption);
 }
 
 TEST(KeyScanTest, TheKeyBelowIsTheGreatestOfAllThatAreLower) {
@@ -192,7 +270,7 @@ TEST(KeyScanTest, LimitsAreThoseOfKeysAndRows) {
   EXPECT_EQ(CheckLimits(range).error(), Errc::kInvalidArgument);
   range.limit = kMaxScanRows;
   EXPECT_TRUE(CheckLimits(range));
-  for (std::string KeyRange::*field :
+  for (std::string KeyRange::* field :
        {&KeyRange::prefix, &KeyRange::start, &KeyRange::end, &KeyRange::after}) {
     KeyRange long_key;
     (long_key.*field).assign(kMaxKeyBytes, 'k');

@@ -12,6 +12,7 @@
 #include "kv/api/hello.h"
 #include "kv/api/read_many.h"
 #include "kv/api/rpc.h"
+#include "kv/api/scan_shards.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/codec.h"
 #include "kv/base/random.h"
@@ -149,6 +150,7 @@ using Messages = testing::Types<
     // kv/api
     Command, CommandBatch, CommandResult, ReadRequest, ReadResult, ReadManyRequest, ReadManyResult,
     ScanRequest, ScanResult, RpcRequest, RpcResponse, AdminRequest, AdminResponse, Hello, ShardMap,
+    ScanShardsRequest, ScanShardsResult,
     // consensus
     consensus::Envelope, std::vector<consensus::Envelope>, consensus::Persist, consensus::Config,
     consensus::Promise, consensus::Accept, consensus::Learned, consensus::Sealed,

@@ -15,7 +15,7 @@ TEST(CallTest, AStaleReadWithABoundIsLinearizable) {
   options.max_staleness = milliseconds(500);
   EXPECT_EQ(MakeGet({"a", options})->consistency, Consistency::kLinearizable);
   EXPECT_EQ(MakeScan({0, {.read = options}})->scan.consistency, Consistency::kLinearizable);
-  EXPECT_EQ(MakeRange({.read = options})->consistency, Consistency::kLinearizable);
+  EXPECT_EQ(MakeScan(ScanCall{{.read = options}})->consistency, Consistency::kLinearizable);
 }
 
 }  // namespace

@@ -64,3 +64,15 @@ def test_the_command_line_scans_as_http_does(cluster):
     expect([item["key"] for item in answer["items"]] == [f"row/{i:04}" for i in range(590, KEYS)],
            f"{answer}")
     expect(answer["complete"] is True and "value" not in answer["items"][0], f"{answer}")
+
+
+def test_pages_of_mixed_sizes_come_from_shards_on_several_workers(cluster):
+    cluster.of(3, 16, "--workers", "3")
+    values = {f"row/{i:04}": "v" * (900_000 if i % 25 == 0 else i) for i in range(300)}
+    records = "".join(f"{key}\t{value}\n" for key, value in values.items())
+    expect(cluster.cli("import", "-", stdin=records.encode()).returncode == 0, "the import failed")
+    for query in ("limit=1000", "limit=40", "limit=3&end=row/0030"):
+        rows = [(item["key"], item["value"])
+                for item in _pages(cluster.nodes[1], query + "&timeout=20s")]
+        wanted = list(values.items())[:30 if "end" in query else None]
+        expect(rows == wanted, f"{query} returned {len(rows)} rows, or other values")

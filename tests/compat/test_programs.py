@@ -42,6 +42,25 @@ def test_the_released_cli_against_new_nodes(cluster):
     expect(old("scan", node=restored) == rows, "the restore returned other rows")
 
 
+def test_imports_and_scans_with_released_nodes(cluster):
+    def expect_scan():
+        expect(run_cli(cluster, "scan") == records, "the scan returned other rows")
+
+    records = b"".join(b"k%04d\t%d\n" % (i, i) for i in range(1500))
+    release.start_nodes_with(cluster, release.DAEMON)
+    node = cluster.of(3, 8)[0]
+    run_cli(cluster, "import", "-", stdin=records)
+    expect_scan()
+    expect(node.terminate() == 0, "the node did not stop cleanly")
+    node.program = cluster.program("decreed")
+    release.expect_running(node.start(), node.program)
+    cluster.wait_healthy()
+    expect_scan()
+    page = node.get_json("/v1/kv?start=k0100&limit=50&timeout=20s", 30)
+    expect([item["value"] for item in page["items"]] == [str(i) for i in range(100, 150)],
+           f"the upgraded node returned {page}")
+
+
 def test_the_released_examples_against_new_headers(cluster):
     prefix, build = cluster.path("prefix"), Path(cluster.path("examples"))
     examples = release.SOURCE / "client/examples"

@@ -96,13 +96,13 @@ void CheckAnswer(const HttpResponse& response, const Framing& framing) {
 }
 
 // Two keys in each shard, one of which is no text.
-ScanResult PageOf(const Operation& scan) {
+ScanResult PageOf(const KeyRange& range) {
   ScanResult page;
-  for (const std::string& key : {"a" + ToString(scan.shard), "\xfe" + ToString(scan.shard)}) {
-    const bool wanted = key > scan.scan.after && key.starts_with(scan.scan.prefix);
-    if (wanted && page.rows.size() < scan.scan.limit) page.rows.push_back({key, key, 3});
+  for (const std::string key : {"a", "b", "\xfe"}) {
+    const bool wanted = key > range.after && key.starts_with(range.prefix);
+    if (wanted && page.rows.size() < range.limit) page.rows.push_back({key, key, 3});
   }
-  page.complete = page.rows.size() < scan.scan.limit;
+  page.complete = page.rows.size() < range.limit;
   return page;
 }
 
@@ -129,8 +129,8 @@ class Routes {
       result.shard = ShardId{11};
       if (operation.kind == OperationKind::kWatch) {
         result.watch.time_ms = 5;
-      } else if (operation.kind == OperationKind::kScan) {
-        result.scan = PageOf(operation);
+      } else if (operation.kind == OperationKind::kScanRange) {
+        result.scan = PageOf(*operation.range);
       } else if (operation.kind == OperationKind::kGet && operation.key == "a") {
         result.read = {"value", 3, 4};
       } else if (operation.kind == OperationKind::kGet) {

@@ -11,6 +11,7 @@
 #include "kv/api/payload.h"
 #include "kv/api/read_many.h"
 #include "kv/api/rpc.h"
+#include "kv/api/scan_shards.h"
 #include "kv/api/shard_map.h"
 #include "kv/api/watch.h"
 #include "server/node/node_rpc.h"
@@ -173,6 +174,10 @@ const auto kBodies = std::to_array<Body>({
      [] {
        return Encode(WatchResult{{{KeyEventKind::kDelete, "k", {}, 7}}, 8, 9, true, 10});
      }},
+    {Decodes<ScanShardsRequest>,
+     [] { return Encode(ScanShardsRequest{.shards = {{ShardId{1}, "q"}}, .prefix = "p"}); }},
+    {Decodes<ScanShardsResult>,
+     [] { return Encode(ScanShardsResult{{{.rows = {{"k", "v", 1}}, .next = "l"}}}); }},
     {Decodes<ReadManyRequest>,
      [] {
        return Encode(ReadManyRequest{{"a", "b"}, Consistency::kStale});

@@ -276,6 +276,10 @@ TEST(NativeAccessTest, APrefixIsAllThatIsSeen) {
   EXPECT_EQ(WhyNot(access, scan), "");
   EXPECT_EQ(Decode<ScanRequest>(scan.body)->prefix, "a/");
   EXPECT_FALSE(May(access, Request(Method::kScan, ScanRequest{"b"})));
+  RpcRequest shards = Request(Method::kScanShards, ScanShardsRequest{.start = "0"});
+  EXPECT_EQ(WhyNot(access, shards), "");
+  EXPECT_EQ(Decode<ScanShardsRequest>(shards.body)->prefix, "a/");
+  EXPECT_FALSE(May(access, Request(Method::kScanShards, ScanShardsRequest{.prefix = "b"})));
   RpcRequest watch = Request(Method::kWatch, WatchRequest{});
   EXPECT_EQ(WhyNot(access, watch), "");
   EXPECT_EQ(Decode<WatchRequest>(watch.body)->prefix, "a/");

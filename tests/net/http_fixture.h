@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/api/shard_map.h"
+#include "kv/routing/key_scan.h"
 #include "server/net/auth/guard.h"
 #include "server/net/http/http_connection.h"
 #include "server/net/http/http_listener.h"
@@ -65,8 +66,8 @@ class SmallStore {
       result.code = forced;
       return result;
     }
-    if (operation.kind == OperationKind::kScan) {
-      ScanPage(operation, &result.scan);
+    if (operation.kind == OperationKind::kScanRange) {
+      Scan(*operation.range, &result);
       return result;
     }
     if (operation.kind == OperationKind::kBatch) {
@@ -97,16 +98,19 @@ class SmallStore {
   Operation last;
 
  private:
-  // As the shard would answer, of the eight that FakeDoor speaks of.
-  void ScanPage(const Operation& operation, ScanResult* result) {
-    const ScanRequest& scan = operation.scan;
-    result->complete = true;
-    for (auto row = rows_.upper_bound(scan.after); row != rows_.end(); ++row) {
-      if (ShardOf(row->first, 8) != operation.shard) continue;
-      if (!row->first.starts_with(scan.prefix)) continue;
-      result->complete = result->rows.size() < scan.limit;
-      if (!result->complete) return;
-      result->rows.push_back({row->first, row->second.value, row->second.version});
+  // As a Caller would answer, over the eight shards that FakeDoor speaks of.
+  void Scan(const KeyRange& range, OperationResult* result) {
+    const bool one = NamesOneShard(range.prefix);
+    result->shard = one ? ShardOf(range.prefix, 8) : ShardId{0};
+    result->last_shard = one ? *result->shard : ShardId{7};
+    ScanResult& page = result->scan;
+    page.complete = true;
+    for (auto row = rows_.upper_bound(range.after); row != rows_.end(); ++row) {
+      if (!row->first.starts_with(range.prefix) || row->first < range.start) continue;
+      if (!range.end.empty() && row->first >= range.end) return;
+      page.complete = page.rows.size() < range.limit;
+      if (!page.complete) return;
+      page.rows.push_back({row->first, row->second.value, row->second.version});
     }
   }
   static bool Holds(const Condition& condition, std::uint64_t current) {

@@ -109,11 +109,11 @@ TEST_F(HttpScanTest, WhatMakesNoSenseIs400) {
 
 TEST_F(HttpScanTest, ConsistencyAndTimeoutReachTheShards) {
   Page("?consistency=stale&timeout=300ms&prefix={1}");
-  EXPECT_EQ(store.last.scan.consistency, Consistency::kStale);
+  EXPECT_EQ(store.last.range->consistency, Consistency::kStale);
   EXPECT_EQ(store.last.consistency, Consistency::kStale);
   EXPECT_LE(store.last.timeout, 300ms);
   Page("?consistency=stale&max_staleness=1s");
-  EXPECT_EQ(store.last.scan.consistency, Consistency::kLinearizable);
+  EXPECT_EQ(store.last.range->consistency, Consistency::kLinearizable);
 }
 
 TEST_F(HttpScanTest, AShardThatDoesNotAnswerFailsThePage) {
@@ -123,7 +123,8 @@ TEST_F(HttpScanTest, AShardThatDoesNotAnswerFailsThePage) {
   EXPECT_EQ(answer.status, 503);
   EXPECT_TRUE(answer.Field("Retry-After"));
   EXPECT_NE(answer.body.find("\"outcome\":\"not_applied\""), std::string::npos);
-  door.shards = Error(Errc::kUnavailable, "no map");
+  EXPECT_NE(answer.body.find("shard 11: "), std::string::npos) << answer.body;
+  store.place_known = false;  // no map
   EXPECT_EQ(Ask("GET", "/v1/kv").status, 503);
 }
 

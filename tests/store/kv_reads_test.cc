@@ -41,5 +41,23 @@ TEST_F(KvReadsTest, ExpiredRowsCountTowardsTheLimitOfANonBlockingScan) {
   EXPECT_TRUE(page.rows.empty() && page.complete);
 }
 
+TEST_F(KvReadsTest, APageEndsAtItsBoundsAndNamesTheNextKey) {
+  Fill(5, 100);
+  const auto read = [this](const PageBounds& bounds) {
+    const ShardPage page =
+        ReadPage(*rows_.engine().View(), bounds, rows_.time_ms(), ReadMode::kNonBlocking).value();
+    std::string text;
+    for (const ScanRow& row : page.rows) text += row.key + (row.value.empty() ? " " : "=v ");
+    return text + "> " + page.next.value_or("none");
+  };
+  EXPECT_EQ(read({.start = "k3", .max_rows = 2}), "k3=v k4=v > none");
+  EXPECT_EQ(read({.start = "k1", .end = "k25", .max_rows = 9}), "k1=v k2=v > k3");
+  EXPECT_EQ(read({.max_rows = 9, .max_bytes = 150}), "k0=v k1=v > k2");
+  EXPECT_EQ(read({.max_rows = 9, .max_bytes = 150, .may_exceed = false}), "k0=v > k1");
+  EXPECT_EQ(read({.max_rows = 9, .max_bytes = 50, .may_exceed = false}), "> k0");
+  EXPECT_EQ(read({.max_rows = 2, .max_bytes = 50, .may_exceed = false, .keys_only = true}),
+            "k0 k1 > k2");
+}
+
 }  // namespace
 }  // namespace decree::store

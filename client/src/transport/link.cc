@@ -257,8 +257,8 @@ bool Link::OnResponse(std::string_view payload) {
 // What a node answers as soon as it can has a lane; the rest waits for something.
 Link::Lane* Link::LaneOf(Method method) {
   if (method == Method::kWrite) return &writes_;
-  const bool reads =
-      method == Method::kRead || method == Method::kReadMany || method == Method::kScan;
+  const bool reads = method == Method::kRead || method == Method::kReadMany ||
+                     method == Method::kScan || method == Method::kScanShards;
   return reads ? &reads_ : nullptr;
 }
 

@@ -5,6 +5,7 @@
 
 #include "kv/api/command.h"
 #include "kv/api/read_many.h"
+#include "kv/api/scan_shards.h"
 #include "kv/api/watch.h"
 #include "kv/routing/idempotency.h"
 #include "server/net/http/handlers/http_batch.h"
@@ -197,6 +198,8 @@ std::string WhyNot(const Access& access, RpcRequest& request) {
     }
     case Method::kScan:
       return NarrowBody<ScanRequest>(access.prefix, request);
+    case Method::kScanShards:
+      return NarrowBody<ScanShardsRequest>(access.prefix, request);
     case Method::kWatch:
       return NarrowBody<WatchRequest>(access.prefix, request);
     case Method::kWrite:

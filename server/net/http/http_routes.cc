@@ -182,10 +182,12 @@ void HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, const Targ
   if (!Narrow(request.only_prefix, &query->range.prefix)) {
     return done(OutsideThePrefix(request.only_prefix));
   }
-  Executor& executor = runtime_.executor(worker);
-  std::make_shared<HttpScan>(door_, worker, executor, std::move(*query),
-                             Compressing(executor, request.accept_encoding, std::move(done)))
-      ->Run();
+  const bool keys_only = query->range.keys_only;
+  done = Compressing(runtime_.executor(worker), request.accept_encoding, std::move(done));
+  door_.Operate(worker, ToOperation(std::move(query->range), query->timeout),
+                [keys_only, done = std::move(done)](OperationResult&& result) {
+                  done(ScanResponse(std::move(result), keys_only));
+                });
 }
 
 void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Target& target,

@@ -19,6 +19,16 @@ Result<std::string> EncodeResult(const Result<T>& result) {
   return Encode(*result);
 }
 
+Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
+                             std::string_view end, WallMs now, store::ReadMode mode) {
+  store::PageBounds bounds = scan.bounds;
+  bounds.end = end;
+  Result<ShardPage> page = store::ReadPage(view, bounds, now, mode);
+  if (!page) return page.error();
+  *scan.page = *std::move(page);
+  return std::string();
+}
+
 }  // namespace
 
 // The background read may see a later row than `now` belongs to. Such a row had not expired when it
@@ -56,6 +66,18 @@ void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
   engine_.ReadInBackground(
       [done = std::move(done), request, now = kv_->facts().time_ms](const store::RowView& view) {
         done(EncodeResult(store::ScanPage(view, request, now, store::ReadMode::kBlocking)));
+      });
+}
+
+void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
+  const WallMs now = kv_->facts().time_ms;
+  Body body = ReadPart(*engine_.View(), scan, *scan.end, now, store::ReadMode::kNonBlocking);
+  if (!store::WouldBlock(body)) return Answer(std::move(body), reply);
+  auto done = Defer(std::move(reply));
+  if (!done) return;
+  engine_.ReadInBackground(
+      [done = std::move(done), scan, end = *scan.end, now](const store::RowView& view) {
+        done(ReadPart(view, scan, end, now, store::ReadMode::kBlocking));
       });
 }
 

@@ -5,14 +5,27 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 
 #include "kv/api/read_many.h"
+#include "kv/state/kv_reads.h"
 #include "kv/state/state_machine.h"
 #include "server/node/replica/read_watchdog.h"
 #include "server/node/replica/replica_context.h"
 
 namespace decree::node {
+
+// One shard's part of a scan of several shards.
+struct ShardScan {
+  store::PageBounds bounds;           // without its end
+  std::shared_ptr<const void> owner;  // of the strings in `bounds`
+  // May fall while the read waits for its barrier. Read on the replica's worker only.
+  std::shared_ptr<const std::string> end;
+  Consistency consistency = Consistency::kLinearizable;
+  // The result, if the response is kOk. Otherwise a read thread may still write to it.
+  std::shared_ptr<ShardPage> page;
+};
 
 class ReadExecutor {
  public:
@@ -26,6 +39,7 @@ class ReadExecutor {
   void Execute(const ReadRequest& request, RpcReply&& reply);
   void Execute(const ReadManyRequest& request, RpcReply&& reply);
   void Execute(const ScanRequest& request, RpcReply&& reply);
+  void Execute(const ShardScan& scan, RpcReply&& reply);  // the response has no body
   // Answers the reads that are still in the background.
   void Close(const RpcResponse& answer);
 

@@ -47,6 +47,13 @@ void ReadQueue::Scan(ScanRequest&& request, RpcReply&& reply) {
   Submit(consistency, std::move(request), std::move(reply));
 }
 
+void ReadQueue::Scan(ShardScan&& scan, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  ++operations_;
+  const Consistency consistency = scan.consistency;
+  Submit(consistency, std::move(scan), std::move(reply));
+}
+
 void ReadQueue::ReadSlot(RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   auto query = [this](RpcReply&& to) {

@@ -35,6 +35,7 @@ class ReadQueue {
   void Read(ReadRequest&& request, RpcReply&& reply);
   void ReadMany(ReadManyRequest&& request, RpcReply&& reply);
   void Scan(ScanRequest&& request, RpcReply&& reply);
+  void Scan(ShardScan&& scan, RpcReply&& reply);
   void ReadSlot(RpcReply&& reply);
   void OnRoundsDecided(const std::vector<consensus::ReadReady>& ready);
 

@@ -78,6 +78,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Scan(ScanRequest&& request, RpcReply&& reply) {
     reads_.Scan(std::move(request), std::move(reply));
   }
+  void Scan(ShardScan&& scan, RpcReply&& reply) { reads_.Scan(std::move(scan), std::move(reply)); }
   void ReadMany(ReadManyRequest&& request, RpcReply&& reply) {
     reads_.ReadMany(std::move(request), std::move(reply));
   }

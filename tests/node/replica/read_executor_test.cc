@@ -66,7 +66,7 @@ TEST_F(ColdRowsTest, ASlowReadDelaysNoOtherRead) {
 TEST_F(ColdRowsTest, AScanAndAMultiGetSeeOneState) {
   Answer scan;
   Answer many;
-  leader_->host->Scan({}, Into(scan));
+  leader_->host->Scan(ScanRequest{}, Into(scan));
   leader_->host->ReadMany({{"a", "b"}}, Into(many));
   cluster_.executor().RunFor(10ms);
   leader_->read_delay = 1ms;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/api/shard_map.h"
+#include "kv/routing/key_scan.h"
 
 namespace decree::sim {
 namespace {
@@ -36,10 +37,26 @@ class SimCourier : public Courier {
   const Caller* caller_ = nullptr;
 };
 
-// Several keys read at one moment are judged as the page that holds them.
+bool ReadsAPage(OperationKind kind) {
+  return kind == OperationKind::kScan || kind == OperationKind::kScanRange ||
+         kind == OperationKind::kGetMany;
+}
+
+// Several keys read at one moment, and scans of all shards, are judged as the page that holds them.
 Operation AsPage(Operation operation) {
-  if (operation.kind == OperationKind::kGetMany) operation.kind = OperationKind::kScan;
+  if (ReadsAPage(operation.kind)) operation.kind = OperationKind::kScan;
   return operation;
+}
+
+// Makes the scan of one shard a scan of all. Its `scan` field stays, for the checkers.
+void ScanAllShards(Operation& operation, std::size_t max_bytes) {
+  KeyRange range;
+  range.prefix = operation.scan.prefix;
+  range.after = operation.scan.after;
+  range.limit = operation.scan.limit;
+  range.max_bytes = max_bytes;
+  operation.kind = OperationKind::kScanRange;
+  operation.range = std::make_shared<const KeyRange>(std::move(range));
 }
 
 // An answer may end early.
@@ -202,9 +219,7 @@ Operation Load::DrawAny(const Client& client) {
     if (const auto again = keyed_writes_.Again()) return *again;
   }
   Operation operation = Draw(client);
-  const bool read = operation.kind == OperationKind::kGet ||
-                    operation.kind == OperationKind::kScan ||
-                    operation.kind == OperationKind::kGetMany;
+  const bool read = operation.kind == OperationKind::kGet || ReadsAPage(operation.kind);
   if (!read && world_.random().Chance(options_.keyed)) keyed_writes_.Name(operation);
   return operation;
 }
@@ -227,6 +242,11 @@ Operation Load::Draw(const Client& client) {
     if (random.Chance(0.3))
       operation.scan.after = "k" + std::to_string(random.Below(options_.keys));
     if (random.Chance(0.3)) operation.scan.limit = 1 + static_cast<std::uint32_t>(random.Below(4));
+    if (random.Chance(0.6)) {
+      // Room for few rows makes nodes drop some, and the scan request them again.
+      const std::size_t few_rows = random.Between(1, 8) * (options_.value_bytes + 16);
+      ScanAllShards(operation, random.Chance(0.6) ? few_rows : kMaxScanBytes);
+    }
     return operation;
   }
   const std::uint64_t kind = random.Below(100);
@@ -253,6 +273,7 @@ Operation Load::DrawOfPair(const Client& client) {
     operation.kind = OperationKind::kScan;
     operation.shard = ShardOf(tag, cluster_.options().shards);
     operation.scan.prefix = tag;
+    if (random.Chance(0.5)) ScanAllShards(operation, kMaxScanBytes);
     return operation;
   }
   operation.kind = OperationKind::kBatch;
@@ -349,8 +370,9 @@ std::vector<std::string> Load::PageOf(const Operation& operation) const {
   std::vector<std::string> keys = operation.keys;  // of a page that names them
   if (operation.kind != OperationKind::kScan || !keys.empty()) return keys;
   for (const std::string& key : AllKeys()) {
-    const bool there = ShardOf(key, cluster_.options().shards) == operation.shard &&
-                       key.starts_with(operation.scan.prefix);
+    const bool scanned =
+        operation.range || ShardOf(key, cluster_.options().shards) == operation.shard;
+    const bool there = scanned && key.starts_with(operation.scan.prefix);
     if (there && key > operation.scan.after) keys.push_back(key);
   }
   return keys;

@@ -102,59 +102,24 @@ std::string ToJson(ScanResult result, bool keys_only) {
   return json::serialize(answer);
 }
 
-HttpScan::HttpScan(NodeDoor& door, std::size_t worker, Executor& executor, ScanQuery query,
-                   HttpDone done)
-    : door_(door),
-      worker_(worker),
-      executor_(executor),
-      query_(std::move(query)),
-      deadline_(executor.Now() + query_.timeout),
-      done_(std::move(done)) {}
-
-void HttpScan::Run() {
-  door_.CountShards(worker_, query_.timeout,
-                    [self = shared_from_this()](Result<std::uint32_t> count) {
-                      if (!count) return self->Refuse(count.error().code(), count.error().detail());
-                      self->scan_.emplace(self->query_.range, *count);
-                      self->AskForPages();
-                    });
-}
-
-void HttpScan::AskForPages() {
-  while (auto page = scan_->Next()) {
-    const ShardId shard = page->shard;
-    door_.Operate(worker_, ToOperation(std::move(*page), deadline_ - executor_.Now()),
-                  [self = shared_from_this(), shard](OperationResult result) {
-                    self->OnPage(shard, std::move(result));
-                  });
-  }
-  if (!scan_->finished()) return;
+HttpResponse ScanResponse(OperationResult result, bool keys_only) {
   HttpResponse response;
-  response.content_type = "application/json";
-  response.body = ToJson(scan_->TakeResult(), query_.range.keys_only);
-  Finish(std::move(response));
-}
-
-void HttpScan::OnPage(ShardId shard, OperationResult result) {
-  if (!done_) return;  // another shard has failed
-  places_.Add(shard, result);
-  if (result.code != Errc::kOk) {
-    return Refuse(result.code, "shard " + ToString(shard) + ": " + result.detail);
+  if (result.code == Errc::kOk) {
+    response.content_type = "application/json";
+    response.body = ToJson(std::move(result.scan), keys_only);
+  } else {
+    // A read changes nothing, so there is no outcome to be unsure of.
+    const Errc code = result.code == Errc::kOutcomeUnknown ? Errc::kUnavailable : result.code;
+    const std::string where = result.shard ? "shard " + ToString(*result.shard) + ": " : "";
+    response = ErrorResponse(code, where + result.detail);
   }
-  const Status taken = scan_->Take(shard, std::move(result.scan));
-  if (!taken) return Refuse(taken.error().code(), taken.error().detail());
-  AskForPages();
-}
-
-// A read changes nothing, so there is no outcome to be unsure of.
-void HttpScan::Refuse(Errc code, std::string detail) {
-  if (code == Errc::kOutcomeUnknown) code = Errc::kUnavailable;
-  Finish(ErrorResponse(code, std::move(detail)));
-}
-
-void HttpScan::Finish(HttpResponse response) {
-  places_.AddTo(&response);
-  if (const HttpDone done = std::exchange(done_, nullptr)) done(std::move(response));
+  Places places;
+  if (result.shard) {
+    places.Add(*result.shard, result);
+    places.Add(result.last_shard, result);
+  }
+  places.AddTo(&response);
+  return response;
 }
 
 }  // namespace decree::net

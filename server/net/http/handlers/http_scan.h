@@ -1,12 +1,10 @@
-// GET /v1/kv: rows of all shards in key order. One object a request, on its worker.
+// GET /v1/kv: rows of all shards in key order.
 #pragma once
 
-#include <memory>
-#include <optional>
+#include <string>
+#include <string_view>
 
-#include "kv/base/executor.h"
 #include "kv/routing/key_scan.h"
-#include "server/net/door.h"
 #include "server/net/http/handlers/http_kv.h"
 #include "server/net/http/http_message.h"
 #include "server/net/http/http_target.h"
@@ -25,25 +23,6 @@ Result<ScanQuery> ParseScanQuery(const Target& target);
 // {"items":[..],"cursor":..,"complete":..}
 std::string ToJson(ScanResult result, bool keys_only);
 
-class HttpScan : public std::enable_shared_from_this<HttpScan> {
- public:
-  HttpScan(NodeDoor& door, std::size_t worker, Executor& executor, ScanQuery query, HttpDone done);
-  void Run();
-
- private:
-  void AskForPages();
-  void OnPage(ShardId shard, OperationResult result);
-  void Refuse(Errc code, std::string detail);
-  void Finish(HttpResponse response);
-
-  NodeDoor& door_;
-  const std::size_t worker_;
-  Executor& executor_;
-  const ScanQuery query_;
-  const Instant deadline_;
-  std::optional<KeyScan> scan_;  // once the number of shards is known
-  Places places_;                // who answered
-  HttpDone done_;                // null once it is answered
-};
+HttpResponse ScanResponse(OperationResult result, bool keys_only);
 
 }  // namespace decree::net
