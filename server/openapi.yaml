@@ -430,6 +430,48 @@ paths:
       responses:
         '200': {description: The group in the format of a shard, content: {application/json: {schema: {$ref: '#/components/schemas/Shard'}}}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/compact:
+    parameters: [{$ref: '#/components/parameters/timeout'}]
+    get:
+      tags: [cluster]
+      operationId: getLatestCompaction
+      summary: Get the progress of the latest compaction
+      responses:
+        '200': {description: The compaction, content: {application/json: {schema: {$ref: '#/components/schemas/Compaction'}}}}
+        '404': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      tags: [cluster]
+      operationId: startCompaction
+      summary: Reclaim the disk space of deleted data on every replica
+      description: >-
+        Compacts all numbered shards, or the one named in the query or the body. If a compaction is
+        running, the request joins it and adds the shards that it lacks. Safe to repeat.
+      parameters:
+        - {$ref: '#/components/parameters/idempotencyKey'}
+        - {name: shard, in: query, description: Compact only this shard, schema: {$ref: '#/components/schemas/ShardId'}}
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, properties: {shard: {$ref: '#/components/schemas/NullableShardId'}}}
+      responses:
+        '202':
+          description: The compaction is running
+          headers: {Location: {description: URL of its progress, schema: {type: string}}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/Compaction'}}}
+        '404': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/compact/{id}:
+    parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
+    get:
+      tags: [cluster]
+      operationId: getCompaction
+      summary: Get the progress of one of the last eight compactions
+      description: If the placement leader changes, the compaction stops and the response is 404.
+      responses:
+        '200': {description: The compaction, content: {application/json: {schema: {$ref: '#/components/schemas/Compaction'}}}}
+        '404': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/settings:
     parameters: [{$ref: '#/components/parameters/timeout'}]
     get:
@@ -1034,6 +1076,30 @@ components:
               replica: {$ref: '#/components/schemas/Id'}
               digest: {type: [string, 'null']}
               problem: {type: [string, 'null'], description: Why the replica was not queried}
+    Compaction:
+      type: object
+      required: [id, state, shards, replicas_total, replicas_done, replicas_skipped, replicas_failed, bytes_before, bytes_after, problems]
+      properties:
+        id: {$ref: '#/components/schemas/Id'}
+        state: {type: string, enum: [running, finished]}
+        shards: {type: integer, description: Number of shards included}
+        replicas_total: {type: integer}
+        replicas_done: {type: integer}
+        replicas_skipped: {type: integer, description: 'Their node is down or too old, or they were moved meanwhile'}
+        replicas_failed: {type: integer}
+        bytes_before: {type: integer, description: Size of the tables and unflushed data of the replicas that are done}
+        bytes_after: {type: integer}
+        problems:
+          type: array
+          description: The skipped and failed replicas, grouped by node and cause
+          items:
+            type: object
+            required: [node, state, shards, detail]
+            properties:
+              node: {$ref: '#/components/schemas/Id'}
+              state: {type: string, enum: [skipped, failed]}
+              shards: {type: array, items: {$ref: '#/components/schemas/ShardId'}}
+              detail: {type: string}
     Token:
       type: object
       required: [name, role, prefix]

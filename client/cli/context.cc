@@ -250,8 +250,8 @@ void DefineCli(CLI::App& app, Context& context) {
   AddCommandGroup(app, context, "Import, export and backup",
                   {AddImportCommand, AddExportCommand, AddBackupCommand, AddRestoreCommand});
   AddCommandGroup(app, context, "Cluster",
-                  {AddClusterCommands, AddShardCommands, AddCheckCommand, AddTokenCommand,
-                   AddUpgradeCommand});
+                  {AddClusterCommands, AddShardCommands, AddCheckCommand, AddCompactCommand,
+                   AddTokenCommand, AddUpgradeCommand});
   AddCommandGroup(app, context, "Rebalancing", {AddMoveCommands, AddPlanCommands, AddLogCommand});
   AddCommandGroup(app, context, "Tools",
                   {AddDevCommand, AddDemoCommand, AddBenchCommand, AddDebugCommand,

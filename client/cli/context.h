@@ -120,6 +120,7 @@ void AddPlanCommands(CLI::App& app, Context& context);  // plan, rebalance
 void AddLogCommand(CLI::App& app, Context& context);
 void AddCheckCommand(CLI::App& app, Context& context);
 void AddUpgradeCommand(CLI::App& app, Context& context);
+void AddCompactCommand(CLI::App& app, Context& context);
 void AddDevCommand(CLI::App& app, Context& context);
 void AddDemoCommand(CLI::App& app, Context& context);
 void AddBenchCommand(CLI::App& app, Context& context);

@@ -123,8 +123,9 @@ class Engine {
   virtual void Checkpoint(SnapshotDone done) = 0;
   // Runs a reading job (a digest) in the background beside other engines' jobs, as Flush.
   virtual void RunInBackground(std::function<void()> job) = 0;
-  // Starts to rewrite the stored rows without the deleted and replaced ones.
-  virtual void Compact() = 0;
+  // Rewrites everything written before the call without the deleted and replaced rows, in the
+  // background. `done` may be null, and runs as that of Flush. kNoSpace: the disk is too full.
+  virtual void Compact(Done done) = 0;
 
   virtual std::uint64_t ApproximateBytes() const = 0;
   virtual std::uint64_t UnflushedBytes() const = 0;

@@ -101,8 +101,10 @@ void RowBuffer::ReadInBackground(std::function<void(const RowView&)> job) {
 }
 
 // A batch that the engine refuses stays buffered, and a later call reports the error.
-void RowBuffer::Compact() {
-  if (HandOn()) engine_->Compact();
+void RowBuffer::Compact(Done done) {
+  const Status handed_on = HandOn();
+  if (handed_on) return engine_->Compact(std::move(done));
+  if (done) engine_->RunInBackground([handed_on, done = std::move(done)] { done(handed_on); });
 }
 
 std::unique_ptr<RowView> RowBuffer::View() const {

@@ -30,7 +30,7 @@ class RowBuffer : public Engine {
   // These hand on first what is here.
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
-  void Compact() override;
+  void Compact(Done done) override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;

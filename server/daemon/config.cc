@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "server/daemon/memory_limit.h"
 #include "server/daemon/settings.h"
 
 namespace decree {
@@ -192,6 +193,19 @@ Status SetOnOff(const Settings& settings, const char* name, bool* flag) {
   return {};
 }
 
+Status SetMemory(const Settings& settings, std::uint64_t* bytes) {
+  const std::string& text = Text(settings, "memory");
+  const std::optional<std::uint64_t> size =
+      text == "auto" ? DefaultMemoryBudget(ReadSystemMemory()) : ParseByteSize(text);
+  if (!size || *size < node::kMinMemoryBytes) {
+    return Wrong(settings, "memory",
+                 "auto or a size of at least " + std::to_string(node::kMinMemoryBytes >> 20) +
+                     "MiB, such as 512MiB or 4GiB");
+  }
+  *bytes = *size;
+  return {};
+}
+
 Status SetLog(const Settings& settings, DaemonConfig* config) {
   static const std::map<std::string, LogLevel> kLevels = {{"debug", LogLevel::kDebug},
                                                           {"info", LogLevel::kInfo},
@@ -241,7 +255,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
         SetNumber(settings, "replicas", &server.replicas),
         SetNumber(settings, "bootstrap-expect", &server.bootstrap_expect),
         SetNumber(settings, "format-level", &server.format_level),
-        SetLog(settings, &config)}) {
+        SetMemory(settings, &server.memory_bytes), SetLog(settings, &config)}) {
     if (!status) return status.error();
   }
   server.workers = workers;

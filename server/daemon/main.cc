@@ -65,9 +65,11 @@ class Daemon {
 
 // A write touches fresh memory in all its steps, and each new page is a trap into the kernel: large
 // ones make a write a sixth cheaper. MIMALLOC_LARGE_OS_PAGES=0 in the environment declines them.
-void UseLargePages() {
+// The allocator never returns large pages to the system, which only a large budget can afford.
+void TuneAllocator([[maybe_unused]] std::uint64_t memory_bytes) {
 #ifdef DECREE_MIMALLOC
-  mi_option_set_default(mi_option_large_os_pages, 1);
+  constexpr std::uint64_t kMinMemoryForLargePages = std::uint64_t{3} << 30;
+  mi_option_set_default(mi_option_large_os_pages, memory_bytes >= kMinMemoryForLargePages ? 1 : 0);
 #endif
 }
 
@@ -121,6 +123,8 @@ int Daemon::Run() {
   Log(LogLevel::kInfo, "decreed " DECREE_VERSION " listening for peers and clients on port " +
                            std::to_string(ports.rpc) + ", for HTTP on port " +
                            std::to_string(ports.http) + DashboardNote(config_.server, ports));
+  Log(LogLevel::kInfo,
+      "memory budget: " + std::to_string(config_.server.memory_bytes >> 20) + " MiB (--memory)");
   const bool joins = !config_.server.join.empty() && config_.server.bootstrap_expect == 0;
   for (const std::string& given : config_.for_new_cluster) {
     if (!server_->rejoins() && !joins) break;
@@ -234,12 +238,12 @@ void Daemon::ReadAgain() {
 }
 
 int Main(std::vector<std::string> arguments) {
-  UseLargePages();
   ConfigOutcome outcome = LoadConfig(arguments, ::getenv);
   if (!outcome.run) {
     std::fputs(outcome.text.c_str(), outcome.exit_code == 0 ? stdout : stderr);
     return outcome.exit_code;
   }
+  TuneAllocator(outcome.config.server.memory_bytes);
   // Blocked before any thread is there: all threads inherit it, and the main thread takes them.
   const sigset_t set = OurSignals();
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);

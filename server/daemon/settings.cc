@@ -151,6 +151,9 @@ const std::vector<Setting>& AllSettings() {
        "Stop the heartbeats of a shard that has been idle this long. 0 never stops them."},
       {"workers", kNumber, "0", "N", "Node",
        "Number of worker threads. 0 uses half of the cores, at least one."},
+      {"memory", kText, "auto", "SIZE", "Node",
+       "Memory budget, such as 512MiB or 4GiB; at least 128MiB. auto is a quarter of the RAM, and "
+       "at most half of the cgroup limit."},
       {"shards", kNumber, "64", "N", "Cluster",
        "Number of shards in a new cluster: a power of two from 1 to 4096. Cannot be changed "
        "later."},

@@ -38,8 +38,14 @@ net::ServerOptions ToServerOptions(NodeOptions options) {
   server.name = std::move(options.name);
   server.zone = std::move(options.zone);
   server.workers = options.workers;
-  server.block_cache_bytes = options.block_cache_bytes;
-  server.write_buffer_bytes = options.write_buffer_bytes;
+  server.memory_bytes = options.memory_bytes;
+  const NodeOptions defaults;
+  if (options.block_cache_bytes != defaults.block_cache_bytes) {
+    server.block_cache_bytes = options.block_cache_bytes;
+  }
+  if (options.write_buffer_bytes != defaults.write_buffer_bytes) {
+    server.write_buffer_bytes = options.write_buffer_bytes;
+  }
   server.log = std::move(options.log);
   server.slow_request = options.slow_request;
   server.on_fatal = std::move(options.on_fatal);

@@ -16,6 +16,7 @@
 #include "server/net/http/handlers/metrics_page.h"
 #include "server/net/http/http_listener.h"
 #include "server/net/recent_log.h"
+#include "server/net/request_memory.h"
 #include "server/net/rpc/native_listener.h"
 #include "server/net/rpc/peers.h"
 #include "server/net/runtime.h"
@@ -217,6 +218,11 @@ Status CheckOptions(const ServerOptions& options) {
     return BadOption("workers: " + std::to_string(options.workers) + " exceeds the limit of " +
                      std::to_string(kMostWorkers));
   }
+  if (options.memory_bytes != 0 && options.memory_bytes < node::kMinMemoryBytes) {
+    return BadOption("memory_bytes: " + std::to_string(options.memory_bytes) +
+                     " is below the minimum of " + std::to_string(node::kMinMemoryBytes >> 20) +
+                     " MiB");
+  }
   if (!std::has_single_bit(options.shards) || options.shards > 4096) {
     return BadOption("shards: " + std::to_string(options.shards) +
                      " is not a power of two from 1 to 4096");
@@ -238,7 +244,12 @@ struct Server::Impl {
         recent(std::move(r)),
         guard(std::move(g)),
         runtime({options.workers, options.on_fatal}),
-        peers(runtime, options.log, guard.get()) {}
+        memory(node::SplitMemory({options.memory_bytes, runtime.size(), options.dirs.size(),
+                                  options.block_cache_bytes, options.write_buffer_bytes})),
+        request_memory(memory.total_bytes == 0
+                           ? nullptr
+                           : std::make_shared<RequestMemory>(memory.request_bytes)),
+        peers(runtime, options.log, guard.get(), memory.peer_queue_bytes) {}
   ~Impl() { Close(); }
 
   Status OpenDisks();
@@ -257,6 +268,8 @@ struct Server::Impl {
   const std::shared_ptr<RecentLog> recent;
   const std::unique_ptr<Guard> guard;
   Runtime runtime;
+  const node::MemoryBudget memory;
+  const std::shared_ptr<RequestMemory> request_memory;  // null without a budget
   std::vector<std::unique_ptr<store::Disk>> disks;
   std::optional<Error> lost_disk;  // of `dirs`, the first that did not open
   Peers peers;
@@ -283,8 +296,9 @@ Status Server::Impl::OpenDisks() {
   for (const std::string& path : options.dirs) {
     store::FileDiskOptions disk;
     disk.path = path;
-    disk.block_cache_bytes = options.block_cache_bytes;
-    disk.write_buffer_bytes = options.write_buffer_bytes;
+    disk.block_cache_bytes = memory.block_cache_bytes;
+    disk.write_buffer_bytes = memory.write_buffer_bytes;
+    disk.cache_charge_bytes = memory.cache_charge_bytes;
     disk.only_disk = options.dirs.size() == 1;
     disk.open_files = std::max<std::uint64_t>(1, for_rows / options.dirs.size());
     disk.log = options.log;
@@ -321,7 +335,7 @@ Status Server::Impl::BindPorts() {
     auto acceptor = Acceptor::Bind(runtime, *options.listen, options.log, 0, guard.get());
     if (!acceptor) return acceptor.error();
     native = std::make_unique<NativeListener>(runtime, std::move(*acceptor), door, peers.identity(),
-                                              options.log);
+                                              options.log, NativeTuning{.memory = request_memory});
     ports.rpc = native->bound().port;
     auto address = Advertised(options.advertise, native->bound(), "advertise");
     if (!address) return address.error();
@@ -331,7 +345,7 @@ Status Server::Impl::BindPorts() {
     metrics.emplace(runtime, door);
     return {};
   }
-  http = std::make_unique<HttpListener>(runtime, door, options.log);
+  http = std::make_unique<HttpListener>(runtime, door, options.log, request_memory);
   // Clients that take all they get leave the way in for whoever looks after the node.
   const std::size_t connections = ConnectionsAllowed();
   const std::size_t for_admin = options.admin_http ? connections / 4 : 0;
@@ -392,6 +406,8 @@ Status Server::Impl::MakeCore() {
   config.shards = options.shards;
   config.replicas = options.replicas;
   config.lost_disk = lost_disk;
+  config.memory = memory;
+  config.kept_log_bytes = memory.retained_log_bytes;
   config.log = options.log;
   config.slow_request = options.slow_request;
   config.tell_of_itself = [this](const std::function<void(std::string)>& done) {

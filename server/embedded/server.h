@@ -39,8 +39,10 @@ struct ServerOptions {
   std::string auth_file;         // the tokens
   bool insecure = false;         // allows addresses other than loopback without TLS
   consensus::Options consensus;  // its times, leases, sleep; the same on every node
-  std::uint64_t block_cache_bytes = std::uint64_t{128} << 20;   // a disk
-  std::uint64_t write_buffer_bytes = std::uint64_t{256} << 20;  // a disk
+  // See node::MemorySettings.
+  std::uint64_t memory_bytes = 0;
+  std::optional<std::uint64_t> block_cache_bytes;
+  std::optional<std::uint64_t> write_buffer_bytes;
   LogSink log;
   std::string settings;        // these, as text for people who look into a fault; may stay empty
   Duration slow_request = 1s;  // what takes longer is logged, with its steps; zero: nothing is

@@ -25,6 +25,7 @@
 #include "kv/routing/caller.h"
 #include "kv/state/history.h"
 #include "kv/state/sessions.h"
+#include "server/node/memory_budget.h"
 #include "server/node/node_figures.h"
 #include "server/node/replica/host_watch.h"
 #include "server/node/transport.h"
@@ -62,7 +63,8 @@ struct NodeConfig {
   std::optional<Error> lost_disk;
   // What all shards together keep in memory of their logs below durable rows, for members that lag
   // (half of it) and for snapshots on their way (P10).
-  std::uint64_t kept_log_bytes = std::uint64_t{256} << 20;
+  std::uint64_t kept_log_bytes = MemoryBudget().retained_log_bytes;
+  MemoryBudget memory;
   // How far behind its leader a replica is caught up (Seal, step 5), and how long a
   // target rests that was told to and hears nothing more; the driver repeats it twice a second.
   std::uint64_t catch_up_gap = 128;

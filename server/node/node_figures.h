@@ -67,6 +67,7 @@ struct NodeFigures {
     Histogram plans;           // how long this node's planner took
   };
   std::optional<Placement> placement;
+  std::uint64_t memory_budget_bytes = 0;
 };
 
 }  // namespace decree::node

@@ -149,7 +149,8 @@ Worker::Worker(NodeShared& node, Executor& executor, WorkerListener& listener)
       executor_(&executor),
       listener_(&listener),
       slow_log_(node.config.slow_request, node.config.log),
-      gate_(node.config.consensus.election_min / 4),
+      gate_(node.config.consensus.election_min / 4, node.config.memory.waiting_write_bytes),
+      flush_scheduler_(node.config.memory),
       courier_(std::make_unique<NodeCourier>(*this)),
       caller_(std::make_unique<Caller>(executor, *courier_)) {}
 
@@ -431,6 +432,7 @@ void Worker::Time(Instant arrived, Method method, RpcReply& reply) {
 
 void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
   if (request.method == Method::kReplicaStatus) return HandleStatus(request, reply);
+  if (request.method == Method::kCompact) return HandleCompact(request, reply);
   if (ServeOpenFiles(request, reply, snapshots_, backups_, *this)) return;
   const auto host = FindShard(request.shard);
   if (!host) {
@@ -556,6 +558,16 @@ void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {
   if (host && status->pace) host->SetFetchPace(*status->pace);
   if (host) answer = host->Describe();
   listener_->OnStatusRequest(status->key, std::move(answer), reply);
+}
+
+void Worker::HandleCompact(const RpcRequest& request, RpcReply& reply) {
+  With<CompactRequest>(request, reply, [this](const CompactRequest& compact, const RpcReply& r) {
+    const auto host = Find(compact.key);
+    if (!host) return r(Reject(Errc::kStaleMap, "no such replica on this node"));
+    RpcResponse response;
+    response.body = Encode(host->Compact(compact.id));
+    r(std::move(response));
+  });
 }
 
 // ---- what hosts tell ----

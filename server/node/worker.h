@@ -62,6 +62,7 @@ class Worker : public HostEnv {
   KeptLog& kept_log() override;
   FormatLevel format_level() const override;
   PurgeBudget& purge_budget() override { return purge_budget_; }
+  FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   MoveGate& move_gate(const store::Disk& disk) override;
@@ -88,6 +89,7 @@ class Worker : public HostEnv {
   void LeaveTheGate(ShardId shard, std::size_t bytes, Instant entered);
   void HandleStatus(const RpcRequest& request, const RpcReply& reply);
   void NoteChanged(ShardHost& host);
+  void HandleCompact(const RpcRequest& request, RpcReply& reply);
   void FlushOutbox();
   void ArmTimer(Instant when);
   void OnTimer();
@@ -112,6 +114,7 @@ class Worker : public HostEnv {
   PurgeBudget purge_budget_;
   SlowLog slow_log_;
   WriteGate gate_;
+  FlushScheduler flush_scheduler_;
   SnapshotServer snapshots_;
   std::unique_ptr<NodeCourier> courier_;
   std::unique_ptr<Caller> caller_;

@@ -6,7 +6,7 @@
 namespace decree::node {
 
 void WriteGate::Enter(ShardId shard, std::size_t bytes, Instant latest, Turn turn) {
-  if (waiting_ + bytes > kMostWaiting && HasWaiting(shard)) return turn(false);
+  if (waiting_ + bytes > max_waiting_bytes_ && HasWaiting(shard)) return turn(false);
   waiting_ += bytes;
   lanes_[shard].waiting.push_back({bytes, latest, std::move(turn)});
 }

@@ -26,7 +26,8 @@ class WriteGate {
   using Turn = std::function<void(bool)>;
 
   // `wanted`: what a write shall take at most once it is through.
-  explicit WriteGate(Duration wanted) : wanted_(wanted) {}
+  explicit WriteGate(Duration wanted, std::size_t max_waiting_bytes = kMostWaiting)
+      : wanted_(wanted), max_waiting_bytes_(max_waiting_bytes) {}
 
   // Small writes need not enter, unless they would overtake.
   bool Concerns(ShardId shard, std::size_t bytes) const {
@@ -56,6 +57,7 @@ class WriteGate {
   void DropIfIdle(ShardId shard, const Lane& lane);
 
   const Duration wanted_;
+  const std::size_t max_waiting_bytes_;
   std::size_t bound_ = 2 * kLeast;
   std::size_t inside_ = 0;
   std::size_t waiting_ = 0;

@@ -74,6 +74,9 @@ spec:
           ports:
             - {name: rpc, containerPort: 4740}
             - {name: http, containerPort: 4780}
+          resources:  # the default --memory is half of the limit
+            requests: {memory: 2Gi}
+            limits: {memory: 2Gi}
           startupProbe:  # replaying a long log can take minutes
             httpGet: {path: /livez, port: http}
             failureThreshold: 300

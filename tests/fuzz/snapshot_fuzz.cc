@@ -26,6 +26,7 @@ class Source : public HostEnv {
   KeptLog& kept_log() override { return kept_log_; }
   FormatLevel format_level() const override { return kNewestFormatLevel; }
   PurgeBudget& purge_budget() override { return purges_; }
+  FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   node::MoveGate& move_gate(const store::Disk&) override { return gate_; }
@@ -53,6 +54,7 @@ class Source : public HostEnv {
   NodeConfig config_;
   KeptLog kept_log_;
   PurgeBudget purges_;
+  FlushScheduler flush_scheduler_{config_.memory};
   HostTimes times_;
   SlowLog slow_log_{1s, nullptr};
   node::MoveGate gate_;

@@ -85,6 +85,17 @@ TEST_F(ConfigTest, AFlagBeatsTheEnvironmentWhichBeatsTheFileWhichBeatsTheDefault
   EXPECT_EQ(outcome.config.server.http, "127.0.0.1:4780");
 }
 
+TEST_F(ConfigTest, MemoryIsASizeOfAtLeastTheMinimum) {
+  EXPECT_GE(Load({"--data", "/d"}).config.server.memory_bytes, node::kMinMemoryBytes);
+  EXPECT_EQ(Load({"--data", "/d", "--config", File("memory = '1GiB'")}).config.server.memory_bytes,
+            1U << 30);
+  environment = {{"DECREE_MEMORY", "128MiB"}};
+  EXPECT_EQ(Load({"--data", "/d"}).config.server.memory_bytes, 128U << 20);
+  for (const char* bad : {"127MiB", "0", "512", "lots", "1GiBs"}) {
+    EXPECT_TRUE(Has(Refusal({"--data", "/d", "--memory", bad}), "at least 128MiB")) << bad;
+  }
+}
+
 TEST_F(ConfigTest, PrintConfigNamesTheSourceOfEachValue) {
   const std::string file = File("zone = 'z'\nshards = 8\n");
   environment = {{"DECREE_ADVERTISE_HTTP", "h:1"}, {"DECREE_CONFIG", file}};

@@ -41,6 +41,12 @@ TEST_F(EmbeddedNodeTest, BlockingCallsOfAnyClientInsideAHandlerAreRefused) {
   EXPECT_EQ(db.Get("k")->value, "v");
 }
 
+TEST_F(EmbeddedNodeTest, AMemoryBudgetBelowTheMinimumIsRefused) {
+  const auto node = Node::Open({.dirs = {dir_.Sub("other")}, .memory_bytes = 1 << 20});
+  ASSERT_EQ(node.error(), Errc::kInvalidArgument);
+  EXPECT_EQ(node.error().detail(), "memory_bytes: 1048576 is below the minimum of 128 MiB");
+}
+
 TEST_F(EmbeddedNodeTest, ABatchIsDoneOrNotAsAWhole) {
   Client db = node_->client();
   WriteBatch batch;

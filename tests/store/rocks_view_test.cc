@@ -44,9 +44,7 @@ class RocksViewTest : public testing::Test {
     return cursor->Valid() ? std::string(cursor->key()) : "-";
   }
   void CompactAndWait() {
-    engine_->Compact();
-    Await<bool>(
-        [&](const auto& done) { pools_.compactions->Submit(nullptr, [done] { done(true); }); });
+    EXPECT_TRUE(Await<Status>([&](const auto& done) { engine_->Compact(done); }));
   }
   // Returns the tables, which are of one level, in key order. One more row is in the memtable.
   std::vector<rocksdb::LiveFileMetaData> WriteManyTables() {
@@ -167,7 +165,7 @@ TEST(PendingReadsTest, AReplicaIsRemovedAfterThem) {
     seen = Dump(view);
   });
   reading.wait();
-  engine->Compact();
+  engine->Compact(nullptr);
   engine.reset();
   closed.count_down();
   EXPECT_TRUE(disk->RemoveRows(Key(1, 1)));

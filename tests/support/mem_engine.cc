@@ -166,7 +166,8 @@ void MemEngine::ReadInBackground(std::function<void(const RowView&)> job) {
   });
 }
 
-void MemEngine::Compact() {
+void MemEngine::Compact(Done done) {
+  if (done) Flush(std::move(done));
   const std::lock_guard lock(core_->mutex);
   ++core_->compactions;
 }

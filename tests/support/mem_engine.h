@@ -75,7 +75,7 @@ class MemEngine : public Engine {
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
-  void Compact() override;
+  void Compact(Done done) override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;

@@ -210,6 +210,8 @@ COVERED_BY = {
         ("tests/rebalance/planner_test.cc", "fill-up, repair, drain"),
     "server/node/admin/admin_changes.cc":
         ("tests/node/admin/admin_service_test.cc", "requests that change"),
+    "server/node/admin/admin_compact.cc":
+        ("tests/node/admin/cluster_compaction_test.cc", "the routes of a compaction"),
     "server/node/admin/admin_json.cc":
         ("tests/node/admin/admin_service_test.cc", "fields of the answers"),
     "server/node/admin/admin_plans.cc":

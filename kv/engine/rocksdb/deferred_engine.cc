@@ -147,8 +147,9 @@ class DeferredEngine : public Engine {
   void RunInBackground(std::function<void()> job) override {
     pools_.jobs->Submit(use_, std::move(job));
   }
-  void Compact() override {
-    if (!state_->rows()) engine().Compact();
+  void Compact(Done done) override {
+    if (!state_->rows()) return engine().Compact(std::move(done));
+    if (done) RunInBackground([done = std::move(done)] { done({}); });  // nothing is left over here
   }
   std::uint64_t ApproximateBytes() const override {
     const auto rows = state_->rows();

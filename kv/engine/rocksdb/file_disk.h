@@ -30,6 +30,7 @@ struct FileDiskOptions {
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;  // above it OldestPin names a replica
   std::uint64_t block_cache_bytes = std::uint64_t{128} << 20;
   std::uint64_t write_buffer_bytes = std::uint64_t{256} << 20;
+  std::uint64_t cache_charge_bytes = 0;  // see RocksSharedOptions
   int background_threads = 2;
   bool only_disk = true;         // of its process (FileLogOptions::in_spare_time)
   std::uint64_t open_files = 0;  // descriptors for the replicas' rows; 0: half the process's limit

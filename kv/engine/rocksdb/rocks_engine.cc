@@ -48,15 +48,15 @@ Error EngineClosed(const RocksDatabase& database) {
 
 RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db,
                              std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use)
-    : path_(std::move(path)),
-      shared_(std::move(shared)),
-      db_(std::move(db)),
-      use_(std::move(use)) {}
+    : path_(std::move(path)), shared_(std::move(shared)), db_(std::move(db)), use_(std::move(use)) {
+  shared_->OnDatabaseOpened();
+}
 
 RocksDatabase::~RocksDatabase() {
   const rocksdb::DB* const closed = db_.get();
   db_.reset();
   shared_->counts().Forget(closed);
+  shared_->OnDatabaseClosed();
   use_->DatabaseClosed();
 }
 
@@ -79,19 +79,24 @@ std::uint64_t RocksDatabase::bytes() const {
 }
 
 // An error stops the database as one of an automatic compaction does: the next write reports it.
-void RocksDatabase::Compact() {
+Status RocksDatabase::Compact() {
   compaction_queued_ = false;
   // Old and new tables exist side by side for a while, and a full disk goes out of service.
   constexpr std::uint64_t kFreeMarginBytes = std::uint64_t{256} << 20;
   const DiskSpace space = files()->Space(path_);
-  if (closing_ || space.used_bytes + bytes() + kFreeMarginBytes > space.capacity_bytes) return;
-  if (!Flush()) return;
+  if (closing_) return EngineClosed(*this);
+  if (space.used_bytes + bytes() + kFreeMarginBytes > space.capacity_bytes) {
+    return Error(Errc::kNoSpace, "compaction needs free space for the replica plus 256 MiB");
+  }
+  if (Status flushed = Flush(); !flushed) return flushed;
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   options.allow_write_stall = true;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   options.canceled = &closing_;
-  db_->CompactRange(options, nullptr, nullptr).PermitUncheckedError();
+  const rocksdb::Status compacted = db_->CompactRange(options, nullptr, nullptr);
+  if (closing_) return EngineClosed(*this);
+  return ToStatus(compacted, path_);
 }
 
 RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools,
@@ -161,13 +166,16 @@ void RocksEngine::SubmitRead(Task read) {
 
 // A queued compaction does not hold the database: closing it would wait for the compactions of
 // other replicas.
-void RocksEngine::Compact() {
-  if (!database_->QueueCompaction()) return;
-  pools_.compactions->Submit(nullptr, [weak = std::weak_ptr(database_), use = database_->use()] {
-    use->JobQueued();
-    if (const auto database = weak.lock()) database->Compact();
-    use->JobDone();
-  });
+void RocksEngine::Compact(Done done) {
+  if (!database_->QueueCompaction() && !done) return;
+  pools_.compactions->Submit(
+      nullptr, [weak = std::weak_ptr(database_), use = database_->use(), done = std::move(done)] {
+        Status status = Error(Errc::kCancelled, "the database is closed");
+        use->JobQueued();
+        if (const auto database = weak.lock()) status = database->Compact();
+        if (done) done(status);
+        use->JobDone();
+      });
 }
 
 void RocksEngine::Flush(Done done) {

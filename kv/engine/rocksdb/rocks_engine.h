@@ -31,7 +31,7 @@ class RocksDatabase {
   Status Flush();
   // False if a compaction is queued already. Otherwise the caller must arrange for Compact.
   bool QueueCompaction() { return !compaction_queued_.exchange(true); }
-  void Compact();  // returns when it has finished; does nothing on a nearly full disk
+  Status Compact();  // returns when it has finished; kNoSpace on a nearly full disk
   void CancelCompaction() { closing_ = true; }
   std::uint64_t bytes() const;  // of tables and unflushed rows
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by
@@ -79,7 +79,7 @@ class RocksEngine : public Engine {
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
-  void Compact() override;
+  void Compact(Done done) override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;

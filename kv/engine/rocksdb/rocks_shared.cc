@@ -9,6 +9,7 @@
 #include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache
 #endif
 
+#include <algorithm>
 #include <cstdarg>
 #include <cstdio>
 #include <utility>
@@ -56,11 +57,25 @@ rocksdb::BlockBasedTableOptions PortableTableOptions() {
   return table;
 }
 
+// All databases of a disk share the factory, because each factory reserves cache space for its
+// table readers in steps of 256 KiB.
+std::shared_ptr<rocksdb::TableFactory> RowTableFactory(std::shared_ptr<rocksdb::Cache> cache) {
+  rocksdb::BlockBasedTableOptions table = PortableTableOptions();
+  table.block_cache = std::move(cache);
+  table.cache_index_and_filter_blocks = true;
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  table.cache_usage_options.options_overrides[rocksdb::CacheEntryRole::kBlockBasedTableReader]
+      .charged = rocksdb::CacheEntryRoleOptions::Decision::kEnabled;
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  return std::shared_ptr<rocksdb::TableFactory>(rocksdb::NewBlockBasedTableFactory(table));
+}
+
 }  // namespace
 
 RocksShared::RocksShared(const RocksSharedOptions& options)
     : options_(options),
       cache_(rocksdb::NewLRUCache(options.block_cache_bytes)),
+      row_tables_(RowTableFactory(cache_)),
       write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes)),
       logger_(std::make_shared<SinkLogger>(options.log)),
       row_env_(options.env ? options.env : RowEnv(tables_)),
@@ -104,12 +119,7 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.max_open_files = 1024;  // bounds the table readers; tables_ bounds their descriptors
   options.file_checksum_gen_factory = WholeFileChecksums();
   options.listeners.push_back(counts_);
-  rocksdb::BlockBasedTableOptions table = PortableTableOptions();
-  table.block_cache = cache_;
-  table.cache_index_and_filter_blocks = true;
-  table.pin_l0_filter_and_index_blocks_in_cache = true;
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  options.table_factory = row_tables_;
   options.compression = rocksdb::kLZ4Compression;
   options.write_buffer_manager = write_buffers_;
   options.write_buffer_size = std::size_t{16} << 20;
@@ -141,6 +151,15 @@ rocksdb::Options RocksShared::FactOptions() const {
   // middle.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   return options;
+}
+
+void RocksShared::CountDatabases(int change) {
+  const std::lock_guard lock(databases_mutex_);
+  databases_ += change;
+  const std::uint64_t charged =
+      static_cast<std::uint64_t>(databases_) * options_.cache_charge_bytes;
+  const std::uint64_t full = options_.block_cache_bytes;
+  cache_->SetCapacity(full - std::min(charged, full / 4 * 3));
 }
 
 void RocksShared::Count(DiskCounts& counts) const {

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 
@@ -38,6 +39,8 @@ struct RocksSharedOptions {
   // wait for one calls it before.
   std::function<void()> run_flushes;
   std::function<void(const Error&)> on_failure;  // a write or flush failed. Any thread
+  // Each open database reduces the block cache by this much, down to a quarter of its size.
+  std::uint64_t cache_charge_bytes = 0;
 };
 
 class RocksShared {
@@ -56,18 +59,25 @@ class RocksShared {
   rocksdb::Status Flush(rocksdb::DB& db) const;
   // The status of something that had to become durable, or to be ready for it.
   Status Written(const rocksdb::Status& status, const std::string& path) const;
+  // Any thread.
+  void OnDatabaseOpened() { CountDatabases(1); }
+  void OnDatabaseClosed() { CountDatabases(-1); }
 
  private:
   rocksdb::Options CommonOptions() const;
+  void CountDatabases(int change);
 
   const RocksSharedOptions options_;
   const std::shared_ptr<rocksdb::Cache> cache_;
+  const std::shared_ptr<rocksdb::TableFactory> row_tables_;
   const std::shared_ptr<rocksdb::WriteBufferManager> write_buffers_;
   const std::shared_ptr<RocksCounts> counts_ = std::make_shared<RocksCounts>();
   const std::shared_ptr<rocksdb::Logger> logger_;
   const std::shared_ptr<FileCache> tables_ = std::make_shared<FileCache>(SIZE_MAX);
   const std::shared_ptr<rocksdb::Env> row_env_;
   const std::shared_ptr<rocksdb::Env> env_;  // its threads serve every database of the process
+  std::mutex databases_mutex_;
+  int databases_ = 0;
 };
 
 inline rocksdb::Slice Slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }

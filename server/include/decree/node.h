@@ -87,7 +87,8 @@ struct NodeOptions {  // only `dirs` is needed
   // the kernel's network and whoever asks. A machine that does nothing else may take all.
   std::size_t workers = 0;
 
-  // Bytes, a disk: RocksDB's block cache, and what may be unflushed in memory.
+  // Bytes, a disk: RocksDB's block cache, and what may be unflushed in memory. With
+  // `memory_bytes`, a value other than the default replaces its share of that budget.
   std::uint64_t block_cache_bytes = std::uint64_t{128} << 20;
   std::uint64_t write_buffer_bytes = std::uint64_t{256} << 20;
 
@@ -100,6 +101,10 @@ struct NodeOptions {  // only `dirs` is needed
   std::chrono::milliseconds slow_request{1000};
   // New cluster only: its format level. 0 selects the newest; 1 lets nodes of release 0.1.0 join.
   std::uint32_t format_level = 0;
+  // The node's memory budget in bytes, at least 128 MiB: caches, write buffers, the retained log,
+  // and requests at its ports. It does not cover calls that the program has pending through
+  // client(). 0: no budget; each buffer has its own fixed limit.
+  std::uint64_t memory_bytes = 0;
 };
 
 // Which disks a move is between: places in `dirs` of the nodes, from 0. Unset: the source's is

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/net/auth/access.h"
+#include "server/net/http/handlers/http_scan.h"
 #include "server/net/rpc/frame_link.h"
 
 namespace decree::net {
@@ -19,6 +20,17 @@ constexpr std::size_t kLargestAnswer = (std::size_t{1} << 20) + 1024;  // a valu
 constexpr std::size_t kSmallAnswer = std::size_t{4} << 10;  // is given however much is held
 constexpr std::size_t kKeptBuffer = std::size_t{64} << 10;  // of a connection that has written all
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
+
+// An absolute URI is rare enough to be parsed twice.
+bool HasPathPrefix(const HttpRequest& request, std::string_view prefix) {
+  if (request.target.starts_with('/')) return request.target.starts_with(prefix);
+  const auto target = ParseTarget(request.target);
+  return target && target->path.starts_with(prefix);
+}
+
+bool ReadsKey(const HttpRequest& request) {
+  return request.safe() && HasPathPrefix(request, kKvPrefix);
+}
 
 }  // namespace
 
@@ -78,11 +90,11 @@ void HttpConnection::Parse() {
   for (;;) {
     MoveAnswers();
     if (held_) {
-      if (!MayDispatch()) return;
+      if (!MayDispatch() || !ReserveForResponse()) return;
       Dispatch();
       continue;
     }
-    if (last_seen_ || begin_ == end_ || !HasRoom(1)) return;
+    if (last_seen_ || !ReserveForBody() || begin_ == end_ || !HasRoom(1)) return;
     const std::size_t before = begin_;
     ParseSome();
     if (held_ || begin_ != before) continue;
@@ -137,6 +149,12 @@ void HttpConnection::Dispatch() {
   held_.reset();
   Slot slot;
   slot.safe = request.safe();
+  slot.reads_key = ReadsKey(request);
+  slot.reservation = std::move(reservation_);
+  if (slot.reservation && begin_ == end_ && !read_busy_) {
+    buffer_ = std::vector<char>(kFirstHttpBuffer);  // the next request may wait for a long time
+    begin_ = end_ = 0;
+  }
   slot.framing.head = request.verb == Verb::kHead;
   slot.framing.keep_alive = request.keep_alive && !closes_soon_;
   slot.framing.http10 = request.http10;
@@ -173,10 +191,13 @@ void HttpConnection::ReturnToIdle() {
 void HttpConnection::Complete(std::uint64_t sequence, HttpResponse response) {
   if (phase_ == Phase::kClosed) return;
   Slot& slot = slots_[sequence - first_sequence_];
+  if (slot.reads_key) all_held_.read_size.OnResponse(response.body.size());
   if (Overloaded(slot, response)) {
     response =
         ErrorResponse(Errc::kBusy, "too many responses are buffered for slow clients; retry later");
   }
+  if (response.body.size() <= kSmallMessageBytes) slot.reservation.reset();
+  if (slot.reservation) slot.reservation->ShrinkTo(response.body.size());
   ready_bytes_ += response.body.size();
   slot.response = std::move(response);
   slot.ready = true;
@@ -211,6 +232,64 @@ bool HttpConnection::Overloaded(const Slot& slot, const HttpResponse& response) 
          all_held_.bytes + response.body.size() > tuning_.worker_bytes;
 }
 
+// ---- the node's request memory ----
+
+// A body reserves only after its first part has arrived, so that headers alone tie up nothing.
+bool HttpConnection::ReserveForBody() {
+  if (!parser_ || parser_->request().body.size() < kSmallMessageBytes / 2) return true;
+  const std::uint64_t bytes = parser_->MaxBodyBytes();
+  if (bytes <= kSmallMessageBytes) return true;
+  if (!Reserve(RequestMemory::Kind::kBody, MemoryForBody(bytes))) return false;
+  parser_->request().body.reserve(bytes);
+  return true;
+}
+
+bool HttpConnection::ReserveForResponse() {
+  if (reservation_) return reservation_->granted();
+  using enum RequestMemory::Kind;
+  const std::size_t body_bytes = held_->body.size();
+  if (body_bytes > kSmallMessageBytes) return Reserve(kBody, MemoryForBody(body_bytes));
+  if (ReadsKey(*held_)) return Reserve(kRead, all_held_.read_size.MemoryForRead());
+  return !held_->safe() || !HasPathPrefix(*held_, kScanPath) || Reserve(kScan, kMemoryForScanBytes);
+}
+
+bool HttpConnection::Reserve(RequestMemory::Kind kind, std::uint64_t bytes) {
+  if (!tuning_.memory || bytes == 0) return true;
+  if (reservation_) return reservation_->granted();
+  reservation_ = tuning_.memory->Reserve(kind, bytes, [worker = &worker_, weak = weak_from_this()] {
+    worker->Post([weak] {
+      if (const auto self = weak.lock()) self->OnMemoryGranted();
+    });
+  });
+  reservation_changed_at_ = worker_.Now();
+  if (reservation_->granted()) return true;
+  ++metrics_.memory_waits;
+  return false;
+}
+
+// The time spent waiting does not count against the client.
+void HttpConnection::OnMemoryGranted() {
+  reservation_changed_at_ = worker_.Now();
+  if (phase_ == Phase::kBody) SetPhase(Phase::kBody, tuning_.body_timeout);
+  Pump();
+}
+
+void HttpConnection::SweepReservations(Instant now) {
+  const Duration age = now - reservation_changed_at_;
+  if (WaitsForMemory() && age > tuning_.memory_timeout) {
+    held_.reset();
+    Refuse(ErrorResponse(Errc::kBusy, "too many large requests are in progress; retry later"));
+    return Pump();
+  }
+  const bool sends_slowly = reservation_ && reservation_->granted() && parser_ &&
+                            age > tuning_.slow_client_timeout && NothingToRead();
+  const bool reads_slowly = write_busy_ && now - writing_since_ > tuning_.slow_client_timeout &&
+                            !(writing_reservations_.empty() && out_reservations_.empty());
+  if (!(sends_slowly || reads_slowly) || !tuning_.memory->HasWaiting()) return;
+  if (reads_slowly) return Close();
+  deadline_ = now;
+}
+
 // What came cannot be followed by anything: it is answered after all before it, then the end.
 void HttpConnection::Refuse(const HttpResponse& response) {
   Slot slot;
@@ -220,6 +299,7 @@ void HttpConnection::Refuse(const HttpResponse& response) {
   ready_bytes_ += slot.response.body.size();
   slots_.push_back(std::move(slot));
   parser_.reset();
+  reservation_.reset();
   continue_due_ = false;
   last_seen_ = true;
   refused_ = true;
@@ -242,7 +322,7 @@ void HttpConnection::MoveAnswers() {
   if (slots_.empty() && std::exchange(continue_due_, false)) out_ += kContinue;
 }
 
-void HttpConnection::AppendAnswer(const Slot& slot) {
+void HttpConnection::AppendAnswer(Slot& slot) {
   Framing framing = slot.framing;
   framing.date = date_;
   if (slot.response.close || slot.response.stream || closes_soon_) framing.keep_alive = false;
@@ -250,6 +330,7 @@ void HttpConnection::AppendAnswer(const Slot& slot) {
   const auto status = static_cast<std::size_t>(slot.response.status);
   if (status < metrics_.by_status.size()) ++metrics_.by_status[status];
   AppendResponse(out_, slot.response, framing);
+  if (slot.reservation) out_reservations_.push_back(std::move(slot.reservation));
   if (slot.response.stream) BeginStream(slot);
 }
 
@@ -292,6 +373,7 @@ void HttpConnection::Flush() {
   if (write_busy_ || out_.empty() || phase_ == Phase::kClosed) return;
   writing_.swap(out_);
   out_.clear();
+  writing_reservations_.swap(out_reservations_);
   written_ = 0;
   const bool none_waits = !streamed_ && !held_ && begin_ == end_;  // for this to be written
   if (none_waits) {
@@ -300,6 +382,7 @@ void HttpConnection::Flush() {
     if (written_ == writing_.size()) return ForgetWritten();
   }
   write_busy_ = true;
+  writing_since_ = worker_.Now();
   WriteSome();
 }
 
@@ -330,6 +413,7 @@ void HttpConnection::OnWritten() {
 
 void HttpConnection::ForgetWritten() {
   writing_.clear();
+  writing_reservations_.clear();
   written_ = 0;
   if (writing_.capacity() > kKeptBuffer) std::string().swap(writing_);
   Account();
@@ -341,7 +425,7 @@ void HttpConnection::Read() {
   if (read_busy_ || peer_done_ || phase_ == Phase::kClosed) return;
   if (phase_ == Phase::kLingering || streamed_) {
     begin_ = end_ = 0;
-  } else if (held_ || last_seen_ || !HasRoom(1)) {
+  } else if (held_ || last_seen_ || !HasRoom(1) || WaitsForMemory()) {
     return;
   }
   MakeRoom();
@@ -421,6 +505,7 @@ void HttpConnection::Drain() {
 void HttpConnection::Close() {
   if (phase_ == Phase::kClosed) return;
   phase_ = Phase::kClosed;
+  reservation_.reset();
   EndStream();
   Account();
   --metrics_.connections;
@@ -438,10 +523,11 @@ bool HttpConnection::Leave() {
 }
 
 void HttpConnection::Sweep(Instant now) {
+  if (phase_ != Phase::kClosed) SweepReservations(now);
   if (phase_ == Phase::kClosed) return;
   if (now >= write_deadline_) return Close();
   if (now < deadline_) return;
-  const bool waiting = !slots_.empty() || held_ || write_busy_ || stream_;
+  const bool waiting = !slots_.empty() || held_ || write_busy_ || stream_ || WaitsForMemory();
   if (phase_ == Phase::kLingering) return Close();
   if (phase_ == Phase::kIdle) {
     if (!waiting) Close();

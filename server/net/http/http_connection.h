@@ -14,6 +14,7 @@
 #include "server/net/http/http_parser.h"
 #include "server/net/http/http_routes.h"
 #include "server/net/http/http_stream.h"
+#include "server/net/request_memory.h"
 
 namespace decree::net {
 
@@ -33,11 +34,17 @@ struct HttpTuning {
   std::size_t connection_bytes = std::size_t{8} << 20;
   // Of all connections of a worker: above it large answers become 429.
   std::size_t worker_bytes = std::size_t{64} << 20;
+  std::shared_ptr<RequestMemory> memory = nullptr;  // null: no limit
+  Duration memory_timeout = 30s;                    // a request that waits longer gets 429
+  // While requests wait for memory, a client that holds some has this long to send the rest of its
+  // body, or to read its response.
+  Duration slow_client_timeout = 5s;
 };
 
 // What all connections of a worker hold of answers that were not written yet.
 struct HttpHeld {
   std::size_t bytes = 0;
+  ReadSizeEstimate read_size;  // of their next response to the GET of a key
 };
 
 class HttpConnection final : public std::enable_shared_from_this<HttpConnection> {
@@ -58,12 +65,15 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
 
  private:
   enum class Phase { kIdle, kHeader, kBody, kLingering, kClosed };
+  using Reservation = std::unique_ptr<RequestMemory::Reservation>;
   struct Slot {
     bool ready = false;
     bool safe = false;
     Pass pass;
     Framing framing;
     HttpResponse response;
+    bool reads_key = false;
+    Reservation reservation;
   };
 
   void Pump();
@@ -75,7 +85,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   void Complete(std::uint64_t sequence, HttpResponse response);
   void Refuse(const HttpResponse& response);
   void MoveAnswers();
-  void AppendAnswer(const Slot& slot);
+  void AppendAnswer(Slot& slot);
   void BeginStream(const Slot& slot);
   void TakePiece();
   void EndStream();
@@ -83,6 +93,12 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   bool HasRoom(std::size_t reads) const;  // for so many more answers of the largest size
   void Account();                         // tells all_held_ what this connection holds
   bool Overloaded(const Slot& slot, const HttpResponse& response) const;
+  bool ReserveForBody();      // false: the request that is being read has to wait
+  bool ReserveForResponse();  // false: held_ has to wait
+  bool Reserve(RequestMemory::Kind kind, std::uint64_t bytes);
+  bool WaitsForMemory() const { return reservation_ && !reservation_->granted(); }
+  void OnMemoryGranted();
+  void SweepReservations(Instant now);
   void SetPhase(Phase phase, Duration limit);
   void ReturnToIdle();
 
@@ -118,6 +134,8 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
 
   std::optional<HttpParser> parser_;
   std::optional<HttpRequest> held_;  // complete, waits for its turn
+  Reservation reservation_;          // for the request in parser_ or held_
+  Instant reservation_changed_at_;   // when it was requested or granted
   bool continue_due_ = false;
   bool last_seen_ = false;  // no request after this one
   bool refused_ = false;
@@ -139,6 +157,9 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
 
   std::string out_;
   std::string writing_;
+  std::vector<Reservation> out_reservations_;  // of the responses in out_
+  std::vector<Reservation> writing_reservations_;
+  Instant writing_since_;
   std::size_t written_ = 0;
   bool write_busy_ = false;
   Instant write_deadline_ = kNever;

@@ -12,11 +12,13 @@ namespace decree::net {
 
 struct HttpTuning;
 class MetricsPage;
+class RequestMemory;
 
 class HttpListener {
  public:
   // All of these outlive the listener.
-  HttpListener(Runtime& runtime, NodeDoor& door, LogSink log);
+  HttpListener(Runtime& runtime, NodeDoor& door, LogSink log,
+               std::shared_ptr<RequestMemory> memory = nullptr);
   // With other limits and times; for tests.
   HttpListener(Runtime& runtime, NodeDoor& door, LogSink log, const HttpTuning& tuning);
   ~HttpListener();  // after the runtime stopped

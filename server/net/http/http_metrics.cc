@@ -91,6 +91,7 @@ void HttpMetrics::Merge(const HttpMetrics& other) {
   bytes_out += other.bytes_out;
   connections += other.connections;
   gave_way += other.gave_way;
+  memory_waits += other.memory_waits;
 }
 
 ProcessFigures ProcessFigures::Now() {
@@ -330,11 +331,16 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
   text.Family("decree_http_idle_closed_total", "counter",
               "Idle HTTP connections closed to admit new ones.");
   text.Sample("decree_http_idle_closed_total", std::to_string(metrics.gave_way));
+  text.Family("decree_http_memory_waits_total", "counter",
+              "Large HTTP requests that had to wait for memory.");
+  text.Sample("decree_http_memory_waits_total", std::to_string(metrics.memory_waits));
   text.Family("decree_http_kv_duration_seconds", "histogram",
               "Latency of single-key HTTP requests.");
   text.Durations("decree_http_kv_duration_seconds", "op=\"read\"", metrics.reads);
   text.Durations("decree_http_kv_duration_seconds", "op=\"write\"", metrics.writes);
   Add(text, figures);
+  text.Gauge("decree_memory_budget_bytes", "Memory budget of this node, or 0 if it has none.",
+             figures.memory_budget_bytes);
   Add(text, process);
   return text.Take();
 }

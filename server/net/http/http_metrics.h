@@ -19,6 +19,7 @@ struct HttpMetrics {
   std::uint64_t bytes_out = 0;
   std::uint64_t connections = 0;  // open now
   std::uint64_t gave_way = 0;     // idle ones that were closed as others needed their place
+  std::uint64_t memory_waits = 0;
 
   void Merge(const HttpMetrics& other);
 };

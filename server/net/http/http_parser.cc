@@ -1,7 +1,10 @@
 #include "server/net/http/http_parser.h"
 
+#include <algorithm>
 #include <boost/beast/core/string.hpp>
 #include <utility>
+
+#include "server/net/request_memory.h"
 
 namespace decree::net {
 namespace {
@@ -202,8 +205,9 @@ std::uint64_t HttpParser::BodyLimit() const {
   return target && target->path == kBatchPath ? limits_.batch_bytes : limits_.body_bytes;
 }
 
+// The connection enlarges the buffer of a large body once there is memory for it.
 void HttpParser::on_body_init_impl(const boost::optional<std::uint64_t>& length, error_code&) {
-  if (length && !request_.too_large) request_.body.reserve(*length);
+  if (length && !request_.too_large) request_.body.reserve(std::min(*length, kSmallMessageBytes));
 }
 
 std::size_t HttpParser::on_body_impl(string_view bytes, error_code& error) {

@@ -30,6 +30,8 @@ class HttpParser final : private boost::beast::http::basic_parser<true> {
   bool header_done() const { return header_done_; }
   bool expects_continue() const { return expects_continue_ && !request_.too_large; }
   HttpRequest& request() { return request_; }  // without its body, once the header is done
+  // The size that the body will reach; for a chunked body, the limit. Once the header is done.
+  std::uint64_t MaxBodyBytes() const { return content_length().value_or(body_bytes_); }
   HttpRequest TakeRequest() { return std::move(request_); }
   const HttpResponse& refusal() const { return refusal_; }  // kRefused; then close
 

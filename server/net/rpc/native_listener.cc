@@ -16,7 +16,12 @@ constexpr Duration kDrainPoll = 10ms;
 
 struct NativeListener::Impl : std::enable_shared_from_this<NativeListener::Impl> {
   Impl(Runtime& r, NodeDoor& d, const LinkIdentity& i, LogSink l, NativeTuning t)
-      : runtime(r), door(d), identity(i), log(std::move(l)), tuning(t), sessions(r.size()) {}
+      : runtime(r),
+        door(d),
+        identity(i),
+        log(std::move(l)),
+        tuning(std::move(t)),
+        sessions(r.size()) {}
 
   void OnAccept(Acceptor::Accepted accepted);
   void Drain(std::size_t worker, std::function<void()> on_idle);
@@ -43,7 +48,7 @@ void NativeListener::Impl::OnAccept(Acceptor::Accepted accepted) {
                                           impl->sessions[worker].erase(ended);
                                       });
   sessions[worker].emplace(session.get(), session);
-  session->Start(tuning.hello_timeout);
+  session->Start(tuning.hello_timeout, tuning.memory);
 }
 
 void NativeListener::Impl::Drain(std::size_t worker, std::function<void()> on_idle) {
@@ -65,7 +70,7 @@ void NativeListener::Impl::CloseAll(std::size_t worker) {
 
 NativeListener::NativeListener(Runtime& runtime, std::unique_ptr<Acceptor> acceptor, NodeDoor& door,
                                const LinkIdentity& identity, LogSink log, NativeTuning tuning)
-    : impl_(std::make_shared<Impl>(runtime, door, identity, std::move(log), tuning)) {
+    : impl_(std::make_shared<Impl>(runtime, door, identity, std::move(log), std::move(tuning))) {
   impl_->acceptor = std::move(acceptor);
 }
 

@@ -9,8 +9,11 @@
 
 namespace decree::net {
 
+class RequestMemory;
+
 struct NativeTuning {
   Duration hello_timeout = 5s;  // from the connection to the other side's first Hello
+  std::shared_ptr<RequestMemory> memory = nullptr;  // null: no limit
 };
 
 class NativeListener {

@@ -21,6 +21,10 @@ constexpr char kTokenUnknown[] = "the token is unknown";
 constexpr std::size_t kOutboxBytes = std::size_t{64} << 20;
 constexpr Duration kHalfFrame = 10s;  // a request whose next bytes take longer is given up
 constexpr std::size_t kSlowReaderBytes = std::size_t{8} << 20;  // unread answers: read no requests
+// Lower than over HTTP, because one connection may have kMaxUnanswered requests in progress.
+constexpr std::size_t kSmallNativeWriteBytes = std::size_t{2} << 10;
+
+bool ReadsKeys(Method method) { return method == Method::kRead || method == Method::kReadMany; }
 
 }  // namespace
 
@@ -41,7 +45,8 @@ NativeSession::NativeSession(Acceptor::Accepted accepted, NodeDoor& door,
   if (guard_ != nullptr) access_ = guard_->Without(visitor_);
 }
 
-void NativeSession::Start(Duration hello_timeout) {
+void NativeSession::Start(Duration hello_timeout, std::shared_ptr<RequestMemory> memory) {
+  memory_ = std::move(memory);
   worker_.RunAt(worker_.Now() + hello_timeout, [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (self && !self->greeted_) self->Close("timed out waiting for the Hello handshake");
@@ -96,6 +101,7 @@ void NativeSession::OnClosed(const std::string& reason) {
 }
 
 void NativeSession::End() {
+  waiting_.reset();
   link_.reset();
   seat_.reset();
   on_end_(this);
@@ -193,10 +199,50 @@ void NativeSession::OnRequest(const Frame& frame) {
     return Refuse(id, Errc::kUnavailable, "this node is stopping");
   }
   if (!between_nodes) ++serving_;
-  door_.OnRequest(peer ? hello_.node : NodeId{}, std::move(request),
-                  [self = shared_from_this(), id, between_nodes](const RpcResponse& response) {
+  auto reservation = Reserve(request);
+  PendingRequest pending{id, std::move(request), std::move(reservation)};
+  if (!pending.reservation || pending.reservation->granted()) return Serve(std::move(pending));
+  waiting_ = std::move(pending);
+}
+
+// A peer's link also carries consensus, so it never waits. The peer has reserved memory for the
+// requests that it forwards.
+std::shared_ptr<RequestMemory::Reservation> NativeSession::Reserve(const RpcRequest& request) {
+  if (!memory_ || IsPeer()) return nullptr;
+  const Method method = request.method;
+  std::uint64_t bytes = 0;
+  if (request.body.size() > kSmallNativeWriteBytes) bytes = MemoryForBody(request.body.size());
+  auto kind = RequestMemory::Kind::kBody;
+  if (ReadsKeys(method)) {
+    kind = RequestMemory::Kind::kRead;
+    bytes += read_size_.MemoryForRead();
+  } else if (method == Method::kScan || method == Method::kScanShards) {
+    kind = RequestMemory::Kind::kScan;
+    bytes = kMemoryForScanBytes;
+  }
+  if (bytes == 0) return nullptr;
+  return memory_->Reserve(kind, bytes, [worker = &worker_, weak = weak_from_this()] {
+    worker->Post([weak] {
+      if (const auto self = weak.lock()) self->OnMemoryGranted();
+    });
+  });
+}
+
+void NativeSession::OnMemoryGranted() {
+  if (!waiting_ || !waiting_->reservation->granted()) return;
+  Serve(*std::exchange(waiting_, std::nullopt));
+  if (link_) link_->Resume();
+}
+
+void NativeSession::Serve(PendingRequest pending) {
+  const Method method = pending.request.method;
+  door_.OnRequest(IsPeer() ? hello_.node : NodeId{}, std::move(pending.request),
+                  [self = shared_from_this(), id = pending.id, method,
+                   memory = std::move(pending.reservation)](const RpcResponse& response) mutable {
+                    if (ReadsKeys(method)) self->read_size_.OnResponse(response.body.size());
                     self->Reply(id, response);
-                    if (!between_nodes) --self->serving_;
+                    memory.reset();
+                    if (!IsBetweenNodes(method)) --self->serving_;
                   });
 }
 
@@ -257,6 +303,7 @@ void NativeSession::Reply(std::uint64_t id, const RpcResponse& response) {
 }
 
 bool NativeSession::MayRead() {
+  if (waiting_) return false;
   if (IsPeer()) return true;
   const auto fine = [this] {
     return unanswered_.load() < kMaxUnanswered && outbox_.size() < kSlowReaderBytes;

@@ -12,6 +12,7 @@
 #include "kv/base/log_sink.h"
 #include "server/net/acceptor_impl.h"
 #include "server/net/door.h"
+#include "server/net/request_memory.h"
 #include "server/net/rpc/frame_link.h"
 
 namespace decree::net {
@@ -22,12 +23,18 @@ class NativeSession final : public FrameLink::Owner,
   NativeSession(Acceptor::Accepted accepted, NodeDoor& door, const LinkIdentity& identity,
                 LogSink log, std::function<void(NativeSession*)> on_end);
 
-  void Start(Duration hello_timeout);
+  void Start(Duration hello_timeout, std::shared_ptr<RequestMemory> memory);  // null: no limit
   void Close(const std::string& reason);  // with a log line unless the reason is empty
   // Takes no more requests of clients. True while some are not answered yet. May be asked again.
   bool Drain();
 
  private:
+  struct PendingRequest {
+    std::uint64_t id = 0;
+    RpcRequest request;
+    std::shared_ptr<RequestMemory::Reservation> reservation;  // null: it needs none
+  };
+
   void OnFrame(const Frame& frame) override;
   void OnReadDone() override;
   bool MayRead() override;
@@ -36,6 +43,9 @@ class NativeSession final : public FrameLink::Owner,
   void OnHello(const Frame& frame);
   void OnToken(const Frame& frame);
   void OnRequest(const Frame& frame);
+  std::shared_ptr<RequestMemory::Reservation> Reserve(const RpcRequest& request);
+  void OnMemoryGranted();
+  void Serve(PendingRequest pending);
   void OnWatch(std::uint64_t id, RpcRequest&& request);
   void OnConsensus(const Frame& frame);
   void Reply(std::uint64_t id, const RpcResponse& response);     // any thread
@@ -75,6 +85,9 @@ class NativeSession final : public FrameLink::Owner,
   std::atomic<std::size_t> serving_{0};  // of these, the requests that any client may make
   std::atomic<std::size_t> watches_{0};  // not among them
   std::atomic<bool> paused_{false};
+  std::shared_ptr<RequestMemory> memory_;
+  std::optional<PendingRequest> waiting_;  // for memory; nothing is read meanwhile
+  ReadSizeEstimate read_size_;
 };
 
 }  // namespace decree::net

@@ -45,6 +45,7 @@ void Peer::Wake() {
 }
 
 void Peer::Send(std::string_view frames) {
+  if (outbox_.size() > tuning_.consensus_queue_bytes) return;
   const Outbox::Appended appended = outbox_.Append(frames);
   if (appended.wake) Wake();
 }

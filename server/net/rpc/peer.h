@@ -27,6 +27,8 @@ struct PeerTuning {
   Duration backoff_first = 20ms;
   Duration backoff_max = 500ms;
   Duration sweep_after = 10ms;  // a deadline: one look for all that fall due meanwhile
+  // Compared with what is queued already, so that one large send still gets through.
+  std::size_t consensus_queue_bytes = SIZE_MAX;
 };
 
 class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<Peer> {

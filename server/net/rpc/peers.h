@@ -2,6 +2,8 @@
 // when there is something to send.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 
 #include "kv/base/log_sink.h"
@@ -16,7 +18,9 @@ class Guard;
 class Peers final : public node::Transport {
  public:
   // The runtime outlives the transport, and so does the guard, whose certificates it shows.
-  Peers(Runtime& runtime, LogSink log, const Guard* guard = nullptr);
+  // Consensus messages to a peer are dropped while more than `queue_bytes` wait for it.
+  Peers(Runtime& runtime, LogSink log, const Guard* guard = nullptr,
+        std::size_t queue_bytes = SIZE_MAX);
   ~Peers() override;  // after the runtime stopped
 
   // Where messages to this node itself go. Before anything is sent.

@@ -12,6 +12,7 @@
 #include "server/node/admin/admin_memory.h"
 #include "server/node/admin/admin_service.h"
 #include "server/node/admin/admin_target.h"
+#include "server/node/admin/cluster_compaction.h"
 #include "server/node/admin/shard_check.h"
 #include "server/node/placement/format_upgrader.h"
 
@@ -55,6 +56,7 @@ struct AdminService::Impl {
   ShardChecks checks{port, [&port = port, &leader = leader](const ReplicaPlace& place) {
                        return WhyGone(port, leader, place);
                      }};
+  std::deque<std::shared_ptr<ClusterCompaction>> compactions = {};  // the last ones
 
   // One that tells what nodes have reported waits until a new leader has heard them.
   void Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& call);
@@ -101,6 +103,9 @@ struct AdminService::Impl {
   void TransferBy(AdminCall&& call, Instant deadline);
   void TransferLater(AdminCall&& call, Instant deadline);
   void CheckShard(AdminCall&& call);
+  void PostCompaction(AdminCall&& call);
+  void GetCompaction(AdminCall&& call);
+  ClusterCompaction& RunningCompaction();  // a new one if none runs
 
   AdminView View() const;
   NodeId LeaderOf(ShardId shard) const;

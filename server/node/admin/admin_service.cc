@@ -40,9 +40,10 @@ struct Route {
   void (AdminService::Impl::*handler)(AdminCall&&);
   bool of_reports = false;
   std::string_view takes = {};  // parameters of a GET, fields of another's body; *: any
+  bool also_in_query = false;   // the fields may be query parameters instead
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 27> kRoutes = {{
+constexpr std::array<Route, 30> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
     {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s"},
@@ -70,6 +71,9 @@ constexpr std::array<Route, 27> kRoutes = {{
     {"tokens", true, "", "DELETE", &Impl::DeleteToken, true},
     {"placement", false, "", "GET", &Impl::GetPlacement, true},
     {"placement", false, "check", "POST", &Impl::CheckShard},
+    {"compact", false, "", "GET", &Impl::GetCompaction},
+    {"compact", false, "", "POST", &Impl::PostCompaction, false, "shard", true},
+    {"compact", true, "", "GET", &Impl::GetCompaction},
 }};
 
 bool Takes(const Route& route, std::string_view name) {
@@ -87,7 +91,7 @@ bool Takes(const Route& route, std::string_view name) {
 Status CheckNames(const Route& route, const AdminCall& call) {
   const bool reads = route.method == "GET";
   for (const auto& [name, value] : call.target.query) {
-    if (reads && Takes(route, name)) continue;
+    if ((reads || route.also_in_query) && Takes(route, name)) continue;
     return Error(Errc::kInvalidArgument, "unknown parameter '" + name + "'");
   }
   if (reads) return {};

@@ -224,6 +224,7 @@ NodeFigures Control::Figures() {
   NodeFigures figures = reporter_.figures();
   figures.placement = desk_.Figures();
   figures.ended_moves = desk_.ended_moves();
+  figures.memory_budget_bytes = node_->config.memory.total_bytes;
   return figures;
 }
 

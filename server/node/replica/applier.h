@@ -52,6 +52,7 @@ class Applier {
   void ApplyIfDue();
 
   Instant deadline() const { return IsReady(0) ? apply_at_ : kNever; }  // for ApplyIfDue
+  std::size_t unapplied_bytes() const { return unapplied_bytes_; }
   void Close();
 
  private:

@@ -35,7 +35,7 @@ void CompactionTrigger::CompactIfDue(Instant now) {
   if (idle) garbage += (total_.keys - compacted_.keys) * kTombstoneWeightBytes;
   if (garbage < std::max(kMinGarbageBytes, engine_.ApproximateBytes() / (idle ? 8 : 2))) return;
   compacted_ = total_;
-  engine_.Compact();
+  engine_.Compact(nullptr);
 }
 
 Instant CompactionTrigger::deadline() const { return std::min(idle_at_, next_check_); }

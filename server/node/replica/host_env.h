@@ -7,6 +7,7 @@
 #include "kv/base/executor.h"
 #include "kv/engine/disk.h"
 #include "server/node/node_core.h"
+#include "server/node/replica/flush_scheduler.h"
 #include "server/node/replica/host_times.h"
 #include "server/node/replica/kept_log.h"
 #include "server/node/replica/purge_budget.h"
@@ -30,6 +31,7 @@ class HostEnv {
   virtual KeptLog& kept_log() = 0;  // of the node
   virtual FormatLevel format_level() const = 0;  // that the host may write; it never falls
   virtual PurgeBudget& purge_budget() = 0;
+  virtual FlushScheduler& flush_scheduler() = 0;
   virtual HostTimes& times() = 0;
   virtual SlowLog& slow_log() = 0;
   virtual MoveGate& move_gate(const store::Disk& disk) = 0;

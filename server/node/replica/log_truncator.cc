@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "consensus/slot_log.h"
 #include "kv/base/bug.h"
@@ -14,9 +15,46 @@ namespace {
 // The tail of the log below the flushed rows that is kept in any case, so that a member that was
 // away briefly catches up without a snapshot.
 constexpr std::uint64_t kTailSlots = 512;
-constexpr std::size_t kTailBytes = std::size_t{1} << 20;
+constexpr std::size_t kTailBytes = std::size_t{1} << 20;  // less if the replicas' share is smaller
+constexpr Duration kFlushRetryDelay = 100ms;
+
+std::size_t ReplicatedBytes(const consensus::Message& message) {
+  const std::vector<consensus::Decree>* decrees = nullptr;
+  if (const auto* accept = std::get_if<consensus::Accept>(&message)) decrees = &accept->decrees;
+  if (const auto* learned = std::get_if<consensus::Learned>(&message)) decrees = &learned->decrees;
+  if (decrees == nullptr) return 0;
+  std::size_t bytes = 0;
+  for (const consensus::Decree& decree : *decrees) bytes += View(decree.payload).size();
+  return bytes;
+}
 
 }  // namespace
+
+void LogTruncator::Open() {
+  const auto resume = [this] { context_.OnWorker([this] { loop_.Pump(); })(); };
+  context_.env().flush_scheduler().Add(
+      context_.key(), {context_.Guard([this] { Flush(); }), context_.Guard(resume)});
+}
+
+void LogTruncator::Close() {
+  NoteKept(0);
+  context_.env().flush_scheduler().Remove(context_.key());
+}
+
+bool LogTruncator::Admit(const consensus::Message& message) {
+  const std::size_t bytes = ReplicatedBytes(message);
+  if (bytes == 0 || context_.key().shard == kPlacementShard) return true;
+  ReportUsage();  // slots that wait for a disk read have not been reported yet
+  return context_.env().flush_scheduler().AdmitReplication(context_.key(), bytes);
+}
+
+void LogTruncator::ReportUsage() {
+  if (context_.closed()) return;
+  const bool dirty = flushed_ < machine_.facts().applied;
+  const std::uint64_t applied = dirty ? engine_.UnflushedBytes() + unflushed_bytes_ : 0;
+  context_.env().flush_scheduler().Update(
+      context_.key(), {applied + applier_.unapplied_bytes(), flushing_ ? 0 : applied});
+}
 
 void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
   for (const consensus::ChosenDecree& each : run) {
@@ -28,6 +66,7 @@ void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
 void LogTruncator::MaybeFlush() {
   const std::uint64_t limit = context_.config().flush_bytes;
   if (engine_.UnflushedBytes() > limit || unflushed_bytes_ > limit) Flush();
+  ReportUsage();
 }
 
 void LogTruncator::Flush() {
@@ -38,7 +77,10 @@ void LogTruncator::Flush() {
   engine_.Flush(context_.OnWorker([this, applied, bytes](const Status& status) {
     DECREE_CHECK(flushing_ && bytes <= unflushed_bytes_);
     flushing_ = false;
-    if (!status && status.error() == Errc::kBusy) return;  // too many open files: retry later
+    if (!status && status.error() == Errc::kBusy) {  // too many open files
+      return context_.env().executor().RunAt(context_.Now() + kFlushRetryDelay,
+                                             context_.Guard([this] { MaybeFlush(); }));
+    }
     if (!status) return loop_.Fail(status.error());
     unflushed_bytes_ -= bytes;
     OnFlushed(applied);
@@ -95,11 +137,14 @@ void LogTruncator::NoteKept(std::size_t bytes) {
 }
 
 Slot LogTruncator::TailFrom() const {
+  const std::uint64_t limit =
+      std::min<std::uint64_t>(kTailBytes, context_.config().memory.log_tail_bytes /
+                                              context_.env().flush_scheduler().replicas());
   Slot from = flushed_;
   std::size_t bytes = 0;
   while (from > replica_.trimmed() && flushed_.value - from.value < kTailSlots) {
     bytes += replica_.LogBytesAt(from);
-    if (bytes > kTailBytes) break;
+    if (bytes > limit) break;
     from = from.Prev();
   }
   return from;

@@ -7,6 +7,7 @@
 #include "consensus/replica.h"
 #include "kv/engine/disk.h"
 #include "kv/state/state_machine.h"
+#include "server/node/replica/applier.h"
 #include "server/node/replica/host_loop.h"
 #include "server/node/replica/replica_context.h"
 #include "server/node/snapshot/snapshot_sender.h"
@@ -18,18 +19,23 @@ class LogTruncator {
   // `machine` has just been opened, so everything that it has applied is durable.
   LogTruncator(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
                store::Disk& disk, store::Engine& engine, const store::StateMachine& machine,
-               SnapshotSender& sender)
+               const Applier& applier, SnapshotSender& sender)
       : context_(context),
         loop_(loop),
         replica_(replica),
         disk_(disk),
         engine_(engine),
         machine_(machine),
+        applier_(applier),
         sender_(sender),
         flushed_(machine.facts().applied) {}
   LogTruncator(const LogTruncator&) = delete;
   LogTruncator& operator=(const LogTruncator&) = delete;
 
+  void Open();  // registers with the worker's FlushScheduler
+  // False if the message carries writes for which there is no memory now. It is then treated as
+  // lost, and consensus sends it again.
+  bool Admit(const consensus::Message& message);
   void OnApplied(const std::vector<consensus::ChosenDecree>& run);
   // Flushes if the unflushed rows, or the decrees that produced them, exceed the limit.
   void MaybeFlush();
@@ -37,10 +43,11 @@ class LogTruncator {
   // Flushes, then trims the disk's log up to the flushed slot. Lagging members are still served
   // from memory.
   void ReleaseLog();
-  // Returns this replica's share of the node's retained-log budget.
-  void Close() { NoteKept(0); }
+  // Returns this replica's share of the node's memory budget.
+  void Close();
 
  private:
+  void ReportUsage();
   void OnFlushed(Slot applied);
   void TrimLog();
   void TrimTo(Slot slot);
@@ -54,6 +61,7 @@ class LogTruncator {
   store::Disk& disk_;
   store::Engine& engine_;
   const store::StateMachine& machine_;
+  const Applier& applier_;
   SnapshotSender& sender_;
 
   Slot flushed_;                     // the rows hold everything <= flushed_ durably

@@ -29,8 +29,9 @@ ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
       membership_(context_, *this, *replica_, writes_),
       digests_(context_, disk, *engine_),
       sender_(context_, *replica_, *engine_, *machine_),
-      truncator_(context_, *this, *replica_, disk, *engine_, *machine_, sender_),
+      truncator_(context_, *this, *replica_, disk, *engine_, *machine_, applier_, sender_),
       compactions_(*engine_),
+      requested_compaction_(context_, *engine_),
       receiver_(context_, *this, *replica_, disk),
       watches_(context_, *this, kv_, leadership_, writes_) {}
 
@@ -63,6 +64,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
   host->context_.SetOwner(host);
   const Status whole = host->CheckRows(trimmed, watermark);
   if (!whole) return whole.error();
+  host->truncator_.Open();
   if (env.config().watch) env.config().watch->Opened(key, *host->replica_);
   return host;
 }
@@ -97,7 +99,7 @@ void ShardHost::Tick() {
 }
 
 void ShardHost::Receive(consensus::Envelope&& envelope) {
-  if (closed()) return;
+  if (closed() || !truncator_.Admit(envelope.message)) return;
   const auto* heartbeat = std::get_if<consensus::Heartbeat>(&envelope.message);
   const WallMs leader_time = heartbeat ? heartbeat->time_ms : 0;
   replica_->Receive(Now(), envelope.from, std::move(envelope.message));

@@ -29,6 +29,7 @@
 #include "server/node/replica/read_queue.h"
 #include "server/node/replica/read_watchdog.h"
 #include "server/node/replica/replica_context.h"
+#include "server/node/replica/requested_compaction.h"
 #include "server/node/replica/watch_service.h"
 #include "server/node/replica/write_pipeline.h"
 #include "server/node/snapshot/snapshot_receiver.h"
@@ -96,6 +97,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void ApplyWaiting() { applier_.ApplyWaiting(); }
   void Flush() { truncator_.Flush(); }
   void ReleaseLog() { truncator_.ReleaseLog(); }
+  CompactProgress Compact(std::uint64_t id) { return requested_compaction_.Poll(id); }
   using SnapshotFiles = SnapshotSender::Files;
   using SnapshotDone = SnapshotSender::Done;
   void OpenSnapshot(ReplicaId reader, SnapshotDone done);
@@ -166,6 +168,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   SnapshotSender sender_;
   LogTruncator truncator_;
   CompactionTrigger compactions_;
+  RequestedCompaction requested_compaction_;
   SnapshotReceiver receiver_;
   WatchService watches_;
 };

@@ -63,13 +63,13 @@ bool WritePipeline::ElectingAfterCutover() const {
 // Most stalls pass. A lasting one would block all writes to the shard, because a leader whose
 // heartbeats arrive is never replaced by an election.
 bool WritePipeline::CheckStall() {
-  if (!stalled_since_) return false;
-  if (replica_.role() != consensus::Role::kLeader || !engine_.Stalled()) {
-    stalled_since_.reset();
-    return false;
-  }
+  const bool leads = replica_.role() == consensus::Role::kLeader;
+  if (stalled_since_ && (!leads || !engine_.Stalled())) stalled_since_.reset();
+  if (!leads || !queue_.HasWaiting()) waits_for_memory_since_.reset();
+  const std::optional<Instant> since = stalled_since_ ? stalled_since_ : waits_for_memory_since_;
+  if (!since) return false;
   const Duration timeout = kStallElectionTimeouts * context_.config().consensus.election_max;
-  if (context_.Now() - *stalled_since_ <= timeout) return false;
+  if (context_.Now() - *since <= timeout) return false;
   SOMETIMES(leadership_given_up_in_a_stall);
   return true;
 }
@@ -96,6 +96,7 @@ bool WritePipeline::ProposeOneBatch() {
   const std::size_t ready = with_header ? hints_->Collect(queue_) : WriteQueue::kMaxBatchCommands;
   if (ready == 0 && queue_.HasWaiting()) return false;
   if (replica_.inflight() >= context_.config().max_open_batches) return false;
+  if (kv_ && !HasMemoryForBatch()) return false;
   const WallMs floor = std::max(machine_.facts().time_ms, proposed_time_ms_);
   CommandBatch batch{ReadClock(floor), queue_.TakeBatch(ready)};
   DECREE_CHECK(batch.time_ms >= floor);  // replicated time never falls
@@ -126,6 +127,16 @@ std::string WritePipeline::EncodeWithHeader(const CommandBatch& batch) {
 WriteSteps WritePipeline::FailWaiting(const RpcResponse& answer) {
   if (hints_) hints_->Clear();
   return queue_.FailWaiting(answer);
+}
+
+// After a refusal, the scheduler has the host pump again when memory is free.
+bool WritePipeline::HasMemoryForBatch() {
+  if (context_.env().flush_scheduler().AdmitProposal(context_.key(), queue_.NextBatchBytes())) {
+    waits_for_memory_since_.reset();
+    return true;
+  }
+  if (!waits_for_memory_since_) waits_for_memory_since_ = context_.Now();
+  return false;
 }
 
 void WritePipeline::OnApplied(const AppliedRun& run, Instant started, Instant ended) {

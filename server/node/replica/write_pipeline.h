@@ -71,6 +71,7 @@ class WritePipeline {
   void ProposeWaiting();
   bool ProposeOneBatch();
   std::string EncodeWithHeader(const CommandBatch& batch);
+  bool HasMemoryForBatch();
   void NoteSteps(Slot slot, Instant chosen, Instant applied);
   void NoteFailed(const WriteSteps& steps);
 
@@ -89,6 +90,7 @@ class WritePipeline {
   WallMs proposed_time_ms_ = 0;  // of the last batch since the election
   Instant expiry_at_ = kNever;
   std::optional<Instant> stalled_since_;  // the first write refused in this stall
+  std::optional<Instant> waits_for_memory_since_;
   SwitchPause pause_;
   std::uint64_t operations_ = 0;
 };

@@ -2,6 +2,7 @@
 // form from what is already waiting, never on a timer.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <optional>
@@ -27,6 +28,7 @@ class WriteQueue {
   bool HasWaiting() const { return !waiting_.empty(); }
   std::size_t waiting() const { return waiting_.size(); }
   const Command& At(std::size_t index) const { return waiting_[index].command; }
+  std::size_t NextBatchBytes() const { return std::min(waiting_bytes_, kMaxBatchBytes); }  // about
 
   // Moves the next batch out of the waiting line into `commands`; Propose'd with Open, or given
   // back.

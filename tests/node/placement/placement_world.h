@@ -143,6 +143,7 @@ class PlacementWorld : public PlacementPort {
   double loss = 0;               // this share of the calls is lost, half of them after they ran
   std::set<Method> ignored;      // answered kOk, and nothing happens
   std::set<ChangeKind> refused;  // changes of members that the shard's leader cannot begin
+  std::function<RpcResponse(NodeId)> on_compact;
   int refusals = 0;
   Errc refusal = Errc::kOk;        // else what proposals are answered with
   std::int64_t wall_ahead_ms = 0;  // of replicated time
@@ -253,6 +254,8 @@ class PlacementWorld : public PlacementPort {
         return Create(node, shard, *Decode<CreateReplica>(request.body));
       case Method::kDestroyReplica:
         return Destroy(node, shard, *Decode<DestroyReplica>(request.body));
+      case Method::kCompact:
+        return on_compact(node);
       case Method::kChangeMembers:
         return Change(node, shard, *Decode<ChangeMembers>(request.body));
       default:

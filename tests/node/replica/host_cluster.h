@@ -78,6 +78,7 @@ class HostNode : public HostEnv {
   KeptLog& kept_log() override { return kept_log_; }
   FormatLevel format_level() const override { return config_.format_level; }
   PurgeBudget& purge_budget() override { return purges; }
+  FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   MoveGate& move_gate(const store::Disk&) override { return gate; }
@@ -124,6 +125,7 @@ class HostNode : public HostEnv {
   NodeId id_;
   SnapshotServer snapshots_;
   KeptLog kept_log_;
+  FlushScheduler flush_scheduler_{config_.memory};
   HostTimes times_;
   SlowLog slow_log_{1s, nullptr};
   Instant wake_ = kNever;

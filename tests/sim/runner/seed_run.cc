@@ -144,13 +144,17 @@ ClusterOptions OnStorage(ClusterOptions options, const RunOptions& run) {
   return options;
 }
 
-// Drawn apart, too. Shards of five or one, and a cap on the log kept for members that lag.
+// Drawn apart, too. Shards of five or one, and caps on the memory of logs and rows.
 ClusterOptions WithCopies(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x636f70696573);
   const std::uint64_t kind = random.Below(20);
   if (kind < 3) options.replicas = 5;
   if (kind == 3) options.replicas = 1;
   if (random.Chance(0.15)) options.kept_log_bytes = random.Between(500, 20'000);
+  if (random.Chance(0.15)) {
+    options.memory.unflushed_bytes = random.Between(2'000, 50'000);
+    options.memory.log_tail_bytes = random.Between(0, 50'000);
+  }
   return options;
 }
 

@@ -158,7 +158,9 @@ class WatchedEngine : public store::Engine {
     });
   }
   // A manual compaction waits for RocksDB's threads, and the simulator has none.
-  void Compact() override {}
+  void Compact(Done done) override {
+    if (done) Flush(std::move(done));
+  }
   void Flush(Done done) override {
     engine_->Flush([flush_end = watch_.flush_end, done = std::move(done)](const Status& status) {
       flush_end([done, status] {

@@ -138,6 +138,9 @@ void Operator::Move(MachineId door, Random random, bool disk_to_disk) {
 }
 
 void Operator::Transfer(MachineId door, Random random) {
+  if (Random(random.state() ^ 0x636f6d70616374).Chance(0.5)) {
+    Ask(door, "compact", {"POST", "/v1/admin/compact", ""});
+  }
   Get(door, "/v1/admin/shards", [=, this](const json::value& shards) {
     Random dice = random;
     const json::array& list = shards.at("shards").as_array();

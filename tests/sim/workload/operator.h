@@ -35,7 +35,7 @@ class Operator {
 
   // Each asks at the door of that node, if it is up, and waits for nothing.
   void Move(MachineId door, Random random, bool disk_to_disk);
-  void Transfer(MachineId door, Random random);
+  void Transfer(MachineId door, Random random);  // sometimes during a compaction
   // Takes back some move that is under way.
   void Cancel(MachineId door, Random random);
   // Pauses some move that is under way, and resumes it later.
