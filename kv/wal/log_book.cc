@@ -8,8 +8,9 @@ void LogBook::AddSegment(std::uint64_t segment) { segments_[segment]; }
 
 void LogBook::Add(ReplicaKey key, LogPlace place, const consensus::Persist& record) {
   Share& share = segments_[place.segment][key];
-  for (const auto& vote : record.votes) share.highest = std::max(share.highest, vote.slot);
-  for (const auto& chosen : record.chosen) share.highest = std::max(share.highest, chosen.slot);
+  for (const auto& vote : record.votes) place.highest = std::max(place.highest, vote.slot);
+  for (const auto& chosen : record.chosen) place.highest = std::max(place.highest, chosen.slot);
+  share.highest = std::max(share.highest, place.highest);
   if (!record.votes.empty() || !record.chosen.empty()) share.bytes += place.bytes;
 
   const auto [it, fresh] = replicas_.try_emplace(key);
@@ -110,6 +111,16 @@ std::vector<ReplicaKey> LogBook::Replicas() const {
 const std::vector<LogPlace>* LogBook::PlacesOf(ReplicaKey key) const {
   const auto it = replicas_.find(key);
   return it == replicas_.end() || !it->second.has_places ? nullptr : &it->second.places;
+}
+
+// A trimmed record adds nothing to HeadOf, and most records of a full log are trimmed.
+void LogBook::EndRecovery() {
+  recovering_ = false;
+  for (auto& [key, state] : replicas_) {
+    const Slot trimmed = state.trimmed;
+    if (!trimmed) continue;
+    std::erase_if(state.places, [&](const LogPlace& place) { return place.highest <= trimmed; });
+  }
 }
 
 void LogBook::ForgetPlaces(ReplicaKey key) {

@@ -19,6 +19,7 @@ struct LogPlace {
   std::uint64_t segment = 0;
   std::uint64_t offset = 0;
   std::uint64_t bytes = 0;
+  Slot highest{};  // of its votes and chosen values; set only in LogBook::PlacesOf
 };
 
 class LogBook {
@@ -48,7 +49,7 @@ class LogBook {
   std::vector<State> States(std::uint64_t segment) const;
   std::vector<ReplicaKey> Replicas() const;
 
-  // Until a replica's first append of this life, where its records stand; afterwards none.
+  // Until a replica's first append of this life, where its untrimmed records stand; then none.
   const std::vector<LogPlace>* PlacesOf(ReplicaKey key) const;
   void ForgetPlaces(ReplicaKey key);
   // Those with votes or chosen values that the replica still needs.
@@ -56,7 +57,7 @@ class LogBook {
   // Its promise and watermark, whatever segments they stand in.
   consensus::Persist HeadOf(ReplicaKey key) const;
   // From now on replicas unknown so far get no places: recovery is over.
-  void EndRecovery() { recovering_ = false; }
+  void EndRecovery();
 
  private:
   struct Share {

@@ -76,6 +76,15 @@ TEST_F(LogBookTest, AForgottenReplicaNeedsNothing) {
   EXPECT_EQ(book_.PlacesOf(a_), nullptr);
 }
 
+TEST_F(LogBookTest, TrimmedRecordsAreNotReadAgain) {
+  Add(a_, 1, VoteRecord(1, 3, "v"));
+  Add(a_, 2, VoteRecord(2, 3, "v"));
+  book_.Trim(a_, Slot{1}, 2);
+  book_.EndRecovery();
+  ASSERT_EQ(book_.PlacesOf(a_)->size(), 1u);
+  EXPECT_EQ(book_.PlacesOf(a_)->front().segment, 2u);
+}
+
 TEST_F(LogBookTest, PlacesLastFromRecoveryToTheFirstAppend) {
   Add(a_, 1, PromiseRecord(3));
   Add(a_, 2, VoteRecord(1, 3, "v"));
