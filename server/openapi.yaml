@@ -1085,7 +1085,7 @@ components:
         shards: {type: integer, description: Number of shards included}
         replicas_total: {type: integer}
         replicas_done: {type: integer}
-        replicas_skipped: {type: integer, description: 'Their node is down or too old, or they were moved meanwhile'}
+        replicas_skipped: {type: integer, description: Their node is down or runs a release without compaction}
         replicas_failed: {type: integer}
         bytes_before: {type: integer, description: Size of the tables and unflushed data of the replicas that are done}
         bytes_after: {type: integer}

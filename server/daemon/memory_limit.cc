@@ -99,7 +99,7 @@ std::optional<std::uint64_t> ReadLimitOfMount(const std::string& root, const std
 }  // namespace
 
 std::optional<std::uint64_t> ParseByteSize(std::string_view text) {
-  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789."));
+  const std::string digits(text.substr(0, text.find_first_not_of("0123456789.")));
   std::string_view unit = text.substr(digits.size());
   if (unit.starts_with(' ')) unit.remove_prefix(1);
   double number = 0;

@@ -45,8 +45,8 @@ struct MemorySettings {
   std::size_t workers = 1;
   std::size_t disks = 1;
   // Per disk. They replace their share, and leave the other shares as they are.
-  std::optional<std::uint64_t> block_cache_bytes = {};
-  std::optional<std::uint64_t> write_buffer_bytes = {};
+  std::optional<std::uint64_t> block_cache_bytes;
+  std::optional<std::uint64_t> write_buffer_bytes;
 };
 
 MemoryBudget SplitMemory(const MemorySettings& settings);

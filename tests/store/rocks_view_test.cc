@@ -43,8 +43,9 @@ class RocksViewTest : public testing::Test {
     if (!cursor->status()) return std::string(ErrcName(cursor->status().error().code()));
     return cursor->Valid() ? std::string(cursor->key()) : "-";
   }
-  void CompactAndWait() {
-    EXPECT_TRUE(Await<Status>([&](const auto& done) { engine_->Compact(done); }));
+  void CompactAndWait(Errc expected = Errc::kOk) {
+    const auto status = Await<Status>([&](const auto& done) { engine_->Compact(done); });
+    EXPECT_EQ(status ? Errc::kOk : status.error().code(), expected);
   }
   // Returns the tables, which are of one level, in key order. One more row is in the memtable.
   std::vector<rocksdb::LiveFileMetaData> WriteManyTables() {
@@ -111,7 +112,7 @@ TEST_F(RocksViewTest, NoCompactionStartsOnANearlyFullDisk) {
   WriteKeys("a", 1000, std::nullopt);
   space_.used_bytes = space_.capacity_bytes - (std::uint64_t{100} << 20);
   const std::uint64_t before = engine_->ApproximateBytes();
-  CompactAndWait();
+  CompactAndWait(Errc::kNoSpace);
   EXPECT_EQ(engine_->ApproximateBytes(), before);
 }
 

@@ -50,7 +50,7 @@ json::object CompactionJson(const ClusterCompaction& compaction) {
   return {{"id", compaction.id()},
           {"state", compaction.running() ? "running" : "finished"},
           {"shards", compaction.shards()},
-          {"replicas_total", replicas.size()},
+          {"replicas_total", std::ssize(replicas) - count(kMoved)},
           {"replicas_done", count(kDone)},
           {"replicas_skipped", count(kSkipped)},
           {"replicas_failed", count(kFailed)},

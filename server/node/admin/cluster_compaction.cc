@@ -29,8 +29,8 @@ ClusterCompaction::ClusterCompaction(PlacementPort& port, std::uint64_t id, IsLe
 
 void ClusterCompaction::Include(ShardId shard) {
   DECREE_CHECK(!abandoned_ && is_leader_());
-  if (!shards_.insert(shard).second) return;
   for (const ReplicaPlace& place : port_.state()->Shard(shard)->entry.replicas) {
+    if (!shards_[shard].insert(place.replica).second) continue;
     NodeQueue& queue = queues_[place.node];
     queue.waiting.push_back(replicas_.size());
     replicas_.push_back({shard, place});
@@ -56,6 +56,11 @@ void ClusterCompaction::Send(Poll poll) {
   abandoned_ = abandoned_ || !is_leader_();
   if (abandoned_) return;
   const ReplicaCompaction& replica = replicas_[poll.index];
+  const auto& current = port_.state()->Shard(replica.shard)->entry.replicas;
+  if (std::ranges::count(current, replica.place.replica, &ReplicaPlace::replica) == 0) {
+    Include(replica.shard);
+    return Finish(poll.index, ReplicaCompaction::State::kMoved, {});
+  }
   if (std::string why = why_unavailable_(replica.place); !why.empty()) {
     return Finish(poll.index, ReplicaCompaction::State::kSkipped, std::move(why));
   }
@@ -67,7 +72,7 @@ void ClusterCompaction::Send(Poll poll) {
                  });
 }
 
-// kStaleMap is retried for a while, because the replica may be reopening after a snapshot.
+// kStaleMap is retried for a while, because the replica may be moving or reopening.
 void ClusterCompaction::OnResponse(Poll poll, const RpcResponse& response) {
   using enum ReplicaCompaction::State;
   ReplicaCompaction& replica = replicas_[poll.index];
@@ -89,7 +94,7 @@ void ClusterCompaction::OnResponse(Poll poll, const RpcResponse& response) {
   } else if (now - poll.last_response > kCompactResponseTimeout) {
     const bool absent = response.code == Errc::kStaleMap;
     return Finish(poll.index, kSkipped,
-                  node + (absent ? " no longer has the replica" : " is not responding"));
+                  node + (absent ? " has not opened the replica" : " is not responding"));
   }
   poll.pause = std::clamp(poll.pause * 3 / 2, kMinCompactPollPause, kMaxCompactPollPause);
   Schedule(poll);

@@ -18,12 +18,13 @@
 namespace decree::node {
 
 struct ReplicaCompaction {
-  enum class State : std::uint8_t { kPending, kDone, kSkipped, kFailed };
+  // kMoved: the replica left its shard meanwhile. Its replacement is compacted instead.
+  enum class State : std::uint8_t { kPending, kDone, kSkipped, kFailed, kMoved };
 
   ShardId shard;
   ReplicaPlace place;
   State state = State::kPending;
-  std::string problem = {};        // why it was skipped or failed
+  std::string problem;             // why it was skipped or failed
   std::uint64_t bytes_before = 0;  // both are set with kDone
   std::uint64_t bytes_after = 0;
 };
@@ -37,7 +38,7 @@ class ClusterCompaction : public std::enable_shared_from_this<ClusterCompaction>
   ClusterCompaction(PlacementPort& port, std::uint64_t id, IsLeader is_leader,
                     WhyUnavailable why_unavailable);
 
-  // Does nothing if the shard is included already. Only on the placement leader.
+  // Adds the shard's replicas that are not included yet. Only on the placement leader.
   void Include(ShardId shard);
 
   std::uint64_t id() const { return id_; }
@@ -67,7 +68,7 @@ class ClusterCompaction : public std::enable_shared_from_this<ClusterCompaction>
   const std::uint64_t id_;
   const IsLeader is_leader_;
   const WhyUnavailable why_unavailable_;
-  std::set<ShardId> shards_;
+  std::map<ShardId, std::set<ReplicaId>> shards_;  // and their replicas in replicas_
   std::vector<ReplicaCompaction> replicas_;
   std::map<NodeId, NodeQueue> queues_;
   std::size_t pending_ = 0;

@@ -79,6 +79,19 @@ TEST_F(ClusterCompactionTest, NamesEachReplicaThatWasNotCompacted) {
       {"node":3,"state":"skipped","shards":[0],"detail":"node 3 is not responding"}])"));
 }
 
+TEST_F(ClusterCompactionTest, FollowsAReplicaThatMoves) {
+  mover_.Start();
+  world_.Join(2);
+  responses_[NodeId{1}] = Progress({});
+  EXPECT_EQ(Ask("POST", "compact?shard=0").status, 202U);
+  const MoveId id = world_.Start(ShardId{0}, ReplicaId{1}, NodeId{2});
+  ASSERT_TRUE(world_.clock().RunUntil([&] { return world_.Ended(id); }));
+  const json::value finished = After(2s);
+  EXPECT_EQ(finished.at("state"), "finished");
+  EXPECT_EQ(finished.at("replicas_total"), 1);
+  EXPECT_EQ(finished.at("replicas_done"), 1);
+}
+
 TEST_F(ClusterCompactionTest, EndsWithTheLeadership) {
   finished_ = false;
   EXPECT_EQ(Ask("POST", "compact").status, 202U);
