@@ -48,11 +48,13 @@ bool FlushScheduler::AdmitReplication(ReplicaKey key, std::uint64_t bytes) {
 }
 
 // A replica may always use half of an equal share, so that one whose disk hangs does not stop all
-// the others. A flush brings it back below that.
+// the others. A flush brings it back below that. A larger write needs an empty replica, and may not
+// take the worker far beyond what the hanging ones can hold.
 bool FlushScheduler::AdmitOverLimit(Entry& entry, std::uint64_t bytes) {
   const std::uint64_t guaranteed = Limit() / entries_.size() / 2;
   if (entry.usage.bytes + bytes <= guaranteed) return true;
-  if (entry.usage.flushable_bytes > guaranteed / 2) StartFlush(entry);
+  if (entry.usage.bytes == 0 && total_.bytes / 3 * 2 <= Limit()) return true;
+  if (entry.usage.flushable_bytes > 0) StartFlush(entry);
   return false;
 }
 

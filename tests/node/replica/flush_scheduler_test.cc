@@ -37,6 +37,7 @@ TEST_F(FlushSchedulerTest, FlushesTheLargestReplicaEvenIfItIsIdle) {
 }
 
 TEST_F(FlushSchedulerTest, ProposalsWaitAboveTheLimitUntilMemoryIsFree) {
+  for (const std::uint32_t shard : {1, 2}) scheduler_.Update(KeyOfShard(shard), {1, 0});
   scheduler_.Update(KeyOfShard(0), {901, 0});
   EXPECT_FALSE(scheduler_.AdmitProposal(KeyOfShard(0), 1));
   EXPECT_FALSE(scheduler_.AdmitProposal(KeyOfShard(1), 151));
@@ -59,6 +60,18 @@ TEST_F(FlushSchedulerTest, AHangingFlushLeavesOtherReplicasHalfOfAShare) {
   scheduler_.Update(KeyOfShard(1), {});
   EXPECT_EQ(resumed_, Shards{1});
   EXPECT_TRUE(scheduler_.AdmitProposal(KeyOfShard(1), 150));
+}
+
+TEST_F(FlushSchedulerTest, AWriteLargerThanAShareDoesNotWaitForAHangingFlush) {
+  scheduler_.Update(KeyOfShard(0), {1200, 0});
+  scheduler_.Update(KeyOfShard(1), {10, 10});
+  EXPECT_FALSE(scheduler_.AdmitProposal(KeyOfShard(1), 500));
+  EXPECT_EQ(flushed_, Shards{1});
+  scheduler_.Update(KeyOfShard(1), {});
+  EXPECT_TRUE(scheduler_.AdmitProposal(KeyOfShard(1), 500));
+  EXPECT_TRUE(scheduler_.AdmitReplication(KeyOfShard(1), 500));
+  scheduler_.Update(KeyOfShard(0), {1400, 0});
+  EXPECT_FALSE(scheduler_.AdmitProposal(KeyOfShard(1), 500)) << "the excess is bounded";
 }
 
 TEST_F(FlushSchedulerTest, OpenReplicasTakeAtMostHalfOfTheLimit) {
