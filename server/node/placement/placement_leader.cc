@@ -23,6 +23,8 @@ constexpr std::size_t kShownMoves = 5'000;
 constexpr std::size_t kShownReasons = 10'000;
 constexpr std::size_t kLoadTransfersATime = 16;
 constexpr Duration kLoadSettles = 15s;
+// Nodes report at different moments, so any change of the load looks uneven at first.
+constexpr Duration kLoadPersists = 3s;
 // Before copies move for it: far more than transfers take to even out what they can.
 constexpr Duration kLoadLasts = 60s;
 constexpr Duration kPlacedFor = 10min;
@@ -81,6 +83,7 @@ void PlacementLeader::Start() {
   planned_at_ = {};
   idle_since_.reset();
   load_transfers_at_ = {};
+  load_transfers_wanted_since_ = kNever;
   load_uneven_since_.reset();
   lasting_ops_.clear();
   turns_.clear();
@@ -515,7 +518,11 @@ void PlacementLeader::StartMoves() {
 void PlacementLeader::HandLeadersOver(const rebalance::Plan& plan) {
   using rebalance::TransferCause;
   const Instant now = port_->executor().Now();
-  const bool settled = load_transfers_at_.ns == 0 || now - load_transfers_at_ >= kLoadSettles;
+  const auto for_load = [](const auto& transfer) { return transfer.cause == TransferCause::kLoad; };
+  const bool wanted = std::ranges::any_of(plan.transfers, for_load);
+  load_transfers_wanted_since_ = wanted ? std::min(load_transfers_wanted_since_, now) : kNever;
+  const bool settled = wanted && now - load_transfers_wanted_since_ >= kLoadPersists &&
+                       (load_transfers_at_.ns == 0 || now - load_transfers_at_ >= kLoadSettles);
   const std::size_t most = TransfersATime(port_->state()->shards().size());
   std::size_t transfers = 0;
   for (const rebalance::PlannedTransfer& transfer : plan.transfers) {

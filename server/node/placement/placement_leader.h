@@ -111,6 +111,7 @@ class PlacementLeader {
   std::optional<rebalance::DecreeKey> idle_since_;
   Histogram plan_times_;
   Instant load_transfers_at_;
+  Instant load_transfers_wanted_since_ = kNever;  // by every plan since then
   std::optional<Instant> load_uneven_since_;           // so much that copies would move for it
   using Seen = std::pair<std::uint64_t, std::size_t>;  // map version and active moves
   Seen SeenNow() const { return {port_->state()->version(), port_->state()->ActiveMoves().size()}; }

@@ -464,6 +464,34 @@ TEST_F(PlacementLeaderTest, WhoeverIsConcernedByAMoveGivesWayWithThatWhichSuffer
   EXPECT_FALSE(leader_.PartInMovesOf(target).moving);
 }
 
+class LoadedLeadersTest : public PlacementLeaderTest {
+ protected:
+  LoadedLeadersTest() : PlacementLeaderTest(3, 12) {}
+  std::size_t Transfers() {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        world_.state()->decrees(),
+        [](const auto& decree) { return decree.second.kind == "leader_transfer"; }));
+  }
+  void LoadTheShardsOfNode1() {
+    for (std::uint32_t i = 0; i < 12; ++i) {
+      world_.ops[ShardId{i}] = leader_.LeaderOf(ShardId{i}) == NodeId{1} ? 600 : 0;
+    }
+  }
+};
+
+TEST_F(LoadedLeadersTest, LeadersMoveForLoadOnlyIfItStaysUneven) {
+  Form(3);
+  const std::size_t before = Transfers();
+  LoadTheShardsOfNode1();
+  Live(2s);
+  world_.ops.clear();
+  Live(2s);
+  EXPECT_EQ(Transfers(), before);
+  LoadTheShardsOfNode1();
+  Live(6s);
+  EXPECT_GT(Transfers(), before);
+}
+
 class OneCopyTest : public PlacementLeaderTest {
  protected:
   OneCopyTest() : PlacementLeaderTest(1, 8) {}
