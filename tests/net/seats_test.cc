@@ -62,7 +62,10 @@ TEST_F(HttpSeatsTest, WhoAsksOrIsAnsweredKeepsItsSeat) {
     busy.push_back(std::make_unique<RawSocket>(port()));
     if (i < 2) busy[i]->Send("PUT /v1/kv/a HTTP/1.1\r\nHost: t\r\nContent-Length: 1\r\n\r\nx");
     if (i == 2) busy[i]->Send("GET /v1/watch HTTP/1.1\r\nHost: t\r\n\r\n");
-    if (i > 2) busy[i]->Send("GET /livez HTTP/1.1\r\nHo");
+    if (i <= 2) continue;
+    // The answer shows that the node has read the unfinished request sent with the first one.
+    busy[i]->Send("GET /livez HTTP/1.1\r\nHost: t\r\n\r\nGET /livez HTTP/1.1\r\nHo");
+    ASSERT_EQ(ReadAnswers(*busy[i], 1).size(), 1u);
   }
   ASSERT_TRUE(monitor_.Wait([&] { return held_.size() >= 3; }));
   const Sockets visitors = Come(5);  // each takes the seat of the one before
