@@ -30,6 +30,7 @@ constexpr const char* kCommandExamples[] = {
     "decree shard show 7",
     "decree shard transfer-leader 7 --to 2",
     "decree check --shard 7",
+    "decree upgrade finalize",
     "decree compact",
     "decree compact --shard 7 -o json",
     "decree token add shop --role write --prefix shop/ > shop.token",

@@ -33,7 +33,7 @@ Command Mark() {
 TEST(PayloadTest, BeginsWithItsFormatAndComesBack) {
   const CommandBatch batch{5, {Full(), Batch(), Mark()}};
   const std::string payload = EncodePayload(batch);
-  EXPECT_EQ(payload.front(), kPayloadFormat);
+  EXPECT_EQ(payload.front(), kPlainPayloadFormat);
   const auto back = DecodePayload(payload);
   ASSERT_TRUE(back && *back);
   EXPECT_EQ(Encode(**back), Encode(batch));

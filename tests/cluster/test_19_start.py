@@ -89,12 +89,25 @@ def _damage(path):
         f.write(b"\xa5" * size)
 
 
+def _manifests(folder):
+    manifests = glob.glob(os.path.join(folder, "rows", "1-1", "MANIFEST-*"))
+    expect(manifests, "replica 1/1 has no database")
+    return manifests
+
+
+def _flush_every_replica(cluster):
+    """A replica has no database before its first flush, which a backup forces."""
+    done = cluster.cli("backup", cluster.path("backup"))
+    expect(done.returncode == 0, f"{done}")
+
+
 def _two_disks(cluster):
     node = cluster.new_node("--shards", "4")
     node.flags += ["--data", node.folder + "b"]
     node.start()
     for i in range(100):
         expect(node.call("PUT", kv(f"k{i}"), f"v{i}").status == 201, f"PUT k{i}")
+    _flush_every_replica(cluster)
     expect(node.terminate() == 0, "SIGTERM ends with 0")
     return node
 
@@ -120,15 +133,16 @@ def test_a_disk_with_a_corrupt_log_is_left_out(cluster):
 
 def test_a_replica_that_does_not_open_takes_its_disk_out(cluster):
     node = _two_disks(cluster)
-    for manifest in glob.glob(os.path.join(node.folder + "b", "rows", "1-1", "MANIFEST-*")):
+    for manifest in _manifests(node.folder + "b"):
         _damage(manifest)
     _expect_second_disk_out(node)
 
 
 def test_a_replica_that_does_not_open_on_the_only_disk_ends_the_start(cluster):
     node = cluster.first(4)
+    _flush_every_replica(cluster)
     expect(node.terminate() == 0, "SIGTERM ends with 0")
-    for manifest in glob.glob(os.path.join(node.folder, "rows", "1-1", "MANIFEST-*")):
+    for manifest in _manifests(node.folder):
         _damage(manifest)
     node.spawn()
     expect(node.ended() == 1, f"exit status: {node.log()}")

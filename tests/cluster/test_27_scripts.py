@@ -34,7 +34,8 @@ def test_json_has_the_documented_fields(cluster):
     commands = {"put": ["k", "v"], "cas": ["k", "v", "w"], "get": ["k"], "scan": [],
                 "batch": [batch], "import": [records], "export": [cluster.path("out.jsonl")],
                 "check": [], "backup": [backup], "backup verify": [backup], "restore": [backup],
-                "del": ["k"], "token new": ["app"], "token add": ["app"]}
+                "del": ["k"], "token new": ["app"], "token add": ["app"], "compact": [],
+                "upgrade finalize": []}
     documented = _documented()
     expect(set(documented) == {*commands, "watch", "dev"}, f"{documented}")
     for command, arguments in commands.items():

@@ -52,9 +52,9 @@ def _with_open_files(soft, hard):
 
 
 def test_more_shards_than_open_files_allow_are_refused_at_the_start(cluster):
-    node = cluster.new_node("--shards", "256")
+    node = cluster.new_node("--shards", "512")
     node.preexec = _with_open_files(1024, 1024)
-    _expect_refusal(node, ["ulimit -n"], "256 shards with 1024 open files")
+    _expect_refusal(node, ["ulimit -n"], "512 shards with 1024 open files")
 
 
 def test_the_default_shards_fit_into_the_usual_limit(cluster):

@@ -25,14 +25,13 @@ def operations(document):
 
 
 def admin_routes():
-    """What kRoutes names. An action without an item is no target (admin_target.cc)."""
+    """What kRoutes names."""
     rows = re.findall(r'\{"(\w+)", (true|false), "([\w-]*)", "(\w+)", &Impl',
                       source("server/node/admin/admin_service.cc"))
     assert rows
     for collection, item, action, method in rows:
-        if item == "true" or not action:
-            yield (method, f"/v1/admin/{collection}" + ("/{id}" if item == "true" else "") +
-                   (f":{action}" if action else ""))
+        yield (method, f"/v1/admin/{collection}" + ("/{id}" if item == "true" else "") +
+               (f":{action}" if action else ""))
 
 
 def node_routes():

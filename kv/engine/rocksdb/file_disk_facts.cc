@@ -16,10 +16,10 @@ rocksdb::WriteOptions Synced() {
 
 // The first database of a process starts RocksDB's timer thread, which wakes for each database
 // every ten seconds, to flush a log that we do not have. A thread inherits by how much it may be
-// woken late: with this, a thousand shards wake it once a second instead of a hundred times.
+// woken late: with this, a thousand shards wake it five times a second instead of a hundred.
 rocksdb::Status OpenWithLazyTimers(const rocksdb::Options& options, const std::string& path,
                                    std::unique_ptr<rocksdb::DB>* db) {
-  constexpr unsigned long kLateNs = 1'000'000'000;
+  constexpr unsigned long kLateNs = 200'000'000;
   const auto usual = static_cast<unsigned long>(::prctl(PR_GET_TIMERSLACK));
   ::prctl(PR_SET_TIMERSLACK, kLateNs);
   rocksdb::Status status = OpenRocks(options, path, RocksAccess::kReadWrite, db);

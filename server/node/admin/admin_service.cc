@@ -43,7 +43,7 @@ struct Route {
   bool also_in_query = false;   // the fields may be query parameters instead
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 30> kRoutes = {{
+constexpr std::array<Route, 29> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
     {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s"},
@@ -70,7 +70,6 @@ constexpr std::array<Route, 30> kRoutes = {{
     {"tokens", true, "", "PUT", &Impl::PutToken, true, "role prefix hash"},
     {"tokens", true, "", "DELETE", &Impl::DeleteToken, true},
     {"placement", false, "", "GET", &Impl::GetPlacement, true},
-    {"placement", false, "check", "POST", &Impl::CheckShard},
     {"compact", false, "", "GET", &Impl::GetCompaction},
     {"compact", false, "", "POST", &Impl::PostCompaction, false, "shard", true},
     {"compact", true, "", "GET", &Impl::GetCompaction},
@@ -208,7 +207,7 @@ NodeId Impl::LeaderOf(ShardId shard) const {
 }
 
 Result<ShardId> Impl::FindShard(const AdminTarget& target) const {
-  if (target.collection == "placement" || target.item == "placement") return kPlacementShard;
+  if (target.item == "placement") return kPlacementShard;
   const auto number = ParseNumber(target.item);
   const std::size_t count = port.state()->shards().size();
   if (!number) return Error(Errc::kInvalidArgument, "'" + target.item + "' is not a shard number");

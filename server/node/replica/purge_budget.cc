@@ -15,7 +15,7 @@ constexpr Duration kUsualPurgePause = 50ms;
 constexpr Duration kThrottledPurgePause = 200ms;
 // Every shard makes progress, and none takes the whole budget.
 constexpr double kMinGrant = 4;
-constexpr double kMaxGrant = 128;
+constexpr double kMaxGrant = 256;
 
 }  // namespace
 

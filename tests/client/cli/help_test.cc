@@ -83,7 +83,7 @@ TEST(HelpTest, FitsATerminalAndHidesParserTypes) {
 TEST(HelpTest, ShowsValuesDefaultsAndCaveats) {
   const std::string help = CliOutput({"import", "--help"});
   EXPECT_THAT(help, HasSubstr("Usage: decree import [OPTIONS] FILE\n"));
-  EXPECT_THAT(help, HasSubstr("--in-flight N (default 256)"));
+  EXPECT_THAT(help, HasSubstr("--in-flight N (default 4096)"));
   EXPECT_THAT(help, HasSubstr("100000."));
   EXPECT_THAT(help, HasSubstr("escapes"));
   EXPECT_THAT(CliOutput({"export", "--help"}), HasSubstr("TTLs and versions are dropped"));

@@ -466,14 +466,14 @@ TEST_F(PlacementLeaderTest, WhoeverIsConcernedByAMoveGivesWayWithThatWhichSuffer
 
 class LoadedLeadersTest : public PlacementLeaderTest {
  protected:
-  LoadedLeadersTest() : PlacementLeaderTest(3, 12) {}
+  LoadedLeadersTest() : PlacementLeaderTest(3, 16) {}
   std::size_t Transfers() {
     return static_cast<std::size_t>(std::ranges::count_if(
         world_.state()->decrees(),
         [](const auto& decree) { return decree.second.kind == "leader_transfer"; }));
   }
   void LoadTheShardsOfNode1() {
-    for (std::uint32_t i = 0; i < 12; ++i) {
+    for (std::uint32_t i = 0; i < 16; ++i) {
       world_.ops[ShardId{i}] = leader_.LeaderOf(ShardId{i}) == NodeId{1} ? 600 : 0;
     }
   }
