@@ -30,13 +30,8 @@ lint() {
 }
 
 clang_tidy() {
-  cmake --preset clang -B build-lint -DDECREE_UNITY=OFF >/dev/null || return
-  local file units=()
-  for file in "$@"; do  # A header is checked with its source file, if it has one.
-    [[ $file == *.h && " $* " == *" ${file%.h}.cc "* ]] || units+=("$file")
-  done
-  printf '%s\n' "${units[@]}" |
-    xargs -P "$(build_jobs)" -I UNIT scripts/lint/clang-tidy-cached.sh UNIT "$@"
+  cmake --preset clang -B build-lint -DDECREE_UNITY=ON >/dev/null || return
+  python3 -B scripts/lint/clang_tidy.py build-lint "$(build_jobs)" "$@"
 }
 
 eslint() {

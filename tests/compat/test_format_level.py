@@ -56,6 +56,7 @@ def test_the_release_joins_and_reopens_a_cluster_founded_at_level_1(cluster):
     cluster.join()
     cluster.wait_healthy()
     expect(_level(first) == 1, "the cluster is not at level 1")
+    first.flags = []  # The release has no --format-level.
     sample.expect_unchanged(_restart_with(first, release.DAEMON))
     cluster.wait_healthy()
     cluster.expect_equal_replicas()
