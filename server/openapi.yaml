@@ -877,6 +877,7 @@ components:
         repair: {$ref: '#/components/schemas/Switch'}
         drain: {$ref: '#/components/schemas/Switch'}
         spread: {type: number}
+        time: {type: integer, description: 'The time on which a majority of the nodes agrees, in Unix milliseconds'}
         format_level: {type: integer, description: 'Absent while the placement leader runs release 0.1.0, which means level 1'}
         upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
         alarms:
@@ -888,6 +889,8 @@ components:
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
+              kind: {type: string, description: 'Absent for an alarm about a move. Other alarms have move 0'}
+              node: {type: [integer, 'null']}
               reason: {type: string}
               reason_text: {$ref: '#/components/schemas/DisplayText'}
     Node:

@@ -38,7 +38,8 @@ struct PayloadHeader {
   // some slot from `heads_as_of` to the one before the batch's.
   Slot heads_as_of;
   std::vector<std::optional<RowHead>> heads;
-  DECREE_FIELDS(purge_limit, heads_as_of, heads)
+  std::optional<std::int64_t> clock_offset_ms = {};  // MachineFacts has it from this slot on
+  DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms)
 };
 
 // Visits each key that the command writes or checks, with its condition.

@@ -33,6 +33,7 @@ enum class Method : std::uint8_t {
   kCompact = 12,
   kRaiseFormat = 13,
   kReportChanges = 14,
+  kReadClock = 15,  // body: empty -> WallMs
   // For whoever wants to be a node; bodies of these and the next: server/node/node_rpc.h.
   kJoin = 16,
   kGather = 17,

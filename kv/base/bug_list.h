@@ -127,6 +127,8 @@
       "a start leaves what was staged before it in the places of later imports")                  \
   BUG(APPLIED_NOT_IN_BATCH, "snapshot", "kv/state/kv_apply.cc",                                   \
       "the applied slot is not in the batch of the rows it stands for")                           \
+  BUG(CLOCK_OFFSET_NOT_STORED, "snapshot", "kv/state/kv_apply.cc",                                \
+      "the clock offset is applied in memory only, and lost in a restart or a move")              \
   BUG(DIGESTS_NOT_COMPARED, "move", "rebalance/move/move.cc",                                     \
       "a move goes to its switch without comparing digests (step 5)")                             \
   BUG(SOURCE_DESTROYED_EARLY, "move", "rebalance/move/move.cc",                                   \

@@ -60,6 +60,11 @@ Status KvApply::ApplyCommands(const CommandBatch& batch, const std::optional<Pay
   heads_.BeginSlot(slot_, header ? header->heads_as_of : slot_.Prev());
   hints_ = header && heads_.KnowsChangesAfter(header->heads_as_of) ? Hints(header->heads) : Hints();
   facts_.time_ms = std::max(facts_.time_ms, batch.time_ms);
+  if (header && header->clock_offset_ms) {
+    SOMETIMES(clock_offset_stored);
+    facts_.clock_offset_ms = *header->clock_offset_ms;
+    if (!DECREE_BUG_CLOCK_OFFSET_NOT_STORED) rows_.Write(ClockOffsetRow(facts_.clock_offset_ms));
+  }
   if (const Status purged = PurgeExpired(PurgeLimit(header)); !purged) return purged;
   if (const Status purged = answers_.Purge(facts_.time_ms, rows_); !purged) return purged;
   sessions_.ExpireIdle(facts_.time_ms, rows_);
@@ -240,6 +245,7 @@ BatchOpResult KvApply::Put(const std::string& key, const std::string& value, std
   history_.Add(KeyEventKind::kPut, key, value, result.version, facts_.time_ms, rows_);
   ++facts_.keys;
   facts_.data_bytes += key.size() + value.size();
+  result.expires_at_ms = ToWallTime(result.expires_at_ms, facts_.clock_offset_ms);
   return result;
 }
 

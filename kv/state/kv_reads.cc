@@ -14,21 +14,22 @@ constexpr std::size_t kShortScanBytes = std::size_t{256} << 10;
 
 }  // namespace
 
-Result<ReadResult> ToReadResult(const StoredRow& row, WallMs now) {
+Result<ReadResult> ToReadResult(const StoredRow& row, ShardTime time) {
   if (!row) return row.error();
   if (!*row) return Errc::kNotFound;
   const Result<DataRow> data = ParseDataValue(**row);
   if (!data) return data.error();
-  if (HasExpired(data->expires_at_ms, now)) return Errc::kNotFound;
-  return ReadResult{std::string(data->value), data->version, data->expires_at_ms};
+  if (HasExpired(data->expires_at_ms, time.now)) return Errc::kNotFound;
+  return ReadResult{std::string(data->value), data->version,
+                    ToWallTime(data->expires_at_ms, time.clock_offset_ms)};
 }
 
 Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>& get,
-                                const ReadManyRequest& request, WallMs now) {
+                                const ReadManyRequest& request, ShardTime time) {
   ReadManyResult result;
   std::size_t bytes = 0;
   for (const std::string& key : request.keys) {
-    Result<ReadResult> row = ToReadResult(get(DataKey(key)), now);
+    Result<ReadResult> row = ToReadResult(get(DataKey(key)), time);
     const bool absent = !row && row.error() == Errc::kNotFound;
     if (!row && !absent) return row.error();
     result.rows.push_back(absent ? ReadResult{} : std::move(*row));

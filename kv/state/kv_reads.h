@@ -15,11 +15,11 @@
 namespace decree::store {
 
 // Interprets the row under DataKey(key). kNotFound if it is absent or has expired.
-Result<ReadResult> ToReadResult(const StoredRow& row, WallMs now);
+Result<ReadResult> ToReadResult(const StoredRow& row, ShardTime time);
 
 // Reads keys in order until the result is full. `get` must see one state of the rows.
 Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>& get,
-                                const ReadManyRequest& request, WallMs now);
+                                const ReadManyRequest& request, ShardTime time);
 
 struct PageBounds {
   std::string_view prefix;

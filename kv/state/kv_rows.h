@@ -2,6 +2,7 @@
 // (docs/storage-formats.md). Numbers inside keys are big endian, so that bytewise order is numeric
 // order.
 //
+//   "mclock"                   MachineFacts::clock_offset_ms, unless it is 0
 //   "mfacts"                   format, MachineFacts
 //   "d" key                    format, version, expires_at_ms (0: never), value bytes to the end
 //   "e" expires_at_ms key      size of the value: which data rows expire, earliest first
@@ -27,6 +28,7 @@ namespace decree::store {
 
 inline constexpr char kRowFormat = 1;
 inline constexpr std::string_view kFactsKey = "mfacts";
+inline constexpr std::string_view kClockOffsetKey = "mclock";
 inline constexpr std::string_view kOnceBytesKey = "monce";
 inline constexpr WallMs kNoExpiry = UINT64_MAX;
 

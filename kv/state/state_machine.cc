@@ -16,7 +16,9 @@
 namespace decree::store {
 namespace {
 
-Result<std::optional<MachineFacts>> ParseFacts(Result<std::optional<std::string>> row) {
+template <class Rows>
+Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
+  const Result<std::optional<std::string>> row = rows.Get(kFactsKey);
   if (!row) return row.error();
   if (!*row) return std::optional<MachineFacts>();
   const std::string_view bytes = **row;
@@ -27,6 +29,13 @@ Result<std::optional<MachineFacts>> ParseFacts(Result<std::optional<std::string>
   }
   Result<MachineFacts> facts = Decode<MachineFacts>(bytes.substr(1));
   if (!facts) return facts.error();
+  const Result<std::optional<std::string>> offset_row = rows.Get(kClockOffsetKey);
+  if (!offset_row) return offset_row.error();
+  if (*offset_row) {
+    const Result<std::int64_t> offset = Decode<std::int64_t>(**offset_row);
+    if (!offset) return offset.error();
+    facts->clock_offset_ms = *offset;
+  }
   return std::optional(std::move(*facts));
 }
 
@@ -56,6 +65,7 @@ struct KvMachine::Impl {
   Removals removals{};
   // For reads on other threads: facts.time_ms, and a number that is odd while rows and time change.
   std::atomic<WallMs> read_time_ms{0};
+  std::atomic<std::int64_t> read_offset_ms{0};
   std::atomic<std::uint64_t> turn{0};
 
   bool verify_heads = false;
@@ -80,6 +90,7 @@ Status KvMachine::Impl::Load() {
   heads.Reset(facts.applied);
   key_expiry = *expiry;
   read_time_ms = facts.time_ms;
+  read_offset_ms = facts.clock_offset_ms;
   behind = false;
   return {};
 }
@@ -148,7 +159,10 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   }
   ++impl_->turn;
   const Status written = impl_->engine.Write(apply.TakeBatch());
-  if (written) impl_->read_time_ms = apply.facts().time_ms;
+  if (written) {
+    impl_->read_time_ms = apply.facts().time_ms;
+    impl_->read_offset_ms = apply.facts().clock_offset_ms;
+  }
   ++impl_->turn;
   if (!written) return written.error();
   impl_->facts = apply.facts();
@@ -208,19 +222,20 @@ Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) co
   const Engine& engine = impl_->engine;
   const std::string key = DataKey(request.key);
   return ToReadResult(mode == ReadMode::kBlocking ? engine.Get(key) : engine.TryGet(key),
-                      impl_->facts.time_ms);
+                      impl_->facts.time());
 }
 
 // A row that never expires is the same at any time. Of one that does, time and row must be those of
 // one moment, or a key could be gone before what was written as it went.
 std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) const {
   const std::uint64_t turn = impl_->turn;
-  Result<ReadResult> row = ToReadResult(impl_->engine.Get(DataKey(key)), 0);
+  Result<ReadResult> row = ToReadResult(impl_->engine.Get(DataKey(key)), {});
   if (!row || row->expires_at_ms == 0) return row;
   const WallMs now = impl_->read_time_ms;
   // A store, so that nothing of the read happens after it.
   if (turn % 2 != 0 || impl_->turn.fetch_add(0) != turn) return std::nullopt;
   if (HasExpired(row->expires_at_ms, now)) return Result<ReadResult>(Errc::kNotFound);
+  row->expires_at_ms = ToWallTime(row->expires_at_ms, impl_->read_offset_ms);
   return row;
 }
 
@@ -264,11 +279,16 @@ bool HoldsMark(const consensus::Decree& decree) {
 }
 
 Result<std::optional<MachineFacts>> ReadFacts(const RowView& view) {
-  return ParseFacts(view.Get(kFactsKey));
+  return LoadFacts(view);
 }
 
 Result<std::optional<MachineFacts>> ReadFacts(const Engine& engine) {
-  return ParseFacts(engine.Get(kFactsKey));
+  return LoadFacts(engine);
+}
+
+RowWrite ClockOffsetRow(std::int64_t offset_ms) {
+  if (offset_ms == 0) return {std::string(kClockOffsetKey), std::nullopt};
+  return {std::string(kClockOffsetKey), Encode(offset_ms)};
 }
 
 RowWrite FactsRow(const MachineFacts& facts) {

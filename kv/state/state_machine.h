@@ -50,6 +50,9 @@ struct MachineFacts {
   std::uint64_t data_bytes = 0;    // of keys and values
   std::uint64_t session_bytes = 0;
   std::uint64_t sessions = 0;
+  // Replicated time minus wall-clock time. It has a row of its own, absent for 0 (format level 2).
+  std::int64_t clock_offset_ms = 0;
+  ShardTime time() const { return {time_ms, clock_offset_ms}; }
   DECREE_FIELDS(applied, config, time_ms, last_version, keys, data_bytes, session_bytes, sessions)
 };
 
@@ -131,5 +134,6 @@ Result<std::optional<MachineFacts>> ReadFacts(const RowView& view);
 Result<std::optional<MachineFacts>> ReadFacts(const Engine& engine);
 // The facts row itself: machines other than KvMachine write it too.
 RowWrite FactsRow(const MachineFacts& facts);
+RowWrite ClockOffsetRow(std::int64_t offset_ms);  // to be written when the offset changes
 
 }  // namespace decree::store

@@ -39,13 +39,17 @@ constexpr std::size_t kPiece = std::size_t{1} << 20;
 
 Status VisitRows(const store::RowView& rows,
                  const std::function<void(const BackupRecord&)>& visit) {
+  const auto facts = store::ReadFacts(rows);
+  if (!facts) return facts.error();
+  const std::int64_t clock_offset_ms = *facts ? (*facts)->clock_offset_ms : 0;
   const std::string first = store::DataKey("");
   const auto cursor = rows.NewCursor();
   for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
     if (!cursor->key().starts_with(first)) break;
     const Result<store::DataRow> row = store::ParseDataValue(cursor->value());
     if (!row) return row.error();
-    visit({cursor->key().substr(first.size()), row->value, row->expires_at_ms});
+    visit({cursor->key().substr(first.size()), row->value,
+           ToWallTime(row->expires_at_ms, clock_offset_ms)});
   }
   return cursor->status();
 }

@@ -68,6 +68,7 @@ struct NodeFigures {
   };
   std::optional<Placement> placement;
   std::uint64_t memory_budget_bytes = 0;
+  std::int64_t clock_skew_ms = 0;  // of this node's wall clock from the majority's
 };
 
 }  // namespace decree::node

@@ -50,6 +50,7 @@ class Worker : public HostEnv {
   void ForEach(const std::function<void(ShardHost&)>& visit) const;
   // Replicas that sleep under a leader there may have lost it: they wake, staggered.
   void WakeSleepersOf(NodeId leader);
+  void SetClusterClock(ClusterClock clock) { cluster_clock_ = std::move(clock); }
   Caller& caller() { return *caller_; }
   HostTimes TakeTimes() { return std::exchange(times_, HostTimes()); }  // since the last call
   // The replicas that opened, closed or did anything since the last call, in no particular order.
@@ -61,6 +62,7 @@ class Worker : public HostEnv {
   std::uint64_t map_version() const override;
   KeptLog& kept_log() override;
   FormatLevel format_level() const override;
+  const ClusterClock& cluster_clock() const override { return cluster_clock_; }
   PurgeBudget& purge_budget() override { return purge_budget_; }
   FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
   HostTimes& times() override { return times_; }
@@ -111,6 +113,7 @@ class Worker : public HostEnv {
   std::size_t writes_under_way_ = 0;
   Duration last_write_took_{};  // until its answer
   std::vector<ReplicaKey> changed_;
+  ClusterClock cluster_clock_;
   PurgeBudget purge_budget_;
   SlowLog slow_log_;
   WriteGate gate_;

@@ -12,9 +12,9 @@ namespace {
 using namespace std::string_literals;
 
 TEST(GoldenLevel2Test, APayloadHasItsHeaderBeforeTheBatch) {
-  const PayloadHeader header{9, Slot{8}, {std::nullopt, RowHead{true, 7, 6, 5}}};
+  const PayloadHeader header{9, Slot{8}, {std::nullopt, RowHead{true, 7, 6, 5}}, -2};
   EXPECT_EQ(EncodePayload(header, {3, {}}),
-            "\x04\x09\x09\x08\x02\x00\x01\x01\x07\x06\x05\x03\x00"s);
+            "\x04\x0b\x09\x08\x02\x00\x01\x01\x07\x06\x05\x01\x03\x03\x00"s);
 }
 
 TEST(GoldenLevel2Test, PlacementCommandsFollowThoseOfLevel1) {

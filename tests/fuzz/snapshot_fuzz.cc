@@ -25,6 +25,7 @@ class Source : public HostEnv {
   std::uint64_t map_version() const override { return 1; }
   KeptLog& kept_log() override { return kept_log_; }
   FormatLevel format_level() const override { return kNewestFormatLevel; }
+  const ClusterClock& cluster_clock() const override { return cluster_clock_; }
   PurgeBudget& purge_budget() override { return purges_; }
   FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
   HostTimes& times() override { return times_; }
@@ -53,6 +54,7 @@ class Source : public HostEnv {
   VirtualExecutor executor_;
   NodeConfig config_;
   KeptLog kept_log_;
+  ClusterClock cluster_clock_;
   PurgeBudget purges_;
   FlushScheduler flush_scheduler_{config_.memory};
   HostTimes times_;

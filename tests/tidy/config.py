@@ -136,6 +136,10 @@ TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", 
                   "kv/wal/", "consensus/", "rebalance/", "server/node/", "tests/support/")
 # source -> (the test file that covers it, why it has none of its own name)
 COVERED_BY = {
+    "client/cli/bulk/cluster_time.cc":
+        ("tests/cluster/test_44_clocks.py", "a restore from a machine with a wrong clock"),
+    "server/node/replica/leader_clock.cc":
+        ("tests/sim/scenarios/scenario_clock_test.cc", "restarts under wrong clocks"),
     # One suite runs against every kind of disk, so that files and memory keep the same contract.
     "tests/support/mem_log.cc": ("tests/store/log_test.cc", "conformance suite of Log"),
     "tests/support/mem_engine.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),

@@ -16,14 +16,9 @@ constexpr int kBatchTries = 4;
 
 }  // namespace
 
-std::uint64_t WallMsNow() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
-}
-
-Restorer::Restorer(Client& db, std::uint32_t shards, std::chrono::milliseconds timeout)
-    : db_(db), shards_(shards), timeout_(timeout), window_(kBatchesInFlight) {}
+Restorer::Restorer(Client& db, std::uint32_t shards, std::chrono::milliseconds timeout,
+                   ClusterTime time)
+    : db_(db), shards_(shards), timeout_(timeout), time_(time), window_(kBatchesInFlight) {}
 
 void Restorer::Put(const BackupRecord& record) {
   const std::uint32_t shard = ShardOf(record.key, shards_).value;
@@ -52,7 +47,7 @@ Status Restorer::Finish() {
 // What is left of their time is computed for each try.
 void Restorer::Send(BatchPtr batch, int tries_left) {
   WriteBatch writes;
-  const std::uint64_t now = WallMsNow();
+  const std::uint64_t now = time_.NowMs();
   for (const Record& record : batch->records) {
     if (record.expires_at_ms != 0 && record.expires_at_ms <= now) continue;
     WriteOptions options;

@@ -12,17 +12,17 @@
 #include <string>
 #include <vector>
 
+#include "client/cli/bulk/cluster_time.h"
 #include "client/cli/bulk/window.h"
 #include "decree/backup.h"
 #include "decree/client.h"
 
 namespace decree::cli {
 
-std::uint64_t WallMsNow();  // since 1970
-
 class Restorer {
  public:
-  Restorer(Client& db, std::uint32_t shards, std::chrono::milliseconds timeout);
+  Restorer(Client& db, std::uint32_t shards, std::chrono::milliseconds timeout,
+           ClusterTime time = {});
   ~Restorer() { window_.Drain(); }
 
   // Gathers; sends what is enough for a batch, and waits while too many are under way.
@@ -52,6 +52,7 @@ class Restorer {
   Client& db_;
   const std::uint32_t shards_;
   const std::chrono::milliseconds timeout_;
+  const ClusterTime time_;
   std::map<std::uint32_t, Batch> gathering_;  // by shard
   Window window_;
   std::atomic<std::uint64_t> written_{0};

@@ -3,7 +3,7 @@
 #include <fstream>
 
 #include "client/cli/bench_machine.h"
-#include "client/cli/bulk/restorer.h"
+#include "client/cli/bulk/cluster_time.h"
 #include "client/cli/context.h"
 #include "client/src/transport/node_calls.h"
 

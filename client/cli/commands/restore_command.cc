@@ -31,7 +31,11 @@ std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * 1000; }
 class RestoreRun {
  public:
   RestoreRun(Context& context, const Backup& backup, std::uint32_t shards)
-      : context_(context), backup_(backup), shards_(shards), timeout_(context.patience()) {
+      : context_(context),
+        backup_(backup),
+        shards_(shards),
+        timeout_(context.patience()),
+        time_(ClusterTime::Ask(context.db(), timeout_)) {
     for (const BackupShard& shard : backup.manifest().shards) {
       lasting_.Add(shard.lasting);
       expiring_.Add(shard.expiring);
@@ -73,6 +77,7 @@ class RestoreRun {
   const Backup& backup_;
   const std::uint32_t shards_;  // of the cluster
   const std::chrono::milliseconds timeout_;
+  const ClusterTime time_;
   RecordTotals lasting_;
   RecordTotals expiring_;
   std::uint64_t written_ = 0;
@@ -149,7 +154,7 @@ Status RestoreRun::SkipVersions() {
   if (!backend) return backend.error();
   Operation skip;
   skip.kind = OperationKind::kSkip;
-  skip.condition.version = VersionAt(std::max(WallMsNow(), backup_.manifest().begun_ms));
+  skip.condition.version = VersionAt(std::max(time_.NowMs(), backup_.manifest().begun_ms));
   skip.timeout = timeout_;
   const auto start = [&](std::uint64_t shard, const std::function<void(Status)>& done) {
     skip.shard = ShardId{static_cast<std::uint32_t>(shard)};
@@ -189,7 +194,7 @@ Status RestoreRun::Write(const char* name, bool expiring) {
   const auto note = [](std::uint64_t done) {
     return FormatCount(static_cast<double>(done)) + " records";
   };
-  Restorer restorer(context_.db(), shards_, timeout_);
+  Restorer restorer(context_.db(), shards_, timeout_, time_);
   std::uint64_t read = 0;
   const Status visited = Visited(expiring, [&](const BackupRecord& record) {
     if (restorer.failed()) return;
@@ -251,7 +256,7 @@ Status RestoreRun::CompareLasting() {
 Status RestoreRun::CompareExpiring() {
   std::atomic<std::uint64_t> wrong{0};
   const Status read = LookUp(true, [&](const BackupRecord& record, const Result<Value>& got) {
-    wrong += got ? got->value != record.value : WallMsNow() < record.expires_at_ms;
+    wrong += got ? got->value != record.value : time_.NowMs() < record.expires_at_ms;
   });
   if (!read) return read;
   if (wrong == 0) return {};

@@ -240,6 +240,10 @@ void Add(Text& text, const node::NodeFigures& figures) {
       "decree_move_share", "gauge",
       "Fraction of the configured move rate allowed after throttling for requests on this node.");
   text.Sample("decree_move_share", Seconds(figures.move_share));
+  text.Family("decree_clock_skew_seconds", "gauge",
+              "How far this node's wall clock is ahead of the majority's; negative if behind.");
+  text.Sample("decree_clock_skew_seconds",
+              Seconds(static_cast<double>(figures.clock_skew_ms) / 1000));
   const auto of_disks = [&](const char* name, const char* type, const char* help, auto value) {
     text.Family(name, type, help);
     for (const node::DiskFigures& disk : figures.disks) {

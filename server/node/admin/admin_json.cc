@@ -9,6 +9,7 @@
 
 #include "kv/base/json_numbers.h"
 #include "rebalance/placement/display_text.h"
+#include "server/node/clock/clock_alarms.h"
 
 namespace decree::node {
 namespace {
@@ -152,9 +153,9 @@ json::value OrNull(NodeId node) {
   return node.value;
 }
 
-json::value MomentOrNull(WallMs moment) {
+json::value MomentOrNull(const AdminView& view, WallMs moment) {
   if (moment == 0) return nullptr;
-  return moment;
+  return ToWallTime(moment, view.clock_offset_ms);
 }
 
 std::string_view OnOff(bool on) { return on ? "on" : "off"; }
@@ -192,6 +193,15 @@ json::array AlarmsJson(const AdminView& view) {
     if (compared && !differed) since.insert(move.shard);
     if (!differed || since.contains(move.shard)) continue;
     add(move, move.alarm.empty() ? move.error : move.alarm);
+  }
+  const bool stored = view.state.format_level() >= kFormatLevel2;
+  for (const ClockAlarm& alarm : FindClockAlarms(view.clocks, stored ? 0 : view.now)) {
+    alarms.push_back({{"shard", ShardNumber(kPlacementShard)},
+                      {"move", 0},
+                      {"kind", "clock_skew"},
+                      {"node", OrNull(alarm.node)},
+                      {"reason", alarm.reason},
+                      {"reason_text", alarm.reason}});
   }
   return alarms;
 }
@@ -231,6 +241,7 @@ json::object ClusterJson(const AdminView& view) {
           {"repair", OnOff(view.state.settings().repair)},
           {"drain", OnOff(view.state.settings().drain)},
           {"spread", rebalance::Spread(view.leader.View())},
+          {"time", view.clocks.cluster.earliest},
           {"alarms", AlarmsJson(view)}};
 }
 
@@ -246,7 +257,7 @@ json::object NodesJson(const AdminView& view) {
         {"zone", node.zone},
         {"state", StateName(view, node)},
         {"maintained_until",
-         MomentOrNull(node.maintained(view.now) ? node.maintained_until_ms : WallMs())},
+         MomentOrNull(view, node.maintained(view.now) ? node.maintained_until_ms : WallMs())},
         {"disks", DisksJson(view, node)},
         {"replicas", totals.replicas},
         {"leaders", totals.leaders},
@@ -329,8 +340,8 @@ json::object MoveJson(const AdminView& view, const rebalance::MoveRecord& move) 
   if (move.paused) error = "paused by an operator";
   object["error"] = error.empty() ? json::value() : json::value(error);
   object["error_text"] = error.empty() ? json::value() : json::value(DisplayText(error));
-  object["created"] = MomentOrNull(move.created_ms);
-  object["finished"] = MomentOrNull(move.finished_ms);
+  object["created"] = MomentOrNull(view, move.created_ms);
+  object["finished"] = MomentOrNull(view, move.finished_ms);
   return object;
 }
 
@@ -351,7 +362,7 @@ json::object MovesJson(const AdminView& view, std::size_t ended) {
 }
 
 json::object DecreesJson(const rebalance::PlacementState& state, std::uint64_t from,
-                         std::size_t limit) {
+                         std::size_t limit, std::int64_t clock_offset_ms) {
   json::array decrees;
   const auto& log = state.decrees();
   std::uint64_t last = 0;
@@ -361,7 +372,7 @@ json::object DecreesJson(const rebalance::PlacementState& state, std::uint64_t f
     if (decrees.size() >= limit && decree.slot != last) break;
     last = decree.slot;
     decrees.push_back({{"slot", decree.slot},
-                       {"time", decree.time_ms},
+                       {"time", ToWallTime(decree.time_ms, clock_offset_ms)},
                        {"kind", decree.kind},
                        {"shard", decree.shard ? ShardNumber(*decree.shard) : json::value()},
                        {"move", decree.move ? json::value(decree.move.value) : json::value()},

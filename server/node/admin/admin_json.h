@@ -21,6 +21,8 @@ struct AdminView {
   const MoveDriver& mover;
   NodeId self;
   WallMs now = 0;  // replicated time
+  std::int64_t clock_offset_ms = 0;
+  ClockReport clocks = {.cluster = {.from_majority = false}};
 };
 
 // A shard's number, or "placement".
@@ -37,7 +39,7 @@ boost::json::object ShardJson(const AdminView& view, ShardId shard);
 boost::json::object MovesJson(const AdminView& view, std::size_t ended);
 boost::json::object MoveJson(const AdminView& view, const rebalance::MoveRecord& move);
 boost::json::object DecreesJson(const rebalance::PlacementState& state, std::uint64_t from,
-                                std::size_t limit);
+                                std::size_t limit, std::int64_t clock_offset_ms = 0);
 boost::json::object SettingsJson(const rebalance::Settings& settings);
 // The change that a PATCH body asks for; the reason if a field is unknown or malformed.
 Result<rebalance::ChangeSettings> ReadSettings(const boost::json::object& patch);

@@ -182,7 +182,10 @@ void Impl::Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& 
   (this->*handler)(std::move(call));
 }
 
-AdminView Impl::View() const { return {*port.state(), leader, mover, port.self(), port.Time()}; }
+AdminView Impl::View() const {
+  return {*port.state(),      leader,       mover, port.self(), port.Time(),
+          port.ClockOffset(), port.Clocks()};
+}
 
 // ---- reading ----
 
@@ -265,7 +268,8 @@ void Impl::GetDecrees(AdminCall&& call) {
     if (name == "from") from = std::max(from, *number);
     if (name == "last") from = std::max(from, SlotOfLast(*port.state(), *number));
   }
-  call.done(AdminOk(DecreesJson(*port.state(), from, std::min(limit, kMostDecrees))));
+  call.done(
+      AdminOk(DecreesJson(*port.state(), from, std::min(limit, kMostDecrees), port.ClockOffset())));
 }
 
 }  // namespace decree::node

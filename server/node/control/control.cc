@@ -30,6 +30,21 @@ AdminResponse OnlyGet() {
   return refused;
 }
 
+ClockMonitor::Hooks ClockHooks(ControlContext& node) {
+  const auto call = [&node](NodeId to, RpcRequest request, RpcReply reply) {
+    node.control_worker().Call(to, Channel::kControl, std::move(request), std::move(reply));
+  };
+  const auto publish = [&node](const ClusterClock& clock, bool moved) {
+    for (const auto& worker : node.workers) {
+      worker->executor().Post([worker = worker.get(), clock, moved] {
+        worker->SetClusterClock(clock);
+        if (moved) worker->ForEach([](ShardHost& host) { host.OnClusterClockMoved(); });
+      });
+    }
+  };
+  return {call, publish, [&node](LogLevel level, std::string_view line) { node.Log(level, line); }};
+}
+
 }  // namespace
 
 Control::Control(ControlContext& node)
@@ -42,6 +57,7 @@ Control::Control(ControlContext& node)
       reporter_(node),
       relief_(node),
       search_(node),
+      clocks_(node.control_executor(), ClockHooks(node)),
       desk_(node) {}
 
 Control::~Control() = default;
@@ -58,6 +74,7 @@ bool Control::Owns(Method method) {
     case Method::kRelay:
     case Method::kRaiseFormat:
     case Method::kReportChanges:
+    case Method::kReadClock:
       return true;
     default:
       return false;
@@ -209,6 +226,9 @@ void Control::OfferMap(ShardMap map) {
   link_.OfferMap(map_);
   relay_.OfferMap(map_);
   SetAddresses();
+  std::vector<NodeId> members;
+  for (const NodeAddress& member : map_->nodes) members.push_back(member.node);
+  clocks_.SetMembers(identity_.node, members);
   for (const auto& worker : node_->workers) {
     worker->executor().Post(
         [worker = worker.get(), map = map_] { worker->caller().OfferMap(map); });
@@ -224,6 +244,7 @@ NodeFigures Control::Figures() {
   NodeFigures figures = reporter_.figures();
   figures.placement = desk_.Figures();
   figures.ended_moves = desk_.ended_moves();
+  figures.clock_skew_ms = clocks_.Report().skew_ms[identity_.node];
   figures.memory_budget_bytes = node_->config.memory.total_bytes;
   return figures;
 }
@@ -283,8 +304,11 @@ void Control::Handle(NodeId from, RpcRequest&& request, RpcReply&& reply) {
     case Method::kReport:
     case Method::kReportChanges:
       return HandleReport(std::move(request), std::move(reply));
+    case Method::kReadClock:
+      return reply(clocks_.Answer(from));
     case Method::kRaiseFormat:
-      return reply(format_.Handle(request));
+      reply(format_.Handle(request));
+      return clocks_.Announce();  // idle shards may be able to store their clock offset now
     case Method::kCreateReplica: {
       Result<CreateReplica> create = Decode<CreateReplica>(request.body);
       if (!create) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));

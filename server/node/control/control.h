@@ -12,6 +12,7 @@
 
 #include "kv/api/shard_map.h"
 #include "server/node/admin/admin_target.h"
+#include "server/node/clock/clock_monitor.h"
 #include "server/node/control/boot.h"
 #include "server/node/control/catalogs.h"
 #include "server/node/control/cluster_search.h"
@@ -45,6 +46,7 @@ class Control {
   PlacementLink& link() { return link_; }
   Relay& relay() { return relay_; }
   TokenKeeper& tokens() { return tokens_; }
+  const ClockMonitor& clocks() const { return clocks_; }
   NodeFigures Figures();
   bool DiskFailed(const store::Disk& disk) const { return catalogs_.Failed(disk); }
 
@@ -111,6 +113,7 @@ class Control {
   Reporter reporter_;
   LogRelief relief_;
   ClusterSearch search_;
+  ClockMonitor clocks_;
   PlacementDesk desk_;
   std::multiset<ReplicaKey> opening_;    // asked of their workers, not answered yet
   std::map<ReplicaKey, Error> resting_;  // until they are tried again

@@ -211,6 +211,7 @@ void Control::HandOver(Duration grace, std::function<void()> done) {
 void Control::Stop(Duration grace, std::function<void()> done) {
   const Instant deadline = node_->control_executor().Now() + grace;
   HandOver(grace, [this, deadline, done = std::move(done)] {
+    clocks_.Stop();
     AwaitCallers(deadline, [this, done] { CloseWorkers(done); });
   });
 }

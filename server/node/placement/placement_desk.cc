@@ -84,6 +84,13 @@ WallMs PlacementDesk::Time() {
   return host && host->leading() ? host->Time() : executor().WallNow();
 }
 
+std::int64_t PlacementDesk::ClockOffset() {
+  const auto host = node_->FindPlacementHost();
+  return host && !host->closed() ? host->facts().clock_offset_ms : 0;
+}
+
+ClockReport PlacementDesk::Clocks() { return node_->control->clocks().Report(); }
+
 const NodeConfig& PlacementDesk::config() const { return node_->config; }
 
 const rebalance::PlacementState* PlacementDesk::state() {

@@ -44,6 +44,8 @@ class PlacementDesk : public PlacementPort {
   Executor& executor() override;
   NodeId self() const override;
   WallMs Time() override;
+  std::int64_t ClockOffset() override;
+  ClockReport Clocks() override;
   const NodeConfig& config() const override;
   const rebalance::PlacementState* state() override;
   void Propose(rebalance::PlacementChange change, std::function<void(CommandResult)> done) override;

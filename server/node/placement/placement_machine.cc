@@ -56,6 +56,7 @@ Result<std::vector<store::AppliedSlot>> PlacementMachine::Apply(
     if (!batch) return batch.error();
     batches.push_back(std::move(*batch));
   }
+  const std::int64_t offset_before = facts_.clock_offset_ms;
   std::vector<store::AppliedSlot> applied;
   for (std::size_t i = 0; i < decrees.size(); ++i) {
     applied.push_back(ApplyOne(decrees[i], batches[i]));
@@ -63,6 +64,9 @@ Result<std::vector<store::AppliedSlot>> PlacementMachine::Apply(
   store::RowBatch batch;
   for (auto& [key, value] : state_.TakeChangedRows()) batch.push_back({key, std::move(value)});
   batch.push_back(store::FactsRow(facts_));
+  if (facts_.clock_offset_ms != offset_before) {
+    batch.push_back(store::ClockOffsetRow(facts_.clock_offset_ms));
+  }
   const Status written = engine_->Write(std::move(batch));
   if (!written) return written.error();
   return applied;
@@ -76,6 +80,9 @@ store::AppliedSlot PlacementMachine::ApplyOne(const consensus::ChosenDecree& cho
   store::AppliedSlot applied{chosen.slot, {}, store::HoldsMark(chosen.decree)};
   if (!batch) return applied;
   facts_.time_ms = std::max(facts_.time_ms, batch->time_ms);
+  if (const auto header = DecodePayloadHeader(View(chosen.decree.payload))) {
+    facts_.clock_offset_ms = header->clock_offset_ms.value_or(facts_.clock_offset_ms);
+  }
   for (const Command& command : batch->commands) {
     applied.results.push_back(Execute(chosen.slot, command));
   }

@@ -10,6 +10,7 @@
 #include "kv/base/executor.h"
 #include "kv/base/log_sink.h"
 #include "rebalance/placement/placement.h"
+#include "server/node/clock/clock_monitor.h"
 #include "server/node/node_core.h"
 
 namespace decree::node {
@@ -22,6 +23,9 @@ class PlacementPort {
   // The time that a decree proposed now would bear. What decrees noted is compared with this, never
   // with a wall clock: the next leader's may be an hour off. Only while this node leads.
   virtual WallMs Time() = 0;
+  // The placement group's stored clock offset, and the clocks as this node has sampled them.
+  virtual std::int64_t ClockOffset() { return 0; }
+  virtual ClockReport Clocks() { return {.cluster = {.from_majority = false}}; }
   virtual const NodeConfig& config() const = 0;
   // The state of the placement replica on this node; null when it has none. Look again after each
   // event: it moves when a snapshot is installed.

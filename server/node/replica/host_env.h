@@ -6,6 +6,7 @@
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
 #include "kv/engine/disk.h"
+#include "server/node/clock/cluster_clock.h"
 #include "server/node/node_core.h"
 #include "server/node/replica/flush_scheduler.h"
 #include "server/node/replica/host_times.h"
@@ -30,6 +31,7 @@ class HostEnv {
   virtual std::uint64_t map_version() const = 0;
   virtual KeptLog& kept_log() = 0;  // of the node
   virtual FormatLevel format_level() const = 0;  // that the host may write; it never falls
+  virtual const ClusterClock& cluster_clock() const = 0;
   virtual PurgeBudget& purge_budget() = 0;
   virtual FlushScheduler& flush_scheduler() = 0;
   virtual HostTimes& times() = 0;

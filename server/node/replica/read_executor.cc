@@ -39,14 +39,14 @@ void ReadExecutor::Execute(const ReadRequest& request, RpcReply&& reply) {
   auto done = Defer(std::move(reply));
   if (!done) return;
   engine_.GetInBackground(store::DataKey(request.key),
-                          [done = std::move(done), now = kv_->facts().time_ms](const auto& row) {
+                          [done = std::move(done), now = kv_->facts().time()](const auto& row) {
                             done(EncodeResult(store::ToReadResult(row, now)));
                           });
 }
 
 // All keys come from one state: one turn of the worker, or one view.
 void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
-  const WallMs now = kv_->facts().time_ms;
+  const ShardTime now = kv_->facts().time();
   const Result<ReadManyResult> result =
       store::ReadKeys([this](std::string_view key) { return engine_.TryGet(key); }, request, now);
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);

@@ -1,17 +1,14 @@
-// The leader's side of replicated time: wall-clock milliseconds for the batches it proposes. It
-// follows the monotonic clock from an anchor, and the wall clock only while the two agree within a
-// second, so that a wall clock set wrong expires nothing.
+// The leader's side of replicated time (docs/consensus.md, "Time").
 //
-// The anchor is the time of the leader before: its heartbeats tell it, so that a new leader whose
-// wall clock is an hour fast goes on where the old one was. Whoever heard no leader since its start
-// begins with its wall clock, however far ahead: there is nothing better, an outage may have been
-// long, and what expired meanwhile must go. Time never falls.
+// Replicated time runs with the monotonic clock, so that no step of a wall clock changes how long
+// anything lives. Its distance from the cluster's wall-clock time is the clock offset, which the
+// shard stores. After an outage, the cluster's time plus that offset says where to resume.
 #pragma once
 
-#include <algorithm>
+#include <cstdint>
 
-#include "kv/base/mark.h"
 #include "kv/base/time.h"
+#include "server/node/clock/cluster_clock.h"
 
 namespace decree::node {
 
@@ -19,43 +16,27 @@ class ReplicatedClock {
  public:
   // The leader says its time. It may have been long on its way, so that what is expected from
   // earlier ones falls by a little at a time only: by more than clocks drift apart.
-  void Follow(Instant now, WallMs leader_time) {
-    const WallMs expected = Expected(now);
-    const bool late = anchored_ && leader_time < expected;
-    if (late) SOMETIMES(clock_leaders_time_came_late);
-    Anchor(now, late ? expected - 1 : leader_time);
-  }
-  // `floor` is the time of the last applied batch.
-  void Lead(Instant now, WallMs wall, WallMs floor) {
-    if (!anchored_) Anchor(now, std::max(wall, floor));
-  }
-  // Never below `floor`, the time of the last applied or proposed batch. Needs Lead or Follow.
-  WallMs Read(Instant now, WallMs wall, WallMs floor) {
-    const WallMs expected = Expected(now);
-    const WallMs gap = wall > expected ? wall - expected : expected - wall;
-    if (gap >= kTrusted) SOMETIMES(clock_wall_not_trusted);
-    const WallMs time = std::max(gap < kTrusted ? wall : expected, floor);
-    if (time != expected) Anchor(now, time);
-    last_ = std::max(last_, time);
-    return last_;
-  }
+  void Follow(Instant now, WallMs leader_time);
+  // Whether it has followed a leader, or led, since the replica opened.
+  bool anchored() const { return anchored_; }
+  // Begins a term. `floor` and `offset_ms` are the shard's, after all slots of earlier leaders.
+  void Lead(Instant now, const ClockReading& cluster, WallMs floor, std::int64_t offset_ms);
+  // Never below `floor`, the time of the last applied or proposed batch. Needs Lead. Updates the
+  // offset if the cluster's time has stepped.
+  WallMs Read(Instant now, const ClockReading& cluster, WallMs floor);
+  std::int64_t offset_ms() const { return offset_ms_; }
+  WallMs Expected(Instant now) const;  // by the monotonic clock alone; 0 unless anchored
 
  private:
-  static constexpr WallMs kTrusted = 1000;
-
-  WallMs Expected(Instant now) const {
-    return anchor_time_ + static_cast<WallMs>((now - anchor_) / std::chrono::milliseconds(1));
-  }
-  void Anchor(Instant now, WallMs time) {
-    anchored_ = true;
-    anchor_ = now;
-    anchor_time_ = time;
-  }
+  void Anchor(Instant now, WallMs time);
+  void UpdateOffset(WallMs time, std::int64_t cluster_time);
 
   bool anchored_ = false;
   Instant anchor_;
   WallMs anchor_time_ = 0;
+  Instant confirmed_;  // when it last led, or a leader's time matched
   WallMs last_ = 0;
+  std::int64_t offset_ms_ = 0;  // replicated time minus the cluster's time
 };
 
 }  // namespace decree::node

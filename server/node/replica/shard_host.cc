@@ -103,7 +103,9 @@ void ShardHost::Receive(consensus::Envelope&& envelope) {
   const auto* heartbeat = std::get_if<consensus::Heartbeat>(&envelope.message);
   const WallMs leader_time = heartbeat ? heartbeat->time_ms : 0;
   replica_->Receive(Now(), envelope.from, std::move(envelope.message));
-  if (leader_time != 0 && replica_->leader() == envelope.from) writes_.OnLeaderTime(leader_time);
+  if (leader_time != 0 && replica_->leader() == envelope.from) {
+    writes_.clock().OnLeaderTime(leader_time);
+  }
   Pump();
 }
 
@@ -175,7 +177,9 @@ void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outg
 void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
   for (consensus::Outgoing& outgoing : messages) {
     auto* heartbeat = std::get_if<consensus::Heartbeat>(&outgoing.message);
-    if (heartbeat != nullptr && leadership_.leads()) heartbeat->time_ms = Time();
+    if (heartbeat != nullptr && leadership_.leads()) {
+      heartbeat->time_ms = writes_.clock().HeartbeatTime();
+    }
     env().Send({key().shard, Self(), outgoing.to, std::move(outgoing.message)});
   }
   messages.clear();
@@ -210,6 +214,12 @@ void ShardHost::OnLeadershipChange() {
   }
   leadership_.Update(leads);
   env().HostChanged(*this);
+}
+
+void ShardHost::OnClusterClockMoved() {
+  if (closed() || !leadership_.leads()) return;
+  writes_.clock().OnClusterClockMoved();
+  Pump();
 }
 
 void ShardHost::WakeUp() {

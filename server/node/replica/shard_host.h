@@ -116,7 +116,8 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   store::StateMachine& machine() { return *machine_; }
   bool fetching() const { return receiver_.fetch() != nullptr; }  // it waits for a snapshot
   bool leading() const { return !closed() && replica_->ReadyLeader(); }
-  WallMs Time() { return writes_.Time(); }  // replicated; leading only
+  WallMs Time() { return writes_.clock().Time(); }  // replicated; leading only
+  void OnClusterClockMoved();
   bool closed() const { return context_.closed(); }
   std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
   // For the worker's list of replicas that may have changed. Returns the previous value.

@@ -24,7 +24,8 @@ void WatchService::Serve() {
 // History is recorded for one retention period after the last request. The next batch carries this
 // leader's time or a later one, so by this clock no write can go unrecorded.
 bool WatchService::IsWatched() {
-  return kv_->history().watched_until_ms > writes_.Time() + context_.config().history.keep_ms;
+  return kv_->history().watched_until_ms >
+         writes_.clock().Time() + context_.config().history.keep_ms;
 }
 
 // The command also advances replicated time on an idle shard, so that a watch resumes close to

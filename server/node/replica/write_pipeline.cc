@@ -29,7 +29,8 @@ WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
       engine_(engine),
       machine_(machine),
       kv_(dynamic_cast<const store::KvMachine*>(&machine)),
-      purges_(context.env().purge_budget()) {
+      purges_(context.env().purge_budget()),
+      clock_(context, replica, machine) {
   if (kv_) hints_.emplace(context, engine, *kv_, watchdog, [this] { ScheduleProposals(); });
 }
 
@@ -91,19 +92,16 @@ void WritePipeline::ProposeWaiting() {
 
 // False: nothing was proposed; waiting writes go out when a slot is chosen or leadership settles.
 bool WritePipeline::ProposeOneBatch() {
-  if (!replica_.ReadyLeader()) return false;
+  if (!replica_.ReadyLeader() || !clock_.Start()) return false;
   const bool with_header = hints_ && context_.env().format_level() >= kFormatLevel2;
   const std::size_t ready = with_header ? hints_->Collect(queue_) : WriteQueue::kMaxBatchCommands;
   if (ready == 0 && queue_.HasWaiting()) return false;
   if (replica_.inflight() >= context_.config().max_open_batches) return false;
   if (kv_ && !HasMemoryForBatch()) return false;
-  const WallMs floor = std::max(machine_.facts().time_ms, proposed_time_ms_);
-  CommandBatch batch{ReadClock(floor), queue_.TakeBatch(ready)};
-  DECREE_CHECK(batch.time_ms >= floor);  // replicated time never falls
+  CommandBatch batch{clock_.Time(), queue_.TakeBatch(ready)};
   consensus::Decree decree;
   decree.kind = consensus::DecreeKind::kCommandBatch;
-  decree.payload = std::make_shared<const std::string>(with_header ? EncodeWithHeader(batch)
-                                                                   : EncodePayload(batch));
+  decree.payload = std::make_shared<const std::string>(EncodeBatch(batch, with_header));
   const Blob payload = decree.payload;
   const consensus::ProposeResult result = replica_.Propose(context_.Now(), std::move(decree));
   if (result.code != consensus::ProposeCode::kProposed) {
@@ -111,14 +109,17 @@ bool WritePipeline::ProposeOneBatch() {
     return false;
   }
   if (with_header) hints_->Pop(batch.commands.size());
-  proposed_time_ms_ = batch.time_ms;
+  clock_.OnProposed(batch.time_ms);
   queue_.Opened(result.slot, payload, context_.Now());
   return true;
 }
 
-std::string WritePipeline::EncodeWithHeader(const CommandBatch& batch) {
-  PayloadHeader header = hints_->Header(batch.commands.size());
-  if (kv_->HasExpiredKeys(batch.time_ms)) {
+std::string WritePipeline::EncodeBatch(const CommandBatch& batch, bool with_hints) {
+  const std::optional<std::int64_t> offset = clock_.NewOffset();
+  if (!with_hints && !offset) return EncodePayload(batch);
+  PayloadHeader header = with_hints ? hints_->Header(batch.commands.size()) : PayloadHeader();
+  header.clock_offset_ms = offset;
+  if (kv_ && kv_->HasExpiredKeys(batch.time_ms)) {
     header.purge_limit = purges_.LimitFor(batch, context_.Now());
   }
   return EncodePayload(header, batch);
@@ -162,17 +163,20 @@ void WritePipeline::NoteFailed(const WriteSteps& steps) {
   context_.env().slow_log().NoteFailed(context_.key().shard, steps, context_.Now());
 }
 
-WallMs WritePipeline::ReadClock(WallMs floor) {
-  return clock_.Read(context_.Now(), context_.env().executor().WallNow(), floor);
-}
-
 // A sole voter has no heartbeat timer to wake it. No timer is needed while a proposal is in flight,
 // because its completion leads here again.
 Instant WritePipeline::ScheduleExpiry() {
-  const bool idle = kv_ && replica_.ReadyLeader() && replica_.inflight() == 0;
-  const WallMs due = idle ? kv_->NextExpiry() : 0;
+  const bool idle = replica_.ReadyLeader() && replica_.inflight() == 0;
+  if (!idle || !clock_.Start()) {
+    expiry_at_ = kNever;
+    return clock_.start_deadline();
+  }
+  if (clock_.MustStoreOffset()) {
+    return expiry_at_ = std::min(expiry_at_, context_.Now() + kExpiryPause);
+  }
+  const WallMs due = kv_ ? kv_->NextExpiry() : 0;
   if (due == 0) return expiry_at_ = kNever;
-  const WallMs now = Time();
+  const WallMs now = clock_.Time();
   const auto longest = static_cast<WallMs>(kLongestSleep / milliseconds(1));
   const WallMs left = now > due ? 0 : std::min(due - now + 1, longest);
   // Keep an earlier deadline, or a steady stream of reads would postpone it forever.
@@ -186,15 +190,14 @@ Instant WritePipeline::ScheduleExpiry() {
 void WritePipeline::ProposeExpiryIfDue() {
   if (context_.Now() < expiry_at_) return;
   expiry_at_ = kNever;
-  if (!kv_ || !replica_.ReadyLeader() || replica_.inflight() > 0 || queue_.HasWaiting()) return;
-  const WallMs due = kv_->NextExpiry();
-  if (due != 0 && Time() > due) ProposeOneBatch();
+  if (!replica_.ReadyLeader() || replica_.inflight() > 0 || queue_.HasWaiting()) return;
+  const WallMs due = kv_ ? kv_->NextExpiry() : 0;
+  if (clock_.MustStoreOffset() || (due != 0 && clock_.Time() > due)) ProposeOneBatch();
 }
 
 void WritePipeline::OnElected() {
   DECREE_CHECK(replica_.role() == consensus::Role::kLeader);
-  clock_.Lead(context_.Now(), context_.env().executor().WallNow(), machine_.facts().time_ms);
-  proposed_time_ms_ = 0;
+  clock_.OnElected();
 }
 
 bool WritePipeline::OnNotLeader() {

@@ -10,10 +10,10 @@
 #include "server/node/replica/hint_collector.h"
 #include "server/node/replica/host_loop.h"
 #include "server/node/replica/host_watch.h"
+#include "server/node/replica/leader_clock.h"
 #include "server/node/replica/member_change.h"
 #include "server/node/replica/purge_budget.h"
 #include "server/node/replica/replica_context.h"
-#include "server/node/replica/replicated_clock.h"
 #include "server/node/replica/write_queue.h"
 
 namespace decree::node {
@@ -40,8 +40,7 @@ class WritePipeline {
   std::uint64_t operations() const { return operations_; }
 
   // ---- replicated time ----
-  WallMs Time() { return ReadClock(machine_.facts().time_ms); }  // leader only
-  void OnLeaderTime(WallMs time) { clock_.Follow(context_.Now(), time); }
+  LeaderClock& clock() { return clock_; }
   // Returns when ProposeExpiryIfDue should next be called.
   Instant ScheduleExpiry();
   void ProposeExpiryIfDue();
@@ -66,11 +65,10 @@ class WritePipeline {
 
  private:
   bool ElectingAfterCutover() const;
-  WallMs ReadClock(WallMs floor);
   void ScheduleProposals();
   void ProposeWaiting();
   bool ProposeOneBatch();
-  std::string EncodeWithHeader(const CommandBatch& batch);
+  std::string EncodeBatch(const CommandBatch& batch, bool with_hints);
   bool HasMemoryForBatch();
   void NoteSteps(Slot slot, Instant chosen, Instant applied);
   void NoteFailed(const WriteSteps& steps);
@@ -86,8 +84,7 @@ class WritePipeline {
   std::optional<HintCollector> hints_;  // none in the placement group
   PurgePacer purges_;
   bool proposals_scheduled_ = false;
-  ReplicatedClock clock_;
-  WallMs proposed_time_ms_ = 0;  // of the last batch since the election
+  LeaderClock clock_;
   Instant expiry_at_ = kNever;
   std::optional<Instant> stalled_since_;  // the first write refused in this stall
   std::optional<Instant> waits_for_memory_since_;

@@ -77,6 +77,7 @@ class HostNode : public HostEnv {
   std::uint64_t map_version() const override { return 1; }
   KeptLog& kept_log() override { return kept_log_; }
   FormatLevel format_level() const override { return config_.format_level; }
+  const ClusterClock& cluster_clock() const override { return cluster_clock_; }
   PurgeBudget& purge_budget() override { return purges; }
   FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
   HostTimes& times() override { return times_; }
@@ -103,6 +104,7 @@ class HostNode : public HostEnv {
   MachineFactory factory =
       MachineFactory(store::KvMachine::Open);  // of replicas opened from now on
   MoveGate gate;
+  ClusterClock cluster_clock_;
   PurgeBudget purges;
   const std::shared_ptr<SpaceLedger> ledger = std::make_shared<SpaceLedger>();
   std::optional<Error> failure;

@@ -83,7 +83,8 @@ void AppliedChecker::CompareSlot(ReplicaKey key, const consensus::ChosenDecree& 
 }
 
 void AppliedChecker::CompareMachine(ReplicaKey key, const node::AppliedRun& run) {
-  const std::uint64_t hash = Hash64(Encode(run.machine.facts())) | 1;
+  const store::MachineFacts& facts = run.machine.facts();
+  const std::uint64_t hash = Hash64(Encode(facts) + Encode(facts.clock_offset_ms)) | 1;
   std::uint64_t& known = slots_[{key.shard, run.decrees.back().slot}].machine;
   if (known == 0) known = hash;
   if (known != hash) Fail(key, run.decrees.back().slot, "its machine's facts are not a peer's");
@@ -108,6 +109,9 @@ void AppliedChecker::ReadCommands(ShardId shard, const consensus::ChosenDecree& 
   const auto payload = DecodePayload(View(decree.decree.payload));
   if (!payload || !*payload) return;
   const std::optional<CommandBatch>& batch = *payload;
+  WallMs& time = times_[shard];
+  if (batch->time_ms < time) world_.Fail("shard " + ToString(shard) + ": replicated time fell");
+  time = batch->time_ms;
   if (batch->commands.size() != applied.results.size()) return;
   for (std::size_t i = 0; i < applied.results.size(); ++i) {
     NoteSession(shard, decree.slot, batch->commands[i], applied.results[i]);
@@ -136,7 +140,8 @@ void AppliedChecker::NoteWrites(ShardId shard, Slot slot, const Command& command
     const Write write{slot,
                       done.hash,
                       {command.session.client, command.session.sequence},
-                      {once.name_high, once.name_low}};
+                      {once.name_high, once.name_low},
+                      times_[shard]};
     const auto [known, fresh] = writes_.emplace(std::pair(shard, done.version), write);
     const bool repeat =
         (known->second.session == write.session && write.session.first != 0) ||

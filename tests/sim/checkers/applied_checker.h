@@ -45,6 +45,12 @@ class AppliedChecker {
   // Is told of every write once, when the first replica has applied it.
   std::function<void(ShardId, const DoneWrite&)> on_write;
 
+  // The replicated time of the write that gave out this version; 0 if there was none.
+  WallMs TimeOf(ShardId shard, std::uint64_t version) const {
+    const auto write = writes_.find({shard, version});
+    return write == writes_.end() ? 0 : write->second.time_ms;
+  }
+
   static constexpr std::uint64_t kRowsEvery = 16;
   std::uint64_t slots_compared() const { return slots_compared_; }
   std::uint64_t rows_compared() const { return rows_compared_; }
@@ -62,6 +68,7 @@ class AppliedChecker {
     std::uint64_t command = 0;  // hash of kind, key and value
     std::pair<std::uint64_t, std::uint64_t> session;
     std::pair<std::uint64_t, std::uint64_t> once;  // name of its idempotency key; 0: none
+    WallMs time_ms = 0;                            // replicated
   };
   struct Puts {
     std::uint64_t called = 0;
@@ -84,6 +91,7 @@ class AppliedChecker {
   World& world_;
   std::uint64_t slots_compared_ = 0;
   std::uint64_t rows_compared_ = 0;
+  std::map<ShardId, WallMs> times_;  // of the last batch
   std::map<std::pair<ShardId, Slot>, SlotFacts> slots_;
   std::map<std::pair<ShardId, std::uint64_t>, Write> writes_;  // by version
   std::map<SessionCommand, std::uint64_t> session_results_;    // hash

@@ -421,7 +421,12 @@ void Load::Send(Client& client, const Operation& operation) {
     if (!life->alive) return;  // a process that died tells nobody
     if (!judged.keys.empty()) MakePage(judged.keys, result);
     NoteAnswer(handle, judged, result);
-    if (client.ttl) ttl_judge_.Answered(judged, shard, result);
+    if (client.ttl) {
+      // Clients are told wall-clock times, and the judge goes by replicated time.
+      const AppliedChecker& applied = cluster_.network().core_checker().applied();
+      result.command.expires_at_ms = applied.TimeOf(shard, result.command.version) + judged.ttl_ms;
+      ttl_judge_.Answered(judged, shard, result);
+    }
     batch_judge_.Answered(judged, result);
     if (client.turn == turn) EndTurn(client, judged, result.code);
   };
