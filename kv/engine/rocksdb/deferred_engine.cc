@@ -163,8 +163,9 @@ class DeferredEngine : public Engine {
  private:
   Engine& engine() const { return *state_->engine(); }
 
+  // The job holds the state, so that the rows count as open until it has ended.
   void SubmitRead(Task read) {
-    pools_.reads->Submit(use_, [use = use_.get(), read = std::move(read)] {
+    pools_.reads->Submit(use_, [state = state_, use = use_.get(), read = std::move(read)] {
       if (use->engine_alive()) read();
     });
   }
