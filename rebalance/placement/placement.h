@@ -387,6 +387,8 @@ class PlacementState {
   ShardMap Map() const;
   TokenList Tokens() const;
 
+  // When the node's latest drain began. Not stored: a restart or a snapshot forgets it.
+  std::optional<WallMs> DrainBegan(NodeId id) const;
   const MoveRecord* Move(MoveId id) const;
   const NodeRecord* Node(NodeId id) const;
   // Why a replica there will not answer soon: its node is unknown, removed or dead, its disk is
@@ -483,6 +485,7 @@ class PlacementState {
   std::map<std::string, TokenEntry> tokens_;
   std::uint64_t tokens_slot_ = 0;  // of the last change
   std::set<MoveId> active_;        // derived: moves that have not ended
+  std::map<NodeId, WallMs> drains_began_;
   std::set<std::string> changed_;
 };
 

@@ -289,6 +289,7 @@ CommandResult PlacementState::On(const SetNodeState& change, const Moment& now) 
       if (node.state == NodeState::kDrained) return Accept(0, "it is drained already");
       const std::string problem = DrainProblem(change.node);
       if (!problem.empty()) return Refuse(Errc::kImpossible, problem);
+      drains_began_[change.node] = now.time_ms;
       break;
     }
     case NodeState::kDrained:
@@ -305,6 +306,11 @@ CommandResult PlacementState::On(const SetNodeState& change, const Moment& now) 
   TouchNode(change.node);
   if (change.state == NodeState::kRemoved) TouchMap(now);
   return Accept();
+}
+
+std::optional<WallMs> PlacementState::DrainBegan(NodeId id) const {
+  const auto began = drains_began_.find(id);
+  return began == drains_began_.end() ? std::nullopt : std::optional(began->second);
 }
 
 CommandResult PlacementState::On(const Maintain& change, const Moment& now) {

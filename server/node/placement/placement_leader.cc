@@ -197,15 +197,22 @@ void PlacementLeader::FollowLogs(const NodeReport& report) {
 // is dead: its replicas will be replaced, whichever disk had them.
 std::optional<ReplicaPlace> PlacementLeader::Reported(ReplicaKey key, NodeId node) const {
   const auto heard = heard_.find(node);
-  if (heard == heard_.end()) {
-    const rebalance::NodeRecord* known = port_->state() ? port_->state()->Node(node) : nullptr;
-    if (!known || !known->dead()) return std::nullopt;
+  const rebalance::PlacementState* state = port_->state();
+  if (heard != heard_.end()) {
+    for (const ReplicaReport& replica : heard->second.report.replicas) {
+      if (replica.key == key) return ReplicaPlace{key.replica, node, replica.disk, true};
+    }
+  } else if (const rebalance::NodeRecord* known = state ? state->Node(node) : nullptr) {
+    if (!known->dead()) return std::nullopt;
     return ReplicaPlace{key.replica, node, known->disks.front().incarnation, true};
   }
-  for (const ReplicaReport& replica : heard->second.report.replicas) {
-    if (replica.key == key) return ReplicaPlace{key.replica, node, replica.disk, true};
-  }
-  return std::nullopt;
+  // A recovered group may never have known the member's node, or have given its id out again.
+  // A replica on no known disk counts as lost, so it gets as long to appear as a dead node does.
+  if (!state || !state->recovered()) return std::nullopt;
+  const Duration delay =
+      port_->config().suspect_after + std::chrono::seconds(state->settings().dead_node_delay_s);
+  if (port_->executor().Now() - started_ <= delay) return std::nullopt;
+  return ReplicaPlace{key.replica, node, Incarnation{}, true};
 }
 
 void PlacementLeader::FollowLog(ShardId shard, const RpcResponse& response) {
@@ -318,18 +325,12 @@ void PlacementLeader::SetState(NodeId node, NodeState state, std::string reason)
                  [this, node](CommandResult) { proposing_state_[node] = false; });
 }
 
-// " after 12 s", by the decree that began it; empty if it is forgotten.
+// " after 12 s"; empty if this replica did not see the drain begin.
 std::string PlacementLeader::DrainTime(NodeId node) const {
-  const auto& decrees = port_->state()->decrees();
-  const std::string name = "node " + ToString(node);
-  for (auto it = decrees.rbegin(); it != decrees.rend(); ++it) {
-    const rebalance::DecreeRecord& decree = it->second;
-    const bool of_it = decree.reason == name || decree.reason.starts_with(name + ":");
-    if (decree.kind != "node_drain" || !of_it) continue;
-    const WallMs took = port_->Time() - std::min(port_->Time(), decree.time_ms);
-    return " after " + std::to_string(took / 1000) + " s";
-  }
-  return {};
+  const std::optional<WallMs> began = port_->state()->DrainBegan(node);
+  if (!began) return {};
+  const WallMs took = port_->Time() - std::min(port_->Time(), *began);
+  return " after " + std::to_string(took / 1000) + " s";
 }
 
 void PlacementLeader::FinishDrains() {

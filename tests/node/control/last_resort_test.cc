@@ -156,5 +156,40 @@ TEST_F(LastResortTest, AnOldPlacementGroupTakesInWhatCameAfterIt) {
   EXPECT_NE(nodes_[3]->core().caller(0).map()->Address(NodeId{5}), nullptr);
 }
 
+// Nodes 4 to 6 came after node 1 had left, and hold the shards. They keep a majority without 6.
+TEST_F(LastResortTest, AShardWithAMemberOnAnUnknownLostNodeIsRepaired) {
+  ASSERT_EQ(world_.Admin(*nodes_[1], "PATCH", "settings",
+                         R"({"dead_node_delay_s":1,"rebalance":"off"})")
+                .status,
+            200u);
+  LeaveTheFirstBehind();
+  for (const char* route : {R"(,"from":2,"to":5})", R"(,"from":3,"to":6})"}) {
+    Join(1);
+    world_.clock().RunFor(2s);
+    for (int shard = 0; shard < 4; ++shard) {
+      const std::string move = R"({"shard":)" + std::to_string(shard) + route;
+      ASSERT_EQ(world_.Admin(*nodes_[1], "POST", "moves", move).status, 202u);
+    }
+    AwaitCopies(1);
+  }
+  Loss loss = Lose({2, 3, 6}, std::set{kPlacementShard});
+  loss.surveys[1].voters.erase(kPlacementShard);
+  ASSERT_EQ(GoOn(loss), (Counts{1, 0, 0}));
+  const auto repaired = [&] {
+    world_.clock().RunFor(1s);
+    const auto map = nodes_[0]->core().caller(0).map();
+    return std::ranges::all_of(map->shards, [](const ShardEntry& shard) {
+      std::set<std::uint32_t> voters;
+      for (const ReplicaPlace& place : shard.replicas) {
+        if (place.voter) voters.insert(place.node.value);
+      }
+      return voters == std::set<std::uint32_t>{1, 4, 5};
+    });
+  };
+  EXPECT_TRUE(world_.clock().RunUntil(repaired, 180s))
+      << world_.Admin(*nodes_[0], "GET", "decrees").body;
+  EXPECT_EQ(world_.Get(*nodes_[0], "k").read.value, "new");
+}
+
 }  // namespace
 }  // namespace decree::node
