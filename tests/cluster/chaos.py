@@ -17,7 +17,7 @@ import threading
 import time
 import zlib
 
-from harness import Cluster, Failure, expect, wait_until
+from harness import Cluster, Failure, Node, expect, wait_until
 from judge import Clients
 from load import kv
 from machines import hurtable, set_faults, take_all_space
@@ -28,6 +28,8 @@ SHARDS = 16
 SHARD_MIB = 4  # that a move has to copy, in about a second
 MOVE_RATE = 4 << 20
 HEALTHY_WITHIN = 120
+STAGES = ("intent", "add_learner", "snapshot", "catch_up", "verify", "seal", "activate", "publish")
+WRONG_CLOCKS_S = (-200_000, -5, 5, 200_000)  # beyond the TTL of the filling
 
 
 class Chaos:
@@ -37,11 +39,12 @@ class Chaos:
         self.resting = threading.Event()  # the operator, while the cluster gets well
         self.struck = collections.Counter()  # by the stage that a move was last seen in
         self.filling = {}  # key -> checksum
+        self.imported = []  # as lines of TSV
         self.clients = None
 
     # ---- the cluster ----
 
-    def start(self):
+    def start(self, keys):
         hurtable(self.cluster, self.network)
         for number in range(1, NODES + 1):
             node = self.cluster.new_node("--shards", str(SHARDS))
@@ -53,16 +56,30 @@ class Chaos:
         self.cluster.wait_healthy(HEALTHY_WITHIN)
         self.cluster.nodes[0].set(move_rate_bytes_per_s=MOVE_RATE)
         self.fill()
+        self.import_keys(keys)
 
     def fill(self):
         """Without rows a move is over before anything can break."""
         for number in range(SHARDS * SHARD_MIB * 8):
             key, value = kv(f"filling/{number}") + "?timeout=20s", self.rng.randbytes(128 << 10)
-            answer = self.cluster.nodes[number % NODES].call("PUT", key, value, timeout=30)
+            answer = self.cluster.nodes[number % NODES].call("PUT", key + "&ttl=48h", value,
+                                                             timeout=30)
             expect(answer.status == 201, f"filling: {answer}")
             self.filling[key] = zlib.crc32(value)
 
+    def import_keys(self, count):
+        self.imported = [f"imported/{number:08}\t{number:064x}\n" for number in range(count)]
+        if count:
+            done = self.cluster.cli("--timeout", "60s", "import", "-", seconds=1800,
+                                    stdin="".join(self.imported).encode())
+            expect(done.returncode == 0, f"import: {done.stderr}")
+
     def expect_the_filling(self):
+        if self.imported:
+            done = self.cluster.cli("--timeout", "60s", "export", "--format", "tsv", "--prefix",
+                                    "imported/", "-", seconds=1800)
+            expect(sorted(done.stdout.decode().splitlines(True)) == self.imported,
+                   f"the imported keys differ: {done.stderr}")
         for key, checksum in self.filling.items():
             answer = self.cluster.nodes[0].call("GET", key, timeout=30)
             expect(zlib.crc32(answer.body) == checksum, f"{key} is lost: {answer.status}")
@@ -159,9 +176,41 @@ class Chaos:
         set_faults(node)
 
     def wrong_clock(self, node, seconds):
-        set_faults(node, wall_offset_s=self.rng.choice((-3600, -5, 5, 3600)))
+        set_faults(node, wall_offset_s=self.rng.choice(WRONG_CLOCKS_S))
         time.sleep(seconds)
         set_faults(node)
+
+    def kill_all_with_a_wrong_clock(self, node, seconds):
+        set_faults(node, wall_offset_s=self.rng.choice(WRONG_CLOCKS_S))
+        self.kill_all(node, seconds)
+        self.cluster.wait_healthy(HEALTHY_WITHIN)
+        set_faults(node)
+
+    def _copy_directory(self, node):
+        node.kill()
+        copy = self.cluster.path("copy")
+        shutil.rmtree(copy, ignore_errors=True)
+        shutil.copytree(node.folder, copy)
+        self.boot(node)
+        return copy
+
+    def run_a_copy(self, node, _):
+        """A copy of the directory starts at another address while the node runs."""
+        twin = Node(self.cluster, 0, node.flags)
+        twin.folder, twin.host, twin.preexec = self._copy_directory(node), node.host, node.preexec
+        twin.spawn()
+        try:
+            expect(twin.ended() == 1, f"the copy of node {node.number} is refused: {twin.log()}")
+        finally:
+            twin.kill()
+
+    def restore_a_snapshot(self, node, seconds):
+        copy = self._copy_directory(node)
+        time.sleep(2 + seconds)
+        node.kill()
+        self._empty(node)
+        shutil.copytree(copy, node.folder, dirs_exist_ok=True)
+        self.boot(node)
 
     def failing_disk(self, node, _):
         """A disk that failed once is out for good; with its only one a node ends."""
@@ -177,15 +226,18 @@ class Chaos:
         node.kill()
         time.sleep(seconds)
         former, node.id = node.id, None
-        for name in os.listdir(node.folder):
-            path = os.path.join(node.folder, name)
-            shutil.rmtree(path) if os.path.isdir(path) else os.unlink(path)
+        self._empty(node)
         self.boot(node)
         expect(node.id != former, f"node {former} came back without its data")
         wait_until(f"node {former} gives up its copies", lambda: self._accepted(former, "drain"),
                    HEALTHY_WITHIN)
         wait_until(f"node {former} is removed", lambda: self._accepted(former, "remove"),
                    HEALTHY_WITHIN)
+
+    def _empty(self, node):
+        for name in os.listdir(node.folder):
+            path = os.path.join(node.folder, name)
+            shutil.rmtree(path) if os.path.isdir(path) else os.unlink(path)
 
     def _accepted(self, number, order):
         answer = self.admin("POST", f"nodes/{number}:{order}")
@@ -197,8 +249,7 @@ class Chaos:
             take_all_space(f)
         time.sleep(seconds)
         os.unlink(filler)
-        node.kill()  # a disk that met its end stays out until the node starts again
-        self.boot(node)
+        expect(node.alive(), f"node {node.number} ended with a full disk: {node.log()}")
 
     def chain(self, _, seconds):
         """Each node reaches its neighbours only."""
@@ -211,7 +262,8 @@ class Chaos:
         self._cut([(a, b) for a in others for b in others if a != b], seconds)
 
     FAULTS = (kill, kill_two, kill_all, restart, pause, cut_off, deaf, mute, lose_a_link, chain,
-              hub, one_way, slow_disk, wrong_clock, failing_disk, wipe, full_disk)
+              hub, one_way, slow_disk, wrong_clock, failing_disk, wipe, full_disk,
+              kill_all_with_a_wrong_clock, run_a_copy, restore_a_snapshot)
 
     # ---- the run ----
 
@@ -249,15 +301,24 @@ class Chaos:
                 operator.join()
         return time.monotonic() - began
 
-    def some_move(self):
+    def move_at(self, stages):
         answer = self.admin("GET", "moves?ended=0")
         moves = answer.json()["moves"] if answer and answer.status == 200 else []
-        return moves[0] if moves else None
+        return next((move for move in moves if move["stage"] in stages), None)
 
     def aim(self):
-        """Waits for some moment of a move; every other time it is an end of it that breaks."""
+        """Waits for a move in the stage that was struck least; every other time it is an end of it
+        that breaks. Slow syncs meanwhile make the short stages long enough to be seen."""
         time.sleep(self.rng.uniform(0, 2))
-        move = wait_until("a shard moves", self.some_move, HEALTHY_WITHIN, every=0.02)
+        wanted = min(STAGES, key=lambda stage: (self.struck[stage], self.rng.random()))
+        give_up = time.monotonic() + 10
+        for node in self.cluster.nodes:
+            set_faults(node, sync_delay_us=30_000)
+        move = wait_until("a shard moves",
+                          lambda: self.move_at([wanted] if time.monotonic() < give_up else STAGES),
+                          HEALTHY_WITHIN, every=0.01)
+        for node in self.cluster.nodes:
+            set_faults(node)
         self.struck[move["stage"]] += 1
         ends = [n for n in self.cluster.nodes if n.id in (move["from"], move["to"])]
         return self.rng.choice(ends if ends and self.rng.random() < 0.5 else self.cluster.nodes)
@@ -267,8 +328,8 @@ class Chaos:
         node = self.aim()
         if name == "full_disk":
             node = self.cluster.nodes[-1]
-        self.clients.breaks = f"{name} of node {node.number}"
-        print(f"{time.strftime('%H:%M:%S')} {self.clients.breaks}", flush=True)
+        self.clients.breaks = f"{time.strftime('%H:%M:%S')} {name} of node {node.number}"
+        print(self.clients.breaks, flush=True)
         fault(self, node, self.rng.uniform(0.3, 8))
         self.resting.set()
         self.cluster.wait_healthy(HEALTHY_WITHIN)
@@ -291,6 +352,8 @@ def report(chaos, took):
           f"{judge.operations} operations checked, "
           f"{judge.unknown} of unknown outcome, longest outage of a key {outage:.2f} s ({broken}), "
           f"{len(judge.complaints)} violations")
+    for broken, outage in chaos.clients.long_outages.items():
+        print(f"  a key was out for {outage:.1f} s: {broken}")
     for complaint in judge.complaints[:10]:
         print("  " + complaint)
 
@@ -302,6 +365,7 @@ def main():
     parser.add_argument("--hours", type=float, default=0)
     parser.add_argument("--seed", type=int, default=int.from_bytes(os.urandom(4), "little"))
     parser.add_argument("--only", help="faults, with commas")
+    parser.add_argument("--keys", type=int, default=0, help="to import first, and check at the end")
     options = parser.parse_args()
     if not allowed():
         print("not run: network namespaces need root")
@@ -313,7 +377,7 @@ def main():
     with Network(range(1, NODES + 1)) as network, Cluster(build) as cluster:
         chaos = Chaos(cluster, network, random.Random(options.seed))
         try:
-            chaos.start()
+            chaos.start(options.keys)
             report(chaos, chaos.run(seconds, kinds))
             chaos.expect_the_filling()
             cluster.expect_equal_replicas()

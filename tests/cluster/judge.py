@@ -76,6 +76,7 @@ class Clients(Threads):
         self.keys = [f"chaos/{i}" for i in range(keys)]
         self.served = {}  # key -> when it was last
         self.longest = (0.0, "")  # outage, and what was broken then
+        self.long_outages = {}  # what was broken -> its longest outage, if over 3 s
         self.breaks = ""  # told by whoever breaks things
 
     def _run(self, number):
@@ -101,7 +102,10 @@ class Clients(Threads):
         if not answered:
             time.sleep(0.02)
             return
-        self.longest = max(self.longest, (now - self.served.get(key, now), self.breaks))
+        outage, broken = now - self.served.get(key, now), self.breaks
+        self.longest = max(self.longest, (outage, broken))
+        if outage > self.long_outages.get(broken, 3):
+            self.long_outages[broken] = outage
         self.served[key] = now
 
     def _ask(self, connections, at, key, value):
