@@ -46,7 +46,8 @@ HttpResponse UiResponse(const HttpRequest& request, std::string_view path) {
     response.body =
         "Decree: keys are at /v1/kv/{key}, the dashboard at /ui/, the API reference at "
         "/openapi.json\n";
-    response.AddField("Location", kUiPrefix);
+    // Relative, so that it also holds behind a proxy that serves the node under a sub-path.
+    response.AddField("Location", kUiPrefix.substr(1));
     return response;
   }
   const std::string_view name = path == kUiPrefix ? "index.html" : path.substr(kUiPrefix.size());
