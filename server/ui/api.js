@@ -9,10 +9,15 @@ const known = new Map();  // path -> {tag, body} of its last answer
 // The node answered, and it is no.
 export class Refusal extends Error {
   constructor(status, problem) {
-    super(problem.detail || problem.title || `status ${status}`);
+    super(problem.detail || problem.title || `HTTP status ${status}`);
     this.status = status;
+    this.code = problem.code;
+    this.outcome = problem.outcome;
   }
 }
+
+export const explain = (error) => (error instanceof Refusal ? error.message :
+  'the node is not responding');
 
 async function ask(path, options) {
   const shown = credentials();
@@ -20,8 +25,7 @@ async function ask(path, options) {
     cache: 'no-store', signal: AbortSignal.timeout(PATIENCE_MS), ...options,
     headers: {...options?.headers, ...shown}});
   if (response.ok || response.status === 304) return response;
-  const blind = response.status === 403 && !options?.method;  // a token with a prefix
-  if (response.status === 401 || blind) refuseToken(shown);
+  if (response.status === 401) refuseToken(shown);
   throw new Refusal(response.status, await response.json().catch(() => ({})));
 }
 
@@ -37,6 +41,7 @@ export async function read(path) {
 
 export const readOnce = async (path) => (await ask(path)).json();
 export const readText = async (path) => (await ask(path)).text();
+export const readHeaders = async (path) => (await ask(path, {method: 'HEAD'})).headers;
 
 // Calls onEvent(name, data) for each server-sent event, until they end or none comes for a while.
 // Not an EventSource: that one shows no token.
@@ -60,8 +65,9 @@ export async function readEvents(path, signal, onEvent) {
       const events = (text + value).split('\n\n');
       text = events.pop();
       for (const event of events) {
-        const [, name, data] = /^event: (.*)\ndata: (.*)$/.exec(event);
-        onEvent(name, JSON.parse(data));
+        // Comments and other fields are skipped. Unlike `.`, [^\n] matches U+2028 in a name.
+        const [, name, data] = /^event: (\w+)\ndata: ([^\n]*)/m.exec(event) ?? [];
+        if (name) onEvent(name, JSON.parse(data));
       }
     }
   } finally {

@@ -1,8 +1,8 @@
 // A small line chart in SVG: time to the right, the newest at the edge.
 import {list, make, mark, say} from './dom.js';
 
-const HEIGHT = 120;
-const [LEFT, TOP, BOTTOM] = [52, 6, 18];
+const HEIGHT = 80;
+const [LEFT, TOP, BOTTOM] = [56, 6, 16];
 const SVG = 'http://www.w3.org/2000/svg';
 
 function draw(parent, tag, attributes, text) {
@@ -19,12 +19,13 @@ function ticksOf(values, logarithmic) {
     const least = values.length ? Math.min(...values) : 1e-3;
     const first = Math.floor(Math.log10(Math.max(least, 1e-5)));
     const last = Math.max(first + 1, Math.ceil(Math.log10(Math.max(top, 1e-2))));
-    return Array.from({length: last - first + 1}, (_, i) => 10 ** (first + i));
+    const step = Math.ceil((last - first) / 2);
+    return [0, 1, 2].map((i) => 10 ** (first + i * step));
   }
-  const rough = Math.max(top, 3) / 3;
+  const rough = Math.max(top, 2) / 2;
   const decade = 10 ** Math.floor(Math.log10(rough));
-  const step = [1, 2, 5, 10].find((factor) => factor * decade >= rough) * decade;
-  return [0, 1, 2, 3].map((i) => i * step);
+  const step = [1, 2, 3, 5, 10].find((factor) => factor * decade >= rough) * decade;
+  return [0, 1, 2].map((i) => i * step);
 }
 
 function pathOf(line, x, y) {
@@ -71,7 +72,7 @@ function paint(svg, width, {times, shown, shaded, lines, logarithmic, format}) {
     draw(svg, 'path', {class: kind, d: pathOf(line, x, y)});
   }
   if (!values.some((value) => value > 0)) {
-    draw(svg, 'text', {class: 'middle', x: (LEFT + width) / 2, y: HEIGHT / 2 - 4}, 'no requests');
+    draw(svg, 'text', {class: 'middle', x: (LEFT + width) / 2, y: TOP + 17}, 'no requests');
   }
   draw(svg, 'text', {x: LEFT, y: HEIGHT - 3}, `${shown / 60} min ago`);
   draw(svg, 'text', {class: 'right', x: width, y: HEIGHT - 3}, 'now');

@@ -4,12 +4,21 @@ import {displayText, moment, shardName} from './format.js';
 
 const SHOWN = 100;
 const filter = find('#log-filter');
+const allStages = find('#log-stages');
+const MIDDLE_STAGE = /^move_(add_learner|snapshot|catch_up|verify|seal|activate|publish|clean_up)$/;
 let decrees = [];
+
+// The reason of the decree that ends verification is the digest on which the replicas agreed.
+function reasonOf(decree) {
+  const reason = displayText(decree, 'reason');
+  const isDigest = MIDDLE_STAGE.test(decree.kind) && /^[0-9a-f]{16,}$/.test(reason);
+  return isDigest ? `replicas match, with digest ${reason}` : reason;
+}
 
 const textOf = (decree) => [
   decree.kind.replaceAll('_', ' '), decree.shard === null ? '' : shardName(decree.shard),
   decree.move === null ? '' : `move ${decree.move}`, `node ${decree.proposer}`,
-  displayText(decree, 'reason'), displayText(decree, 'outcome')].join(' ').toLowerCase();
+  reasonOf(decree), displayText(decree, 'outcome')].join(' ').toLowerCase();
 
 // A number asked for is a whole one: "shard 1" is not shard 17.
 function matches(decree, wanted) {
@@ -27,14 +36,15 @@ function create(decree) {
     make('time', {datetime: new Date(time).toISOString()}, moment(time)),
     make('b', {}, kind.replaceAll('_', ' ')),
     make('span', {class: 'about'}, about.filter(Boolean).join(', ')),
-    make('span', {class: 'reason'}, displayText(decree, 'reason')), row.outcome,
+    make('span', {class: 'reason'}, reasonOf(decree)), row.outcome,
     make('span', {class: 'by'}, `by node ${proposer}`));
   return row;
 }
 
 function paint() {
   const wanted = filter.value.trim().toLowerCase();
-  const found = decrees.filter((decree) => !wanted || matches(decree, wanted));
+  const found = decrees.filter((decree) => (!wanted || matches(decree, wanted)) &&
+    (allStages.checked || !MIDDLE_STAGE.test(decree.kind)));
   const shown = found.slice(-SHOWN).reverse();
   list(find('#log ol'), shown, (decree) => decree, create, () => {});
   say(find('#log .hint'), wanted ? `${found.length} of the last ${decrees.length}` :
@@ -42,6 +52,7 @@ function paint() {
 }
 
 filter.addEventListener('input', paint);
+allStages.addEventListener('change', paint);
 
 export function showDecrees(facts) {
   if (facts.decrees === decrees) return;

@@ -6,11 +6,12 @@ import {parseMetrics} from './metrics.js';
 const EVERY_MS = 1000;
 const KEPT_DECREES = 500;
 const SHARE_OF_SHARDS = 0.1;  // of the time may go into the one answer that can be large
-const LISTEN_AGAIN_MS = 10000;
+const MAX_RECONNECT_MS = 16000;
 
 const facts = {decrees: []};  // what is known, by name; trouble: what is wrong with asking
 let shardsDue = 0;
 let listenDue = 0;
+let reconnectMs = EVERY_MS;
 let identity = '';
 
 async function readShards() {
@@ -77,8 +78,10 @@ async function askAll() {
     if (answer.status === 'fulfilled') facts[names[i]] = answer.value;
   });
   if (failures.length === 0) return endRound(null);
-  const refusal = failures.map((failure) => failure.reason).find((e) => e instanceof Refusal);
-  return endRound({lost: !refusal, detail: refusal?.message ?? ''});
+  // 502 comes from a proxy that cannot reach the node.
+  const refusal = failures.map((failure) => failure.reason)
+    .find((error) => error instanceof Refusal && error.status !== 502);
+  return endRound({lost: !refusal, detail: refusal?.message ?? '', status: refusal?.status});
 }
 
 // Until the events end, for whatever reason.
@@ -87,6 +90,7 @@ async function listen(onFacts, signal) {
     await readEvents('v1/admin/events', signal, (name, data) => {
       if (NEWS[name]) facts[name] = NEWS[name](data);
       if (name !== 'round') return;
+      reconnectMs = EVERY_MS;
       endRound(data.problem ? {lost: false, detail: data.problem.detail} : null);
       onFacts(facts);
     });
@@ -108,16 +112,19 @@ export function follow(onFacts) {
     if (began >= listenDue) {
       listening = new AbortController();
       await listen(onFacts, listening.signal);
-      const ended = performance.now();
-      listenDue = ended - began < LISTEN_AGAIN_MS ? ended + LISTEN_AGAIN_MS : 0;
-      began = ended;
+      began = performance.now();
+      listenDue = began + reconnectMs;
+      reconnectMs = Math.min(2 * reconnectMs, MAX_RECONNECT_MS);
     }
     if (!document.hidden) {
       await askAll();
       onFacts(facts);
     }
     busy = false;
-    timer = setTimeout(round, Math.max(100, began + EVERY_MS - performance.now()));
+    // Without permission, asking again is of little use until the user enters another token.
+    const isDenied = [401, 403].includes(facts.trouble?.status) && listenDue > 0;
+    const due = began + (isDenied ? MAX_RECONNECT_MS : EVERY_MS);
+    timer = setTimeout(round, Math.max(100, due - performance.now()));
   }
   document.addEventListener('visibilitychange', () => {
     if (document.hidden) listening.abort();

@@ -1,59 +1,99 @@
-// The dashboard: what the feed brings goes to each panel.
+// The dashboard: switches between views, and passes what the feed brings to the visible panels.
 import {find, make, mark, say, show} from './dom.js';
 import {follow} from './feed.js';
 import {moment} from './format.js';
 import {answers} from './model.js';
 import {showDecrees} from './decrees.js';
+import {openKeys} from './keys.js';
 import {showMatrix} from './matrix.js';
 import {showMoves} from './moves.js';
-import {addressOf, showNodes} from './nodes.js';
+import {sampleNodes} from './node_metrics.js';
+import {addressOf, isDirect, showNodes} from './nodes.js';
 import {showPlan} from './plan.js';
+import {showRebalance} from './rebalance.js';
+import {openSettings} from './settings.js';
 import {showSummary} from './summary.js';
 import {askForToken} from './token.js';
-import {showTraffic} from './traffic.js';
+import {recordTraffic, showTraffic} from './traffic.js';
 
+// [view, function, the facts that it needs]; those without a view run whichever is shown.
 const PANELS = [
-  [showSummary, ['cluster', 'nodes', 'shards', 'placement']],
-  [showMatrix, ['cluster', 'shards', 'nodes', 'moves']],
-  [showMoves, ['moves']],
-  [showNodes, ['nodes', 'shards']],
-  [showTraffic, ['metrics', 'nodes', 'moves']],
-  [showPlan, ['cluster']],
-  [showDecrees, ['decrees']],
+  [null, sampleNodes, ['nodes']],
+  [null, recordTraffic, ['cluster', 'nodes', 'moves']],
+  ['overview', showSummary, ['cluster', 'nodes', 'shards', 'placement']],
+  ['overview', showMatrix, ['cluster', 'shards', 'nodes', 'moves']],
+  ['overview', showRebalance, ['cluster', 'moves', 'shards']],
+  ['overview', showMoves, ['moves', 'shards']],
+  ['overview', showNodes, ['nodes', 'shards']],
+  ['overview', showTraffic, ['cluster', 'nodes', 'moves']],
+  ['plan', showPlan, ['cluster']],
+  ['log', showDecrees, ['decrees']],
 ];
+const ON_OPEN = {keys: openKeys, settings: openSettings};
+
+let view = '';
+let latest = {};
 
 // Whoever loses the node that sent the page can go on at another one.
-function otherNodes({nodes, metrics}) {
-  const others = (nodes ?? []).filter((node) => answers(node) && node.id !== metrics?.node);
-  return others.flatMap((node) => [' ', make('a', {href: addressOf(node)}, `Node ${node.id}`)]);
+function otherNodes(facts) {
+  if (!isDirect(facts)) return [];
+  const links = facts.nodes.filter((node) => answers(node) && node.id !== facts.metrics.node)
+    .flatMap((node) => [' ', make('a', {href: addressOf(node)}, `Node ${node.id}`)]);
+  return links.length ? [' Other nodes:', ...links] : [];
+}
+
+function denialOf(trouble) {
+  if (trouble?.status === 401) return 'anonymous';
+  return trouble?.status === 403 && trouble.detail.includes('prefix') ? 'limited' : null;
 }
 
 function showTrouble(facts) {
   const {trouble, cluster, metrics, asOf} = facts;
   const line = find('#trouble');
-  const state = trouble ? (trouble.lost ? 'lost' : 'partly') : 'live';
+  const denial = denialOf(trouble);
+  const state = denial ?? (trouble ? (trouble.lost ? 'lost' : 'partly') : 'live');
   const asked = metrics ? `node ${metrics.node}` : 'this node';
   say(find('#place'), cluster ? `cluster ${cluster.cluster_id}, via ${asked}` : '');
-  say(find('#pulse'), {live: 'live', partly: 'stale', lost: 'disconnected'}[state]);
+  say(find('#pulse'), {live: 'live', partly: 'stale', lost: 'disconnected',
+                       anonymous: 'signed out', limited: 'keys only'}[state]);
   mark(find('#pulse'), 'data-state', state);
-  mark(find('#main'), 'data-state', trouble ? 'old' : null);
+  mark(find('#main'), 'data-state', denial ?? (trouble ? 'old' : null));
+  show(find('#limited'), denial === 'limited' && view !== 'keys');
   const told = `${state} ${trouble?.detail ?? ''}`;
   if (line.dataset.told === told) return;
   line.dataset.told = told;
-  show(line, Boolean(trouble));
-  if (!trouble) return line.replaceChildren();
+  show(line, Boolean(trouble) && !denial);
+  if (line.hidden) return line.replaceChildren();
   const what = trouble.lost ? `${asked[0].toUpperCase()}${asked.slice(1)} is not responding.` :
     `Cluster status is unavailable: ${trouble.detail}.`;
   const since = asOf ? ` Showing data from ${moment(asOf)}.` : '';
-  line.replaceChildren(`${what}${since} Retrying.`,
-                       ...(trouble.lost ? [' Other nodes:', ...otherNodes(facts)] : []));
+  line.replaceChildren(`${what}${since} Retrying.`, ...(trouble.lost ? otherNodes(facts) : []));
 }
 
-const again = follow((facts) => {
+function showFacts(facts) {
+  latest = facts;
   showTrouble(facts);
-  for (const [showPanel, needs] of PANELS) {
-    if (needs.every((name) => facts[name])) showPanel(facts);
+  for (const [owner, showPanel, needs] of PANELS) {
+    if ((owner ?? view) === view && needs.every((name) => facts[name])) showPanel(facts);
   }
-  if (!facts.trouble?.lost) mark(find('#main'), 'aria-busy', null);
+  if (facts.cluster) mark(find('#main'), 'aria-busy', null);
+}
+
+function showView() {
+  const views = [...document.querySelectorAll('[data-view]')];
+  view = (views.find((one) => `#${one.dataset.view}` === location.hash) ?? views[0]).dataset.view;
+  for (const one of views) show(one, one.dataset.view === view);
+  for (const link of document.querySelectorAll('nav a')) {
+    mark(link, 'aria-current', link.hash === `#${view}` && 'page');
+  }
+  ON_OPEN[view]?.();
+  if ('trouble' in latest) showFacts(latest);
+}
+
+window.addEventListener('hashchange', showView);
+showView();
+const again = follow(showFacts);
+askForToken(() => {
+  again();
+  ON_OPEN[view]?.();
 });
-askForToken(again);

@@ -22,8 +22,8 @@ let chosen = {shard: 0, node: 0};  // by the keyboard, in what is shown
 let hovered = null;                // by the pointer
 
 function paint() {
-  if (!matrix) return;
   const width = place.clientWidth;
+  if (!matrix || width === 0) return;  // 0: another view is shown
   const colours = coloursOf(place);
   const look = JSON.stringify([width, matrix.nodes.map((node) => node.id), matrix.shards.length,
                                band, colours, window.devicePixelRatio]);
@@ -81,6 +81,7 @@ function paintAnew() {
   const shards = band ? facts.shards.slice(band.first, band.first + band.count) : facts.shards;
   matrix = matrixOf({...facts, shards});
   paint();
+  if (!layout) return;
   const all = plural(facts.shards.length, 'shard');
   const rows = layout.labelled ? '' :
     `; each row, top to bottom: node ${matrix.nodes.map((node) => node.id).join(', ')}`;
@@ -165,5 +166,8 @@ find('#shards-all').addEventListener('click', () => {
   turnTo(null);
   place.focus();
 });
-new ResizeObserver(paint).observe(place);
+new ResizeObserver(() => {
+  paint();
+  point();
+}).observe(place);
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', paint);

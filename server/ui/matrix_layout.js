@@ -1,6 +1,6 @@
 // Where the cells stand: a column a shard, a row a node, folded into bands like lines of text.
 
-const PITCHES = [22, 20, 18, 16, 14, 12, 10, 8, 7, 6, 5];  // of a row, in pixels
+const PITCHES = [18, 16, 14, 12, 10, 8, 7, 6, 5];  // of a row, in pixels
 const GOOD_HEIGHT = 400;
 const WIDEST_CELL = 56;
 const LABELLED = 12;  // rows of this height have room for the names of their nodes

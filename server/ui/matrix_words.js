@@ -23,8 +23,13 @@ const STATES = {
   silent: () => 'Unreachable: the node is not responding',
 };
 
-export const stageName = (move) =>
-  (isPaused(move) ? 'paused' : move.stage.replaceAll('_', ' '));
+const STAGES = {
+  intent: 'queued', add_learner: 'preparing', snapshot: 'copying', catch_up: 'catching up',
+  verify: 'verifying', seal: 'cutover', activate: 'cutover', publish: 'cutover',
+  clean_up: 'cleaning up', done: 'done', rolled_back: 'rolled back',
+};
+
+export const stageName = (move) => (isPaused(move) ? 'paused' : STAGES[move.stage] ?? move.stage);
 
 export function describe(matrix, cell) {
   const shard = matrix.shards[cell.shard];

@@ -43,6 +43,16 @@ export function endurance({shards, placement, nodes}) {
   };
 }
 
+// {fewest: live replicas of the worst shard, lacking: shards with fewer than configured}. The
+// server's own counts cap the target at the number of nodes, so they hide a lack of nodes.
+export function replicationOf({shards, nodes, cluster}) {
+  const live = new Set(nodes.filter(answers).map((node) => node.id));
+  const counts = shards.map((shard) =>
+    shard.replicas.filter((replica) => replica.applied !== null && live.has(replica.node)).length);
+  return {fewest: Math.min(cluster.replicas, ...new Set(counts)),
+          lacking: counts.filter((count) => count < cluster.replicas).length};
+}
+
 export const KINDS = ['none', 'leader', 'voter', 'learner', 'incoming', 'outgoing', 'lagging',
                       'silent'];
 const CODE = Object.fromEntries(KINDS.map((kind, code) => [kind, code]));

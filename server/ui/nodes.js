@@ -1,40 +1,35 @@
-// Nodes with their disks: how much each has of what would be fair, and the way out for a node.
-import {find, list, make, mark, say, show} from './dom.js';
-import {bytes, count, deviation, plural, rate} from './format.js';
+// The table of nodes: disks compared with the mean, load, process figures and the drain button.
+import {find, list, make, mark, say} from './dom.js';
+import {bytes, count, deviation, duration, plural, rate} from './format.js';
 import {disksOf} from './model.js';
+import {processOf} from './node_metrics.js';
 import {act, asked} from './notices.js';
 
 const FULL_SCALE = 2;  // a bar that is full has twice the mean
 
-function load(label) {
-  const row = {fill: make('i'), value: make('span', {class: 'value'}),
-               off: make('span', {class: 'off'})};
-  row.element = make('div', {class: 'load'}, make('span', {class: 'what'}, label),
-                     make('div', {class: 'scale'}, row.fill), row.value, row.off);
+function createLoad() {
+  const row = {fill: make('i'), value: make('span'), off: make('small')};
+  row.element = make('div', {class: 'load'}, make('p', {}, row.value, row.off),
+                     make('div', {class: 'scale'}, row.fill));
   return row;
 }
 
-function fillLoad(row, share, value, isCounted) {
-  row.fill.style.transform = `scaleX(${Math.min(1, (share ?? 0) / FULL_SCALE)})`;
-  say(row.value, value);
-  say(row.off, isCounted && share !== null ? deviation(share - 1) : '');
+// One line for each disk; `what` is copies or bytes.
+function showLoads(cell, disks, what, format) {
+  list(cell, disks, (disk) => disk.key, createLoad, (row, disk) => {
+    const share = disk[`${what}Share`];
+    row.fill.style.transform = `scaleX(${Math.min(1, (share ?? 0) / FULL_SCALE)})`;
+    say(row.value, format(disk[what]));
+    say(row.off, disk.counted && share !== null ? deviation(share - 1) : '');
+  });
 }
 
-function createDisk() {
-  const row = {path: make('span'), full: make('small'),
-               copies: load('replicas'), bytes: load('data')};
-  row.element = make('li', {}, make('p', {class: 'disk'}, row.path, row.full), row.copies.element,
-                     row.bytes.element);
-  return row;
-}
-
-function updateDisk(row, disk) {
+function updateUsage({element}, disk) {
   const full = disk.capacity_bytes ? Math.round(100 * disk.used_bytes / disk.capacity_bytes) : 0;
-  say(row.path, disk.path);
-  say(row.full, disk.state === 'failed' ? 'failed' : `${full} % full`);
-  mark(row.full, 'data-state', disk.state === 'failed' || full > 85 ? 'bad' : null);
-  fillLoad(row.copies, disk.copiesShare, count(disk.copies), disk.counted);
-  fillLoad(row.bytes, disk.bytesShare, bytes(disk.bytes), disk.counted);
+  say(element, disk.state === 'failed' ? 'failed' : `${full} %`);
+  mark(element, 'title',
+       `${disk.path}: ${bytes(disk.used_bytes)} of ${bytes(disk.capacity_bytes)} used`);
+  mark(element, 'data-state', disk.state === 'failed' || full > 85 ? 'bad' : null);
 }
 
 const isLeaving = (node) => ['draining', 'drained'].includes(node.state);
@@ -54,12 +49,16 @@ async function switchDrain(row) {
 }
 
 function create(node) {
+  const number = (...children) => make('td', {class: 'number'}, ...children);
   const row = {node, name: make('b'), state: make('span', {class: 'state'}), link: make('a'),
-               leads: make('span'), operations: make('span'), disks: make('ul')};
+               copies: make('td', {class: 'replicas'}), bytes: make('td'), usage: number(),
+               leads: number(), operations: number(), cpu: make('span'), memory: make('small'),
+               version: make('span'), uptime: make('small')};
   row.drain = make('button', {onclick: () => switchDrain(row)});
-  row.element = make('li', {'data-node': node.id},
-    make('p', {class: 'who'}, row.name, row.state, row.link), row.disks,
-    make('p', {class: 'figures'}, row.leads, row.operations), row.drain);
+  row.element = make('tr', {'data-node': node.id},
+    make('th', {class: 'who', scope: 'row'}, row.name, row.state, row.link), row.copies, row.bytes,
+    row.usage, row.leads, row.operations, number(row.cpu, row.memory),
+    number(row.version, row.uptime), number(row.drain));
   return row;
 }
 
@@ -67,7 +66,23 @@ function create(node) {
 const hostOf = (node) => node.admin_http ?? node.http;
 export const addressOf = (node) => `${location.protocol}//${hostOf(node)}/ui/`;
 
-function update(row, {node, disks}, asked) {
+// False behind a proxy or a port-forward, where the nodes' own addresses may be out of reach.
+export function isDirect({nodes, metrics}) {
+  const serving = nodes?.find((node) => node.id === metrics?.node);
+  const port = location.port || (location.protocol === 'https:' ? 443 : 80);
+  return Boolean(serving) && location.pathname.startsWith('/ui/') &&
+    hostOf(serving).endsWith(`:${port}`);
+}
+
+function updateProcess(row, process) {
+  const cpu = process?.cpuShare ?? null;
+  say(row.cpu, cpu === null ? '–' : `${Math.round(100 * cpu)} %`);
+  say(row.memory, process ? bytes(process.memory) : '');
+  say(row.version, process?.version ?? '–');
+  say(row.uptime, process ? `up ${duration(Math.max(1, process.uptime))}` : '');
+}
+
+function update(row, {node, disks, isLinked}) {
   row.node = node;
   say(row.name, `Node ${node.id}`);
   say(row.state, node.state);
@@ -75,19 +90,24 @@ function update(row, {node, disks}, asked) {
   const zone = node.zone && `zone ${node.zone}`;
   const name = node.name === `node-${node.id}` ? '' : node.name;
   say(row.link, [name, zone, hostOf(node)].filter(Boolean).join(', '));
-  mark(row.link, 'href', node.id === asked ? null : addressOf(node));
-  say(row.leads, plural(node.leaders, 'leader'));
+  mark(row.link, 'title', row.link.textContent);
+  mark(row.link, 'href', isLinked && addressOf(node));
+  showLoads(row.copies, disks, 'copies', count);
+  showLoads(row.bytes, disks, 'bytes', bytes);
+  list(row.usage, disks, (disk) => disk.key, () => ({element: make('p', {class: 'usage'})}),
+       updateUsage);
+  say(row.leads, count(node.leaders));
   say(row.operations, rate(node.ops_per_s));
+  updateProcess(row, processOf(node.id));
   say(row.drain, isLeaving(node) ? 'Undrain' : 'Drain');
   mark(row.drain, 'aria-label', `${isLeaving(node) ? 'Undrain' : 'Drain'} node ${node.id}`);
-  show(row.drain, node.state !== 'removed');
-  list(row.disks, disks, (disk) => disk.key, createDisk, updateDisk);
 }
 
 export function showNodes(facts) {
   const disks = disksOf(facts);
-  const rows = facts.nodes.filter((node) => node.state !== 'removed').map((node) =>
-    ({node, disks: disks.filter((disk) => disk.node === node)}));
-  list(find('#nodes ul'), rows, ({node}) => node.id, ({node}) => create(node),
-       (row, one) => update(row, one, facts.metrics?.node));
+  const direct = isDirect(facts);
+  const rows = facts.nodes.filter((node) => node.state !== 'removed').map((node) => ({
+    node, disks: disks.filter((disk) => disk.node === node),
+    isLinked: direct && node.id !== facts.metrics.node && Boolean(hostOf(node))}));
+  list(find('#nodes tbody'), rows, ({node}) => node.id, ({node}) => create(node), update);
 }

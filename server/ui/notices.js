@@ -1,5 +1,5 @@
 // What came of what the user asked for, and questions before what is not undone in a moment.
-import {change} from './api.js';
+import {change, explain} from './api.js';
 import {find, make, say} from './dom.js';
 
 const SHOWN_MS = 6000;  // good news; bad news stays until it is dismissed
@@ -22,7 +22,7 @@ export async function act(button, what, done, method, path, body) {
     if (done) tell(done);
     return answer;
   } catch (error) {
-    tell(`${what}: ${error.status ? error.message : 'the node is not responding'}`, true);
+    tell(`${what}: ${explain(error)}`, true);
     return null;
   } finally {
     button.disabled = false;

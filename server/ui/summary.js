@@ -1,7 +1,7 @@
-// The strip at the top: six figures, and a word on each.
+// The health figures at the top of the overview, and the warnings above them.
 import {list, make, mark, say, find} from './dom.js';
-import {count, plural} from './format.js';
-import {answers, endurance} from './model.js';
+import {bytes, count, displayText, plural, shardName} from './format.js';
+import {answers, endurance, replicationOf} from './model.js';
 
 function silentNodes(nodes) {
   const silent = nodes.filter((node) => node.state !== 'removed' && !answers(node));
@@ -13,8 +13,10 @@ function silentNodes(nodes) {
 function figures(facts) {
   const {cluster, nodes} = facts;
   const {spare, stuck} = endurance(facts);
-  const {shards, shards_healthy: healthy, shards_under_replicated: under} = cluster;
+  const {shards, shards_healthy: healthy} = cluster;
   const leaderless = cluster.shards_leaderless;
+  const {fewest, lacking} = replicationOf(facts);
+  const total = (field) => facts.shards.reduce((sum, shard) => sum + shard[field], 0);
   const missing = cluster.nodes_total - cluster.nodes_up;
   return [
     {name: 'Quorum', value: stuck ? 'Lost' : 'OK', state: stuck ? 'bad' : 'good',
@@ -23,14 +25,39 @@ function figures(facts) {
      state: missing ? 'bad' : '', note: silentNodes(nodes)},
     {name: 'Shards healthy', value: count(healthy), of: count(shards),
      state: healthy < shards ? 'warn' : '', note: healthy < shards ? 'degraded' : 'all healthy'},
-    {name: 'Under-replicated', value: count(under), state: under ? 'warn' : '',
-     note: under ? 'voters are missing' : 'no voters missing'},
+    {name: 'Replicas', value: count(fewest), of: count(cluster.replicas),
+     state: lacking ? 'warn' : '',
+     note: lacking ? `too few in ${plural(lacking, 'shard')}` : 'in every shard'},
     {name: 'Leaderless', value: count(leaderless), state: leaderless ? 'bad' : '',
      note: leaderless ? 'their writes are blocked' : 'all have a leader'},
     {name: 'Fault tolerance', value: plural(spare, 'node'), state: spare || stuck ? '' : 'warn',
      note: spare ? 'can fail safely' : 'a failure risks quorum'},
+    {name: 'Data', value: bytes(total('bytes')), note: plural(total('keys'), 'key')},
   ];
 }
+
+function replicaWarning(facts) {
+  const {replicas, shards, nodes_total: nodes} = facts.cluster;
+  const {fewest, lacking} = replicationOf(facts);
+  if (lacking === 0) return null;
+  const advice = nodes < replicas ?
+    ` Add ${plural(replicas - nodes, 'node')}, or lower the replicas setting.` : '';
+  return `Data has fewer replicas than configured: ${count(lacking)} of ` +
+    `${plural(shards, 'shard')} ${lacking === 1 ? 'has' : 'have'} fewer than ${replicas} live ` +
+    `replicas, and the lowest count is ${fewest}.${advice}`;
+}
+
+function alarmWarning({alarms}) {
+  if (alarms.length === 0) return null;
+  const more = alarms.length > 1 ? ` (and ${count(alarms.length - 1)} more)` : '';
+  const about = (alarms[0].shard ?? null) === null ? '' : ` for ${shardName(alarms[0].shard)}`;
+  return `Alarm${about}: ${displayText(alarms[0], 'reason')}${more}.`;
+}
+
+const warningsOf = (facts) => [
+  replicaWarning(facts), alarmWarning(facts.cluster),
+  facts.cluster.repair === 'off' && 'Automatic repair is off: lost replicas are not replaced.',
+].filter(Boolean);
 
 function create() {
   const row = {value: make('b'), of: make('span'), note: make('small'), name: make('dt')};
@@ -54,4 +81,6 @@ const unknown = ({name}) => (name === 'Quorum' ?
 export function showSummary(facts) {
   const shown = facts.trouble ? figures(facts).map(unknown) : figures(facts);
   list(find('#summary dl'), shown, (figure) => figure.name, create, update);
+  list(find('#warnings'), facts.trouble ? [] : warningsOf(facts), (_, i) => i,
+       () => ({element: make('li', {class: 'warning'})}), (row, text) => say(row.element, text));
 }

@@ -1,5 +1,5 @@
 // Who the user is, where nodes ask: a token, kept until the tab is closed.
-import {find, show} from './dom.js';
+import {find, say, show} from './dom.js';
 
 const PLACE = 'decree-token';
 let token = sessionStorage.getItem(PLACE) ?? '';
@@ -8,6 +8,7 @@ function keep(text) {
   token = text;
   if (text) sessionStorage.setItem(PLACE, text);
   else sessionStorage.removeItem(PLACE);
+  show(find('#sign-out'), text !== '');
 }
 
 export const credentials = () => (token ? {Authorization: `Bearer ${token}`} : {});
@@ -16,6 +17,7 @@ export const credentials = () => (token ? {Authorization: `Bearer ${token}`} : {
 // the user may have given another one.
 export function refuseToken(shown) {
   if (shown.Authorization !== credentials().Authorization) return;
+  if (token) say(find('#token span'), 'The token was not accepted.');
   keep('');
   show(find('#token'), true);
 }
@@ -23,6 +25,11 @@ export function refuseToken(shown) {
 // Calls `onToken` when the user has given one.
 export function askForToken(onToken) {
   const form = find('#token');
+  keep(token);
+  find('#sign-out').addEventListener('click', () => {
+    keep('');
+    location.reload();  // drops the keys and values that the token could read
+  });
   form.addEventListener('submit', (event) => {
     event.preventDefault();
     keep(form.elements.token.value.trim());

@@ -1,21 +1,23 @@
-// Lines of what the cluster serves, and of how long its shards on the node asked take, since this
-// page is open; shaded: shards were moving.
+// Throughput and latency of the whole cluster, shaded while shards were moving. The browser keeps
+// the history.
 import {find, say} from './dom.js';
 import {drawChart} from './chart.js';
-import {duration, rate} from './format.js';
-import {countBetween, quantileBetween} from './metrics.js';
+import {duration, plural, rate} from './format.js';
 import {answers, isEnded, isPaused} from './model.js';
+import {clusterLatency} from './node_metrics.js';
+import {load, save} from './saved.js';
 
-const SHOWN_S = [60, 120, 300];  // grows with what there is
-const OVER_S = 3;   // each point is of the last three seconds, so that lines are calm
-const HOLE_S = 6;   // the page was hidden, or the node away: no line across it
+const SHOWN_S = [60, 120, 300, 900];  // grows with the history
+const MIN_STEP_S = 0.5;
+const HOLE_S = 6;  // the page was hidden, or the node away: no line across it
+const SAVE_EVERY_S = 10;
 const KINDS = ['read', 'write'];
 
-const samples = [];  // {at: seconds, metrics}
-const points = [];   // {at, moving, rate, read: {p50, p99}, write: ...}
+let points = null;  // {at: Unix seconds, moving, rate, read: [p50, p99], write}, or {at, hole}
+let savedAt = 0;
 let endedBefore = null;
 
-// A short move may begin and end between two questions.
+// A short move may begin and end between two rounds.
 function areMoving(moves) {
   const last = Math.max(0, ...moves.filter(isEnded).map((move) => move.finished));
   const unseen = endedBefore !== null && last > endedBefore;
@@ -26,54 +28,54 @@ function areMoving(moves) {
 const rateOf = (nodes) =>
   nodes.filter(answers).reduce((sum, node) => sum + node.ops_per_s, 0);
 
-function between(before, after, kind) {
-  const [from, to] = [before.metrics[kind], after.metrics[kind]];
-  return {p50: quantileBetween(from, to, 0.5), p99: quantileBetween(from, to, 0.99)};
-}
-
-function addPoint(metrics, nodes, moving) {
-  const sample = {at: performance.now() / 1000, metrics};
-  const last = samples.at(-1);
-  const restarted = last &&
-    KINDS.some((kind) => countBetween(last.metrics[kind], metrics[kind]) < 0);
-  if (last && (restarted || sample.at - last.at > HOLE_S)) {
-    samples.length = 0;
-    points.push({at: sample.at, hole: true});
+export function recordTraffic({cluster, nodes, moves, trouble}) {
+  const at = Date.now() / 1000;
+  if (points === null) {
+    points = load(cluster, 'traffic');
+    window.addEventListener('pagehide', () => save(cluster, 'traffic', points));
   }
-  samples.push(sample);
-  while (samples.length > 2 && samples[1].at <= sample.at - OVER_S) samples.shift();
-  if (samples.length < 2) return;
-  const point = {at: sample.at, moving, rate: rateOf(nodes)};
-  for (const kind of KINDS) point[kind] = between(samples[0], sample, kind);
-  points.push(point);
-  while (points[0].at < sample.at - SHOWN_S.at(-1) - OVER_S) points.shift();
+  // Points in the future remain when the browser's clock is set back.
+  points = points.filter((point) => point.at > at - SHOWN_S.at(-1) && point.at <= at);
+  const last = points.at(-1);
+  if (last && !last.hole && (trouble || at - last.at > HOLE_S)) points.push({at, hole: true});
+  if (trouble || at - last?.at < MIN_STEP_S) return;
+  const {read, write} = clusterLatency();
+  points.push({at, moving: areMoving(moves), rate: rateOf(nodes), read, write});
+  if (Math.abs(at - savedAt) < SAVE_EVERY_S) return;
+  savedAt = at;
+  save(cluster, 'traffic', points);
 }
 
 const lineOf = (kind, valueOf, dashed = false) =>
   ({kind, dashed, values: points.map((point) => (point.hole ? null : valueOf(point)))});
 
-const orNone = (seconds) => (seconds === null || seconds === undefined ? '–' : duration(seconds));
+function coverageOf(nodes) {
+  const [covered, live] = [clusterLatency().nodes, nodes.filter(answers).length];
+  return covered >= live ? 'whole cluster; shaded during moves' :
+    `latency covers ${covered} of ${plural(live, 'node')}`;
+}
 
-export function showTraffic({metrics, nodes, moves, trouble}) {
-  if (!trouble) addPoint(metrics, nodes, areMoving(moves));
-  else if (points.length && !points.at(-1).hole) points.push({at: points.at(-1).at, hole: true});
+function latencyKey(kind, now) {
+  const [p50, p99] = now?.[kind] ?? [null, null];
+  return {kind, text: `${kind} ${p50 === null ? '–' : `${duration(p50)} / ${duration(p99)}`}`};
+}
+
+export function showTraffic({nodes, trouble}) {
   const now = points.at(-1);
-  say(find('#traffic-hint'),
-      `cluster throughput; latency of shards led by node ${metrics.node}`);
+  say(find('#traffic-hint'), coverageOf(nodes));
   const times = points.map((point) => point.at);
   const held = times.length ? times.at(-1) - times[0] : 0;
   const shown = SHOWN_S.find((seconds) => seconds >= held) ?? SHOWN_S.at(-1);
   const common = {times, shown, shaded: points.map((point) => point.moving === true)};
   drawChart(find('#throughput'), {
-    ...common, title: 'Requests per second', logarithmic: false, format: rate,
+    ...common, title: 'Requests', logarithmic: false, format: rate,
     lines: [lineOf('all', (point) => point.rate)],
-    key: [{kind: 'all', text: `all ${trouble ? '–' : rate(now?.rate ?? 0)}`}],
+    key: [{kind: 'all', text: trouble ? '–' : rate(now?.rate ?? 0)}],
   });
   drawChart(find('#latency'), {
-    ...common, title: 'Latency: p50 solid, p99 dashed', logarithmic: true, format: duration,
-    lines: KINDS.flatMap((kind) => [lineOf(kind, (point) => point[kind].p50),
-                                    lineOf(kind, (point) => point[kind].p99, true)]),
-    key: KINDS.map((kind) => ({kind, text:
-      `${kind}s ${orNone(now?.[kind]?.p50)}, p99 ${orNone(now?.[kind]?.p99)}`})),
+    ...common, title: 'Latency p50 / p99', logarithmic: true, format: duration,
+    lines: KINDS.flatMap((kind) => [lineOf(kind, (point) => point[kind][0]),
+                                    lineOf(kind, (point) => point[kind][1], true)]),
+    key: KINDS.map((kind) => latencyKey(kind, now)),
   });
 }

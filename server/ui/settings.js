@@ -1,0 +1,63 @@
+// The cluster settings as a form. Only the fields that the user changed are sent.
+import {explain, readOnce} from './api.js';
+import {find, make} from './dom.js';
+import {act, asked, tell} from './notices.js';
+
+const DESCRIPTIONS = {
+  rebalance: 'Move replicas automatically to even out disks and load',
+  repair: 'Replace lost replicas automatically',
+  drain: 'Move replicas off draining nodes',
+  replicas: 'Replicas per shard',
+  threshold_percent: 'Deviation from the mean at which balancing starts, in percent',
+  move_rate_bytes_per_s: 'Copy rate limit per disk, in bytes per second',
+  moves_per_disk: 'Concurrent moves per disk, in each direction',
+  dead_node_delay_s: 'Delay before the replicas of a dead node are replaced, in seconds',
+  switch_wait_ms: 'Longest time that writes wait for a cutover to begin, in milliseconds',
+  move_stall_s: 'Time without progress before a move is cancelled, in seconds',
+};
+const form = find('#settings');
+let settings = {};
+
+function fieldOf([name, description]) {
+  const value = settings[name];
+  const input = typeof value === 'number' ?
+    make('input', {name, type: 'number', min: 1, value, required: ''}) :
+    make('input', {name, type: 'checkbox', checked: value === 'on' && ''});
+  return make('label', {}, make('span', {}, description, make('small', {}, name)), input);
+}
+
+function fill(current) {
+  settings = current;
+  find('#settings-fields').replaceChildren(...Object.entries(DESCRIPTIONS).map(fieldOf));
+}
+
+function valueOf(input) {
+  if (input.type === 'number') return input.valueAsNumber;
+  return input.checked ? 'on' : 'off';
+}
+
+form.addEventListener('submit', async (event) => {
+  event.preventDefault();
+  const changes = Object.fromEntries([...form.querySelectorAll('input')]
+    .map((input) => [input.name, valueOf(input)])
+    .filter(([name, value]) => value !== settings[name]));
+  if (Object.keys(changes).length === 0) return tell('No setting was changed.');
+  if (changes.replicas < settings.replicas) {
+    const question = `Reduce replicas from ${settings.replicas} to ${changes.replicas}? ` +
+      'The surplus replicas will be deleted.';
+    if (!await asked(question, 'Reduce replicas')) return;
+  }
+  const saved = await act(find('#settings-save'), 'Failed to save the settings', 'Settings saved.',
+                          'PATCH', 'v1/admin/settings', changes);
+  if (saved) fill(saved);
+});
+
+export async function openSettings() {
+  find('#settings-fields').replaceChildren();
+  try {
+    fill(await readOnce('v1/admin/settings'));
+  } catch (error) {
+    const isDenied = [401, 403].includes(error.status);  // the page already says so
+    if (!isDenied) tell(`Failed to read the settings: ${explain(error)}`, true);
+  }
+}
