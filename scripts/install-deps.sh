@@ -32,7 +32,10 @@ for option in "${options[@]}"; do
   case "$option" in
     --demo) development=() ;;
     --release) ;;
-    --quick | --tests) packages+=(chromium wrk hey nodejs zsh iproute2 openssl git) ;;
+    --quick | --tests)
+      packages+=(wrk hey nodejs zsh iproute2 openssl git nginx)
+      packages+=(chromium chromium-driver python3-selenium)
+      ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
       packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy nodejs git)

@@ -740,7 +740,7 @@ components:
   responses:
     ToTheDashboard:
       description: Redirect to the dashboard; the body lists the main endpoints
-      headers: {Location: {description: /ui/, schema: {type: string}}}
+      headers: {Location: {description: 'The relative reference `ui/`', schema: {type: string}}}
       content: {text/plain: {schema: {type: string}}}
     NotModified:
       description: Not modified; If-None-Match matches the current version

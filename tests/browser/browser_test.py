@@ -1,79 +1,18 @@
 #!/usr/bin/env python3
 """The dashboard as a user sees it: browser_test.py --build build. Leaves photographs there."""
 import json
-import os
 import random
-import subprocess
 import sys
 
+from selenium.webdriver.common.keys import Keys
+
 from chromium import Page, test_pages
+from dashboard import PATIENCE_S, Dashboard, new_token
 from harness import expect, wait_until
 from page_cases import CASES
 
 MIB = 1 << 20
 SLOW = MIB // 4  # bytes a second: the moves of this test rest until it has seen them
-PATIENCE_S = 60
-
-
-class Dashboard:
-    def __init__(self, page, node, photographs):
-        self.page, self.photographs = page, photographs
-        page.look(1280, 900)
-        page.call("Page.navigate", url=f"http://127.0.0.1:{node.http}/ui")
-        self.wait("it is up to date", "document.querySelector('#pulse')?.dataset.state === 'live'")
-
-    def wait(self, what, expression, seconds=PATIENCE_S):
-        return wait_until(what, lambda: self.page.value(expression), seconds, every=0.05)
-
-    def text(self, selector):
-        return self.page.value(f"document.querySelector({json.dumps(selector)})?.innerText ?? ''")
-
-    def cell(self, shard, node):
-        """What the matrix says of a cell that the keyboard leads to: nodes 1 to 4 are its rows."""
-        self.page.value("document.querySelector('#matrix').focus()")
-        ways = 3 * ["ArrowUp"] + shard * ["ArrowRight"] + (node - 1) * ["ArrowDown"]
-        for key in ["Home", *ways]:
-            self.page.press(key)
-        return self.text("#matrix .card")
-
-    def wait_cell(self, shard, node, part):
-        wait_until(f"{part!r} is said of shard {shard} on node {node}",
-                   lambda: part in self.cell(shard, node), PATIENCE_S)
-
-    def press_button(self, move, name):
-        """Pause, Resume or Cancel of a move, once it is there."""
-        button = f"#moves [data-move='{move}'] button"
-        number = (f"1 + [...document.querySelectorAll(\"{button}\")]"
-                  f".findIndex((one) => one.innerText === '{name}')")
-        which = self.wait(f"{name} of move {move}", number)
-        self.page.click(f"{button}:nth-of-type({which})")
-
-    def tab_to(self, selector):
-        """By the keyboard alone."""
-        for _ in range(200):
-            self.page.press("Tab")
-            if self.page.value(f"document.activeElement.matches({json.dumps(selector)})"):
-                return
-        expect(False, f"Tab does not lead to {selector}")
-
-    def progress(self, move):
-        bar = f"#moves [data-move='{move}'] .bar"
-        return self.page.value(f"Number(document.querySelector(\"{bar}\")?.ariaValueNow ?? -1)")
-
-    def wait_state(self, move, state):
-        selector = f"#moves [data-move='{move}'][data-state='{state}']"
-        self.wait(f"move {move} is {state}", f"!!document.querySelector(\"{selector}\")")
-
-    def photograph(self, name):
-        """As it looks by day, by night and on a phone."""
-        for look in ((1280, 900, "light"), (1280, 900, "dark"), (390, 844, "light")):
-            self.page.look(*look)
-            # Two frames later the sizes and colours are drawn.
-            self.page.value("new Promise(done => requestAnimationFrame(() => "
-                            "requestAnimationFrame(() => done(true))))")
-            path = os.path.join(self.photographs, f"{name}-{look[0]}-{look[2]}.png")
-            self.page.photograph(path)
-        self.page.look(1280, 900)
 
 
 def settings(node, **values):
@@ -100,30 +39,39 @@ def start_move(node, shard, source, target):
 def check_functions(dashboard):
     """What the page computes, against examples."""
     for module, expression, wanted in CASES:
-        seen = dashboard.page.value(f"import('/ui/{module}.js').then((m) => {expression})")
+        seen = dashboard.page.value(f"import('./{module}.js').then((m) => {expression})")
         expect(seen == wanted, f"{module}.js: {expression} is {seen!r}, not {wanted!r}")
 
 
 def check_the_events(dashboard, node):
-    """The node sends what is new: nothing is asked for."""
+    """The node sends what is new: only the metrics of nodes are asked for."""
+    dashboard.view("log")
     dashboard.wait("the decrees", "document.querySelectorAll('#log li').length > 3")
     settings(node, threshold_percent=9)
     dashboard.wait("the newest is on top", "document.querySelector('#log li').innerText"
                    ".includes('threshold_percent')")
-    asked = [address for address in dashboard.page.requests if "/v1/admin/" in address]
+    asked = [address for address in dashboard.page.requests
+             if "/v1/admin/" in address and not address.endswith(":inspect")]
     expect(len(asked) == 1 and asked[0].endswith("/v1/admin/events"), f"asked: {asked}")
+    expect("move snapshot" not in dashboard.text("#log ol"), "middle stages are left out")
+    dashboard.click("#log-stages")
+    for part in ("move snapshot", "replicas match, with digest"):
+        expect(part in dashboard.text("#log ol"), f"{part!r} is in {dashboard.text('#log ol')}")
+    dashboard.view("overview")
 
 
 def check_the_summary(dashboard):
     strip = " ".join(dashboard.text("#summary").split())
-    for part in ("nodes up 4 of 4", "leaderless 0", "fault tolerance 1 node"):
+    for part in ("nodes up 4 of 4", "leaderless 0", "fault tolerance 1 node", "replicas 3 of 3"):
         expect(part in strip.lower(), f"{part!r} is in {strip!r}")
+    warnings = dashboard.text("#warnings")
+    expect("repair is off" in warnings and "fewer replicas" not in warnings, warnings)
 
 
 def check_the_disks(dashboard, node):
     """The first node has copies of all shards, the fourth none yet."""
-    loads = dashboard.text(f"#nodes [data-node='{node.id}'] .load")
-    expect("replicas" in loads and "8" in loads and "+" in loads, f"against the mean: {loads}")
+    loads = dashboard.text(f"#nodes [data-node='{node.id}'] .replicas .load")
+    expect("8" in loads and "+" in loads, f"against the mean: {loads}")
     width = ("(node) => document.querySelector(`#nodes [data-node='${node}'] .scale i`)"
              ".getBoundingClientRect().width")
     expect(dashboard.page.value(f"({width})({node.id}) > 0 && ({width})(4) === 0"), "its bar")
@@ -134,8 +82,9 @@ def check_a_cancelled_move(dashboard, cluster, shard):
     move = start_move(first, shard, cluster.nodes[2].id, fourth.id)
     dashboard.press_button(move, "Cancel")
     dashboard.wait_state(move, "rolled_back")
-    expect("cancelled by an operator" in dashboard.text(f"#moves [data-move='{move}']"), "why")
-    expect("requested by an operator" in dashboard.text(f"#moves [data-move='{move}']"),
+    dashboard.press_button(move, shard)
+    expect("cancelled by an operator" in dashboard.text("#move-detail"), "why")
+    expect("requested by an operator" in dashboard.text("#move-detail"),
            "the reason is shown in its display form")
 
 
@@ -145,8 +94,8 @@ def check_a_move_to_its_end(dashboard, cluster, shard):
     dashboard.wait_cell(shard, target, "No replica on this node")
     move = start_move(first, shard, source, target)
     dashboard.wait("it can be paused", f"!!document.querySelector(\"#moves [data-move='{move}']\")")
-    dashboard.tab_to(f"#moves [data-move='{move}'] button")
-    dashboard.page.press("Enter")
+    dashboard.tab_to(f"#moves [data-move='{move}'] .pause")
+    dashboard.page.press(Keys.ENTER)
     dashboard.wait_state(move, "paused")
     dashboard.wait_cell(shard, target, "Incoming")
     dashboard.wait_cell(shard, source, "Outgoing")
@@ -155,8 +104,8 @@ def check_a_move_to_its_end(dashboard, cluster, shard):
     dashboard.photograph("moving")
     dashboard.press_button(move, "Resume")
     wait_until("its bar gets on", lambda: dashboard.progress(move) > rested, PATIENCE_S)
-    row = f"document.querySelector(\"#moves [data-move='{move}'] .figures\")"
-    dashboard.wait("its pace and its end", f"/iB of .*iB\\/s · .* left/.test({row}.innerText)")
+    line = "document.querySelector('#moves-hint').innerText"
+    dashboard.wait("its pace and its end", f"/iB of .*iB\\/s · .* left/.test({line})")
     dashboard.wait("the time of a move is shaded", "!!document.querySelector('#latency .moving')")
     settings(first, move_rate_bytes_per_s=64 * MIB)
     dashboard.wait_state(move, "done")
@@ -169,11 +118,13 @@ def check_a_move_to_its_end(dashboard, cluster, shard):
 def check_a_plan(dashboard, first):
     """Shown, then run as it was shown."""
     before = max(move["id"] for move in first.get_json("/v1/admin/moves")["moves"])
-    dashboard.page.click("#plan-make")
+    dashboard.view("plan")
+    dashboard.click("#plan-make")
     dashboard.wait("a plan", "!document.querySelector('#plan-run').hidden")
     expect("node 4" in dashboard.text("#plan-view"), "what would move, and where to")
     dashboard.photograph("plan")
-    dashboard.page.click("#plan-run")
+    dashboard.click("#plan-run")
+    dashboard.view("overview")
     dashboard.wait("a move of the plan", "Math.max(...[...document.querySelectorAll('[data-move]')]"
                    f".map((row) => Number(row.dataset.move))) > {before}")
 
@@ -185,7 +136,7 @@ def check_traffic(dashboard, cluster):
             expect(cluster.cli("get", f"{{full}}{i}").returncode == 0, "a get")
             expect(cluster.cli("put", f"k{i}", "v").returncode == 0, "a put")
         served = dashboard.text("#throughput .all")
-        return served and not served.endswith(" 0/s") and " ms, p99 " in dashboard.text("#latency")
+        return served not in ("", "0/s") and " ms / " in dashboard.text("#latency")
     wait_until("requests and their times are seen", asks_and_is_seen, PATIENCE_S)
 
 
@@ -220,34 +171,30 @@ def check_the_rows_of_the_matrix(dashboard):
     dashboard.wait("all are there", f"{hint}.startsWith('256 shards')")
     whole = dashboard.page.value(size)
     said = dashboard.cell(100, 1)
-    dashboard.page.press("Enter")
-    dashboard.wait("its row alone", f"/^96 to 143 of 256 shards/.test({hint})")
+    dashboard.page.press(Keys.ENTER)
+    dashboard.wait("its row alone", f"/^64 to 127 of 256 shards/.test({hint})")
     expect(dashboard.page.value(size) < whole, "one row is left")
     expect(dashboard.text("#matrix .card") == said, "the same shard is chosen")
-    dashboard.page.press("Escape")
+    dashboard.page.press(Keys.ESCAPE)
     dashboard.wait("all again", f"{hint}.startsWith('256 shards')")
     box = dashboard.page.value("(() => { const box = document.querySelector('#matrix canvas')"
                                ".getBoundingClientRect(); return [box.x, box.y]; })()")
     dashboard.page.click_at(box[0] + 100, box[1] + 30)
-    dashboard.wait("the first row", f"{hint}.startsWith('0 to 47')")
-    dashboard.page.click("#shards-all")
+    dashboard.wait("the first row", f"{hint}.startsWith('0 to 63')")
+    dashboard.click("#shards-all")
     dashboard.wait("all by the button", f"{hint}.startsWith('256 shards')")
 
 
 def check_the_token(dashboard, cluster):
     """A node that asks who one is: the page takes a token, and asks again for a wrong one."""
     tokens = cluster.path("tokens")
-    made = [subprocess.run([cluster.program("decree"), "token", "new", *who, "--auth-file", tokens],
-                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=True,
-                           timeout=20).stdout.decode().strip()
-            for who in (["tenant", "--prefix", "a/"], ["me"])]
+    token = new_token(cluster, tokens, "me")
     guarded = cluster.new_node("--shards", "256", "--auth-file", tokens).start(PATIENCE_S)
-    dashboard.page.call("Page.navigate", url=f"http://127.0.0.1:{guarded.http}/ui/")
-    for token in ("wrong", *made):
-        dashboard.wait("it asks for a token", "document.querySelector('#token')?.hidden === false")
-        dashboard.page.value(f"document.querySelector('#token input').value = '{token}'")
-        dashboard.page.click("#token button")
-    dashboard.wait("it is up to date", "document.querySelector('#pulse').dataset.state === 'live'")
+    dashboard.open(guarded.http)
+    dashboard.sign_in("wrong")
+    dashboard.wait_text("#token", "The token was not accepted")
+    dashboard.sign_in(token)
+    dashboard.wait_pulse("live")
     expect(dashboard.page.value("document.querySelector('#token').hidden"), "and asks no more")
 
 
@@ -262,7 +209,9 @@ def run(cluster, photographs):
         node["id"] == fourth.id and node["state"] == "up"
         for node in first.get_json("/v1/admin/nodes")["nodes"]), PATIENCE_S)
     with Page(cluster.folder) as page:
-        dashboard = Dashboard(page, first, photographs)
+        dashboard = Dashboard(page, photographs)
+        dashboard.open(first.http)
+        dashboard.wait_pulse("live")
         check_functions(dashboard)
         check_the_events(dashboard, first)
         check_the_summary(dashboard)

@@ -14,8 +14,7 @@ _FIVE = _shard(*((node, "voter", 9) for node in range(1, 6)))
 _LEARNERS = _shard((1, "voter", 9), (2, "learner", 9), (3, "learner", 9))
 _BEHIND = _shard((1, "voter", 5000), (2, "voter", 9), (3, "voter", 4990))
 _BUSY = _shard((1, "voter", 5000), (2, "voter", 9), (3, "voter", 4990), ops="2000")
-_HISTOGRAMS = ("[[0,0,0],[0,90,100]].map((counts) => "
-               "counts.map((count, i) => ({bound: [1, 2, Infinity][i], count})))")
+_HISTOGRAM = "[0,90,100].map((count, i) => ({bound: [1, 2, Infinity][i], count}))"
 _NODES = "[{id:1,state:'up',disks:[]},{id:2,state:'up',disks:[]},{id:3,state:'%s',disks:[]}]"
 
 
@@ -23,6 +22,22 @@ def _kinds(shard, moves="[]", state="up"):
     return ("Array.from(m.matrixOf({nodes:%s,shards:[%s],moves:%s}).cells, (c) => m.KINDS[c])"
             ".join(' ')" % (_NODES % state, shard, moves))
 
+
+def _reads(requests, fast, slow):
+    """The metrics of a node that timed `fast` reads below 1 s and `slow` ones below 2 s."""
+    return (f"{{requests:{{read:{requests}}},"
+            f"read:[{{bound:1,count:{fast}}},{{bound:2,count:{fast + slow}}}]}}")
+
+
+# One move of an earlier rebalance, and four of the current one.
+_MOVES = """[
+  {id:1,shard:0,to:4,stage:'done',created:0,finished:1000,bytes_total:999},
+  {id:2,shard:0,to:4,stage:'done',created:50000,finished:59000,bytes_total:100},
+  {id:3,shard:1,to:4,stage:'rolled_back',created:59000,finished:61000,bytes_total:999},
+  {id:4,shard:0,to:4,stage:'snapshot',created:62000,bytes_total:200,bytes_done:50},
+  {id:5,shard:1,to:4,stage:'intent',created:62000,bytes_total:0,bytes_done:0}]"""
+_PLAN = """{moves:[0, 1, 2].map((shard) => ({shard,from:1,to:4})),
+  rejected:[{shard:0,from:1,to:4,rule:'switched_off'},{shard:2,from:1,to:4,rule:'resting'}]}"""
 
 CASES = [
     ("model", f"m.spareOf({_THREE}, new Set([1, 2, 3]))", 1),
@@ -38,9 +53,22 @@ CASES = [
     ("model", _kinds(_shard((1, "voter", 9), (2, "learner", 9)),
                      "[{shard:0,from:1,to:3,stage:'intent'}]"), "outgoing learner incoming"),
     ("model", _kinds(_THREE, "[{shard:0,from:1,to:3,stage:'done'}]"), "leader voter voter"),
-    ("metrics", f"m.quantileBetween(...{_HISTOGRAMS}, 0.5)", 1 + 50 / 90),
-    ("metrics", f"m.quantileBetween(...{_HISTOGRAMS}, 0.99)", 2),  # beyond the last bound
+    ("metrics", f"m.quantile({_HISTOGRAM}, 0.5)", 1 + 50 / 90),
+    ("metrics", f"m.quantile({_HISTOGRAM}, 0.99)", 2),  # beyond the last bound
     ("metrics", "m.parseMetrics('decree_build_info{version=\"7\",node=\"3\"} 1\\n').node", 3),
+    # The first node timed 1 in 10 of its reads, the second all of them.
+    ("metrics", f"m.mergeBetween([[{_reads(50, 5, 0)}, {_reads(150, 15, 0)}],"
+     f" [{_reads(0, 0, 0)}, {_reads(10, 0, 10)}]], 'read').map((one) => one.count)", [100, 110]),
+    ("progress", f"m.totalsOf(m.currentRun({_MOVES}), [{{bytes:400}}], [{{}}, {{bytes:300}}])",
+     {"moves": 4, "done": 1, "bytes": 1000, "copied": 150, "share": 0.15}),
+    ("progress", f"m.queuedOf({_PLAN}, [{{shard:1,from:1,to:4}}]).map((one) => one.shard)", [2]),
+    ("bytes", r"m.toEscaped(m.fromText('é\\\n\x1b\u202e'))", r"é\\\n\x1b\xe2\x80\xae"),
+    ("bytes", r"['a\n\tb', 'a\r\n', '\ufeffa'].map((text) => m.toText(m.fromText(text)))",
+     ["a\n\tb", None, None]),
+    # Every pair of bytes, alone and as the start of a longer UTF-8 sequence.
+    ("bytes", "Array.from({length: 256}, (_, first) => Uint8Array.from(Array.from({length: 256},"
+     " (_, second) => [first, second, 0x80, 0x80]).flat())).every((bytes) =>"
+     " m.toBase64(m.fromEscaped(m.toEscaped(bytes))) === m.toBase64(bytes))", True),
     ("matrix_layout", "m.layoutFor(1200, 64, 3).bands", 1),
     ("matrix_layout", "m.layoutFor(1200, 4096, 3).height < 600", True),
     # Every cell is found again where it stands, whatever the sizes.

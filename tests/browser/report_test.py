@@ -41,7 +41,7 @@ class Reader:
         expect_self_contained(path)
         for width, scheme in ((1280, "light"), (1280, "dark"), (390, "light")):
             self.page.look(width, 900, scheme)
-            self.page.call("Page.navigate", url=f"file://{path}")
+            self.page.driver.get(f"file://{path}")
             # The scripts stand at the end; a frame after the load everything is drawn.
             self.page.value("new Promise(done => { const drawn = () => requestAnimationFrame(() => "
                             "requestAnimationFrame(() => done(true)));"

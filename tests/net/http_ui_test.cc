@@ -36,9 +36,9 @@ TEST_F(HttpUiTest, WhatTheBrowserHasIsNotSentAgain) {
 TEST_F(HttpUiTest, WithoutItsSlashItIsRedirectedAndOtherNamesAre404) {
   const Answer redirect = Ask("GET", "/ui");
   EXPECT_EQ(redirect.status, 308);
-  EXPECT_EQ(redirect.Field("Location"), "/ui/");
+  EXPECT_EQ(redirect.Field("Location"), "ui/");
   EXPECT_EQ(Ask("GET", "/").status, 308);
-  EXPECT_EQ(Ask("GET", "/").Field("Location"), "/ui/");
+  EXPECT_EQ(Ask("GET", "/").Field("Location"), "ui/");
   EXPECT_NE(Ask("GET", "/").body.find("/openapi.json"), std::string::npos);
   EXPECT_EQ(Ask("GET", "/ui/gone.js").status, 404);
   EXPECT_EQ(Ask("GET", "/ui/../livez").status, 404);

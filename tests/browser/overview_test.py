@@ -1,0 +1,140 @@
+#!/usr/bin/env python3
+"""The overview while a fourth node receives 48 of 192 replicas: overview_test.py --build build."""
+import json
+import random
+import re
+import sys
+
+from chromium import Page, test_pages
+from dashboard import PATIENCE_S, SCREEN, Dashboard
+from harness import expect, wait_until
+
+SHARDS = 64
+VALUE_BYTES = 256 << 10
+SLOW = 64 << 10  # bytes per second: the moves last until the test has seen them
+
+
+def fill(node):
+    """One value that cannot be compressed in each shard."""
+    rng = random.Random(1)
+    empty = set(range(SHARDS))
+    while empty:
+        path = f"/v1/kv/{rng.getrandbits(32)}?timeout=30s"
+        shard = int(node.call("GET", path, timeout=PATIENCE_S).headers["Decree-Shard"])
+        if shard in empty:
+            answer = node.call("PUT", path, rng.randbytes(VALUE_BYTES), timeout=PATIENCE_S)
+            expect(answer.status == 201, f"a put: {answer}")
+            empty.remove(shard)
+
+
+def active_moves(node):
+    return node.get_json("/v1/admin/moves?ended=0")["moves"]
+
+
+def switches(node):
+    settings = node.get_json("/v1/admin/settings")
+    return [settings[name] for name in ("rebalance", "repair", "drain")]
+
+
+def expect_success(dashboard, button):
+    """A button is disabled while its requests run, and the notice of a failure stays."""
+    dashboard.wait(f"{button} is done", f"!document.querySelector('{button}').disabled")
+    failure = dashboard.text("#notices [data-state=bad]")
+    expect(not failure, failure)
+
+
+def check_latency_covers_other_nodes(dashboard, cluster, idle):
+    """The node that serves the page has no replicas, so it has timed no request."""
+    def is_seen():
+        for i in range(20):
+            cluster.nodes[0].call("PUT", f"/v1/kv/k{i}", "v")
+        return (re.search(r"write [\d.]+ m?s / ", dashboard.text("#latency")) and
+                "whole cluster" in dashboard.text("#traffic-hint"))
+    wait_until("the latency of writes is shown", is_seen, PATIENCE_S)
+    expect('decree_requests_total{op="write"} 0\n' in idle.call("GET", "/metrics").body.decode(),
+           "the node itself served no write")
+    version = idle.get_json("/version")["version"]
+    for node in cluster.nodes:
+        row = " ".join(dashboard.text(f"#nodes [data-node='{node.id}']").split())
+        expect(re.search(rf"\d+ % [\d.]+ [MG]iB {version} up \d", row), f"a node's process: {row}")
+
+
+def check_charts_survive_a_reload(dashboard):
+    wait_until("some history", lambda: dashboard.chart_points() >= 6, PATIENCE_S)
+    before = dashboard.chart_points()
+    dashboard.page.driver.refresh()
+    after = wait_until("the first chart", dashboard.chart_points, PATIENCE_S)
+    expect(after >= before, f"{before} points before the reload, {after} after")
+
+
+def check_the_settings(dashboard, node):
+    dashboard.view("settings")
+    dashboard.click("#settings [name=rebalance]")
+    node.set(threshold_percent=4)
+    dashboard.click("#settings-save")
+    expect_success(dashboard, "#settings-save")
+    settings = node.get_json("/v1/admin/settings")
+    expect(settings["rebalance"] == "on" and settings["threshold_percent"] == 4,
+           f"only the changed field is sent: {settings}")
+    dashboard.view("overview")
+
+
+def check_one_screen(dashboard):
+    dashboard.wait_text("#moves-hint", "32 active")
+    # The total includes the moves that have not started.
+    wait_until("the overall progress", lambda: re.search(
+        r"of 1\d\.\d MiB copied · \d+ of 4\d moves done · 32 active · .*/s · about .* left",
+        dashboard.text("#moves-hint")), PATIENCE_S)
+    dashboard.photograph("overview")
+    height = dashboard.page.value("document.documentElement.scrollHeight")
+    expect(height <= SCREEN[1], f"the page is {height} pixels tall")
+    clipped = dashboard.page.value("""[...document.querySelectorAll('#moves tbody, .scroll')]
+        .filter((box) => box.scrollHeight > box.clientHeight || box.scrollWidth > box.clientWidth)
+        .map((box) => box.closest('section').id)""")
+    expect(not clipped, f"these need scrolling: {clipped}")
+
+
+def check_pause_all(dashboard, node):
+    """No other move starts in place of the paused ones, and only what was on is switched on."""
+    node.set(drain="off")
+    dashboard.click("#pause-all")
+    dashboard.click("#question-yes")
+    dashboard.wait_text("#moves-hint", "active · paused")
+    expect_success(dashboard, "#pause-all")
+    expect(switches(node) == ["off"] * 3, f"{switches(node)}")
+    dashboard.page.driver.refresh()
+    dashboard.wait_text("#warnings", "repair is off")
+    moves = active_moves(node)
+    expect(moves and all(move["error"] == "paused by an operator" for move in moves),
+           json.dumps(moves))
+    node.set(move_rate_bytes_per_s=64 << 20)
+    dashboard.click("#resume-all")
+    expect_success(dashboard, "#resume-all")
+    expect(switches(node) == ["on", "on", "off"], f"{switches(node)}")
+    wait_until("the rebalance has ended",
+               lambda: "No active moves" in dashboard.text("#moves-hint"), 5 * PATIENCE_S, every=1)
+
+
+def run(cluster, photographs):
+    first = cluster.first(SHARDS)
+    first.set(rebalance="off")
+    for _ in range(2):
+        cluster.join()
+    cluster.wait_healthy(5 * PATIENCE_S)
+    first.set(move_rate_bytes_per_s=SLOW)
+    fill(first)
+    fourth = cluster.join()
+    with Page(cluster.folder) as page:
+        dashboard = Dashboard(page, photographs)
+        dashboard.open(fourth.http)
+        dashboard.wait_pulse("live")
+        check_latency_covers_other_nodes(dashboard, cluster, fourth)
+        check_charts_survive_a_reload(dashboard)
+        check_the_settings(dashboard, first)
+        check_one_screen(dashboard)
+        check_pause_all(dashboard, first)
+        dashboard.expect_no_script_errors()
+
+
+if __name__ == "__main__":
+    sys.exit(test_pages("the overview", run))
