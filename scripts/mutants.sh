@@ -50,6 +50,7 @@ caught_by() {
     *INV-*) grep -o 'INV-[0-9]*' <<<"$1" | head -1 ;;
     *"the history of key"* | *"answered twice"*) echo "linearizability" ;;
     *"went back from version"*) echo "shard maps" ;;
+    *"taken for restored"*) echo "restored disks" ;;
     *"its owner"*) echo "keys that expire" ;;
     *"the watch of"*) echo "watches" ;;
     *"a torn batch"*) echo "torn batch" ;;

@@ -872,6 +872,8 @@ components:
         shards_under_replicated: {type: integer}
         shards_leaderless: {type: integer}
         shards_missing_copies: {type: integer, description: 'Shards with too few live replicas, counting both voters and learners'}
+        shards_diverged: {type: integer, description: 'Shards whose replicas differed at their last comparison. They are not healthy. Absent in release 0.1.0'}
+        replicas_stale: {type: integer, description: 'Replicas on restored disks that do not vote until they are replaced. Absent in release 0.1.0'}
         moves_active: {type: integer}
         rebalance: {$ref: '#/components/schemas/Switch'}
         repair: {$ref: '#/components/schemas/Switch'}
@@ -882,14 +884,14 @@ components:
         upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
         alarms:
           type: array
-          description: Stalled moves and digest mismatches. A mismatch is cleared when a later move of the shard succeeds
+          description: Stalled moves, digest mismatches and restored disks. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison
           items:
             type: object
             required: [shard, move, reason]
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
-              move: {$ref: '#/components/schemas/Id'}
-              kind: {type: string, description: 'Absent for an alarm about a move. Other alarms have move 0'}
+              move: {type: integer, minimum: 0, description: 0 if the alarm concerns no move}
+              kind: {type: string, description: '`clock_skew` or `disk_full`; absent for an alarm about a shard'}
               node: {type: [integer, 'null']}
               reason: {type: string}
               reason_text: {$ref: '#/components/schemas/DisplayText'}
@@ -1054,7 +1056,7 @@ components:
             node_remove, node_maintain; move_ followed by a stage, move_cancel, move_pause,
             move_resume; leader_transfer (by the balancer, a plan or an operator; leader changes
             caused by elections and cutovers are not logged); shard_recovered (after unsafe
-            recovery).
+            recovery); replicas_differ, replicas_equal (results of a comparison).
         shard: {$ref: '#/components/schemas/NullableShardId'}
         move: {$ref: '#/components/schemas/NullableId'}
         proposer: {$ref: '#/components/schemas/Id'}

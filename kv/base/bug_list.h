@@ -144,6 +144,8 @@
       "a node joins although it does not support the format level (F3)")                          \
   BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/placement/format_upgrader.cc",       \
       "the format level rises although a node did not respond (F3)")                              \
+  BUG(STAMP_NOT_SAVED, "placement", "server/node/control/restore_guard.cc",                       \
+      "peers hear of a disk's stamp that is not durable")                                         \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \

@@ -63,7 +63,7 @@ class Disk {
   virtual void RunInBackground(Task job) = 0;
 
   // ---- small durable facts (identity, replica shells, tombstones, last known members) ----
-  // Durable when PutMeta returns; rare. One thread at a time.
+  // Durable when PutMeta returns; rare. Any thread, but one at a time for each key.
   virtual Result<std::optional<std::string>> GetMeta(std::string_view key) = 0;
   virtual Status PutMeta(std::string_view key, std::string_view value) = 0;
   // The same for several, with one sync. After a failure or a crash any of them may be missing.

@@ -107,6 +107,11 @@ void Describe(const FollowLog& change, DecreeRecord& record) {
                        ? " goes on alone: its majority was given up as lost, writes may be missing"
                        : " hold it, as its log says; the map was an old one";
 }
+void Describe(const NoteComparison& change, DecreeRecord& record) {
+  record.kind = change.difference.empty() ? "replicas_equal" : "replicas_differ";
+  record.shard = change.shard;
+  record.reason = change.difference;
+}
 // Who may do what now; never the hash.
 void Describe(const SetToken& change, DecreeRecord& record) {
   const Access& access = change.token.access;
@@ -144,7 +149,9 @@ std::string WayOf(const MoveRecord& move) {
   const auto name = [](const ReplicaPlace& place) { return "node " + ToString(place.node); };
   if (move.sheds()) return "off " + name(move.source);
   if (move.fills()) return "to " + name(move.target);
-  if (move.source.node == move.target.node) return "between disks of " + name(move.source);
+  const bool same_node = move.source.node == move.target.node;
+  if (same_node && move.source.disk == move.target.disk) return "in place on " + name(move.source);
+  if (same_node) return "between disks of " + name(move.source);
   return name(move.source) + " to " + name(move.target);
 }
 
@@ -230,6 +237,17 @@ CommandResult PlacementState::On(const ChangeSettings& change, const Moment&) {
 
 CommandResult PlacementState::On(const NoteTransfer& change, const Moment&) {
   return Shard(change.shard) ? Accept() : Refuse(Errc::kImpossible, "no such shard");
+}
+
+CommandResult PlacementState::On(const NoteComparison& change, const Moment&) {
+  if (!Shard(change.shard)) return Refuse(Errc::kImpossible, "no such shard");
+  if (change.difference.empty()) {
+    differences_.erase(change.shard);
+  } else {
+    differences_[change.shard] = change.difference;
+  }
+  TouchDifference(change.shard);
+  return Accept();
 }
 
 const RememberAnswer* PlacementState::Answer(const std::string& name, WallMs now) const {

@@ -309,10 +309,17 @@ struct RaiseFormatLevel {
   std::vector<NodeId> members;
   DECREE_FIELDS(level, members)
 };
+// Level 2: a comparison found that the replicas of a shard differ, or are equal again.
+struct NoteComparison {
+  ShardId shard;
+  std::string difference;  // empty: none
+  DECREE_FIELDS(shard, difference)
+};
 using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
-                 FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel>;
+                 FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
+                 NoteComparison>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;
@@ -381,6 +388,8 @@ class PlacementState {
   const std::map<std::uint64_t, StartMove>& approved() const { return approved_; }
   const std::map<DecreeKey, DecreeRecord>& decrees() const { return decrees_; }
   const std::map<std::string, TokenEntry>& tokens() const { return tokens_; }  // by their names
+  // The shards whose replicas differed at their last comparison.
+  const std::map<ShardId, std::string>& differences() const { return differences_; }
   TokensVersion tokens_version() const { return {placement_.entry.epoch, tokens_slot_}; }
   // Null: none of that name, or it is older than an hour.
   const RememberAnswer* Answer(const std::string& name, WallMs now) const;
@@ -434,6 +443,7 @@ class PlacementState {
   CommandResult On(const BootstrapAtLevel& change, const Moment& now);
   CommandResult On(const JoinAtLevel& change, const Moment& now);
   CommandResult On(const RaiseFormatLevel& change, const Moment& now);
+  CommandResult On(const NoteComparison& change, const Moment& now);
   CommandResult Register(const RegisterNode& change, const Moment& now);
   CommandResult Start(const StartMove& change, ShardRecord& shard, bool approved,
                       const Moment& now);
@@ -464,6 +474,7 @@ class PlacementState {
   void TouchShard(ShardId id);
   void TouchMove(MoveId id);
   void TouchApproved(std::uint64_t number);
+  void TouchDifference(ShardId id);
   void TouchMap(const Moment& now);
   void TouchToken(const std::string& name, const Moment& now);
   std::optional<std::string> EncodeRow(const std::string& key) const;
@@ -483,6 +494,7 @@ class PlacementState {
   std::map<DecreeKey, DecreeRecord> decrees_;
   std::map<std::string, RememberAnswer> answers_;
   std::map<std::string, TokenEntry> tokens_;
+  std::map<ShardId, std::string> differences_;
   std::uint64_t tokens_slot_ = 0;  // of the last change
   std::set<MoveId> active_;        // derived: moves that have not ended
   std::map<NodeId, WallMs> drains_began_;

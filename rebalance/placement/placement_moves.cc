@@ -89,9 +89,12 @@ Result<Incarnation> PlacementState::ChooseDisk(const StartMove& change,
                                                const ReplicaPlace* source) const {
   const NodeRecord& node = nodes_.at(change.to);
   const bool same_node = source && source->node == change.to;
+  // The disk of a stale replica works, and a small cluster has no other place for its successor.
+  const bool in_place =
+      format_level_ >= kFormatLevel2 && change.cause == MoveCause::kRepair && change.to_disk;
   for (const DiskRecord& disk : node.disks) {
     if (change.to_disk && disk.incarnation != change.to_disk) continue;
-    if (same_node && disk.incarnation == source->disk) {
+    if (same_node && disk.incarnation == source->disk && !in_place) {
       if (change.to_disk) return Impossible("the replica is on that disk already");
       continue;
     }

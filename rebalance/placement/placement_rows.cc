@@ -9,6 +9,7 @@
 //   pi + name             RememberAnswer
 //   pt                    slot of the last change of a token
 //   pt + name             TokenEntry
+//   px + shard (4 bytes)  how its replicas differ; from level 2 on
 //   pd + slot (8 bytes), position (4 bytes)   DecreeRecord
 #include "rebalance/placement/refusal.h"
 
@@ -77,6 +78,7 @@ void PlacementState::TouchMove(MoveId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchApproved(std::uint64_t number) {
   changed_.insert("pa" + BigEndian(number, 8));
 }
+void PlacementState::TouchDifference(ShardId id) { changed_.insert("px" + BigEndian(id.value, 4)); }
 void PlacementState::TouchMap(const Moment& now) {
   version_ = version_ - version_ % kSlotsOfAVersion + now.slot.value;
   TouchHead();
@@ -106,6 +108,8 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return EncodeFound(approved_, FromBigEndian(id));
     case 'i':
       return EncodeFound(answers_, std::string(id));
+    case 'x':
+      return EncodeFound(differences_, ShardId{static_cast<std::uint32_t>(FromBigEndian(id))});
     case 't':
       return id.empty() ? Encode(tokens_slot_) : EncodeFound(tokens_, std::string(id));
     default:
@@ -139,6 +143,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key[1] == 't') return DecodeInto(tokens_[std::string(id)], value);
   const auto small = static_cast<std::uint32_t>(FromBigEndian(id.substr(0, 4)));
   if (key[1] == 'n' && id.size() == 4) return DecodeInto(nodes_[NodeId{small}], value);
+  if (key[1] == 'x' && id.size() == 4) return DecodeInto(differences_[ShardId{small}], value);
   if (key[1] == 'm' && id.size() == 8) {
     return DecodeInto(moves_[MoveId{FromBigEndian(id)}], value);
   }

@@ -252,6 +252,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
         SetMillis(settings, "sleep-after-ms", &server.consensus.sleep_after),
         SetMillis(settings, "slow-request-ms", &server.slow_request),
         SetNumber(settings, "workers", &workers), SetNumber(settings, "shards", &server.shards),
+        SetNumber(settings, "compare-every-s", &server.compare_every_s),
         SetNumber(settings, "replicas", &server.replicas),
         SetNumber(settings, "bootstrap-expect", &server.bootstrap_expect),
         SetNumber(settings, "format-level", &server.format_level),

@@ -149,6 +149,8 @@ const std::vector<Setting>& AllSettings() {
        "Maximum clock rate difference between two nodes, in parts per million."},
       {"sleep-after-ms", kNumber, "10000", "MS", "Consensus",
        "Stop the heartbeats of a shard that has been idle this long. 0 never stops them."},
+      {"compare-every-s", kNumber, "86400", "SECONDS", "Consensus",
+       "Compare the replicas of all shards in the background this often. 0 disables this."},
       {"workers", kNumber, "0", "N", "Node",
        "Number of worker threads. 0 uses half of the cores, at least one."},
       {"memory", kText, "auto", "SIZE", "Node",

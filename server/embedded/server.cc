@@ -409,6 +409,7 @@ Status Server::Impl::MakeCore() {
   config.memory = memory;
   config.kept_log_bytes = memory.retained_log_bytes;
   config.log = options.log;
+  config.compare_every = std::chrono::seconds(options.compare_every_s);
   config.slow_request = options.slow_request;
   config.tell_of_itself = [this](const std::function<void(std::string)>& done) {
     TellOfItself(done);

@@ -45,6 +45,7 @@ struct ServerOptions {
   std::optional<std::uint64_t> write_buffer_bytes;
   LogSink log;
   std::string settings;        // these, as text for people who look into a fault; may stay empty
+  std::uint32_t compare_every_s = 86'400;  // NodeConfig::compare_every
   Duration slow_request = 1s;  // what takes longer is logged, with its steps; zero: nothing is
   // Once, from some thread, when the node had to give up (a CHECK failed, the last disk is gone).
   // Nothing is sent or persisted any more; Stop and the destructor may be called from elsewhere.

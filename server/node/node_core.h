@@ -50,6 +50,8 @@ struct NodeConfig {
   FormatLevel newest_format_level = kNewestFormatLevel;
   consensus::Options consensus;
   Duration report_every = 500ms;
+  // How often the placement leader compares the replicas of all shards; 0: never.
+  Duration compare_every = std::chrono::hours(24);
   Duration suspect_after = 3s;  // no report for this long: not up
   std::uint64_t flush_bytes = std::uint64_t{4}
                               << 20;  // unflushed rows of a shard that ask for a flush

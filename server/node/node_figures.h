@@ -40,6 +40,8 @@ struct ClusterCounts {
   std::size_t shards_under_replicated = 0;
   std::size_t shards_leaderless = 0;
   std::size_t shards_missing_copies = 0;  // those without a vote counted, too
+  std::size_t shards_diverged = 0;        // their replicas differed at the last comparison
+  std::size_t replicas_stale = 0;         // on disks that were restored from old snapshots
 };
 
 struct MoveCounts {
@@ -65,6 +67,7 @@ struct NodeFigures {
     std::uint64_t moves = 0;   // under way
     std::uint64_t alarms = 0;  // of `decree status`
     Histogram plans;           // how long this node's planner took
+    std::uint64_t comparisons = 0;
   };
   std::optional<Placement> placement;
   std::uint64_t memory_budget_bytes = 0;

@@ -27,6 +27,7 @@ TEST(GoldenLevel2Test, PlacementCommandsFollowThoseOfLevel1) {
             "\x10" + Encode(join) + "\x02");
   EXPECT_EQ(Encode(PlacementChange(rebalance::RaiseFormatLevel{2, {NodeId{4}}})),
             "\x11\x02\x01\x04");
+  EXPECT_EQ(Encode(PlacementChange(rebalance::NoteComparison{ShardId{7}, "x"})), "\x12\x07\x01x");
 }
 
 }  // namespace

@@ -89,7 +89,7 @@ std::vector<std::pair<std::string, PlacementChange>> SomeChanges() {
 TEST(GoldenPlacementTest, CommandsSayWhatTheySaid) {
   GoldenFile file("placement_commands.txt");
   const auto changes = SomeChanges();
-  constexpr std::size_t kOfLevel2 = 3;  // in golden_level_2_test.cc
+  constexpr std::size_t kOfLevel2 = 4;  // in golden_level_2_test.cc
   EXPECT_EQ(changes.size() + kOfLevel2, std::variant_size_v<PlacementChange>)
       << "a command is not recorded";
   for (const auto& [name, change] : changes) {

@@ -73,6 +73,30 @@ PlacementChange RandomChange(Random& random, const TestCluster& cluster) {
   }
 }
 
+TEST(PlacementRowsTest, ADifferenceIsStoredUntilItIsCleared) {
+  TestCluster cluster;
+  cluster.Do(NoteComparison{ShardId{1}, "first"});
+  cluster.Do(NoteComparison{kPlacementShard, "second"});
+  cluster.Do(NoteComparison{ShardId{1}, ""});
+  EXPECT_EQ(cluster.Do(NoteComparison{ShardId{9}, "third"}).code, Errc::kImpossible);
+  const auto reborn = PlacementState::FromRows(Rows(cluster.rows.begin(), cluster.rows.end()));
+  ASSERT_TRUE(reborn);
+  EXPECT_EQ(reborn->differences(), (std::map<ShardId, std::string>{{kPlacementShard, "second"}}));
+}
+
+TEST(PlacementRowsTest, OnlyARepairAtLevel2MayStayOnItsDisk) {
+  TestCluster cluster;
+  StartMove move = cluster.Intent(ShardId{0}, ReplicaId{1}, NodeId{1});
+  move.to_disk = cluster.state.Node(NodeId{1})->disks.front().incarnation;
+  move.cause = MoveCause::kRepair;
+  EXPECT_EQ(cluster.Do(move).code, Errc::kImpossible) << "0.1.0 refuses it";
+  cluster.Do(RaiseFormatLevel{kFormatLevel2, {NodeId{1}}});
+  move.cause = MoveCause::kOperator;
+  EXPECT_EQ(cluster.Do(move).code, Errc::kImpossible);
+  move.cause = MoveCause::kRepair;
+  EXPECT_EQ(cluster.Do(move).code, Errc::kOk);
+}
+
 TEST(PlacementRowsTest, RowsRebuildTheSameStateAfterAnyCommands) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     Random random(seed);

@@ -314,14 +314,11 @@ void MemDisk::LosePower(Random& random) {
   impl_->log->LosePower(random.Chance(0.5) ? 0 : random.Below(unsynced + 1));
 }
 
-struct MemDisk::Backup {
-  std::map<ReplicaKey, MemRows> rows;
-  std::map<std::string, std::string, std::less<>> meta;
-};
+struct MemDisk::Backup : MemImage {};
 
 std::shared_ptr<const MemDisk::Backup> MemDisk::BackUp() const {
   const std::lock_guard lock(impl_->core->mutex);
-  return std::make_shared<Backup>(Backup{impl_->core->image.rows, impl_->core->image.meta});
+  return std::make_shared<Backup>(Backup{impl_->core->image});
 }
 
 std::optional<ReplicaKey> MemDisk::PutBackRows(const Backup& backup, std::uint64_t which) {
@@ -344,6 +341,15 @@ bool MemDisk::PutBackFact(const Backup& backup, const std::string& key) {
   if (now == impl_->core->image.meta.end() || now->second == old->second) return false;
   now->second = old->second;
   return true;
+}
+
+void MemDisk::PutBackAll(const Backup& backup) {
+  impl_->log.reset();
+  {
+    const std::lock_guard lock(impl_->core->mutex);
+    impl_->core->image = backup;
+  }
+  impl_->log = std::make_unique<MemLog>(impl_->core, impl_->options.log_goal_bytes);
 }
 
 Status MemDisk::Usable() const {

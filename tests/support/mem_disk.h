@@ -79,6 +79,7 @@ class MemDisk : public Disk {
   std::optional<ReplicaKey> PutBackRows(const Backup& backup, std::uint64_t which);
   // False: nothing changed; a fact that is not there any more is not put back.
   bool PutBackFact(const Backup& backup, const std::string& key);
+  void PutBackAll(const Backup& backup);  // as from a snapshot of the whole disk
   // Whether the disk opens: what FailSyncs and DamageLog left.
   Status Usable() const;
 

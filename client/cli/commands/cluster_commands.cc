@@ -50,7 +50,8 @@ int ShowStatus(Context& context) {
     add("format level", Field(*cluster, "format_level") + note);
   }
   for (const json::value& alarm : List(*cluster, "alarms")) {
-    add("ALARM", "shard " + Field(alarm, "shard") + ", move " + Field(alarm, "move") + ": " +
+    const std::string move = Number(alarm, "move") > 0 ? ", move " + Field(alarm, "move") : "";
+    add("ALARM", "shard " + Field(alarm, "shard") + move + ": " +
                      DisplayField(alarm, "reason", context.format()));
   }
   return context.Show(*cluster, table);

@@ -219,6 +219,14 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
   text.Gauge("decree_shards_missing_copies",
              "Shards with fewer live replicas than the target, counting learners.",
              cluster.shards_missing_copies);
+  text.Gauge("decree_shards_diverged", "Shards whose replicas differed at their last comparison.",
+             cluster.shards_diverged);
+  text.Gauge("decree_replicas_stale",
+             "Replicas on restored disks that do not vote until they are replaced.",
+             cluster.replicas_stale);
+  text.Family("decree_comparisons_total", "counter",
+              "Comparisons of a shard's replicas that this node completed as placement leader.");
+  text.Sample("decree_comparisons_total", std::to_string(placement.comparisons));
   text.Gauge("decree_moves_active", "Moves in progress. Reported by the placement leader only.",
              placement.moves);
   text.Gauge("decree_alarms",

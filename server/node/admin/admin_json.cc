@@ -203,11 +203,17 @@ json::array AlarmsJson(const AdminView& view) {
                       {"reason", alarm.reason},
                       {"reason_text", alarm.reason}});
   }
+  for (const auto& [shard, reason] : view.findings.alarms) {
+    alarms.push_back(
+        {{"shard", ShardNumber(shard)}, {"move", 0}, {"reason", reason}, {"reason_text", reason}});
+  }
   return alarms;
 }
 
 ClusterCounts CountCluster(const AdminView& view) {
   ClusterCounts counts;
+  counts.shards_diverged = view.findings.differing.size();
+  counts.replicas_stale = view.findings.stale_replicas;
   for (const auto& [id, node] : view.state.nodes()) {
     if (node.state == NodeState::kRemoved) continue;
     ++counts.nodes_total;
@@ -216,7 +222,7 @@ ClusterCounts CountCluster(const AdminView& view) {
   for (std::uint32_t i = 0; i < view.state.shards().size(); ++i) {
     const ShardHealth health = HealthOf(view, ShardId{i}, view.state.shards()[i].entry);
     const bool led = health.leader || view.leader.LedLately(ShardId{i});
-    counts.shards_healthy += led && health.full();
+    counts.shards_healthy += led && health.full() && !view.findings.differing.contains(ShardId{i});
     counts.shards_under_replicated += !health.full();
     counts.shards_missing_copies += health.live_copies < health.copies_wanted;
     counts.shards_leaderless += !led;
@@ -236,6 +242,8 @@ json::object ClusterJson(const AdminView& view) {
           {"shards_under_replicated", counts.shards_under_replicated},
           {"shards_leaderless", counts.shards_leaderless},
           {"shards_missing_copies", counts.shards_missing_copies},
+          {"shards_diverged", counts.shards_diverged},
+          {"replicas_stale", counts.replicas_stale},
           {"moves_active", view.state.ActiveMoves().size()},
           {"rebalance", OnOff(view.state.settings().rebalance)},
           {"repair", OnOff(view.state.settings().repair)},

@@ -21,6 +21,7 @@ struct AdminView {
   const MoveDriver& mover;
   NodeId self;
   WallMs now = 0;  // replicated time
+  ReplicaFindings findings = {};
   std::int64_t clock_offset_ms = 0;
   ClockReport clocks = {.cluster = {.from_majority = false}};
 };

@@ -183,8 +183,8 @@ void Impl::Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& 
 }
 
 AdminView Impl::View() const {
-  return {*port.state(),      leader,       mover, port.self(), port.Time(),
-          port.ClockOffset(), port.Clocks()};
+  return {*port.state(), leader,          mover,              port.self(),
+          port.Time(),   port.Findings(), port.ClockOffset(), port.Clocks()};
 }
 
 // ---- reading ----

@@ -49,6 +49,10 @@ void ShardCheck::Answer(const std::function<bool(const Waiter&)>& whom) {
   for (const Waiter& waiter : answered) waiter.done(verdict);
 }
 
+void ShardCheck::Cancel() {
+  Answer([](const Waiter&) { return true; });
+}
+
 // Goes on after a pause, as long as somebody waits.
 void ShardCheck::After(Duration pause, std::function<void(ShardCheck&)> step) {
   port_->executor().RunAt(Now() + pause, [self = shared_from_this(), step = std::move(step)] {
@@ -65,7 +69,9 @@ void ShardCheck::Begin(NodeId leader) {
   if (state) {
     checked_.replicas.clear();
     for (const ReplicaPlace& place : state->Shard(checked_.shard)->entry.replicas) {
-      checked_.replicas.push_back({place, {}, gone_(place)});
+      const bool stale = port_->IsStale(checked_.shard, place);
+      checked_.replicas.push_back(
+          {place, {}, stale ? "its disk was restored from an old snapshot" : gone_(place)});
     }
   }
   checked_.slot = {};
@@ -138,6 +144,7 @@ void ShardCheck::OnRound() {
   const auto& replicas = checked_.replicas;
   if (std::none_of(replicas.begin(), replicas.end(), Awaited)) {
     running_ = false;
+    port_->OnChecked(checked_);
     return Answer([](const Waiter&) { return true; });
   }
   if (!MarkIsOld()) {
@@ -152,6 +159,14 @@ void ShardChecks::Run(ShardId shard, NodeId leader, Duration patience, ShardChec
   std::shared_ptr<ShardCheck>& check = checks_[shard];
   if (!check || !check->running()) check = std::make_shared<ShardCheck>(*port_, gone_, shard);
   check->Join(leader, patience, std::move(done));
+}
+
+void ShardChecks::Cancel(ShardId shard) {
+  if (const auto check = checks_.extract(shard)) check.mapped()->Cancel();
+}
+
+void ShardChecks::CancelAll() {
+  for (const auto& [shard, check] : std::exchange(checks_, {})) check->Cancel();
 }
 
 }  // namespace decree::node

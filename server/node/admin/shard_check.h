@@ -40,6 +40,7 @@ class ShardCheck : public std::enable_shared_from_this<ShardCheck> {
   // if no mark could be written. `leader`: where to try first; 0: unknown.
   void Join(NodeId leader, Duration patience, Done done);
   bool running() const { return running_; }
+  void Cancel();  // answers everybody with what is there
 
  private:
   struct Waiter {
@@ -76,6 +77,8 @@ class ShardChecks {
   ShardChecks(PlacementPort& port, ShardCheck::WhyGone gone)
       : port_(&port), gone_(std::move(gone)) {}
   void Run(ShardId shard, NodeId leader, Duration patience, ShardCheck::Done done);
+  void Cancel(ShardId shard);
+  void CancelAll();
 
  private:
   PlacementPort* port_;

@@ -122,7 +122,7 @@ void Boot::Rejoin(const Identity& identity) {
   const FormatLevel level = AlignFormatLevels();
   OnEachDisk([&](Catalog& catalog) { return Adopt(catalog, identity, served); });
   if (catalogs_->Working().empty()) return Finish(*lost_disk_);
-  Finish(BootResult{identity, std::move(newest), {}, level});
+  Finish(BootResult{identity, std::move(newest), {}, level, true});
 }
 
 // Brings new disks, and those that missed a change, to the levels of the others. A disk without an

@@ -21,6 +21,7 @@ struct BootResult {
   std::optional<ShardMap> map;  // the last one known; none for a founder before its first decree
   rebalance::TokenList tokens;  // of a node that has just joined
   FormatLevel format_level = kFirstFormatLevel;
+  bool rejoined = false;  // the identity came from the disks
 };
 
 class Boot : public std::enable_shared_from_this<Boot> {

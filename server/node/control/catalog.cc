@@ -9,6 +9,7 @@ constexpr const char* kIdentityKey = "identity";
 constexpr const char* kFormatLevelKey = "format";
 constexpr const char* kMapKey = "map";
 constexpr const char* kTokensKey = "tokens";
+constexpr const char* kHistoryKey = "history";
 constexpr const char* kShellPrefix = "replica/";
 
 std::string ShellKey(ReplicaKey key) { return kShellPrefix + ToString(key); }
@@ -102,6 +103,16 @@ Result<std::optional<rebalance::TokenList>> Catalog::LoadTokens() {
 
 Status Catalog::SaveTokens(const rebalance::TokenList& tokens) {
   return disk_->PutMeta(kTokensKey, Encode(tokens));
+}
+
+Result<DiskHistory> Catalog::LoadHistory() {
+  const auto history = LoadFact<DiskHistory>(*disk_, kHistoryKey);
+  if (!history) return history.error();
+  return history->value_or(DiskHistory{});
+}
+
+Status Catalog::SaveHistory(const DiskHistory& history) {
+  return disk_->PutMeta(kHistoryKey, Encode(history));
 }
 
 }  // namespace decree::node

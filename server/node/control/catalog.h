@@ -9,6 +9,7 @@
 #include "kv/api/shard_map.h"
 #include "kv/engine/disk.h"
 #include "rebalance/placement/placement.h"
+#include "server/node/control/disk_history.h"
 
 namespace decree::node {
 
@@ -60,6 +61,10 @@ class Catalog {
   // Of the cluster, as this node last heard of them (token_keeper.h).
   Result<std::optional<rebalance::TokenList>> LoadTokens();
   Status SaveTokens(const rebalance::TokenList& tokens);
+
+  // Empty if none was saved. Saving may run on a background thread of the disk.
+  Result<DiskHistory> LoadHistory();
+  Status SaveHistory(const DiskHistory& history);
 
  private:
   store::Disk* disk_;

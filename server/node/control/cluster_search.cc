@@ -43,6 +43,10 @@ void ClusterSearch::Tick(std::uint64_t generation) {
   lost_ = lost;
   for (std::size_t i = 0; lost && i < node_->config.join.size(); ++i) Ask(node_->config.join[i]);
   if (lost) AskNextNode();
+  // What answered elsewhere may have been a copy of the node, which was refused since.
+  for (const auto& [node, found] : found_) {
+    if (!lost && !found.instead_of.empty() && !Reaches(node)) Ask(found.instead_of);
+  }
   Executor& executor = node_->control_executor();
   executor.RunAt(executor.Now() + kEvery, [this, generation] { Tick(generation); });
 }

@@ -52,6 +52,8 @@ Control::Control(ControlContext& node)
       catalogs_(node.disks),
       tokens_(node, catalogs_),
       format_(node, catalogs_),
+      duplicates_(node),
+      restores_(node, catalogs_),
       relay_(node),
       link_(node),
       reporter_(node),
@@ -100,9 +102,43 @@ void Control::OnBooted(Result<BootResult> boot) {
   node_->transport->SetIdentity(identity_.cluster, identity_.node);
   tokens_.Start(std::move(boot->tokens));
   if (boot->map) OfferMap(std::move(*boot->map));
+  restores_.Load();
+  if (!boot->rejoined) return Admit();
+  restores_.AskPeers(nullptr);
+  duplicates_.CheckSelf([this](const Status& unique) {
+    if (!unique) return FinishStart(unique);
+    restores_.AskPeers([this] { Admit(); });  // a newer map may have named more nodes
+  });
+}
+
+void Control::Admit() {
+  restores_.Activate();
+  admitted_ = true;
   NameMissingDisks();
   search_.Start();
   OpenReplicas();
+}
+
+void Control::OnDuplicate(const std::string& reason) {
+  if (node_->stopping || std::exchange(duplicate_, true)) return;
+  node_->serving = false;
+  reporter_.Stop();
+  search_.Stop();
+  CloseWorkers(nullptr);
+  if (!node_->config.on_removed) return node_->Log(LogLevel::kError, reason);
+  node_->config.on_removed(reason, true);
+}
+
+void Control::SuspendReplica(ReplicaKey key) {
+  Worker& worker = node_->WorkerOf(key.shard);
+  worker.executor().Post([&worker, key] { worker.CloseReplica(key); });
+}
+
+void Control::ResumeReplica(ReplicaKey key) {
+  for (Catalog* catalog : catalogs_.Working()) {
+    const Result<std::optional<ReplicaShell>> shell = catalog->LoadShell(key);
+    if (shell && *shell && !(*shell)->removed) StartAgain(catalog->disk(), key, nullptr);
+  }
 }
 
 // Its shards may have no majority without them, and whoever forgot a mount should not have to
@@ -166,15 +202,17 @@ void Control::OnReplicasOpened() {
                     "addresses of other nodes with --join"));
 }
 
-// On the shard's worker; a host that is open stays as it is.
+// On the shard's worker; a host that is open stays as it is. A stale replica stays closed.
 void Control::OpenReplica(const Resident& resident, std::shared_ptr<SpacePromise> room,
                           std::shared_ptr<store::Staging> received, Opened done) {
+  if (restores_.IsStale(node_->node(), resident.shell.key)) return done({});
   Worker& worker = node_->WorkerOf(resident.shell.key.shard);
   store::Disk* disk = &resident.catalog->disk();
   opening_.insert(resident.shell.key);
   auto opened = [this, key = resident.shell.key, done = std::move(done)](const Status& status) {
     node_->control_executor().Post([this, key, done, status] {
       opening_.erase(opening_.find(key));
+      if (restores_.IsStale(node_->node(), key)) SuspendReplica(key);
       done(status);
     });
   };
@@ -286,6 +324,7 @@ void Control::OnPlacementHost() {
 void Control::Handle(NodeId from, RpcRequest&& request, RpcReply&& reply) {
   if (node_->stopping) return reply(Refuse(Errc::kUnavailable, "this node is stopping"));
   if (request.method == Method::kGather) {
+    if (duplicate_ || duplicates_.IsOwnProbe(request)) return reply(Refuse(Errc::kConflict));
     RpcResponse response;
     response.body = Encode(DescribeGatherer(*node_, identity_.cluster));
     if (!request.body.empty()) AppendEncoded(response.body, FoundingLevel(node_->config));
@@ -336,6 +375,11 @@ void Control::Handle(NodeId from, RpcRequest&& request, RpcReply&& reply) {
 // (cluster_search.h).
 void Control::HandleMap(NodeId from, const RpcRequest& request, const RpcReply& reply) {
   if (from && !request.body.empty()) {
+    if (const auto call = Decode<HistoryCall>(request.body)) {
+      RpcResponse response;
+      response.body = Encode(restores_.Exchange(from, call->exchange));
+      return reply(std::move(response));
+    }
     Result<SearchCall> told = Decode<SearchCall>(request.body);
     if (!told) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));
     if (told->map) OfferMap(*std::move(told->map));
@@ -461,12 +505,33 @@ void Control::HandleReport(RpcRequest&& request, RpcReply&& reply) {
   }
   Result<NodeReport> report = desk_.DecodeReport(request);
   if (!report) return reply(Refuse(report.error().code(), report.error().detail()));
+  const FormatLevel used = request.method == Method::kReport ? kFirstFormatLevel : kFormatLevel2;
+  const rebalance::NodeRecord* known = state->Node(report->node.id);
+  const std::string claimed = report->node.rpc;
+  const bool moved = known && !known->rpc.empty() && known->rpc != claimed;
+  if (!moved || state->Members().size() == 1) return AcceptReport(*std::move(report), used, reply);
+  duplicates_.CheckReport(
+      *known, claimed,
+      [this, used, probed = known->rpc, report = *std::move(report),
+       reply = std::move(reply)](const Status& unique) {
+        // Two processes must not both be refused, each for an address that the other has lost.
+        const auto* now = desk_.state() ? desk_.state()->Node(report.node.id) : nullptr;
+        if (!now || now->rpc != probed) return reply(Refuse(Errc::kBusy, "the address changed"));
+        if (unique) return AcceptReport(report, used, reply);
+        node_->Log(LogLevel::kWarn, "refused a second node " + ToString(report.node.id) + " at " +
+                                        report.node.rpc + ": the first one is still running");
+        reply(Refuse(unique.error().code(), unique.error().detail()));
+      });
+}
+
+void Control::AcceptReport(NodeReport report, FormatLevel used, const RpcReply& reply) {
+  const rebalance::PlacementState* state = desk_.state();
+  if (!PlacementLeaderHost() || !state) return reply(PlacementRefusal());
   ReportAnswer answer;
-  const NodeId reporter = report->node.id;
-  if (map_ && map_->version > report->map_version) answer.map = *map_;
-  if (state->tokens_version() > report->tokens) answer.tokens = state->Tokens();
-  desk_.OnReport(std::move(*report),
-                 request.method == Method::kReport ? kFirstFormatLevel : kFormatLevel2);
+  const NodeId reporter = report.node.id;
+  if (map_ && map_->version > report.map_version) answer.map = *map_;
+  if (state->tokens_version() > report.tokens) answer.tokens = state->Tokens();
+  desk_.OnReport(std::move(report), used);
   const PlacementLeader::PartInMoves part = desk_.PartInMovesOf(reporter);
   answer.moving = part.moving;
   answer.move_share = part.share;

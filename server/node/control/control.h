@@ -17,10 +17,12 @@
 #include "server/node/control/catalogs.h"
 #include "server/node/control/cluster_search.h"
 #include "server/node/control/control_context.h"
+#include "server/node/control/duplicate_check.h"
 #include "server/node/control/format_keeper.h"
 #include "server/node/control/log_relief.h"
 #include "server/node/control/relay.h"
 #include "server/node/control/reporter.h"
+#include "server/node/control/restore_guard.h"
 #include "server/node/control/token_keeper.h"
 #include "server/node/node_rpc.h"
 #include "server/node/placement/placement_desk.h"
@@ -47,6 +49,7 @@ class Control {
   Relay& relay() { return relay_; }
   TokenKeeper& tokens() { return tokens_; }
   const ClockMonitor& clocks() const { return clocks_; }
+  RestoreGuard& restores() { return restores_; }
   NodeFigures Figures();
   bool DiskFailed(const store::Disk& disk) const { return catalogs_.Failed(disk); }
 
@@ -62,13 +65,19 @@ class Control {
   void AnswerStatus(ReplicaKey key, rebalance::ReplicaStatus status, const RpcReply& reply);
   // This node was taken out of its cluster, before it started or while it ran.
   void OnRemoved(bool before_start);
+  // The placement leader found another process that runs as this node.
+  void OnDuplicate(const std::string& reason);
+  // A replica has become stale, or is stale no longer (restore_guard.h).
+  void SuspendReplica(ReplicaKey key);
+  void ResumeReplica(ReplicaKey key);
 
  private:
   using Opened = std::function<void(Status)>;
 
   // It will be there in a moment, and is not gone meanwhile.
-  bool Opening(ReplicaKey key) const { return opening_.contains(key); }
+  bool Opening(ReplicaKey key) const { return !admitted_ || opening_.contains(key); }
   void OnBooted(Result<BootResult> boot);
+  void Admit();
   void NameMissingDisks() const;
   void OpenReplicas();
   void OnReplicasOpened();
@@ -89,6 +98,7 @@ class Control {
   void HandleCreate(const CreateReplica& create, RpcReply&& reply);
   void HandleDestroy(const DestroyReplica& destroy, RpcReply&& reply);
   void HandleReport(RpcRequest&& request, RpcReply&& reply);
+  void AcceptReport(NodeReport report, FormatLevel used, const RpcReply& reply);
   void RemoveReplica(Catalog& catalog, const DestroyReplica& destroy, Opened done);
   void EraseData(Catalog& catalog, const DestroyReplica& destroy, Opened done);
   void EraseLater(Catalog& catalog, const DestroyReplica& destroy, const Error& why);
@@ -105,6 +115,8 @@ class Control {
   Catalogs catalogs_;
   TokenKeeper tokens_;
   FormatKeeper format_;
+  DuplicateCheck duplicates_;
+  RestoreGuard restores_;
   std::function<void(Status)> ready_;
   Identity identity_;
   std::shared_ptr<const ShardMap> map_;
@@ -118,7 +130,9 @@ class Control {
   std::multiset<ReplicaKey> opening_;    // asked of their workers, not answered yet
   std::map<ReplicaKey, Error> resting_;  // until they are tried again
   bool removed_ = false;
-  bool opened_ = false;  // the replicas on the disks
+  bool duplicate_ = false;
+  bool admitted_ = false;  // the checks that precede opening the replicas have passed
+  bool opened_ = false;    // the replicas on the disks
   bool bootstrap_proposed_ = false;
 };
 

@@ -75,6 +75,20 @@ Epoch LatestInMaps(ShardId shard, const Loss& loss) {
   return latest;
 }
 
+// The operator has declared this disk's state to be the truth, even if it is an old one. Other
+// survivors must not be able to stop the recovered replicas (restore_guard.h).
+Status AcceptAsCurrent(store::Disk& disk, const std::vector<LoneReplica>& lone) {
+  Catalog catalog(disk);
+  Result<DiskHistory> history = catalog.LoadHistory();
+  if (!history) return history.error();
+  if (lone.empty() || history->runs.empty()) return {};
+  DiscardEvidence(history->runs, {}, 0);
+  std::erase_if(history->stale, [&](const StaleReplica& replica) {
+    return std::ranges::count(lone, replica.key, &LoneReplica::key) > 0;
+  });
+  return catalog.SaveHistory(*history);
+}
+
 }  // namespace
 
 Status AddToSurvey(store::Disk& disk, const Loss& loss, Survey& survey) {
@@ -117,7 +131,10 @@ Result<std::vector<LoneReplica>> FindLone(store::Disk& disk, const Loss& loss) {
 
 void GoOnAlone(store::Disk& disk, const std::vector<LoneReplica>& lone,
                const std::function<void(Status)>& done) {
-  for (const LoneReplica& each : lone) disk.log().Append(each.key, each.epoch.record, done);
+  const Status accepted = AcceptAsCurrent(disk, lone);
+  for (const LoneReplica& each : lone) {
+    accepted ? disk.log().Append(each.key, each.epoch.record, done) : done(accepted);
+  }
 }
 
 }  // namespace decree::node

@@ -90,6 +90,9 @@ void Reporter::Pace(const HostTimes& times) {
 
 void Reporter::Submit(std::uint64_t generation, NodeReport&& report) {
   if (generation != generation_ || node_->stopping) return;
+  std::uint64_t applied = 0;
+  for (const ReplicaReport& replica : report.replicas) applied += replica.applied.value;
+  node_->control->restores().Tick(applied);
   report.map_version = node_->map_version;
   report.tokens = node_->control->tokens().version();
   if (node_->format_level < kFormatLevel2) {
@@ -114,6 +117,7 @@ void Reporter::Send(Method method, std::string body, RpcReply reply) {
 }
 
 void Reporter::OnAnswer(const RpcResponse& response) {
+  if (response.code == Errc::kLocked) return node_->control->OnDuplicate(response.detail);
   if (response.code != Errc::kOk || node_->stopping) return;
   Result<ReportAnswer> answer = Decode<ReportAnswer>(response.body);
   if (answer && answer->map) node_->control->OfferMap(std::move(*answer->map));

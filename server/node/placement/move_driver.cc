@@ -149,7 +149,8 @@ void MoveDriver::Poll(const TaskPtr& task) {
   }
   std::vector<ReplicaPlace> witnesses = Witnesses(state, *move);
   std::erase_if(witnesses, [&](const ReplicaPlace& place) {
-    const std::string why = WhyGone(place);
+    const bool stale = port_->IsStale(move->shard, place);
+    const std::string why = stale ? "the replica's disk went back in time" : WhyGone(place);
     if (why.empty()) return false;
     if (place.replica == move->source.replica) task->view.source_gone = why;
     if (place.replica == move->target.replica) task->view.target_gone = why;

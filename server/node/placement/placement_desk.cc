@@ -16,6 +16,9 @@ PlacementDesk::PlacementDesk(ControlContext& node)
           *this, [this](NodeId node) { return leader_.Silent(node); }, node.config.catch_up_gap,
           [this](MoveId move) { return leader_.TurnOf(move); }),
       upgrader_(*this),
+      check_(*this, leader_),
+      replacer_(*this, leader_, check_,
+                [this]() -> const auto& { return node_->control->restores().reports(); }),
       admin_(*this, leader_, mover_, upgrader_) {}
 
 PlacementDesk::~PlacementDesk() = default;
@@ -31,6 +34,8 @@ void PlacementDesk::OnHost() {
   if (leads) {
     leader_.Start();
     mover_.Start();
+    check_.Start();
+    replacer_.Start();
   } else {
     Stop();
   }
@@ -38,6 +43,8 @@ void PlacementDesk::OnHost() {
 
 void PlacementDesk::Stop() {
   leading_ = false;
+  replacer_.Stop();
+  check_.Stop();
   mover_.Stop();
   ended_moves_.Stop();
   leader_.Stop();
@@ -69,8 +76,25 @@ std::vector<NodeId> PlacementDesk::Suspects() const {
 
 std::optional<NodeFigures::Placement> PlacementDesk::Figures() {
   if (!leading_ || !state() || leader_.AwaitsFirstReports()) return std::nullopt;
-  return NodeFigures::Placement{admin_.CountCluster(), state()->ActiveMoves().size(),
-                                admin_.CountAlarms(), leader_.plan_times()};
+  NodeFigures::Placement figures{admin_.CountCluster(), state()->ActiveMoves().size(),
+                                 admin_.CountAlarms(), leader_.plan_times()};
+  figures.comparisons = check_.comparisons();
+  return figures;
+}
+
+bool PlacementDesk::IsStale(ShardId shard, const ReplicaPlace& place) {
+  return node_->control->restores().IsStale(place.node, {shard, place.replica});
+}
+
+ReplicaFindings PlacementDesk::Findings() {
+  ReplicaFindings findings;
+  if (!leading_ || !state()) return findings;
+  replacer_.AddFindings(findings);
+  for (const auto& [shard, difference] : check_.Differences()) {
+    findings.alarms.push_back({shard, difference});
+    findings.differing.insert(shard);
+  }
+  return findings;
 }
 
 void PlacementDesk::Admin(AdminRequest request, std::function<void(AdminResponse)> done) {

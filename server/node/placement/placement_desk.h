@@ -11,12 +11,14 @@
 #include "server/node/admin/admin_service.h"
 #include "server/node/node_figures.h"
 #include "server/node/node_rpc.h"
+#include "server/node/placement/background_check.h"
 #include "server/node/placement/ended_moves.h"
 #include "server/node/placement/format_upgrader.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "server/node/placement/placement_port.h"
 #include "server/node/placement/report_changes.h"
+#include "server/node/placement/stale_replacer.h"
 #include "server/node/replica/shard_host.h"
 
 namespace decree::node {
@@ -51,6 +53,9 @@ class PlacementDesk : public PlacementPort {
   void Propose(rebalance::PlacementChange change, std::function<void(CommandResult)> done) override;
   void CallNode(NodeId to, RpcRequest request, RpcReply reply) override;
   void Log(LogLevel level, std::string_view line) override;
+  bool IsStale(ShardId shard, const ReplicaPlace& place) override;
+  void OnChecked(const CheckedShard& checked) override { check_.OnChecked(checked); }
+  ReplicaFindings Findings() override;
 
  private:
   ControlContext* node_;
@@ -60,6 +65,8 @@ class PlacementDesk : public PlacementPort {
   EndedMoves ended_moves_;
   ReportDecoder reports_;
   FormatUpgrader upgrader_;
+  BackgroundCheck check_;
+  StaleReplacer replacer_;
   AdminService admin_;
 };
 

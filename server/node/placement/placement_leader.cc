@@ -538,6 +538,8 @@ void PlacementLeader::HandLeadersOver(const rebalance::Plan& plan) {
 }
 
 void PlacementLeader::StartOne(const rebalance::PlannedMove& move) {
+  const bool optional = move.start.cause == rebalance::MoveCause::kBalance;
+  if (optional && port_->Findings().differing.contains(move.start.shard)) return;  // keeps evidence
   ++proposing_moves_;
   port_->Propose(move.start, [this, generation = generation_](CommandResult) {
     if (generation == generation_) --proposing_moves_;

@@ -3,7 +3,10 @@
 #pragma once
 
 #include <functional>
+#include <set>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "kv/api/command.h"
 #include "kv/api/rpc.h"
@@ -14,6 +17,19 @@
 #include "server/node/node_core.h"
 
 namespace decree::node {
+
+struct CheckedShard;
+
+// What comparisons and restored disks have revealed about the replicas.
+struct ReplicaFindings {
+  struct Alarm {
+    ShardId shard;
+    std::string reason;
+  };
+  std::vector<Alarm> alarms;
+  std::set<ShardId> differing;
+  std::size_t stale_replicas = 0;
+};
 
 class PlacementPort {
  public:
@@ -38,6 +54,11 @@ class PlacementPort {
   // the node of the shard's leader; its CommandResult.version is the slot.
   virtual void CallNode(NodeId to, RpcRequest request, RpcReply reply) = 0;
   virtual void Log(LogLevel level, std::string_view line) = 0;
+
+  // The replica is closed because its disk was restored from an old snapshot.
+  virtual bool IsStale(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }
+  virtual void OnChecked(const CheckedShard& /*checked*/) {}  // a comparison has ended
+  virtual ReplicaFindings Findings() { return {}; }
 };
 
 }  // namespace decree::node

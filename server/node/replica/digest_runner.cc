@@ -39,7 +39,8 @@ void DigestRunner::ReadPiece(const std::shared_ptr<Job>& job) {
 
 void DigestRunner::OnPieceRead(const std::shared_ptr<Job>& job, const Result<bool>& more) {
   if (!more || !*more) {
-    std::string text = more ? job->rows.Hex() : "unreadable: " + more.error().ToString();
+    std::string text =
+        more ? job->rows.Hex() : std::string(kUnreadableDigest) + more.error().ToString();
     if (finished_.size() == kKeptDigests) finished_.erase(finished_.begin());
     finished_.push_back({job->slot, std::move(text)});
     const std::size_t erased = std::erase(running_, job);

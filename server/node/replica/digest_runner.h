@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "kv/engine/disk.h"
@@ -11,6 +12,9 @@
 #include "server/node/replica/replica_context.h"
 
 namespace decree::node {
+
+// Begins the digest of a replica that could not be read. The error follows.
+inline constexpr std::string_view kUnreadableDigest = "unreadable: ";
 
 class DigestRunner {
  public:

@@ -36,6 +36,8 @@ class HostWatch {
   virtual void Destroyed(ReplicaKey key) = 0;
   // The node goes by this version of the shard map now.
   virtual void MapChanged(NodeId node, std::uint64_t version) = 0;
+  // The node has concluded that this disk went back in time.
+  virtual void DiskRestored(Incarnation /*disk*/) {}
 };
 
 }  // namespace decree::node

@@ -60,6 +60,10 @@ class MachineWatch : public node::HostWatch {
   void MapChanged(NodeId node, std::uint64_t version) override {
     checker_.MapChanged(node, std::exchange(map_version_, version), version);
   }
+  void DiskRestored(Incarnation disk) override {
+    if (!restored_) world_.Fail("disk " + ToString(disk) + " was wrongly taken for restored");
+  }
+  void ExpectRestored() { restored_ = true; }
   // A new life may begin with an older map: that is a hint, and faults put old ones back.
   void Reborn() { map_version_ = 0; }
   void SetSupportedLevel(FormatLevel level) { supported_ = level; }
@@ -71,6 +75,7 @@ class MachineWatch : public node::HostWatch {
   Atlas* const atlas_;
   const Clock& clock_;
   std::uint64_t map_version_ = 0;
+  bool restored_ = false;
 };
 
 class Machine {
@@ -115,6 +120,11 @@ class Machine {
   void SetFull(std::size_t disk, bool full);
   // A new, empty disk in the place of an old one. Only while the machine is off.
   void ReplaceDisk(std::size_t disk);
+  // The disk returns to an earlier state. Only while the machine is off.
+  void RestoreDisk(std::size_t disk, const DiskBackup& snapshot) {
+    watch_.ExpectRestored();
+    slots_[disk].disk->PutBackAll(snapshot);
+  }
   // Whom to join, should this machine start with empty disks.
   void SetJoin(std::vector<std::string> addresses);
   std::size_t disks() const { return slots_.size(); }

@@ -277,7 +277,8 @@ class WatchedDisk : public store::Disk {
 
 class FileBackup : public DiskBackup {
  public:
-  FsNodePtr rows;  // a copy of DIR/rows
+  FsNodePtr rows;    // a copy of DIR/rows
+  FsNodePtr parent;  // of the directory that holds DIR
   std::map<std::string, std::string> facts;
 };
 
@@ -340,6 +341,7 @@ class FileSimDisk : public SimDisk {
   std::shared_ptr<const DiskBackup> BackUp() override {
     auto backup = std::make_shared<FileBackup>();
     backup->rows = fs_->Copy(options_.path + "/rows");
+    backup->parent = fs_->Copy(Parent());
     if (!disk_) return backup;
     if (const auto facts = disk_->ListMeta("")) backup->facts = {facts->begin(), facts->end()};
     return backup;
@@ -367,8 +369,13 @@ class FileSimDisk : public SimDisk {
     const bool done{(*disk)->PutMeta(key, old->second)};
     return done;
   }
+  void PutBackAll(const DiskBackup& backup) override {
+    fs_->PutBackOne(static_cast<const FileBackup&>(backup).parent, Parent(), 0);
+    doubts_->clear();
+  }
 
  private:
+  std::string Parent() const { return options_.path.substr(0, options_.path.rfind('/')); }
   RocksDiskOptions Rocks(std::function<void(Task)> later, std::function<std::int64_t()> now_ns) {
     RocksDiskOptions rocks;
     rocks.path = options_.path;

@@ -65,6 +65,10 @@ class MemSimDisk : public SimDisk {
   bool PutBackFact(const DiskBackup& backup, const std::string& key) override {
     return disk_->PutBackFact(In(backup), key);
   }
+  void PutBackAll(const DiskBackup& backup) override {
+    disk_ = disk_->Crash(Options());
+    disk_->PutBackAll(In(backup));
+  }
 
  private:
   store::MemDiskOptions Options() const {

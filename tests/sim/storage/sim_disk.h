@@ -36,7 +36,7 @@ struct DiskLife {
   store::ReadFaults reads;
 };
 
-// Rows and facts of a disk as they were.
+// A disk as it was.
 class DiskBackup {
  public:
   virtual ~DiskBackup() = default;
@@ -75,6 +75,7 @@ class SimDisk {
   virtual std::optional<ReplicaKey> PutBackRows(const DiskBackup& backup, std::uint64_t which) = 0;
   // False: nothing changed; a fact that is not there any more is not put back.
   virtual bool PutBackFact(const DiskBackup& backup, const std::string& key) = 0;
+  virtual void PutBackAll(const DiskBackup& backup) = 0;
 };
 
 std::unique_ptr<SimDisk> MakeSimDisk(SimDiskOptions options);

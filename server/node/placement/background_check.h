@@ -1,0 +1,60 @@
+// Compares the replicas of one shard after another while this node leads the placement group, and
+// keeps the result of every comparison, whoever asked for it. A difference only raises an alarm.
+// Control executor only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "server/node/admin/shard_check.h"
+#include "server/node/placement/placement_leader.h"
+
+namespace decree::node {
+
+class BackgroundCheck {
+ public:
+  BackgroundCheck(PlacementPort& port, const PlacementLeader& leader);
+
+  void Start();
+  void Stop();
+
+  // Compares the shard now. `done` hears whether all replicas that can respond did so and agree.
+  void Compare(ShardId shard, std::function<void(bool)> done);
+  void OnChecked(const CheckedShard& checked);
+
+  bool Differs(ShardId shard) const;
+  std::map<ShardId, std::string> Differences() const;
+  std::uint64_t comparisons() const { return comparisons_; }  // since the process started
+
+ private:
+  void Tick(std::uint64_t generation);
+  void RecordResults();
+  void CompareNext();
+  std::optional<ShardId> FindSuspect();
+  std::optional<ShardId> NextOfPass();
+  std::uint64_t BytesOf(ShardId shard) const;
+  bool CanCompare(ShardId shard) const;
+  Instant Now() const { return port_.executor().Now(); }
+
+  PlacementPort& port_;
+  const PlacementLeader& leader_;
+  ShardChecks checks_;
+  std::uint64_t generation_ = 0;
+  std::uint64_t comparisons_ = 0;
+  // Results that the placement state does not hold yet, or cannot at format level 1. Empty: equal.
+  std::map<ShardId, std::string> results_;
+  std::size_t recording_ = 0;
+  std::optional<ShardId> current_;
+  Instant resume_at_;
+  Instant search_at_;
+  std::map<ShardId, Instant> suspected_at_;
+  std::map<ShardId, Epoch> compared_in_;
+  Instant next_pass_at_;
+  std::size_t left_in_pass_ = 0;
+  std::uint64_t cursor_ = 0;
+};
+
+}  // namespace decree::node
