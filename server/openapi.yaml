@@ -884,7 +884,7 @@ components:
         upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
         alarms:
           type: array
-          description: Stalled moves, digest mismatches and restored disks. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison
+          description: Stalled moves, digest mismatches, wrong clocks, and full or restored disks. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison
           items:
             type: object
             required: [shard, move, reason]

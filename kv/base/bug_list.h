@@ -100,6 +100,8 @@
       "a write that may have run goes again under another session when its own is lost")          \
   BUG(IDEMPOTENCY_KEY_FORGOTTEN, "session", "kv/state/idempotency.cc",                            \
       "a write that is sent again under its idempotency key runs again")                          \
+  BUG(FULL_DISK_REFUSES_REPEAT, "session", "server/node/space_gate.cc",                           \
+      "a write that was applied is refused for space when its idempotency key is repeated")       \
   BUG(ROW_TAKEN_FOR_FRESH, "session", "kv/state/kv_apply.cc",                                     \
       "a row is written as if its key had none: deleted soon, the old one comes back")            \
   BUG(PURGED_ROW_REMEMBERED, "session", "kv/state/kv_apply.cc",                                   \

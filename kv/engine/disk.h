@@ -43,9 +43,9 @@ class Staging {
 };
 
 // Errors of everything here: kNoSpace, kIo and kCorruption say that the disk is not to be used any
-// more. kBusy says that too many files are open just now, which is no fault of the disk: nothing
-// was done, nothing is lost, and the same call succeeds later. The log waits by itself until there
-// is a descriptor for its next segment.
+// more. kBusy says that too many files are open or that space is short just now, which is no fault
+// of the disk: nothing was done, nothing is lost, and the same call succeeds later. The log waits
+// by itself for a descriptor or for space.
 class Disk {
  public:
   virtual ~Disk() = default;
@@ -56,6 +56,7 @@ class Disk {
   virtual Status RaiseFormatLevel(FormatLevel level) = 0;  // durable on return; as PutMeta
   virtual const std::string& path() const = 0;
   virtual Log& log() = 0;
+  // Any thread. Call it regularly: it also adapts the reserve and the log to the free space.
   virtual DiskSpace space() const = 0;
   virtual DiskCounts counts() const { return {}; }  // any thread
   // Runs a job that waits for the disk on one of its background threads (in the simulator: as a

@@ -104,6 +104,8 @@ class Engine {
   // what is chosen has to be applied: turn new ones away at the door. Cheap; from the writer's
   // thread.
   virtual bool Stalled() const = 0;
+  // As of the last Disk::space. Cheap.
+  virtual bool DiskFull() const { return false; }
   // Any thread.
   virtual Result<std::optional<std::string>> Get(std::string_view key) const = 0;
   virtual StoredRow TryGet(std::string_view key) const = 0;  // ReadMode::kNonBlocking

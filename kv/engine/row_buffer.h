@@ -24,6 +24,7 @@ class RowBuffer : public Engine {
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override { return engine_->Stalled(); }
+  bool DiskFull() const override { return engine_->DiskFull(); }
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;

@@ -12,10 +12,19 @@
 
 namespace decree::store {
 
+// How short of space a data directory is, in ascending order. See FileReserve.
+enum class SpacePressure : std::uint8_t {
+  kNone,
+  kLow,       // the log has to stay short
+  kFull,      // only the reserve is left: writes that add data are refused
+  kCritical,  // half of the reserve is gone
+};
+
 struct DiskSpace {
   std::uint64_t capacity_bytes = 0;
   std::uint64_t used_bytes = 0;   // by everybody, as df says
   std::uint64_t file_system = 0;  // equal where directories share one; 0: this one has its own
+  SpacePressure pressure = SpacePressure::kNone;  // set by Disk::space only
 };
 
 // An open file. One thread at a time writes; reads are safe beside it.
@@ -30,6 +39,8 @@ class File {
   virtual Result<std::uint64_t> Size() const = 0;
   // Reserves the blocks and writes zeros over [from, to), so that later writes change no metadata.
   virtual Status ZeroFill(std::uint64_t from, std::uint64_t to) = 0;
+  // Truncates the file, or allocates blocks without writing them. A failure leaves the size as is.
+  virtual Status Resize(std::uint64_t size) = 0;
   // Begins to write out what was written there, so that a later Sync has less to wait for.
   virtual void WriteOut(std::uint64_t /*offset*/, std::uint64_t /*size*/) {}
   virtual Status Sync() = 0;  // fdatasync

@@ -93,6 +93,22 @@ class PosixFile : public File {
     return {};
   }
 
+  Status Resize(std::uint64_t size) override {
+    const Result<std::uint64_t> before = Size();
+    if (!before) return before.error();
+    int error = 0;
+    if (size > *before) {
+      error = ::posix_fallocate(fd_, static_cast<off_t>(*before),
+                                static_cast<off_t>(size - *before));
+      if (error == 0) return {};
+    }
+    // A failed allocation may have taken a part.
+    if (::ftruncate(fd_, static_cast<off_t>(std::min(size, *before))) != 0) {
+      return SystemError("truncate", path_, errno);
+    }
+    return error == 0 ? Status() : SystemError("allocate", path_, error);
+  }
+
   void WriteOut(std::uint64_t offset, std::uint64_t size) override {
     ::sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
                       SYNC_FILE_RANGE_WRITE);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/api/display_detail.h"
+#include "kv/api/no_space.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
 
@@ -184,7 +185,7 @@ void Caller::Impl::OnAnswer(std::uint64_t id, std::uint64_t attempt, NodeId targ
   if (verdict != Verdict::kAmbiguous || !op->IsWrite()) --op->unanswered;
   op->refuser = {response.served_by, response.epoch};
   if (verdict == Verdict::kFinal) {
-    Error reason(response.code, std::move(response.detail));
+    Error reason(RefusalCode(response), std::move(response.detail));
     return Fail(*op, std::move(reason));
   }
   op->last = Error(response.code, ReasonOf(*op, response));

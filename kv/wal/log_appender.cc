@@ -12,8 +12,7 @@ constexpr std::uint64_t kLargestRecord = std::uint64_t{1} << 30;
 
 }  // namespace
 
-LogAppender::LogAppender(LogSegments& segments, OpenSegment current, std::uint64_t end,
-                         std::function<bool()> wait)
+LogAppender::LogAppender(LogSegments& segments, OpenSegment current, std::uint64_t end, Wait wait)
     : segments_(segments), wait_(std::move(wait)), current_(std::move(current)), end_(end) {}
 
 // Room for the kEnd record is always kept.
@@ -55,7 +54,10 @@ Result<LogPlace> LogAppender::Add(LogRecordType type, ReplicaKey key, std::uint6
 
 Status LogAppender::Sync() {
   if (buffer_.empty()) return {};
-  if (Status written = current_.file->WriteAt(end_, buffer_); !written) return written;
+  // Even an overwrite needs space on a copy-on-write file system.
+  Status written = current_.file->WriteAt(end_, buffer_);
+  while (!written && wait_(written.error())) written = current_.file->WriteAt(end_, buffer_);
+  if (!written) return written;
   if (Status synced = current_.file->Sync(); !synced) return synced;
   end_ += buffer_.size();
   constexpr std::size_t kKeep = std::size_t{1} << 20;
@@ -65,14 +67,14 @@ Status LogAppender::Sync() {
 }
 
 // The old segment is complete and synced before the new one gets its name: recovery counts on it.
-// Too many open files are no fault of the disk and no reason to retire it (P8): the log waits.
+// Lack of descriptors or space is no fault of the disk and no reason to retire it: the log waits.
 Status LogAppender::Roll(std::uint64_t first, std::uint64_t least_bytes) {
   SOMETIMES(log_segment_filled);
   Finish(BeginRecord(buffer_), LogRecordType::kEnd, {});
   if (Status synced = Sync(); !synced) return synced;
   const std::uint64_t sequence = current_.header.sequence + 1;
   Result<OpenSegment> next = segments_.Begin(sequence, first, least_bytes);
-  while (!next && next.error() == Errc::kBusy && wait_()) {
+  while (!next && wait_(next.error())) {
     next = segments_.Begin(sequence, first, least_bytes);
   }
   if (!next) return next.error();

@@ -12,10 +12,10 @@ namespace decree::store {
 
 class LogAppender {
  public:
-  // `wait` is called when too many files are open to begin a segment, which then is tried again;
-  // false: give up.
-  LogAppender(LogSegments& segments, OpenSegment current, std::uint64_t end,
-              std::function<bool()> wait);
+  // Called when a segment cannot be begun or written to, never after a failed sync. True: try
+  // again.
+  using Wait = std::function<bool(const Error&)>;
+  LogAppender(LogSegments& segments, OpenSegment current, std::uint64_t end, Wait wait);
 
   // Buffers one record; `encode` appends its payload. If it begins a new segment (see the place),
   // then everything added before is synced. `first` is noted in the header of a segment begun here.
@@ -23,6 +23,11 @@ class LogAppender {
   Result<LogPlace> Add(LogRecordType type, ReplicaKey key, std::uint64_t first,
                        const std::function<void(std::string&)>& encode);
   Status Sync();
+  // Drops what was added since the last sync. The same records must be added again, in the same
+  // order, because a part of them may be in the file.
+  void Discard() { buffer_.clear(); }
+  // Ends this segment and begins one with room for at least `least_bytes`.
+  Status Roll(std::uint64_t first, std::uint64_t least_bytes);
   std::uint64_t end() const { return end_; }  // in its segment, of what is synced
   std::uint64_t segment_bytes() const { return current_.header.bytes; }
   // Bytes of records that certainly fit before another segment begins.
@@ -30,11 +35,10 @@ class LogAppender {
 
  private:
   bool Fits(std::uint64_t bytes) const;
-  Status Roll(std::uint64_t first, std::uint64_t least_bytes);
   void Finish(std::size_t begin, LogRecordType type, ReplicaKey key);
 
   LogSegments& segments_;
-  const std::function<bool()> wait_;
+  const Wait wait_;
   OpenSegment current_;
   std::uint64_t end_;   // of what is synced
   std::string buffer_;  // stands at end_

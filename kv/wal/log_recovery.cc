@@ -61,10 +61,12 @@ Status Replay(const LogSegments& segments, std::uint64_t sequence, const LogReco
 }
 
 Result<SegmentScan> ReplaySegment(const LogSegments& segments, std::uint64_t sequence, bool last,
-                                  LogBook* book) {
+                                  RecoveredLog* log) {
   const Result<SegmentBytes> segment = segments.Read(sequence);
   if (!segment) return segment.error();
+  LogBook* const book = &log->book;
   book->AddSegment(sequence);
+  log->sizes.push_back(segment->header.bytes);
   Result<SegmentScan> scan = ScanSegment(
       segment->header, segment->bytes,
       [&](const LogRecord& record) { return Replay(segments, sequence, record, book); });
@@ -102,6 +104,7 @@ Result<RecoveredLog> BeginEmpty(LogSegments& segments) {
   if (!current) return current.error();
   log.current = *std::move(current);
   log.live.push_back(1);
+  log.sizes.push_back(log.current.header.bytes);
   log.book.AddSegment(1);
   log.end = kSegmentHeaderBytes;
   return log;
@@ -122,6 +125,7 @@ Status OpenCurrent(LogSegments& segments, const SegmentScan& scan, RecoveredLog*
   if (!next) return next.error();
   log->current = *std::move(next);
   log->live.push_back(newest + 1);
+  log->sizes.push_back(log->current.header.bytes);
   log->book.AddSegment(newest + 1);
   log->end = kSegmentHeaderBytes;
   return {};
@@ -160,7 +164,7 @@ Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create) {
       return Error(Errc::kCorruption, segments.Path(sequence) + ": log segment is missing");
     }
     const Result<SegmentScan> scan =
-        ReplaySegment(segments, sequence, sequence == found->back(), &log.book);
+        ReplaySegment(segments, sequence, sequence == found->back(), &log);
     if (!scan) return scan.error();
     last = *scan;
   }

@@ -12,6 +12,7 @@ namespace decree::store {
 struct RecoveredLog {
   LogBook book;
   std::deque<std::uint64_t> live;  // sequences, ascending; the last one is `current`
+  std::deque<std::uint64_t> sizes;  // of those segments, in bytes
   std::uint64_t first = 1;         // the tail: segments below are spare
   OpenSegment current;
   std::uint64_t end = 0;  // append here

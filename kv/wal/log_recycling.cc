@@ -11,6 +11,32 @@
 #include "kv/wal/shard_log.h"
 
 namespace decree::store {
+namespace {
+
+// Spares kept while space is short. No other program can take their space.
+constexpr std::size_t kTightSpares = 2;
+
+}  // namespace
+
+std::uint64_t FileLog::SegmentBytesFor(std::uint64_t budget_bytes) const {
+  constexpr std::uint64_t kMinSegmentBytes = std::uint64_t{512} << 10;
+  return std::min(options_.segment_bytes, std::max(budget_bytes / 4, kMinSegmentBytes));
+}
+
+// A large current segment is ended early, because only an ended one can be freed. That must not
+// trade its remaining room for a wait, so the next one is prepared first.
+void FileLog::FitToBudget() {
+  const std::uint64_t budget = budget_bytes_;
+  const bool tight = budget < options_.goal_bytes;
+  segments_->SetSegmentBytes(tight ? SegmentBytesFor(budget) : options_.segment_bytes);
+  if (!tight) return;
+  check_tail_ = true;
+  segments_->LimitSpares(kTightSpares);
+  if (appender_.segment_bytes() <= 2 * budget || !segments_->PrepareWhole()) return;
+  if (Status rolled = appender_.Roll(first_, 0); !rolled) return Fail(rolled.error());
+  marked_ = false;
+  Mark();  // a segment becomes live with its first record
+}
 
 // A segment without live votes costs a few promises to free. One with a few live votes is worth
 // copying once half of the goal is used up; one with many waits until their owner flushes
@@ -18,6 +44,7 @@ namespace decree::store {
 bool FileLog::Recyclable(std::uint64_t sequence) const {
   const std::uint64_t live = book_.LiveBytes(sequence);
   if (live == 0) return true;
+  if (Tight()) return live_bytes_ > budget_bytes_ / 2 && live <= sizes_[sequence - first_] / 8;
   return live_.size() > goal_segments_ / 2 && live <= options_.segment_bytes / 8;
 }
 
@@ -31,11 +58,13 @@ void FileLog::RecycleOldest() {
   Items items;
   std::uint64_t first = first_;
   bool more = false;
+  bool lacks_files = false;
   while (!more && first != live_.back() && Recyclable(first)) {
     const bool votes = book_.LiveBytes(first) != 0;
     const Result<bool> collected = CollectVotes(first, &items);
     if (!collected && collected.error() != Errc::kBusy) return Fail(collected.error());
-    more = !collected || votes || first + 1 == first_ + kFew;  // too many open files: later
+    lacks_files = !collected;
+    more = lacks_files || votes || first + 1 == first_ + kFew;  // too many open files: later
     if (!collected || !*collected) break;
     CollectStates(first, &items);
     ++first;
@@ -47,6 +76,7 @@ void FileLog::RecycleOldest() {
     tail.number = first;
     items.push_back(std::move(tail));
   }
+  if (more && Tight() && !lacks_files) RequestTurn();
   if (items.empty()) return;
   Commit(items);
   if (failed_ || first == first_) return;
@@ -124,8 +154,12 @@ void FileLog::Release(std::uint64_t first) {
   for (; first_ < first; ++first_) {
     book_.Drop(first_);
     live_.pop_front();
-    segments_->AddSpare(first_);
+    const bool reusable = !Tight() || sizes_.front() == segments_->segment_bytes();
+    reusable ? segments_->AddSpare(first_) : segments_->Remove(first_);
+    live_bytes_ -= sizes_.front();
+    sizes_.pop_front();
   }
+  if (Tight()) return segments_->LimitSpares(kTightSpares);
   const std::uint64_t goal = goal_segments_;
   segments_->LimitSpares(goal > live_.size() ? goal - live_.size() : 1);
 }

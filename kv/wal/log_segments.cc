@@ -149,6 +149,20 @@ void LogSegments::PrepareUpTo(std::uint64_t goal) {
   prepared_.filled = goal;
 }
 
+bool LogSegments::PrepareWhole() {
+  if (!spares_.empty()) return true;
+  if (!prepared_.file) prepared_ = {};  // an earlier attempt failed
+  while (prepared_.filled < segment_bytes_) PrepareUpTo(segment_bytes_);
+  return prepared_.file != nullptr;
+}
+
+void LogSegments::SetSegmentBytes(std::uint64_t bytes) {
+  if (std::exchange(segment_bytes_, bytes) == bytes) return;
+  LimitSpares(0);
+  prepared_ = {};
+  Unneeded(PreparedPath());
+}
+
 Result<OpenSegment> LogSegments::Name(const std::string& prepared, const SegmentHeader& header) {
   if (Status renamed = files_->Rename(prepared, Path(header.sequence)); !renamed) {
     return renamed.error();

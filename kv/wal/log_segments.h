@@ -40,16 +40,21 @@ class LogSegments {
   Result<SegmentBytes> Read(std::uint64_t sequence) const;
   Result<OpenSegment> Open(std::uint64_t sequence) const;
   // A segment that holds at least `least_bytes` of records: a spare one, or a new one of zeros. Its
-  // header and its name are durable when this returns. After kBusy it may be tried again: whatever
-  // stands under the name by then is replaced.
+  // header and its name are durable when this returns. After kBusy or kNoSpace it may be tried
+  // again: whatever stands under the name by then is replaced.
   Result<OpenSegment> Begin(std::uint64_t sequence, std::uint64_t first, std::uint64_t least_bytes);
 
   // Fills up to `goal` bytes of the next new segment, if one will be needed, so that Begin need not
   // wait for all of it. What goes wrong is left to Begin.
   void PrepareUpTo(std::uint64_t goal);
+  bool PrepareWhole();  // true if Begin will need no more space
+  // Of the segments begun from now on. Spares and a prepared segment of another size are removed.
+  void SetSegmentBytes(std::uint64_t bytes);
+  std::uint64_t segment_bytes() const { return segment_bytes_; }
   std::uint64_t step() const { return segment_bytes_ / 64; }  // less is not worth it
 
   void AddSpare(std::uint64_t sequence) { spares_.push_back(sequence); }
+  void Remove(std::uint64_t sequence) { Unneeded(Path(sequence)); }  // instead of AddSpare
   // Removes spares until at most `keep` are left.
   void LimitSpares(std::size_t keep);
   std::string Path(std::uint64_t sequence) const;
@@ -69,7 +74,7 @@ class LogSegments {
   };
 
   const std::string directory_;
-  const std::uint64_t segment_bytes_;
+  std::uint64_t segment_bytes_;
   const std::shared_ptr<Files> files_;
   Random salts_;
   std::vector<std::uint64_t> spares_;

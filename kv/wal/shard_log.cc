@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "kv/base/codec.h"
@@ -48,9 +49,11 @@ FileLog::FileLog(FileLogOptions options, std::unique_ptr<LogSegments> segments,
       book_(std::move(recovered.book)),
       live_(std::move(recovered.live)),
       appender_(*segments_, std::move(recovered.current), recovered.end,
-                [this] { return WaitForFiles(); }),
+                [this](const Error& error) { return WaitAfter(error); }),
       first_(recovered.first),
+      sizes_(std::move(recovered.sizes)),
       self_(std::make_shared<Self>()) {
+  for (const std::uint64_t bytes : sizes_) live_bytes_ += bytes;
   self_->log = this;
   if (!options_.later) writer_ = std::thread([this] { Run(); });
 }
@@ -98,7 +101,8 @@ void FileLog::TurnLater() {
   options_.later([self = self_] {
     const std::shared_lock lock(self->mutex);
     if (!self->log) return;
-    if (Items items = self->log->TakeQueue(); !items.empty()) self->log->Turn(std::move(items));
+    Items items = self->log->TakeQueue();
+    if (!items.empty() || self->log->Tight()) self->log->Turn(std::move(items));
   });
 }
 
@@ -106,9 +110,10 @@ void FileLog::Append(ReplicaKey key, consensus::Persist record, Done done) {
   Enqueue({LogRecordType::kPersist, key, std::move(record), 0, std::move(done)}, true);
 }
 
-// A trim is only advice: it travels with the next append and costs no fsync of its own.
+// A trim is only advice: it travels with the next append and costs no fsync of its own,
+// unless space is short and no append may come.
 void FileLog::Trim(ReplicaKey key, Slot slot) {
-  Enqueue({LogRecordType::kTrim, key, {}, slot.value, {}}, false);
+  Enqueue({LogRecordType::kTrim, key, {}, slot.value, {}}, Tight());
 }
 
 void FileLog::Forget(ReplicaKey key) { Enqueue({LogRecordType::kForget, key, {}, 0, {}}, true); }
@@ -120,8 +125,21 @@ std::vector<ReplicaKey> FileLog::Replicas() {
 
 std::optional<ReplicaKey> FileLog::OldestPin() {
   const std::lock_guard lock(state_mutex_);
-  if (live_.size() <= goal_segments_) return std::nullopt;
+  const bool over_budget = Tight() && live_.size() > 1 && live_bytes_ > budget_bytes_;
+  if (live_.size() <= goal_segments_ && !over_budget) return std::nullopt;
   return book_.LargestShare(live_.front());
+}
+
+void FileLog::SetBudget(std::uint64_t bytes) {
+  if (budget_bytes_.exchange(bytes) > bytes && Tight()) RequestTurn();
+}
+
+void FileLog::RequestTurn() {
+  {
+    const std::lock_guard lock(queue_mutex_);
+    if (stopping_ || std::exchange(work_, true)) return;
+  }
+  options_.later ? TurnLater() : wake_.notify_one();
 }
 
 std::size_t FileLog::live_segments() {
@@ -220,12 +238,14 @@ void FileLog::WriteInSpareTime(bool free) noexcept {
     const std::lock_guard lock(queue_mutex_);
     if (busy_ || !work_) return;  // who is busy looks again
     const bool small = queued_bytes_ <= std::min(kSmallWrite, appender_.room());
-    if (!free || !small || upkeep_ || !IsQuick()) return wake_.notify_one();
+    if (!free || !small || upkeep_ || needs_thread_ || !IsQuick()) return wake_.notify_one();
     busy_ = true;
     items = TakeLocked();
   }
+  in_spare_time_ = true;
   Commit(items);
-  Leave(check_tail_ || written_ >= segments_->step());
+  in_spare_time_ = false;
+  Leave(check_tail_ || written_ >= segments_->step() || Tight());
 }
 
 void FileLog::Leave(bool upkeep) {
@@ -241,7 +261,7 @@ FileLog::Items FileLog::TakeQueue() {
 }
 
 FileLog::Items FileLog::TakeLocked() {
-  work_ = false;
+  work_ = needs_thread_ = false;
   queued_bytes_ = 0;
   Items items = std::exchange(queue_, {});
   queue_.reserve(items.size());
@@ -250,9 +270,11 @@ FileLog::Items FileLog::TakeLocked() {
 
 void FileLog::Turn(Items items) {
   if (!items.empty()) Commit(items);
+  if (!failed_) FitToBudget();
   if (check_tail_ && !failed_) RecycleOldest();
   // The next segment is to be ready when this one is half full, also if this one is shorter.
-  const auto scale = std::max<std::uint64_t>(1, options_.segment_bytes / appender_.segment_bytes());
+  const auto scale =
+      std::max<std::uint64_t>(1, segments_->segment_bytes() / appender_.segment_bytes());
   if (!failed_) segments_->PrepareUpTo(2 * scale * appender_.end());
   written_ = 0;
 }
@@ -297,16 +319,32 @@ void FileLog::Commit(Items& items) {
       reported = i;
       places.clear();
     }
+    if (place->segment == first_ + sizes_.size()) {
+      live_bytes_ += sizes_.emplace_back(appender_.segment_bytes());
+    }
     places.push_back(*place);
     written_ += place->bytes;
   }
   if (!failed_) {
-    if (Status synced = Sync(); !synced) Fail(synced.error());
+    const Status synced = Sync();
+    const bool no_space = !synced && synced.error() == Errc::kNoSpace && options_.waits_for_space;
+    if (no_space && in_spare_time_) return Requeue(items);
+    if (!synced) Fail(synced.error());
   }
   if (!failed_) return Publish(&items[reported], places);
   for (std::size_t i = reported; i < items.size(); ++i) {
     if (items[i].done) items[i].done(*failed_);
   }
+}
+
+// A worker writes only what fits into the current segment, so none of the items was reported.
+void FileLog::Requeue(Items& items) {
+  appender_.Discard();
+  const std::lock_guard lock(queue_mutex_);
+  for (const Item& item : items) queued_bytes_ += RoughBytes(item.record);
+  queue_.insert(queue_.begin(), std::make_move_iterator(items.begin()),
+                std::make_move_iterator(items.end()));
+  work_ = needs_thread_ = true;
 }
 
 Result<LogPlace> FileLog::Write(const Item& item) {
@@ -349,10 +387,13 @@ void FileLog::Note(const Item& item, const LogPlace& place) {
   }
 }
 
-// Until somebody may have closed one; false when the log is closing.
-bool FileLog::WaitForFiles() {
+// Until somebody may have closed a file or freed space; false when the log is closing.
+bool FileLog::WaitAfter(const Error& error) {
   constexpr auto kPause = std::chrono::milliseconds(20);
-  if (options_.later) return false;  // whoever could close one waits for us
+  const bool no_space = error == Errc::kNoSpace && options_.waits_for_space;
+  if (error != Errc::kBusy && !no_space) return false;
+  if (options_.later || in_spare_time_) return false;  // whoever could help waits for us
+  if (no_space) segments_->SetSegmentBytes(SegmentBytesFor(0));
   std::unique_lock lock(queue_mutex_);
   return !wake_.wait_for(lock, kPause, [this] { return stopping_; });
 }

@@ -4,6 +4,7 @@
 // describes the files and says what recovery accepts, cuts and refuses.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -36,6 +37,9 @@ struct FileLogOptions {
   // Whoever appends may write and sync by himself in his spare time (kv/base/spare_time.h), while
   // the disk is quick. One that hangs holds him up, so not where he has other disks to see to.
   bool in_spare_time = true;
+  // Without space the writer thread waits instead of failing the log. `files` must then report a
+  // failed sync as kIo.
+  bool waits_for_space = false;
   // Runs a task later, on the thread of the appends, in place of a writer thread: for a simulator.
   std::function<void(Task)> later;
 };
@@ -51,6 +55,10 @@ class FileLog : public Log {
   Result<consensus::Recovered> Recover(ReplicaKey key) override;
   std::vector<ReplicaKey> Replicas() override;
   std::optional<ReplicaKey> OldestPin() override;
+
+  // A budget below the goal replaces it: the log then uses smaller segments, keeps few spares, and
+  // recycles without waiting for appends. Any thread.
+  void SetBudget(std::uint64_t bytes);
 
   std::size_t live_segments();
   void Count(DiskCounts& counts);  // any thread
@@ -89,9 +97,14 @@ class FileLog : public Log {
   void Publish(const Item* items, const Places& places);
   void Note(const Item& item, const LogPlace& place);
   void Fail(const Error& error);
-  bool WaitForFiles();
+  bool WaitAfter(const Error& error);
+  void Requeue(Items& items);
+  void RequestTurn();
+  bool Tight() const { return budget_bytes_ < options_.goal_bytes; }
 
   // Recycling, on the writer thread (log_recycling.cc).
+  std::uint64_t SegmentBytesFor(std::uint64_t budget_bytes) const;
+  void FitToBudget();
   void RecycleOldest();
   bool Recyclable(std::uint64_t sequence) const;
   Result<bool> CollectVotes(std::uint64_t sequence, Items* items);
@@ -103,6 +116,9 @@ class FileLog : public Log {
   const std::uint64_t goal_segments_;
   const std::unique_ptr<LogSegments> segments_;
 
+  std::atomic<std::uint64_t> budget_bytes_{UINT64_MAX};
+  std::atomic<std::uint64_t> live_bytes_{0};  // the sum of sizes_
+
   std::mutex queue_mutex_;
   std::condition_variable wake_;
   Items queue_;
@@ -111,6 +127,7 @@ class FileLog : public Log {
   bool busy_ = false;    // somebody is the writer
   bool upkeep_ = false;  // the writer thread has more to do than what is queued
   bool stopping_ = false;
+  bool needs_thread_ = false;  // a worker found no space for what is queued
 
   std::mutex recycling_mutex_;  // whoever holds it finds each segment where it is; taken first
 
@@ -125,6 +142,8 @@ class FileLog : public Log {
   // The writer's own.
   LogAppender appender_;
   std::uint64_t first_;
+  std::deque<std::uint64_t> sizes_;  // of the segments from first_ on
+  bool in_spare_time_ = false;       // the writer is a worker, which must not wait
   std::chrono::nanoseconds usual_sync_{std::chrono::milliseconds(10)};  // until more is known
   std::chrono::steady_clock::time_point stalled_at_;
   std::uint64_t written_ = 0;  // bytes, since the last upkeep

@@ -20,6 +20,7 @@ struct DiskFigures {
   std::uint64_t moved_bytes = 0;  // rows of moves and comparisons, both ways, since the start
   bool failed = false;
   store::DiskCounts counts;
+  bool full = false;
 };
 
 struct PeerFigures {  // of the links to another node

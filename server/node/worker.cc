@@ -287,7 +287,8 @@ void Worker::Receive(std::vector<consensus::Envelope>&& envelopes) {
     // Messages never create replicas: one for an unknown or removed id is dropped.
     const auto host = Find({envelope.shard, envelope.to.id});
     if (!host) SOMETIMES(message_for_an_unknown_replica);
-    if (host) host->Receive(std::move(envelope));
+    if (!host || !space_gate_.AdmitReplication(*host, envelope.message)) continue;
+    host->Receive(std::move(envelope));
   }
 }
 
@@ -514,7 +515,7 @@ void Worker::Write(ShardHost& host, Duration patience, Command&& command, RpcRep
     reply(std::move(response));
   };
   if (!mine || !gate_.Concerns(host.key().shard, SizeBound(command))) {
-    return host.Write(std::move(command), std::move(timed));
+    return space_gate_.Write(host, std::move(command), std::move(timed));
   }
   WriteInTurn(host.key().shard, patience, std::move(command), std::move(timed));
 }
@@ -531,7 +532,7 @@ void Worker::WriteInTurn(ShardId shard, Duration patience, Command&& command, Rp
     };
     const auto host = FindShard(shard);
     if (!host) return leave(Reject(Errc::kStaleMap, "the shard moved off this node"));
-    host->Write(std::move(command), std::move(leave));
+    space_gate_.Write(*host, std::move(command), std::move(leave));
   };
   const Instant now = executor_->Now();
   const Duration waits = std::clamp<Duration>(patience, 0s, std::chrono::hours(1)) / 4 * 3;
@@ -542,7 +543,7 @@ void Worker::WriteInTurn(ShardId shard, Duration patience, Command&& command, Rp
 // The next ones come later: a host that is answering takes no write.
 void Worker::LeaveTheGate(ShardId shard, std::size_t bytes, Instant entered) {
   gate_.Leave(shard, bytes, executor_->Now() - entered);
-  if (!gate_.HasWaiting(shard)) return;
+  if (!gate_.HasWaiting()) return;
   executor_->Post([this, shard, life = std::weak_ptr(life_)] {
     if (!life.expired()) gate_.Admit(shard, executor_->Now());
   });

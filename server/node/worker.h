@@ -15,6 +15,7 @@
 #include "server/node/replica/host_env.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/snapshot/snapshot_server.h"
+#include "server/node/space_gate.h"
 #include "server/node/worker_listener.h"
 #include "server/node/write_gate.h"
 
@@ -52,6 +53,7 @@ class Worker : public HostEnv {
   void WakeSleepersOf(NodeId leader);
   void SetClusterClock(ClusterClock clock) { cluster_clock_ = std::move(clock); }
   Caller& caller() { return *caller_; }
+  SpaceGate& space_gate() { return space_gate_; }
   HostTimes TakeTimes() { return std::exchange(times_, HostTimes()); }  // since the last call
   // The replicas that opened, closed or did anything since the last call, in no particular order.
   std::vector<ReplicaKey> TakeChanged();
@@ -117,6 +119,7 @@ class Worker : public HostEnv {
   PurgeBudget purge_budget_;
   SlowLog slow_log_;
   WriteGate gate_;
+  SpaceGate space_gate_{*this};
   FlushScheduler flush_scheduler_;
   SnapshotServer snapshots_;
   std::unique_ptr<NodeCourier> courier_;

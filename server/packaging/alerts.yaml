@@ -36,7 +36,7 @@ groups:
         expr: max(decree_alarms) > 0
         labels: {severity: critical}
         annotations:
-          summary: A move has stalled, or replicas of a shard have diverged
+          summary: A move has stalled, replicas of a shard have diverged, or a disk is full
           action: 'Run `decree status` for details.'
       - alert: DecreeMovesRolledBack
         expr: sum(increase(decree_moves_total{outcome="rolled_back"}[1h])) > 3

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
 #include <utility>
 
 namespace decree::node {
@@ -58,6 +59,30 @@ TEST_F(WriteGateTest, AShardThatIsStuckKeepsItsOrderAndHoldsUpNoOther) {
   EXPECT_EQ(inside_, 32u + 16u);
   gate_.TurnAllAway();
   EXPECT_EQ(inside_ + away_, 80u);
+}
+
+TEST_F(WriteGateTest, ManyShardsStayWithinTheBoundsAndTakeTurns) {
+  constexpr std::uint32_t kShards = 4096;
+  std::deque<ShardId> entered;
+  for (std::uint32_t i = 0; i < kShards; ++i) {
+    gate_.Enter(ShardId{i}, kWrite, kNever, [&, i](bool goes) {
+      if (goes) entered.push_back(ShardId{i});
+      away_ += goes ? 0 : 1;
+    });
+    gate_.Admit(ShardId{i}, {});
+  }
+  const std::size_t at_once = (2 * WriteGate::kLeast + WriteGate::kOverdraft) / kWrite;
+  EXPECT_EQ(entered.size(), at_once);
+  EXPECT_EQ(away_, kShards - at_once - WriteGate::kMostWaiting / kWrite);
+  std::uint32_t served = 0;
+  for (; !entered.empty(); entered.pop_front()) {
+    ASSERT_LE(entered.size(), at_once);
+    ASSERT_EQ(entered.front(), ShardId{served++});
+    gate_.Leave(entered.front(), kWrite, 10ms);
+    gate_.Admit(entered.front(), {});
+  }
+  EXPECT_EQ(served + away_, kShards);
+  EXPECT_FALSE(gate_.HasWaiting());
 }
 
 TEST_F(WriteGateTest, WhoIsLateOrOneTooManyIsTurnedAway) {

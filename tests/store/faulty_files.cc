@@ -22,6 +22,10 @@ class FaultyFile : public File {
     }
     return file_->ZeroFill(from, to);
   }
+  Status Resize(std::uint64_t size) override {
+    const int fault = size > file_->Size().value() ? hook_(FileOp::kAllocate, path()) : 0;
+    return fault != 0 ? SystemError("allocate", path(), fault) : file_->Resize(size);
+  }
   Status Sync() override {
     const int fault = hook_(FileOp::kSync, path());
     if (fault == kPretend) return {};

@@ -423,21 +423,37 @@ TEST_F(FileDiskTest, Scenario17_AFailedSyncIsRememberedByTheDirectory) {
   }
 }
 
-TEST_F(FileDiskTest, AFullDiskIsNotAFailedOne) {
-  std::atomic<bool> full{false};
-  FileDiskOptions options = Options();
-  options.files = FaultyFiles(
-      [&](FileOp op, const std::string&) { return full && op == FileOp::kAllocate ? ENOSPC : 0; });
-  {
-    auto disk = *OpenFileDisk(options);
-    full = true;
-    Status status;
-    for (std::uint64_t slot = 1; status; ++slot) {
-      status = AppendAndWait(disk->log(), key_, VoteRecord(slot, 1, std::string(10'000, 'v')));
+TEST_F(FileDiskTest, AFullDiskIsNotAFailedOneAndTheLogWaitsForSpace) {
+  for (const FileOp refused : {FileOp::kAllocate, FileOp::kWrite}) {
+    std::atomic<int> refusals{0};
+    FileDiskOptions options = Options();
+    options.max_reserve_file_bytes = 1 << 16;
+    options.files = FaultyFiles([&](FileOp op, const std::string& path) {
+      const bool log = path.find("/log/") != std::string::npos;
+      return log && op == refused && refusals-- > 0 ? EDQUOT : 0;
+    });
+    const auto disk = *OpenFileDisk(options);
+    refusals = 8;
+    for (std::uint64_t slot = 1; slot <= 20; ++slot) {
+      ASSERT_TRUE(AppendAndWait(disk->log(), key_, VoteRecord(slot, 1, std::string(10'000, 'v'))));
     }
-    EXPECT_EQ(status.error(), Errc::kNoSpace);
+    EXPECT_LE(refusals, 0);
+    EXPECT_EQ(disk->log().Recover(key_)->votes.size(), 20U);
   }
-  EXPECT_TRUE(TryOpen());
+}
+
+TEST_F(FileDiskTest, ASyncThatFindsNoSpaceRetiresTheDisk) {
+  std::atomic<int> failures{0};
+  FileDiskOptions options = Options();
+  options.files = FaultyFiles([&](FileOp op, const std::string&) {
+    return op == FileOp::kSync && failures-- > 0 ? ENOSPC : 0;
+  });
+  {
+    const auto disk = *OpenFileDisk(options);
+    failures = 1;
+    EXPECT_EQ(AppendAndWait(disk->log(), key_, PromiseRecord(1)).error(), Errc::kIo);
+  }
+  EXPECT_TRUE(fs::exists(Path("FAILED")));
 }
 
 TEST_F(FileDiskTest, NoRocksDbLogFilesPileUp) {

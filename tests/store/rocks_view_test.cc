@@ -107,13 +107,12 @@ TEST_F(RocksViewTest, ACursorReportsATableWhoseFirstBlockIsDamaged) {
   EXPECT_EQ(cursor->status().error(), Errc::kCorruption);
 }
 
-TEST_F(RocksViewTest, NoCompactionStartsOnANearlyFullDisk) {
+TEST_F(RocksViewTest, ACompactionFreesSpaceOnANearlyFullDisk) {
   WriteKeys("a", 1000, "v");
   WriteKeys("a", 1000, std::nullopt);
-  space_.used_bytes = space_.capacity_bytes - (std::uint64_t{100} << 20);
-  const std::uint64_t before = engine_->ApproximateBytes();
-  CompactAndWait(Errc::kNoSpace);
-  EXPECT_EQ(engine_->ApproximateBytes(), before);
+  space_.used_bytes = space_.capacity_bytes - (std::uint64_t{1} << 20);
+  CompactAndWait();
+  EXPECT_EQ(engine_->ApproximateBytes(), 0U);
 }
 
 TEST_F(RocksViewTest, ANonBlockingCursorGivesUpAtManyDeletedRowsOfItsPrefixOnly) {

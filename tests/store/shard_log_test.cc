@@ -41,6 +41,24 @@ TEST_F(FileLogTest, TrimmedSegmentsAreRecycledAndTheDirectoryStaysSmall) {
   EXPECT_EQ(recovered->votes.back().slot, Slot{400});
 }
 
+TEST_F(FileLogTest, ASmallBudgetFreesALargeSegmentWithoutFurtherAppends) {
+  LogFiles files(4 << 20, 64 << 20);
+  auto log = files.Open();
+  for (std::uint64_t slot = 1; slot <= 6; ++slot) Vote(*log, hot_, slot, 500'000);
+  EXPECT_FALSE(log->OldestPin());
+  log->SetBudget(1 << 20);
+  while (log->live_segments() < 3) std::this_thread::yield();
+  EXPECT_EQ(log->OldestPin(), hot_);
+  log->Trim(hot_, Slot{6});
+  while (log->live_segments() > 1) std::this_thread::yield();
+  Vote(*log, hot_, 7);
+  log.reset();
+  std::uint64_t bytes = 0;
+  for (const std::string& file : files.Files()) bytes += std::filesystem::file_size(file);
+  EXPECT_LE(bytes, 1U << 20);
+  EXPECT_EQ(files.Open()->Recover(hot_)->votes.size(), 1U);
+}
+
 TEST_F(FileLogTest, TheNextSegmentIsFilledWhileThePresentOneIs) {
   auto log = files_.Open();
   for (std::uint64_t slot = 1; slot <= 10; ++slot) Vote(*log, hot_, slot);

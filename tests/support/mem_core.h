@@ -14,6 +14,7 @@
 #include "kv/base/executor.h"
 #include "kv/base/format_level.h"
 #include "kv/base/ids.h"
+#include "kv/fs/files.h"
 #include "kv/wal/log_merge.h"
 #include "tests/support/read_faults.h"
 
@@ -54,6 +55,7 @@ struct MemCore {
   MemImage image;
   bool dead = false;
   bool full = false;
+  SpacePressure pressure = SpacePressure::kNone;
   bool busy = false;
   bool stalled = false;
   bool syncs_fail = false;

@@ -147,6 +147,7 @@ DiskSpace MemDisk::space() const {
   for (const auto& [key, rows] : impl_->core->image.rows) {
     for (const auto& [row, value] : rows) space.used_bytes += row.size() + value->size();
   }
+  space.pressure = impl_->core->pressure;
   if (impl_->core->full) space.used_bytes = space.capacity_bytes;
   return space;
 }
@@ -361,6 +362,11 @@ Status MemDisk::Usable() const {
 void MemDisk::SetFull(bool full) {
   const std::lock_guard lock(impl_->core->mutex);
   impl_->core->full = full;
+}
+
+void MemDisk::SetPressure(SpacePressure pressure) {
+  const std::lock_guard lock(impl_->core->mutex);
+  impl_->core->pressure = pressure;
 }
 
 void MemDisk::SetBusy(bool busy) {

@@ -84,6 +84,7 @@ class MemDisk : public Disk {
   Status Usable() const;
 
   void SetFull(bool full);        // rows, facts and staging answer kNoSpace
+  void SetPressure(SpacePressure pressure);  // only reported: every write still succeeds
   void SetBusy(bool busy);        // rows answer kBusy
   void SetStalled(bool stalled);  // engines say so, and write all the same
 

@@ -124,6 +124,11 @@ Status MemEngine::Write(RowBatch&& batch) {
   return {};
 }
 
+bool MemEngine::DiskFull() const {
+  const std::lock_guard lock(core_->mutex);
+  return core_->pressure >= SpacePressure::kFull;
+}
+
 bool MemEngine::Stalled() const {
   const std::lock_guard lock(core_->mutex);
   return core_->stalled;

@@ -70,6 +70,7 @@ class MemEngine : public Engine {
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override;
+  bool DiskFull() const override;
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;

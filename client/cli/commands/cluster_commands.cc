@@ -51,7 +51,8 @@ int ShowStatus(Context& context) {
   }
   for (const json::value& alarm : List(*cluster, "alarms")) {
     const std::string move = Number(alarm, "move") > 0 ? ", move " + Field(alarm, "move") : "";
-    add("ALARM", "shard " + Field(alarm, "shard") + move + ": " +
+    const bool of_a_shard = At(alarm, "kind").is_null();
+    add("ALARM", (of_a_shard ? "shard " + Field(alarm, "shard") + move + ": " : "") +
                      DisplayField(alarm, "reason", context.format()));
   }
   return context.Show(*cluster, table);

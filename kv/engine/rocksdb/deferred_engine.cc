@@ -120,6 +120,7 @@ class DeferredEngine : public Engine {
     const auto rows = state_->rows();
     return rows ? rows->bytes() >= kStallAtBytes : engine().Stalled();
   }
+  bool DiskFull() const override { return state_->engine() != nullptr && engine().DiskFull(); }
   StoredRow Get(std::string_view key) const override {
     const auto rows = state_->rows();
     return rows ? StoredRow(rows->Get(key)) : engine().Get(key);

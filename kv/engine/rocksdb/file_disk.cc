@@ -8,6 +8,7 @@
 #include "kv/engine/rocksdb/file_disk_identity.h"
 #include "kv/engine/rocksdb/file_disk_rows.h"
 #include "kv/fs/file_limit.h"
+#include "kv/fs/reserved_files.h"
 #include "kv/wal/shard_log.h"
 
 namespace decree::store {
@@ -19,6 +20,8 @@ constexpr std::size_t kMaxReadThreads = 32;
 struct Parts {
   std::shared_ptr<Files> files;
   std::unique_ptr<FileLock> lock;  // first in, last out
+  std::shared_ptr<FileReserve> reserve;
+  std::shared_ptr<Files> staging_files;  // a snapshot must not use up the reserve
   DiskIdentity identity;
   std::shared_ptr<FailureMark> failure;
   EnginePools pools;
@@ -32,6 +35,7 @@ class FileDisk : public Disk {
   FileDisk(std::string path, Parts parts) : path_(std::move(path)), parts_(std::move(parts)) {}
   // Background jobs end before what they use goes away.
   ~FileDisk() override {
+    parts_.reserve->AllowWaiting(false);
     parts_.pools.reads->Stop();
     parts_.pools.compactions->Stop();
     parts_.pools.jobs->Stop();
@@ -49,7 +53,15 @@ class FileDisk : public Disk {
   const std::string& path() const override { return path_; }
   Log& log() override { return *parts_.log; }
 
-  DiskSpace space() const override { return parts_.files->Space(path_); }
+  DiskSpace space() const override {
+    const DiskSpace space = parts_.reserve->Measure(parts_.rows->Demand());
+    parts_.log->SetBudget(parts_.reserve->log_budget_bytes());
+    // Not on the pool of flushes, whose threads may all be waiting for space.
+    if (parts_.reserve->ClaimResize()) {
+      parts_.pools.reads->Submit(nullptr, [reserve = parts_.reserve] { reserve->Resize(); });
+    }
+    return space;
+  }
   DiskCounts counts() const override {
     DiskCounts counts;
     parts_.log->Count(counts);
@@ -77,7 +89,7 @@ class FileDisk : public Disk {
   Result<std::unique_ptr<Staging>> Stage(ReplicaKey key) override {
     Result<std::string> directory = parts_.rows->MakeStaging();
     if (!directory) return directory.error();
-    return MakeFileStaging(*parts_.rows, key, *std::move(directory));
+    return MakeFileStaging(*parts_.rows, parts_.staging_files, key, *std::move(directory));
   }
   Status RemoveRows(ReplicaKey key) override { return parts_.rows->Remove(key); }
   Status KeepRowsAside(ReplicaKey key) override { return parts_.rows->KeepAside(key); }
@@ -89,10 +101,10 @@ class FileDisk : public Disk {
   Parts parts_;
 };
 
-std::shared_ptr<RocksShared> MakeShared(const FileDiskOptions& options,
-                                        const std::shared_ptr<FailureMark>& failure) {
+std::shared_ptr<RocksShared> MakeShared(const FileDiskOptions& options, const Parts& parts) {
   RocksSharedOptions shared;
-  shared.on_failure = [failure](const Error& error) { failure->Leave(error); };
+  shared.reserve = parts.reserve;
+  shared.on_failure = [failure = parts.failure](const Error& error) { failure->Leave(error); };
   shared.block_cache_bytes = options.block_cache_bytes;
   shared.write_buffer_bytes = options.write_buffer_bytes;
   shared.cache_charge_bytes = options.cache_charge_bytes;
@@ -115,6 +127,7 @@ Status OpenLog(const FileDiskOptions& options, bool create, Parts* parts) {
   };
   log_options.files = options.files;
   log_options.in_spare_time = options.only_disk;
+  log_options.waits_for_space = true;
   log_options.later = options.later;
   Result<std::unique_ptr<FileLog>> log = FileLog::Open(std::move(log_options));
   if (!log) return log.error();
@@ -132,7 +145,7 @@ EnginePools MakePools(const FileDiskOptions& options) {
 
 Status OpenParts(const FileDiskOptions& options, Parts* parts) {
   const bool create = parts->identity.fresh;
-  const auto shared = MakeShared(options, parts->failure);
+  const auto shared = MakeShared(options, *parts);
   parts->pools = MakePools(options);
   const std::uint64_t open_files =
       options.open_files != 0 ? options.open_files : OpenFileLimit() / 2;
@@ -157,16 +170,22 @@ Status OpenParts(const FileDiskOptions& options, Parts* parts) {
 Result<std::unique_ptr<Disk>> OpenFileDisk(FileDiskOptions options) {
   if (Status made = MakeDirectories(*options.files, options.path); !made) return made.error();
   Parts parts;
-  parts.files = options.files;
   auto lock = LockDirectory(*options.files, options.path);
   if (!lock) return lock.error();
   parts.lock = *std::move(lock);
+  parts.reserve = std::make_shared<FileReserve>(options.path, options.files,
+                                                options.max_reserve_file_bytes, options.log);
+  parts.staging_files = options.files;
+  parts.files = options.files = WithReserve(options.files, parts.reserve);
   parts.failure = std::make_shared<FailureMark>(options.path, options.files);
   if (Status sound = parts.failure->Check(); !sound) return sound.error();
   const Result<DiskIdentity> identity = ReadIdentity(*options.files, options.path);
   if (!identity) return identity.error();
   parts.identity = *identity;
   if (Status opened = OpenParts(options, &parts); !opened) return opened.error();
+  parts.reserve->Measure({});
+  parts.reserve->Resize();
+  parts.reserve->AllowWaiting(true);
   return std::unique_ptr<Disk>(std::make_unique<FileDisk>(options.path, std::move(parts)));
 }
 

@@ -3,6 +3,7 @@
 //
 //   DIR/LOCK            held while open
 //   DIR/IDENTITY        format version, incarnation
+//   DIR/RESERVE         allocated space for when the disk is full
 //   DIR/log/            segments (docs/storage-formats.md)
 //   DIR/meta/           facts (RocksDB, synced)
 //   DIR/rows/S-R/       rows of shard S, replica R (RocksDB, WAL off)
@@ -16,6 +17,7 @@
 #include "kv/base/executor.h"
 #include "kv/base/log_sink.h"
 #include "kv/engine/disk.h"
+#include "kv/fs/file_reserve.h"
 #include "kv/fs/posix_file.h"
 
 namespace rocksdb {
@@ -31,6 +33,7 @@ struct FileDiskOptions {
   std::uint64_t block_cache_bytes = std::uint64_t{128} << 20;
   std::uint64_t write_buffer_bytes = std::uint64_t{256} << 20;
   std::uint64_t cache_charge_bytes = 0;  // see RocksSharedOptions
+  std::uint64_t max_reserve_file_bytes = FileReserve::kMaxFileBytes;
   int background_threads = 2;
   bool only_disk = true;         // of its process (FileLogOptions::in_spare_time)
   std::uint64_t open_files = 0;  // descriptors for the replicas' rows; 0: half the process's limit

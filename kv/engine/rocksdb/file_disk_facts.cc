@@ -55,6 +55,7 @@ Result<std::optional<std::string>> FileDiskFacts::Get(std::string_view key) {
 }
 
 Status FileDiskFacts::Put(std::string_view key, std::string_view value) {
+  if (Status room = shared_->CheckRoom(value.size(), path_); !room) return room;
   return shared_->Written(db_->Put(Synced(), Slice(key), Slice(value)), path_);
 }
 
@@ -63,10 +64,12 @@ Status FileDiskFacts::PutAll(const std::vector<std::pair<std::string, std::strin
   for (const auto& [key, value] : facts) {
     if (const auto status = batch.Put(key, value); !status.ok()) return RocksError(status, path_);
   }
+  if (Status room = shared_->CheckRoom(batch.GetDataSize(), path_); !room) return room;
   return shared_->Written(db_->Write(Synced(), &batch), path_);
 }
 
 Status FileDiskFacts::Delete(std::string_view key) {
+  if (Status room = shared_->CheckRoom(0, path_); !room) return room;
   return shared_->Written(db_->Delete(Synced(), Slice(key)), path_);
 }
 

@@ -56,7 +56,7 @@ Result<DiskIdentity> Parse(Files& files, const std::string& path) {
 
 // Empty but for what an operating system or the lock leaves in every directory.
 Status CheckEmpty(Files& files, const std::string& directory) {
-  constexpr std::array<std::string_view, 2> kHarmless = {"LOCK", "lost+found"};
+  constexpr std::array<std::string_view, 3> kHarmless = {"LOCK", "RESERVE", "lost+found"};
   const Result<std::vector<std::string>> names = files.List(directory);
   if (!names) return names.error();
   for (const std::string& name : *names) {

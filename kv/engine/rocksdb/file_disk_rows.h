@@ -37,8 +37,8 @@ class FileDiskRows {
   // Opens the files of a staging directory as a database and closes them again. Those whose
   // checksums are given are not read.
   Status CheckStaged(const std::string& staged, const FileChecksums& sums);
-  const std::shared_ptr<Files>& files() const { return files_; }
   void Count(DiskCounts& counts) const { shared_->Count(counts); }
+  SpaceDemand Demand() const { return shared_->Demand(); }
   // Puts the synced and checked files of a staging directory in the place of the replica's rows,
   // and opens them.
   Result<std::unique_ptr<Engine>> Replace(ReplicaKey key, const std::string& staged);
@@ -71,6 +71,7 @@ class FileDiskRows {
 };
 
 // Gathers received files in a directory under staging/.
-std::unique_ptr<Staging> MakeFileStaging(FileDiskRows& rows, ReplicaKey key, std::string directory);
+std::unique_ptr<Staging> MakeFileStaging(FileDiskRows& rows, std::shared_ptr<Files> files,
+                                         ReplicaKey key, std::string directory);
 
 }  // namespace decree::store

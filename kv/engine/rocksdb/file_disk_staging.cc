@@ -14,8 +14,9 @@ constexpr std::size_t kUnsynced = 4;  // files of 32 MiB, mostly
 
 class FileStaging : public Staging {
  public:
-  FileStaging(FileDiskRows& rows, ReplicaKey key, std::string directory)
-      : rows_(rows), files_(rows.files()), key_(key), directory_(std::move(directory)) {}
+  FileStaging(FileDiskRows& rows, std::shared_ptr<Files> files, ReplicaKey key,
+              std::string directory)
+      : rows_(rows), files_(std::move(files)), key_(key), directory_(std::move(directory)) {}
 
   // Committed: the directory has moved away; else: dropped. An answer that is still awaited may
   // hold it for longer than its disk lives.
@@ -190,9 +191,9 @@ class FileStaging : public Staging {
 
 }  // namespace
 
-std::unique_ptr<Staging> MakeFileStaging(FileDiskRows& rows, ReplicaKey key,
-                                         std::string directory) {
-  return std::make_unique<FileStaging>(rows, key, std::move(directory));
+std::unique_ptr<Staging> MakeFileStaging(FileDiskRows& rows, std::shared_ptr<Files> files,
+                                         ReplicaKey key, std::string directory) {
+  return std::make_unique<FileStaging>(rows, std::move(files), key, std::move(directory));
 }
 
 }  // namespace decree::store

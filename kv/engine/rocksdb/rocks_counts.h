@@ -5,10 +5,15 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <set>
+#include <string>
+
+#include "kv/engine/rocksdb/rocks_reserve_files.h"
 
 namespace decree::store {
 
@@ -23,10 +28,27 @@ class RocksCounts : public rocksdb::EventListener {
     compacted_ += merge.stats.total_output_bytes;
     LookAt(*db);
   }
-  // The database was closed.
-  void Forget(const rocksdb::DB* db) {
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& table) override {
+    if (table.reason != rocksdb::TableFileCreationReason::kFlush) return;
     std::lock_guard lock(mutex_);
-    pending_.erase(db);
+    refused_flushes_.erase(table.db_name);
+    if (IsTableWithoutSpace(table.status)) refused_flushes_.insert(table.db_name);
+  }
+  // Its tables have changed, or it was opened.
+  void LookAt(rocksdb::DB& db) {
+    Tables tables;
+    db.GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &tables.pending);
+    db.GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &tables.bytes);
+    std::lock_guard lock(mutex_);
+    tables_[&db] = tables;
+    FindLargest();
+  }
+  // The database was closed.
+  void Forget(const rocksdb::DB* db, const std::string& path) {
+    std::lock_guard lock(mutex_);
+    tables_.erase(db);
+    refused_flushes_.erase(path);
+    FindLargest();
   }
   void CountStall() { ++stalls_; }
   void CountBackgroundRead() { ++background_reads_; }
@@ -38,28 +60,35 @@ class RocksCounts : public rocksdb::EventListener {
   std::uint64_t pending_bytes() const {
     std::lock_guard lock(mutex_);
     std::uint64_t sum = 0;
-    for (const auto& [db, bytes] : pending_) sum += bytes;
+    for (const auto& [db, tables] : tables_) sum += tables.pending;
     return sum;
+  }
+  std::uint64_t largest_database_bytes() const { return largest_; }
+  bool flush_lacks_space() const {
+    std::lock_guard lock(mutex_);
+    return !refused_flushes_.empty();
   }
 
  private:
-  void LookAt(rocksdb::DB& db) {
+  struct Tables {
     std::uint64_t bytes = 0;
-    db.GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &bytes);
-    std::lock_guard lock(mutex_);
-    if (bytes == 0) {
-      pending_.erase(&db);
-    } else {
-      pending_[&db] = bytes;
-    }
+    std::uint64_t pending = 0;  // bytes that are yet to be compacted
+  };
+
+  void FindLargest() {
+    std::uint64_t largest = 0;
+    for (const auto& [db, tables] : tables_) largest = std::max(largest, tables.bytes);
+    largest_ = largest;
   }
 
   std::atomic<std::uint64_t> flushed_{0};
   std::atomic<std::uint64_t> compacted_{0};
   std::atomic<std::uint64_t> stalls_{0};
   std::atomic<std::uint64_t> background_reads_{0};
+  std::atomic<std::uint64_t> largest_{0};
   mutable std::mutex mutex_;
-  std::map<const rocksdb::DB*, std::uint64_t> pending_;  // of those that have any
+  std::map<const rocksdb::DB*, Tables> tables_;
+  std::set<std::string> refused_flushes_;  // databases whose last flush found no space
 };
 
 }  // namespace decree::store

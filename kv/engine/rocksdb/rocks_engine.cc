@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "kv/engine/rocksdb/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_view.h"
 
@@ -50,21 +51,22 @@ RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db,
                              std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use)
     : path_(std::move(path)), shared_(std::move(shared)), db_(std::move(db)), use_(std::move(use)) {
   shared_->OnDatabaseOpened();
+  shared_->counts().LookAt(*db_);
 }
 
 RocksDatabase::~RocksDatabase() {
   const rocksdb::DB* const closed = db_.get();
   db_.reset();
-  shared_->counts().Forget(closed);
+  shared_->counts().Forget(closed, path_);
   shared_->OnDatabaseClosed();
   use_->DatabaseClosed();
 }
 
 Status RocksDatabase::Flush() {
-  // RocksDB retries a flush that lacked a descriptor by itself. In version 11 that retry waits for
-  // all other flush requests, so repeating ours would postpone it forever.
+  // RocksDB retries a flush that lacked a descriptor or space. In version 11 that retry waits
+  // for all other flush requests, so repeating ours would postpone it forever.
   if (flush_refused_ && Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
-    return Error(Errc::kBusy, path_ + ": a flush is being retried after too many open files");
+    return Error(Errc::kBusy, path_ + ": a flush is waiting for descriptors or space");
   }
   const std::uint64_t before = written_bytes_;
   Status flushed = Written(shared_->Flush(*db_));
@@ -78,16 +80,11 @@ std::uint64_t RocksDatabase::bytes() const {
   return Property(*db_, rocksdb::DB::Properties::kLiveSstFilesSize) + unflushed_bytes();
 }
 
-// An error stops the database as one of an automatic compaction does: the next write reports it.
+// Without space it leaves the database as it was. Any other error stops the database as one of an
+// automatic compaction does: the next write reports it.
 Status RocksDatabase::Compact() {
   compaction_queued_ = false;
-  // Old and new tables exist side by side for a while, and a full disk goes out of service.
-  constexpr std::uint64_t kFreeMarginBytes = std::uint64_t{256} << 20;
-  const DiskSpace space = files()->Space(path_);
   if (closing_) return EngineClosed(*this);
-  if (space.used_bytes + bytes() + kFreeMarginBytes > space.capacity_bytes) {
-    return Error(Errc::kNoSpace, "compaction needs free space for the replica plus 256 MiB");
-  }
   if (Status flushed = Flush(); !flushed) return flushed;
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
@@ -96,6 +93,9 @@ Status RocksDatabase::Compact() {
   options.canceled = &closing_;
   const rocksdb::Status compacted = db_->CompactRange(options, nullptr, nullptr);
   if (closing_) return EngineClosed(*this);
+  if (IsTableWithoutSpace(compacted)) {
+    return Error(Errc::kNoSpace, path_ + ": compaction needs free space for the remaining keys");
+  }
   return ToStatus(compacted, path_);
 }
 
@@ -129,6 +129,7 @@ Status RocksEngine::Write(RowBatch&& batch) {
 // Asked for every write of a client, and RocksDB's answer takes three properties: a database falls
 // behind by flushes and by much that is written, not by one row.
 bool RocksEngine::Stalled() const {
+  if (DiskFull()) return false;  // only deletes arrive, and compaction may depend on them
   const std::uint64_t stage = database_->stage();
   if (!stalled_ && stage == looked_at_stage_) return false;
   looked_at_stage_ = stage;

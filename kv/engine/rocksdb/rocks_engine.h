@@ -31,7 +31,8 @@ class RocksDatabase {
   Status Flush();
   // False if a compaction is queued already. Otherwise the caller must arrange for Compact.
   bool QueueCompaction() { return !compaction_queued_.exchange(true); }
-  Status Compact();  // returns when it has finished; kNoSpace on a nearly full disk
+  Status Compact();  // returns when it has finished; kNoSpace if its output does not fit
+  bool disk_full() const { return shared_->disk_full(); }
   void CancelCompaction() { closing_ = true; }
   std::uint64_t bytes() const;  // of tables and unflushed rows
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by
@@ -53,7 +54,7 @@ class RocksDatabase {
   std::atomic<std::uint64_t> written_bytes_{0};
   std::atomic<std::uint64_t> flushed_bytes_{0};
   std::atomic<std::uint64_t> flushes_{0};
-  std::atomic<bool> flush_refused_{false};  // the last one, for too many open files
+  std::atomic<bool> flush_refused_{false};  // the last one, for lack of descriptors or space
   std::atomic<bool> compaction_queued_{false};
   std::atomic<bool> closing_{false};
 };
@@ -74,6 +75,7 @@ class RocksEngine : public Engine {
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override;
+  bool DiskFull() const override { return database_->disk_full(); }
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;

@@ -19,6 +19,7 @@
 #include "kv/engine/rocksdb/replica_files.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_files.h"
+#include "kv/engine/rocksdb/rocks_reserve_files.h"
 
 namespace decree::store {
 namespace {
@@ -40,12 +41,16 @@ class SinkLogger : public rocksdb::Logger {
   const LogSink sink_;
 };
 
-std::shared_ptr<rocksdb::Env> OwnEnv(const std::shared_ptr<rocksdb::FileSystem>& files) {
+std::shared_ptr<rocksdb::Env> OwnEnv(std::shared_ptr<rocksdb::FileSystem> files,
+                                     const RocksSharedOptions& options, ReserveUse tables) {
+  if (options.reserve) files = RocksFilesWithReserve(files, options.reserve, tables);
   return rocksdb::NewCompositeEnv(std::make_shared<RocksFiles>(files));
 }
 
-std::shared_ptr<rocksdb::Env> RowEnv(const std::shared_ptr<FileCache>& tables) {
-  return OwnEnv(std::make_shared<NonBlockingFiles>(std::make_shared<ReplicaFiles>(), tables));
+std::shared_ptr<rocksdb::Env> RowEnv(const std::shared_ptr<FileCache>& tables,
+                                     const RocksSharedOptions& options) {
+  return OwnEnv(std::make_shared<NonBlockingFiles>(std::make_shared<ReplicaFiles>(), tables),
+                options, ReserveUse::kTables);
 }
 
 // Snapshots, backups and data directories pass between builds with different RocksDB versions, so
@@ -78,8 +83,9 @@ RocksShared::RocksShared(const RocksSharedOptions& options)
       row_tables_(RowTableFactory(cache_)),
       write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes)),
       logger_(std::make_shared<SinkLogger>(options.log)),
-      row_env_(options.env ? options.env : RowEnv(tables_)),
-      env_(options.env ? options.env : OwnEnv(rocksdb::FileSystem::Default())) {
+      row_env_(options.env ? options.env : RowEnv(tables_, options)),
+      env_(options.env ? options.env
+                       : OwnEnv(rocksdb::FileSystem::Default(), options, ReserveUse::kEssential)) {
   env_->IncBackgroundThreadsIfNeeded(options.background_threads, rocksdb::Env::LOW);
   env_->IncBackgroundThreadsIfNeeded(1, rocksdb::Env::HIGH);
 }
@@ -118,6 +124,7 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.env = row_env_.get();
   options.max_open_files = 1024;  // bounds the table readers; tables_ bounds their descriptors
   options.file_checksum_gen_factory = WholeFileChecksums();
+  options.allow_fallocate = false;  // each flush would take 18 MiB, or all that is left
   options.listeners.push_back(counts_);
   options.table_factory = row_tables_;
   options.compression = rocksdb::kLZ4Compression;
@@ -170,6 +177,20 @@ void RocksShared::Count(DiskCounts& counts) const {
   counts.pending_bytes = counts_->pending_bytes();
   counts.stalls = counts_->stalls();
   counts.background_reads = counts_->background_reads();
+}
+
+SpaceDemand RocksShared::Demand() const {
+  return {write_buffers_->memory_usage(), counts_->largest_database_bytes(),
+          counts_->flush_lacks_space()};
+}
+
+bool RocksShared::disk_full() const {
+  return options_.reserve && options_.reserve->pressure() >= SpacePressure::kFull;
+}
+
+Status RocksShared::CheckRoom(std::uint64_t bytes, const std::string& path) const {
+  if (!options_.reserve || options_.reserve->HasRoomFor(bytes)) return {};
+  return Error(Errc::kBusy, path + ": the disk is full and its reserve is used up");
 }
 
 rocksdb::Status RocksShared::Flush(rocksdb::DB& db) const {
@@ -231,7 +252,7 @@ std::string TextOf(const rocksdb::Status& status) {
 
 Error RocksError(const rocksdb::Status& status, const std::string& path) {
   const std::string detail = path + ": " + TextOf(status);
-  if (IsTooManyFiles(status)) return Error(Errc::kBusy, detail);
+  if (IsTooManyFiles(status) || IsTableWithoutSpace(status)) return Error(Errc::kBusy, detail);
   if (status.IsNoSpace()) return Error(Errc::kNoSpace, detail);
   if (status.IsIOError()) return Error(Errc::kIo, detail);
   if (status.IsShutdownInProgress() || status.IsAborted()) return Error(Errc::kCancelled, detail);

@@ -20,6 +20,7 @@
 #include "kv/engine/rocksdb/rocks_counts.h"
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/file_cache.h"
+#include "kv/fs/file_reserve.h"
 #include "kv/fs/posix_file.h"
 
 namespace rocksdb {
@@ -41,6 +42,7 @@ struct RocksSharedOptions {
   std::function<void(const Error&)> on_failure;  // a write or flush failed. Any thread
   // Each open database reduces the block cache by this much, down to a quarter of its size.
   std::uint64_t cache_charge_bytes = 0;
+  std::shared_ptr<FileReserve> reserve;  // none: lack of space stops a database
 };
 
 class RocksShared {
@@ -54,6 +56,10 @@ class RocksShared {
   rocksdb::Options FactOptions() const;
   const std::shared_ptr<Files>& files() const { return options_.files; }
   void Count(DiskCounts& counts) const;
+  SpaceDemand Demand() const;
+  bool disk_full() const;
+  // kBusy if a write of that size to the facts would have to wait for space.
+  Status CheckRoom(std::uint64_t bytes, const std::string& path) const;
   RocksCounts& counts() const { return *counts_; }
   // Of the rows. Returns when they are durable.
   rocksdb::Status Flush(rocksdb::DB& db) const;
@@ -91,7 +97,7 @@ enum class RocksAccess : std::uint8_t { kReadWrite, kReadOnly };
 rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& path,
                           RocksAccess access, std::unique_ptr<rocksdb::DB>* db);
 
-// `path` is named in the detail. Whatever is not a full disk, too many open files (kBusy) or a
+// `path` is named in the detail. Whatever is not a full disk, a passing shortage (kBusy) or a
 // failed call means that stored bytes are not what they should be.
 Error RocksError(const rocksdb::Status& status, const std::string& path);
 Status ToStatus(const rocksdb::Status& status, const std::string& path);

@@ -267,6 +267,8 @@ void Add(Text& text, const node::NodeFigures& figures) {
            [](const DiskFigures& disk) { return disk.used_bytes; });
   of_disks("decree_disk_failed", "gauge", "1 if the disk has failed and is out of service.",
            [](const DiskFigures& disk) { return static_cast<int>(disk.failed); });
+  of_disks("decree_disk_full", "gauge", "1 if only the reserve is left on the disk.",
+           [](const DiskFigures& disk) { return static_cast<int>(disk.full); });
   of_disks("decree_disk_moved_bytes_total", "counter",
            "Bytes of replica data that moves copied or verified.",
            [](const DiskFigures& disk) { return disk.moved_bytes; });

@@ -10,6 +10,7 @@
 #include "kv/base/json_numbers.h"
 #include "rebalance/placement/display_text.h"
 #include "server/node/clock/clock_alarms.h"
+#include "server/node/placement/full_disks.h"
 
 namespace decree::node {
 namespace {
@@ -194,18 +195,27 @@ json::array AlarmsJson(const AdminView& view) {
     if (!differed || since.contains(move.shard)) continue;
     add(move, move.alarm.empty() ? move.error : move.alarm);
   }
-  const bool stored = view.state.format_level() >= kFormatLevel2;
-  for (const ClockAlarm& alarm : FindClockAlarms(view.clocks, stored ? 0 : view.now)) {
-    alarms.push_back({{"shard", ShardNumber(kPlacementShard)},
-                      {"move", 0},
-                      {"kind", "clock_skew"},
-                      {"node", OrNull(alarm.node)},
-                      {"reason", alarm.reason},
-                      {"reason_text", alarm.reason}});
-  }
   for (const auto& [shard, reason] : view.findings.alarms) {
     alarms.push_back(
         {{"shard", ShardNumber(shard)}, {"move", 0}, {"reason", reason}, {"reason_text", reason}});
+  }
+  // Programs written against 0.1.0 expect a shard and a move in every alarm.
+  const auto add_of_node = [&](const char* kind, NodeId node, const std::string& reason) {
+    alarms.push_back({{"shard", ShardNumber(kPlacementShard)},
+                      {"move", 0},
+                      {"kind", kind},
+                      {"node", OrNull(node)},
+                      {"reason", reason},
+                      {"reason_text", reason}});
+  };
+  const bool stored = view.state.format_level() >= kFormatLevel2;
+  for (const ClockAlarm& alarm : FindClockAlarms(view.clocks, stored ? 0 : view.now)) {
+    add_of_node("clock_skew", alarm.node, alarm.reason);
+  }
+  for (const FullDisk& full : FindFullDisks(view.leader)) {
+    add_of_node("disk_full", full.node,
+                "disk " + full.path + " of node " + ToString(full.node) +
+                    " is full; delete keys or free space on it");
   }
   return alarms;
 }

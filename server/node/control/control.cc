@@ -273,7 +273,7 @@ void Control::OfferMap(ShardMap map) {
   }
   for (Catalog* catalog : catalogs_.Working()) {
     const Status saved = catalog->SaveMap(*map_);
-    if (!saved) OnDiskFailed(catalog->disk(), saved.error());
+    if (!saved && saved.error() != Errc::kBusy) OnDiskFailed(catalog->disk(), saved.error());
   }
   ServeIfReady();
 }
@@ -541,6 +541,7 @@ void Control::AcceptReport(NodeReport report, FormatLevel used, const RpcReply& 
   answer.move_rate_bytes_per_s = state->settings().move_rate_bytes_per_s;
   RpcResponse response;
   response.served_by = node_->node();
+  response.detail = EncodeFullDisks(desk_.FullDisks());
   response.body = Encode(answer);
   reply(std::move(response));
 }

@@ -29,9 +29,11 @@ void Answer(const RpcReply& reply, const Status& status) {
 void Control::HandleCreate(const CreateReplica& create, RpcReply&& reply) {
   if (Opening(create.key)) return Answer(reply, BeingOpened());
   std::shared_ptr<SpacePromise> room;
-  const auto admit = [&](const store::Disk& disk) {
+  const auto admit = [&](const store::Disk& disk) -> Status {
     room = std::make_shared<SpacePromise>(node_->space_ledgers.at(&disk));
-    return room->Set(create.bytes, disk);
+    if (Status promised = room->Set(create.bytes, disk); !promised) return promised;
+    if (disk.space().pressure < store::SpacePressure::kFull) return {};
+    return Error(Errc::kNoSpace, "disk " + disk.path() + " is full");
   };
   const Result<Resident> resident =
       catalogs_.Create(ReplicaShell{create.key, {}, create.move}, create.disk, admit);
@@ -91,7 +93,7 @@ void Control::EraseData(Catalog& catalog, const DestroyReplica& destroy, Opened 
 // Somebody still reads the rows, or there are too few open files. The replica is buried, so nobody
 // asks again: they would lie there until the next start.
 void Control::EraseLater(Catalog& catalog, const DestroyReplica& destroy, const Error& why) {
-  const bool passing = why == Errc::kBusy || why == Errc::kConflict;
+  const bool passing = why == Errc::kBusy || why == Errc::kConflict || why == Errc::kNoSpace;
   if (!passing || node_->stopping) return;
   SOMETIMES(buried_rows_wait_to_be_removed);
   Executor& control = node_->control_executor();
@@ -179,7 +181,8 @@ void Control::Reopen(store::Disk& disk, ReplicaKey key, std::shared_ptr<store::S
     if (opened || node_->stopping) return;
     const Errc code = opened.error().code();
     // Not yet, or somebody still holds the rows of its former life.
-    const bool later = code == Errc::kBusy || code == Errc::kImpossible || code == Errc::kConflict;
+    const bool later = code == Errc::kBusy || code == Errc::kImpossible ||
+                       code == Errc::kConflict || code == Errc::kNoSpace;
     later ? OnReplicaBusy(disk, key, opened.error()) : OnDiskFailed(disk, opened.error());
   };
   OpenReplica({*home, **shell}, nullptr, std::move(received), std::move(done));

@@ -1,5 +1,6 @@
 #include "server/node/control/log_relief.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/mark.h"
@@ -10,18 +11,42 @@ namespace {
 
 constexpr Duration kIdlePause = 500ms;
 constexpr Duration kBusyPause = 20ms;  // one replica after another, as long as the log is too long
+constexpr Duration kPressurePause = 100ms;
+constexpr Duration kAskAllPause = 500ms;
 
 }  // namespace
 
 void LogRelief::Tick(std::uint64_t generation) {
   if (generation != generation_ || node_->stopping) return;
-  bool busy = false;
+  Duration pause = kIdlePause;
   for (store::Disk* disk : node_->disks) {
-    if (!node_->control->DiskFailed(*disk)) busy |= Relieve(*disk);
+    if (node_->control->DiskFailed(*disk)) continue;
+    if (RelieveUnderPressure(*disk)) pause = std::min(pause, kPressurePause);
+    if (Relieve(*disk)) pause = kBusyPause;
   }
   Executor& executor = node_->control_executor();
-  executor.RunAt(executor.Now() + (busy ? kBusyPause : kIdlePause),
-                 [this, generation] { Tick(generation); });
+  executor.RunAt(executor.Now() + pause, [this, generation] { Tick(generation); });
+}
+
+// One replica after another would be too slow for a log budget of a few MiB.
+bool LogRelief::RelieveUnderPressure(store::Disk& disk) {
+  const store::SpacePressure pressure = disk.space().pressure;
+  if (pressure == store::SpacePressure::kNone) return false;
+  const Instant now = node_->control_executor().Now();
+  const bool pinned = disk.log().OldestPin().has_value();
+  Instant& ask_at = ask_all_at_[&disk];
+  const bool ask = pinned && now >= ask_at;
+  if (ask || !pinned) ask_at = ask ? now + kAskAllPause : now;
+  for (const auto& worker : node_->workers) {
+    worker->executor().Post([worker = worker.get(), &disk, ask] {
+      worker->space_gate().Refresh(disk);
+      if (!ask) return;
+      worker->ForEach([&disk](ShardHost& host) {
+        if (&host.disk() == &disk) host.ReleaseLog();
+      });
+    });
+  }
+  return true;
 }
 
 bool LogRelief::Relieve(store::Disk& disk) {

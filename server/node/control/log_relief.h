@@ -1,6 +1,6 @@
 // Keeps the shared log of each disk near its goal: a replica that is written rarely keeps old
-// segments needed, so it is asked to make its rows durable and to let go of the log. Worker 0;
-// the replicas are asked by posts.
+// segments needed, so it is asked to make its rows durable and to let go of the log. On a disk
+// that is short of space all replicas are asked at once. Worker 0; they are asked by posts.
 #pragma once
 
 #include <cstdint>
@@ -19,11 +19,14 @@ class LogRelief {
  private:
   void Tick(std::uint64_t generation);
   bool Relieve(store::Disk& disk);  // whether there may be more to do at once
+  bool RelieveUnderPressure(store::Disk& disk);  // false: the disk has enough space
 
   ControlContext* node_;
   std::uint64_t generation_ = 0;
   // A trim takes effect with the log's next record: an idle disk may name the same replica again.
   std::map<const store::Disk*, ReplicaKey> asked_;
+  // While a log stays over its budget: when all replicas may be asked again.
+  std::map<const store::Disk*, Instant> ask_all_at_;
 };
 
 }  // namespace decree::node

@@ -35,7 +35,8 @@ void Reporter::Collect(std::uint64_t generation) {
   collection->report.guarded = node_->config.guarded;
   for (const store::Disk* disk : node_->disks) {
     const store::DiskSpace space = disk->space();
-    collection->report.disks.push_back({disk->incarnation(), space.capacity_bytes, space.used_bytes,
+    collection->report.disks.push_back({disk->incarnation(), space.capacity_bytes,
+                                        ReportedUsedBytes(space),
                                         node_->control->DiskFailed(*disk)});
   }
   for (const auto& worker : node_->workers) {
@@ -69,8 +70,10 @@ NodeFigures Reporter::Sum(const NodeReport& report) const {
   for (std::size_t i = 0; i < report.disks.size(); ++i) {
     const DiskReport& disk = report.disks[i];
     const store::Disk* known = node_->disks[i];
-    sum.disks.push_back({known->path(), disk.capacity_bytes, disk.used_bytes,
-                         node_->move_gates.at(known).taken(), disk.failed, known->counts()});
+    const store::DiskSpace space = known->space();
+    sum.disks.push_back({known->path(), space.capacity_bytes, space.used_bytes,
+                         node_->move_gates.at(known).taken(), disk.failed, known->counts(),
+                         space.pressure >= store::SpacePressure::kFull});
   }
   sum.times = times_;
   sum.peers = node_->transport->Figures();
@@ -129,6 +132,11 @@ void Reporter::OnAnswer(const RpcResponse& response) {
   moving_ = answer->moving;
   others_share_ = answer->move_share;
   for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
+  const ClusterSpace space{DecodeFullDisks(response.detail), answer->silent};
+  if (std::exchange(cluster_space_, space) == space) return;
+  for (const auto& worker : node_->workers) {
+    worker->executor().Post([&gate = worker->space_gate(), space] { gate.SetClusterSpace(space); });
+  }
 }
 
 }  // namespace decree::node

@@ -47,6 +47,7 @@ class Reporter {
   std::uint64_t moved_bytes_ = 0;                      // through all gates, so far
   bool moving_ = false;      // elsewhere, rows of a shard that it has a copy of
   double others_share_ = 1;  // what the others bear whom the moves here concern
+  ClusterSpace cluster_space_;  // as the workers were last told
   MovePace pace_;
   HostTimes times_;  // of all workers since the start
   NodeFigures figures_;

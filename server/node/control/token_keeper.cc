@@ -33,7 +33,8 @@ void TokenKeeper::Offer(rebalance::TokenList told) {
 void TokenKeeper::Save() {
   for (Catalog* catalog : catalogs_->Working()) {
     const Status saved = catalog->SaveTokens(known_);
-    if (!saved) node_->control->OnDiskFailed(catalog->disk(), saved.error());
+    if (saved || saved.error() == Errc::kBusy) continue;  // a restart fetches the newer list
+    node_->control->OnDiskFailed(catalog->disk(), saved.error());
   }
 }
 

@@ -14,6 +14,7 @@
 #include "server/node/placement/background_check.h"
 #include "server/node/placement/ended_moves.h"
 #include "server/node/placement/format_upgrader.h"
+#include "server/node/placement/full_disks.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "server/node/placement/placement_port.h"
@@ -36,6 +37,7 @@ class PlacementDesk : public PlacementPort {
   void OnReport(NodeReport report, FormatLevel used);
   PlacementLeader::PartInMoves PartInMovesOf(NodeId node) const;
   std::vector<NodeId> Suspects() const;  // that should be up and have not reported for a while
+  std::vector<FullDisk> FullDisks() const { return FindFullDisks(leader_); }
   // None if this node does not lead the placement group.
   std::optional<NodeFigures::Placement> Figures();
   const MoveCounts& ended_moves() const { return ended_moves_.counts(); }

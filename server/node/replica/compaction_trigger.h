@@ -2,6 +2,10 @@
 // arrive, so without this the space stays allocated and scans keep passing the deleted keys.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
 #include "kv/base/time.h"
 #include "kv/engine/engine.h"
 #include "kv/state/state_machine.h"
@@ -18,11 +22,18 @@ class CompactionTrigger {
   Instant deadline() const;  // for CompactIfDue
 
  private:
+  enum class Outcome : std::uint8_t { kRunning, kDone, kFailed };
+
+  bool AwaitsAttempt(Instant now);
+
   store::Engine& engine_;
   store::Removals total_;
   store::Removals compacted_;    // total_ at the last compaction
   Instant idle_at_ = kNever;     // when removals count as having stopped
   Instant next_check_ = kNever;  // if they do not stop
+  // A compaction on a full disk, which is repeated until it has found the space.
+  std::shared_ptr<std::atomic<Outcome>> attempt_;
+  store::Removals before_attempt_;  // compacted_
 };
 
 }  // namespace decree::node

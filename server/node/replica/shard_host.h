@@ -111,6 +111,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // ---- facts ----
   const ReplicaKey& key() const { return context_.key(); }
   store::Disk& disk() const { return *disk_; }
+  const store::Engine& engine() const { return *engine_; }
   const consensus::Replica& replica() const { return *replica_; }
   const store::MachineFacts& facts() const { return machine_->facts(); }
   store::StateMachine& machine() { return *machine_; }

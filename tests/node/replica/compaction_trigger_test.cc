@@ -55,6 +55,21 @@ TEST_F(CompactionTriggerTest, SmallSharesOfGarbageAddUp) {
   EXPECT_EQ(CompactionsAfter(3s), 3U);
 }
 
+TEST_F(CompactionTriggerTest, OnAFullDiskLessGarbageIsEnoughAndAFailureIsRepeated) {
+  Fill(100);
+  for (const auto& [id, node] : cluster_.nodes()) {
+    node->disk->SetPressure(store::SpacePressure::kFull);
+  }
+  Delete(0, 5);
+  EXPECT_EQ(CompactionsAfter(100s), 3U);
+  Delete(5, 10);
+  cluster_.executor().RunFor(500ms);
+  for (const auto& [id, node] : cluster_.nodes()) node->disk->SetFull(true);
+  const std::uint64_t failed = CompactionsAfter(3s);
+  for (const auto& [id, node] : cluster_.nodes()) node->disk->SetFull(false);
+  EXPECT_EQ(CompactionsAfter(100s), failed + 3);
+}
+
 TEST_F(CompactionTriggerTest, ASteadyStreamOfDeletesNeedsMoreGarbage) {
   Fill(100);
   Delete(0, 45, 1s);

@@ -92,6 +92,7 @@ class Faults {
   // ---- faults_disk.cc ----
   bool InjectDisk(const PlannedFault& fault, Random& random);
   bool InjectPassingDisk(const PlannedFault& fault, Random& random);
+  bool FillToReserve(MachineId first, Random& random, Nanos outage);
   bool FillUp(MachineId id, std::size_t index, bool log_too, Nanos outage);
   bool PutBackOldMap(MachineId id, Nanos outage);
   bool Damage(const PlannedFault& fault, Random& random);

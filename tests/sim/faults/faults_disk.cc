@@ -43,8 +43,11 @@ bool Faults::InjectPassingDisk(const PlannedFault& fault, Random& random) {
         machine.disk_times().slow = cluster_.options().disk_times.slow;
       });
       return true;
-    case Fault::kNoSpace:
-      return FillUp(id, index, random.Chance(0.5), fault.outage);
+    case Fault::kNoSpace: {
+      const bool log_too = random.Chance(0.5);
+      if (random.Chance(0.6)) return FillToReserve(id, random, 2 * fault.outage);
+      return FillUp(id, index, log_too, fault.outage);
+    }
     case Fault::kTooManyFiles:
       machine.disk(index).SetBusy(true);
       world_.After(fault.outage, [&machine, index] { machine.disk(index).SetBusy(false); });
@@ -61,6 +64,21 @@ bool Faults::InjectPassingDisk(const PlannedFault& fault, Random& random) {
     default:
       return false;
   }
+}
+
+// The disks of one machine, and of any of the others. No node has to start again.
+bool Faults::FillToReserve(MachineId first, Random& random, Nanos outage) {
+  using store::SpacePressure;
+  const double others = random.Chance(0.3) ? 0 : 0.8;
+  for (MachineId id = 1; id <= cluster_.size(); ++id) {
+    if (id != first && !random.Chance(others)) continue;
+    const auto set = [&machine = cluster_.node(id)](SpacePressure pressure) {
+      for (std::size_t i = 0; i < machine.disks(); ++i) machine.disk(i).SetPressure(pressure);
+    };
+    set(random.Chance(0.5) ? SpacePressure::kFull : SpacePressure::kCritical);
+    Later(outage, [set] { set(SpacePressure::kNone); });
+  }
+  return true;
 }
 
 // The node takes the disk out when it meets the error; with space again, it is started again.

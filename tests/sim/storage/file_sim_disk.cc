@@ -135,6 +135,7 @@ class WatchedEngine : public store::Engine {
 
   Status Write(store::RowBatch&& batch) override { return engine_->Write(std::move(batch)); }
   bool Stalled() const override { return *watch_.stalled || engine_->Stalled(); }
+  bool DiskFull() const override { return engine_->DiskFull(); }
   Result<std::optional<std::string>> Get(std::string_view key) const override {
     return engine_->Get(key);
   }
@@ -221,13 +222,18 @@ class WatchedDisk : public store::Disk {
 
   void SetBusy(bool busy) { busy_ = busy; }
   void SetStalled(bool stalled) { *stalled_ = stalled; }
+  void SetPressure(store::SpacePressure pressure) { pressure_ = pressure; }
 
   Incarnation incarnation() const override { return disk_->incarnation(); }
   FormatLevel format_level() const override { return disk_->format_level(); }
   Status RaiseFormatLevel(FormatLevel level) override { return disk_->RaiseFormatLevel(level); }
   const std::string& path() const override { return disk_->path(); }
   store::Log& log() override { return log_; }
-  store::DiskSpace space() const override { return disk_->space(); }
+  store::DiskSpace space() const override {
+    store::DiskSpace space = disk_->space();
+    space.pressure = std::max(space.pressure, pressure_);
+    return space;
+  }
   void RunInBackground(Task job) override { disk_->RunInBackground(std::move(job)); }
   Result<std::optional<std::string>> GetMeta(std::string_view key) override {
     return disk_->GetMeta(key);
@@ -273,6 +279,7 @@ class WatchedDisk : public store::Disk {
   const EngineWatch watch_;
   const std::function<void()> opens_;
   bool busy_ = false;
+  store::SpacePressure pressure_ = store::SpacePressure::kNone;
 };
 
 class FileBackup : public DiskBackup {
@@ -294,6 +301,7 @@ class FileSimDisk : public SimDisk {
       return opened.error();
     }
     disk_ = std::make_unique<WatchedDisk>(*std::move(opened), doubts_, std::move(life));
+    disk_->SetPressure(pressure_);
     return disk_.get();
   }
   void LosePower(Random* /*dice*/) override { survivor_ = fs_->AfterPowerLoss(); }
@@ -331,6 +339,10 @@ class FileSimDisk : public SimDisk {
   }
   void DamageNextSnapshot() override { fs_->DamageNextRead("/staging/frozen-"); }
   void SetFull(bool full) override { fs_->SetFull(full); }
+  void SetPressure(store::SpacePressure pressure) override {
+    pressure_ = pressure;
+    if (disk_) disk_->SetPressure(pressure);
+  }
   void SetBusy(bool busy) override {
     if (disk_) disk_->SetBusy(busy);
   }
@@ -398,6 +410,7 @@ class FileSimDisk : public SimDisk {
   std::shared_ptr<SimFs> survivor_;  // of a power loss, until the node is gone
   std::unique_ptr<WatchedDisk> disk_;
   bool works_ = true;
+  store::SpacePressure pressure_ = store::SpacePressure::kNone;
   const std::shared_ptr<Doubts> doubts_ = std::make_shared<Doubts>();
 };
 

@@ -33,6 +33,7 @@ class MemSimDisk : public SimDisk {
     reborn.on_durable = std::move(life.on_durable);
     reborn.reads = std::move(life.reads);
     disk_ = disk_->Crash(std::move(reborn));
+    disk_->SetPressure(pressure_);
     if (const Status usable = disk_->Usable(); !usable) return usable.error();
     return disk_.get();
   }
@@ -54,6 +55,10 @@ class MemSimDisk : public SimDisk {
   bool DamageRows(Random& random) override { return disk_->DamageRows(random); }
   void DamageNextSnapshot() override { disk_->DamageNextSnapshot(); }
   void SetFull(bool full) override { disk_->SetFull(full); }
+  void SetPressure(store::SpacePressure pressure) override {
+    pressure_ = pressure;
+    disk_->SetPressure(pressure);
+  }
   void SetBusy(bool busy) override { disk_->SetBusy(busy); }
   void SetStalled(bool stalled) override { disk_->SetStalled(stalled); }
   std::shared_ptr<const DiskBackup> BackUp() override {
@@ -81,6 +86,7 @@ class MemSimDisk : public SimDisk {
 
   const SimDiskOptions options_;
   std::unique_ptr<store::MemDisk> disk_;
+  store::SpacePressure pressure_ = store::SpacePressure::kNone;
 };
 
 }  // namespace

@@ -67,7 +67,9 @@ class SimDisk {
   virtual void DamageLog() = 0;
   virtual bool DamageRows(Random& random) = 0;  // false: there are none yet
   virtual void DamageNextSnapshot() = 0;
-  virtual void SetFull(bool full) = 0;
+  virtual void SetFull(bool full) = 0;  // the reserve is used up too: nothing can grow
+  // Only reported, as while the reserve lasts. It survives restarts.
+  virtual void SetPressure(store::SpacePressure pressure) = 0;
   virtual void SetBusy(bool busy) = 0;
   virtual void SetStalled(bool stalled) = 0;
   virtual std::shared_ptr<const DiskBackup> BackUp() = 0;

@@ -37,6 +37,9 @@ class SimFile : public store::File {
   Status ZeroFill(std::uint64_t from, std::uint64_t to) override {
     return Told("allocate", path_, fs_->Write(*node_, from, std::string(to - from, '\0')));
   }
+  Status Resize(std::uint64_t size) override {
+    return Told("allocate", path_, fs_->Resize(*node_, size));
+  }
   Status Sync() override { return Told("fdatasync", path_, fs_->Sync(*node_)); }
   const std::string& path() const override { return path_; }
 

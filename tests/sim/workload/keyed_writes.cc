@@ -68,12 +68,17 @@ void KeyedWrites::Answered(const Operation& operation, const OperationResult& re
     std::string answer = Encode(result.command);
     if (!write.answer) {
       write.answer = std::move(answer);
+      write.overlapped = write.under_way > 0;
       return history_.Answered(write.handle, result);
     }
     ++judged_;
     if (*write.answer == answer) return;
     return world_.Fail("a write of " + operation.key + " that was sent again under key " +
                        operation.idempotency_key + " got another answer than before");
+  }
+  if (result.code == Errc::kNoSpace && write.answer && !write.overlapped) {
+    return world_.Fail("a write of " + operation.key + " that was sent again under key " +
+                       operation.idempotency_key + " got another answer than before: no space");
   }
   write.unknown |= MaybeApplied(result.code);
   if (write.answer || write.unknown || write.under_way > 0) return;

@@ -37,6 +37,7 @@ class KeyedWrites {
     unsigned under_way = 0;
     bool unknown = false;               // a call may have been executed without an answer
     bool refused = false;               // every call was: there is nothing to repeat
+    bool overlapped = false;            // another call was under way at the first answer
     std::optional<std::string> answer;  // encoded
   };
 

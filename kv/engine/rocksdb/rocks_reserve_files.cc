@@ -1,0 +1,160 @@
+#include "kv/engine/rocksdb/rocks_reserve_files.h"
+
+#include <cerrno>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+namespace decree::store {
+namespace {
+
+using rocksdb::IODebugContext;
+using rocksdb::IOOptions;
+using rocksdb::IOStatus;
+
+constexpr std::string_view kTableWithoutSpace = "no space for a table file";
+
+std::string_view StateOf(const rocksdb::Status& status) {
+  return status.IsIOError() && status.getState() != nullptr ? status.getState() : "";
+}
+
+// RocksDB has no code for EDQUOT, and keeps only its text.
+bool LacksSpace(const IOStatus& status) {
+  if (status.ok()) return false;
+  return status.IsNoSpace() || StateOf(status).ends_with(std::generic_category().message(EDQUOT));
+}
+
+template <class Call>
+IOStatus RetryUntilSpace(FileReserve& reserve, ReserveUse use, std::uint64_t bytes,
+                         const Call& call) {
+  for (;;) {
+    IOStatus status = call();
+    if (!LacksSpace(status)) return status;
+    if (reserve.Release(bytes, use)) continue;
+    if (use == ReserveUse::kTables) {
+      IOStatus retryable = IOStatus::IOError(kTableWithoutSpace, StateOf(status));
+      retryable.SetRetryable(true);
+      return retryable;
+    }
+    if (!reserve.AwaitSpace()) return IOStatus::NoSpace(StateOf(status));
+  }
+}
+
+// RocksDB would resume after a sync that failed for lack of space (P8).
+IOStatus AsRocksSyncResult(IOStatus status) {
+  return status.IsNoSpace() ? IOStatus::IOError(StateOf(status)) : std::move(status);
+}
+
+class ReserveWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  ReserveWritableFile(std::unique_ptr<rocksdb::FSWritableFile> file,
+                      std::shared_ptr<FileReserve> reserve, ReserveUse use)
+      : FSWritableFileOwnerWrapper(std::move(file)), reserve_(std::move(reserve)), use_(use) {}
+
+  // A failed append may have written a part, which leaves the file position undefined.
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  IODebugContext* debug) override {
+    IOStatus status = RetryUntilSpace(*reserve_, use_, data.size(), [&] {
+      IOStatus appended = positioned_ ? target()->PositionedAppend(data, size_, options, debug)
+                                      : target()->Append(data, options, debug);
+      positioned_ = positioned_ || !appended.ok();
+      return appended;
+    });
+    if (status.ok()) size_ += data.size();
+    return status;
+  }
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  const rocksdb::DataVerificationInfo& /*checksum*/,
+                  IODebugContext* debug) override {
+    return Append(data, options, debug);
+  }
+  IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
+    return AsRocksSyncResult(target()->Sync(options, debug));
+  }
+  IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override {
+    return AsRocksSyncResult(target()->Fsync(options, debug));
+  }
+
+ private:
+  const std::shared_ptr<FileReserve> reserve_;
+  const ReserveUse use_;
+  std::uint64_t size_ = 0;
+  bool positioned_ = false;
+};
+
+class ReserveDirectory : public rocksdb::FSDirectoryWrapper {
+ public:
+  using FSDirectoryWrapper::FSDirectoryWrapper;
+  IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override {
+    return AsRocksSyncResult(FSDirectoryWrapper::Fsync(options, debug));
+  }
+  IOStatus FsyncWithDirOptions(const IOOptions& options, IODebugContext* debug,
+                               const rocksdb::DirFsyncOptions& why) override {
+    return AsRocksSyncResult(FSDirectoryWrapper::FsyncWithDirOptions(options, debug, why));
+  }
+};
+
+class ReserveFileSystem : public rocksdb::FileSystemWrapper {
+ public:
+  ReserveFileSystem(const std::shared_ptr<rocksdb::FileSystem>& files,
+                    std::shared_ptr<FileReserve> reserve, ReserveUse tables)
+      : FileSystemWrapper(files), reserve_(std::move(reserve)), tables_(tables) {}
+  const char* Name() const override { return "DecreeReserveFiles"; }
+
+  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                           std::unique_ptr<rocksdb::FSWritableFile>* file,
+                           IODebugContext* debug) override {
+    const ReserveUse use = path.ends_with(".sst") ? tables_ : ReserveUse::kEssential;
+    IOStatus status = RetryUntilSpace(
+        *reserve_, use, 0, [&] { return target()->NewWritableFile(path, options, file, debug); });
+    if (status.ok()) *file = std::make_unique<ReserveWritableFile>(std::move(*file), reserve_, use);
+    return status;
+  }
+  IOStatus NewDirectory(const std::string& path, const IOOptions& options,
+                        std::unique_ptr<rocksdb::FSDirectory>* directory,
+                        IODebugContext* debug) override {
+    IOStatus status = target()->NewDirectory(path, options, directory, debug);
+    if (status.ok()) *directory = std::make_unique<ReserveDirectory>(std::move(*directory));
+    return status;
+  }
+  IOStatus CreateDir(const std::string& path, const IOOptions& options,
+                     IODebugContext* debug) override {
+    return AddName([&] { return target()->CreateDir(path, options, debug); });
+  }
+  IOStatus CreateDirIfMissing(const std::string& path, const IOOptions& options,
+                              IODebugContext* debug) override {
+    return AddName([&] { return target()->CreateDirIfMissing(path, options, debug); });
+  }
+  IOStatus RenameFile(const std::string& from, const std::string& to, const IOOptions& options,
+                      IODebugContext* debug) override {
+    return AddName([&] { return target()->RenameFile(from, to, options, debug); });
+  }
+  IOStatus LinkFile(const std::string& from, const std::string& to, const IOOptions& options,
+                    IODebugContext* debug) override {
+    return AddName([&] { return target()->LinkFile(from, to, options, debug); });
+  }
+
+ private:
+  template <class Call>
+  IOStatus AddName(const Call& call) {
+    return RetryUntilSpace(*reserve_, ReserveUse::kEssential, 0, call);
+  }
+
+  const std::shared_ptr<FileReserve> reserve_;
+  const ReserveUse tables_;
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> RocksFilesWithReserve(
+    const std::shared_ptr<rocksdb::FileSystem>& files, std::shared_ptr<FileReserve> reserve,
+    ReserveUse tables) {
+  return std::make_shared<ReserveFileSystem>(files, std::move(reserve), tables);
+}
+
+bool IsTableWithoutSpace(const rocksdb::Status& status) {
+  return StateOf(status).find(kTableWithoutSpace) != std::string_view::npos;
+}
+
+}  // namespace decree::store

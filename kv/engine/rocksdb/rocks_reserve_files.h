@@ -1,0 +1,23 @@
+// Keeps lack of space (ENOSPC, EDQUOT) away from RocksDB, which would stop the database. A call
+// that meets it draws on the reserve. If that is used up, a replica's table fails with a retryable
+// error: RocksDB removes the partial file and repeats the flush or compaction later. Any other file
+// waits for space, because its failure cannot be repaired.
+#pragma once
+
+#include <rocksdb/file_system.h>
+
+#include <memory>
+
+#include "kv/fs/file_reserve.h"
+
+namespace decree::store {
+
+// `tables` says how table files may use the reserve.
+std::shared_ptr<rocksdb::FileSystem> RocksFilesWithReserve(
+    const std::shared_ptr<rocksdb::FileSystem>& files, std::shared_ptr<FileReserve> reserve,
+    ReserveUse tables);
+
+// Whether it is that retryable error.
+bool IsTableWithoutSpace(const rocksdb::Status& status);
+
+}  // namespace decree::store
