@@ -12,6 +12,7 @@ endif()
 file(GLOB api_sources CONFIGURE_DEPENDS api/*.cc routing/*.cc)
 decree_library(decree_api SOURCES ${api_sources} DEPS decree_base)
 
-# TLS under the connections of nodes and clients; its users compile Asio's part of it.
-decree_library(decree_trust EDGE SOURCES auth/tls_context.cc auth/token.cc
-  DEPS decree_base OpenSSL::SSL)
+# Dialling and TLS for the connections of nodes and clients; its users compile Asio's part of TLS.
+file(GLOB trust_sources CONFIGURE_DEPENDS auth/*.cc dial/*.cc)
+decree_library(decree_trust EDGE SOURCES ${trust_sources}
+  DEPS decree_base OpenSSL::SSL Threads::Threads)

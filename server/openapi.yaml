@@ -193,6 +193,11 @@ paths:
       operationId: getReady
       security: []
       summary: Check readiness
+      parameters:
+        - name: strict
+          in: query
+          description: Also require that this node has caught up and its shards have all their voters
+          schema: {type: boolean, default: false}
       responses:
         '200': {description: The node is ready to serve requests, content: {text/plain: {schema: {type: string}}}}
         '503': {$ref: '#/components/responses/Problem'}

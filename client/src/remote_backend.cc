@@ -194,7 +194,7 @@ void RemoteBackend::Close() {
       });
       closed->get_future().wait();
     }
-    loop_->Stop([this] { return on_own_thread || shared_->resolving > 0; });
+    loop_->Stop();
   });
 }
 

@@ -6,6 +6,7 @@
 #include <openssl/x509v3.h>
 
 #include <new>
+#include <system_error>
 
 namespace decree {
 namespace {
@@ -13,14 +14,16 @@ namespace {
 // Forward secrecy and authenticated encryption only; TLS 1.3 has nothing else.
 constexpr char kCiphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
 
-// Empties OpenSSL's queue of errors; the last one says most.
+// Empties OpenSSL's queue of errors. An errno says most, and otherwise the last error.
 std::string LastError() {
   std::string text = "unknown OpenSSL error";
+  int system_error = 0;
   while (const unsigned long code = ERR_get_error()) {
+    if (ERR_SYSTEM_ERROR(code)) system_error = ERR_GET_REASON(code);
     const char* reason = ERR_reason_error_string(code);
     if (reason != nullptr) text = reason;
   }
-  return text;
+  return system_error == 0 ? text : std::generic_category().message(system_error);
 }
 
 Error Wrong(const char* what, const std::string& path) {
@@ -30,15 +33,6 @@ Error Wrong(const char* what, const std::string& path) {
 
 // A key with a passphrase is refused: nobody is there to type it.
 int NoPassphrase(char*, int, int, void*) { return -1; }
-
-std::int64_t EndOf(const X509* certificate) {
-  ASN1_TIME* const epoch = ASN1_TIME_set(nullptr, 0);
-  int days = 0;
-  int seconds = 0;
-  ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(certificate));
-  ASN1_TIME_free(epoch);
-  return std::int64_t{days} * 24 * 3600 + seconds;
-}
 
 }  // namespace
 
@@ -67,7 +61,6 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files
         SSL_CTX_check_private_key(context) != 1) {
       return Wrong("the private key", files.key);
     }
-    tls->valid_until_s_ = EndOf(SSL_CTX_get0_certificate(context));
   }
   if (!files.ca.empty()) {
     STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(files.ca.c_str());
@@ -76,12 +69,20 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files
     if (SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1) {
       return Wrong("the CA certificate", files.ca);
     }
+    // An intermediate CA may be the trust anchor, which admits less than its root would.
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     tls->has_ca_ = true;
   }
+  tls->valid_until_s_ = tls->Check({}).valid_until_s;
   return std::shared_ptr<const TlsContext>(std::move(tls));
 }
 
 TlsContext::~TlsContext() { SSL_CTX_free(context_); }
+
+CertificateReport TlsContext::Check(const std::string& host) const {
+  if (SSL_CTX_get0_certificate(context_) == nullptr) return {};
+  return CheckCertificate(context_, has_ca_, host);
+}
 
 SSL* TlsContext::NewSession() const {
   SSL* const session = SSL_new(context_);

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "decree/result.h"
+#include "kv/auth/certificate_check.h"
 
 // As OpenSSL has them.
 struct ssl_st;
@@ -36,7 +37,9 @@ class TlsContext {
   // The side that accepts asks for a certificate if there is a CA, and refuses a wrong one.
   ssl_st* NewAccepted() const;
 
-  // When the own certificate ends, in seconds since 1970; 0: there is none.
+  // What peers that dial `host` would now find wrong with the own certificate, if there is one.
+  CertificateReport Check(const std::string& host) const;
+  // The earliest expiry in the own certificate's chain, in seconds since 1970; 0: there is none.
   std::int64_t valid_until_s() const { return valid_until_s_; }
 
  private:

@@ -125,6 +125,7 @@ int Daemon::Run() {
                            std::to_string(ports.http) + DashboardNote(config_.server, ports));
   Log(LogLevel::kInfo,
       "memory budget: " + std::to_string(config_.server.memory_bytes >> 20) + " MiB (--memory)");
+  Log(LogLevel::kInfo, "worker threads: " + std::to_string(server_->workers()) + " (--workers)");
   const bool joins = !config_.server.join.empty() && config_.server.bootstrap_expect == 0;
   for (const std::string& given : config_.for_new_cluster) {
     if (!server_->rejoins() && !joins) break;
@@ -234,7 +235,8 @@ void Daemon::ReadAgain() {
   if (!outcome.run)
     return Log(LogLevel::kError, "failed to reload the configuration: " + outcome.text);
   SetDaemonLogLevel(outcome.config.log_level);
-  Log(LogLevel::kInfo, "reloaded the log level");
+  Log(LogLevel::kInfo,
+      "reloaded the log level from --config; changes to flags or the environment need a restart");
 }
 
 int Main(std::vector<std::string> arguments) {
@@ -250,6 +252,7 @@ int Main(std::vector<std::string> arguments) {
   ::signal(SIGPIPE, SIG_IGN);
   store::RaiseOpenFileLimit();  // every replica holds a few files open
   if (!outcome.config.recover.empty()) {
+    std::fputs(WarnOfOtherOwners(outcome.config.server.dirs).c_str(), stderr);
     const RecoverOutcome recovered = Recover(outcome.config);
     std::fputs(recovered.text.c_str(), recovered.exit_code == 0 ? stdout : stderr);
     return recovered.exit_code;

@@ -1,13 +1,15 @@
 #include "server/daemon/memory_limit.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cctype>
 #include <charconv>
 #include <cmath>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 
+#include "server/net/cgroup.h"
 #include "server/node/memory_budget.h"
 
 namespace decree {
@@ -33,30 +35,16 @@ std::optional<std::uint64_t> LowerLimit(std::optional<std::uint64_t> a,
   return a ? a : b;
 }
 
-bool ListsMemory(const std::string& comma_separated) {
-  return ("," + comma_separated + ",").find(",memory,") != std::string::npos;
-}
-
 std::optional<std::uint64_t> ReadRamBytes(const std::string& root) {
   std::ifstream file(root + "/proc/meminfo");
   std::uint64_t kib = 0;
   for (std::string word; file >> word;) {
     if (word == "MemTotal:" && file >> kib) return kib << 10;
   }
-  return std::nullopt;
-}
-
-// Lines are "ID:CONTROLLERS:PATH". That of cgroup v2 has no controllers.
-std::optional<std::filesystem::path> ReadOwnCgroup(const std::string& root, bool v2) {
-  std::ifstream file(root + "/proc/self/cgroup");
-  std::string id;
-  std::string controllers;
-  std::string path;
-  while (std::getline(file, id, ':') && std::getline(file, controllers, ':') &&
-         std::getline(file, path)) {
-    if (v2 ? controllers.empty() : ListsMemory(controllers)) return path;
-  }
-  return std::nullopt;
+  // systemd's ProcSubset=pid hides the file.
+  const long pages = file.is_open() ? 0 : sysconf(_SC_PHYS_PAGES);
+  if (pages <= 0) return std::nullopt;
+  return static_cast<std::uint64_t>(pages) * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
 // An unlimited cgroup v2 has "max" in its files.
@@ -66,32 +54,6 @@ std::optional<std::uint64_t> ReadCgroupLimit(const std::filesystem::path& direct
     std::uint64_t bytes = 0;
     std::ifstream file(directory / name);
     if (file >> bytes && bytes < kMaxByteSize) lowest = LowerLimit(lowest, bytes);
-  }
-  return lowest;
-}
-
-// A line of mountinfo is "ID PARENT DEVICE SUBTREE MOUNT_POINT ... - TYPE SOURCE OPTIONS". In a
-// container, the mounted subtree usually starts at the container's own cgroup.
-std::optional<std::uint64_t> ReadLimitOfMount(const std::string& root, const std::string& line) {
-  std::istringstream fields(line);
-  std::string ignored;
-  std::string subtree;
-  std::string mount_point;
-  std::string type;
-  std::string options;
-  fields >> ignored >> ignored >> ignored >> subtree >> mount_point;
-  while (fields >> ignored && ignored != "-") continue;
-  fields >> type >> ignored >> options;
-  const bool v2 = type == "cgroup2";
-  if (!v2 && !(type == "cgroup" && ListsMemory(options))) return std::nullopt;
-  const auto cgroup = ReadOwnCgroup(root, v2);
-  if (!cgroup) return std::nullopt;
-  std::filesystem::path directory = root + mount_point;
-  std::optional<std::uint64_t> lowest = ReadCgroupLimit(directory);
-  for (const std::filesystem::path& name : cgroup->lexically_relative(subtree)) {
-    if (name == "..") break;
-    directory /= name;
-    lowest = LowerLimit(lowest, ReadCgroupLimit(directory));
   }
   return lowest;
 }
@@ -114,9 +76,8 @@ std::optional<std::uint64_t> ParseByteSize(std::string_view text) {
 SystemMemory ReadSystemMemory(const std::string& root) {
   SystemMemory system;
   system.ram_bytes = ReadRamBytes(root);
-  std::ifstream mounts(root + "/proc/self/mountinfo");
-  for (std::string line; std::getline(mounts, line);) {
-    system.cgroup_bytes = LowerLimit(system.cgroup_bytes, ReadLimitOfMount(root, line));
+  for (const std::filesystem::path& directory : net::CgroupDirectories("memory", root)) {
+    system.cgroup_bytes = LowerLimit(system.cgroup_bytes, ReadCgroupLimit(directory));
   }
   return system;
 }

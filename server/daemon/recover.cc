@@ -1,5 +1,8 @@
 #include "server/daemon/recover.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <optional>
 #include <set>
 
@@ -103,6 +106,19 @@ std::string WhoIsMissing(const std::set<NodeId>& unheard) {
 }
 
 }  // namespace
+
+std::string WarnOfOtherOwners(const std::vector<std::string>& dirs) {
+  std::string text;
+  for (const std::string& dir : dirs) {
+    struct stat status = {};
+    if (::stat(dir.c_str(), &status) != 0 || status.st_uid == ::geteuid()) continue;
+    const std::string owner = std::to_string(status.st_uid) + ":" + std::to_string(status.st_gid);
+    text += "decreed: warning: " + dir + " belongs to another user, who may be unable to read " +
+            "the files that this command creates. Before starting the node, run: chown -R " +
+            owner + " " + dir + "/\n";
+  }
+  return text;
+}
 
 RecoverOutcome Recover(const DaemonConfig& config) {
   const auto shards = ParseShards(config.recover);

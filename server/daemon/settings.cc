@@ -152,7 +152,7 @@ const std::vector<Setting>& AllSettings() {
       {"compare-every-s", kNumber, "86400", "SECONDS", "Consensus",
        "Compare the replicas of all shards in the background this often. 0 disables this."},
       {"workers", kNumber, "0", "N", "Node",
-       "Number of worker threads. 0 uses half of the cores, at least one."},
+       "Number of worker threads. 0 uses half of the usable CPUs, at least one."},
       {"memory", kText, "auto", "SIZE", "Node",
        "Memory budget, such as 512MiB or 4GiB; at least 128MiB. auto is a quarter of the RAM, and "
        "at most half of the cgroup limit."},

@@ -51,6 +51,9 @@ class CoreDoor final : public NodeDoor {
   }
   NodeId id() const override { return core_->id(); }
   bool ready() const override { return core_->ready(); }
+  void CheckStrictReadiness(std::function<void(const Status&)> done) override {
+    core_->CheckStrictReadiness(std::move(done));
+  }
   std::int64_t CertificateEnds() const override {
     const auto tls = guard_->tls();
     return tls ? tls->valid_until_s() : 0;
@@ -257,6 +260,7 @@ struct Server::Impl {
   Status BindPorts();
   Status BindHttp(std::size_t connections);
   Status BindAdminHttp(std::size_t connections);
+  void CheckAdvertised();
   Status MakeCore();
   void TellOfItself(const std::function<void(std::string)>& done);
   void Start(std::function<void(Status)> ready);
@@ -391,6 +395,17 @@ Status Server::Impl::BindAdminHttp(std::size_t connections) {
   return {};
 }
 
+void Server::Impl::CheckAdvertised() {
+  const auto address = ParseHostPort(advertise);
+  guard->CheckCertificateFor(address ? address->host : "");
+  if (!address || !options.log) return;
+  if (options.advertise.empty() && IsUnspecified(native->bound()) && IsLoopback(*address)) {
+    options.log(LogLevel::kWarn, "found no network address to advertise, so other machines cannot "
+                                 "reach this node; set --advertise");
+  }
+  options.log(LogLevel::kInfo, "advertising " + advertise + " to nodes and clients");
+}
+
 Status Server::Impl::MakeCore() {
   node::NodeConfig config;
   config.name = options.name;
@@ -511,6 +526,7 @@ Result<std::unique_ptr<Server>> Server::Create(ServerOptions options) {
   status = impl->OpenDisks();
   if (status) impl->LookForIdentity();
   if (status) status = impl->BindPorts();
+  if (status) impl->CheckAdvertised();
   if (status) status = impl->MakeCore();
   if (!status) return status.error();
   return std::unique_ptr<Server>(new Server(std::move(impl)));

@@ -28,6 +28,9 @@ class NodeDoor {
   virtual void Figures(std::function<void(const node::NodeFigures&)> done) = 0;
   virtual NodeId id() const = 0;
   virtual bool ready() const = 0;
+  virtual void CheckStrictReadiness(std::function<void(const Status&)> done) {
+    done(Error(Errc::kUnavailable, "this node does not support strict readiness"));
+  }
   // When this node's certificate ends, in seconds since 1970; 0: it has none.
   virtual std::int64_t CertificateEnds() const { return 0; }
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <atomic>
-#include <thread>
 
+#include "server/net/cpu_limit.h"
 #include "server/net/worker.h"
 
 namespace decree::net {
@@ -19,7 +19,7 @@ Runtime::Runtime(RuntimeOptions options) : impl_(std::make_unique<Impl>()) {
   impl_->options = std::move(options);
   std::size_t count = impl_->options.workers;
   // Where others share the cores, more threads cost more than they win (docs/benchmarks.md).
-  if (count == 0) count = std::max(1u, std::thread::hardware_concurrency() / 2);
+  if (count == 0) count = std::max<std::size_t>(1, UsableCpus() / 2);
   for (std::size_t i = 0; i < count; ++i) {
     impl_->workers.push_back(
         std::make_unique<Worker>(i, [this](const std::string& reason) { Fail(reason); }));

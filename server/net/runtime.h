@@ -14,7 +14,7 @@ namespace decree::net {
 class Worker;  // worker.h; seen only inside server/net
 
 struct RuntimeOptions {
-  std::size_t workers = 0;  // 0: half of the cores, at least one
+  std::size_t workers = 0;  // 0: half of the usable CPUs, at least one
   // Once, on the failing worker's thread, after all workers were told to stop. Must not call Stop.
   std::function<void(const std::string&)> on_fatal;
 };

@@ -7,6 +7,7 @@
 #include "server/node/control/control.h"
 #include "server/node/control/control_context.h"
 #include "server/node/control/control_dispatcher.h"
+#include "server/node/control/strict_readiness.h"
 
 namespace decree::node {
 
@@ -14,6 +15,7 @@ struct NodeCore::Impl : ControlContext {
   using ControlContext::ControlContext;
 
   ControlDispatcher dispatcher{*this};
+  StrictReadiness readiness{*this};
   std::unique_ptr<Control> owned_control;
 };
 
@@ -76,6 +78,11 @@ void NodeCore::OnRequest(NodeId from, RpcRequest request, RpcReply reply) {
 void NodeCore::Figures(std::function<void(const NodeFigures&)> done) {
   impl_->control_executor().Post(
       [impl = impl_.get(), done = std::move(done)] { done(impl->control->Figures()); });
+}
+
+void NodeCore::CheckStrictReadiness(std::function<void(const Status&)> done) {
+  impl_->control_executor().Post(
+      [impl = impl_.get(), done = std::move(done)] { impl->readiness.Check(done); });
 }
 
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }

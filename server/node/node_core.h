@@ -132,6 +132,8 @@ class NodeCore {
   NodeId id() const;  // 0 before it is known
   ClusterId cluster() const;
   bool ready() const;  // serving and not stopping: /readyz. Any thread.
+  // /readyz?strict=true. Any thread; the answer runs on worker 0.
+  void CheckStrictReadiness(std::function<void(const Status&)> done);
   std::size_t workers() const;
 
   struct Impl;

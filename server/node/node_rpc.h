@@ -10,6 +10,7 @@
 
 #include "consensus/decree.h"
 #include "consensus/membership.h"
+#include "kv/api/relay.h"
 #include "kv/api/rpc.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/codec.h"
@@ -211,13 +212,7 @@ struct SnapshotRead {
   Lane lane = Lane::kUsual;
   DECREE_FIELDS(id, file, offset, size, lane)
 };
-// kRelay -> what the call is answered: carried on to a node that the caller does not reach itself
-// (relay.h). Refused (kInvalidArgument) for a call that is to be carried on again.
-struct RelayedCall {
-  NodeId to;
-  RpcRequest request;
-  DECREE_FIELDS(to, request)
-};
+using decree::RelayedCall;  // the body of kRelay
 
 // kSnapshotClose -> empty; at every end of a fetch, after the rows are installed if it succeeded.
 struct SnapshotClose {

@@ -1,18 +1,20 @@
 # One Decree node, installed from the packages built by `cpack`:
 #   docker build -t decree -f server/packaging/Dockerfile build/packages
-#   docker run -p 127.0.0.1:4780:4780 -v decree:/var/lib/decree decree
+#   docker run -p 127.0.0.1:4740:4740 -p 127.0.0.1:4780:4780 -v decree:/var/lib/decree decree
 FROM debian:12-slim
 COPY decree-server_*.deb decree-tools_*.deb /tmp/
-RUN apt-get update \
+# The user comes first, or the package would create it with another ID.
+RUN useradd --system --uid 4740 --create-home --home-dir /var/lib/decree decree \
+ && apt-get update \
  && apt-get install -y --no-install-recommends /tmp/decree-*.deb curl \
- && rm -rf /tmp/decree-*.deb /var/lib/apt/lists/* \
- && useradd --system --uid 4740 --create-home --home-dir /var/lib/decree decree
+ && rm -rf /tmp/decree-*.deb /var/lib/apt/lists/*
 USER 4740
 VOLUME /var/lib/decree
 EXPOSE 4740 4780
 # Traffic is not encrypted: publish the ports only on a trusted network. In a cluster, set
 # DECREE_JOIN, and set DECREE_ADVERTISE and DECREE_ADVERTISE_HTTP to addresses that peers can reach.
-ENV DECREE_DATA=/var/lib/decree/data DECREE_INSECURE=true \
+# HTTP clients may use IP addresses, localhost, and the host names in DECREE_ALLOWED_HOSTS.
+ENV DECREE_DATA=/var/lib/decree/data DECREE_INSECURE=true DECREE_ALLOWED_HOSTS=decree \
     DECREE_LISTEN=0.0.0.0:4740 DECREE_ADVERTISE=localhost:4740 \
     DECREE_HTTP=0.0.0.0:4780 DECREE_ADVERTISE_HTTP=localhost:4780
 HEALTHCHECK --start-period=60s CMD curl -fsS http://localhost:4780/readyz

@@ -1,45 +1,53 @@
 # Prometheus alert rules. Add to the Prometheus configuration:
 #   rule_files: [/usr/share/doc/decree-server/examples/alerts.yaml]
 # Only the placement leader exports cluster-wide metrics, so the rules take the maximum over nodes.
+# Scrape each cluster as a job of its own.
 groups:
   - name: decree
     rules:
       - alert: DecreeShardsWithoutLeader
-        expr: max(decree_shards_leaderless) > 0
+        expr: max by (job) (decree_shards_leaderless) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: '{{ $value }} shards have no leader and are unavailable'
           action: 'Run `decree shard list` to find them, and start the nodes that are down.'
       - alert: DecreeNoPlacementLeader
-        expr: absent(decree_nodes_up)
+        expr: (max by (job) (max_over_time(decree_build_info[1d])) unless on (job) decree_nodes_up) or on () absent(decree_nodes_up)
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: The placement group has no leader, so moves and repairs have stopped
           action: 'Start the nodes that are down to restore the quorum of the placement group.'
       - alert: DecreeNodeDown
-        expr: max(decree_nodes) - max(decree_nodes_up) > 0
+        expr: max by (job) (decree_nodes) - max by (job) (decree_nodes_up) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: '{{ $value }} nodes are not sending heartbeats'
           action: 'Run `decree node list` to find them. After dead_node_delay_s, their replicas are rebuilt on other nodes.'
+      - alert: DecreeScrapeFails
+        expr: up == 0 and on (job, instance) max_over_time(decree_build_info[1d])
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} does not serve metrics'
+          action: 'Read its log. A node that loses its only disk exits before it can report the failure.'
       - alert: DecreeCopiesMissing
-        expr: max(decree_shards_missing_copies) > 0
+        expr: max by (job) (decree_shards_missing_copies) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: '{{ $value }} shards have had too few replicas for 30 minutes'
           action: 'Run `decree plan --explain` to see why the replicas are not replaced.'
       - alert: DecreeAlarm
-        expr: max(decree_alarms) > 0
+        expr: max by (job) (decree_alarms) > 0
         labels: {severity: critical}
         annotations:
           summary: A move has stalled, replicas of a shard have diverged, or a disk is full
           action: 'Run `decree status` for details.'
       - alert: DecreeMovesRolledBack
-        expr: sum(increase(decree_moves_total{outcome="rolled_back"}[1h])) > 3
+        expr: sum by (job) (increase(decree_moves_total{outcome="rolled_back"}[1h])) > 3
         labels: {severity: warning}
         annotations:
           summary: '{{ $value | humanize }} moves were rolled back in the last hour'
@@ -48,7 +56,7 @@ groups:
         expr: decree_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
+          summary: 'The certificate of {{ $labels.instance }} or its CA expires in {{ $value | humanizeDuration }}'
           action: 'Replace the certificate and send SIGHUP. Other nodes reject an expired certificate.'
       - alert: DecreeDiskFailed
         expr: decree_disk_failed > 0
@@ -64,14 +72,14 @@ groups:
           summary: 'Disk {{ $labels.disk }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
           action: 'Free disk space or add a node.'
       - alert: DecreeDiskSlow
-        expr: histogram_quantile(0.99, sum by (instance, disk, le) (rate(decree_disk_sync_duration_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (job, instance, disk, le) (rate(decree_disk_sync_duration_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: 'p99 sync latency of {{ $labels.disk }} on {{ $labels.instance }} is {{ $value | humanizeDuration }}'
           action: 'Every write waits for a sync. Check the disk and other processes that use it.'
       - alert: DecreeRefusesRequests
-        expr: sum by (instance) (rate(decree_http_requests_total{code=~"429|503|504"}[5m])) > 1
+        expr: sum by (job, instance) (rate(decree_http_requests_total{code=~"429|503|504"}[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -84,7 +92,7 @@ groups:
           summary: '{{ $labels.instance }} lost its connection to node {{ $labels.peer }} {{ $value | humanize }} times in 10 minutes'
           action: 'Check the network between the nodes, and whether the peer keeps restarting.'
       - alert: DecreeFilesRunOut
-        expr: process_open_fds / process_max_fds > 0.85
+        expr: process_open_fds / process_max_fds > 0.85 and on (job, instance) decree_build_info
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -1,8 +1,9 @@
-# A three-node cluster. Build the image with the Dockerfile in this directory. Clients in the same
-# namespace connect to decree://decree:4740 or http://decree:4780.
+# A three-node cluster. Build the image with the Dockerfile in this directory. Clients connect to
+# decree://decree-client.NAMESPACE:4740 or http://decree-client.NAMESPACE:4780.
 #   kubectl apply -f server/packaging/kubernetes.yaml
 # `kubectl scale statefulset decree --replicas=4` adds a node, and shards rebalance automatically.
-# Before scaling down, run `decree node drain N` and `decree node remove N`.
+# Before scaling down, run `decree node drain N` and `decree node remove N`. Afterwards run
+# `kubectl delete pvc data-decree-3`, because a removed node's volume cannot rejoin.
 # Traffic is not encrypted: restrict access with a NetworkPolicy.
 apiVersion: v1
 kind: Service
@@ -12,6 +13,17 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true  # nodes find each other before they are ready
+  selector: {app: decree}
+  ports:
+    - {name: rpc, port: 4740}
+    - {name: http, port: 4780}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: decree-client  # only ready pods
+  labels: {app: decree}
+spec:
   selector: {app: decree}
   ports:
     - {name: rpc, port: 4740}
@@ -34,7 +46,7 @@ spec:
   serviceName: decree
   replicas: 3
   podManagementPolicy: Parallel  # bootstrap needs all three pods
-  minReadySeconds: 10            # time to catch up before the next pod restarts
+  minReadySeconds: 10            # a pod that fails right after its start stops the rollout
   selector:
     matchLabels: {app: decree}
   template:
@@ -61,26 +73,35 @@ spec:
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
           args:
             - --data=/var/lib/decree/data
             - --name=$(POD)
             - --listen=0.0.0.0:4740
-            - --advertise=$(POD).decree:4740
+            - --advertise=$(POD).decree.$(NAMESPACE).svc:4740
             - --http=0.0.0.0:4780
-            - --advertise-http=$(POD).decree:4780
+            - --advertise-http=$(POD).decree.$(NAMESPACE).svc:4780
+            - --workers=2  # without a CPU limit, the default is half of the machine
             - --insecure
-            - --join=decree-0.decree:4740,decree-1.decree:4740,decree-2.decree:4740
+            # Against DNS rebinding. Add the names of an Ingress or of another cluster domain.
+            - --allowed-hosts=decree-client,decree-client.$(NAMESPACE),decree-client.$(NAMESPACE).svc,decree-client.$(NAMESPACE).svc.cluster.local,decree,decree.$(NAMESPACE),decree.$(NAMESPACE).svc,decree.$(NAMESPACE).svc.cluster.local,$(POD).decree,$(POD).decree.$(NAMESPACE),$(POD).decree.$(NAMESPACE).svc,$(POD).decree.$(NAMESPACE).svc.cluster.local
+            - --join=decree-0.decree.$(NAMESPACE).svc:4740,decree-1.decree.$(NAMESPACE).svc:4740,decree-2.decree.$(NAMESPACE).svc:4740
             - --bootstrap-expect=3
           ports:
             - {name: rpc, containerPort: 4740}
             - {name: http, containerPort: 4780}
           resources:  # the default --memory is half of the limit
-            requests: {memory: 2Gi}
+            requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}
-          startupProbe:  # replaying a long log can take minutes
-            httpGet: {path: /livez, port: http}
-            failureThreshold: 300
+          # A started pod is not ready, and a rollout waits, until the strict check has passed once.
+          # It must not be the readiness probe: it fails on every pod while one is down, which would
+          # leave decree-client without endpoints.
+          startupProbe:
+            httpGet: {path: "/readyz?strict=true", port: http}
+            failureThreshold: 1000000  # a restart does not help a pod that waits for others
             periodSeconds: 2
+            timeoutSeconds: 10
           livenessProbe:
             httpGet: {path: /livez, port: http}
             timeoutSeconds: 10

@@ -50,7 +50,7 @@ function replicaWarning(facts) {
 function alarmWarning({alarms}) {
   if (alarms.length === 0) return null;
   const more = alarms.length > 1 ? ` (and ${count(alarms.length - 1)} more)` : '';
-  const about = (alarms[0].shard ?? null) === null ? '' : ` for ${shardName(alarms[0].shard)}`;
+  const about = alarms[0].kind ? '' : ` for ${shardName(alarms[0].shard)}`;
   return `Alarm${about}: ${displayText(alarms[0], 'reason')}${more}.`;
 }
 

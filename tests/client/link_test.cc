@@ -26,7 +26,7 @@ class LinkTest : public ::testing::Test {
       closed.set_value();
     });
     closed.get_future().wait();
-    loop_->Stop([] { return false; });
+    loop_->Stop();
   }
 
   void Dial(const std::string& address, LinkOptions options = {}) {

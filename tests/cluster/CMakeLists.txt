@@ -24,6 +24,8 @@ if(TARGET decreed AND TARGET decree)
     set_target_properties(decree_faults PROPERTIES OUTPUT_NAME faults)
     add_library(slow_reads MODULE slow_reads.cc)
     target_link_libraries(slow_reads PRIVATE decree_flags decree_warnings ${CMAKE_DL_LIBS})
+    add_library(mock_host MODULE mock_host.cc)
+    target_link_libraries(mock_host PRIVATE decree_flags decree_warnings ${CMAKE_DL_LIBS})
     decree_cluster_test(cluster_hurt_test run.py --group hurt -j 4)  # most of it is waiting
     decree_cluster_test(chaos_test chaos.py --minutes 0.3)
     set_tests_properties(chaos_test PROPERTIES SKIP_RETURN_CODE 77)

@@ -50,10 +50,17 @@ class DockerfileTest(unittest.TestCase):
         self.assertIn(f"--uid {user} ", " ".join(dockerfile.arguments("RUN")))
         self.assertNotEqual(user, "0")
 
+    def test_makes_its_user_before_the_package_does(self):
+        commands = " ".join(dockerfile.arguments("RUN"))
+        self.assertLess(commands.index("useradd"), commands.index("apt-get install"))
+
 
 class KubernetesTest(unittest.TestCase):
     def setUp(self):
-        self.by_kind = {one["kind"]: one for one in documents("server/packaging/kubernetes.yaml")}
+        objects = documents("server/packaging/kubernetes.yaml")
+        self.by_kind = {one["kind"]: one for one in objects}
+        self.services = {one["metadata"]["name"]: one["spec"]
+                         for one in objects if one["kind"] == "Service"}
         self.set = self.by_kind["StatefulSet"]["spec"]
         self.pod = self.set["template"]["spec"]
         [self.container] = self.pod["containers"]
@@ -67,16 +74,46 @@ class KubernetesTest(unittest.TestCase):
         ports = {port["name"]: str(port["containerPort"]) for port in self.container["ports"]}
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
             asks = self.container[probe]["httpGet"]
-            self.assertIn(asks["path"], routes())
+            self.assertIn(asks["path"].partition("?")[0], routes())
             self.assertEqual(ports[asks["port"]], self.args["http"].rsplit(":", 1)[1])
 
     def test_all_parts_speak_of_the_same_pods(self):
         labels = self.set["template"]["metadata"]["labels"]
         self.assertEqual(self.set["selector"]["matchLabels"], labels)
-        self.assertEqual(self.by_kind["Service"]["spec"]["selector"], labels)
+        for service in self.services.values():
+            self.assertEqual(service["selector"], labels)
         budget = self.by_kind["PodDisruptionBudget"]["spec"]
         self.assertEqual(budget["selector"]["matchLabels"], labels)
-        self.assertEqual(self.set["serviceName"], self.by_kind["Service"]["metadata"]["name"])
+
+    def test_nodes_find_each_other_before_they_are_ready(self):
+        peers = self.services[self.set["serviceName"]]
+        self.assertEqual((peers["clusterIP"], peers["publishNotReadyAddresses"]), ("None", True))
+        self.assertEqual(self.set["podManagementPolicy"], "Parallel")
+
+    def test_clients_have_a_service_of_ready_pods(self):
+        self.assertNotIn("publishNotReadyAddresses", self.services["decree-client"])
+
+    def test_strict_readiness_holds_a_rollout_but_not_the_clients(self):
+        startup = self.container["startupProbe"]
+        self.assertEqual(startup["httpGet"]["path"], "/readyz?strict=true")
+        self.assertGreater(startup["failureThreshold"] * startup["periodSeconds"], 7 * 86400)
+        self.assertEqual(self.container["readinessProbe"]["httpGet"]["path"], "/readyz")
+
+    def test_advertised_names_resolve_in_other_namespaces(self):
+        fields = {variable["name"]: variable["valueFrom"]["fieldRef"]["fieldPath"]
+                  for variable in self.container["env"]}
+        self.assertEqual(fields, {"POD": "metadata.name", "NAMESPACE": "metadata.namespace"})
+        for flag in ("advertise", "advertise-http"):
+            self.assertEqual(self.args[flag].partition(":")[0],
+                             f"$(POD).{self.set['serviceName']}.$(NAMESPACE).svc")
+
+    def test_allows_the_names_that_it_gives_out(self):
+        names = {"decree-client", "decree-client.$(NAMESPACE)",
+                 self.args["advertise-http"].partition(":")[0]}
+        self.assertLessEqual(names, set(self.args["allowed-hosts"].split(",")))
+
+    def test_requests_cpu_and_memory(self):
+        self.assertEqual(set(self.container["resources"]["requests"]), {"cpu", "memory"})
 
     def test_the_first_nodes_form_one_cluster(self):
         pods = [f"{self.by_kind['StatefulSet']['metadata']['name']}-{number}"

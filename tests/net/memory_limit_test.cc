@@ -43,6 +43,11 @@ TEST_F(MemoryLimitTest, WithoutACgroupTheBudgetIsAQuarterOfTheRam) {
   EXPECT_EQ(BudgetMiB(), 1024U);
 }
 
+TEST_F(MemoryLimitTest, TheRamIsKnownWhereMeminfoIsHidden) {
+  std::filesystem::remove(root_.Sub("proc/meminfo"));
+  EXPECT_GT(ReadSystemMemory(root_.path()).ram_bytes.value_or(0), 0U);
+}
+
 TEST_F(MemoryLimitTest, TheLowestLimitOfAVersion2CgroupAndItsAncestorsCounts) {
   Write("proc/self/mountinfo", "30 1 0:26 / /cg rw,nosuid shared:4 - cgroup2 cgroup2 rw\n");
   Write("proc/self/cgroup", "0::/a/b\n");

@@ -6,6 +6,7 @@ LAYERS = [
     ("base", ["kv/base/*"]),
     ("api", ["kv/api/*", "kv/routing/*"]),
     ("trust", ["kv/auth/*"]),
+    ("dial", ["kv/dial/*"]),
     ("rocks", ["kv/engine/rocksdb/*"]),
     ("store", ["kv/engine/*", "kv/fs/*", "kv/state/*", "kv/wal/*"]),
     ("consensus", ["consensus/*"]),
@@ -34,15 +35,16 @@ EDGES = {
     "base": {"public"},
     "api": {"public", "base"},
     "trust": {"public", "base"},
+    "dial": {"public", "base"},
     "consensus": {"public", "base"},
     "store": {"public", "base", "api", "consensus"},
     "rocks": {"public", "base", "api", "consensus", "store"},
     "rebalance": {"public", "base", "api", "consensus"},
     "rebalance_main": {"public", "base", "api", "consensus", "rebalance"},
     "node": _NODE,
-    "net": _NODE | {"trust"},
+    "net": _NODE | {"trust", "dial"},
     "client_public": {"public"},
-    "client": {"public", "base", "api", "trust", "client_public"},
+    "client": {"public", "base", "api", "trust", "dial", "client_public"},
     "node_public": {"public", "client_public"},
     "main": _NODE | {"rocks", "net", "client_public", "node_public"},
     "cli": {"public", "base", "api", "trust", "client", "client_public", "node_public"},
@@ -60,7 +62,7 @@ ONE_WAY_INCLUDES = [
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
-               "rocks_test", "tests"}
+               "rocks_test", "tests", "dial"}
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
 EDGE_FILES = ["kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
@@ -71,7 +73,7 @@ EDGE_FILES = ["kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_
 SYSTEM_INCLUDES = [
     (r"rocksdb/.*", {"rocks", "bench", "rocks_test"}),
     (r"boost/(asio|beast).*",
-     {"trust", "net", "client", "client_public", "cli", "examples", "tests", "bench"}),
+     {"trust", "dial", "net", "client", "client_public", "cli", "examples", "tests", "bench"}),
     (r"openssl/.*", {"trust", "tests"}),
     (r"boost/url.*", {"base"}),
     (r"boost/json.*",
@@ -119,6 +121,7 @@ EXCEPTIONS = [
     ("tests/cluster/faults.cc", "honest-tests",
      "it is the slow disk of the chaos run, and no test waits in it"),
     ("tests/cluster/slow_reads.cc", "honest-tests", "it is a slow disk, and no test waits in it"),
+    ("tests/cluster/mock_host.cc", "honest-tests", "it is a slow name server, not a test"),
     ("server/embedded/server.cc", "include-edges",
      "net::Server is the assembly of a node, for decreed and decree::Node: it opens the disks"),
     ("kv/base/mark.cc", "edge-calls",

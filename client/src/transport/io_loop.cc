@@ -74,7 +74,7 @@ WallMs IoLoop::WallNow() {
   return static_cast<WallMs>(std::chrono::duration_cast<milliseconds>(now).count());
 }
 
-void IoLoop::Stop(const std::function<bool()>& detach) {
+void IoLoop::Stop() {
   auto stop = [self = shared_from_this()] {
     self->stopping_ = true;
     self->timers_ = {};
@@ -87,7 +87,7 @@ void IoLoop::Stop(const std::function<bool()>& detach) {
     return;
   }
   Post(stop);
-  if (detach()) {
+  if (on_own_thread) {
     thread_.detach();
   } else {
     thread_.join();

@@ -32,8 +32,8 @@ class IoLoop : public Executor, public std::enable_shared_from_this<IoLoop> {
   boost::asio::io_context& io() { return io_; }
   bool OnThread() const { return std::this_thread::get_id() == thread_id_.load(); }
   // Ends the thread after the tasks that are queued; timers that are not due never run. Waits for
-  // it, except on the thread itself, and unless somebody says that it would take long (`detach`).
-  void Stop(const std::function<bool()>& detach);
+  // it, except on a thread of an event loop, for which this one may be waiting.
+  void Stop();
 
  private:
   struct Timer {

@@ -1,11 +1,11 @@
 #include "client/src/transport/link.h"
 
 #include <algorithm>
-#include <boost/asio/connect.hpp>
 #include <cstring>
 
 #include "client/src/transport/address.h"
 #include "kv/api/hello.h"
+#include "kv/api/relay.h"
 #include "kv/auth/token.h"
 #include "kv/base/frame.h"
 
@@ -31,6 +31,10 @@ SendWindow::Outcome OutcomeOf(Errc code) {
   return refused ? SendWindow::Outcome::kRefused : SendWindow::Outcome::kDone;
 }
 
+std::uint64_t MillisLeft(Instant deadline, Instant now) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(1, (deadline - now) / milliseconds(1)));
+}
+
 RpcResponse Failure(Errc code, std::string detail) {
   RpcResponse response;
   response.code = code;
@@ -46,10 +50,11 @@ Link::Link(IoLoop& loop, std::shared_ptr<LinkShared> shared, std::string address
       shared_(std::move(shared)),
       address_(std::move(address)),
       options_(options),
+      dialer_(loop, loop.io(), shared_->resolver, options.connect_timeout),
       wire_(tcp::socket(loop.io())),
       backoff_(options.backoff_first) {}
 
-void Link::Call(RpcRequest request, RpcReply reply) {
+void Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
   if (request.body.size() > kMaxFramePayload - kRequestOverhead) {
     return Refuse(std::move(reply), Errc::kTooLarge,
                   "the request exceeds the frame limit of 16 MiB");
@@ -70,10 +75,28 @@ void Link::Call(RpcRequest request, RpcReply reply) {
   pending.reply = std::move(reply);
   pending.deadline = loop_.Now() + milliseconds(request.timeout_ms);
   pending.request = std::move(request);
+  pending.relay_to = relay_to;
   next_late_ = std::min(next_late_, pending.deadline);
   if (state_ == State::kOpen) Send(id, pending);
   if (state_ == State::kIdle) Connect();
   Sweep();
+}
+
+std::vector<std::pair<RpcRequest, RpcReply>> Link::TakeWaitingShardCalls() {
+  std::vector<std::pair<RpcRequest, RpcReply>> calls;
+  if (open()) return calls;
+  std::vector<std::uint64_t> ids;
+  for (const auto& [id, pending] : pending_) {
+    if (!pending.sent && IsShardCall(pending.request.method)) ids.push_back(id);
+  }
+  std::sort(ids.begin(), ids.end());
+  for (const std::uint64_t id : ids) {
+    Pending& pending = pending_.at(id);
+    pending.request.timeout_ms = MillisLeft(pending.deadline, loop_.Now());
+    calls.emplace_back(std::move(pending.request), std::move(pending.reply));
+    pending_.erase(id);
+  }
+  return calls;
 }
 
 void Link::Refuse(RpcReply reply, Errc code, const std::string& why) {
@@ -84,11 +107,16 @@ void Link::Close() {
   if (state_ == State::kClosed) return;
   state_ = State::kClosed;
   ++generation_;
+  dialer_.Cancel();
   wire_.Close();
   AnswerAll(Errc::kUnavailable, "the client is closing");
 }
 
 // ---- connecting ----
+
+void Link::Dial() {
+  if (state_ == State::kIdle && !resting()) Connect();
+}
 
 void Link::Connect() {
   ++generation_;
@@ -97,45 +125,22 @@ void Link::Connect() {
   held_ = 0;
   wire_ = Wire(tcp::socket(loop_.io()));
   out_.clear();
+  dialer_.Dial(HostOf(address_), PortOf(address_),
+               [this](Result<Dialer::Socket> socket) { OnDialled(std::move(socket)); });
+}
+
+void Link::OnDialled(Result<Dialer::Socket> socket) {
+  const auto self = shared_from_this();  // a reply may release the link
+  if (!socket) {
+    return Fail(Errc::kUnavailable,
+                "cannot connect to " + address_ + ": " + socket.error().detail());
+  }
+  wire_ = Wire(std::move(*socket));
   loop_.RunAt(loop_.Now() + options_.connect_timeout, Guard([](Link& link) {
                 if (link.open()) return;
                 link.Fail(Errc::kUnavailable, "timed out connecting to " + link.address_);
               }));
-  const std::string host = HostOf(address_);
-  const std::uint16_t port = PortOf(address_);
-  ErrorCode code;
-  const auto literal = boost::asio::ip::make_address(host, code);
-  if (code) return Resolve(host, std::to_string(port));
-  ConnectTo({tcp::endpoint(literal, port)});
-}
-
-void Link::Resolve(const std::string& host, const std::string& port) {
-  auto resolver = std::make_shared<tcp::resolver>(loop_.io());
-  ++shared_->resolving;
-  auto then =
-      Guard([](Link& link, const ErrorCode& code, const tcp::resolver::results_type& found) {
-        if (code) {
-          return link.Fail(Errc::kUnavailable,
-                           "cannot resolve " + link.address_ + ": " + code.message());
-        }
-        std::vector<tcp::endpoint> endpoints;
-        for (const auto& entry : found) endpoints.push_back(entry.endpoint());
-        link.ConnectTo(std::move(endpoints));
-      });
-  resolver->async_resolve(
-      host, port, [resolver, shared = shared_, then](const ErrorCode& code, const auto& found) {
-        --shared->resolving;
-        then(code, found);
-      });
-}
-
-void Link::ConnectTo(std::vector<tcp::endpoint> endpoints) {
-  auto list = std::make_shared<std::vector<tcp::endpoint>>(std::move(endpoints));
-  boost::asio::async_connect(
-      wire_.socket(), *list, Guard([list](Link& link, const ErrorCode& code, const tcp::endpoint&) {
-        if (!code) return link.shared_->keys.tls ? link.Secure() : link.OnConnected();
-        link.Fail(Errc::kUnavailable, "cannot connect to " + link.address_ + ": " + code.message());
-      }));
+  shared_->keys.tls ? Secure() : OnConnected();
 }
 
 void Link::Secure() {
@@ -226,6 +231,7 @@ bool Link::OnHello(std::string_view payload) {
   if (hello->cluster) shared_->cluster = hello->cluster;
   state_ = State::kOpen;
   protocol_ = *protocol;
+  node_ = hello->node;
   for (Lane* lane : {&reads_, &writes_}) lane->window.Restart();
   std::vector<std::uint64_t> ids;
   for (const auto& [id, pending] : pending_) ids.push_back(id);
@@ -275,12 +281,11 @@ void Link::Send(std::uint64_t id, Pending& pending) {
   pending.lane = lane;
   pending.sent = true;
   pending.sent_at = now;
-  pending.request.timeout_ms = static_cast<std::uint64_t>(
-      std::max<std::int64_t>(1, (pending.deadline - now) / milliseconds(1)));
+  pending.request.timeout_ms = MillisLeft(pending.deadline, now);
   const std::size_t begin = BeginFrame(out_);
   Writer writer(out_);
   writer.Varint(id);
-  AppendEncoded(out_, pending.request);
+  AppendEncoded(out_, RelayedTo(pending.relay_to, std::move(pending.request)));
   FinishFrame(out_, begin, static_cast<std::uint16_t>(FrameType::kRequest));
   pending.request = {};
   ScheduleFlush();
@@ -404,6 +409,7 @@ void Link::EndSilence() {
 void Link::HangUp() {
   ++generation_;
   state_ = State::kIdle;
+  dialer_.Cancel();
   wire_.Close();
   silent_since_ = kNever;
 }

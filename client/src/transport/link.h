@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/src/transport/io_loop.h"
@@ -18,23 +19,24 @@
 #include "kv/api/rpc.h"
 #include "kv/auth/wire.h"
 #include "kv/base/flat_map.h"
+#include "kv/dial/dialer.h"
 
 namespace decree::client {
 
 struct LinkOptions {
-  Duration connect_timeout = 1s;  // with name resolution and Hello
+  Duration connect_timeout = 1s;  // each: the lookup, an address, the handshakes
   Duration backoff_first = 20ms;
   Duration backoff_max = 1s;
   std::size_t max_queued_bytes = std::size_t{64} << 20;
 };
 
 // What all links of a client share: its keys, the cluster they belong to (0: not known yet),
-// whether its map has come, and how many name look-ups are under way, which cannot be interrupted.
+// whether its map has come, and the addresses of host names.
 struct LinkShared {
   Keys keys = {};
   ClusterId cluster;
   bool has_map = false;
-  std::atomic<int> resolving{0};
+  std::shared_ptr<Resolver> resolver = std::make_shared<Resolver>();
 };
 
 class Link : public std::enable_shared_from_this<Link> {
@@ -46,11 +48,18 @@ class Link : public std::enable_shared_from_this<Link> {
   // a link that failed is dialled again.
   // kOutcomeUnknown: sent, then the link broke or request.timeout_ms passed. kWrongCluster: another
   // cluster lives there (with a map, which names others to ask: kUnavailable).
-  void Call(RpcRequest request, RpcReply reply);
+  // With `relay_to`, the node at this address forwards the call to that node.
+  void Call(RpcRequest request, RpcReply reply, NodeId relay_to = {});
+  // Starts connecting, unless the link is connecting, open or resting.
+  void Dial();
+  // Withdraws the shard calls that wait for the connection, oldest first, with their time left.
+  std::vector<std::pair<RpcRequest, RpcReply>> TakeWaitingShardCalls();
   // Answers what is pending; nothing is connected or called afterwards.
   void Close();
 
   bool open() const { return state_ == State::kOpen; }
+  bool failed() const { return failed_; }  // and no call was answered since
+  NodeId node() const { return node_; }    // as of the last Hello; 0: unknown
   // In the pause after a failure: a call would be refused at once.
   bool resting() const { return state_ == State::kIdle && loop_.Now() < next_attempt_; }
   // Calls have timed out since anything was heard: somebody else may know better.
@@ -72,6 +81,7 @@ class Link : public std::enable_shared_from_this<Link> {
     RpcReply reply;
     Instant deadline;
     RpcRequest request;  // kept until it is sent
+    NodeId relay_to;
     bool sent = false;
     Instant sent_at;
     Lane* lane = nullptr;
@@ -80,8 +90,7 @@ class Link : public std::enable_shared_from_this<Link> {
 
   void Refuse(RpcReply reply, Errc code, const std::string& why);
   void Connect();
-  void Resolve(const std::string& host, const std::string& port);
-  void ConnectTo(std::vector<boost::asio::ip::tcp::endpoint> endpoints);
+  void OnDialled(Result<Dialer::Socket> socket);
   void Secure();
   void OnConnected();
   void Read();
@@ -119,6 +128,8 @@ class Link : public std::enable_shared_from_this<Link> {
   State state_ = State::kIdle;
   std::uint64_t generation_ = 0;
   std::uint64_t protocol_ = 0;
+  NodeId node_;
+  Dialer dialer_;
   Wire wire_;
   Instant next_attempt_{};
   Duration backoff_;

@@ -27,7 +27,7 @@ NodeCalls::~NodeCalls() {
     closed->set_value();
   });
   closed->get_future().wait();
-  loop_->Stop([this] { return shared_->resolving > 0; });
+  loop_->Stop();
 }
 
 RpcResponse NodeCalls::Call(NodeId node, RpcRequest request) {

@@ -1,8 +1,18 @@
 #include "client/src/transport/remote_courier.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "kv/api/relay.h"
 
 namespace decree::client {
+namespace {
+
+constexpr Duration kDirectHeadStart = 200ms;  // before a relay is considered
+constexpr Duration kProbePause = 500ms;       // after a failed probe
+constexpr std::uint64_t kProbeTimeoutMs = 1000;
+
+}  // namespace
 
 RemoteCourier::RemoteCourier(IoLoop& loop, std::shared_ptr<LinkShared> shared,
                              std::vector<std::string> endpoints)
@@ -22,18 +32,94 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
   shared_->has_map = map != nullptr;
   if (!node) return AnyLink().Call(std::move(request), std::move(reply));
   const NodeAddress* address = map ? map->Address(node) : nullptr;
-  Link& link = address && !address->rpc.empty() ? LinkTo(address->rpc) : AnyLink();
-  link.Call(std::move(request), std::move(reply));
+  if (!address || address->rpc.empty()) return AnyLink().Call(std::move(request), std::move(reply));
+  CallNode(node, address->rpc, std::move(request), std::move(reply));
+}
+
+void RemoteCourier::CallNode(NodeId node, const std::string& address, RpcRequest request,
+                             RpcReply reply) {
+  Link& direct = LinkTo(address);
+  if (direct.open()) return direct.Call(std::move(request), std::move(reply));
+  if (Link* same = EndpointOf(node)) return same->Call(std::move(request), std::move(reply));
+  if (!IsShardCall(request.method)) return direct.Call(std::move(request), std::move(reply));
+  Link* const relay = relays_[node].works ? RelayEndpoint() : nullptr;
+  if (!relay) {
+    direct.Call(std::move(request), std::move(reply));
+    return direct.failed() ? Probe(node, address) : ProbeLater(node, address);
+  }
+  direct.Dial();
+  auto relayed = [this, alive = std::weak_ptr(alive_), node,
+                  reply = std::move(reply)](RpcResponse response) {
+    const bool lost = response.code == Errc::kUnavailable || response.code == Errc::kOutcomeUnknown;
+    if (lost && !response.served_by && !alive.expired()) relays_[node].works = false;
+    reply(std::move(response));
+  };
+  relay->Call(std::move(request), std::move(relayed), node);
+}
+
+void RemoteCourier::ProbeLater(NodeId node, const std::string& address) {
+  if (std::exchange(relays_[node].timer_set, true)) return;
+  loop_.RunAt(loop_.Now() + kDirectHeadStart, [this, alive = std::weak_ptr(alive_), node, address] {
+    if (alive.expired()) return;
+    relays_[node].timer_set = false;
+    if (!LinkTo(address).open()) Probe(node, address);
+  });
+}
+
+void RemoteCourier::Probe(NodeId node, const std::string& address) {
+  RelayState& state = relays_[node];
+  if (loop_.Now() < state.next_probe) return;
+  for (const std::string& endpoint : endpoints_) LinkTo(endpoint).Dial();  // one may be the node
+  Link* const relay = RelayEndpoint();
+  if (!relay) return;
+  state.next_probe = kNever;
+  auto probed = [this, alive = std::weak_ptr(alive_), node, address](const RpcResponse& response) {
+    if (!alive.expired()) OnProbe(node, address, response.code == Errc::kOk);
+  };
+  relay->Call({Method::kGetMap, {}, kProbeTimeoutMs, {}}, std::move(probed), node);
+}
+
+void RemoteCourier::OnProbe(NodeId node, const std::string& address, bool works) {
+  RelayState& state = relays_[node];
+  state.works = works;
+  state.next_probe = works ? Instant{} : loop_.Now() + kProbePause;
+  if (!works) return;
+  for (auto& [request, reply] : LinkTo(address).TakeWaitingShardCalls()) {
+    CallNode(node, address, std::move(request), std::move(reply));
+  }
+}
+
+Link* RemoteCourier::EndpointOf(NodeId node) {
+  for (const std::string& endpoint : endpoints_) {
+    Link& link = LinkTo(endpoint);
+    if (link.open() && link.node() == node) return &link;
+  }
+  return nullptr;
+}
+
+Link* RemoteCourier::RelayEndpoint() {
+  Link* found = nullptr;
+  for (const std::string& endpoint : endpoints_) {
+    Link& link = LinkTo(endpoint);
+    if (!link.open() || link.protocol() < kClientRelayProtocol) continue;
+    if (!link.silent()) return &link;
+    found = &link;
+  }
+  return found;
 }
 
 bool RemoteCourier::IsCrowded(NodeId node) {
   const auto map = map_ && !closed_ ? map_() : nullptr;
   const NodeAddress* address = map ? map->Address(node) : nullptr;
-  return address && !address->rpc.empty() && LinkTo(address->rpc).crowded();
+  if (!address || address->rpc.empty()) return false;
+  const Link& direct = LinkTo(address->rpc);
+  const Link* const same = direct.open() ? &direct : EndpointOf(node);
+  return same && same->crowded();
 }
 
 void RemoteCourier::Close() {
   closed_ = true;
+  alive_.reset();
   const auto links = links_;  // replies may come back here
   for (const auto& [address, link] : links) link->Close();
 }

@@ -1,5 +1,8 @@
 // Carries calls to the nodes of a cluster: one link an address. Node 0 is whichever node answers: a
 // configured endpoint or, when those fail, any node of the shard map. On the loop's thread only.
+//
+// A node's advertised address may be unreachable from here, for example behind a port-forward.
+// Shard calls then go to a configured endpoint, which is that node or relays them to it.
 #pragma once
 
 #include <functional>
@@ -27,6 +30,20 @@ class RemoteCourier : public Courier {
   void UseMap(MapSource source) { map_ = std::move(source); }
 
  private:
+  // Whether an endpoint reaches a node. Calls are relayed only after a probe has succeeded, so that
+  // those to a node that is down still fail at once.
+  struct RelayState {
+    bool works = false;
+    bool timer_set = false;
+    Instant next_probe{};  // kNever while one is in flight
+  };
+
+  void CallNode(NodeId node, const std::string& address, RpcRequest request, RpcReply reply);
+  void ProbeLater(NodeId node, const std::string& address);
+  void Probe(NodeId node, const std::string& address);
+  void OnProbe(NodeId node, const std::string& address, bool works);
+  Link* EndpointOf(NodeId node);  // null: no open endpoint is that node
+  Link* RelayEndpoint();          // null: no open endpoint can relay
   Link& LinkTo(const std::string& address);
   Link& AnyLink();
   std::vector<std::string> Candidates() const;
@@ -37,7 +54,10 @@ class RemoteCourier : public Courier {
   MapSource map_;
   std::map<std::string, std::shared_ptr<Link>> links_;
   std::size_t next_endpoint_ = 0;
+  std::map<NodeId, RelayState> relays_;
   bool closed_ = false;
+  // Until Close. Timers and late replies may outlive the courier.
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace decree::client

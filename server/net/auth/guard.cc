@@ -50,9 +50,32 @@ Status Guard::ReloadTls() {
   if (!tls_files_.any()) return {};
   auto tls = TlsContext::Load(tls_files_);
   if (!tls) return tls.error();
+  if (const auto current = this->tls()) {
+    const Status usable =
+        CheckReplacement(current->Check(advertised_host_), (*tls)->Check(advertised_host_));
+    if (!usable) {
+      return Error(Errc::kInvalidArgument, "cannot use the certificate '" + tls_files_.cert +
+                                               "': " + usable.error().detail());
+    }
+    WarnOfFaults(**tls);
+  }
   std::lock_guard lock(mutex_);
   tls_ = std::move(*tls);
   return {};
+}
+
+void Guard::CheckCertificateFor(std::string advertised_host) {
+  advertised_host_ = std::move(advertised_host);
+  if (const auto current = tls()) WarnOfFaults(*current);
+}
+
+void Guard::WarnOfFaults(const TlsContext& tls) const {
+  if (!log_) return;
+  const CertificateReport report = tls.Check(advertised_host_);
+  for (const auto& [fault, text] : report.faults) {
+    log_(LogLevel::kWarn,
+         "nodes and clients may reject the certificate '" + tls_files_.cert + "': " + text);
+  }
 }
 
 Status Guard::ReloadTokens() {

@@ -41,6 +41,8 @@ class Guard {
                                              LogSink log = {});
   // The same files again. What cannot be used stays as it was read before.
   Status Reload();
+  // Warns of faults in the certificate, now and at each reload. Call before any Reload.
+  void CheckCertificateFor(std::string advertised_host);
   // From a connection to the end of its handshake, with a farewell if that fails. For tests.
   Duration handshake_timeout = 10s;
   // host:port by which others are told to reach the HTTP port: a page there is one of this node.
@@ -80,12 +82,14 @@ class Guard {
   Guard(TlsFiles tls, std::string auth_file, LogSink log)
       : tls_files_(std::move(tls)), auth_file_(std::move(auth_file)), log_(std::move(log)) {}
   Status ReloadTls();
+  void WarnOfFaults(const TlsContext& tls) const;
   Status ReloadTokens();
   void Merge();  // with the lock
 
   const TlsFiles tls_files_;
   const std::string auth_file_;
   const LogSink log_;
+  std::string advertised_host_;
   std::atomic<std::uint64_t> generation_{0};
   mutable std::mutex mutex_;
   std::shared_ptr<const TlsContext> tls_;

@@ -7,6 +7,7 @@
 #include "server/net/http/handlers/http_batch.h"
 #include "server/net/http/handlers/http_events.h"
 #include "server/net/http/handlers/http_kv.h"
+#include "server/net/http/handlers/http_ready.h"
 #include "server/net/http/handlers/http_scan.h"
 #include "server/net/http/handlers/http_ui.h"
 #include "server/net/http/handlers/http_watch.h"
@@ -115,7 +116,7 @@ void HttpRoutes::Handle(std::size_t worker, HttpRequest request, HttpDone done) 
   if (!known) return done(NotFoundRoute(path));
   if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
   if (path == "/livez") return done(Text("ok\n", "text/plain"));
-  if (path == "/readyz") return done(Ready());
+  if (path == "/readyz") return ServeReady(door_, runtime_.executor(worker), *target, done);
   if (path == "/metrics") {
     return metrics_.Tell(worker, [done = std::move(done)](std::string page) {
       done(Text(std::move(page), "text/plain; version=0.0.4"));
@@ -134,11 +135,6 @@ HttpDone HttpRoutes::Signing(HttpDone done) const {
     }
     done(std::move(response));
   };
-}
-
-HttpResponse HttpRoutes::Ready() const {
-  if (door_.ready()) return Text("ok\n", "text/plain");
-  return ErrorResponse(Errc::kUnavailable, "this node is starting or stopping");
 }
 
 void HttpRoutes::Key(std::size_t worker, HttpRequest request, HttpDone done) {

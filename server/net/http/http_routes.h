@@ -28,7 +28,6 @@ class HttpRoutes {
   void Events(std::size_t worker, const HttpRequest& request, const Target& target,
               const HttpDone& done);
   void Admin(std::size_t worker, HttpRequest& request, const Target& target, const HttpDone& done);
-  HttpResponse Ready() const;
   HttpDone Signing(HttpDone done) const;
 
   Runtime& runtime_;

@@ -3,8 +3,10 @@
 #include <iterator>
 #include <utility>
 
+#include "kv/api/relay.h"
 #include "server/net/auth/access.h"
 #include "server/net/names.h"
+#include "server/net/rpc/client_relay.h"
 #include "server/net/rpc/peer.h"
 
 namespace decree::net {
@@ -185,12 +187,15 @@ void NativeSession::OnRequest(const Frame& frame) {
   RpcRequest request;
   if (!ParseCallFrame(frame.payload, &id, &request)) return Close("malformed request");
   const bool peer = IsPeer();
+  const NodeId relay_to = peer ? NodeId{} : UnwrapClientRelay(request);
   const bool between_nodes = IsBetweenNodes(request.method);
   if (const Status admitted = Admit(request); !admitted) {
     ++unanswered_;
     return Refuse(id, admitted.error().code(), admitted.error().detail());
   }
-  if (request.method == Method::kWatch && !draining_) return OnWatch(id, std::move(request));
+  if (request.method == Method::kWatch && !draining_) {
+    return OnWatch(id, std::move(request), relay_to);
+  }
   ++unanswered_;
   if (unanswered_ > kMaxUnansweredPeer && peer) {
     return Refuse(id, Errc::kBusy, "too many pending requests from this peer");
@@ -200,7 +205,7 @@ void NativeSession::OnRequest(const Frame& frame) {
   }
   if (!between_nodes) ++serving_;
   auto reservation = Reserve(request);
-  PendingRequest pending{id, std::move(request), std::move(reservation)};
+  PendingRequest pending{id, std::move(request), relay_to, std::move(reservation)};
   if (!pending.reservation || pending.reservation->granted()) return Serve(std::move(pending));
   waiting_ = std::move(pending);
 }
@@ -236,7 +241,8 @@ void NativeSession::OnMemoryGranted() {
 
 void NativeSession::Serve(PendingRequest pending) {
   const Method method = pending.request.method;
-  door_.OnRequest(IsPeer() ? hello_.node : NodeId{}, std::move(pending.request),
+  door_.OnRequest(IsPeer() ? hello_.node : NodeId{},
+                  RelayedTo(pending.relay_to, std::move(pending.request)),
                   [self = shared_from_this(), id = pending.id, method,
                    memory = std::move(pending.reservation)](const RpcResponse& response) mutable {
                     if (ReadsKeys(method)) self->read_size_.OnResponse(response.body.size());
@@ -248,7 +254,7 @@ void NativeSession::Serve(PendingRequest pending) {
 
 // They wait for long and hold little. So they keep neither other requests from being read nor the
 // node from stopping. What comes in the end is not for somebody whose token is gone by then.
-void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request) {
+void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay_to) {
   if (watches_ >= (IsPeer() ? kMaxWatchesPeer : kMaxWatches)) {
     ++unanswered_;
     return Refuse(id, Errc::kBusy, "too many pending watches on this connection");
@@ -256,7 +262,7 @@ void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request) {
   ++watches_;
   Pass pass{generation_, token_, access_ ? access_->prefix : std::string()};
   door_.OnRequest(
-      IsPeer() ? hello_.node : NodeId{}, std::move(request),
+      IsPeer() ? hello_.node : NodeId{}, RelayedTo(relay_to, std::move(request)),
       [self = shared_from_this(), id, pass = std::move(pass)](const RpcResponse& response) mutable {
         --self->watches_;
         ++self->unanswered_;

@@ -32,6 +32,7 @@ class NativeSession final : public FrameLink::Owner,
   struct PendingRequest {
     std::uint64_t id = 0;
     RpcRequest request;
+    NodeId relay_to;
     std::shared_ptr<RequestMemory::Reservation> reservation;  // null: it needs none
   };
 
@@ -46,7 +47,7 @@ class NativeSession final : public FrameLink::Owner,
   std::shared_ptr<RequestMemory::Reservation> Reserve(const RpcRequest& request);
   void OnMemoryGranted();
   void Serve(PendingRequest pending);
-  void OnWatch(std::uint64_t id, RpcRequest&& request);
+  void OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay_to);
   void OnConsensus(const Frame& frame);
   void Reply(std::uint64_t id, const RpcResponse& response);     // any thread
   void Refuse(std::uint64_t id, Errc code, std::string detail);  // instead of asking the door

@@ -18,7 +18,8 @@ std::uint64_t Jittered(std::uint64_t word, Duration upto) {
 }  // namespace
 
 Peer::Peer(Worker& worker, const LinkIdentity& identity, const PeerTuning& tuning, LogSink log,
-           const Guard* guard, NodeId node, std::string address, std::function<void()> on_down)
+           const Guard* guard, std::shared_ptr<Resolver> resolver, NodeId node, std::string address,
+           std::function<void()> on_down)
     : worker_(worker),
       identity_(identity),
       tuning_(tuning),
@@ -27,7 +28,8 @@ Peer::Peer(Worker& worker, const LinkIdentity& identity, const PeerTuning& tunin
       node_(node),
       on_down_(std::move(on_down)),
       outbox_(tuning.outbox_bytes),
-      address_(std::move(address)) {}
+      address_(std::move(address)),
+      dialer_(worker, worker.io(), std::move(resolver), tuning.connect_timeout) {}
 
 std::string Peer::address() const {
   std::lock_guard lock(mutex_);
@@ -134,6 +136,7 @@ void Peer::Shutdown() {
 }
 
 void Peer::Sever() {
+  dialer_.Cancel();
   if (link_) link_->Close();
   link_.reset();
 }
@@ -160,36 +163,21 @@ void Peer::Kick() {
 void Peer::Dial() {
   const auto address = ParseHostPort(this->address());
   state_ = State::kDialling;
-  state_deadline_ = worker_.Now() + tuning_.connect_timeout;
-  SweepAfter(state_deadline_);
-  const std::uint64_t attempt = ++attempt_;
   if (!address) return Down(address.error().detail());
-  boost::system::error_code error;
-  const auto host = asio::ip::make_address(address->host, error);
-  if (!error) return Connect({tcp::endpoint(host, address->port)}, address->host, attempt);
-  auto resolver = std::make_shared<tcp::resolver>(worker_.io());
-  resolver->async_resolve(
-      address->host, std::to_string(address->port),
-      [self = shared_from_this(), resolver, attempt, name = address->host](
-          boost::system::error_code failed, const tcp::resolver::results_type& found) {
-        if (self->attempt_ != attempt) return;
-        if (failed) return self->Down("resolve: " + failed.message());
-        self->Connect({found.begin(), found.end()}, name, attempt);
-      });
+  dialer_.Dial(address->host, address->port,
+               [this, host = address->host](Result<tcp::socket> socket) {
+                 if (!socket) return Down("connect: " + socket.error().detail());
+                 OnDialled(std::move(*socket), host);
+               });
 }
 
-void Peer::Connect(const std::vector<tcp::endpoint>& endpoints, const std::string& host,
-                   std::uint64_t attempt) {
-  dialling_ = std::make_shared<Wire>(tcp::socket(worker_.io()));
-  asio::async_connect(dialling_->socket(), endpoints,
-                      [self = shared_from_this(), wire = dialling_, host, attempt](
-                          boost::system::error_code failed, const tcp::endpoint&) {
-                        if (self->attempt_ != attempt) return;
-                        if (failed) return self->Down("connect: " + failed.message());
-                        const auto tls = self->guard_ == nullptr ? nullptr : self->guard_->tls();
-                        if (tls) return self->Secure(*tls, host, attempt);
-                        self->OnConnected();
-                      });
+void Peer::OnDialled(tcp::socket socket, const std::string& host) {
+  state_deadline_ = worker_.Now() + tuning_.connect_timeout;
+  SweepAfter(state_deadline_);
+  dialling_ = std::make_shared<Wire>(std::move(socket));
+  const auto tls = guard_ == nullptr ? nullptr : guard_->tls();
+  if (tls) return Secure(*tls, host, ++attempt_);
+  OnConnected();
 }
 
 void Peer::Secure(const TlsContext& tls, const std::string& host, std::uint64_t attempt) {
@@ -269,6 +257,7 @@ void Peer::CloseLink(const std::string& reason, Errc unsent) {
 void Peer::Down(const std::string& reason, Errc unsent) {
   if (state_ == State::kShut) return;
   link_.reset();
+  dialer_.Cancel();
   if (dialling_) {
     dialling_->Close();
     dialling_.reset();
@@ -330,7 +319,7 @@ void Peer::SweepAfter(Instant deadline) {
 
 void Peer::Sweep(Instant now) {
   sweep_for_ = kNever;
-  if (now >= state_deadline_) CloseLink("timed out resolving the address or connecting");
+  if (now >= state_deadline_) CloseLink("timed out waiting for the handshake");
   if (state_ == State::kUp && now >= measure_at_) {
     round_trip_ = link_->RoundTrip();
     measure_at_ = now + kMeasureEvery;

@@ -13,6 +13,7 @@
 
 #include "kv/api/rpc.h"
 #include "kv/base/log_sink.h"
+#include "kv/dial/dialer.h"
 #include "server/net/address.h"
 #include "server/net/auth/guard.h"
 #include "server/net/door.h"
@@ -23,7 +24,7 @@ namespace decree::net {
 
 struct PeerTuning {
   std::size_t outbox_bytes = std::size_t{64} << 20;
-  Duration connect_timeout = 2s;  // until the other side's Hello
+  Duration connect_timeout = 2s;  // each: the lookup, an address, the handshakes
   Duration backoff_first = 20ms;
   Duration backoff_max = 500ms;
   Duration sweep_after = 10ms;  // a deadline: one look for all that fall due meanwhile
@@ -36,7 +37,8 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   // Node 0: whoever lives at the address. `on_down` runs on the worker when a link that was up is
   // lost. The guard, if there is one, has the certificates of the link.
   Peer(Worker& worker, const LinkIdentity& identity, const PeerTuning& tuning, LogSink log,
-       const Guard* guard, NodeId node, std::string address, std::function<void()> on_down);
+       const Guard* guard, std::shared_ptr<Resolver> resolver, NodeId node, std::string address,
+       std::function<void()> on_down);
 
   // ---- any thread ----
   void Send(std::string_view frames);  // dropped when the link is down or its outbox full
@@ -75,8 +77,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   void Wake();
   void Kick();
   void Dial();
-  void Connect(const std::vector<tcp::endpoint>& endpoints, const std::string& host,
-               std::uint64_t attempt);
+  void OnDialled(tcp::socket socket, const std::string& host);
   void Secure(const TlsContext& tls, const std::string& host, std::uint64_t attempt);
   void OnConnected();
   void OnHello(const Frame& frame);
@@ -122,6 +123,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   Instant measure_at_{};
   Duration backoff_{};
   bool told_ = false;  // the failure was logged; once until it works again
+  Dialer dialer_;
   std::shared_ptr<FrameLink> link_;
   std::shared_ptr<Wire> dialling_;
 };

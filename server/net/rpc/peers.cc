@@ -52,6 +52,7 @@ struct Peers::Impl {
   const LogSink log;
   const Guard* const guard;
   const PeerTuning tuning;
+  const std::shared_ptr<Resolver> resolver = std::make_shared<Resolver>();
   LinkIdentity identity;
   NodeDoor* door = nullptr;
 
@@ -67,8 +68,8 @@ struct Peers::Impl {
 std::shared_ptr<Peer> Peers::Impl::Make(NodeId node, const std::string& address, std::size_t spread,
                                         std::function<void()> on_down) {
   const std::size_t index = spread % runtime.size();
-  auto peer = std::make_shared<Peer>(runtime.worker(index), identity, tuning, log, guard, node,
-                                     address, std::move(on_down));
+  auto peer = std::make_shared<Peer>(runtime.worker(index), identity, tuning, log, guard, resolver,
+                                     node, address, std::move(on_down));
   all.push_back(peer);
   return peer;
 }

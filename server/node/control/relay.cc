@@ -36,9 +36,7 @@ void Relay::Call(NodeId to, RpcRequest request, RpcReply reply) {
   }
   if (through) {
     SOMETIMES(relay_carries_a_call_on);
-    const ShardId shard = request.shard;
-    const std::uint64_t timeout_ms = request.timeout_ms;
-    request = {Method::kRelay, shard, timeout_ms, Encode(RelayedCall{to, std::move(request)})};
+    request = RelayedTo(to, std::move(request));
   }
   node_->control_worker().Call(through ? through : to, Channel::kControl, std::move(request),
                                [this, to, through, reply = std::move(reply)](RpcResponse response) {

@@ -1,0 +1,52 @@
+#include "server/net/cpu_limit.h"
+
+#include <sched.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <fstream>
+#include <thread>
+
+#include "server/net/cgroup.h"
+
+namespace decree::net {
+namespace {
+
+// Without a limit, the quota is "max" in version 2 and -1 in version 1.
+std::optional<std::size_t> ReadQuotaOfCgroup(const std::filesystem::path& directory) {
+  std::int64_t quota_us = 0;
+  std::int64_t period_us = 0;
+  if (std::ifstream v2(directory / "cpu.max"); v2) {
+    v2 >> quota_us >> period_us;
+  } else {
+    std::ifstream(directory / "cpu.cfs_quota_us") >> quota_us;
+    std::ifstream(directory / "cpu.cfs_period_us") >> period_us;
+  }
+  if (quota_us <= 0 || period_us <= 0) return std::nullopt;
+  return static_cast<std::size_t>((quota_us - 1) / period_us + 1);
+}
+
+std::size_t CpusInAffinityMask() {
+  cpu_set_t mask;
+  // This fails on machines with more CPUs than the mask has bits.
+  if (sched_getaffinity(0, sizeof mask, &mask) != 0) return std::thread::hardware_concurrency();
+  return static_cast<std::size_t>(CPU_COUNT(&mask));
+}
+
+}  // namespace
+
+std::optional<std::size_t> ReadCpuQuota(const std::string& root) {
+  std::optional<std::size_t> lowest;
+  for (const std::filesystem::path& directory : CgroupDirectories("cpu", root)) {
+    const std::optional<std::size_t> quota = ReadQuotaOfCgroup(directory);
+    if (quota && (!lowest || *quota < *lowest)) lowest = quota;
+  }
+  return lowest;
+}
+
+std::size_t UsableCpus(const std::string& root) {
+  const std::size_t cpus = std::max<std::size_t>(1, CpusInAffinityMask());
+  return std::min(cpus, ReadCpuQuota(root).value_or(cpus));
+}
+
+}  // namespace decree::net

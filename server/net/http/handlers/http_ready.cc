@@ -1,0 +1,35 @@
+#include "server/net/http/handlers/http_ready.h"
+
+#include <algorithm>
+
+namespace decree::net {
+namespace {
+
+// A misspelled value must not weaken the check that guards a rollout.
+bool AsksForStrictReadiness(const Target& target) {
+  return std::ranges::any_of(target.query, [](const auto& parameter) {
+    return parameter.first == "strict" && parameter.second != "false" && parameter.second != "0";
+  });
+}
+
+HttpResponse ReadinessResponse(const Status& status) {
+  if (!status) return ErrorResponse(Errc::kUnavailable, status.error().detail());
+  HttpResponse response;
+  response.body = "ok\n";
+  response.content_type = "text/plain";
+  return response;
+}
+
+}  // namespace
+
+void ServeReady(NodeDoor& door, Executor& home, const Target& target, const HttpDone& done) {
+  if (!door.ready()) {
+    return done(ErrorResponse(Errc::kUnavailable, "this node is starting or stopping"));
+  }
+  if (!AsksForStrictReadiness(target)) return done(ReadinessResponse({}));
+  door.CheckStrictReadiness([&home, done](const Status& status) {
+    home.Post([done, status] { done(ReadinessResponse(status)); });
+  });
+}
+
+}  // namespace decree::net

@@ -1,0 +1,73 @@
+#include "client/src/transport/remote_courier.h"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+
+#include "client/src/transport/node_calls.h"
+#include "kv/api/relay.h"
+#include "tests/client/fake_server.h"
+
+namespace decree::client {
+namespace {
+
+// The endpoint is node 1. Nodes 1 and 2 advertise an address that accepts connections and never
+// answers.
+class RemoteCourierTest : public ::testing::Test {
+ protected:
+  void Connect(std::uint64_t protocol) {
+    server_ = std::make_unique<test::FakeServer>(
+        [this](const RpcRequest& request, const auto& respond) { respond(Answer(request)); },
+        ClusterId{77}, Hello{.newest = protocol});
+    calls_ = std::make_unique<NodeCalls>(std::vector{server_->address()});
+    ASSERT_TRUE(calls_->FetchMap(60s));
+  }
+  // A loaded machine may give up on the direct connection before the probe is answered.
+  RpcResponse Read(std::uint32_t node, int tries = 1) {
+    RpcResponse response = calls_->Call(NodeId{node}, {Method::kRead, ShardId{1}, 60'000, "key"});
+    return response.code == Errc::kOk || tries == 1 ? response : Read(node, tries - 1);
+  }
+  RpcResponse Answer(const RpcRequest& request) {
+    if (request.method == Method::kRead) return test::FakeServer::Ok("local " + request.body);
+    if (request.method == Method::kGetMap) {
+      const std::string address = "127.0.0.1:" + std::to_string(mute_.local_endpoint().port());
+      ShardMap map{.cluster = ClusterId{77}, .version = 1, .shards = {{}}};
+      map.nodes = {{NodeId{1}, address, ""}, {NodeId{2}, address, ""}};
+      return test::FakeServer::Ok(Encode(map));
+    }
+    const RelayedCall call = Decode<RelayedCall>(request.body).value();
+    ++(call.request.method == Method::kGetMap ? probes_ : relayed_);
+    if (!node_2_is_up_) return {.code = Errc::kUnavailable};
+    return test::FakeServer::Ok("node " + ToString(call.to) + " " + call.request.body);
+  }
+
+  boost::asio::io_context io_;
+  boost::asio::ip::tcp::acceptor mute_{io_, {boost::asio::ip::make_address("127.0.0.1"), 0}};
+  std::atomic<bool> node_2_is_up_{true};
+  std::atomic<int> probes_{0};
+  std::atomic<int> relayed_{0};
+  std::unique_ptr<test::FakeServer> server_;
+  std::unique_ptr<NodeCalls> calls_;
+};
+
+TEST_F(RemoteCourierTest, AnEndpointThatIsTheNodeIsUsedDirectly) {
+  Connect(1);
+  EXPECT_EQ(Read(1).body, "local key");
+}
+
+TEST_F(RemoteCourierTest, CallsAreRelayedOnlyWhileTheEndpointReachesTheNode) {
+  Connect(kClientRelayProtocol);
+  EXPECT_EQ(Read(2, 100).body, "node 2 key");
+  node_2_is_up_ = false;
+  EXPECT_EQ(Read(2, 3).code, Errc::kUnavailable);
+  EXPECT_EQ(relayed_, 2);
+}
+
+TEST_F(RemoteCourierTest, AnOldNodeIsNotAskedToRelay) {
+  Connect(1);
+  EXPECT_EQ(Read(2, 3).code, Errc::kUnavailable);
+  EXPECT_EQ(probes_ + relayed_, 0);
+}
+
+}  // namespace
+}  // namespace decree::client

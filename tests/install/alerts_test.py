@@ -1,0 +1,51 @@
+"""Evaluates the alert rules for two clusters and another job. Status 77: promtool is missing."""
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+
+import yaml
+
+from dockerfile import PACKAGING
+
+SERIES = {
+    # Cluster a has lost a node, b is healthy, and c has no placement leader.
+    'decree_build_info{job="a",instance="a1"}': "1x30",
+    'decree_build_info{job="a",instance="a2"}': "1 stale",
+    'decree_build_info{job="b",instance="b1"}': "1x30",
+    'decree_build_info{job="c",instance="c1"}': "1x30",
+    'decree_nodes{job="a",instance="a1"}': "3x30",
+    'decree_nodes_up{job="a",instance="a1"}': "2x30",
+    'decree_nodes{job="b",instance="b1"}': "3x30",
+    'decree_nodes_up{job="b",instance="b1"}': "3x30",
+    'up{job="a",instance="a2"}': "1 0x29",
+    'up{job="other",instance="o2"}': "0x30",
+    'process_open_fds{job="b",instance="b1"}': "99x30",
+    'process_max_fds{job="b",instance="b1"}': "100x30",
+    'process_open_fds{job="other",instance="o1"}': "99x30",
+    'process_max_fds{job="other",instance="o1"}': "100x30",
+}
+FIRING = [("DecreeNodeDown", "a"), ("DecreeScrapeFails", "a"), ("DecreeFilesRunOut", "b"),
+          ("DecreeNoPlacementLeader", "c")]
+
+
+def main():
+    if shutil.which("promtool") is None:
+        print("SKIPPED: no promtool (Debian's package prometheus)")
+        return 77
+    expected = {"expr": 'count by (alertname, job) (ALERTS{alertstate="firing"})',
+                "eval_time": "20m",
+                "exp_samples": [{"labels": f'{{alertname="{name}",job="{job}"}}', "value": 1}
+                                for name, job in FIRING]}
+    test = {"interval": "1m", "promql_expr_test": [expected],
+            "input_series": [{"series": name, "values": values} for name, values in SERIES.items()]}
+    rules = os.path.abspath(os.path.join(PACKAGING, "alerts.yaml"))
+    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
+        yaml.safe_dump({"rule_files": [rules], "tests": [test]}, file)
+        file.flush()
+        return subprocess.run(["promtool", "test", "rules", file.name], check=False).returncode
+
+
+if __name__ == "__main__":
+    sys.exit(main())

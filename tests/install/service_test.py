@@ -1,0 +1,45 @@
+"""The systemd unit and the package's postinst script, without running systemd."""
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from dockerfile import PACKAGING
+
+
+def unit_settings():
+    with open(os.path.join(PACKAGING, "decreed.service"), encoding="utf-8") as file:
+        return dict(line.strip().split("=", 1) for line in file
+                    if "=" in line and not line.startswith("#"))
+
+
+def postinst_commands(user_exists):
+    """Runs the script with commands that only print their arguments."""
+    with tempfile.TemporaryDirectory() as path:
+        for name in ("getent", "groupadd", "useradd", "systemctl"):
+            status = int(name == "getent" and not user_exists)
+            with open(os.path.join(path, name), "w", encoding="utf-8") as file:
+                file.write(f'#!/bin/sh\necho {name} "$@"\nexit {status}\n')
+            os.chmod(file.name, 0o755)
+        output = subprocess.run(["/bin/sh", os.path.join(PACKAGING, "postinst"), "configure"],
+                                env={"PATH": path}, check=True, text=True,
+                                stdout=subprocess.PIPE).stdout
+    return {line.split()[0]: line.split()[1:] for line in output.splitlines()}
+
+
+class ServiceTest(unittest.TestCase):
+    def test_may_list_network_interfaces(self):
+        self.assertIn("AF_NETLINK", unit_settings()["RestrictAddressFamilies"].split())
+
+    def test_runs_as_a_fixed_user_and_group_that_can_own_a_key(self):
+        commands = postinst_commands(user_exists=False)
+        for command in ("groupadd", "useradd"):
+            self.assertEqual(commands[command][-1], unit_settings()["User"])
+
+    def test_an_existing_user_is_kept(self):
+        self.assertNotIn("useradd", postinst_commands(user_exists=True))
+
+
+if __name__ == "__main__":
+    sys.exit(unittest.main())
