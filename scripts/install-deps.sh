@@ -61,10 +61,11 @@ EOF
   exit 0
 fi
 
+installed() { [[ $(dpkg-query -W -f '${db:Status-Abbrev}' "$1" 2>/dev/null) == ii* ]]; }
+
 missing=()
 for package in "${packages[@]}"; do
-  status=$(dpkg-query -W -f '${db:Status-Abbrev}' "$package" 2>/dev/null || true)
-  [[ $status == ii* ]] || missing+=("$package")
+  installed "$package" || missing+=("$package")
 done
 if [[ ${#missing[@]} -eq 0 ]]; then
   echo "All ${#packages[@]} packages are installed."
@@ -94,6 +95,15 @@ apt_get() {
   fi
   rm -f "$log"
 }
+
+# Debian starts nginx on port 80, now and at boot, but the tests run their own on loopback. An nginx
+# that was installed before is left alone.
+disable_nginx() {
+  installed nginx || return 0
+  "${root[@]}" invoke-rc.d --quiet nginx stop
+  "${root[@]}" update-rc.d nginx disable
+}
+[[ " ${missing[*]} " != *" nginx "* ]] || trap disable_nginx EXIT
 
 echo "Reading package lists..."
 apt_get update

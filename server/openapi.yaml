@@ -13,7 +13,8 @@ info:
     writes require `write`, and other changes require `admin`. A token can be limited to a key
     prefix. With a separate admin address (`decreed --admin-http`), `/v1/admin/...`, `/metrics` and
     the dashboard are served only there, and keys only on the data address; the wrong address
-    returns 404 with the code `no_such_route`.
+    returns 404 with the code `no_such_route`. With `decreed --allowed-hosts`, a request for another
+    host name returns 403. A `Warning` header says that part of a request was ignored.
   license: {name: Apache-2.0, identifier: Apache-2.0}
 servers:
   - {url: 'http://127.0.0.1:4780', description: Default address of decreed --http}
@@ -51,6 +52,7 @@ paths:
       tags: [data]
       operationId: putKey
       summary: Write a value of up to 1 MiB
+      description: The body is stored as sent. Content-Type and Content-Encoding are neither applied nor kept.
       parameters:
         - {$ref: '#/components/parameters/ttl'}
         - {$ref: '#/components/parameters/ifMatch'}
@@ -160,7 +162,10 @@ paths:
         After a disconnect, send `Last-Event-ID` to any node to resume. History is kept for ten
         minutes, up to 16 MiB per shard. If the position is no longer available, one `event: reset`
         marks the gap and the stream is complete from there on. A keep-alive comment is sent at
-        least every 5 seconds, with a newer `id` when the stream is idle.
+        least every 5 seconds, with a newer `id` when the stream is idle. A request that resumes, or
+        whose Accept header names `text/event-stream`, gets no 503 or 429 for a temporary failure,
+        because an EventSource would close. It gets 200 with the problem as a comment, `retry` and an
+        `id` to reconnect with, and the stream ends.
       parameters:
         - name: prefix
           in: query
@@ -170,6 +175,7 @@ paths:
           in: header
           schema: {type: string}
           description: Resume after the event with this id
+        - {name: cursor, in: query, description: 'The same as Last-Event-ID, which overrides it', schema: {type: string}}
         - {name: timeout, in: query, description: Timeout for starting the watch, schema: {type: string, default: 10s}}
       responses:
         '200':
@@ -684,7 +690,11 @@ components:
       name: key
       in: path
       required: true
-      description: 'The key (1 to 1,024 arbitrary bytes), percent-encoded as one path segment'
+      description: >-
+        The key (1 to 1,024 arbitrary bytes), percent-encoded. It is the rest of the path, so `a/b`
+        and `a%2Fb` are the same key. Clients that normalize paths, such as `fetch`, cannot address
+        the keys `.` and `..`, and need `%2F` for a key such as `a/../b`; a batch or a scan reaches
+        any key. A write with an unescaped `#` returns 400.
       schema: {type: string}
     id: {name: id, in: path, required: true, schema: {$ref: '#/components/schemas/Id'}}
     shard:
@@ -704,7 +714,7 @@ components:
       in: query
       description: Request timeout such as 500ms or 2s; at most 1h
       schema: {type: string, default: 2s}
-    ttl: {name: ttl, in: query, description: Time to live such as 30s, schema: {type: string}}
+    ttl: {name: ttl, in: query, description: Time to live such as 30s or 7d, schema: {type: string}}
     consistency:
       name: consistency
       in: query
@@ -716,7 +726,7 @@ components:
         With `consistency=stale`, the maximum age of the data, such as 500ms. Bounding the age
         requires a live quorum. Without this parameter, any replica serves its local data.
       schema: {type: string}
-    ifMatch: {name: If-Match, in: header, description: Proceed only if the key has this version, schema: {type: string}}
+    ifMatch: {name: If-Match, in: header, description: 'Proceed only if the key has one of these versions, or with `*` if it exists. With an Idempotency-Key, only one version is allowed', schema: {type: string}}
     ifNoneMatchWrite:
       name: If-None-Match
       in: header
@@ -829,14 +839,14 @@ components:
       description: A put requires a value and accepts a TTL. A check writes nothing and requires a condition
       required: [op]
       properties:
-        op: {type: string, enum: [put, delete, check]}
+        op: {type: string, enum: [put, delete, check], description: Case-insensitive}
         key: {type: string}
         key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
         value: {type: string}
         value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
         if_version: {type: [string, integer], description: Require this version; 0 requires that the key does not exist}
         if_absent: {type: boolean, description: Require that the key does not exist; not allowed with delete, default: false}
-        ttl: {type: string, description: Time to live such as 30s}
+        ttl: {type: string, description: Time to live such as 30s or 7d}
     BatchResults:
       type: object
       required: [results]

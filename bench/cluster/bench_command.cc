@@ -23,7 +23,9 @@ void AddMoveBench(CLI::App* bench, Context& context) {
   command->add_option("--mib", args->mib, "Total size of the values in the shard, in MiB.")
       ->check(CLI::Range(1, 16'384))
       ->capture_default_str();
-  command->add_option("--value-bytes", args->value_bytes, "Size of each value, in bytes.")
+  command
+      ->add_option("--value-bytes", args->value_bytes, "Size of each value, such as 100 or 4KiB.")
+      ->transform(ByteSizeUnits())
       ->check(CLI::Range(1, 1 << 20))
       ->capture_default_str();
   command->add_option("--moves", args->moves, "Number of moves, in alternating directions.")
@@ -55,7 +57,8 @@ void AddServeOptions(CLI::App* command, ServeBenchArgs& args) {
   command->add_option("--keys", args.keys, "Number of keys.")
       ->check(CLI::Range(1, 1'000'000'000))
       ->capture_default_str();
-  command->add_option("--value-bytes", args.value_bytes, "Size of each value, in bytes.")
+  command->add_option("--value-bytes", args.value_bytes, "Size of each value, such as 100 or 4KiB.")
+      ->transform(ByteSizeUnits())
       ->check(CLI::Range(std::size_t{0}, kMaxValueBytes))
       ->capture_default_str();
   command->add_option("--seconds", args.seconds, "Duration of each measurement, in seconds.")
@@ -118,7 +121,8 @@ void AddLoadOptions(CLI::App* command, BenchArgs& args) {
   command->add_option("--keys", args.keys, "Number of keys.")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  command->add_option("--value-bytes", args.value_bytes, "Size of each value, in bytes.")
+  command->add_option("--value-bytes", args.value_bytes, "Size of each value, such as 100 or 4KiB.")
+      ->transform(ByteSizeUnits())
       ->check(CLI::Range(VersionJudge::kLeastValue, std::size_t{1} << 20))
       ->capture_default_str();
   command

@@ -32,7 +32,12 @@ int ServeBench::Run() {
   if (Interrupted()) return kExitInterrupted;
   if (!done) return context_.Fail(done.error());
   const json::object report = Report();
-  context_.Show(json::value(report), ServedTable(report));
+  const Table table = ServedTable(report);
+  // Plain output has no heading, and scripts rely on that.
+  if (context_.format() == Format::kPlain) {
+    PrintTable(context_.err, Format::kPlain, {{}, {table.columns}});
+  }
+  context_.Show(json::value(report), table);
   if (const Status saved = SaveReport(report, args_.json, args_.html); !saved) {
     return context_.Fail(saved.error());
   }

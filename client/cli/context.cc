@@ -5,18 +5,25 @@
 #include <iostream>
 
 #include "client/cli/help.h"
+#include "client/cli/usage_error.h"
 #include "client/src/transport/keys.h"
+#include "kv/base/byte_size.h"
 
 namespace decree::cli {
 namespace {
 
-std::string NextStep(Errc code, bool has_credentials) {
-  switch (code) {
+constexpr std::string_view kUriScheme = "decree://";
+
+std::string NextStep(const Error& error, bool has_credentials) {
+  switch (error.code()) {
     case Errc::kUnavailable:
     case Errc::kDeadlineExceeded:
-      return "check that --endpoints (DECREE_ENDPOINTS) names a node's --listen port (default "
-             "4740), not its HTTP port, that a quorum of nodes is up (curl "
-             "http://HOST:4780/readyz), and that --timeout is long enough";
+      if (error.detail().find("--listen port") != std::string::npos) {
+        return "set --endpoints (DECREE_ENDPOINTS) to the address of decreed --listen, whose "
+               "default port is 4740";
+      }
+      return "check that a node listens at --endpoints (DECREE_ENDPOINTS), that a quorum of nodes "
+             "is up (curl http://HOST:4780/readyz), and that --timeout is long enough";
     case Errc::kOutcomeUnknown:
       return "the request may have been applied; check the current state before retrying";
     case Errc::kPreconditionFailed:
@@ -43,6 +50,14 @@ Result<std::chrono::milliseconds> DurationOf(const char* option, const std::stri
   return Error(duration.error().code(), std::string(option) + ": " + duration.error().detail());
 }
 
+CLI::Validator ByteSizeUnits() {
+  return {[](std::string& text) {
+            if (const auto bytes = ParseByteSize(text)) text = std::to_string(*bytes);
+            return std::string();
+          },
+          ""};
+}
+
 Status Context::Prepare() {
   auto timeout = DurationOf("--timeout", timeout_text);
   if (!timeout) return timeout.error();
@@ -53,6 +68,10 @@ Status Context::Prepare() {
   if (format_text == "json") format_ = Format::kJson;
   const auto options = ConnectOptions();
   if (!options) return options.error();
+  if (!timeout_given && options->timeout != kDefaultTimeout) {  // from the URI
+    timeout_ = options->timeout;
+    timeout_given = true;
+  }
   const auto keys = client::LoadKeys(*options);  // so that the client can be made later on
   if (!keys) return keys.error();
   return {};
@@ -61,13 +80,23 @@ Status Context::Prepare() {
 Result<ClientOptions> Context::ConnectOptions() const {
   std::string list = endpoints;
   std::erase(list, ' ');
-  auto options = ParseClientUri("decree://" + list);
+  if (list.starts_with("http://") || list.starts_with("https://")) {
+    return Error(Errc::kInvalidArgument,
+                 "--endpoints: '" + endpoints +
+                     "' is an HTTP URL; give the address of decreed --listen, such as "
+                     "127.0.0.1:4740, and not the HTTP port");
+  }
+  // The scheme is optional, and may be repeated for each endpoint.
+  for (std::size_t at = 0; (at = list.find(kUriScheme)) != std::string::npos;) {
+    list.erase(at, kUriScheme.size());
+  }
+  auto options = ParseClientUri(std::string(kUriScheme) + list);
   if (!options) return options;
-  options->tls_ca = tls_ca;
-  options->tls_cert = tls_cert;
-  options->tls_key = tls_key;
-  options->token_file = token_file;
-  if (token_file.empty()) options->token = token;
+  if (!tls_ca.empty()) options->tls_ca = tls_ca;
+  if (!tls_cert.empty()) options->tls_cert = tls_cert;
+  if (!tls_key.empty()) options->tls_key = tls_key;
+  if (!token_file.empty()) options->token_file = token_file;
+  if (options->token_file.empty()) options->token = token;
   return options;
 }
 
@@ -96,15 +125,30 @@ Result<std::string> Context::ReadAll(const std::string& name) const {
   return Error(Errc::kIo, "cannot read " + (name == "-" ? "standard input" : name));
 }
 
+std::string Context::ForOutput(std::string text) const {
+  if (out_is_terminal || format_ == Format::kTable) return Printable(text);
+  return text;
+}
+
 int Context::FailWith(int exit, const std::string& what, const std::string& next_step) {
-  err << "error: " << what << '\n';
-  if (!next_step.empty()) err << "  next: " << next_step << '\n';
+  err << "error: " << Printable(what) << '\n';
+  if (!next_step.empty()) err << "  next: " << Printable(next_step) << '\n';
   return exit;
 }
 
 int Context::Fail(const Error& error) {
-  const bool has_credentials = !token.empty() || !token_file.empty() || !tls_cert.empty();
-  return FailWith(ExitOf(error.code()), error.ToString(), NextStep(error.code(), has_credentials));
+  const std::string what = error.ToString();
+  // The failure of a child process ends with lines of its log.
+  const std::size_t colon = error.code() == Errc::kIo ? what.find(":\n") : std::string::npos;
+  if (colon != std::string::npos) {
+    FailWith(kExitError, what.substr(0, colon + 1));
+    err << PrintableLines(std::string_view(what).substr(colon + 2)) << '\n';
+    return ExitOf(error.code());
+  }
+  const auto options = ConnectOptions();
+  const bool has_credentials = options && !(options->token.empty() && options->token_file.empty() &&
+                                            options->tls_cert.empty());
+  return FailWith(ExitOf(error.code()), what, NextStep(error, has_credentials));
 }
 
 std::optional<json::value> Context::Admin(const char* method, const std::string& target,
@@ -138,9 +182,9 @@ int Context::AdminDo(const char* method, const std::string& target, const json::
   if (json_wanted()) {
     out << JsonText(answer->is_null() ? json::value(json::object()) : *answer) << '\n';
   } else {
-    out << done << '\n';
+    out << Printable(done) << '\n';
     const bool notes = answer->is_object() && answer->get_object().contains("note");
-    if (notes) out << Field(*answer, "note") << '\n';
+    if (notes) out << Printable(Field(*answer, "note")) << '\n';
   }
   return kExitOk;
 }
@@ -156,23 +200,6 @@ int Context::Show(const json::value& answer, const Table& table) {
 
 namespace {
 
-// Points to the help of the innermost command that was recognized.
-std::string HelpHint(const CLI::App& app) {
-  std::string path = app.get_name();
-  for (const CLI::App* command = &app; !command->get_subcommands().empty();) {
-    command = command->get_subcommands().front();
-    path += " " + command->get_name();
-  }
-  return "see `" + path + " --help`";
-}
-
-int FailOfOption(const CLI::App& app, const std::string& option, Context& context) {
-  std::string hint = HelpHint(app);
-  // A word with two dashes was almost certainly meant as an option.
-  if (!option.starts_with("--")) hint += "; put -- before a value that begins with a dash";
-  return context.FailWith(kExitUsage, "unknown option '" + Excerpt(option) + "'", hint);
-}
-
 // CLI11 takes -hello for -h and more, and shows the help.
 const std::string* HelpByMistake(const std::vector<std::string>& arguments) {
   for (const std::string& argument : arguments) {
@@ -180,20 +207,6 @@ const std::string* HelpByMistake(const std::vector<std::string>& arguments) {
     if (argument.starts_with("-h") && argument.size() > 2) return &argument;
   }
   return nullptr;
-}
-
-// CLI11 tells of a mistyped command only that one is required.
-int UsageError(const CLI::App& app, const CLI::ParseError& error, Context& context) {
-  const std::vector<std::string> unknown = app.remaining(true);
-  if (!unknown.empty() && unknown.front().starts_with('-')) {
-    return FailOfOption(app, unknown.front(), context);
-  }
-  if (dynamic_cast<const CLI::RequiredError*>(&error) != nullptr && !unknown.empty()) {
-    return context.FailWith(kExitUsage, "unknown command '" + Excerpt(unknown.front()) + "'",
-                            HelpHint(app));
-  }
-  if (error.get_exit_code() != 0) return context.FailWith(kExitUsage, error.what(), HelpHint(app));
-  return app.exit(error, context.out, context.err);  // --help or --version
 }
 
 // Adds commands that the help lists under one heading.
@@ -221,7 +234,7 @@ void DefineCli(CLI::App& app, Context& context) {
   app.require_subcommand(1);
   app.fallthrough();
   app.add_option("--endpoints", context.endpoints,
-                 "Node addresses (decreed --listen, not the HTTP port).")
+                 "Node addresses (decreed --listen, not the HTTP port), or a decree:// URI.")
       ->type_name("HOST:PORT,...")
       ->envname("DECREE_ENDPOINTS")
       ->capture_default_str();
@@ -255,14 +268,14 @@ void DefineCli(CLI::App& app, Context& context) {
   AddCommandGroup(app, context, "Rebalancing", {AddMoveCommands, AddPlanCommands, AddLogCommand});
   AddCommandGroup(app, context, "Tools",
                   {AddDevCommand, AddDemoCommand, AddBenchCommand, AddDebugCommand,
-                   AddCompletionCommand, AddManualCommand});
+                   AddCompletionCommand, AddManualCommand, AddHelpCommands});
 }
 
 int RunCli(const std::vector<std::string>& arguments, Context& context) {
   CLI::App app;
   DefineCli(app, context);
   if (const std::string* mistaken = HelpByMistake(arguments)) {
-    return FailOfOption(app, *mistaken, context);
+    return UnknownOption(app, *mistaken, context);
   }
   try {
     app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));

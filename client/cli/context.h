@@ -58,7 +58,11 @@ class Context {
   // All of a file, or of standard input: "-".
   Result<std::string> ReadAll(const std::string& name) const;
 
-  // Prints the error and what to try next to `err`; returns the exit status.
+  // A key or value, already in TSV form, for a line of `out`. Only a pipe gets control characters.
+  std::string ForOutput(std::string text) const;
+
+  // Prints the error and what to try next to `err`, with control characters escaped; returns the
+  // exit status.
   int Fail(const Error& error);
   int FailWith(int exit, const std::string& what, const std::string& next_step = {});
 
@@ -95,6 +99,9 @@ inline CLI::Validator WholeNumber() {
           "N"};
 }
 
+// For Option::transform: turns a size such as 10MB or 4KiB into a number of bytes.
+CLI::Validator ByteSizeUnits();
+
 // Of arguments that name a shard: its number, or "placement".
 inline CLI::Validator ShardNames() {
   return {[](const std::string& text) {
@@ -128,6 +135,7 @@ void AddTokenCommand(CLI::App& app, Context& context);
 void AddDebugCommand(CLI::App& app, Context& context);
 void AddCompletionCommand(CLI::App& app, Context& context);
 void AddManualCommand(CLI::App& app, Context& context);
+void AddHelpCommands(CLI::App& app, Context& context);  // help, version
 
 // Adds the global options, every command and the help to an empty parser.
 void DefineCli(CLI::App& app, Context& context);

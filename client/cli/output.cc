@@ -22,6 +22,39 @@ std::size_t Width(std::string_view text) {
   }));
 }
 
+struct Control {
+  std::size_t bytes = 0;  // 0: not a control character
+  unsigned code_point = 0;
+};
+
+// The control character with which `text`, which is not empty, begins.
+Control ControlAt(std::string_view text) {
+  const auto byte = [text](std::size_t i) {
+    return i < text.size() ? static_cast<unsigned>(static_cast<unsigned char>(text[i])) : 0U;
+  };
+  if (byte(0) < 0x20 || byte(0) == 0x7f) return {1, byte(0)};
+  if (byte(0) == 0xC2 && byte(1) >= 0x80 && byte(1) <= 0x9F) return {2, byte(1)};
+  if (byte(0) != 0xE2 || (byte(1) & 0xC0) != 0x80 || (byte(2) & 0xC0) != 0x80) return {};
+  const unsigned point = 0x2000 | (byte(1) & 0x3F) << 6 | (byte(2) & 0x3F);
+  const bool reorders =
+      (point >= 0x202A && point <= 0x202E) || (point >= 0x2066 && point <= 0x2069);
+  return reorders ? Control{3, point} : Control{};
+}
+
+std::string HexEscaped(std::string_view bytes, bool non_ascii_too, bool keep_layout = false) {
+  std::string shown;
+  while (!bytes.empty()) {
+    std::size_t escaped = ControlAt(bytes).bytes;
+    if (non_ascii_too && static_cast<unsigned char>(bytes.front()) >= 0x80) escaped = 1;
+    const bool layout = bytes.front() == '\n' || bytes.front() == '\t' || bytes.starts_with("\r\n");
+    if (keep_layout && layout) escaped = 0;
+    if (escaped == 0) shown += bytes.front();
+    for (std::size_t i = 0; i < escaped; ++i) shown.append("\\x").append(ToHex(bytes.substr(i, 1)));
+    bytes.remove_prefix(std::max<std::size_t>(escaped, 1));
+  }
+  return shown;
+}
+
 void PrintAligned(std::ostream& out, const std::vector<std::string>& row,
                   const std::vector<std::size_t>& widths) {
   std::string line;
@@ -33,7 +66,9 @@ void PrintAligned(std::ostream& out, const std::vector<std::string>& row,
 }
 
 void PrintTabs(std::ostream& out, const std::vector<std::string>& row) {
-  for (std::size_t i = 0; i < row.size(); ++i) out << (i == 0 ? "" : "\t") << row[i];
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    out << (i == 0 ? "" : "\t") << HexEscaped(row[i], /*non_ascii_too=*/false);
+  }
   out << '\n';
 }
 
@@ -50,13 +85,18 @@ void PrintTable(std::ostream& out, Format format, const Table& table) {
     for (const auto& row : table.rows) PrintTabs(out, row);
     return;
   }
+  std::vector<std::vector<std::string>> lines;
+  if (!table.columns.empty()) lines.push_back(table.columns);
+  lines.insert(lines.end(), table.rows.begin(), table.rows.end());
   std::vector<std::size_t> widths;
-  for (const std::string& column : table.columns) widths.push_back(Width(column));
-  for (const auto& row : table.rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], Width(row[i]));
+  for (auto& line : lines) {
+    widths.resize(std::max(widths.size(), line.size()));
+    for (std::size_t i = 0; i < line.size(); ++i) {
+      line[i] = Printable(line[i]);
+      widths[i] = std::max(widths[i], Width(line[i]));
+    }
   }
-  PrintAligned(out, table.columns, widths);
-  for (const auto& row : table.rows) PrintAligned(out, row, widths);
+  for (const auto& line : lines) PrintAligned(out, line, widths);
 }
 
 const json::value& At(const json::value& object, std::string_view name) {
@@ -69,7 +109,7 @@ const json::value& At(const json::value& object, std::string_view name) {
 std::string Field(const json::value& object, std::string_view name) {
   const json::value& field = At(object, name);
   if (field.is_null()) return "-";
-  if (const json::string* text = field.if_string()) return text->empty() ? "-" : text->c_str();
+  if (const json::string* text = field.if_string()) return text->empty() ? "-" : std::string(*text);
   if (field.is_double()) return Formatted("%.1f%s", field.get_double(), "");
   return json::serialize(field);
 }
@@ -90,7 +130,10 @@ std::string JsonTypeName(const json::value& value) {
 std::string Excerpt(std::string_view bytes) {
   constexpr std::size_t kMaxExcerptBytes = 200;
   if (bytes.size() <= kMaxExcerptBytes) return Printable(bytes);
-  return Printable(bytes.substr(0, kMaxExcerptBytes)) + "...";
+  std::size_t cut = kMaxExcerptBytes;  // not inside a UTF-8 sequence, which has up to four bytes
+  while (cut > kMaxExcerptBytes - 3 && (static_cast<unsigned char>(bytes[cut]) & 0xC0) == 0x80)
+    --cut;
+  return Printable(bytes.substr(0, cut)) + "...";
 }
 
 double Number(const json::value& object, std::string_view name) {
@@ -135,18 +178,30 @@ std::string FormatCount(double count) {
   return digits;
 }
 
-std::string Printable(std::string_view bytes) {
-  const bool text = IsUtf8(bytes);
-  std::string shown;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool plain = byte >= 0x20 && byte != 0x7f && (text || byte < 0x80);
-    shown += plain ? std::string(1, c) : "\\x" + ToHex({&c, 1});
-  }
-  return shown;
+std::string Printable(std::string_view bytes) { return HexEscaped(bytes, !IsUtf8(bytes)); }
+
+std::string PrintableLines(std::string_view bytes) {
+  return HexEscaped(bytes, !IsUtf8(bytes), /*keep_layout=*/true);
 }
 
-std::string JsonText(const json::value& value) { return PlainNumbers(json::serialize(value)); }
+// Boost.JSON escapes only C0. The others can occur only inside strings.
+std::string JsonText(const json::value& value) {
+  const std::string serialized = PlainNumbers(json::serialize(value));
+  std::string text;
+  text.reserve(serialized.size());
+  for (std::string_view rest = serialized; !rest.empty();) {
+    const Control control = ControlAt(rest);
+    if (control.bytes == 0) {
+      text += rest.front();
+    } else {
+      std::array<char, 16> escape{};
+      std::snprintf(escape.data(), escape.size(), "\\u%04x", control.code_point);
+      text += escape.data();
+    }
+    rest.remove_prefix(std::max<std::size_t>(control.bytes, 1));
+  }
+  return text;
+}
 
 std::string FormatSeconds(double seconds) {
   if (seconds < 10) return Formatted("%.1f%s", seconds, " s");

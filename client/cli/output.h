@@ -19,7 +19,8 @@ struct Table {
   std::vector<std::vector<std::string>> rows;
 };
 
-// kTable: a head line and aligned columns. kPlain: rows only, separated by tabs.
+// kTable: a head line and aligned columns. kPlain: rows only, separated by tabs. Both escape
+// control characters, so that no cell can forge a row or reach a terminal as a command.
 void PrintTable(std::ostream& out, Format format, const Table& table);
 
 // A field as people read it: "-" for null or absent, numbers and strings bare, the rest as JSON.
@@ -44,9 +45,13 @@ const json::array& List(const json::value& object, std::string_view name);
 std::string FormatBytes(double bytes);      // "1.2 MiB"
 std::string FormatCount(double count);      // "61,234"
 std::string FormatSeconds(double seconds);  // "1m05s"
+// One line, in which the characters that Printable escapes are JSON escapes.
 std::string JsonText(const json::value& value);
-// On a terminal, where control characters and what is no UTF-8 would do harm: \x1b.
+// Replaces control characters (C0, DEL, C1, bidirectional overrides) and invalid UTF-8 by escapes
+// such as \x1b. Applying it twice changes nothing more.
 std::string Printable(std::string_view bytes);
+// The same, but keeps line ends and tabs.
+std::string PrintableLines(std::string_view bytes);
 // A moment as the API gives it (milliseconds since 1970, or text) in local time; "-" for 0.
 std::string FormatMoment(const json::value& moment);
 

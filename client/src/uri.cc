@@ -82,9 +82,11 @@ Result<std::chrono::milliseconds> ParseDuration(std::string_view text) {
   if (unit == "s") factor = 1000;
   if (unit == "m") factor = 60'000;
   if (unit == "h") factor = 3'600'000;
+  if (unit == "d") factor = 86'400'000;
   const double ms = std::round(number * factor);
   if (code != std::errc{} || !(ms >= 1) || ms > 1e12) {
-    return Bad("invalid duration (expected a positive value such as 500ms, 2s or 10m)", text);
+    return Bad("invalid duration (expected a positive value such as 500ms, 2s, 10m, 1h or 7d)",
+               text);
   }
   return std::chrono::milliseconds(static_cast<std::int64_t>(ms));
 }

@@ -3,7 +3,9 @@
 // only file that includes Boost.URL, whose headers are slow to compile.
 #include "kv/base/url.h"
 
+#include <algorithm>
 #include <boost/url/encoding_opts.hpp>
+#include <boost/url/grammar/ci_string.hpp>
 #include <boost/url/grammar/delim_rule.hpp>
 #include <boost/url/grammar/digit_chars.hpp>
 #include <boost/url/grammar/lut_chars.hpp>
@@ -58,6 +60,14 @@ bool ConsumePrefix(std::string_view& text, std::string_view prefix) {
   return true;
 }
 
+// `scheme` is in lower case. In `text` it may have any case (RFC 3986, 3.1).
+bool ConsumeScheme(std::string_view& text, std::string_view scheme) {
+  const auto same = [](char lower, char c) { return lower == grammar::to_lower(c); };
+  if (!std::ranges::equal(scheme, text.substr(0, scheme.size()), same)) return false;
+  text.remove_prefix(scheme.size());
+  return true;
+}
+
 // Consumes a component and the delimiter that ends it, if there is one.
 template <class Rule>
 std::string_view ConsumeField(std::string_view& text, const Rule& rule, char delimiter) {
@@ -94,7 +104,7 @@ Parts SplitAfterScheme(std::string_view text) {
 
 Parts SplitRequestTarget(std::string_view text) {
   Parts parts;
-  if (ConsumePrefix(text, "http://") || ConsumePrefix(text, "https://")) {
+  if (ConsumeScheme(text, "http://") || ConsumeScheme(text, "https://")) {
     parts.authority = Consume(text, kHttpAuthorityRule);
     if (text.empty()) text = "/";
   }

@@ -96,7 +96,7 @@ void AddFlags(CLI::App& app, Flags& flags, std::map<std::string, bool>& switches
     auto* option = app.add_option(flag, flags.values[setting.name], help);
     option->type_name(setting.placeholder)->allow_extra_args(false)->group(setting.group);
     if (setting.kind != SettingKind::kList) option->expected(1);
-    if (std::string_view(setting.name) == "join") option->delimiter(',');
+    if (std::string_view(setting.placeholder).ends_with(",...")) option->delimiter(',');
   }
   app.add_option("--config", flags.config_file, "TOML file with setting names as keys.")
       ->type_name("FILE.toml");
@@ -233,6 +233,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
   if (const std::string& own = Text(settings, "admin-http"); !own.empty()) server.admin_http = own;
   server.advertise = Text(settings, "advertise");
   server.advertise_http = Text(settings, "advertise-http");
+  server.allowed_hosts = settings.at("allowed-hosts").values;
   server.join = settings.at("join").values;
   server.name = Text(settings, "name");
   server.zone = Text(settings, "zone");

@@ -3,9 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
-#include <charconv>
-#include <cmath>
 #include <filesystem>
 #include <fstream>
 
@@ -18,16 +15,6 @@ namespace {
 constexpr std::uint64_t kBudgetWithoutSystemInfo = std::uint64_t{1} << 30;
 // cgroup v1 shows "no limit" as a number just below 2^63.
 constexpr std::uint64_t kMaxByteSize = std::uint64_t{1} << 62;
-
-std::optional<double> BytesPerUnit(std::string unit) {
-  for (char& c : unit) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  if (unit.empty() || unit == "b") return 1;
-  const std::size_t prefix = std::string_view("kmgt").find(unit.front());
-  const std::string suffix = unit.substr(1);
-  const bool binary = suffix.empty() || suffix == "i" || suffix == "ib";
-  if (prefix == std::string_view::npos || (!binary && suffix != "b")) return std::nullopt;
-  return std::pow(binary ? 1024.0 : 1000.0, static_cast<double>(prefix + 1));
-}
 
 std::optional<std::uint64_t> LowerLimit(std::optional<std::uint64_t> a,
                                         std::optional<std::uint64_t> b) {
@@ -59,19 +46,6 @@ std::optional<std::uint64_t> ReadCgroupLimit(const std::filesystem::path& direct
 }
 
 }  // namespace
-
-std::optional<std::uint64_t> ParseByteSize(std::string_view text) {
-  const std::string digits(text.substr(0, text.find_first_not_of("0123456789.")));
-  std::string_view unit = text.substr(digits.size());
-  if (unit.starts_with(' ')) unit.remove_prefix(1);
-  double number = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, number);
-  const std::optional<double> scale = BytesPerUnit(std::string(unit));
-  if (parsed.ec != std::errc() || parsed.ptr != end || !scale) return std::nullopt;
-  if (number * *scale >= static_cast<double>(kMaxByteSize)) return std::nullopt;
-  return static_cast<std::uint64_t>(number * *scale);
-}
 
 SystemMemory ReadSystemMemory(const std::string& root) {
   SystemMemory system;

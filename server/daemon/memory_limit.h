@@ -4,13 +4,10 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
+
+#include "kv/base/byte_size.h"
 
 namespace decree {
-
-// "512MiB", "1.5 GB", "2g" or a number of bytes. K, M, G and T alone or with "i" or "iB" are powers
-// of 1024, and with "B" powers of 1000. Case does not matter.
-std::optional<std::uint64_t> ParseByteSize(std::string_view text);
 
 struct SystemMemory {
   std::optional<std::uint64_t> ram_bytes;

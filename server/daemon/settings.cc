@@ -137,6 +137,10 @@ const std::vector<Setting>& AllSettings() {
        "File of token hashes, one per line, created with 'decree token new'."},
       {"insecure", kSwitch, "false", "", "Security",
        "Allow non-loopback addresses without TLS and authentication."},
+      {"allowed-hosts", kList, "", "NAME,...", "Security",
+       "Refuse HTTP requests for other host names, which prevents DNS rebinding. *.example.com "
+       "matches subdomains. IP addresses, names without a dot and the --advertise-http name are "
+       "always allowed. By default, any name is allowed."},
       {"leases", kText, "on", "on|off", "Consensus",
        "Serve reads under a leader lease. Turn off if the monotonic clock can pause."},
       {"heartbeat-ms", kNumber, "50", "MS", "Consensus",

@@ -215,6 +215,7 @@ Status CheckOptions(const ServerOptions& options) {
   if (!options.join.empty() && !options.listen) {
     return BadOption("join requires listen, so that other nodes can reach this node");
   }
+  if (const auto hosts = AllowedHosts::Parse(options.allowed_hosts); !hosts) return hosts.error();
   if (const Status tls = CheckTls(options); !tls) return tls;
   if (const Status times = CheckTimes(options.consensus); !times) return times;
   if (options.workers > kMostWorkers) {
@@ -522,6 +523,7 @@ Result<std::unique_ptr<Server>> Server::Create(ServerOptions options) {
   options.log = RecentLog::Keeping(recent, std::move(options.log));
   auto guard = Guard::Open(options.tls, options.auth_file, options.log);
   if (!guard) return guard.error();
+  (*guard)->allowed_hosts = *AllowedHosts::Parse(options.allowed_hosts);
   auto impl = std::make_unique<Impl>(std::move(options), recent, std::move(*guard));
   status = impl->OpenDisks();
   if (status) impl->LookForIdentity();

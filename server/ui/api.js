@@ -23,7 +23,8 @@ async function ask(path, options) {
   const shown = credentials();
   const response = await fetch(`../${path}`, {
     cache: 'no-store', signal: AbortSignal.timeout(PATIENCE_MS), ...options,
-    headers: {...options?.headers, ...shown}});
+    // X-Requested-With proves the page's origin if a proxy replaces Host.
+    headers: {'X-Requested-With': 'dashboard', ...options?.headers, ...shown}});
   if (response.ok || response.status === 304) return response;
   if (response.status === 401) refuseToken(shown);
   throw new Refusal(response.status, await response.json().catch(() => ({})));

@@ -25,7 +25,7 @@ TEST(UrlTest, ComponentsHoldEveryByteButTheirDelimiters) {
 
 TEST(UrlTest, RequestTargetsAreNotNormalized) {
   EXPECT_EQ(Joined(SplitRequestTarget("//a/../{b}%?c?d")), " //a/../{b}% c?d");
-  EXPECT_EQ(Joined(SplitRequestTarget("HTTP://h/a")), " HTTP://h/a ");
+  EXPECT_EQ(Joined(SplitRequestTarget("HTTP://h/a")), "h /a ");
   EXPECT_EQ(Joined(SplitRequestTarget("")), "  ");
 }
 

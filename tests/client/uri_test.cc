@@ -60,6 +60,7 @@ TEST(DurationTest, TakesUnitsAndFractions) {
   EXPECT_EQ(*ParseDuration("1.5s"), milliseconds(1500));
   EXPECT_EQ(*ParseDuration("10m"), milliseconds(600'000));
   EXPECT_EQ(*ParseDuration("1h"), milliseconds(3'600'000));
+  EXPECT_EQ(*ParseDuration("7d"), milliseconds(604'800'000));
   EXPECT_EQ(*ParseDuration("1ms"), milliseconds(1));
 }
 

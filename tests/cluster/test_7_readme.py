@@ -134,7 +134,7 @@ def test_getting_started(cluster):
     shell = Shell(cluster)
     try:
         outputs = follow_getting_started(shell)
-        expect(outputs["curl http://127.0.0.1:4782/v1/kv/fruit%2F1"] == "apple", f"{outputs}")
+        expect(outputs["curl http://127.0.0.1:4782/v1/kv/fruit/1"] == "apple", f"{outputs}")
         expect(outputs["build/decree get fruit/1"].strip() == "apple", f"{outputs}")
         expect(outputs["build/decree scan --prefix fruit/"] == "fruit/1\tapple\n", f"{outputs}")
         page = output_of(outputs, "prefix=fruit/&limit")

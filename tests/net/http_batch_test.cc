@@ -138,7 +138,7 @@ TEST_F(HttpBatchTest, WhatIsWrongIsNamedByIndexAndField) {
       {R"({"op":"put","key":"b","value":"x","if_version":-1})", "'if_version' must be a version"},
       {R"({"op":"put","key":"b","value":"x","if_version":1.5})", "'if_version' must be a version"},
       {R"({"op":"put","key":"b","value":"x","if_absent":"yes"})", "'if_absent' must be true or"},
-      {R"({"op":"put","key":"b","value":"x","ttl":30})", "'ttl' must be a duration"},
+      {R"({"op":"put","key":"b","value":"x","ttl":30})", "'ttl' must be a string such as"},
       {R"({"op":"put","key":"b","value":"x","ttl":"0s"})", "'ttl' must be a duration"},
       {R"({"op":"put","key":"b","value":"x","vlaue":"x"})", "'vlaue' is an unknown field"},
       {R"({"op":"put","key":"a","value":"x"})", "duplicate key, already written by operation 0"},

@@ -146,7 +146,7 @@ TEST_F(HttpKvTest, RequestsThatMakeNoSenseAre400AndReachNoShard) {
   const std::string longest(1025, 'k');
   for (const std::string& target :
        {std::string("/v1/kv/"), std::string("/v1/kv/a%"), std::string("/v1/kv/a%zz"),
-        std::string("/v1/kv/a%2"), std::string("/v1/kv/a/b"), std::string("/v1/kv/a?ttl=x"),
+        std::string("/v1/kv/a%2"), std::string("/v1/kv/a#b"), std::string("/v1/kv/a?ttl=x"),
         std::string("/v1/kv/a?ttl=0s"), std::string("/v1/kv/a?timeout=-1s"),
         std::string("/v1/kv/a?tll=30s"), std::string("/v1/kv/a?x=%4"), "/v1/kv/" + longest}) {
     const Answer answer = Ask("PUT", target, {}, "v");

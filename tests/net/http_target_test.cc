@@ -57,17 +57,18 @@ TEST(TargetTest, RefusesABadEscapeInTheQuery) {
   EXPECT_EQ(ParseTarget("/a?b=1&c=&b=1").error(), Errc::kInvalidArgument) << "which one counts?";
 }
 
-TEST(DurationTest, KnowsFourUnits) {
+TEST(DurationTest, KnowsItsUnits) {
   EXPECT_EQ(ParseDuration("500ms"), 500ms);
   EXPECT_EQ(ParseDuration("30s"), 30s);
   EXPECT_EQ(ParseDuration("1.5s"), 1500ms);
   EXPECT_EQ(ParseDuration("5m"), std::chrono::minutes(5));
   EXPECT_EQ(ParseDuration("1h"), std::chrono::hours(1));
+  EXPECT_EQ(ParseDuration("7d"), std::chrono::hours(168));
 }
 
 TEST(DurationTest, RefusesWhatIsNone) {
   for (const char* text :
-       {"", "s", "30", "0s", "-1s", "+1s", "1.2.3s", "0.4ms", ".s", "1e3s", "30 s", "30S", "1d",
+       {"", "s", "30", "0s", "-1s", "+1s", "1.2.3s", "0.4ms", ".s", "1e3s", "30 s", "30S", "1y",
         "99999999999999999999s", "18446744073709551615h", "1000000h"}) {
     EXPECT_EQ(ParseDuration(text), std::nullopt) << text;
   }
@@ -82,7 +83,7 @@ TEST(KeyTest, HasOneTo1024Bytes) {
   EXPECT_EQ(ParseKey(longest + "a").error(), Errc::kTooLarge);
 }
 
-TEST(KeyTest, IsOneSegment) { EXPECT_EQ(ParseKey("a/b").error(), Errc::kInvalidArgument); }
+TEST(KeyTest, MayContainSlashes) { EXPECT_EQ(ParseKey("a/b%2Fc/").value(), "a/b/c/"); }
 
 TEST(ConditionTest, IfMatchNamesOneVersionOrAny) {
   EXPECT_EQ(ParseCondition("*", {})->kind, ConditionKind::kPresent);
@@ -103,7 +104,7 @@ TEST(ConditionTest, ATagThatIsNoVersionNeverMatchesButIsDecidedInTheLog) {
 }
 
 TEST(ConditionTest, RefusesWhatIsNoTag) {
-  for (const char* tag : {"", "abc", "\"1", "1\"", "\"1\", \"2\"", "W/1"}) {
+  for (const char* tag : {"", "abc", "\"1", "1\"", "\"1\", *", "\"1\", x", "W/1"}) {
     EXPECT_FALSE(ParseCondition(tag, {})) << tag;
   }
   EXPECT_FALSE(ParseCondition({}, "\"1\""));

@@ -90,6 +90,7 @@ TEST_F(HttpWatchTest, SendsEventsAsTheyAreWritten) {
   const std::string head = socket.ReadUntil([](const std::string&) { return true; });
   EXPECT_EQ(head.substr(0, 15), "HTTP/1.1 200 OK");
   EXPECT_NE(head.find("Content-Type: text/event-stream\r\n"), std::string::npos);
+  EXPECT_NE(head.find("X-Accel-Buffering: no\r\n"), std::string::npos);
   EXPECT_NE(head.find("Transfer-Encoding: chunked\r\n"), std::string::npos);
   EXPECT_TRUE(Comes(socket, ": watching\nid: 5000\n\n")) << "an id before there is an event";
   shards_.Write({KeyEventKind::kPut, "a\n", "v", 7});
@@ -110,6 +111,36 @@ TEST_F(HttpWatchTest, GoesOnAfterTheLastEventId) {
   EXPECT_TRUE(Comes(socket, "event: reset\ndata: {}\nid: 5000\n\n"));
   EXPECT_EQ(shards_.asked.front().from, WatchFrom::kTime);
   EXPECT_EQ(shards_.asked.front().position, 4711u);
+}
+
+TEST_F(HttpWatchTest, TheHeaderOverridesTheCursorParameter) {
+  for (const auto& [fields, cursor] : {std::pair("", 4000U), {"Last-Event-ID: 4711\r\n", 4711U}}) {
+    RawSocket socket(port());
+    const std::string prefix = std::to_string(cursor);
+    socket.Send(Request("/v1/watch?cursor=4000&prefix=" + prefix, fields));
+    ASSERT_TRUE(Comes(socket, ": watching"));
+    WatchRequest first;
+    shards_.monitor.Do([&] {
+      first = *std::find_if(shards_.asked.begin(), shards_.asked.end(),
+                            [&](const WatchRequest& asked) { return asked.prefix == prefix; });
+    });
+    EXPECT_EQ(first.from, WatchFrom::kTime);
+    EXPECT_EQ(first.position, cursor);
+  }
+}
+
+TEST_F(HttpWatchTest, AnEventSourceIsAskedToReconnectInsteadOf503) {
+  door.shards = Error(Errc::kUnavailable, "no\nquorum");
+  const std::string accept = "Accept: text/event-stream\r\n";
+  const Answer resumed = Ask("GET", "/v1/watch?cursor=4", accept + "Last-Event-ID: 7\r\n");
+  EXPECT_EQ(resumed.status, 200);
+  EXPECT_EQ(resumed.Field("Content-Type"), "text/event-stream");
+  EXPECT_TRUE(resumed.body.starts_with(": {")) << "the problem is a comment";
+  EXPECT_TRUE(resumed.body.ends_with("}\nretry: 1000\nid: 7\n\n")) << resumed.body;
+  EXPECT_TRUE(Ask("GET", "/v1/watch?cursor=4").body.ends_with("\nid: 4\n\n"));
+  EXPECT_TRUE(Ask("GET", "/v1/watch", accept).body.ends_with("\nid: 1\n\n")) << "leads to a reset";
+  EXPECT_EQ(Ask("GET", "/v1/watch").status, 503);
+  EXPECT_EQ(Ask("GET", "/v1/watch?cursor=x", accept).status, 400);
 }
 
 TEST_F(HttpWatchTest, RefusesWhatMakesNoSense) {

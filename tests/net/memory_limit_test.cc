@@ -25,16 +25,6 @@ class MemoryLimitTest : public testing::Test {
   store::TempDir root_;
 };
 
-TEST_F(MemoryLimitTest, ParsesSizes) {
-  for (const char* text : {"512MiB", "512 mib", "512Mi", "512m", "0.5GiB", "536870912"}) {
-    EXPECT_EQ(ParseByteSize(text), 536'870'912U) << text;
-  }
-  EXPECT_EQ(ParseByteSize("2GB"), 2'000'000'000U);
-  for (const char* text : {"", "MiB", "-1GiB", "1e9", "1.2.3G", "1GiBs", "50%", "99999999TiB"}) {
-    EXPECT_EQ(ParseByteSize(text), std::nullopt) << text;
-  }
-}
-
 TEST_F(MemoryLimitTest, WithoutACgroupTheBudgetIsAQuarterOfTheRam) {
   EXPECT_EQ(BudgetMiB(), 4096U);
   Write("proc/meminfo", "MemTotal: 262144 kB\n");

@@ -54,9 +54,11 @@ class NewFilesTest(InDirectory):
 
 
 class InstallDepsTest(InDirectory):
-    def install(self, system, version, *options):
+    def install(self, system, version, *options, dpkg_query="exit 1"):
         """Runs the script against a mock apt. Returns its output and the arguments of apt-get."""
-        mocks = {"dpkg-query": "exit 1", "id": "echo 0", "apt-get": 'echo "$@" >>calls'}
+        record = 'echo "$@" >>calls'
+        mocks = {"dpkg-query": dpkg_query, "id": "echo 0", "apt-get": record,
+                 "invoke-rc.d": record, "update-rc.d": record}
         for name, body in mocks.items():
             (self.root / name).write_text(f"#!/bin/sh\n{body}\n")
             (self.root / name).chmod(0o755)
@@ -80,6 +82,13 @@ class InstallDepsTest(InDirectory):
         self.assertLessEqual({"clang-19", "chromium", "doxygen", "debootstrap"},
                              self.install("debian", 12, "--tests")[1])
         self.assertNotIn("clang-19", self.install("debian", 12, "--quick")[1])
+
+    def test_only_a_newly_installed_nginx_is_disabled(self):
+        once_requested = "grep -q nginx calls && echo ii"
+        _, calls = self.install("debian", 12, "--quick", dpkg_query=once_requested)
+        self.assertLessEqual({"nginx", "stop", "disable"}, calls)
+        _, calls = self.install("debian", 12, "--quick", dpkg_query='[ "$4" = nginx ] && echo ii')
+        self.assertFalse(calls & {"nginx", "stop", "disable"})
 
     def test_another_system_gets_a_list(self):
         output, packages = self.install("fedora", 41)

@@ -99,7 +99,8 @@ int Verify(Context& context, const std::string& directory) {
     if (Interrupted()) return kExitInterrupted;
     const Status whole = backup->Verify(shard);
     if (!whole) {
-      context.err << "error: shard " << shard << ": " << whole.error().ToString() << '\n';
+      context.FailWith(kExitError,
+                       "shard " + std::to_string(shard) + ": " + whole.error().ToString());
       damaged.push_back(json::object{{"shard", shard}, {"problem", whole.error().ToString()}});
     }
     progress.Update(shard + 1);

@@ -1,5 +1,6 @@
 // check: are all replicas of a shard equal?
 #include <iostream>
+#include <utility>
 
 #include "client/cli/commands/checker.h"
 #include "client/cli/context.h"
@@ -9,14 +10,28 @@
 namespace decree::cli {
 namespace {
 
-void PrintVerdict(std::ostream& out, std::size_t shards, std::uint32_t bad,
-                  std::uint32_t unchecked) {
-  const std::string of = " of " + std::to_string(shards) + (shards == 1 ? " shard" : " shards");
-  if (bad == 0 && unchecked == 0) {
-    out << shards << (shards == 1 ? " shard" : " shards") << ": all replicas are equal\n";
-  }
-  if (bad > 0) out << bad << of << " not equal\n";
-  if (unchecked > 0) out << unchecked << of << " could not be checked\n";
+struct CheckCounts {
+  std::size_t total = 0;
+  std::size_t different = 0;
+  std::size_t unchecked = 0;
+};
+
+// The placement group is not one of the cluster's shards, so it is counted apart. Plain output
+// always begins with a number of shards, which scripts may read.
+void PrintVerdict(Context& context, CheckCounts shards, CheckCounts placement) {
+  const bool table = context.format() == Format::kTable;
+  if (!table && shards.total == 0) shards = std::exchange(placement, {});
+  const std::string all = std::to_string(shards.total) + (shards.total == 1 ? " shard" : " shards");
+  std::ostream& out = context.out;
+  if (shards.different > 0) out << shards.different << " of " << all << " not equal\n";
+  if (shards.unchecked > 0) out << shards.unchecked << " of " << all << " could not be checked\n";
+  if (placement.different > 0) out << "the placement group is not equal\n";
+  if (placement.unchecked > 0) out << "the placement group could not be checked\n";
+  if (shards.different + shards.unchecked + placement.different + placement.unchecked > 0) return;
+  if (shards.total > 0) out << all;
+  if (table && placement.total > 0)
+    out << (shards.total > 0 ? " and " : "") << "the placement group";
+  out << ": all replicas are equal\n";
 }
 
 int CheckAll(Context& context, const std::vector<std::string>& shards) {
@@ -25,12 +40,17 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
   json::array answers;
   std::uint32_t bad = 0;
   std::uint32_t unchecked = 0;
+  CheckCounts of_shards;
+  CheckCounts of_placement;
   int exit = kExitOk;  // of the first shard that could not be checked
   for (const std::string& shard : shards) {
     if (Interrupted()) return kExitInterrupted;
     const auto check = CheckShard(context.db(), shard, context.patience());
     if (!check) return context.Fail(check.error());
     answers.push_back(check->answer);
+    CheckCounts& counts = shard == "placement" ? of_placement : of_shards;
+    ++counts.total;
+    if (!check->equal) ++(check->different ? counts.different : counts.unchecked);
     if (check->different) {
       ++bad;
     } else if (!check->equal && unchecked++ == 0) {
@@ -38,7 +58,7 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
     }
     if (!check->problem.empty()) {
       context.err << "error: " << (shard == "placement" ? "the placement group" : "shard " + shard)
-                  << ": " << check->problem << '\n';
+                  << ": " << Printable(check->problem) << '\n';
     }
     progress.Update(answers.size());
   }
@@ -46,15 +66,8 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
   if (context.json_wanted()) {
     const json::object answer{{"shards", answers}, {"different", bad}, {"unchecked", unchecked}};
     context.out << JsonText(answer) << '\n';
-  } else if (context.format() == Format::kTable && shards.back() == "placement" &&
-             bad + unchecked == 0) {
-    const std::size_t data_shards = shards.size() - 1;
-    if (data_shards > 0) {
-      context.out << data_shards << (data_shards == 1 ? " shard and " : " shards and ");
-    }
-    context.out << "the placement group: all replicas are equal\n";
   } else {
-    PrintVerdict(context.out, shards.size(), bad, unchecked);
+    PrintVerdict(context, of_shards, of_placement);
   }
   return bad == 0 ? exit : static_cast<int>(kExitError);
 }

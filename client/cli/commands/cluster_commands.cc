@@ -1,6 +1,8 @@
 // status, node list|drain|undrain|remove
 #include <iostream>
 
+#include "client/cli/commands/await_moves.h"
+#include "client/cli/commands/node_names.h"
 #include "client/cli/commands/who_answers.h"
 #include "client/cli/context.h"
 
@@ -11,6 +13,26 @@ std::optional<json::value> Ask(Context& context, const char* target, int* exit) 
   auto answer = context.AdminGet(target, exit);
   if (*exit == kExitUnreachable) TellWhoAnswers(context);
   return answer;
+}
+
+// `shards_under_replicated` compares with what the present nodes allow, not with the setting.
+std::vector<std::string> ReplicationWarnings(const json::value& cluster) {
+  std::vector<std::string> warnings;
+  const double nodes = Number(cluster, "nodes_total");
+  const double configured = Number(cluster, "replicas");
+  if (nodes > 0 && nodes < configured) {
+    const double missing = configured - nodes;
+    warnings.push_back("data has fewer replicas than configured: " + FormatCount(nodes) + " of " +
+                       FormatCount(configured) + "; add " + FormatCount(missing) +
+                       (missing == 1 ? " node" : " nodes"));
+  }
+  const double shards = std::max(Number(cluster, "shards_missing_copies"),
+                                 Number(cluster, "shards_under_replicated"));
+  if (shards > 0) {
+    warnings.push_back(FormatCount(shards) + " of " + FormatCount(Number(cluster, "shards")) +
+                       " shards have fewer live replicas than configured; see `decree node list`");
+  }
+  return warnings;
 }
 
 int ShowStatus(Context& context) {
@@ -49,6 +71,8 @@ int ShowStatus(Context& context) {
     const char* const note = due ? " (all nodes are upgraded; run `decree upgrade finalize`)" : "";
     add("format level", Field(*cluster, "format_level") + note);
   }
+  if (plain) add("cluster", Field(*cluster, "cluster_id"));  // a table has it as its heading
+  for (const std::string& warning : ReplicationWarnings(*cluster)) add("WARNING", warning);
   for (const json::value& alarm : List(*cluster, "alarms")) {
     const std::string move = Number(alarm, "move") > 0 ? ", move " + Field(alarm, "move") : "";
     const bool of_a_shard = At(alarm, "kind").is_null();
@@ -101,15 +125,22 @@ int NodeList(Context& context) {
 }
 
 struct NodeArgs {
-  std::uint32_t node = 0;
+  std::string node;  // ID or name
   std::string time;  // drain: maintenance for so long; empty: for good
+  bool wait = false;
 };
 
 int DrainNode(Context& context, const NodeArgs& args) {
-  const std::string number = std::to_string(args.node);
+  int exit = kExitOk;
+  const auto node = ResolveNode(context, args.node, &exit);
+  if (!node) return exit;
+  const std::string number = std::to_string(*node);
   const std::string target = "/v1/admin/nodes/" + number + ":drain";
   if (args.time.empty()) {
-    return context.AdminDo("POST", target, json::value(), "node " + number + " is draining");
+    exit = context.AdminDo("POST", target, json::value(), "node " + number + " is draining");
+    if (exit != kExitOk || !args.wait) return exit;
+    context.out.flush();
+    return AwaitDrain(context, *node);
   }
   const auto time = DurationOf("--for", args.time);
   if (!time) return context.Fail(time.error());
@@ -123,10 +154,14 @@ void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
                    const std::string& help, const std::string& done) {
   auto args = std::make_shared<NodeArgs>();
   auto* command = group->add_subcommand(action, help);
-  command->add_option("NODE", args->node, "Node ID, as shown by `decree node list`.")->required();
+  command->add_option("NODE", args->node, "Node ID or name, as shown by `decree node list`.")
+      ->required();
   command->callback([&context, args, action, done] {
     context.run = [args, action, done](Context& c) {
-      const std::string number = std::to_string(args->node);
+      int exit = kExitOk;
+      const auto node = ResolveNode(c, args->node, &exit);
+      if (!node) return exit;
+      const std::string number = std::to_string(*node);
       return c.AdminDo("POST", "/v1/admin/nodes/" + number + ":" + action, json::value(),
                        "node " + number + " " + done);
     };
@@ -136,12 +171,15 @@ void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
 void AddDrain(CLI::App* group, Context& context) {
   auto args = std::make_shared<NodeArgs>();
   auto* drain = group->add_subcommand("drain", "Move all replicas off a node.");
-  drain->add_option("NODE", args->node, "Node ID, as shown by `decree node list`.")->required();
+  drain->add_option("NODE", args->node, "Node ID or name, as shown by `decree node list`.")
+      ->required();
   drain
       ->add_option("--for", args->time,
                    "Maintenance period, such as 10m. Only leaderships move, and the node's "
                    "replicas are not replaced during that time.")
       ->type_name("DURATION");
+  drain->add_flag("--wait", args->wait, "Show progress and an ETA until the node is drained.")
+      ->excludes("--for");
   drain->callback(
       [&context, args] { context.run = [args](Context& c) { return DrainNode(c, *args); }; });
 }

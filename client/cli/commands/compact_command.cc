@@ -30,7 +30,8 @@ int PrintCompaction(Context& context, const json::value& compaction) {
   for (const json::value& problem : problems) {
     const auto replicas = static_cast<double>(List(problem, "shards").size());
     context.err << "error: " << CountOfReplicas(replicas) << " on node " << Field(problem, "node")
-                << ' ' << Field(problem, "state") << ": " << Field(problem, "detail") << '\n';
+                << ' ' << Field(problem, "state") << ": " << Printable(Field(problem, "detail"))
+                << '\n';
   }
   if (context.json_wanted()) {
     context.out << JsonText(compaction) << '\n';

@@ -57,7 +57,7 @@ int PrintVersion(Context& context, const Result<Version>& version) {
   return kExitOk;
 }
 
-// The bytes as they are; the newline is for people only.
+// A pipe gets the exact bytes. A terminal gets escapes and a final newline.
 int PrintValue(Context& context, const std::string& key, const Value& value) {
   if (context.json_wanted()) {
     json::object answer = KeyValueJson(key, value.value, "_b64");
@@ -66,10 +66,10 @@ int PrintValue(Context& context, const std::string& key, const Value& value) {
       const auto since = value.expires_at->time_since_epoch();
       answer["expires_at"] = std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
     }
-    context.out << json::serialize(answer) << '\n';
+    context.out << JsonText(answer) << '\n';
     return kExitOk;
   }
-  context.out << value.value;
+  context.out << (context.out_is_terminal ? PrintableLines(value.value) : value.value);
   if (context.out_is_terminal && !value.value.ends_with('\n')) context.out << '\n';
   return kExitOk;
 }
@@ -141,15 +141,14 @@ class RowPrinter {
       json::object item = KeyValueJson(row.key, row.value, "_b64");
       if (args_.keys_only) item.erase("value");
       item["version"] = std::to_string(row.version.value);
-      context_.out << (rows_ == 0 ? kBegin : ",") << json::serialize(item);
+      context_.out << (rows_ == 0 ? kBegin : ",") << JsonText(item);
     } else if (context_.format() == Format::kTable) {
-      table_.rows.push_back({args_.hex ? ToHex(row.key) : Printable(row.key),
-                             std::to_string(row.version.value), Printable(row.value)});
-    } else if (args_.keys_only) {
-      context_.out << EscapeTsv(args_.hex ? ToHex(row.key) : row.key) << '\n';
+      table_.rows.push_back(
+          {args_.hex ? ToHex(row.key) : row.key, std::to_string(row.version.value), row.value});
     } else {
-      context_.out << EscapeTsv(args_.hex ? ToHex(row.key) : row.key) << '\t'
-                   << EscapeTsv(row.value) << '\n';
+      context_.out << context_.ForOutput(EscapeTsv(args_.hex ? ToHex(row.key) : row.key));
+      if (!args_.keys_only) context_.out << '\t' << context_.ForOutput(EscapeTsv(row.value));
+      context_.out << '\n';
     }
     ++rows_;
   }
@@ -237,11 +236,12 @@ void AddGet(CLI::App& app, Context& context) {
 
 void AddPut(CLI::App& app, Context& context) {
   auto args = std::make_shared<WriteArgs>();
-  auto* put = app.add_subcommand("put", "Write a key and print its new version.");
+  auto* put = app.add_subcommand("put", "Write a key and print its new version.\nAlias: set.");
+  put->alias("set");
   AddKey(put, args->key);
   put->add_option("VALUE", args->value, "The value. Use - to read it from standard input.")
       ->required();
-  put->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s.")
+  put->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s or 7d.")
       ->type_name("DURATION");
   auto* version =
       put->add_option("--if-version", args->if_version, "Write only if the key has this version.")
@@ -256,7 +256,9 @@ void AddDel(CLI::App& app, Context& context) {
   auto* del =
       app.add_subcommand("del",
                          "Delete a key.\n"
-                         "Succeeds even if the key does not exist, unless --if-version is given.");
+                         "Succeeds even if the key does not exist, unless --if-version is given. "
+                         "Alias: delete.");
+  del->alias("delete");
   AddKey(del, args->key);
   del->add_option("--if-version", args->if_version, "Delete only if the key has this version.")
       ->check(WholeNumber());
@@ -269,7 +271,7 @@ void AddCas(CLI::App& app, Context& context) {
   AddKey(cas, args->key);
   cas->add_option("OLD", args->old_value, "Expected current value.")->required();
   cas->add_option("NEW", args->value, "New value.")->required();
-  cas->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s.")
+  cas->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s or 7d.")
       ->type_name("DURATION");
   cas->callback([&context, args] { context.run = [args](Context& c) { return Cas(c, *args); }; });
 }

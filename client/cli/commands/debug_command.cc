@@ -101,7 +101,7 @@ class Bundle {
     return told;
   }
   void Miss(const std::string& name, const Result<AdminReply>& reply) {
-    missing_ += name + ": " + (reply ? reply->body : reply.error().ToString()) + '\n';
+    missing_ += name + ": " + Printable(reply ? reply->body : reply.error().ToString()) + '\n';
   }
   void Write(const std::string& name, const std::string& text) {
     std::ofstream file(folder_ / name, std::ios::binary);

@@ -26,6 +26,7 @@ NodeOptions OptionsOf(const DevArgs& args, const std::string& data, const Nodes&
   options.dirs = {data + "/node-" + std::to_string(running.size() + 1)};
   options.listen = "127.0.0.1:0";
   options.http = "127.0.0.1:0";
+  options.allowed_hosts = {"localhost"};
   options.shards = args.shards;
   options.workers = 1;
   for (const auto& node : running) {

@@ -1,9 +1,11 @@
 // move start|list|show|pause|resume|cancel
+#include <algorithm>
 #include <charconv>
 #include <iostream>
 #include <thread>
 
 #include "client/cli/commands/move_view.h"
+#include "client/cli/commands/node_names.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 
@@ -11,38 +13,39 @@ namespace decree::cli {
 namespace {
 
 constexpr auto kWatchEvery = std::chrono::milliseconds(250);
+constexpr std::size_t kFinishedMovesOnTerminal = 10;
 
 struct MoveArgs {
   std::uint64_t id = 0;
   std::string shard;
-  std::uint32_t from = 0;
+  std::string from;
   std::string to;
   bool watch = false;
 };
 
-// "4" or "4:1": a node, or a disk of it.
-bool ParseTarget(const std::string& text, json::object& body) {
-  std::uint32_t node = 0;
+// Returns the node of "NODE" or "NODE:DISK", and adds the disk to the request.
+std::string SplitOffDisk(const std::string& text, json::object& body) {
+  const std::size_t colon = text.rfind(':');
+  if (colon == std::string::npos) return text;
   std::uint32_t disk = 0;
   const char* const end = text.data() + text.size();
-  auto parsed = std::from_chars(text.data(), end, node);
-  if (parsed.ec != std::errc{}) return false;
-  body["to"] = node;
-  if (parsed.ptr == end) return true;
-  if (*parsed.ptr != ':') return false;
-  parsed = std::from_chars(parsed.ptr + 1, end, disk);
+  const auto parsed = std::from_chars(text.data() + colon + 1, end, disk);
+  if (parsed.ec != std::errc{} || parsed.ptr != end) return text;  // a name with a colon
   body["to_disk"] = disk;
-  return parsed.ec == std::errc{} && parsed.ptr == end;
+  return text.substr(0, colon);
 }
 
 int ShowMove(Context& context, std::uint64_t id, bool watch);
 
 int MoveStart(Context& context, const MoveArgs& args) {
-  json::object body{{"shard", ShardValue(args.shard)}, {"from", args.from}};
-  if (!ParseTarget(args.to, body)) {
-    return context.FailWith(kExitUsage, "--to must be NODE or NODE:DISK, found '" + args.to + "'");
-  }
+  json::object body{{"shard", ShardValue(args.shard)}};
   int exit = kExitOk;
+  const auto from = ResolveNode(context, args.from, &exit);
+  if (!from) return exit;
+  const auto to = ResolveNode(context, SplitOffDisk(args.to, body), &exit);
+  if (!to) return exit;
+  body["from"] = *from;
+  body["to"] = *to;
   const auto answer = context.Admin("POST", "/v1/admin/moves", body, &exit);
   if (!answer) return exit;
   const std::string id = Field(*answer, "id");
@@ -58,15 +61,40 @@ int MoveStart(Context& context, const MoveArgs& args) {
                     : static_cast<int>(kExitOk);
 }
 
-int MoveList(Context& context) {
+// Active moves in their order, then finished ones, newest first. Returns how many are active.
+std::size_t SortActiveFirst(std::vector<const json::value*>& moves) {
+  const auto is_active = [](const json::value* move) { return !MoveEnded(*move); };
+  const auto finished = std::partition(moves.begin(), moves.end(), is_active);
+  std::sort(moves.begin(), finished, [](const json::value* a, const json::value* b) {
+    return Number(*a, "id") < Number(*b, "id");
+  });
+  std::sort(finished, moves.end(), [](const json::value* a, const json::value* b) {
+    return std::pair(Number(*a, "finished"), Number(*a, "id")) >
+           std::pair(Number(*b, "finished"), Number(*b, "id"));
+  });
+  return static_cast<std::size_t>(finished - moves.begin());
+}
+
+int MoveList(Context& context, bool all) {
   int exit = kExitOk;
-  const auto moves = context.AdminGet("/v1/admin/moves", &exit);
-  if (!moves) return exit;
-  Table table{MoveColumns(), {}};
-  for (const json::value& move : List(*moves, "moves")) {
-    table.rows.push_back(MoveRow(move, context.format()));
+  const auto answer = context.AdminGet("/v1/admin/moves", &exit);
+  if (!answer) return exit;
+  std::vector<const json::value*> moves;
+  for (const json::value& move : List(*answer, "moves")) moves.push_back(&move);
+  std::size_t shown = moves.size();
+  if (context.format() == Format::kTable) {
+    const std::size_t active = SortActiveFirst(moves);
+    // A long history would scroll the active moves off the screen.
+    if (context.out_is_terminal && !all) shown = std::min(shown, active + kFinishedMovesOnTerminal);
   }
-  return context.Show(*moves, table);
+  Table table{MoveColumns(), {}};
+  for (std::size_t i = 0; i < shown; ++i)
+    table.rows.push_back(MoveRow(*moves[i], context.format()));
+  context.Show(*answer, table);
+  if (shown < moves.size()) {
+    context.out << "... and " << moves.size() - shown << " older moves; --all shows them\n";
+  }
+  return kExitOk;
 }
 
 // One line a change; on a terminal the line is drawn over until the stage changes.
@@ -129,14 +157,27 @@ void AddMoveStart(CLI::App* group, Context& context) {
   start->add_option("SHARD", args->shard, "Shard number, or \"placement\".")
       ->required()
       ->check(ShardNames());
-  start->add_option("--from", args->from, "ID of the source node.")->type_name("NODE")->required();
-  start->add_option("--to", args->to, "ID of the target node, and optionally of its disk.")
+  start->add_option("--from", args->from, "ID or name of the source node.")
+      ->type_name("NODE")
+      ->required();
+  start->add_option("--to", args->to, "ID or name of the target node, and optionally a disk ID.")
       ->type_name("NODE[:DISK]")
       ->required();
   start->add_flag("--watch", args->watch,
                   "Show progress until the move ends. Exit with status 1 if it is rolled back.");
   start->callback(
       [&context, args] { context.run = [args](Context& c) { return MoveStart(c, *args); }; });
+}
+
+void AddMoveList(CLI::App* group, Context& context) {
+  auto all = std::make_shared<bool>(false);
+  auto* list = group->add_subcommand(
+      "list",
+      "List moves with their stage and progress.\n"
+      "A terminal shows the active moves first, then the last ten that finished.");
+  list->add_flag("--all", *all, "Show all finished moves on a terminal too.");
+  list->callback(
+      [&context, all] { context.run = [all](Context& c) { return MoveList(c, *all); }; });
 }
 
 void AddMoveShow(CLI::App* group, Context& context) {
@@ -156,9 +197,7 @@ void AddMoveCommands(CLI::App& app, Context& context) {
   auto* move = app.add_subcommand("move", "Start, inspect, pause and cancel replica moves.");
   move->require_subcommand(1);
   AddMoveStart(move, context);
-  move->add_subcommand("list", "List moves with their stage and progress.")->callback([&context] {
-    context.run = MoveList;
-  });
+  AddMoveList(move, context);
   AddMoveShow(move, context);
   AddMoveAction(move, context, "pause", "Pause a move.");
   AddMoveAction(move, context, "resume", "Resume a paused move.");

@@ -67,7 +67,7 @@ std::string MoveLine(const json::value& move, Format format) {
     line += ", paused " + Field(move, "switch_pause_ms") + " ms";
   }
   if (Field(move, "error") != "-") line += ", " + DisplayField(move, "error", format);
-  return line;
+  return Printable(line);
 }
 
 std::string MoveLineWithBar(const json::value& move, Format format) {

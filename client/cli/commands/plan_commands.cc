@@ -1,8 +1,10 @@
 // plan, rebalance on|off|status|--dry-run
 #include <iostream>
 
+#include "client/cli/commands/await_moves.h"
 #include "client/cli/commands/move_view.h"
 #include "client/cli/context.h"
+#include "kv/base/byte_size.h"
 
 namespace decree::cli {
 namespace {
@@ -107,6 +109,26 @@ void AddSwitch(CLI::App* group, Context& context, const std::string& state) {
   });
 }
 
+// A setting's name ends with its unit. Converts a size or a duration to a number of that unit, and
+// leaves other text to the parser. Returns an error message, or nothing.
+std::string ConvertSettingValue(const std::string& name, std::string& value) {
+  if (value.find_first_not_of("0123456789") == std::string::npos) return {};
+  if (value.starts_with("0x")) return {};
+  if (name.ends_with("_bytes_per_s")) {
+    const auto bytes =
+        ParseByteSize(value.ends_with("/s") ? value.substr(0, value.size() - 2) : value);
+    if (!bytes) return "expected a size such as 10MB or 32MiB, found '" + value + "'";
+    value = std::to_string(*bytes);
+  } else if (name.ends_with("_s") || name.ends_with("_ms")) {
+    const auto duration = ParseDuration(value);
+    if (!duration) return duration.error().detail();
+    const std::int64_t unit_ms = name.ends_with("_s") ? 1000 : 1;
+    if (duration->count() % unit_ms != 0) return "expected whole seconds, found '" + value + "'";
+    value = std::to_string(duration->count() / unit_ms);
+  }
+  return {};
+}
+
 // The server knows which names and values there are.
 void AddSet(CLI::App* group, Context& context) {
   auto name = std::make_shared<std::string>();
@@ -114,7 +136,12 @@ void AddSet(CLI::App* group, Context& context) {
   auto* command = group->add_subcommand("set", "Change a numeric cluster setting.");
   command->add_option("SETTING", *name, "Setting name, as shown by `decree rebalance status`.")
       ->required();
-  command->add_option("VALUE", *value, "New value, a non-negative integer.")->required();
+  command
+      ->add_option("VALUE", *value,
+                   "New value: a number, a size such as 10MB, or a duration such as 10m.")
+      ->required()
+      ->transform(CLI::Validator(
+          [name](std::string& text) { return ConvertSettingValue(*name, text); }, ""));
   command->callback([&context, name, value] {
     context.run = [name, value](Context& c) {
       return c.AdminDo("PATCH", "/v1/admin/settings", json::object{{*name, *value}},
@@ -156,11 +183,17 @@ void AddPlanCommands(CLI::App& app, Context& context) {
   AddSwitch(rebalance, context, "on");
   AddSwitch(rebalance, context, "off");
   AddSet(rebalance, context);
-  rebalance->add_subcommand("status", "Show the balancer's settings.");
-  rebalance->callback([&context, rebalance, dry] {
+  auto watch = std::make_shared<bool>(false);
+  rebalance->add_subcommand("status", "Show the balancer's settings, or the progress of its moves.")
+      ->add_flag("--watch", *watch,
+                 "Show overall progress and an ETA until no move is active or planned.");
+  rebalance->callback([&context, rebalance, dry, watch] {
     const auto subcommands = rebalance->get_subcommands();
     if (!subcommands.empty() && subcommands[0]->get_name() != "status") return;
-    context.run = [dry](Context& c) { return *dry ? Plan(c, true) : ShowRebalance(c); };
+    context.run = [dry, watch](Context& c) {
+      if (*dry) return Plan(c, true);
+      return *watch ? AwaitRebalance(c) : ShowRebalance(c);
+    };
   });
 }
 

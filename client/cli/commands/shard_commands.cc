@@ -1,6 +1,7 @@
 // shard list|show|transfer-leader
 #include <iostream>
 
+#include "client/cli/commands/node_names.h"
 #include "client/cli/context.h"
 
 namespace decree::cli {
@@ -53,7 +54,7 @@ int ShardShow(Context& context, const std::string& name) {
 
 struct ShardArgs {
   std::string shard;
-  std::uint32_t to = 0;
+  std::string to;
 };
 
 }  // namespace
@@ -76,16 +77,19 @@ void AddShardCommands(CLI::App& app, Context& context) {
   transfer->add_option("SHARD", args->shard, "Shard number, or \"placement\".")
       ->required()
       ->check(ShardNames());
-  transfer->add_option("--to", args->to, "ID of a node that holds a voter of the shard.")
+  transfer->add_option("--to", args->to, "ID or name of a node that holds a voter of the shard.")
       ->type_name("NODE")
       ->required();
   transfer->callback([&context, args] {
     context.run = [args](Context& c) {
-      const json::value body = json::object{{"to", args->to}};
+      int exit = kExitOk;
+      const auto to = ResolveNode(c, args->to, &exit);
+      if (!to) return exit;
+      const json::value body = json::object{{"to", *to}};
       const char* const state =
           c.format() == Format::kPlain ? ": leadership goes" : ": transferring leadership";
       return c.AdminDo("POST", "/v1/admin/shards/" + args->shard + ":transfer-leader", body,
-                       "shard " + args->shard + state + " to node " + std::to_string(args->to));
+                       "shard " + args->shard + state + " to node " + std::to_string(*to));
     };
   });
 }

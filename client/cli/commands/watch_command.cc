@@ -35,11 +35,12 @@ void Print(Context& context, const WatchEvent& event, bool hex) {
       line["version"] = std::to_string(event.version.value);
     }
     line["id"] = std::to_string(event.cursor);
-    context.out << json::serialize(line) << '\n';
+    context.out << JsonText(line) << '\n';
   } else {
     context.out << NameOf(event.kind);
-    if (!reset) context.out << '\t' << EscapeTsv(hex ? ToHex(event.key) : event.key);
-    if (put) context.out << '\t' << EscapeTsv(event.value);
+    const std::string key = hex ? ToHex(event.key) : event.key;
+    if (!reset) context.out << '\t' << context.ForOutput(EscapeTsv(key));
+    if (put) context.out << '\t' << context.ForOutput(EscapeTsv(event.value));
     context.out << '\n';
   }
   context.out.flush();

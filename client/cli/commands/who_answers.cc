@@ -30,7 +30,7 @@ void TellWhoAnswers(Context& context) {
   }
   for (std::size_t i = 0; i < answers.size(); ++i) {
     const NodeAddress& node = (*map)->nodes[i];
-    context.err << "  node " << ToString(node.node) << " at " << node.rpc
+    context.err << "  node " << ToString(node.node) << " at " << Printable(node.rpc)
                 << (answers[i].get() ? " is reachable\n" : " is unreachable\n");
   }
 }

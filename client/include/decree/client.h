@@ -67,7 +67,7 @@ struct ClientOptions {  // where a cluster is, and how patient its client
 // number with ms, s or m. The other options are tls-ca, tls-cert, tls-key and token-file, with a
 // path each, in which %XX stands for a byte. kInvalidArgument names what is wrong with it.
 Result<ClientOptions> ParseClientUri(std::string_view uri);
-// "500ms", "2s", "10m", also "1.5s"; above zero.
+// "500ms", "2s", "10m", "1h", "7d", also "1.5s"; above zero.
 Result<std::chrono::milliseconds> ParseDuration(std::string_view text);
 
 // A request to the administration interface, the same as over HTTP.

@@ -194,9 +194,10 @@ bool Link::OnBytes() {
     if (state == FrameState::kIncomplete) break;
     if (state == FrameState::kBad || !OnFrame(frame.type, frame.payload)) {
       if (generation == generation_) {
-        Fail(Errc::kUnavailable, address_ +
-                                     " does not speak Decree's protocol; check that it is the "
-                                     "node's --listen port, not its HTTP port");
+        const bool http = std::string_view(in_.data(), held_).starts_with("HTTP/");
+        Fail(Errc::kUnavailable, address_ + " does not speak Decree's protocol" +
+                                     (http ? ": it is an HTTP port, not a node's --listen port"
+                                           : "; check that it is a node's --listen port"));
       }
       return false;
     }

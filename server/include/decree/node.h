@@ -105,6 +105,10 @@ struct NodeOptions {  // only `dirs` is needed
   // and requests at its ports. It does not cover calls that the program has pending through
   // client(). 0: no budget; each buffer has its own fixed limit.
   std::uint64_t memory_bytes = 0;
+  // Host names that HTTP requests may use, such as "kv.example.com" or "*.example.com". Others get
+  // 403, which prevents DNS rebinding. IP addresses, names without a dot and the `advertise_http`
+  // name are always allowed. Empty: any name is allowed.
+  std::vector<std::string> allowed_hosts{};
 };
 
 // Which disks a move is between: places in `dirs` of the nodes, from 0. Unset: the source's is

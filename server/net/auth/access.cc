@@ -171,7 +171,7 @@ std::optional<HttpResponse> RefusalToPage(const HttpRequest& request, std::strin
   if (address || name.find('.') == name.npos || name.ends_with(".localhost")) return std::nullopt;
   return ForbiddenResponse("a web page at " + name +
                            " cannot make changes while authentication is off: open this node by "
-                           "its IP address, or set --advertise-http to this host name");
+                           "its IP address, or add this host name to --allowed-hosts");
 }
 
 std::string WhyNot(const Access& access, RpcRequest& request) {

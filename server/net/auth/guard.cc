@@ -40,6 +40,12 @@ Result<std::unique_ptr<Guard>> Guard::Open(TlsFiles tls, std::string auth_file, 
   return guard;
 }
 
+bool Guard::AdmitsHost(std::string_view host) const {
+  if (allowed_hosts.Admits(host)) return true;
+  const auto name = HostNameOf(host);
+  return name && (name == HostNameOf(own_page) || name == HostNameOf(own_admin_page));
+}
+
 Status Guard::Reload() {
   const Status tls = ReloadTls();
   const Status tokens = ReloadTokens();

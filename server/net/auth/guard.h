@@ -16,6 +16,7 @@
 #include "kv/auth/token.h"
 #include "kv/base/log_sink.h"
 #include "kv/base/time.h"
+#include "server/net/auth/allowed_hosts.h"
 #include "server/net/auth/failure_limit.h"
 
 namespace decree::net {
@@ -48,6 +49,9 @@ class Guard {
   // host:port by which others are told to reach the HTTP port: a page there is one of this node.
   std::string own_page = {};
   std::string own_admin_page = {};  // the same of the port of administration, if it has its own
+  AllowedHosts allowed_hosts = {};
+  // Whether an HTTP request may have this Host: an allowed one, or the name of an own page.
+  bool AdmitsHost(std::string_view host) const;
 
   // Null: connections are plain. Else what the next one is made with.
   std::shared_ptr<const TlsContext> tls() const;

@@ -8,6 +8,7 @@
 
 #include "server/net/auth/access.h"
 #include "server/net/http/handlers/http_scan.h"
+#include "server/net/http/handlers/http_watch.h"
 #include "server/net/rpc/frame_link.h"
 
 namespace decree::net {
@@ -150,6 +151,8 @@ void HttpConnection::Dispatch() {
   Slot slot;
   slot.safe = request.safe();
   slot.reads_key = ReadsKey(request);
+  slot.warnings = std::move(request.warnings);
+  if (HasPathPrefix(request, kWatchPath)) slot.reconnect_cursor = ReconnectCursor(request);
   slot.reservation = std::move(reservation_);
   if (slot.reservation && begin_ == end_ && !read_busy_) {
     buffer_ = std::vector<char>(kFirstHttpBuffer);  // the next request may wait for a long time
@@ -175,7 +178,14 @@ void HttpConnection::Dispatch() {
 // Nullopt: the request may go on.
 std::optional<HttpResponse> HttpConnection::WhyNot(HttpRequest& request) {
   if (guard_ == nullptr) return RefusalToPage(request, "");
+  if (!guard_->AdmitsHost(request.host)) {
+    return ToResponse({403, "forbidden",
+                       "the host '" + request.host +
+                           "' is not allowed; add it to decreed --allowed-hosts, or use the node's "
+                           "IP address"});
+  }
   if (!guard_->closed()) {
+    if (request.page.empty() || guard_->allowed_hosts.Lists(request.page)) return std::nullopt;
     return RefusalToPage(request,
                          part_ == HttpPart::kAdmin ? guard_->own_admin_page : guard_->own_page);
   }
@@ -196,6 +206,12 @@ void HttpConnection::Complete(std::uint64_t sequence, HttpResponse response) {
     response =
         ErrorResponse(Errc::kBusy, "too many responses are buffered for slow clients; retry later");
   }
+  if (slot.reconnect_cursor) ReplaceTemporaryFailure(*slot.reconnect_cursor, &response);
+  // Without this header a cache may guess a lifetime and serve stale data (RFC 9111, 4.2.2).
+  if (slot.safe && response.fields.find("Cache-Control: ") == std::string::npos) {
+    response.AddField("Cache-Control", "no-cache");
+  }
+  response.fields += slot.warnings;
   if (response.body.size() <= kSmallMessageBytes) slot.reservation.reset();
   if (slot.reservation) slot.reservation->ShrinkTo(response.body.size());
   ready_bytes_ += response.body.size();
@@ -277,7 +293,6 @@ void HttpConnection::OnMemoryGranted() {
 void HttpConnection::SweepReservations(Instant now) {
   const Duration age = now - reservation_changed_at_;
   if (WaitsForMemory() && age > tuning_.memory_timeout) {
-    held_.reset();
     Refuse(ErrorResponse(Errc::kBusy, "too many large requests are in progress; retry later"));
     return Pump();
   }
@@ -295,10 +310,13 @@ void HttpConnection::Refuse(const HttpResponse& response) {
   Slot slot;
   slot.ready = true;
   slot.framing.keep_alive = false;
+  slot.framing.head =
+      (parser_ && parser_->request().verb == Verb::kHead) || (held_ && held_->verb == Verb::kHead);
   slot.response = response;
   ready_bytes_ += slot.response.body.size();
   slots_.push_back(std::move(slot));
   parser_.reset();
+  held_.reset();
   reservation_.reset();
   continue_due_ = false;
   last_seen_ = true;

@@ -73,6 +73,8 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
     Framing framing;
     HttpResponse response;
     bool reads_key = false;
+    std::string warnings;                    // see HttpRequest
+    std::optional<WallMs> reconnect_cursor;  // see ReconnectCursor
     Reservation reservation;
   };
 

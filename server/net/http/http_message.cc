@@ -137,6 +137,14 @@ HttpResponse NotFoundRoute(std::string_view path) {
   return ToResponse({404, "no_such_route", "no route matches " + std::string(path)});
 }
 
+HttpResponse EventStreamResponse() {
+  HttpResponse response;
+  response.content_type = "text/event-stream";
+  response.AddField("Cache-Control", "no-store");
+  response.AddField("X-Accel-Buffering", "no");  // nginx buffers responses by default
+  return response;
+}
+
 void AppendResponse(std::string& out, const HttpResponse& response, const Framing& framing) {
   out.append("HTTP/1.1 ").append(std::to_string(response.status)).append(" ");
   out.append(StatusText(response.status)).append("\r\nDate: ").append(framing.date);

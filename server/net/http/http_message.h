@@ -22,6 +22,7 @@ struct HttpRequest {
   Verb verb = Verb::kOther;
   std::string method;  // as it was written
   std::string target;
+  std::string host = {};  // the Host header
   std::optional<std::string> if_match;
   std::optional<std::string> if_none_match;
   std::optional<std::string> last_event_id;
@@ -38,6 +39,8 @@ struct HttpRequest {
   bool too_large = false;   // the body was read and dropped
   bool keep_alive = true;
   bool http10 = false;
+  bool accepts_events = false;  // Accept names text/event-stream
+  std::string warnings = {};    // Warning header lines for the response
   bool safe() const { return verb == Verb::kGet || verb == Verb::kHead; }
 };
 
@@ -70,6 +73,9 @@ HttpResponse ErrorResponse(Errc code, std::string detail);  // with the status t
 HttpResponse BadRequest(std::string detail);
 HttpResponse MethodNotAllowed(std::string_view method, std::string_view allow);
 HttpResponse NotFoundRoute(std::string_view path);
+
+// A 200 with the headers of server-sent events.
+HttpResponse EventStreamResponse();
 
 std::string_view StatusText(int status);
 

@@ -4,6 +4,7 @@
 #include <boost/beast/core/string.hpp>
 #include <utility>
 
+#include "server/net/http/handlers/http_scan.h"
 #include "server/net/request_memory.h"
 
 namespace decree::net {
@@ -35,11 +36,13 @@ void AddTo(std::optional<std::string>& field, std::string text) {
   field = field ? *field + ", " + text : std::move(text);
 }
 
-// Browsers say where the page is from that asks. One of another site may reach this port, as the
-// user does, but must not change anything here.
-bool IsSameSite(std::string_view origin, std::string_view host) {
-  const std::size_t scheme = origin.find("://");
-  return scheme != std::string_view::npos && boost::beast::iequals(origin.substr(scheme + 3), host);
+// Checks only the bytes (RFC 3986, 3.2.2), because it runs for every request.
+bool HasOnlyHostBytes(std::string_view host) {
+  return std::all_of(host.begin(), host.end(), [](char c) {
+    const bool alphanumeric =
+        (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+    return alphanumeric || std::string_view(".:-_[]~%!$&'()*+,;=").find(c) != std::string::npos;
+  });
 }
 
 HttpResponse TooLarge(std::uint64_t limit) {
@@ -127,10 +130,18 @@ void HttpParser::on_field_impl(Field field, string_view name, string_view value,
   switch (field) {
     case Field::host:
       ++hosts_;
-      host_ = text();
+      request_.host = text();
       break;
     case Field::origin:
-      origin_ = text();
+      origin_fields_.origin = text();
+      break;
+    case Field::accept:
+      if (value.find("text/event-stream") != string_view::npos) request_.accepts_events = true;
+      break;
+    case Field::content_encoding:
+      if (!boost::beast::iequals(value, "identity")) {
+        Warn("Content-Encoding is ignored: the body is not decoded, and the header is not stored");
+      }
       break;
     case Field::if_match:
       AddTo(request_.if_match, text());
@@ -168,28 +179,63 @@ void HttpParser::on_field_impl(Field field, string_view name, string_view value,
       }
       break;
     default:
-      if (boost::beast::iequals(name, "Last-Event-ID")) request_.last_event_id = text();
-      if (boost::beast::iequals(name, "Idempotency-Key")) AddTo(request_.idempotency_key, text());
+      OnExtensionField(name, value);
       break;
   }
+}
+
+void HttpParser::OnExtensionField(string_view name, string_view value) {
+  const auto is = [name](string_view wanted) { return boost::beast::iequals(name, wanted); };
+  if (is("Last-Event-ID")) request_.last_event_id = std::string(value);
+  if (is("Idempotency-Key")) AddTo(request_.idempotency_key, std::string(value));
+  if (is("Sec-Fetch-Site")) origin_fields_.fetch_site = std::string(value);
+  if (is("X-Requested-With")) origin_fields_.requested_with = true;
+}
+
+// For requests that the standards would have refused, but that release 0.1.0 served correctly.
+void HttpParser::Warn(std::string_view text) {
+  if (request_.warnings.find(text) != std::string::npos) return;
+  request_.warnings.append("Warning: 299 decree \"").append(text).append("\"\r\n");
+}
+
+// The sender of "PUT /v1/kv/a#b" probably means the key "a#b", and must not overwrite "a".
+void HttpParser::CheckFragment(error_code& error) {
+  if (request_.target.find('#') == std::string::npos) return;
+  const auto target = ParseTarget(request_.target);
+  if (!request_.safe() && target && target->path.starts_with(kScanPath)) {
+    return Refuse(BadRequest("the request target contains #; write a # in a key as %23"), error);
+  }
+  Warn("everything after # in the request target is ignored; write a literal # as %23");
+}
+
+// A page of another site may reach this port, as the user does, but must not change anything.
+void HttpParser::CheckOrigin(error_code& error) {
+  if (request_.safe() || !origin_fields_.origin) return;
+  if (const auto page = SameOriginPage(request_, origin_fields_)) {
+    request_.page = *page;
+    return;
+  }
+  Refuse(ToResponse({403, "forbidden",
+                     "cross-origin request refused: Origin " + *origin_fields_.origin +
+                         " does not match the Host header; behind a proxy, forward Host or send "
+                         "an X-Requested-With header"}),
+         error);
 }
 
 void HttpParser::on_header_impl(error_code& error) {
   header_done_ = true;
   const auto length = content_length();
   request_.has_length = length.has_value() || chunked();
-  request_.keep_alive = keep_alive();
+  // HTTP/1.0 has neither chunks (RFC 9112, 6.1) nor interim responses (RFC 9110, 10.1.1).
+  request_.keep_alive = keep_alive() && !(request_.http10 && chunked());
+  if (request_.http10) expects_continue_ = false;
   if (hosts_ > 1 || (hosts_ == 0 && !request_.http10)) {
     return Refuse(BadRequest("HTTP/1.1 requires exactly one Host header"), error);
   }
-  if (!request_.safe() && origin_ && !IsSameSite(*origin_, host_)) {
-    return Refuse(ToResponse({403, "forbidden",
-                              "cross-origin request refused: the Host header, which a proxy must "
-                              "forward, does not match Origin " +
-                                  *origin_}),
-                  error);
-  }
-  if (!request_.safe() && origin_) request_.page = host_;
+  if (!HasOnlyHostBytes(request_.host)) Warn("the Host header is malformed");
+  CheckFragment(error);
+  if (!error) CheckOrigin(error);
+  if (error) return;
   body_bytes_ = BodyLimit();
   if (!length || *length <= body_bytes_) return;
   request_.too_large = true;

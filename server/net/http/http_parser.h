@@ -5,6 +5,7 @@
 #include "server/net/asio.h"
 #include "server/net/http/handlers/http_batch.h"
 #include "server/net/http/http_message.h"
+#include "server/net/http/http_origin.h"
 
 namespace decree::net {
 
@@ -62,6 +63,10 @@ class HttpParser final : private boost::beast::http::basic_parser<true> {
   void on_finish_impl(error_code&) override {}
 
   Fed Parse(std::string_view bytes);
+  void OnExtensionField(string_view name, string_view value);
+  void CheckFragment(error_code& error);
+  void CheckOrigin(error_code& error);
+  void Warn(std::string_view text);
   void Refuse(HttpResponse response, error_code& error);
   void RefuseFor(const error_code& error, std::string_view bytes);
 
@@ -76,8 +81,7 @@ class HttpParser final : private boost::beast::http::basic_parser<true> {
   std::size_t header_seen_ = 0;  // bytes
   bool expects_continue_ = false;
   int hosts_ = 0;
-  std::string host_;
-  std::optional<std::string> origin_;
+  OriginFields origin_fields_;
   std::uint64_t body_seen_ = 0;
 };
 

@@ -6,6 +6,7 @@
 #include "server/net/auth/access.h"
 #include "server/net/http/handlers/http_batch.h"
 #include "server/net/http/handlers/http_events.h"
+#include "server/net/http/handlers/http_json.h"
 #include "server/net/http/handlers/http_kv.h"
 #include "server/net/http/handlers/http_ready.h"
 #include "server/net/http/handlers/http_scan.h"
@@ -153,18 +154,26 @@ void HttpRoutes::Key(std::size_t worker, HttpRequest request, HttpDone done) {
   if (!kv->operation.key.starts_with(request.only_prefix)) {
     return done(OutsideThePrefix(request.only_prefix));
   }
+  RunKey(worker, std::move(*kv), std::move(done));
+}
+
+void HttpRoutes::RunKey(std::size_t worker, KvRequest kv, HttpDone done) {
   Executor& executor = runtime_.executor(worker);
   const Instant begun = executor.Now();
-  Operation operation = std::move(kv->operation);
-  kv->operation = Operation{};
-  kv->operation.kind = operation.kind;
+  Operation operation = std::exchange(kv.operation, Operation{});
+  kv.operation.kind = operation.kind;
+  if (kv.if_match) kv.operation = operation;  // for NextListedVersion
   door_.Operate(worker, std::move(operation),
-                [this, worker, begun, &executor, kv = std::move(*kv),
+                [this, worker, begun, &executor, kv = std::move(kv),
                  done = std::move(done)](OperationResult result) {
                   HttpMetrics& metrics = metrics_.at(worker);
                   const bool read = kv.operation.kind == OperationKind::kGet;
                   (read ? metrics.reads : metrics.writes).Record(executor.Now() - begun);
-                  done(KvResponse(kv, std::move(result)));
+                  const auto next = NextListedVersion(kv, result);
+                  if (!next) return done(KvResponse(kv, std::move(result)));
+                  KvRequest again = kv;
+                  again.operation.condition.version = *next;
+                  RunKey(worker, std::move(again), done);
                 });
 }
 
@@ -210,9 +219,7 @@ void HttpRoutes::Events(std::size_t worker, const HttpRequest& request, const Ta
     return done(ErrorResponse(
         Errc::kBusy, "too many event streams on this node; retry later or use another node"));
   }
-  HttpResponse response;
-  response.content_type = "text/event-stream";
-  response.AddField("Cache-Control", "no-store");
+  HttpResponse response = EventStreamResponse();
   response.stream = std::make_shared<HttpEvents>(runtime_.executor(worker), door_, viewers);
   done(std::move(response));
 }
@@ -270,7 +277,7 @@ void HttpRoutes::Admin(std::size_t worker, HttpRequest& request, const Target& t
   admin.once = std::move(*once);
   admin.method = request.verb == Verb::kHead ? "GET" : request.method;
   admin.target = WithoutParameter(target, "timeout");
-  admin.body = std::move(request.body);
+  admin.body = WithoutByteOrderMark(request.body);
   Executor& home = runtime_.executor(worker);
   door_.Admin(std::move(admin), *timeout,
               [&home, done, safe = request.safe(),

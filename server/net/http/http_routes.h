@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "server/net/door.h"
+#include "server/net/http/handlers/http_kv.h"
 #include "server/net/http/handlers/metrics_page.h"
 #include "server/net/http/http_message.h"
 #include "server/net/http/http_target.h"
@@ -22,6 +23,7 @@ class HttpRoutes {
 
  private:
   void Key(std::size_t worker, HttpRequest request, HttpDone done);
+  void RunKey(std::size_t worker, KvRequest kv, HttpDone done);
   void Scan(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
   void Watch(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
   void Batch(std::size_t worker, HttpRequest& request, const Target& target, HttpDone done);

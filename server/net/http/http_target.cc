@@ -37,7 +37,7 @@ bool IsQuoted(std::string_view tag) {
 
 Error BadTag(const char* header, std::string_view value) {
   return {Errc::kInvalidArgument, std::string(header) +
-                                      " must be * or one version such as \"42\", not '" +
+                                      " must be * or versions such as \"42\", not '" +
                                       std::string(value) + "'"};
 }
 
@@ -51,6 +51,19 @@ Result<Condition> ParseIfMatch(std::string_view value) {
   if (!quoted && (weak || !number)) return BadTag("If-Match", value);
   const bool possible = !weak && number && *number != 0;
   return Condition{ConditionKind::kVersionIs, possible ? *number : kNoSuchVersion, {}};
+}
+
+Result<Condition> ParseIfMatchList(std::string_view list) {
+  Condition lowest{ConditionKind::kVersionIs, kNoSuchVersion, {}};
+  for (std::string_view rest = list; !rest.empty();) {
+    const std::string_view tag = rest.substr(0, rest.find(','));
+    rest.remove_prefix(std::min(rest.size(), tag.size() + 1));
+    if (Trimmed(tag).empty()) continue;  // RFC 9110, 5.6.1.2
+    const auto one = ParseIfMatch(tag);
+    if (!one || one->kind != ConditionKind::kVersionIs) return BadTag("If-Match", list);
+    lowest.version = std::min(lowest.version, one->version);
+  }
+  return lowest;
 }
 
 }  // namespace
@@ -98,15 +111,13 @@ std::optional<Duration> ParseDuration(std::string_view text) {
                     : unit == "s" ? 1000
                     : unit == "m" ? 60'000
                     : unit == "h" ? 3'600'000
+                    : unit == "d" ? 86'400'000
                                   : 0;
   if (number * ms < 1 || number * ms > kMaxDurationMs) return std::nullopt;
   return milliseconds(std::llround(number * ms));
 }
 
 Result<std::string> ParseKey(std::string_view encoded) {
-  if (encoded.find('/') != std::string_view::npos) {
-    return Error(Errc::kInvalidArgument, "a key must be one path segment: write / as %2F");
-  }
   auto key = url::PercentDecode(encoded);
   if (!key) {
     return Error(Errc::kInvalidArgument,
@@ -125,12 +136,18 @@ Result<Condition> ParseCondition(const std::optional<std::string>& if_match,
   if (if_match && if_none_match) {
     return Error(Errc::kInvalidArgument, "If-Match and If-None-Match are mutually exclusive");
   }
-  if (if_match) return ParseIfMatch(*if_match);
+  if (if_match) return IsTagList(*if_match) ? ParseIfMatchList(*if_match) : ParseIfMatch(*if_match);
   if (!if_none_match) return Condition{};
   if (Trimmed(*if_none_match) != "*") {
     return Error(Errc::kInvalidArgument, "If-None-Match must be * on a write");
   }
   return Condition{ConditionKind::kAbsent, 0, {}};
+}
+
+bool IsTagList(std::string_view tags) {
+  std::string_view tag = Trimmed(tags);
+  if (tag.starts_with("W/")) tag.remove_prefix(2);
+  return tag.find(',') != std::string_view::npos && !IsQuoted(tag);
 }
 
 bool NamesVersion(std::string_view tags, std::uint64_t version, bool weak_too) {

@@ -24,16 +24,20 @@ Result<Target> ParseTarget(std::string_view text);
 // Path and query again, in origin form, without the parameters of that name.
 std::string WithoutParameter(const Target& target, std::string_view name);
 
-// "500ms", "1.5s", "5m", "1h": from a millisecond to ten years.
+// "500ms", "1.5s", "5m", "1h", "7d": from a millisecond to ten years.
 std::optional<Duration> ParseDuration(std::string_view text);
 
-// The key in "/v1/kv/{key}": kInvalidArgument or kTooLarge say what is wrong with it.
+// The key in "/v1/kv/{key}", which is the rest of the path, taken literally: "a/../b" is not "b".
+// kInvalidArgument or kTooLarge say what is wrong with it.
 Result<std::string> ParseKey(std::string_view encoded);
 
 // What If-Match and If-None-Match ask of a write. A tag that no version can have (weak, or no
 // number) becomes a version that never is: the log decides, and answers 412 with the current one.
+// Of a list of tags it returns the lowest version; see NextListedVersion.
 Result<Condition> ParseCondition(const std::optional<std::string>& if_match,
                                  const std::optional<std::string>& if_none_match);
+// Whether If-Match has several tags.
+bool IsTagList(std::string_view tags);
 // Whether a list of tags names the version; compared weakly, as GET does. `*` names every one.
 bool NamesVersion(std::string_view tags, std::uint64_t version, bool weak_too = true);
 

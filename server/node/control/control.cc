@@ -490,6 +490,7 @@ void Control::RegisterJoiner(const WithLevel<JoinRequest>& join, RpcReply&& repl
     RpcResponse response = Refuse(result.code, result.detail);
     if (result.code == Errc::kOk) {
       const NodeId id{static_cast<std::uint32_t>(result.version)};
+      node_->Log(LogLevel::kInfo, "node " + ToString(id) + " joined the cluster");
       response.body = Encode(JoinAnswer{id, state->Map(), state->Tokens()});
       if (told != 0) AppendEncoded(response.body, told);
     }

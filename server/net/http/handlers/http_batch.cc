@@ -1,5 +1,7 @@
 #include "server/net/http/handlers/http_batch.h"
 
+#include <algorithm>
+#include <boost/beast/core/string.hpp>
 #include <boost/json.hpp>
 #include <charconv>
 #include <optional>
@@ -9,6 +11,7 @@
 #include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 #include "kv/base/base64.h"
+#include "server/net/http/handlers/http_json.h"
 #include "server/net/http/handlers/http_kv.h"
 
 namespace decree::net {
@@ -41,9 +44,9 @@ Error Wrong(std::string_view name, const char* wanted) {
 
 Status SetKind(const json::value& value, OpDraft* draft) {
   const std::string_view word = value.is_string() ? TextOf(value) : "";
-  if (word == "put") draft->kind = BatchOpKind::kPut;
-  if (word == "delete") draft->kind = BatchOpKind::kDelete;
-  if (word == "check") draft->kind = BatchOpKind::kCheck;
+  if (boost::beast::iequals(word, "put")) draft->kind = BatchOpKind::kPut;
+  if (boost::beast::iequals(word, "delete")) draft->kind = BatchOpKind::kDelete;
+  if (boost::beast::iequals(word, "check")) draft->kind = BatchOpKind::kCheck;
   if (!draft->kind) return Wrong("op", "put, delete or check");
   return {};
 }
@@ -79,8 +82,9 @@ Status SetVersion(const json::value& value, OpDraft* draft) {
 }
 
 Status SetTtl(const json::value& value, OpDraft* draft) {
-  const auto ttl = value.is_string() ? ParseDuration(TextOf(value)) : std::nullopt;
-  if (!ttl) return Wrong("ttl", "a duration such as 30s, 500ms, 5m, 1h");
+  if (!value.is_string()) return Wrong("ttl", "a string such as \"30s\"");
+  const auto ttl = ParseDuration(TextOf(value));
+  if (!ttl) return Wrong("ttl", "a duration such as 500ms, 30s, 5m, 1h or 7d");
   draft->ttl_ms = static_cast<std::uint64_t>(*ttl / milliseconds(1));
   return {};
 }
@@ -141,11 +145,29 @@ Result<BatchOp> ParseOp(const json::value& value) {
   return op;
 }
 
-Result<std::vector<BatchOp>> ParseOps(std::string_view body) {
+// "line 3, column 7" of the byte that follows `before`. Columns count bytes.
+std::string PositionAfter(std::string_view before) {
+  const std::size_t line_start = before.rfind('\n') + 1;  // npos + 1 is 0
+  return "line " + std::to_string(std::count(before.begin(), before.end(), '\n') + 1) +
+         ", column " + std::to_string(before.size() - line_start + 1);
+}
+
+Result<json::value> ParseJsonBody(std::string_view body) {
+  if (body.starts_with("\xFF\xFE") || body.starts_with("\xFE\xFF")) {
+    return Invalid("the body is UTF-16; send JSON as UTF-8");
+  }
   boost::system::error_code bad;
-  const json::value root = json::parse(json::string_view(body.data(), body.size()), bad);
-  if (bad) return Invalid("the body is not valid JSON: " + bad.message());
-  const json::object* object = root.if_object();
+  json::parser parser;
+  const std::size_t parsed = parser.write(body.data(), body.size(), bad);
+  if (!bad) return parser.release();
+  return Invalid("the body is not valid JSON: " + bad.message() + " at " +
+                 PositionAfter(body.substr(0, parsed)));
+}
+
+Result<std::vector<BatchOp>> ParseOps(std::string_view body) {
+  const Result<json::value> root = ParseJsonBody(WithoutByteOrderMark(body));
+  if (!root) return root.error();
+  const json::object* object = root->if_object();
   const json::value* list = object != nullptr ? object->if_contains("ops") : nullptr;
   if (list == nullptr || !list->is_array() || object->size() != 1) {
     return Invalid("the body must be {\"ops\":[..]} with no other fields");

@@ -22,7 +22,8 @@ Status SetParameters(const Target& target, Operation* operation) {
       operation->timeout = *timeout;
     } else if (name == "ttl" && operation->kind == OperationKind::kPut) {
       const auto duration = ParseDuration(value);
-      if (!duration) return BadParameter(name, value, "a duration such as 30s, 500ms, 5m, 1h");
+      if (!duration)
+        return BadParameter(name, value, "a duration such as 500ms, 30s, 5m, 1h or 7d");
       operation->ttl_ms = static_cast<std::uint64_t>(duration->count() / 1'000'000);
     } else {
       return Error(Errc::kInvalidArgument,
@@ -178,9 +179,26 @@ Result<KvRequest> ParseKvRequest(HttpRequest& request, const Target& target) {
     return Error(Errc::kInvalidArgument, "DELETE does not accept If-None-Match; use If-Match");
   }
   if (const Status key = SetIdempotencyKey(request, &operation); !key) return key.error();
+  if (request.if_match && IsTagList(*request.if_match)) {
+    // The idempotency key would remember the 412 of the first version that is tried.
+    if (!operation.idempotency_key.empty()) {
+      return Error(Errc::kInvalidArgument, "with an Idempotency-Key, If-Match takes one version");
+    }
+    kv.if_match = std::move(request.if_match);
+  }
   operation.condition = std::move(*condition);
   operation.value = std::move(request.body);
   return kv;
+}
+
+std::optional<std::uint64_t> NextListedVersion(const KvRequest& request,
+                                               const OperationResult& result) {
+  const Errc code = result.code != Errc::kOk ? result.code : result.command.code;
+  if (code != Errc::kPreconditionFailed || !request.if_match) return std::nullopt;
+  const std::uint64_t current = result.command.version;
+  const bool untried = current > request.operation.condition.version;
+  if (!untried || !NamesVersion(*request.if_match, current, false)) return std::nullopt;
+  return current;
 }
 
 HttpResponse KvResponse(const KvRequest& request, OperationResult result) {

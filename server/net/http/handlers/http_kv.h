@@ -34,10 +34,17 @@ class ReadBound {
 // The operation a request asks for, or why it is none (kInvalidArgument, kTooLarge).
 struct KvRequest {
   Operation operation;
-  std::optional<std::string> if_match;  // of GET and HEAD: compared with what was read
+  // Of GET and HEAD: compared with what was read. Of a write: set only if it is a list.
+  std::optional<std::string> if_match;
   std::optional<std::string> if_none_match;
 };
 Result<KvRequest> ParseKvRequest(HttpRequest& request, const Target& target);
+
+// A condition in the log names one version. If a write with a list in If-Match failed, but the
+// key's current version is in the list, this returns that version, with which to try again.
+// Versions are never reused, so each is tried at most once.
+std::optional<std::uint64_t> NextListedVersion(const KvRequest& request,
+                                               const OperationResult& result);
 
 // Which shard, epoch and node answered, as fields of the answer.
 void AddPlace(const OperationResult& result, HttpResponse* response);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/api/limits.h"
+#include "kv/base/check.h"
 #include "server/net/http/handlers/http_json.h"
 #include "server/net/http/handlers/http_kv.h"
 
@@ -15,6 +16,7 @@ namespace {
 // client that vanished is noticed.
 constexpr Duration kBeatEvery = 5s;
 constexpr std::size_t kPieceBytes = std::size_t{64} << 10;
+constexpr WallMs kExpiredCursor = 1;
 
 std::string_view NameOf(WatchItemKind kind) {
   switch (kind) {
@@ -28,13 +30,12 @@ std::string_view NameOf(WatchItemKind kind) {
   return "reset";
 }
 
-Result<WallMs> ParseCursor(const std::string& text) {
+Result<WallMs> ParseCursor(const char* source, const std::string& text) {
   WallMs cursor = 0;
   const char* end = text.data() + text.size();
   const auto [at, bad] = std::from_chars(text.data(), end, cursor);
   if (bad == std::errc() && at == end) return cursor;
-  return Error(Errc::kInvalidArgument,
-               "Last-Event-ID: " + text + ": expected the id of a previous event");
+  return Error(Errc::kInvalidArgument, source + text + ": expected the id of a previous event");
 }
 
 }  // namespace
@@ -44,6 +45,11 @@ Result<WatchQuery> ParseWatchQuery(const HttpRequest& request, const Target& tar
   for (const auto& [name, value] : target.query) {
     if (name == "prefix") {
       query.prefix = value;
+    } else if (name == "cursor") {
+      if (value.empty()) continue;
+      const auto cursor = ParseCursor("?cursor=", value);
+      if (!cursor) return cursor.error();
+      query.cursor = *cursor;
     } else if (name == "timeout") {
       const auto timeout = ParseTimeout(value);
       if (!timeout) return timeout.error();
@@ -57,10 +63,32 @@ Result<WatchQuery> ParseWatchQuery(const HttpRequest& request, const Target& tar
   limits.prefix = query.prefix;
   if (const Status checked = CheckLimits(limits); !checked) return checked.error();
   if (!request.last_event_id || request.last_event_id->empty()) return query;
-  const auto cursor = ParseCursor(*request.last_event_id);
+  // An EventSource reconnects with its original URL, so the header is the later position.
+  const auto cursor = ParseCursor("Last-Event-ID: ", *request.last_event_id);
   if (!cursor) return cursor.error();
   query.cursor = *cursor;
   return query;
+}
+
+std::optional<WallMs> ReconnectCursor(const HttpRequest& request) {
+  const auto target = ParseTarget(request.target);
+  if (request.verb != Verb::kGet || !target || target->path != kWatchPath) return std::nullopt;
+  const auto query = ParseWatchQuery(request, *target);
+  if (!query) return std::nullopt;
+  if (query->cursor || !request.accepts_events) return query->cursor;
+  return kExpiredCursor;
+}
+
+void ReplaceTemporaryFailure(WallMs cursor, HttpResponse* response) {
+  // A 429 that closes the connection rejects credentials, which a retry does not change.
+  if (response->status != 503 && (response->status != 429 || response->close)) return;
+  HttpResponse retry = EventStreamResponse();
+  retry.fields += response->fields;
+  // The problem is one line of JSON with its line feed, so it can be sent as a comment.
+  DECREE_CHECK(response->body.find('\n') + 1 == response->body.size());
+  retry.body = ": " + response->body + "retry: 1000\nid: " + std::to_string(cursor) + "\n\n";
+  retry.close = true;
+  *response = std::move(retry);
 }
 
 std::string ToServerSentEvent(const WatchItem& item) {
@@ -132,9 +160,7 @@ void HttpWatch::OnAnswer(ShardId shard, OperationResult result) {
     return ready_();
   }
   if (!watch_->started()) return Ask();
-  HttpResponse response;
-  response.content_type = "text/event-stream";
-  response.AddField("Cache-Control", "no-store");
+  HttpResponse response = EventStreamResponse();
   places_.AddTo(&response);
   response.stream = shared_from_this();
   std::exchange(done_, nullptr)(std::move(response));

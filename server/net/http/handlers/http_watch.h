@@ -24,11 +24,19 @@ inline constexpr std::size_t kMaxWatchers = 512;
 
 struct WatchQuery {
   std::string prefix;
-  std::optional<WallMs> cursor;           // Last-Event-ID
+  std::optional<WallMs> cursor;           // Last-Event-ID, else ?cursor=
   Duration timeout = kWatchBeginTimeout;  // until every shard has said where it begins
 };
 // kInvalidArgument or kTooLarge names what is wrong.
 Result<WatchQuery> ParseWatchQuery(const HttpRequest& request, const Target& target);
+
+// An EventSource closes permanently on any status but 200 (HTML standard, 9.2.3). For a watch that
+// resumes or accepts text/event-stream, this returns the cursor with which it should reconnect
+// after a temporary failure. A new watch gets one that is too old to resume from: it has missed
+// changes since its 200, and learns that from a `reset` event.
+std::optional<WallMs> ReconnectCursor(const HttpRequest& request);
+// Replaces a 503 or 429 by an event stream that only asks the client to reconnect.
+void ReplaceTemporaryFailure(WallMs cursor, HttpResponse* response);
 
 // event, data and id, with the empty line that ends them.
 std::string ToServerSentEvent(const WatchItem& item);

@@ -1,0 +1,169 @@
+#include "client/cli/commands/await_moves.h"
+
+#include <chrono>
+#include <iostream>
+#include <thread>
+#include <utility>
+
+#include "client/cli/commands/move_progress.h"
+#include "client/cli/interrupt.h"
+
+namespace decree::cli {
+namespace {
+
+using PollClock = std::chrono::steady_clock;
+
+constexpr auto kMovePollInterval = std::chrono::milliseconds(500);
+constexpr auto kLongestMovePollInterval = std::chrono::seconds(5);
+constexpr auto kInterruptPollInterval = std::chrono::milliseconds(50);
+constexpr char kActiveMovesTarget[] = "/v1/admin/moves?ended=0";
+
+// Redraws one line on a terminal. Elsewhere, prints a line whenever the percentage changes.
+class MoveProgressPrinter {
+ public:
+  MoveProgressPrinter(std::ostream& out, bool terminal, bool json, std::string label)
+      : out_(out), redraws_(terminal && !json), json_(json), label_(std::move(label)) {}
+  ~MoveProgressPrinter() { EndLine(); }
+  MoveProgressPrinter(const MoveProgressPrinter&) = delete;
+  MoveProgressPrinter& operator=(const MoveProgressPrinter&) = delete;
+
+  void Show(const RemainingMoves& remaining) {
+    progress_.Observe(remaining, std::chrono::duration<double>(PollClock::now() - began_).count());
+    const json::object figures = progress_.Json();
+    const std::string step = Field(figures, "percent") + " " + Field(figures, "moves_left") + " " +
+                             Field(figures, "moves_paused") +
+                             (figures.at("eta_s").is_null() ? "?" : "");
+    if (redraws_) {
+      out_ << "\r\x1b[K" << label_ << ' ' << progress_.Line() << std::flush;
+      line_open_ = true;
+    } else if (std::exchange(printed_step_, step) != step) {
+      out_ << (json_ ? JsonText(figures) : label_ + ' ' + progress_.Line()) << std::endl;
+    }
+  }
+  void EndLine() {
+    if (std::exchange(line_open_, false)) out_ << std::endl;
+  }
+
+ private:
+  std::ostream& out_;
+  const bool redraws_;
+  const bool json_;
+  const std::string label_;
+  const PollClock::time_point began_ = PollClock::now();
+  MoveProgress progress_;
+  std::string printed_step_;
+  bool line_open_ = false;
+};
+
+// One request. A status of 400 or more is an error.
+Result<json::value> PollAdminOnce(Context& context, const char* method, const char* target) {
+  const auto reply = context.db().Admin(method, target, {}, context.timeout());
+  if (!reply) return reply.error();
+  boost::system::error_code malformed;
+  json::value body = json::parse(reply->body, malformed);
+  if (!malformed && reply->status < 400) return body;
+  const Errc code = reply->status >= 503 || reply->status == 429 ? Errc::kUnavailable : Errc::kIo;
+  return Error(code, malformed ? Excerpt(reply->body) : Field(body, "detail"));
+}
+
+bool IsTemporary(const Error& error) {
+  return IsRetryable(error.code()) || MaybeApplied(error.code());
+}
+
+// Moves include those of the placement group, so its leader may change during the wait.
+Result<json::value> PollAdmin(Context& context, const char* target) {
+  const auto deadline = PollClock::now() + context.patience();
+  while (!Interrupted()) {
+    auto answer = PollAdminOnce(context, "GET", target);
+    if (answer || !IsTemporary(answer.error())) return answer;
+    if (PollClock::now() >= deadline) return Error(Errc::kUnavailable, answer.error().detail());
+    std::this_thread::sleep_for(kInterruptPollInterval);
+  }
+  return GivenUp();
+}
+
+// Planning thousands of shards is slow, so a poll takes at most a tenth of the leader's time.
+void PauseAfterPoll(PollClock::time_point poll_began) {
+  const auto now = PollClock::now();
+  const auto until = now + std::clamp<PollClock::duration>(
+                               9 * (now - poll_began), kMovePollInterval, kLongestMovePollInterval);
+  while (!Interrupted() && PollClock::now() < until) {
+    std::this_thread::sleep_for(kInterruptPollInterval);
+  }
+}
+
+Status PollDrain(Context& context, const std::string& id) {
+  MoveProgressPrinter printer(context.err, context.err_is_terminal, false, "drain");
+  for (;;) {
+    const auto began = PollClock::now();
+    const auto moves = PollAdmin(context, kActiveMovesTarget);
+    if (!moves) return moves.error();
+    const auto nodes = PollAdmin(context, "/v1/admin/nodes");
+    if (!nodes) return nodes.error();
+    const json::array& list = List(*nodes, "nodes");
+    const auto is_wanted = [&id](const json::value& node) { return Field(node, "id") == id; };
+    const auto* const node = std::find_if(list.begin(), list.end(), is_wanted);
+    if (node == list.end()) return Error(Errc::kNotFound, "node " + id + " does not exist");
+    if (Field(*node, "state") == "up") {
+      return Error(Errc::kConflict, "the drain of node " + id + " was cancelled");
+    }
+    const RemainingMoves remaining = RemainingOnNode(*moves, *node);
+    printer.Show(remaining);
+    if (remaining.moves == 0) return {};
+    PauseAfterPoll(began);
+  }
+}
+
+Status PollRebalance(Context& context) {
+  MoveProgressPrinter printer(context.out, context.out_is_terminal, context.json_wanted(),
+                              "rebalance");
+  bool may_plan = true;
+  bool noted = false;
+  bool was_idle = false;
+  while (context.out) {
+    const auto began = PollClock::now();
+    const auto moves = PollAdmin(context, kActiveMovesTarget);
+    if (!moves) return moves.error();
+    Result<json::value> plan = json::value();
+    if (may_plan) plan = PollAdminOnce(context, "POST", "/v1/admin/plan");
+    if (!plan && !IsTemporary(plan.error())) may_plan = false;  // such as with the role read
+    if (!plan && !std::exchange(noted, true)) {
+      printer.EndLine();
+      context.err << "note: counting only active moves while the plan is unavailable: "
+                  << Printable(plan.error().detail()) << '\n';
+    }
+    const RemainingMoves remaining = RemainingInCluster(*moves, plan ? *plan : json::value());
+    if (remaining.moves > 0) printer.Show(remaining);
+    // A move that starts between the two requests is in neither answer, so one idle poll is not
+    // enough.
+    const bool idle = plan && remaining.moves == 0;
+    if (std::exchange(was_idle, idle) && idle) break;
+    PauseAfterPoll(began);
+  }
+  printer.Show({});
+  return {};
+}
+
+}  // namespace
+
+int AwaitDrain(Context& context, std::uint32_t node) {
+  const InterruptGuard guard(InterruptGuard::End::kSoon);
+  const std::string id = std::to_string(node);
+  const Status drained = PollDrain(context, id);
+  if (!drained && Interrupted()) {
+    return context.FailWith(kExitInterrupted, "interrupted; the drain continues",
+                            "to cancel it, run `decree node undrain " + id + "`");
+  }
+  if (!drained) return context.Fail(drained.error());
+  if (!context.json_wanted()) context.out << "node " << id << " is drained\n";
+  return kExitOk;
+}
+
+int AwaitRebalance(Context& context) {
+  const InterruptGuard guard(InterruptGuard::End::kSoon);
+  const Status settled = PollRebalance(context);
+  if (settled) return kExitOk;
+  return Interrupted() ? kExitInterrupted : context.Fail(settled.error());
+}
+
+}  // namespace decree::cli

@@ -1,0 +1,42 @@
+#include "client/cli/commands/node_names.h"
+
+#include <vector>
+
+#include "client/cli/command_tree.h"
+#include "client/cli/suggest.h"
+
+namespace decree::cli {
+
+std::optional<std::uint32_t> ResolveNode(Context& context, const std::string& node, int* exit) {
+  std::uint32_t id = 0;
+  const char* const end = node.data() + node.size();
+  const auto parsed = std::from_chars(node.data(), end, id);
+  if (parsed.ec == std::errc() && parsed.ptr == end) return id;
+
+  const auto nodes = context.AdminGet("/v1/admin/nodes", exit);
+  if (!nodes) return std::nullopt;
+  std::vector<std::string> names;
+  std::vector<std::string> matching_ids;
+  for (const json::value& known : List(*nodes, "nodes")) {
+    if (Field(known, "state") == "removed") continue;
+    names.push_back(Field(known, "name"));
+    if (names.back() != node) continue;
+    matching_ids.push_back(Field(known, "id"));
+    id = static_cast<std::uint32_t>(Number(known, "id"));
+  }
+  if (matching_ids.size() == 1) return id;
+  if (matching_ids.empty()) {
+    const std::string nearest = NearestWord(node, names);
+    *exit = context.FailWith(
+        kExitUsage, "no node is named '" + Excerpt(node) + "'",
+        (nearest.empty() ? "see" : "did you mean '" + nearest + "'? See") + " `decree node list`");
+  } else {
+    *exit = context.FailWith(
+        kExitUsage,
+        "nodes " + Joined(matching_ids, ", ") + " are all named '" + Excerpt(node) + "'",
+        "give the node's ID");
+  }
+  return std::nullopt;
+}
+
+}  // namespace decree::cli
