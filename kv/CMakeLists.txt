@@ -1,4 +1,4 @@
-file(GLOB base_sources CONFIGURE_DEPENDS base/*.cc)
+file(GLOB base_sources CONFIGURE_DEPENDS base/*.cc text/*.cc)
 decree_library(decree_base SOURCES ${base_sources}
   DEPS Boost::headers ${DECREE_CLIENT_BOOST} PkgConfig::XXHASH)
 if(NOT DECREE_CLIENT_BOOST)

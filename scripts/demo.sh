@@ -2,7 +2,7 @@
 # Installs packages, builds Decree, and moves shards between nodes while clients read and write.
 # Exits with status 1 if a request fails or a record is wrong.
 #   scripts/demo.sh                  the machine's own package index, about 60,000 records
-#   scripts/demo.sh --input FILE     your own records: JSON lines {"key":..,"value":..} or TSV
+#   scripts/demo.sh --input FILE     your own records: JSON, CSV or TSV (docs/import-export.md)
 # More arguments go to `decree demo`.
 set -euo pipefail
 caller=$PWD  # paths of the arguments are seen from there

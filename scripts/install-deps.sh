@@ -33,7 +33,7 @@ for option in "${options[@]}"; do
     --demo) development=() ;;
     --release) ;;
     --quick | --tests)
-      packages+=(wrk hey nodejs zsh iproute2 openssl git nginx)
+      packages+=(wrk hey nodejs zsh iproute2 openssl git nginx etcd-server etcd-client)
       packages+=(chromium chromium-driver python3-selenium)
       ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;

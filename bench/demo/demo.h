@@ -11,12 +11,14 @@
 #include "bench/demo/demo_moves.h"
 #include "bench/demo/demo_verify.h"
 #include "client/cli/context.h"
+#include "client/cli/input/input_options.h"
 
 namespace decree::cli {
 
 struct DemoArgs {
   std::string input;    // empty: the machine's own package index
   std::string decreed;  // empty: beside this program
+  input::InputOptions input_options;
   std::uint32_t shards = 64;
   std::uint32_t phase_seconds = 10;
   double rate = 400;

@@ -1,5 +1,6 @@
 // demo
 #include "bench/demo/demo.h"
+#include "client/cli/input/input_flags.h"
 
 namespace decree::cli {
 
@@ -10,9 +11,10 @@ void AddDemoCommand(CLI::App& app, Context& context) {
                                   "Starts three nodes, imports records, adds a fourth node under "
                                   "load, verifies every record and prints a summary.");
   demo->add_option("--input", args->input,
-                   "Records to import, as JSON Lines or TSV. The default is this machine's APT "
-                   "package index.")
+                   "Records to import, in any format that import reads. The default is this "
+                   "machine's APT package index.")
       ->type_name("FILE");
+  input::AddInputFlags(*demo, args->input_options);
   demo->add_option("--decreed", args->decreed,
                    "Path of decreed. By default, it is taken from this program's directory.")
       ->type_name("FILE");

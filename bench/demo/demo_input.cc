@@ -1,29 +1,41 @@
 // What the demo works on: the user's records, or the machine's own package index.
 #include <stdio.h>
 
-#include <filesystem>
-#include <fstream>
 #include <map>
 
 #include "bench/demo/demo.h"
+#include "client/cli/input/input_file.h"
+#include "client/cli/input/record_reader.h"
 
 namespace decree::cli {
 namespace {
 
 using Unique = std::map<std::string, std::string>;
 
-// Later lines win, as they do in the store.
-Status ReadFile(const std::string& path, Unique& records) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file || std::filesystem::is_directory(path)) return Error(Errc::kIo, "cannot read " + path);
-  RecordReader reader(file);
+// Later lines win, as they do in the store. Expiries are dropped, because every record is verified.
+Status ReadFile(const DemoArgs& args, Context& context, Unique& records) {
+  const auto bytes = input::OpenInput(args.input, context.in);
+  if (!bytes) return bytes.error();
+  input::InputOptions options = args.input_options;
+  options.file_name = args.input;
+  input::RecordReader reader(**bytes, options);
+  const std::string name = input::InputName(args.input);
+  bool expiries = false;
   while (auto record = reader.Next()) {
     if (!*record) {
-      return Error(record->error().code(), path + ", line " + std::to_string(reader.line()) + ": " +
+      return Error(record->error().code(), name + ", " + reader.unit() + " " +
+                                               std::to_string(reader.position()) + ": " +
                                                record->error().detail());
     }
+    expiries = expiries || RemainingTtl(**record).count() != 0;
     records[(*record)->key] = std::move((*record)->value);
   }
+  if (const Status& read = reader.status(); !read) {
+    const std::string subject = read.error() == Errc::kIo ? "cannot read " + name : name;
+    return Error(read.error().code(), subject + ": " + read.error().detail());
+  }
+  for (const std::string& note : reader.notes()) context.err << note << '\n';
+  if (expiries) context.err << "note: the demo ignores ttl and expires_at\n";
   return {};
 }
 
@@ -67,7 +79,7 @@ Status Demo::ReadInput() {
   input_name_ = args_.input.empty() ? "this machine's package index" : args_.input;
   if (args_.input.empty()) {
     ReadPackageIndex(unique);
-  } else if (auto ok = ReadFile(args_.input, unique); !ok) {
+  } else if (auto ok = ReadFile(args_, context_, unique); !ok) {
     return ok;
   }
   if (unique.empty()) {

@@ -1,7 +1,5 @@
 #include "client/cli/context.h"
 
-#include <array>
-#include <fstream>
 #include <iostream>
 
 #include "client/cli/help.h"
@@ -110,19 +108,6 @@ Result<Client> Context::Connect(std::chrono::milliseconds timeout) const {
 Client& Context::db() {
   if (!client_) client_.emplace(*Connect(timeout_));  // Prepare has checked the options
   return *client_;
-}
-
-Result<std::string> Context::ReadAll(const std::string& name) const {
-  std::ifstream file;
-  if (name != "-") file.open(name, std::ios::binary);
-  std::istream& from = name == "-" ? in : file;
-  std::string text;
-  std::array<char, 65536> piece;
-  while (from.read(piece.data(), piece.size()) || from.gcount() > 0) {
-    text.append(piece.data(), static_cast<std::size_t>(from.gcount()));
-  }
-  if (from.eof() && !from.bad()) return text;  // a directory opens, too, and cannot be read
-  return Error(Errc::kIo, "cannot read " + (name == "-" ? "standard input" : name));
 }
 
 std::string Context::ForOutput(std::string text) const {

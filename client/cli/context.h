@@ -55,9 +55,6 @@ class Context {
   Result<Client> Connect(std::chrono::milliseconds timeout) const;
   Client& db();
 
-  // All of a file, or of standard input: "-".
-  Result<std::string> ReadAll(const std::string& name) const;
-
   // A key or value, already in TSV form, for a line of `out`. Only a pipe gets control characters.
   std::string ForOutput(std::string text) const;
 

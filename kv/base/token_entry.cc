@@ -124,7 +124,8 @@ Result<TokenEntry> ParseTokenLine(std::string_view line) {
   entry.name = TakeWord(line);
   std::string_view role = TakeWord(line);
   const std::string_view hash_text = TakeWord(line);
-  if (hash_text.empty() || !TakeWord(line).empty()) {
+  const std::string_view after = TakeWord(line);
+  if (hash_text.empty() || (!after.empty() && !after.starts_with('#'))) {
     return Bad("expected NAME ROLE[,prefix=PREFIX] HASH");
   }
   const std::size_t comma = role.find(',');

@@ -1,9 +1,11 @@
 #include "server/daemon/config.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
+#include "server/daemon/config_file.h"
 #include "server/daemon/memory_limit.h"
 #include "server/daemon/settings.h"
 
@@ -31,6 +33,7 @@ struct Flags {
   RawValues values;
   std::string config_file;
   bool print_config = false;
+  bool check_config = false;
   std::string recover;
   std::string lost;
   std::string left;
@@ -102,6 +105,8 @@ void AddFlags(CLI::App& app, Flags& flags, std::map<std::string, bool>& switches
       ->type_name("FILE.toml");
   app.add_flag("--print-config", flags.print_config,
                "Print each setting and its source, then exit.");
+  app.add_flag("--check-config", flags.check_config,
+               "Check the settings, then exit: 0 if valid, else 2.");
   AddRecoveryFlags(app, flags);
   app.set_version_flag("--version", "decreed " DECREE_VERSION);
 }
@@ -223,6 +228,25 @@ Status SetLog(const Settings& settings, DaemonConfig* config) {
   return {};
 }
 
+// Values that release 0.1.0 accepted and that keep their meaning, though it is rarely intended.
+void WarnAboutValues(const Settings& settings, std::vector<std::string>& warnings) {
+  const auto warn = [&](const char* name, const char* problem) {
+    warnings.push_back(std::string(name) + " (" + settings.at(name).source + ") " + problem);
+  };
+  for (const char* name : {"data", "tls-cert", "tls-key", "tls-ca", "auth-file", "ports-file"}) {
+    const std::vector<std::string>& paths = settings.at(name).values;
+    if (std::ranges::any_of(paths, [](const std::string& path) { return path.starts_with('~'); })) {
+      warn(name, "starts with ~, which is not expanded to a home directory; use an absolute path");
+    }
+  }
+  for (const char* name : {"name", "zone"}) {
+    const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
+    if (std::ranges::any_of(Text(settings, name), is_control)) {
+      warn(name, "contains a control character");
+    }
+  }
+}
+
 Result<DaemonConfig> ToConfig(const Settings& settings) {
   DaemonConfig config;
   net::ServerOptions& server = config.server;
@@ -281,14 +305,24 @@ ConfigOutcome LoadConfig(const std::vector<std::string>& arguments,
   if (flags.config_file.empty()) {
     if (const char* path = environment("DECREE_CONFIG")) flags.config_file = path;
   }
-  Result<RawValues> file = RawValues{};
-  if (!flags.config_file.empty()) file = FromFile(flags.config_file);
+  Result<ConfigFile> file = ConfigFile{};
+  if (!flags.config_file.empty()) file = ReadConfigFile(flags.config_file);
   if (!file) return Usage(file.error().detail());
   const Settings settings =
-      Merge(flags.values, FromEnvironment(environment), *file, flags.config_file);
-  if (flags.print_config) return Stop(0, PrintSettings(settings));
+      Merge(flags.values, FromEnvironment(environment), file->values, flags.config_file);
+  if (flags.print_config && !flags.check_config) return Stop(0, PrintSettings(settings));
   auto config = ToConfig(settings);
   if (!config) return Usage(config.error().detail());
+  config->warnings = std::move(file->warnings);
+  WarnAboutValues(settings, config->warnings);
+  if (flags.check_config) {
+    // As comments, so that the output of --print-config remains TOML.
+    const std::string mark = flags.print_config ? "# " : "";
+    std::string report = flags.print_config ? PrintSettings(settings) : "";
+    for (const std::string& warning : config->warnings)
+      report += mark + "warning: " + warning + "\n";
+    return Stop(0, report + mark + "the configuration is valid\n");
+  }
   ConfigOutcome outcome;
   outcome.run = true;
   outcome.config = std::move(*config);

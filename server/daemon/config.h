@@ -19,6 +19,7 @@ struct DaemonConfig {
   net::ServerOptions server;  // without its callbacks
   // Settings that were given and matter to a new cluster only: "shards 32 (flag)".
   std::vector<std::string> for_new_cluster;
+  std::vector<std::string> warnings;  // about settings that are valid but suspicious
   std::string ports_file;
   LogLevel log_level = LogLevel::kInfo;
   LogFormat log_format = LogFormat::kLogfmt;
@@ -37,7 +38,7 @@ struct SettingValue {
 using Settings = std::map<std::string, SettingValue>;
 
 // What the command line came to: a configuration to run with, or a text to print and an exit code
-// (--version, --help, --print-config: 0; usage: 2).
+// (--version, --help, --print-config, --check-config: 0; usage: 2).
 struct ConfigOutcome {
   bool run = false;
   DaemonConfig config;

@@ -98,6 +98,7 @@ int Daemon::Fail(const std::string& what, const Error& error) {
 }
 
 int Daemon::Run() {
+  for (const std::string& warning : config_.warnings) Log(LogLevel::kWarn, warning);
   net::ServerOptions options = config_.server;
   options.log = log_;
   options.on_fatal = [log = log_](const std::string& reason) {

@@ -1,7 +1,5 @@
 #include "server/daemon/settings.h"
 
-#include <toml++/toml.h>
-
 #include <algorithm>
 #include <cctype>
 #include <charconv>
@@ -10,52 +8,6 @@
 
 namespace decree {
 namespace {
-
-const Setting* FindSetting(std::string name) {
-  std::replace(name.begin(), name.end(), '_', '-');
-  for (const Setting& setting : AllSettings()) {
-    if (setting.name == name) return &setting;
-  }
-  return nullptr;
-}
-
-std::string Where(const std::string& path, const toml::node& node) {
-  return path + ":" + std::to_string(node.source().begin.line);
-}
-
-Result<std::string> Scalar(const Setting& setting, const toml::node& node,
-                           const std::string& where) {
-  if (setting.kind == SettingKind::kNumber && node.is_integer()) {
-    return std::to_string(node.as_integer()->get());
-  }
-  if (setting.kind == SettingKind::kSwitch && node.is_boolean()) {
-    return std::string(node.as_boolean()->get() ? "true" : "false");
-  }
-  const bool wants_text = setting.kind == SettingKind::kText || setting.kind == SettingKind::kList;
-  if (wants_text && node.is_string()) return node.as_string()->get();
-  const char* wanted = setting.kind == SettingKind::kNumber   ? "a number"
-                       : setting.kind == SettingKind::kSwitch ? "true or false"
-                                                              : "a string";
-  return Error(Errc::kInvalidArgument, where + ": '" + setting.name + "' must be " + wanted);
-}
-
-Result<std::vector<std::string>> Values(const Setting& setting, const toml::node& node,
-                                        const std::string& path) {
-  std::vector<std::string> values;
-  if (setting.kind != SettingKind::kList || !node.is_array()) {
-    auto value = Scalar(setting, node, Where(path, node));
-    if (!value) return value.error();
-    if (setting.kind == SettingKind::kList) return SplitList(*value);
-    values.push_back(std::move(*value));
-    return values;
-  }
-  for (const toml::node& element : *node.as_array()) {
-    auto value = Scalar(setting, element, Where(path, element));
-    if (!value) return value.error();
-    values.push_back(std::move(*value));
-  }
-  return values;
-}
 
 // A string of TOML.
 std::string Quoted(const std::string& text) {
@@ -204,30 +156,6 @@ RawValues FromEnvironment(const Environment& environment) {
     values[setting.name] = setting.kind == SettingKind::kList
                                ? SplitList(text)
                                : std::vector<std::string>{std::string(text)};
-  }
-  return values;
-}
-
-Result<RawValues> FromFile(const std::string& path) {
-  toml::table table;
-  try {
-    table = toml::parse_file(path);
-  } catch (const toml::parse_error& error) {
-    const auto line = error.source().begin.line;
-    return Error(Errc::kInvalidArgument,
-                 path + (line > 0 ? ":" + std::to_string(line) : std::string()) + ": " +
-                     std::string(error.description()));
-  }
-  RawValues values;
-  for (const auto& [key, node] : table) {
-    const Setting* setting = FindSetting(std::string(key.str()));
-    if (setting == nullptr) {
-      return Error(Errc::kInvalidArgument,
-                   Where(path, node) + ": unknown key '" + std::string(key.str()) + "'");
-    }
-    auto found = Values(*setting, node, path);
-    if (!found) return found.error();
-    values[setting->name] = std::move(*found);
   }
   return values;
 }

@@ -25,7 +25,6 @@ const std::vector<Setting>& AllSettings();
 using RawValues = std::map<std::string, std::vector<std::string>>;
 RawValues FromEnvironment(const Environment& environment);
 std::string EnvironmentName(const std::string& setting);  // "DECREE_ADVERTISE_HTTP"
-Result<RawValues> FromFile(const std::string& path);
 
 // "a,b" as a list of two; spaces around commas do not count.
 std::vector<std::string> SplitList(const std::string& text);

@@ -11,8 +11,8 @@ from test_7_readme import (ROOT, Shell, commands_of, commands_within, follow_get
                            manual, output_of, section_of)
 
 GUIDE = manual("cli")  # test_27_scripts checks its table of JSON fields.
-PAGES = ("getting-started", "http-api", "cli", "configuration", "errors", "deployment",
-         "operations", "upgrades", "backup-and-recovery", "monitoring", "security")
+PAGES = ("getting-started", "http-api", "cli", "import-export", "configuration", "errors",
+         "deployment", "operations", "upgrades", "backup-and-recovery", "monitoring", "security")
 
 # Values for the placeholders of commands within sentences.
 MEANT = {"--to NODE": "--to 2", "NODE": "1", "SHARD": "0", "ID": "1", "NAME": "app",
@@ -118,6 +118,8 @@ def test_examples_of_the_reference_pages(cluster):
                                 ("/metrics", "decree_ready 1")):
             expect(wanted in output_of(outputs, command), f"{command}: {outputs}")
         expect('{"key":"city/2","value":"Lima"}' in shell.run("cat cities.jsonl"), "the export")
+        shell.follow(manual("import-export"))
+        expect('"value":"Lima","expires_at":' in shell.run("cat cities.jsonl"), "the TTL")
         changed = json.loads(shell.run("build/decree -o json rebalance status"))
         expect(changed["move_rate_bytes_per_s"] == 32 << 20, f"{changed}")
         _expect_documented("configuration", changed, at_least=10)

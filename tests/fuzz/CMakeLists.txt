@@ -12,6 +12,8 @@ set(snapshot_deps decree_node_core decree_test_support GTest::gtest)
 set(http_deps decree_net)
 set(admin_deps decree_node_core decree_test_support GTest::gtest)
 set(records_deps decree_cli)
+set(batch_deps decree_cli)
+set(text_deps decree_base)
 set(config_deps decree_daemon decree_client)
 set(asio_as_compiled BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION)
 

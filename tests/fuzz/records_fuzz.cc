@@ -1,64 +1,84 @@
-// Files that `decree import` reads: each line is a record or refused with its number, and a record
-// that is written out comes back as it was.
-#include <sstream>
-
-#include "client/cli/bulk/rows.h"
+// Files that `decree import` reads, in every format. The result does not depend on how the bytes
+// arrive, and each export format returns the records as they were.
+#include "client/cli/input/record_reader.h"
 #include "tests/fuzz/fuzz_target.h"
+#include "tests/support/text_samples.h"
 
 namespace decree::fuzz {
 namespace {
 
 using cli::Record;
 using cli::RecordFormat;
+using cli::input::FileFormat;
+using cli::input::InputOptions;
 
-void CheckSame(const Result<Record>& record, const Record& wanted) {
-  DECREE_CHECK_MSG(record.has_value(), record ? "" : record.error().ToString());
-  DECREE_CHECK(record->key == wanted.key && record->value == wanted.value);
+std::vector<Record> ReadRecords(std::string_view bytes, const InputOptions& options,
+                                std::size_t step = SIZE_MAX) {
+  test::SteppedSource source(std::string(bytes), step);
+  cli::input::RecordReader reader(source, options);
+  std::vector<Record> records;
+  std::uint64_t position = 0;
+  while (auto record = reader.Next()) {
+    DECREE_CHECK(reader.position() > position && reader.offset() <= bytes.size());
+    position = reader.position();
+    if (*record) records.push_back(std::move(**record));
+  }
+  DECREE_CHECK(reader.status() || !reader.status().error().detail().empty());
+  return records;
 }
 
-// What `decree export` writes of them.
-void CheckExport(const std::vector<Record>& records) {
-  std::string file;
-  for (const Record& record : records) {
-    const std::string line = ToLine(RecordFormat::kJsonLines, record);
-    DECREE_CHECK(line.find('\n') == std::string::npos);
-    CheckSame(cli::ParseJsonLine(line), record);
-    CheckSame(cli::ParseTsvLine(ToLine(RecordFormat::kTsv, record)), record);
-    file += line + "\n";
+void CheckSameRecords(const std::vector<Record>& found, const std::vector<Record>& wanted) {
+  DECREE_CHECK(std::ranges::equal(found, wanted, [](const Record& a, const Record& b) {
+    return a.key == b.key && a.value == b.value;
+  }));
+}
+
+void CheckExports(const std::vector<Record>& records) {
+  for (const auto format : {RecordFormat::kJsonLines, RecordFormat::kTsv, RecordFormat::kCsv}) {
+    std::string file(format == RecordFormat::kCsv ? cli::kCsvHeader : "");
+    InputOptions options;
+    if (format == RecordFormat::kTsv) {
+      // Raw bytes can imitate another format or encoding, so both are stated.
+      file = text::ByteOrderMark(text::Encoding::kUtf8);
+      options = {.format = FileFormat::kTsv, .encoding = text::Encoding::kUtf8, .header = false};
+    }
+    for (const Record& record : records) file += ToLine(format, record) + "\n";
+    CheckSameRecords(ReadRecords(file, options), records);
   }
-  std::istringstream in(file);
-  cli::RecordReader reader(in);
-  for (const Record& record : records) CheckSame(reader.Next().value(), record);
-  DECREE_CHECK(!reader.Next());
-  DECREE_CHECK(reader.bytes() == file.size());
 }
 
 void Run(std::string_view input) {
-  std::istringstream in{std::string(input)};
-  cli::RecordReader reader(in);
-  std::vector<Record> records;
-  std::uint64_t line = 0;
-  while (auto record = reader.Next()) {
-    DECREE_CHECK(reader.line() > line && reader.bytes() <= input.size() + 1);
-    line = reader.line();
-    if (*record) records.push_back(std::move(**record));
-  }
-  CheckExport(records);
+  Pieces pieces(input);
+  const std::uint8_t flags = pieces.Byte();
+  InputOptions options;
+  options.format = static_cast<FileFormat>(flags & 7);
+  if ((flags & 8) != 0) options.header = (flags & 16) != 0;
+  if ((flags & 32) != 0) options.key_column = "2";
+  if ((flags & 64) != 0) options.value_column = "v";
+  options.skip = flags >> 7;
+  const std::string_view bytes = pieces.Rest();
+  const std::vector<Record> records = ReadRecords(bytes, options);
+  CheckSameRecords(ReadRecords(bytes, options, 3), records);
+  CheckExports(records);
 }
 
 std::vector<std::string> Seeds() {
-  const Record text{"key", "value with a\ttab\nand \\"};
-  const Record bytes{"key\xff", std::string("\0\x80", 2)};
-  std::vector<std::string> seeds;
-  for (const RecordFormat format : {RecordFormat::kJsonLines, RecordFormat::kTsv}) {
-    seeds.push_back(ToLine(format, text) + "\r\n\n" + ToLine(format, bytes) + "\n");
-  }
-  seeds.emplace_back("{\"key\":\"a\",\t\"value\":\"b\"}\n{\"key\":1}\n{\"enc\":\"hex\"}\n");
-  seeds.emplace_back("{tag}1\tvalue\n{tag}2\tbad \\x\nno tab\n");
+  std::vector<std::string> seeds = {
+      "{tag}1\tvalue\\n\r\n{tag}2\t\"quoted\"\nno tab\n",
+      "Title\n\nValue;Key;ttl\n\"a\n\"\"b\";'=c;1s\n",
+      "key,value,expires_at,enc\naw==,'+A==,2030-01-01T00:00:00.5+01:00,base64\n",
+      "{\"key\":\"a\",\t\"value\":[1.5,{\"b\":null}]}\n{\"key\":1}\n{\"enc\":\"hex\"}\n",
+      R"([{"key":"a","flags":0,"value":"MQ=="},{"key":"b","flags":1,"value":null}])",
+      R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","lease":5}],"more":true})",
+      R"({"a":"1","b":{"c":[true]}})",
+      test::Utf16Bytes(u"\uFEFFa\t\"\U0001F600\nb\"\r\n", text::Encoding::kUtf16Le)};
+  for (std::string& seed : seeds) seed.insert(0, Number(0, 1));
   return seeds;
 }
 
-const Registration kRecords{{"records", Run, Seeds}};
+void CheckSeed(std::string_view seed) { DECREE_CHECK(!ReadRecords(seed.substr(1), {}).empty()); }
+
+const Registration kRecords{{"records", Run, Seeds, CheckSeed}};
 
 }  // namespace
 }  // namespace decree::fuzz

@@ -3,7 +3,7 @@
 # A layer is a name and the paths that belong to it (glob patterns, the first match wins).
 LAYERS = [
     ("public", ["kv/include/decree/*"]),
-    ("base", ["kv/base/*"]),
+    ("base", ["kv/base/*", "kv/text/*"]),
     ("api", ["kv/api/*", "kv/routing/*"]),
     ("trust", ["kv/auth/*"]),
     ("dial", ["kv/dial/*"]),
@@ -136,7 +136,8 @@ MAX_LINE_COLUMNS = 100
 
 # Folders whose .cc files need a test of the same name.
 TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", "kv/state/",
-                  "kv/wal/", "consensus/", "rebalance/", "server/node/", "tests/support/")
+                  "kv/text/", "kv/wal/", "consensus/", "rebalance/", "server/node/",
+                  "tests/support/")
 # source -> (the test file that covers it, why it has none of its own name)
 COVERED_BY = {
     "client/cli/bulk/cluster_time.cc":

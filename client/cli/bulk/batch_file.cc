@@ -2,11 +2,11 @@
 
 #include <charconv>
 #include <optional>
-#include <sstream>
 #include <utility>
 
 #include "client/cli/output.h"
 #include "kv/base/base64.h"
+#include "kv/text/whole_text.h"
 
 namespace decree::cli {
 namespace {
@@ -56,6 +56,9 @@ Status SetVersion(const json::value& value, WriteOptions* options) {
 }
 
 Status SetTtl(const json::value& value, WriteOptions* options) {
+  if (!value.is_string()) {
+    return Bad("\"ttl\" must be a string such as \"30s\", found " + JsonTypeName(value));
+  }
   const auto ttl = ParseDuration(TextOf(value));
   if (!ttl) {
     return Bad("\"ttl\" must be a duration such as \"30s\", found " +
@@ -119,36 +122,65 @@ Status AddOp(const json::value& value, BatchFile* file) {
   return added ? Status() : Bad(name + ": " + added.error().detail());
 }
 
-Status AddLines(const std::string& text, BatchFile* file) {
-  std::istringstream lines(text);
-  std::string line;
-  for (std::size_t number = 1; std::getline(lines, line); ++number) {
-    if (line.find_first_not_of(" \t\r") == std::string::npos) continue;
-    boost::system::error_code bad;
-    const json::value value = json::parse(line, bad);
-    if (bad) return Bad("line " + std::to_string(number) + " is not valid JSON: " + bad.message());
-    if (const Status added = AddOp(value, file); !added) return added;
+// A top-level value: {"ops":[...]}, an array of operations or one operation.
+Status AddValue(const json::value& value, BatchFile* file) {
+  const json::object* object = value.if_object();
+  const json::value* ops = object == nullptr ? nullptr : object->if_contains("ops");
+  if (ops != nullptr && (!ops->is_array() || object->size() != 1)) {
+    return Bad("expected {\"ops\":[...]} with no other fields");
+  }
+  const json::array* array = ops == nullptr ? value.if_array() : ops->if_array();
+  if (array == nullptr) return AddOp(value, file);
+  for (const json::value& op : *array) {
+    if (Status added = AddOp(op, file); !added) return added;
   }
   return {};
 }
 
+constexpr std::string_view kJsonSpace = " \t\r\n";
+
+// A bracket or the end is unexpected because of what precedes it, which may be on an earlier line.
+Error SyntaxError(std::string_view content, std::size_t start, std::size_t offset,
+                  const boost::system::error_code& code) {
+  const bool at_bracket = offset >= content.size() ||
+                          std::string_view("{}]").find(content[offset]) != std::string::npos;
+  if (at_bracket && offset > start) offset = content.find_last_not_of(kJsonSpace, offset - 1);
+  return Bad("line " + std::to_string(text::LineAt(content, offset)) +
+             " is not valid JSON: " + code.message());
+}
+
+// A parsed value takes many times the memory of its text, so a file of tiny values is refused.
+constexpr std::size_t kMaxJsonSeparators = 100'000;
+
+bool HasTooManyValues(std::string_view content) {
+  std::size_t separators = 0;
+  bool in_string = false;
+  for (std::size_t i = 0; i < content.size(); ++i) {
+    if (content[i] == '"') in_string = !in_string;
+    if (in_string && content[i] == '\\') ++i;
+    if (!in_string && content[i] == ',') ++separators;
+  }
+  return separators > kMaxJsonSeparators;
+}
+
 }  // namespace
 
-Result<BatchFile> ParseBatchFile(const std::string& text) {
+Result<BatchFile> ParseBatchFile(const std::string& bytes) {
+  const auto decoded = text::DecodeText(bytes);
+  if (!decoded) return decoded.error();
+  const std::string_view content = *decoded;
+  if (HasTooManyValues(content)) {
+    return Error(Errc::kTooLarge, "the file has too many operations for one batch");
+  }
   BatchFile file;
-  boost::system::error_code bad;
-  const json::value whole = json::parse(text, bad);
-  const json::object* object = bad ? nullptr : whole.if_object();
-  const json::value* ops = object == nullptr ? nullptr : object->if_contains("ops");
-  if (ops == nullptr) {
-    const Status added = AddLines(text, &file);
-    if (!added) return added.error();
-  } else if (!ops->is_array() || object->size() != 1) {
-    return Bad("expected {\"ops\":[...]} with no other fields");
-  } else {
-    for (const json::value& op : ops->get_array()) {
-      if (const Status added = AddOp(op, &file); !added) return added.error();
-    }
+  json::parser parser;
+  for (std::size_t at = content.find_first_not_of(kJsonSpace); at < content.size();) {
+    boost::system::error_code bad;
+    parser.reset();
+    const std::size_t end = at + parser.write_some(content.data() + at, content.size() - at, bad);
+    if (bad) return SyntaxError(content, at, end, bad);
+    if (const Status added = AddValue(parser.release(), &file); !added) return added.error();
+    at = content.find_first_not_of(kJsonSpace, end);
   }
   if (file.batch.empty()) return Bad("the batch contains no operations");
   return file;

@@ -1,8 +1,9 @@
 // A batch as a file carries it: the object that POST /v1/batch takes, {"ops":[{"op":"put",..},..]},
-// or JSON lines, an operation each. Fields: op (put, delete, check), key or key_b64, value or
-// value_b64, if_version, if_absent, ttl.
+// an array of operations, or JSON lines, an operation each. Fields: op (put, delete, check), key or
+// key_b64, value or value_b64, if_version, if_absent, ttl.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -10,12 +11,16 @@
 
 namespace decree::cli {
 
+// Holds the largest batch, 2 MiB, at six characters per byte.
+inline constexpr std::size_t kMaxBatchFileBytes = std::size_t{16} << 20;
+
 struct BatchFile {
   WriteBatch batch;
   std::vector<std::string> words;  // what each operation is called: "put", "delete", "check"
 };
 
-// kInvalidArgument names the operation that is wrong, counted from 0.
-Result<BatchFile> ParseBatchFile(const std::string& text);
+// Takes UTF-8 or UTF-16. kInvalidArgument names the line with a syntax error, or the operation that
+// is wrong, counted from 0.
+Result<BatchFile> ParseBatchFile(const std::string& bytes);
 
 }  // namespace decree::cli

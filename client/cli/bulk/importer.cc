@@ -21,6 +21,15 @@ static_assert(kImportBatchRecords <= kMaxBatchOps);
 static_assert(kImportBatchBytes + kImportBatchRecords * kBatchOpOverhead <= kMaxValueBytes,
               "a batch that ends with the largest record fits into a command");
 
+// Computed for each try, so that waiting does not delay the expiry. A record that has expired
+// meanwhile gets the shortest TTL.
+WriteOptions ExpiryOptions(const Record& record) {
+  WriteOptions options;
+  options.ttl = RemainingTtl(record);
+  if (options.ttl.count() < 0) options.ttl = std::chrono::milliseconds(1);
+  return options;
+}
+
 template <class T>
 Status WithoutValue(const Result<T>& result) {
   return result ? Status() : Status(result.error());
@@ -67,12 +76,14 @@ void Importer::Send(const BatchPtr& batch, int tries_left) {
   };
   if (batch->lines.size() == 1) {
     const Record& record = batch->lines.front().record;
-    WriteOptions options;
+    WriteOptions options = ExpiryOptions(record);
     options.timeout = timeout_ / kTries;
     return db_.AsyncPut(record.key, record.value, options, done);
   }
   WriteBatch writes;
-  for (const Line& line : batch->lines) writes.Put(line.record.key, line.record.value);
+  for (const Line& line : batch->lines) {
+    writes.Put(line.record.key, line.record.value, ExpiryOptions(line.record));
+  }
   db_.AsyncBatch(std::move(writes), BatchOptions{timeout_ / kTries}, done);
 }
 
@@ -129,7 +140,7 @@ void Importer::Reject(std::uint64_t line, const Error& error) {
   const std::lock_guard lock(mutex_);
   open_.insert(line);
   last_line_ = std::max(last_line_, line);
-  KeepFirst(errors_, "line " + std::to_string(line) + ": " + error.ToString());
+  KeepFirst(errors_, unit_ + " " + std::to_string(line) + ": " + error.ToString());
 }
 
 std::uint64_t Importer::done_up_to() const {

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "client/cli/bulk/rows.h"
@@ -24,10 +25,14 @@ bool NotTheRecords(const Error& error);
 class Importer {
  public:
   // `in_flight`: records that were accepted and have not ended. `timeout`: of a record, with all
-  // its tries.
+  // its tries. `unit`: what errors call the numbers that are given as lines.
   Importer(Client& db, std::uint32_t shards, std::size_t in_flight,
-           std::chrono::milliseconds timeout)
-      : db_(db), in_flight_(in_flight), timeout_(timeout), shards_(shards) {}
+           std::chrono::milliseconds timeout, std::string unit = "line")
+      : db_(db),
+        in_flight_(in_flight),
+        timeout_(timeout),
+        unit_(std::move(unit)),
+        shards_(shards) {}
   ~Importer() { Drain(); }
 
   // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
@@ -72,6 +77,7 @@ class Importer {
   Client& db_;
   const std::size_t in_flight_;
   const std::chrono::milliseconds timeout_;
+  const std::string unit_;
   std::atomic<std::uint64_t> written_{0};
   std::atomic<std::uint64_t> failed_{0};
   std::atomic<bool> cut_off_{false};

@@ -1,62 +1,49 @@
 #include "client/cli/bulk/rows.h"
 
-#include <istream>
+#include <algorithm>
 
 #include "client/cli/output.h"
 #include "kv/base/base64.h"
-#include "kv/base/frame.h"
 #include "kv/base/utf8.h"
 
 namespace decree::cli {
 namespace {
 
-Error BadLine(std::string what) { return Error(Errc::kInvalidArgument, std::move(what)); }
-
-Result<std::string> TextOf(const json::value& object, const char* name, bool base64) {
-  const json::value& field = At(object, name);
-  if (field.is_null()) return BadLine(std::string("missing field \"") + name + "\"");
-  const json::string* text = field.if_string();
-  if (!text) {
-    return BadLine(std::string("\"") + name + "\" must be a string, found " + JsonTypeName(field));
-  }
-  if (!base64) return std::string(*text);
-  auto bytes = FromBase64(*text);
-  if (!bytes) return BadLine(std::string("\"") + name + "\" is not valid base64");
-  return std::move(*bytes);
+// Spreadsheets drop or refuse other control characters.
+bool IsCsvText(std::string_view bytes) {
+  return IsUtf8(bytes) && std::none_of(bytes.begin(), bytes.end(), [](unsigned char c) {
+           return c < 0x20 && c != '\t' && c != '\n' && c != '\r';
+         });
 }
 
-Result<std::string> Unescape(std::string_view text) {
-  std::string bytes;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '\\') {
-      bytes += text[i];
-      continue;
-    }
-    if (i + 1 == text.size()) return BadLine("incomplete TSV escape; write a backslash as \\\\");
-    const char next = text[++i];
-    constexpr std::string_view kNames = "tnr\\";
-    constexpr std::string_view kBytes = "\t\n\r\\";
-    const auto at = kNames.find(next);
-    if (at == std::string_view::npos) {
-      return BadLine("unknown TSV escape \\" + Printable({&next, 1}) +
-                     "; write a backslash as \\\\");
-    }
-    bytes += kBytes[at];
-  }
-  return bytes;
+std::string CsvCell(std::string cell) {
+  if (LooksLikeFormula(cell)) cell.insert(0, 1, '\'');
+  const bool plain = cell.find_first_of("\",;\t\r\n") == std::string::npos &&
+                     !cell.starts_with(' ') && !cell.ends_with(' ') && !cell.starts_with('#');
+  if (plain) return cell;
+  std::string quoted = "\"";
+  for (const char c : cell) quoted.append(c == '"' ? 2 : 1, c);
+  return quoted + '"';
 }
 
-// A key of TSV may start with a brace too (a hash tag), so a brace tells nothing while there is a
-// tab, which is no part of JSON's strings.
-RecordFormat FormatOf(const std::string& line) {
-  if (line.front() != '{') return RecordFormat::kTsv;
-  if (line.find('\t') == std::string::npos) return RecordFormat::kJsonLines;
-  boost::system::error_code bad;
-  json::parse(line, bad);
-  return bad ? RecordFormat::kTsv : RecordFormat::kJsonLines;
+std::string ToCsvLine(const Record& record) {
+  const bool text = IsCsvText(record.key) && IsCsvText(record.value);
+  return CsvCell(text ? record.key : ToBase64(record.key)) + ',' +
+         CsvCell(text ? record.value : ToBase64(record.value)) + ',' +
+         (record.expires_at_ms == 0 ? std::string() : std::to_string(record.expires_at_ms)) +
+         (text ? "," : ",base64");
 }
 
 }  // namespace
+
+std::chrono::milliseconds RemainingTtl(const Record& record) {
+  using std::chrono::milliseconds;
+  if (record.expires_at_ms == 0) return record.ttl;
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const milliseconds left =
+      milliseconds(record.expires_at_ms) - std::chrono::duration_cast<milliseconds>(now);
+  return left.count() == 0 ? milliseconds(-1) : left;
+}
 
 std::string EscapeTsv(std::string_view bytes) {
   std::string text;
@@ -91,57 +78,22 @@ json::object KeyValueJson(const std::string& key, const std::string& value,
   return object;
 }
 
-Result<Record> ParseJsonLine(const std::string& line) {
-  boost::system::error_code bad;
-  const json::value object = json::parse(line, bad);
-  if (bad) return BadLine("invalid JSON: " + bad.message());
-  const json::value& enc = At(object, "enc");
-  const json::string* name = enc.if_string();
-  if (!enc.is_null() && (!name || *name != "base64")) {
-    return BadLine("\"enc\" must be \"base64\", found " + Excerpt(json::serialize(enc)));
-  }
-  auto key = TextOf(object, "key", name != nullptr);
-  if (!key) return key.error();
-  auto value = TextOf(object, "value", name != nullptr);
-  if (!value) return value.error();
-  return Record{std::move(*key), std::move(*value)};
-}
-
-Result<Record> ParseTsvLine(const std::string& line) {
-  const auto tab = line.find('\t');
-  if (tab == std::string::npos) {
-    return BadLine("no tab between key and value; the input must be TSV or JSON Lines");
-  }
-  auto key = Unescape(std::string_view(line).substr(0, tab));
-  if (!key) return key.error();
-  auto value = Unescape(std::string_view(line).substr(tab + 1));
-  if (!value) return value.error();
-  return Record{std::move(*key), std::move(*value)};
+bool LooksLikeFormula(std::string_view cell) {
+  const std::size_t first = cell.find_first_not_of("' ");
+  return first != std::string_view::npos &&
+         std::string_view("=+-@\t\r\n").find(cell[first]) != std::string_view::npos;
 }
 
 std::string ToLine(RecordFormat format, const Record& record) {
   if (format == RecordFormat::kTsv) return EscapeTsv(record.key) + "\t" + EscapeTsv(record.value);
+  if (format == RecordFormat::kCsv) return ToCsvLine(record);
   json::object object;
   const bool text = IsUtf8(record.key) && IsUtf8(record.value);
   object["key"] = text ? record.key : ToBase64(record.key);
   object["value"] = text ? record.value : ToBase64(record.value);
   if (!text) object["enc"] = "base64";
+  if (record.expires_at_ms != 0) object["expires_at"] = record.expires_at_ms;
   return json::serialize(object);
-}
-
-std::optional<Result<Record>> RecordReader::Next() {
-  std::string line;
-  while (std::getline(in_, line)) {
-    ++line_;
-    bytes_ += line.size() + 1;
-    if (line.ends_with('\r')) line.pop_back();
-    if (line_ == 1 && line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);  // as some editors do
-    if (line.empty()) continue;
-    digest_ = digest_ * 31 + Hash64(line);
-    if (!format_) format_ = FormatOf(line);
-    return *format_ == RecordFormat::kJsonLines ? ParseJsonLine(line) : ParseTsvLine(line);
-  }
-  return std::nullopt;
 }
 
 }  // namespace decree::cli

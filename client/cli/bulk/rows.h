@@ -1,21 +1,24 @@
-// Records as files carry them: JSON lines {"key":..,"value":..} ("enc":"base64" for bytes that are
-// no UTF-8) or TSV (key, tab, value, with \t \n \r \\ escaped).
+// Records, and the rows that `decree export` writes for them. client/cli/input reads them.
 #pragma once
 
 #include <boost/json.hpp>
+#include <chrono>
 #include <cstdint>
-#include <iosfwd>
-#include <optional>
 #include <string>
-
-#include "decree/result.h"
+#include <string_view>
 
 namespace decree::cli {
 
 struct Record {
   std::string key;
   std::string value;
+  // At most one of these is set; zero means that the record never expires.
+  std::int64_t expires_at_ms = 0;    // since 1970
+  std::chrono::milliseconds ttl{0};  // from the time of the write
 };
+
+// The TTL to write the record with now. Zero: none. Negative: it has expired.
+std::chrono::milliseconds RemainingTtl(const Record& record);
 
 // {"key","value"}; fields that are not UTF-8 are base64 under the name with the suffix.
 boost::json::object KeyValueJson(const std::string& key, const std::string& value,
@@ -24,30 +27,15 @@ boost::json::object KeyValueJson(const std::string& key, const std::string& valu
 // Tabs, line ends and backslashes become \t, \n, \r and \\.
 std::string EscapeTsv(std::string_view bytes);
 
-enum class RecordFormat { kJsonLines, kTsv };
+// Whether a spreadsheet might evaluate the cell, were it not for apostrophes at its start. A CSV
+// export adds one apostrophe to each such cell, which makes the change reversible.
+bool LooksLikeFormula(std::string_view cell);
 
-Result<Record> ParseJsonLine(const std::string& line);
-Result<Record> ParseTsvLine(const std::string& line);
+enum class RecordFormat { kJsonLines, kTsv, kCsv };
+
+inline constexpr std::string_view kCsvHeader = "key,value,expires_at,enc\n";
+
+// Without the final line ending. TSV omits the expiry.
 std::string ToLine(RecordFormat format, const Record& record);
-
-// Reads one record after the other; the first line that is not blank tells the format: JSON lines
-// start with a brace and have no tab but between tokens.
-class RecordReader {
- public:
-  explicit RecordReader(std::istream& in) : in_(in) {}
-
-  // Nothing: the end. An error names what is wrong with the line `line()`; reading may go on.
-  std::optional<Result<Record>> Next();
-  std::uint64_t line() const { return line_; }      // of the last record, from 1
-  std::uint64_t bytes() const { return bytes_; }    // read so far
-  std::uint64_t digest() const { return digest_; }  // of all lines so far, blank ones left out
-
- private:
-  std::istream& in_;
-  std::optional<RecordFormat> format_;
-  std::uint64_t line_ = 0;
-  std::uint64_t bytes_ = 0;
-  std::uint64_t digest_ = 0;
-};
 
 }  // namespace decree::cli

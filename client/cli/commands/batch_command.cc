@@ -4,6 +4,7 @@
 #include "client/cli/bulk/batch_file.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
+#include "client/cli/input/input_file.h"
 
 namespace decree::cli {
 namespace {
@@ -18,13 +19,15 @@ int PrintVersions(Context& context, const BatchFile& file, const std::vector<Ver
     json::object result{{"version", nullptr}};
     if (there) result["version"] = number;
     results.push_back(std::move(result));
-    table.rows.push_back({file.words[i], EscapeTsv(file.batch.ops()[i].key), there ? number : "-"});
+    const std::string& key = file.batch.ops()[i].key;
+    const std::string shown = context.format() == Format::kTable ? Printable(key) : EscapeTsv(key);
+    table.rows.push_back({file.words[i], shown, there ? number : "-"});
   }
   return context.Show(json::object{{"results", std::move(results)}}, table);
 }
 
 int Batch(Context& context, const std::string& name) {
-  const auto text = context.ReadAll(name);
+  const auto text = input::ReadInput(name, context.in, kMaxBatchFileBytes);
   if (!text) return context.Fail(text.error());
   const auto file = ParseBatchFile(*text);
   if (!file) return context.Fail(file.error());
@@ -42,8 +45,8 @@ void AddBatchCommand(CLI::App& app, Context& context) {
                                    "Give all keys the same {tag} to place them in one shard.");
   batch
       ->add_option("FILE", *name,
-                   "Operations, as {\"ops\":[...]} (the body of POST /v1/batch) or one JSON object "
-                   "per line. Use - for standard input.")
+                   "Operations, as {\"ops\":[...]} (the body of POST /v1/batch), as an array or "
+                   "as one JSON object per line. Use - for standard input.")
       ->required();
   batch->callback(
       [&context, name] { context.run = [name](Context& c) { return Batch(c, *name); }; });

@@ -6,6 +6,7 @@
 
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
+#include "client/cli/input/input_file.h"
 
 namespace decree::cli {
 namespace {
@@ -97,7 +98,7 @@ int Put(Context& context, const WriteArgs& args) {
   const auto options = OptionsOf(args);
   if (!options) return context.Fail(options.error());
   if (args.value != "-") return PrintVersion(context, context.db().Put(*key, args.value, *options));
-  const auto value = context.ReadAll("-");
+  const auto value = input::ReadInput("-", context.in, kMaxValueBytes);
   if (!value) return context.Fail(value.error());
   return PrintVersion(context, context.db().Put(*key, *value, *options));
 }

@@ -1,25 +1,24 @@
 // export: every record into a file, shard by shard and in key order within each, so that the last
 // line of a broken off export says where to go on.
-#include <fcntl.h>
-#include <sys/file.h>
-#include <unistd.h>
-
 #include <filesystem>
 #include <fstream>
+#include <future>
+#include <memory>
 
+#include "client/cli/bulk/partial_export.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
+#include "client/cli/input/record_fields.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/frame.h"
+#include "kv/text/encoding.h"
 
 namespace decree::cli {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr std::uint64_t kLongestLine = 8 << 20;  // a value of 1 MiB, six characters for each byte
 
 struct ExportArgs {
   std::string file;
@@ -29,8 +28,10 @@ struct ExportArgs {
 };
 
 RecordFormat FormatOf(const ExportArgs& args) {
-  const bool named = args.format.empty() && args.file.ends_with(".tsv");
-  return named || args.format == "tsv" ? RecordFormat::kTsv : RecordFormat::kJsonLines;
+  const std::string name =
+      args.format.empty() ? input::NormalizeName(args.file) : "." + args.format;
+  if (name.ends_with(".tsv")) return RecordFormat::kTsv;
+  return name.ends_with(".csv") ? RecordFormat::kCsv : RecordFormat::kJsonLines;
 }
 
 class ExportRun {
@@ -39,7 +40,7 @@ class ExportRun {
   ExportRun(Context& context, const ExportArgs& args, std::string last, std::ostream& out)
       : context_(context), format_(FormatOf(args)), last_(std::move(last)), out_(out) {
     options_.prefix = args.prefix;
-    options_.limit = 500;
+    options_.limit = 512;
     options_.read.timeout = context.patience();
   }
 
@@ -48,29 +49,32 @@ class ExportRun {
   Status Run() {
     const auto shards = context_.db().ShardCount();
     if (!shards) return shards.error();
+    if (format_ == RecordFormat::kTsv) {
+      context_.err << "note: TSV does not carry TTLs; jsonl and csv do\n";
+    }
+    if (format_ == RecordFormat::kCsv && last_.empty()) out_ << kCsvHeader;
     Progress progress(context_.err, context_.err_is_terminal, "export", *shards);
     std::uint32_t shard = last_.empty() ? 0 : ShardOf(last_, *shards).value;
     for (options_.after = last_; shard < *shards; options_.after.clear()) {
       if (const Status done = Write(shard); !done) return done;
       progress.Update(++shard, Note());
     }
+    if (Status done = WriteLookedUp(); !done) return done;
     progress.Finish(*shards, Note());
     return {};
   }
 
  private:
+  using Values = std::vector<Result<Value>>;
+
   std::string Note() const { return FormatCount(static_cast<double>(rows_)) + " records"; }
 
   Status Write(std::uint32_t shard) {
     while (!Interrupted()) {
       auto page = context_.db().ScanShard(shard, options_);
       if (!page) return page.error();
-      for (Row& row : page->rows) {
-        options_.after = row.key;
-        out_ << ToLine(format_, {std::move(row.key), std::move(row.value)}) << '\n';
-        ++rows_;
-      }
-      if (!out_) return Error(Errc::kIo, "cannot write the exported records");
+      if (!page->rows.empty()) options_.after = page->rows.back().key;
+      if (Status done = WritePage(page->rows); !done) return done;
       if (page->complete) return {};
       if (page->rows.empty()) {
         return Error(Errc::kCorruption,
@@ -80,66 +84,68 @@ class ExportRun {
     return GivenUp();
   }
 
+  // Scan rows carry no expiry, so each page is read again by key while the next is scanned.
+  Status WritePage(std::vector<Row>& rows) {
+    if (format_ == RecordFormat::kTsv) {
+      for (Row& row : rows) WriteRecord({std::move(row.key), std::move(row.value)});
+      return StreamStatus();
+    }
+    if (rows.empty()) return {};
+    std::vector<std::string> keys;
+    keys.reserve(rows.size());
+    for (Row& row : rows) keys.push_back(std::move(row.key));
+    const auto values = std::make_shared<std::promise<Values>>();
+    std::future<Values> next = values->get_future();
+    context_.db().AsyncMultiGet(keys, options_.read,
+                                [values](Values found) { values->set_value(std::move(found)); });
+    Status done = WriteLookedUp();
+    lookup_keys_ = std::move(keys);
+    lookup_ = std::move(next);
+    return done;
+  }
+
+  Status WriteLookedUp() {
+    Values values = lookup_.valid() ? lookup_.get() : Values();
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      if (!values[i] && values[i].error() == Errc::kNotFound) continue;  // gone since the scan
+      if (!values[i]) return values[i].error();
+      Record record{std::move(lookup_keys_[i]), std::move(values[i]->value)};
+      if (const auto& expiry = values[i]->expires_at) {
+        const auto since = expiry->time_since_epoch();
+        record.expires_at_ms = std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
+      }
+      WriteRecord(record);
+    }
+    return StreamStatus();
+  }
+
+  void WriteRecord(const Record& record) {
+    // Import removes a byte-order mark from the start of a file, which must not be the key's.
+    const std::string_view mark = text::ByteOrderMark(text::Encoding::kUtf8);
+    const bool first = rows_++ == 0 && last_.empty();
+    if (first && format_ == RecordFormat::kTsv && record.key.starts_with(mark)) out_ << mark;
+    out_ << ToLine(format_, record) << '\n';
+  }
+
+  Status StreamStatus() const {
+    return out_ ? Status() : Error(Errc::kIo, "cannot write the exported records");
+  }
+
   Context& context_;
   const RecordFormat format_;
   const std::string last_;
   std::ostream& out_;
   ScanOptions options_;
   std::uint64_t rows_ = 0;
+  std::vector<std::string> lookup_keys_;
+  std::future<Values> lookup_;
 };
-
-// The last whole line of a file, which is cut off behind it.
-Result<std::string> CutToLastLine(const std::string& path) {
-  std::error_code failed;
-  const std::uint64_t size = fs::file_size(path, failed);
-  if (failed) return Error(Errc::kIo, path + ": " + failed.message());
-  const std::uint64_t begin = size - std::min(size, 2 * kLongestLine);
-  std::ifstream file(path, std::ios::binary);
-  file.seekg(static_cast<std::streamoff>(begin));
-  std::string tail(size - begin, '\0');
-  if (!file.read(tail.data(), static_cast<std::streamsize>(tail.size()))) {
-    return Error(Errc::kIo, "cannot read " + path);
-  }
-  tail.resize(tail.rfind('\n') + 1);  // nothing without a line's end
-  fs::resize_file(path, begin + tail.size(), failed);
-  if (failed) return Error(Errc::kIo, path + ": " + failed.message());
-  if (!tail.empty()) tail.pop_back();
-  return tail.substr(tail.rfind('\n') + 1);
-}
 
 // Where rows gather. Another prefix or format has a place of its own, so that nobody goes on with
 // an export of other records.
 std::string PartialPath(const ExportArgs& args) {
   if (args.format.empty() && args.prefix.empty()) return args.file + ".part";
   return args.file + "." + std::to_string(Hash64(args.format + "/" + args.prefix)) + ".part";
-}
-
-// While it lives no other export writes there.
-class PartialLock {
- public:
-  explicit PartialLock(const std::string& path)
-      : file_(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)),
-        held_(file_ >= 0 && flock(file_, LOCK_EX | LOCK_NB) == 0) {}
-  ~PartialLock() {
-    if (file_ >= 0) close(file_);
-  }
-  PartialLock(const PartialLock&) = delete;
-  PartialLock& operator=(const PartialLock&) = delete;
-  bool held() const { return held_; }
-
- private:
-  const int file_;
-  const bool held_;
-};
-
-// Where an earlier export of the same records ended.
-Result<std::string> LastKey(const std::string& path, const ExportArgs& args) {
-  const auto line = CutToLastLine(path);
-  if (!line || line->empty()) return line;
-  auto record = FormatOf(args) == RecordFormat::kTsv ? ParseTsvLine(*line) : ParseJsonLine(*line);
-  if (record) return std::move(record->key);
-  return Error(Errc::kInvalidArgument,
-               path + " is not a partial export; run again without --resume");
 }
 
 int Failed(Context& context, const Status& done, const std::string& what) {
@@ -151,12 +157,12 @@ int Failed(Context& context, const Status& done, const std::string& what) {
 // replaces.
 int ExportToFile(Context& context, const ExportArgs& args) {
   const std::string partial = PartialPath(args);
-  const PartialLock lock(partial);
-  if (!lock.held()) {
+  const PartialExport output(partial);
+  if (!output.locked()) {
     return context.FailWith(kExitError, "cannot write to " + partial +
                                             ": it is not writable, or another export is using it");
   }
-  const auto last = args.resume ? LastKey(partial, args) : std::string();
+  const auto last = args.resume ? output.TruncateToLastRecord(FormatOf(args)) : std::string();
   if (!last) return context.Fail(last.error());
   std::ofstream file(partial, std::ios::binary | (args.resume ? std::ios::app : std::ios::trunc));
   if (!file) return context.FailWith(kExitError, "cannot write to " + partial);
@@ -164,17 +170,13 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   Status done = run.Run();
   file.close();
   if (done && !file) done = Error(Errc::kIo, "cannot write the exported records");
-  std::error_code failed;
-  const fs::file_status former = fs::status(args.file, failed);
-  if (done && fs::exists(former)) fs::permissions(partial, former.permissions(), failed);
-  failed.clear();
-  if (done) fs::rename(partial, args.file, failed);
-  if (failed) done = Error(Errc::kIo, failed.message());
+  if (done) done = output.Publish(args.file);
   if (done && context.json_wanted()) {
     context.out << json::serialize(json::object{{"written", run.rows()}}) << '\n';
   }
   if (done) return kExitOk;
   const int exit = Failed(context, done, args.file + ": ");
+  std::error_code failed;
   if (fs::file_size(partial, failed) > 0 && !failed) {
     context.err << "  next: run the same command with --resume to continue\n";
   } else {
@@ -214,13 +216,14 @@ int Export(Context& context, const ExportArgs& args) {
 void AddExportCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<ExportArgs>();
   auto* dump = app.add_subcommand("export",
-                                  "Export keys and values as JSON Lines or TSV.\n"
-                                  "TTLs and versions are dropped: keys imported from an export "
-                                  "never expire. Use `decree backup` to keep TTLs.");
+                                  "Export keys and values as JSON Lines, CSV or TSV.\n"
+                                  "JSON Lines and CSV carry expires_at, which import honours. TSV "
+                                  "drops TTLs, and every format drops versions.");
   dump->add_option("FILE", args->file, "Output file. Use - for standard output.")->required();
   dump->add_option("--format", args->format,
-                   "File format. The default is tsv if FILE ends in .tsv, and jsonl otherwise.")
-      ->check(CLI::IsMember({"jsonl", "tsv"}));
+                   "File format. The default follows FILE if it ends in .csv or .tsv, and is "
+                   "jsonl otherwise.")
+      ->check(CLI::IsMember({"jsonl", "tsv", "csv"}));
   dump->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
       ->type_name("PREFIX");
   dump->add_flag("--resume", args->resume, "Continue an interrupted export to FILE.");

@@ -4,10 +4,16 @@
 #include <iostream>
 #include <map>
 #include <optional>
+#include <utility>
+#include <vector>
 
+#include "client/cli/bulk/complaints.h"
 #include "client/cli/bulk/importer.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
+#include "client/cli/input/input_file.h"
+#include "client/cli/input/input_flags.h"
+#include "client/cli/input/record_reader.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
 
@@ -17,8 +23,9 @@ namespace {
 struct ImportArgs {
   std::string file;
   std::size_t in_flight = 4096;
-  std::uint64_t skip = 0;
+  input::InputOptions input;
   bool resume = false;
+  bool dry_run = false;
 };
 
 // How far an import came: the lines up to here are written.
@@ -42,48 +49,144 @@ void WriteState(const std::string& file, const Place& place) {
   std::filesystem::rename(next, StatePath(file), ignored);
 }
 
+std::uint64_t InputBytes(const std::string& file) {
+  std::error_code none;
+  const auto size = file == "-" ? 0 : std::filesystem::file_size(file, none);
+  return none ? 0 : size;
+}
+
+// Prints the reader's notes, each once, also if the file is read twice.
+class NotePrinter {
+ public:
+  explicit NotePrinter(std::ostream& err) : err_(err) {}
+
+  void Print(const input::RecordReader& reader) {
+    for (; printed_ < reader.notes().size(); ++printed_) err_ << reader.notes()[printed_] << '\n';
+  }
+
+ private:
+  std::ostream& err_;
+  std::size_t printed_ = 0;
+};
+
+// Exits with 1 rather than as a usage error: the command line is valid.
+int FailOfInput(Context& context, const ImportArgs& args, const Error& error,
+                const char* consequence) {
+  if (error == Errc::kCancelled) return kExitInterrupted;
+  const std::string name = input::InputName(args.file);
+  const std::string subject = error == Errc::kIo ? "cannot read " + name : name;
+  context.FailWith(kExitError, Error(error.code(), subject + ": " + error.detail()).ToString());
+  context.err << "  " << consequence << '\n';
+  return kExitError;
+}
+
+constexpr char kNothingWritten[] = "nothing was written";
+
+void PrintRecordErrors(std::ostream& err, const std::vector<std::string>& first,
+                       std::uint64_t count) {
+  for (const std::string& error : first) err << "error: " << error << '\n';
+  if (count > first.size()) err << "error: and " << count - first.size() << " more\n";
+}
+
+void PrintExpired(std::ostream& err, std::uint64_t count) {
+  if (count > 0)
+    err << "note: records skipped because their expires_at has passed: " << count << '\n';
+}
+
+bool HasExpired(const Record& record) { return RemainingTtl(record).count() < 0; }
+
+// The result of reading the whole input without writing.
+struct InputCheck {
+  std::uint64_t records = 0;
+  std::uint64_t expired = 0;
+  std::uint64_t failed = 0;
+  std::vector<std::string> errors;  // the first few
+  Table preview{{"key", "value"}, {}};
+};
+
+InputCheck CheckInput(Context& context, const ImportArgs& args, input::RecordReader& reader) {
+  constexpr std::size_t kPreviewRecords = 10;
+  InputCheck check;
+  Progress progress(context.err, context.err_is_terminal, "check", InputBytes(args.file));
+  for (std::uint64_t count = 1; const auto record = reader.Next(); ++count) {
+    if (count % 65'536 == 0) progress.Update(reader.offset());
+    if (!*record) {
+      ++check.failed;
+      KeepFirst(check.errors, std::string(reader.unit()) + " " + std::to_string(reader.position()) +
+                                  ": " + record->error().ToString());
+    } else if (HasExpired(**record)) {
+      ++check.expired;
+    } else if (++check.records <= kPreviewRecords) {
+      check.preview.rows.push_back({Excerpt((*record)->key), Excerpt((*record)->value)});
+    }
+  }
+  return check;
+}
+
+int DryRun(Context& context, const ImportArgs& args, input::RecordReader& reader) {
+  const InputCheck check = CheckInput(context, args, reader);
+  if (!reader.status()) return FailOfInput(context, args, reader.status().error(), kNothingWritten);
+  NotePrinter(context.err).Print(reader);
+  PrintExpired(context.err, check.expired);
+  PrintRecordErrors(context.err, check.errors, check.failed);
+  context.Show(json::object{{"written", 0}, {"failed", check.failed}, {"records", check.records}},
+               check.preview);
+  context.err << "dry run: " << FormatCount(static_cast<double>(check.records))
+              << (check.records == 1 ? " record" : " records") << " would be written\n";
+  return check.failed == 0 ? kExitOk : kExitError;
+}
+
 class ImportRun {
  public:
-  ImportRun(Context& context, const ImportArgs& args, std::istream& in)
-      : context_(context), args_(args), reader_(in) {}
+  ImportRun(Context& context, const ImportArgs& args, text::ByteSource& bytes, NotePrinter& notes)
+      : context_(context), args_(args), notes_(notes), reader_(bytes, args.input) {}
 
-  int Run() {
+  int Run(std::uint32_t shards) {
     const Place done = args_.resume ? ReadState(args_.file) : Place();
-    std::error_code ignored;  // what an earlier one did says nothing of this one
-    if (!args_.resume && from_file()) std::filesystem::remove(StatePath(args_.file), ignored);
-    if (!PassOver(done)) {
+    if (!PassOver(done) && reader_.status()) {
       return context_.FailWith(kExitError,
-                               args_.file + " differs from the file that was imported up to line " +
-                                   std::to_string(done.line),
+                               args_.file + " differs from the file that was imported up to " +
+                                   reader_.unit() + " " + std::to_string(done.line),
                                "run again without --resume to import the whole file");
     }
-    if (done.line > 0) context_.err << "resuming after line " << done.line << '\n';
-    // Nobody there is said at once, not after all tries of the first records.
-    const auto shards = context_.db().ShardCount();
-    if (!shards) return context_.Fail(shards.error());
-    importer_.emplace(context_.db(), *shards, args_.in_flight, context_.patience());
-    const InterruptGuard guard(InterruptGuard::End::kSoon);
-    Progress progress(context_.err, context_.err_is_terminal, "import", TotalBytes());
-    while (!Interrupted() && !importer_->cut_off()) {
+    // A pipe cannot be read twice, so only its start is checked before the first write.
+    std::vector<std::pair<Place, Result<Record>>> first;
+    while (reader_.within_sample()) {
       auto record = reader_.Next();
       if (!record) break;
-      if (reader_.line() > args_.skip) Take(std::move(*record));
-      if (reader_.line() % 64 == 0) progress.Update(reader_.bytes(), Note());
-      if (reader_.line() % 64 == 0 && Clock::now() >= next_save_) SaveState();
+      first.emplace_back(Here(), std::move(*record));
+    }
+    if (!reader_.status()) {
+      return FailOfInput(context_, args_, reader_.status().error(), kNothingWritten);
+    }
+    notes_.Print(reader_);
+    if (done.line > 0)
+      context_.err << "resuming after " << reader_.unit() << ' ' << done.line << '\n';
+    importer_.emplace(context_.db(), shards, args_.in_flight, context_.patience(), reader_.unit());
+    const InterruptGuard guard(InterruptGuard::End::kSoon);
+    Progress progress(context_.err, context_.err_is_terminal, "import", InputBytes(args_.file));
+    for (std::size_t count = 0; !Interrupted() && !importer_->cut_off(); ++count) {
+      if (count < first.size()) {
+        Take(first[count].first, std::move(first[count].second));
+      } else if (auto record = reader_.Next()) {
+        Take(Here(), std::move(*record));
+      } else {
+        break;
+      }
+      if (count % 64 != 63) continue;
+      const std::uint64_t offset = reader_.offset();
+      progress.Update(count < first.size() ? offset * count / first.size() : offset, Note());
+      if (Clock::now() >= next_save_) SaveState();
     }
     if (Interrupted()) SaveState();  // what is under way may take longer than anybody waits
     importer_->Drain();
-    progress.Finish(reader_.bytes(), Note());
+    progress.Finish(reader_.offset(), Note());
     return Report();
   }
 
  private:
   bool from_file() const { return args_.file != "-"; }
-  std::uint64_t TotalBytes() const {
-    std::error_code none;
-    const auto size = from_file() ? std::filesystem::file_size(args_.file, none) : 0;
-    return none ? 0 : size;
-  }
+  Place Here() const { return {reader_.position(), reader_.digest()}; }
   std::string Note() const {
     std::string note = FormatCount(static_cast<double>(importer_->written())) + " records";
     if (importer_->failed() > 0) note += ", " + std::to_string(importer_->failed()) + " failed";
@@ -91,17 +194,21 @@ class ImportRun {
   }
   // Whether the file still begins with these lines.
   bool PassOver(const Place& done) {
-    while (reader_.line() < done.line && reader_.Next()) {
+    while (reader_.position() < done.line && reader_.Next()) {
     }
-    return reader_.line() == done.line && reader_.digest() == done.digest;
+    return reader_.position() == done.line && reader_.digest() == done.digest;
   }
-  void Take(Result<Record> record) {
+  void Take(const Place& place, Result<Record> record) {
+    if (record && HasExpired(*record)) {
+      ++expired_;
+      return;
+    }
     // Behind a line that failed no import goes on.
-    if (from_file() && importer_->failed() == 0) digests_[reader_.line()] = reader_.digest();
+    if (from_file() && importer_->failed() == 0) digests_[place.line] = place.digest;
     if (record) {
-      importer_->Put(reader_.line(), std::move(*record));
+      importer_->Put(place.line, std::move(*record));
     } else {
-      importer_->Reject(reader_.line(), record.error());
+      importer_->Reject(place.line, record.error());
     }
   }
   void SaveState() {
@@ -114,9 +221,12 @@ class ImportRun {
   }
 
   int Report() {
-    for (const std::string& error : importer_->errors()) context_.err << "error: " << error << '\n';
-    const std::uint64_t hidden = importer_->failed() - importer_->errors().size();
-    if (hidden > 0) context_.err << "error: and " << hidden << " more\n";
+    notes_.Print(reader_);
+    PrintExpired(context_.err, expired_);
+    PrintRecordErrors(context_.err, importer_->errors(), importer_->failed());
+    if (!reader_.status()) {
+      FailOfInput(context_, args_, reader_.status().error(), "earlier records were written");
+    }
     if (importer_->cut_off()) {
       context_.err << "error: import stopped because the cluster is not responding\n";
     }
@@ -124,7 +234,7 @@ class ImportRun {
       const json::object answer{{"written", importer_->written()}, {"failed", importer_->failed()}};
       context_.out << json::serialize(answer) << '\n';
     }
-    const bool complete = importer_->failed() == 0 && !Interrupted();
+    const bool complete = importer_->failed() == 0 && reader_.status() && !Interrupted();
     std::error_code ignored;
     if (complete && from_file()) std::filesystem::remove(StatePath(args_.file), ignored);
     if (complete) return kExitOk;
@@ -132,7 +242,7 @@ class ImportRun {
     if (from_file()) {
       context_.err << "  next: "
                    << (importer_->cut_off() || Interrupted() ? "" : "fix the errors above and ")
-                   << "run `decree import --resume " << args_.file << "`\n";
+                   << "run `decree import --resume " << args_.file << "` with the same options\n";
     }
     return Interrupted() ? kExitInterrupted : kExitError;
   }
@@ -141,33 +251,51 @@ class ImportRun {
 
   Context& context_;
   const ImportArgs& args_;
+  NotePrinter& notes_;
   Clock::time_point next_save_;
-  RecordReader reader_;
-  std::optional<Importer> importer_;  // once the number of shards is known
+  input::RecordReader reader_;
+  std::uint64_t expired_ = 0;
+  std::optional<Importer> importer_;  // once the start of the input is checked
   // Of the lines up to each, as far back as one may still be under way.
   std::map<std::uint64_t, std::uint64_t> digests_;
 };
 
 int Import(Context& context, const ImportArgs& args) {
-  if (args.file == "-") return ImportRun(context, args, context.in).Run();
-  std::ifstream file(args.file, std::ios::binary);
-  if (!file || std::filesystem::is_directory(args.file)) {
-    return context.FailWith(kExitError, "cannot read " + args.file);
+  auto bytes = input::OpenInput(args.file, context.in);
+  if (!bytes) return context.Fail(bytes.error());
+  NotePrinter notes(context.err);
+  std::error_code none;
+  // The state of an earlier import does not apply to this one.
+  if (!args.resume && !args.dry_run && args.file != "-") {
+    std::filesystem::remove(StatePath(args.file), none);
   }
-  if (file.peek() == 0x1f) {  // no text begins so
-    return context.FailWith(kExitError, args.file + " is compressed",
-                            "gunzip -c " + args.file + " | decree import -");
+  if (args.dry_run || (args.file != "-" && std::filesystem::is_regular_file(args.file, none))) {
+    input::RecordReader reader(**bytes, args.input);
+    if (args.dry_run) return DryRun(context, args, reader);
+    CheckInput(context, args, reader);
+    if (!reader.status()) {
+      return FailOfInput(context, args, reader.status().error(), kNothingWritten);
+    }
+    notes.Print(reader);
+    bytes = input::OpenInput(args.file, context.in);
+    if (!bytes) return context.Fail(bytes.error());
   }
-  return ImportRun(context, args, file).Run();
+  // Nobody there is said at once, not after all tries of the first records.
+  const auto shards = context.db().ShardCount();
+  if (!shards) return context.Fail(shards.error());
+  return ImportRun(context, args, **bytes, notes).Run(*shards);
 }
 
 constexpr char kImportHelp[] =
-    "Import keys and values from JSON Lines or TSV.\n"
-    "The format is detected from the first record. Existing keys are overwritten.\n"
-    "JSON Lines: one {\"key\":\"...\",\"value\":\"...\"} per line. Add \"enc\":\"base64\" if both "
-    "strings are base64. Other fields are ignored.\n"
-    "TSV: a key, a tab and a value per line, with no header. The escapes \\t, \\n, \\r and \\\\ "
-    "are decoded, so write a literal backslash as \\\\.";
+    "Import keys and values from JSON, CSV, TSV, etcd or Consul.\n"
+    "The format and the encoding are detected and reported on standard error. An ambiguous file "
+    "is refused before anything is written. Existing keys are overwritten.\n"
+    "JSON: objects such as {\"key\":\"...\",\"value\":\"...\"}, one per line or in an array. "
+    "Bytes go into key_b64 and value_b64. ttl and expires_at set an expiry.\n"
+    "CSV and TSV: a key and a value per row, or a header with the same names. In TSV the escapes "
+    "\\t, \\n, \\r and \\\\ are decoded; --format tsv-raw keeps backslashes.\n"
+    "etcd: the output of `etcdctl get -w json`. Consul: that of `consul kv export`.\n"
+    "A line or record may have 8 MiB, and JSON may be nested 64 levels deep.";
 
 }  // namespace
 
@@ -175,14 +303,18 @@ void AddImportCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<ImportArgs>();
   auto* command = app.add_subcommand("import", kImportHelp);
   command->add_option("FILE", args->file, "Input file. Use - for standard input.")->required();
+  input::AddInputFlags(*command, args->input);
+  auto* dry_run = command->add_flag("--dry-run", args->dry_run,
+                                    "Check FILE and show its first records, without a cluster.");
   command->add_option("--in-flight", args->in_flight, "Maximum number of records being written.")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
-  auto* resume = command->add_flag("--resume", args->resume,
-                                   "Continue an interrupted or failed import of FILE.");
-  command->add_option("--skip", args->skip, "Skip the first N lines.")->excludes(resume);
-  command->callback(
-      [&context, args] { context.run = [args](Context& c) { return Import(c, *args); }; });
+  command->add_flag("--resume", args->resume, "Continue an interrupted or failed import of FILE.")
+      ->excludes(dry_run);
+  command->callback([&context, args] {
+    args->input.file_name = args->file;
+    context.run = [args](Context& c) { return Import(c, *args); };
+  });
 }
 
 }  // namespace decree::cli

@@ -1,9 +1,9 @@
 // Tokens for whoever shall use a cluster. `new`: nodes know it by a line in a file. The others: by
 // a decree, all nodes at once. It is made here, and only its hash leaves this machine.
-#include <fstream>
-
+#include "client/cli/auth_file.h"
 #include "client/cli/context.h"
 #include "kv/auth/token.h"
+#include "kv/text/token_file.h"
 
 namespace decree::cli {
 namespace {
@@ -22,12 +22,10 @@ int NewTokenFor(Context& context, const TokenArgs& args) {
   const TokenEntry entry{args.name, {ParseRole(args.role), args.prefix}, HashToken(token)};
   const std::string line = ToLine(entry);
   // What the nodes would refuse, such as a name of two words, is refused here.
-  if (const auto read = ParseTokenLine(line); !read) return context.Fail(read.error());
+  if (const Status sound = CheckTokenLine(entry); !sound) return context.Fail(sound.error());
   if (!args.auth_file.empty()) {
-    std::ofstream file(args.auth_file, std::ios::app);
-    file << line << '\n';
-    file.close();
-    if (!file) return context.Fail(Error(Errc::kIo, "cannot write to '" + args.auth_file + "'"));
+    const Status appended = AppendToAuthFile(args.auth_file, entry);
+    if (!appended) return context.Fail(appended.error());
   }
   if (!args.auth_file.empty() && !context.json_wanted()) {
     context.out << token << '\n';  // nothing else, so that it can go into a file

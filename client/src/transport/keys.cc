@@ -3,17 +3,21 @@
 #include <fstream>
 #include <utility>
 
+#include "kv/text/token_file.h"
+
 namespace decree::client {
 
 Result<Keys> LoadKeys(const ClientOptions& options) {
   Keys keys;
   keys.token = options.token;
   if (!options.token_file.empty()) {
-    std::ifstream file(options.token_file);
-    if (!(file >> keys.token)) {  // one word
-      return Error(Errc::kInvalidArgument,
-                   "cannot read a token from the file '" + options.token_file + "'");
+    std::ifstream file(options.token_file, std::ios::binary);
+    auto token = ReadTokenFile(file);
+    if (!token) {
+      return Error(Errc::kInvalidArgument, "cannot read a token from the file '" +
+                                               options.token_file + "': " + token.error().detail());
     }
+    keys.token = std::move(*token);
   }
   const TlsFiles files{options.tls_cert, options.tls_key, options.tls_ca};
   if (!files.any()) return keys;

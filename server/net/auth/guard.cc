@@ -3,6 +3,9 @@
 #include <fstream>
 #include <utility>
 
+#include "kv/text/token_file.h"
+#include "kv/text/whole_text.h"
+
 namespace decree::net {
 namespace {
 
@@ -10,26 +13,17 @@ Instant Now() {
   return Instant{std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1)};
 }
 
-// Blank lines and those that begin with # say nothing.
 Result<std::vector<TokenEntry>> ReadTokens(const std::string& path) {
-  std::ifstream file(path);
-  if (!file) return Error(Errc::kInvalidArgument, "cannot read the token file '" + path + "'");
-  std::vector<TokenEntry> tokens;
-  std::size_t number = 0;
-  for (std::string line; std::getline(file, line);) {
-    ++number;
-    const std::size_t begin = line.find_first_not_of(" \t\r");
-    if (begin == std::string::npos || line[begin] == '#') continue;
-    auto entry = ParseTokenLine(line.substr(0, line.find_last_not_of(" \t\r") + 1));
-    if (!entry) {
-      return Error(Errc::kInvalidArgument, "invalid token file '" + path + "', line " +
-                                               std::to_string(number) + ": " +
-                                               entry.error().detail());
-    }
-    tokens.push_back(std::move(*entry));
+  std::ifstream file(path, std::ios::binary);
+  const auto content = text::ReadText(file, kMaxAuthFileBytes);
+  if (!content) {
+    return Error(Errc::kInvalidArgument,
+                 "cannot read the token file '" + path + "': " + content.error().detail());
   }
-  if (file.bad()) return Error(Errc::kInvalidArgument, "cannot read the token file '" + path + "'");
-  return tokens;
+  auto tokens = ParseAuthFile(*content);
+  if (tokens) return tokens;
+  return Error(Errc::kInvalidArgument,
+               "invalid token file '" + path + "', " + tokens.error().detail());
 }
 
 }  // namespace

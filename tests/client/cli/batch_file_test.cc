@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/support/text_samples.h"
+
 namespace decree::cli {
 namespace {
 
@@ -39,6 +41,32 @@ TEST(BatchFileTest, OneOperationIsALineLikeAnyOther) {
   EXPECT_EQ(ParseBatchFile(R"({"op":"put","key":"a","value":""})")->batch.size(), 1u);
 }
 
+TEST(BatchFileTest, TakesArraysMarksUtf16AndAnyLineEnding) {
+  const std::string op = R"({"op":"delete","key":"a"})";
+  const std::string array = "[" + op + ",\r\n" + op + "]";
+  for (const std::string& text :
+       {array, "\uFEFF{\"ops\":" + array + "}", op + "\r" + op + "\r",
+        test::Utf16Bytes(u"\uFEFF" + std::u16string(array.begin(), array.end()),
+                         text::Encoding::kUtf16Le)}) {
+    ASSERT_EQ(WhyNot(text), "");
+    EXPECT_EQ(ParseBatchFile(text)->batch.size(), 2u);
+  }
+}
+
+TEST(BatchFileTest, NamesTheLineOfASyntaxError) {
+  const std::string op = R"({"op":"delete","key":"a"})";
+  for (const std::string& text : {"{\n\"ops\":[\n" + op + ",\n]\n}\n",
+                                  op + "\n\n{\"op\":\"put\"\n" + op, std::string("{\n\nops:[]}")}) {
+    EXPECT_TRUE(WhyNot(text).starts_with("line 3 is not valid JSON")) << WhyNot(text);
+  }
+}
+
+TEST(BatchFileTest, RefusesAHugeArrayBeforeBuildingIt) {
+  std::string zeros = "[";
+  for (int i = 0; i < 200'000; ++i) zeros += "0,";
+  EXPECT_EQ(WhyNot(zeros + "0]"), "the file has too many operations for one batch");
+}
+
 TEST(BatchFileTest, SaysWhichOperationIsWrongAndHow) {
   EXPECT_EQ(WhyNot(""), "the batch contains no operations");
   EXPECT_EQ(WhyNot(R"({"ops":[]})"), "the batch contains no operations");
@@ -69,7 +97,9 @@ TEST(BatchFileTest, SaysWhichOperationIsWrongAndHow) {
       {R"({"op":"put","key":"b","value":"x","if_absent":1})",
        "operation 1: \"if_absent\" must be true or false, found a number"},
       {R"({"op":"put","key":"b","value":"x","ttl":30})",
-       "operation 1: \"ttl\" must be a duration such as \"30s\", found 30"},
+       "operation 1: \"ttl\" must be a string such as \"30s\", found a number"},
+      {R"({"op":"put","key":"b","value":"x","ttl":"30"})",
+       "operation 1: \"ttl\" must be a duration such as \"30s\", found \"30\""},
       {R"({"op":"put","key":"b","value":"x","vlaue":"x"})", "operation 1: unknown field \"vlaue\""},
       {"7", "operation 1: expected a JSON object, found a number"}};
   for (const auto& [line, why] : wrong) EXPECT_EQ(WhyNot(good + line), why) << line;

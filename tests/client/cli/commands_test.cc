@@ -333,6 +333,7 @@ TEST_F(CommandsTest, ResumeGoesOnBeforeTheFirstLineThatFailed) {
 }
 
 TEST_F(CommandsTest, AnExportGoesOnWhereItWasBrokenOff) {
+  store_.version = 1;  // 0 would mean that the rows are absent
   for (int i = 0; i < 3000; ++i) store_.rows["k" + std::to_string(i)] = "old";
   for (const std::string name : {"out.jsonl", "out.tsv"}) {
     const std::string path = dir_->path() + "/" + name;
@@ -353,6 +354,7 @@ TEST_F(CommandsTest, AnExportGoesOnWhereItWasBrokenOff) {
 }
 
 TEST_F(CommandsTest, AnExportOfOtherRecordsIsNotGoneOnWith) {
+  store_.version = 1;
   store_.rows = {{"a1", "1"}, {"a2", "2"}, {"b1", "3"}, {"b2", "4"}};
   File("out.jsonl.part", "{\"key\":\"b1\",\"value\":\"old\"}\n");
   const std::string path = dir_->path() + "/out.jsonl";

@@ -86,7 +86,7 @@ TEST(HelpTest, ShowsValuesDefaultsAndCaveats) {
   EXPECT_THAT(help, HasSubstr("--in-flight N (default 4096)"));
   EXPECT_THAT(help, HasSubstr("100000."));
   EXPECT_THAT(help, HasSubstr("escapes"));
-  EXPECT_THAT(CliOutput({"export", "--help"}), HasSubstr("TTLs and versions are dropped"));
+  EXPECT_THAT(CliOutput({"export", "--help"}), HasSubstr("expires_at"));
   EXPECT_THAT(CliOutput({"move", "start", "--help"}), HasSubstr("--to NODE[:DISK] "));
   EXPECT_THAT(CliOutput({"--help"}), HasSubstr("--endpoints HOST:PORT,... "));
 }

@@ -1,0 +1,86 @@
+#include "client/cli/bulk/partial_export.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <utility>
+
+#include "client/cli/input/record_reader.h"
+#include "kv/text/whole_text.h"
+
+namespace decree::cli {
+namespace {
+
+input::InputOptions OptionsOfExport(RecordFormat format) {
+  input::InputOptions options;
+  options.format = format == RecordFormat::kJsonLines ? input::FileFormat::kJsonLines
+                   : format == RecordFormat::kTsv     ? input::FileFormat::kTsv
+                                                      : input::FileFormat::kCsv;
+  options.encoding = text::Encoding::kUtf8;
+  options.header = format == RecordFormat::kCsv;
+  return options;
+}
+
+// Whether `rest`, which follows the last complete record, can be the start of another.
+bool IsRecordStart(RecordFormat format, std::string_view rest, bool first) {
+  if (format != RecordFormat::kCsv) return rest.find('\n') == std::string_view::npos;
+  if (first) return rest.starts_with(kCsvHeader) || kCsvHeader.starts_with(rest);
+  return !rest.ends_with('\n') || std::count(rest.begin(), rest.end(), '"') % 2 == 1;
+}
+
+}  // namespace
+
+PartialExport::PartialExport(std::string path)
+    : path_(std::move(path)),
+      file_(open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)),
+      locked_(file_.valid() && flock(file_.get(), LOCK_EX | LOCK_NB) == 0) {}
+
+// Reads from the start, because only that tells whether a line break in CSV is within quotes.
+Result<std::string> PartialExport::TruncateToLastRecord(RecordFormat format) const {
+  const off_t size = lseek(file_.get(), 0, SEEK_END);
+  char last_byte = '\n';
+  if (size < 0 || (size > 0 && pread(file_.get(), &last_byte, 1, size - 1) != 1)) {
+    return Error(Errc::kIo, "cannot read " + path_ + ": " + LastSystemError());
+  }
+  std::ifstream in(path_, std::ios::binary);
+  text::StreamSource bytes(in);
+  input::RecordReader reader(bytes, OptionsOfExport(format));
+  std::string key;
+  off_t end = 0;
+  for (auto record = reader.Next(); record && *record; record = reader.Next()) {
+    const auto offset = static_cast<off_t>(reader.offset());
+    if (offset == size && last_byte != '\n') break;
+    key = std::move((*record)->key);
+    end = offset;
+  }
+  in.clear();
+  in.seekg(end);
+  const auto rest = text::ReadBytes(bytes, text::kMaxLineBytes);
+  if (!rest || !IsRecordStart(format, *rest, end == 0)) {
+    return Error(Errc::kInvalidArgument,
+                 path_ + " is not a partial export; run again without --resume");
+  }
+  if (ftruncate(file_.get(), end) != 0) return Error(Errc::kIo, path_ + ": " + LastSystemError());
+  return key;
+}
+
+Status PartialExport::Publish(const std::string& target) const {
+  struct stat former{};
+  // Some file systems have no permissions to set.
+  if (stat(target.c_str(), &former) == 0) fchmod(file_.get(), former.st_mode & 07777);
+  if (fsync(file_.get()) != 0) return Error(Errc::kIo, "cannot sync: " + LastSystemError());
+  if (std::rename(path_.c_str(), target.c_str()) != 0) return Error(Errc::kIo, LastSystemError());
+  const std::filesystem::path parent = std::filesystem::path(target).parent_path() / ".";
+  const Descriptor directory(open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (directory.valid() && fsync(directory.get()) == 0) return {};
+  // A write-only directory cannot be opened, and some file systems do not sync directories.
+  if (errno == EACCES || errno == EINVAL) return {};
+  return Error(Errc::kIo, "cannot sync its directory: " + LastSystemError());
+}
+
+}  // namespace decree::cli

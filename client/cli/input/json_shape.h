@@ -1,0 +1,22 @@
+// Detects whether a file is JSON, and where in it the records are.
+#pragma once
+
+#include <string>
+
+#include "client/cli/input/input_options.h"
+#include "client/cli/input/json_splitter.h"
+#include "client/cli/input/record_source.h"
+
+namespace decree::cli::input {
+
+struct JsonShape {
+  bool lines = false;  // one record per line, so reading can go on after a syntax error
+  JsonLayout layout = JsonLayout::kElements;
+  std::string member;                     // of JsonLayout::kMember
+  FileFormat format = FileFormat::kJson;  // or kEtcd or kConsul
+};
+
+bool IsJson(const Sample& sample, const InputOptions& options);
+Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& options);
+
+}  // namespace decree::cli::input

@@ -1,0 +1,160 @@
+#include "client/cli/input/json_source.h"
+
+#include <utility>
+
+#include "client/cli/input/json_records.h"
+#include "client/cli/input/json_shape.h"
+#include "client/cli/input/record_fields.h"
+#include "client/cli/output.h"
+#include "kv/base/utf8.h"
+
+namespace decree::cli::input {
+namespace {
+
+// A syntax error spoils only its line.
+class JsonLinesSource final : public RecordSource {
+ public:
+  JsonLinesSource(const JsonShape& shape, const InputOptions& options, text::TextReader& lines,
+                  ReadState& state)
+      : skip_(options.skip),
+        lines_(lines),
+        state_(state),
+        records_(shape.format, options, state.notes) {}
+
+  std::optional<Result<Record>> Next() override {
+    while (auto line = lines_.ReadLine()) {
+      state_.digest = ExtendDigest(state_.digest, line->text);
+      // Concatenated files have a byte-order mark at the start of each.
+      const std::string_view mark = text::ByteOrderMark(text::Encoding::kUtf8);
+      if (line->text.starts_with(mark)) line->text.remove_prefix(mark.size());
+      if (line->number <= skip_ || Trim(line->text).empty()) continue;
+      state_.position = line->number;
+      if (const Status parsed = Parse(*line); !parsed) return parsed.error();
+      state_.status = records_.CheckIsRecord(splitter_.items().front());
+      if (!state_.status) return std::nullopt;
+      return records_.Convert(splitter_.items().front());
+    }
+    state_.status = lines_.status();
+    return std::nullopt;
+  }
+
+ private:
+  Status Parse(const text::Line& line) {
+    splitter_.Reset();
+    Status parsed = splitter_.Write(line.text, line.number);
+    if (parsed && splitter_.within_value()) parsed = splitter_.Write(" ", line.number);
+    if (!parsed) return IsUtf8(line.text) ? parsed : Invalid("invalid JSON: the text is not UTF-8");
+    if (splitter_.within_value()) return Invalid("invalid JSON: the line ends within a value");
+    if (splitter_.values() > 1) return Invalid("invalid JSON Lines: more than one value on a line");
+    return {};
+  }
+
+  const std::uint64_t skip_;
+  text::TextReader& lines_;
+  ReadState& state_;
+  JsonSplitter splitter_{JsonLayout::kValues};
+  JsonRecords records_;
+};
+
+// Records are numbered, because the whole document may be one line.
+class JsonDocumentSource final : public RecordSource {
+ public:
+  JsonDocumentSource(const JsonShape& shape, const InputOptions& options, text::TextReader& lines,
+                     ReadState& state)
+      : map_(shape.layout == JsonLayout::kMap),
+        guessed_consul_(shape.format == FileFormat::kConsul && options.format != shape.format),
+        skip_(options.skip),
+        lines_(lines),
+        state_(state),
+        splitter_(shape.layout, shape.member),
+        records_(shape.format, options, state.notes) {
+    state_.unit = "record";
+  }
+
+  std::optional<Result<Record>> Next() override {
+    while (splitter_.items().empty()) {
+      if (!Feed()) return std::nullopt;
+    }
+    const JsonItem item = std::move(splitter_.items().front());
+    splitter_.items().pop_front();
+    ++state_.position;
+    for (const JsonField& field : item.fields) {
+      state_.digest = ExtendDigest(ExtendDigest(state_.digest, field.name), field.text);
+    }
+    if (!map_) state_.status = records_.CheckIsRecord(item);
+    if (!state_.status) return std::nullopt;
+    auto record = map_ ? records_.ConvertMember(item) : records_.Convert(item);
+    if (record) return record;
+    const Error& error = record.error();
+    if (guessed_consul_ && error == Errc::kInvalidArgument) {
+      state_.status = InvalidAt(item.line, error.detail() +
+                                               "; pass --format json if this is not a Consul "
+                                               "export, or --format consul if it is");
+      return std::nullopt;
+    }
+    return Error(error.code(), error.detail() + " (line " + std::to_string(item.line) + ")");
+  }
+
+ private:
+  bool Feed() {
+    const auto piece = lines_.ReadPiece();
+    if (!piece) {
+      Finish();
+      return false;
+    }
+    line_ = piece->number;
+    if (line_ <= skip_) return true;
+    Status parsed = splitter_.Write(piece->text, line_);
+    if (parsed) parsed = splitter_.Write(piece->ending, line_);
+    if (parsed && map_ && splitter_.values() > 1) {
+      parsed = Invalid("more JSON follows the object of keys and values");
+    }
+    if (parsed) return true;
+    state_.status = Error(parsed.error().code(),
+                          "line " + std::to_string(line_) + ": " + parsed.error().detail());
+    return false;
+  }
+
+  void Finish() {
+    state_.status = lines_.status();
+    if (state_.status && splitter_.within_value()) {
+      state_.status = InvalidAt(line_, "the JSON is incomplete; the file may be truncated");
+    }
+    if (splitter_.more_announced() && state_.notes.First(Topic::kTruncatedDump)) {
+      state_.notes.Warn(
+          "the dump has \"more\":true, so it lacks some keys; create it without --limit");
+    }
+  }
+
+  const bool map_;
+  const bool guessed_consul_;
+  const std::uint64_t skip_;
+  text::TextReader& lines_;
+  ReadState& state_;
+  JsonSplitter splitter_;
+  JsonRecords records_;
+  std::uint64_t line_ = 1;
+};
+
+std::string DescribeJson(const JsonShape& shape) {
+  if (shape.format == FileFormat::kEtcd) return "etcd JSON; base64 decoded, revisions ignored";
+  if (shape.format == FileFormat::kConsul) return "Consul JSON; base64 decoded, flags ignored";
+  if (shape.lines) return "JSON Lines";
+  if (shape.layout == JsonLayout::kMap) return "JSON object, one record per member";
+  if (shape.layout == JsonLayout::kElements) return "JSON";
+  return "JSON, records in \"" + Excerpt(shape.member) + "\"; other members ignored";
+}
+
+}  // namespace
+
+Result<std::unique_ptr<RecordSource>> OpenJson(const Sample& sample, const InputOptions& options,
+                                               text::TextReader& lines, ReadState& state) {
+  const auto shape = DetectJsonShape(sample, options);
+  if (!shape) return shape.error();
+  state.notes.SetFormat(DescribeJson(*shape));
+  using Source = std::unique_ptr<RecordSource>;
+  if (shape->lines) return Source(std::make_unique<JsonLinesSource>(*shape, options, lines, state));
+  return Source(std::make_unique<JsonDocumentSource>(*shape, options, lines, state));
+}
+
+}  // namespace decree::cli::input

@@ -1,0 +1,161 @@
+#include "client/cli/input/record_fields.h"
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <utility>
+
+#include "client/cli/input/record_source.h"
+#include "client/cli/output.h"
+#include "decree/client.h"
+#include "kv/api/limits.h"
+#include "kv/base/base64.h"
+
+namespace decree::cli::input {
+namespace {
+
+// Consumes a timestamp from left to right. A mismatch is remembered until the end.
+class TimeScanner {
+ public:
+  explicit TimeScanner(std::string_view time) : rest_(time) {}
+
+  bool Accept(std::string_view characters) {
+    if (rest_.empty() || characters.find(rest_.front()) == std::string_view::npos) return false;
+    rest_.remove_prefix(1);
+    return true;
+  }
+  void Expect(std::string_view characters) { valid_ = Accept(characters) && valid_; }
+  bool AtDigit() const { return !rest_.empty() && rest_.front() >= '0' && rest_.front() <= '9'; }
+  int Digits(int count, int max) {
+    int number = 0;
+    for (; count > 0 && AtDigit(); --count, rest_.remove_prefix(1)) {
+      number = number * 10 + (rest_.front() - '0');
+    }
+    valid_ = valid_ && count == 0 && number <= max;
+    return number;
+  }
+  bool matched() const { return valid_ && rest_.empty(); }
+
+ private:
+  std::string_view rest_;
+  bool valid_ = true;
+};
+
+std::chrono::minutes ScanUtcOffset(TimeScanner& scanner) {
+  scanner.Accept(" ");
+  if (scanner.Accept("Zz")) return {};
+  const bool west = scanner.Accept("-");
+  if (!west) scanner.Expect("+");
+  int minutes = scanner.Digits(2, 23) * 60;
+  if (scanner.Accept(":") || scanner.AtDigit()) minutes += scanner.Digits(2, 59);
+  return std::chrono::minutes(west ? -minutes : minutes);
+}
+
+Result<std::int64_t> ParseExpiry(std::string_view field) {
+  if (const auto time = ParseTimestamp(field)) return std::max<std::int64_t>(*time, 1);
+  std::int64_t ms = 0;
+  const auto [end, error] = std::from_chars(field.data(), field.data() + field.size(), ms);
+  // Seconds, read as milliseconds, would be a time in the 1970s and silently drop the record.
+  const bool seconds = ms >= 1'000'000'000 && ms < 100'000'000'000;
+  constexpr std::int64_t kYear10000Ms = 253'402'300'800'000;
+  if (error == std::errc() && end == field.data() + field.size() && ms >= 0 && !seconds &&
+      ms < kYear10000Ms) {
+    return ms;
+  }
+  return Invalid(
+      "\"expires_at\" must be milliseconds since 1970 or a time with an offset, such as "
+      "2030-01-31T12:00:00Z, found " +
+      Excerpt(field));
+}
+
+Status SetExpiry(const RecordFields& fields, Record& record) {
+  if (const std::string_view field = Trim(fields.expires_at); !field.empty()) {
+    const auto ms = ParseExpiry(field);
+    if (!ms) return ms.error();
+    record.expires_at_ms = *ms;
+  }
+  const std::string_view ttl = Trim(fields.ttl);
+  // Redis reports -1 for a key without a TTL.
+  if (record.expires_at_ms != 0 || ttl.empty() || ttl == "0" || ttl == "-1") return {};
+  const auto duration = ParseDuration(ttl);
+  if (!duration) {
+    return Invalid("\"ttl\" must be a duration with a unit, such as \"30s\", found " +
+                   Excerpt(ttl));
+  }
+  record.ttl = *duration;
+  return {};
+}
+
+Status DecodeBase64Field(const char* name, std::string& field) {
+  auto bytes = FromBase64(field);
+  if (!bytes) return Invalid(std::string("\"") + name + "\" is not valid base64");
+  field = std::move(*bytes);
+  return {};
+}
+
+}  // namespace
+
+Result<Record> MakeRecord(RecordFields fields) {
+  const std::string_view enc = Trim(fields.enc);
+  if (!enc.empty() && enc != "base64") {
+    return Invalid("\"enc\" must be \"base64\", found \"" + Excerpt(enc) + "\"");
+  }
+  Record record{std::move(fields.key), std::move(fields.value)};
+  Status status;
+  if (fields.key_is_base64 || !enc.empty()) status = DecodeBase64Field("key", record.key);
+  if (status && (fields.value_is_base64 || !enc.empty())) {
+    status = DecodeBase64Field("value", record.value);
+  }
+  if (status) status = SetExpiry(fields, record);
+  if (status) {
+    status = CheckWriteLimits(CommandKind::kPut, record.key, record.value, {},
+                              static_cast<std::uint64_t>(record.ttl.count()));
+  }
+  if (!status) return status.error();
+  return record;
+}
+
+std::optional<std::int64_t> ParseTimestamp(std::string_view time) {
+  namespace chrono = std::chrono;
+  TimeScanner scanner(time);
+  const chrono::year year(scanner.Digits(4, 9999));
+  scanner.Expect("-");
+  const chrono::month month(static_cast<unsigned>(scanner.Digits(2, 12)));
+  scanner.Expect("-");
+  const chrono::day day(static_cast<unsigned>(scanner.Digits(2, 31)));
+  scanner.Expect("Tt ");
+  chrono::milliseconds clock = chrono::hours(scanner.Digits(2, 23));
+  scanner.Expect(":");
+  clock += chrono::minutes(scanner.Digits(2, 59));
+  if (scanner.Accept(":")) clock += chrono::seconds(scanner.Digits(2, 60));
+  if (scanner.Accept(".")) {
+    for (int scale = 100; scanner.AtDigit(); scale /= 10) {
+      clock += chrono::milliseconds(scanner.Digits(1, 9) * scale);
+    }
+  }
+  clock -= ScanUtcOffset(scanner);
+  const chrono::year_month_day date(year, month, day);
+  if (!scanner.matched() || !date.ok()) return std::nullopt;
+  return (chrono::sys_days(date).time_since_epoch() + clock).count();
+}
+
+std::string_view Trim(std::string_view field) {
+  constexpr std::string_view kSpace = " \t\r\n";
+  field.remove_prefix(std::min(field.find_first_not_of(kSpace), field.size()));
+  return field.substr(0, field.find_last_not_of(kSpace) + 1);
+}
+
+std::string NormalizeName(std::string_view name) {
+  constexpr std::string_view kNoBreakSpace = "\xC2\xA0";
+  name = Trim(name);
+  if (name.starts_with(kNoBreakSpace)) name.remove_prefix(kNoBreakSpace.size());
+  if (name.ends_with(kNoBreakSpace)) name.remove_suffix(kNoBreakSpace.size());
+  std::string normal(name);
+  for (char& c : normal) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    if (c == ' ' || c == '-') c = '_';
+  }
+  return normal;
+}
+
+}  // namespace decree::cli::input

@@ -1,0 +1,189 @@
+#include "client/cli/input/table_dialect.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "client/cli/input/record_fields.h"
+#include "client/cli/input/table_header.h"
+
+namespace decree::cli::input {
+namespace {
+
+constexpr std::size_t kSampleRows = 1000;
+
+bool IsExportLine(std::string_view line, bool whole) {
+  std::size_t tabs = 0;
+  for (std::size_t i = 0; i < line.size(); ++i) {
+    if (line[i] == '\r' || (line[i] == '\t' && (i == 0 || ++tabs > 1))) return false;
+    if (line[i] != '\\') continue;
+    if (++i == line.size()) return !whole;
+    if (std::string_view("tnr\\").find(line[i]) == std::string_view::npos) return false;
+  }
+  return tabs == 1;
+}
+
+// In TSV a CR within a line is part of the value, unless each one is followed by another record.
+Dialect TsvDialect(const Sample& sample) {
+  const std::string_view content = sample.text;
+  bool ends_line = false;
+  for (std::size_t at = content.find('\r'); at != std::string_view::npos;
+       at = content.find('\r', at + 1)) {
+    if (at + 1 == content.size() || content[at + 1] == '\n') continue;
+    const std::size_t end = content.find_first_of("\r\n", at + 1);
+    const std::string_view next = content.substr(at + 1, end - at - 1);
+    if (end == std::string_view::npos && !sample.complete) break;
+    ends_line = Trim(next).empty() || next.find('\t') != std::string_view::npos;
+    if (!ends_line) break;
+  }
+  return {.cr_ends_line = ends_line || content.find('\n') == std::string_view::npos};
+}
+
+Dialect CsvDialect(char separator) { return {.separator = separator, .csv = true}; }
+
+Dialect WithPadding(const Sample& sample, char separator) {
+  Dialect dialect = CsvDialect(separator);
+  if (separator == '\t') return dialect;
+  for (const TableRow& row : SampleRows(sample, dialect)) {
+    if (row.cells.front().text.starts_with('#')) continue;
+    for (std::size_t i = 1; i < row.cells.size(); ++i) {
+      if (row.cells[i].quoted || row.cells[i].text.empty()) continue;
+      if (!row.cells[i].text.starts_with(' ')) return CsvDialect(separator);
+      dialect.padded = true;
+    }
+  }
+  return dialect;
+}
+
+// How well a dialect explains the rows.
+struct Fit {
+  std::size_t split = 0;    // rows with at least two cells
+  std::size_t unsplit = 0;  // the others
+  std::size_t uneven = 0;   // split rows without the most common number of cells
+
+  bool plausible() const { return split > 0 && split >= unsplit; }
+  auto faults() const { return std::tuple(!plausible(), unsplit, uneven); }
+};
+
+Fit FitOf(const std::vector<TableRow>& rows, std::uint64_t skip) {
+  if (!rows.empty() && rows.back().line <= skip) skip = 0;
+  Fit fit;
+  std::map<std::size_t, std::size_t> rows_by_size;
+  std::size_t most = 0;
+  for (const TableRow& row : rows) {
+    if (row.line <= skip) continue;
+    if (row.cells.size() < 2 || row.stray_quote) {
+      ++fit.unsplit;
+    } else {
+      ++fit.split;
+      most = std::max(most, ++rows_by_size[row.cells.size()]);
+    }
+  }
+  fit.uneven = fit.split - most;
+  return fit;
+}
+
+// Quotes in tab-separated text are data, unless it comes from a spreadsheet: it has a header, or
+// its rows line up only if quotes enclose tabs and line breaks.
+Dialect TabDialect(const Sample& sample, const InputOptions& options) {
+  if (options.format == FileFormat::kCsv) return CsvDialect('\t');
+  const Dialect plain = TsvDialect(sample);
+  const std::vector<TableRow> rows = SampleRows(sample, CsvDialect('\t'));
+  bool quotes = false;
+  for (const TableRow& row : rows) {
+    if (row.stray_quote) return plain;
+    for (const Cell& cell : row.cells) quotes = quotes || cell.quoted;
+  }
+  if (!quotes) return plain;
+  const bool header = options.header != false && FindNamedHeader(rows, options) != nullptr;
+  const bool aligned =
+      FitOf(rows, options.skip).faults() < FitOf(SampleRows(sample, plain), options.skip).faults();
+  return header || aligned ? CsvDialect('\t') : plain;
+}
+
+Result<Dialect> DetectSeparator(const Sample& sample, const InputOptions& options) {
+  const Dialect tab = TabDialect(sample, options);
+  const std::vector<TableRow> tab_rows = SampleRows(sample, tab);
+  const Fit tabs = FitOf(tab_rows, options.skip);
+  if (FindNamedHeader(tab_rows, options) != nullptr) return tab;
+  if (tabs.plausible() && tabs.unsplit == 0) return tab;
+  std::map<char, Fit> fits;
+  for (const char separator : {',', ';', '|'}) {
+    const std::vector<TableRow> rows = SampleRows(sample, CsvDialect(separator));
+    if (FindNamedHeader(rows, options) != nullptr) return WithPadding(sample, separator);
+    fits[separator] = FitOf(rows, options.skip);
+  }
+  const char best = fits[';'].faults() < fits[','].faults() ? ';' : ',';
+  const Fit& fit = fits[best];
+  if (tabs.split > 0 && (!fit.plausible() || tabs.unsplit <= fit.unsplit)) return tab;
+  const std::uint64_t line = std::max(tab_rows.empty() ? 0 : tab_rows[0].line, options.skip + 1);
+  if (fit.plausible() && fits[';'].faults() == fits[','].faults()) {
+    return InvalidAt(line,
+                     "both commas and semicolons may separate the columns; pass --separator comma "
+                     "or --separator semicolon");
+  }
+  if (fit.plausible()) return WithPadding(sample, best);
+  if (fits['|'].plausible()) return WithPadding(sample, '|');
+  // Without a complete row, the reader reports the cause: a line's length or an open quote.
+  if (fit.split + fit.unsplit == 0 || options.format == FileFormat::kCsv) return CsvDialect(',');
+  return InvalidAt(line,
+                   "no tab, comma or semicolon between key and value; the input must be JSON, CSV "
+                   "or TSV (--format)");
+}
+
+}  // namespace
+
+bool HasExportShape(std::string_view content, bool complete) {
+  bool any = false;
+  while (!content.empty()) {
+    const std::string_view line = content.substr(0, content.find('\n'));
+    const bool whole = complete || line.size() < content.size();
+    if (!whole && any) break;
+    if (!line.empty() && !IsExportLine(line, whole)) return false;
+    any = any || !line.empty();
+    content.remove_prefix(std::min(line.size() + 1, content.size()));
+  }
+  return any;
+}
+
+std::optional<char> DeclaredSeparator(const Sample& sample) {
+  std::string_view line = sample.text.substr(0, sample.text.find_first_of("\r\n"));
+  if (line.size() == 7 && line.starts_with('"') && line.ends_with('"')) line = line.substr(1, 5);
+  if (line.size() != 5 || NormalizeName(line.substr(0, 4)) != "sep=") return std::nullopt;
+  if (std::string_view(",;|\t").find(line.back()) == std::string_view::npos) return std::nullopt;
+  return line.back();
+}
+
+std::vector<TableRow> SampleRows(const Sample& sample, const Dialect& dialect) {
+  // The reader removes one byte-order mark, and any in the sample is data.
+  text::Head head{std::string(text::ByteOrderMark(text::Encoding::kUtf8)), true};
+  head.bytes.append(sample.text);
+  text::TextReader lines(head, text::Encoding::kUtf8, nullptr);
+  RowReader reader(lines, dialect);
+  const bool cut = !sample.complete && !sample.text.ends_with('\n');
+  std::vector<TableRow> rows;
+  for (TableRow row; rows.size() < kSampleRows; rows.push_back(row)) {
+    const auto more = reader.Next(row);
+    if (!more || !*more) break;
+    if (cut && lines.buffered().empty() && (!rows.empty() || row.cells.size() < 2)) break;
+  }
+  return rows;
+}
+
+Result<Dialect> DetectDialect(const Sample& sample, const InputOptions& options) {
+  if (options.format == FileFormat::kTsv || options.format == FileFormat::kTsvRaw) {
+    return TsvDialect(sample);
+  }
+  if (options.separator) return WithPadding(sample, *options.separator);
+  if (sample.may_be_export) return TsvDialect(sample);
+  if (const auto declared = DeclaredSeparator(sample)) return WithPadding(sample, *declared);
+  return DetectSeparator(sample, options);
+}
+
+std::string SeparatorName(char separator) {
+  if (separator == ',') return "comma";
+  if (separator == ';') return "semicolon";
+  return separator == '|' ? "pipe" : "tab";
+}
+
+}  // namespace decree::cli::input

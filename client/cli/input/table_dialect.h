@@ -1,0 +1,27 @@
+// Detects the separator, the quoting and the line endings of a CSV or TSV file.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cli/input/input_options.h"
+#include "client/cli/input/record_source.h"
+#include "client/cli/input/row_reader.h"
+
+namespace decree::cli::input {
+
+// Whether every line is a key, one tab and a value, with valid escapes and no CR.
+bool HasExportShape(std::string_view content, bool complete);
+
+// The separator that a first line such as "sep=;" declares to Excel.
+std::optional<char> DeclaredSeparator(const Sample& sample);
+
+// The first rows of the sample, up to the first error.
+std::vector<TableRow> SampleRows(const Sample& sample, const Dialect& dialect);
+
+Result<Dialect> DetectDialect(const Sample& sample, const InputOptions& options);
+
+std::string SeparatorName(char separator);  // as --separator takes it
+
+}  // namespace decree::cli::input

@@ -1,0 +1,216 @@
+#include "client/cli/input/table_source.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/cli/input/record_fields.h"
+#include "client/cli/input/table_columns.h"
+#include "client/cli/input/table_dialect.h"
+#include "client/cli/input/table_header.h"
+#include "client/cli/output.h"
+#include "kv/base/utf8.h"
+
+namespace decree::cli::input {
+namespace {
+
+struct TableLayout {
+  Dialect dialect;
+  bool escapes = false;
+  std::uint64_t skipped_lines = 0;  // by --skip, or as title and header
+  std::optional<TableRow> header;
+  Columns columns;
+};
+
+Status DecodeEscapes(std::string& cell) {
+  constexpr std::string_view kNames = "tnr\\";
+  constexpr std::string_view kBytes = "\t\n\r\\";
+  std::size_t size = 0;
+  for (std::size_t i = 0; i < cell.size(); ++i, ++size) {
+    cell[size] = cell[i];
+    if (cell[i] != '\\') continue;
+    if (++i == cell.size()) return Invalid("incomplete escape");
+    const std::size_t at = kNames.find(cell[i]);
+    if (at == std::string_view::npos) {
+      return Invalid("unknown escape \\" + Printable({&cell[i], 1}));
+    }
+    cell[size] = kBytes[at];
+  }
+  cell.resize(size);
+  return {};
+}
+
+class TableSource final : public RecordSource {
+ public:
+  TableSource(TableLayout layout, text::TextReader& lines, ReadState& state)
+      : layout_(std::move(layout)), rows_(lines, layout_.dialect), state_(state) {}
+
+  std::optional<Result<Record>> Next() override {
+    do {
+      const auto more = rows_.Next(row_);
+      if (!more) state_.status = more.error();
+      if (!more || !*more) return std::nullopt;
+    } while (row_.line <= layout_.skipped_lines);
+    state_.position = row_.line;
+    state_.digest = rows_.digest();
+    state_.status = CheckSplit();
+    if (!state_.status) return std::nullopt;
+    const Columns& columns = layout_.columns;
+    if (row_.cells.size() <= std::max(columns.key, columns.value)) return TooFewColumns();
+    WarnAboutRow();
+    RecordFields fields;
+    fields.key = row_.cells[columns.key].text;
+    fields.value = std::move(row_.cells[columns.value].text);
+    state_.status = Decode(fields.key, row_.cells[columns.key].quoted);
+    if (state_.status) state_.status = Decode(fields.value, row_.cells[columns.value].quoted);
+    if (!state_.status) return std::nullopt;
+    fields.key_is_base64 = columns.key_is_base64;
+    fields.value_is_base64 = columns.value_is_base64;
+    fields.enc = OptionalCell(columns.enc);
+    fields.ttl = OptionalCell(columns.ttl);
+    fields.expires_at = OptionalCell(columns.expires_at);
+    return MakeRecord(std::move(fields));
+  }
+
+ private:
+  // These faults suggest that other rows are misread as well, so they end the import.
+  Status CheckSplit() {
+    const bool csv = layout_.dialect.csv;
+    if (row_.stray_quote) {
+      return InvalidAt(row_.line,
+                       "text follows a closing quote; write a quote within quotes as \"\"");
+    }
+    if (open_quote_line_ != 0 && row_.cells.size() == 1) {
+      return InvalidAt(open_quote_line_,
+                       "a quoted value continues on the next line; pass --format csv");
+    }
+    const std::string& last = row_.cells.back().text;
+    const bool open =
+        !csv && last.starts_with('"') && std::count(last.begin(), last.end(), '"') % 2 == 1;
+    open_quote_line_ = open ? row_.line : 0;
+    if (row_.width() <= layout_.columns.max_width) return {};
+    const std::string escape =
+        csv ? "quote a value that contains a " + SeparatorName(layout_.dialect.separator)
+            : std::string("write a tab within a value as \\t");
+    return InvalidAt(row_.line,
+                     "found " + std::to_string(row_.width()) + " columns, expected " +
+                         std::to_string(layout_.columns.max_width) + "; " +
+                         (layout_.header ? "" : "pass --key-column and --value-column, or ") +
+                         escape);
+  }
+
+  Error TooFewColumns() const {
+    if (row_.cells.size() == 1) {
+      return Invalid("no " + SeparatorName(layout_.dialect.separator) + " between key and value");
+    }
+    return Invalid("found only " + std::to_string(row_.cells.size()) + " columns");
+  }
+
+  std::string OptionalCell(std::optional<std::size_t> column) const {
+    return column && *column < row_.cells.size() ? row_.cells[*column].text : std::string();
+  }
+
+  void WarnAboutRow() {
+    const std::string& first = row_.cells.front().text;
+    if (first.starts_with(text::ByteOrderMark(text::Encoding::kUtf8))) {
+      WarnOnce(Topic::kByteOrderMark,
+               "a byte-order mark (U+FEFF) is kept as data; if files were concatenated, import "
+               "each by itself");
+    }
+    if (first.starts_with("# ") && !row_.cells.front().quoted) {
+      WarnOnce(Topic::kComment, "a line that starts with # is read as a record, not as a comment");
+    }
+    const auto same = [](const Cell& a, const Cell& b) { return a.text == b.text; };
+    if (layout_.header && std::ranges::equal(row_.cells, layout_.header->cells, same)) {
+      WarnOnce(Topic::kRepeatedHeader, "a repetition of the header is read as a record");
+    }
+  }
+
+  Status Decode(std::string& cell, bool quoted) {
+    if (!IsUtf8(cell)) {
+      WarnOnce(Topic::kNotUtf8,
+               "bytes that are not UTF-8 are stored unchanged; if this is text in another "
+               "encoding, convert it first, for example with `iconv -f cp1252 -t utf-8`");
+    }
+    if (layout_.dialect.csv) {
+      DecodeCsv(cell, quoted);
+      return {};
+    }
+    if (cell.size() > 1 && cell.starts_with('"') && cell.ends_with('"')) {
+      WarnOnce(Topic::kQuotes, "quotes are kept as data; pass --format csv to remove them");
+    }
+    if (!layout_.escapes || cell.find('\\') == std::string::npos) return {};
+    if (const Status decoded = DecodeEscapes(cell); !decoded) {
+      return InvalidAt(row_.line, decoded.error().detail() +
+                                      ": write \\\\ for a backslash, or pass --format tsv-raw");
+    }
+    if (state_.notes.First(Topic::kEscapes)) {
+      state_.notes.Note("decoded backslash escapes (\\t, \\n, \\r, \\\\), first on line " +
+                        std::to_string(row_.line) + "; pass --format tsv-raw to keep backslashes");
+    }
+    return {};
+  }
+
+  void DecodeCsv(std::string& cell, bool quoted) {
+    if (!quoted && (cell.starts_with(' ') || cell.ends_with(' '))) {
+      WarnOnce(Topic::kSpaces, "spaces around a key or value are kept as data");
+    }
+    if (!cell.starts_with('\'') || !LooksLikeFormula(cell)) return;
+    // The enc column identifies an export. Elsewhere the apostrophe may be data.
+    if (layout_.columns.enc) {
+      cell.erase(0, 1);
+    } else {
+      WarnOnce(Topic::kFormula,
+               "an apostrophe before a formula is kept as data, because the file lacks the enc "
+               "column of an export");
+    }
+  }
+
+  void WarnOnce(Topic topic, const char* message) {
+    if (state_.notes.First(topic)) state_.notes.Warn(row_.line, message);
+  }
+
+  const TableLayout layout_;
+  RowReader rows_;
+  ReadState& state_;
+  TableRow row_;
+  std::uint64_t open_quote_line_ = 0;  // the previous TSV row, if it ended within quotes
+};
+
+std::string DescribeTable(const TableLayout& layout) {
+  const std::string header = layout.header ? ", with a header" : ", without a header";
+  if (!layout.dialect.csv) return (layout.escapes ? "TSV" : "raw TSV") + header;
+  return "CSV, " + SeparatorName(layout.dialect.separator) + "-separated" + header;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const InputOptions& options,
+                                                text::TextReader& lines, ReadState& state) {
+  const auto dialect = DetectDialect(sample, options);
+  if (!dialect) return dialect.error();
+  TableLayout layout;
+  layout.dialect = *dialect;
+  layout.escapes = !dialect->csv && options.format != FileFormat::kTsvRaw;
+  layout.skipped_lines = options.skip;
+  if (dialect->csv && DeclaredSeparator(sample) && options.skip == 0) layout.skipped_lines = 1;
+  const std::vector<TableRow> rows = SampleRows(sample, *dialect);
+  const auto header = FindHeader(rows, *dialect, sample.may_be_export, options, state.notes);
+  if (!header) return header.error();
+  if (*header != nullptr) {
+    layout.header = **header;
+    if (*header != rows.data() && (*header)[-1].line > layout.skipped_lines) {
+      state.notes.Warn("skipped the lines above the header, up to line " +
+                       std::to_string(layout.header->line - 1));
+    }
+    layout.skipped_lines = std::max(layout.skipped_lines, layout.header->line);
+  }
+  const auto columns = AssignColumns(*header, options, state.notes);
+  if (!columns) return columns.error();
+  layout.columns = *columns;
+  if (dialect->padded) state.notes.Note("removed the spaces after each separator");
+  state.notes.SetFormat(DescribeTable(layout));
+  return std::unique_ptr<RecordSource>(
+      std::make_unique<TableSource>(std::move(layout), lines, state));
+}
+
+}  // namespace decree::cli::input

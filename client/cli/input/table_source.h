@@ -1,0 +1,16 @@
+// Reads records from CSV and TSV.
+#pragma once
+
+#include <memory>
+
+#include "client/cli/input/input_options.h"
+#include "client/cli/input/record_source.h"
+#include "kv/text/text_reader.h"
+
+namespace decree::cli::input {
+
+// `lines` and `state` must outlive the source.
+Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const InputOptions& options,
+                                                text::TextReader& lines, ReadState& state);
+
+}  // namespace decree::cli::input

@@ -1,0 +1,127 @@
+#include "kv/text/text_reader.h"
+
+#include <algorithm>
+#include <array>
+
+#include "kv/text/whole_text.h"
+
+namespace decree::text {
+namespace {
+
+constexpr std::size_t kPieceBytes = std::size_t{32} << 10;
+
+Error InvalidText(Encoding encoding) {
+  return {Errc::kInvalidArgument, "the text is not valid " + std::string(EncodingName(encoding))};
+}
+
+}  // namespace
+
+Result<Head> ReadHead(ByteSource& source, std::size_t size) {
+  Head head;
+  std::array<char, kPieceBytes> piece;
+  while (head.bytes.size() < size && !head.complete) {
+    if (head.bytes.ends_with('\n') && source.Paused()) break;
+    const auto read = source.Read(piece.data(), piece.size());
+    if (!read) return read.error();
+    head.bytes.append(piece.data(), *read);
+    head.complete = *read == 0;
+  }
+  return head;
+}
+
+TextReader::TextReader(const Head& head, Encoding encoding, ByteSource* rest)
+    : encoding_(encoding), decoder_(encoding), rest_(head.complete ? nullptr : rest) {
+  const std::string_view mark = ByteOrderMark(encoding);
+  bytes_read_ = head.bytes.starts_with(mark) ? mark.size() : 0;
+  Decode(std::string_view(head.bytes).substr(bytes_read_));
+  if (head.complete && !decoder_.complete()) input_status_ = InvalidText(encoding_);
+}
+
+std::optional<Line> TextReader::ReadLine() {
+  for (std::size_t searched = 0; status_;) {
+    const std::size_t end = FindEnding(searched);
+    searched = std::min(end, buffered().size());
+    if (searched > kMaxLineBytes) {
+      status_ =
+          Error(Errc::kTooLarge, "line " + std::to_string(line_) + " is longer than the limit of " +
+                                     LimitText(kMaxLineBytes));
+    } else if (end != std::string_view::npos) {
+      return Take(end);
+    } else if (!Fill()) {
+      if (Failed() || searched == 0) break;
+      return Take(searched);
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<Line> TextReader::ReadPiece() {
+  while (buffered().empty()) {
+    if (Fill()) continue;
+    Failed();
+    return std::nullopt;
+  }
+  const std::size_t end = FindEnding(0);
+  return Take(std::min(end, buffered().size()));
+}
+
+std::uint64_t TextReader::offset() const {
+  const std::uint64_t unread = buffered().size() * (encoding_ == Encoding::kUtf8 ? 1 : 2);
+  return bytes_read_ - std::min(unread, bytes_read_);
+}
+
+// Reads on if the buffer ends in a CR, which may be half of a CRLF.
+std::size_t TextReader::FindEnding(std::size_t from) {
+  std::string_view text = buffered();
+  for (std::size_t at = from; at < text.size(); ++at) {
+    if (text[at] == '\n') return at;
+    if (text[at] != '\r') continue;
+    while (at + 1 == buffered().size() && Fill()) {
+    }
+    text = buffered();
+    if (cr_ends_line_ || at + 1 == text.size() || text[at + 1] == '\n') return at;
+    if (at > kMaxLineBytes) break;
+  }
+  return std::string_view::npos;
+}
+
+Line TextReader::Take(std::size_t size) {
+  const std::string_view rest = buffered().substr(size);
+  const Line line{buffered().substr(0, size), rest.substr(0, rest.starts_with("\r\n") ? 2 : 1),
+                  line_};
+  begin_ += size + line.ending.size();
+  if (!line.ending.empty()) ++line_;
+  return line;
+}
+
+void TextReader::Decode(std::string_view bytes) {
+  bytes_read_ += bytes.size();
+  if (decoder_.Append(bytes, buffer_)) return;
+  input_status_ = InvalidText(encoding_);
+  rest_ = nullptr;
+}
+
+bool TextReader::Fill() {
+  if (rest_ == nullptr) return false;
+  buffer_.erase(0, begin_);
+  begin_ = 0;
+  std::array<char, kPieceBytes> piece;
+  const auto read = rest_->Read(piece.data(), piece.size());
+  if (read && *read > 0) {
+    Decode({piece.data(), *read});
+    return true;
+  }
+  rest_ = nullptr;
+  if (!decoder_.complete()) input_status_ = InvalidText(encoding_);
+  if (!read) input_status_ = read.error();
+  return false;
+}
+
+bool TextReader::Failed() {
+  if (input_status_) return false;
+  status_ = Error(input_status_.error().code(),
+                  "line " + std::to_string(line_) + ": " + input_status_.error().detail());
+  return true;
+}
+
+}  // namespace decree::text

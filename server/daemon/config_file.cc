@@ -1,0 +1,145 @@
+#include "server/daemon/config_file.h"
+
+#include <toml++/toml.h>
+
+#include <algorithm>
+#include <fstream>
+#include <string_view>
+#include <utility>
+
+#include "kv/text/whole_text.h"
+
+namespace decree {
+namespace {
+
+constexpr std::size_t kMaxKeyDots = 64;
+
+Error ConfigError(const std::string& where, const std::string& problem) {
+  return {Errc::kInvalidArgument, where + ": " + problem};
+}
+
+// The offset of the last quote of the string that starts at `at`.
+std::size_t StringEnd(std::string_view content, std::size_t at) {
+  const char quote = content[at];
+  const std::string triple(3, quote);
+  const bool multiline = content.substr(at).starts_with(triple);
+  for (at += multiline ? 3 : 1; at < content.size(); ++at) {
+    if (quote == '"' && content[at] == '\\') {
+      ++at;
+    } else if (!multiline && content[at] == quote) {
+      return at;
+    } else if (multiline && content.substr(at).starts_with(triple)) {
+      return std::min(content.find_first_not_of(quote, at), content.size()) - 1;
+    }
+  }
+  return content.size();
+}
+
+// toml++ limits the nesting of values but recurses once per part of a dotted key, which can
+// overflow the stack. No setting has a dot outside a string.
+Status CheckKeyDepth(std::string_view content, const std::string& path) {
+  std::size_t dots = 0;
+  for (std::size_t at = 0; at < content.size(); ++at) {
+    if (content[at] == '#') {
+      at = std::min(content.find('\n', at), content.size());
+    } else if (content[at] == '"' || content[at] == '\'') {
+      at = StringEnd(content, at);
+    } else if (content[at] == '.' && ++dots > kMaxKeyDots) {
+      return ConfigError(path + ":" + std::to_string(text::LineAt(content, at)),
+                         "keys are nested too deeply; a setting's name has no dots");
+    }
+  }
+  return {};
+}
+
+const Setting* SettingNamed(std::string name) {
+  std::replace(name.begin(), name.end(), '_', '-');
+  for (const Setting& setting : AllSettings()) {
+    if (setting.name == name) return &setting;
+  }
+  return nullptr;
+}
+
+std::string PlaceOf(const std::string& path, const toml::node& node) {
+  return path + ":" + std::to_string(node.source().begin.line);
+}
+
+Result<std::string> ScalarText(const Setting& setting, const toml::node& node,
+                               const std::string& path) {
+  if (setting.kind == SettingKind::kNumber && node.is_integer()) {
+    return std::to_string(node.as_integer()->get());
+  }
+  if (setting.kind == SettingKind::kSwitch && node.is_boolean()) {
+    return std::string(node.as_boolean()->get() ? "true" : "false");
+  }
+  if (std::string_view(setting.placeholder) == "on|off" && node.is_boolean()) {
+    return std::string(node.as_boolean()->get() ? "on" : "off");
+  }
+  const bool wants_text = setting.kind == SettingKind::kText || setting.kind == SettingKind::kList;
+  if (wants_text && node.is_string()) return node.as_string()->get();
+  const char* wanted = setting.kind == SettingKind::kNumber   ? "a number"
+                       : setting.kind == SettingKind::kSwitch ? "true or false"
+                                                              : "a string";
+  return ConfigError(PlaceOf(path, node), std::string("'") + setting.name + "' must be " + wanted);
+}
+
+Result<std::vector<std::string>> SettingValues(const Setting& setting, const toml::node& node,
+                                               const std::string& path) {
+  std::vector<std::string> values;
+  if (setting.kind != SettingKind::kList || !node.is_array()) {
+    auto value = ScalarText(setting, node, path);
+    if (!value) return value.error();
+    if (setting.kind == SettingKind::kList) return SplitList(*value);
+    values.push_back(std::move(*value));
+    return values;
+  }
+  for (const toml::node& element : *node.as_array()) {
+    auto value = ScalarText(setting, element, path);
+    if (!value) return value.error();
+    values.push_back(std::move(*value));
+  }
+  return values;
+}
+
+Result<ConfigFile> ToConfigFile(const toml::table& table, const std::string& path) {
+  ConfigFile file;
+  for (const auto& [key, node] : table) {
+    const std::string where = PlaceOf(path, node);
+    std::string name(key.str());
+    const Setting* setting = SettingNamed(name);
+    if (setting == nullptr) {
+      std::replace_if(
+          name.begin(), name.end(), [](unsigned char c) { return c < 0x20 || c == 0x7f; }, '?');
+      return ConfigError(where, "unknown key '" + name + "'");
+    }
+    auto values = SettingValues(*setting, node, path);
+    if (!values) return values.error();
+    if (name == "data" && node.is_string() && values->size() > 1) {
+      file.warnings.push_back(where + ": 'data' is split at its commas into " +
+                              std::to_string(values->size()) +
+                              " directories; use an array to list directories or to keep a comma");
+    }
+    if (!file.values.insert_or_assign(setting->name, std::move(*values)).second) {
+      file.warnings.push_back(where + ": '" + setting->name + "' is given in two spellings");
+    }
+  }
+  return file;
+}
+
+}  // namespace
+
+Result<ConfigFile> ReadConfigFile(const std::string& path) {
+  std::ifstream in(path, std::ios::binary);
+  const auto content = text::ReadText(in, kMaxConfigFileBytes);
+  if (!content) return ConfigError(path, content.error().detail());
+  if (const Status flat = CheckKeyDepth(*content, path); !flat) return flat.error();
+  try {
+    return ToConfigFile(toml::parse(std::string_view(*content), std::string_view(path)), path);
+  } catch (const toml::parse_error& error) {
+    const auto line = error.source().begin.line;
+    return ConfigError(line > 0 ? path + ":" + std::to_string(line) : path,
+                       std::string(error.description()));
+  }
+}
+
+}  // namespace decree

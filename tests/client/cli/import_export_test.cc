@@ -1,0 +1,113 @@
+// The import and export commands against a fake store.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+
+#include "client/cli/bulk/partial_export.h"
+#include "client/cli/context.h"
+#include "client/cli/temp_dir.h"
+#include "kv/base/frame.h"
+#include "tests/client/fake_store.h"
+
+namespace decree::cli {
+namespace {
+
+class ImportExportTest : public testing::Test {
+ protected:
+  using Rows = std::map<std::string, std::string>;
+
+  int Run(std::vector<std::string> arguments, const std::string& piped = {}) {
+    std::istringstream in(piped);
+    out_.str({});
+    err_.str({});
+    Context context(in, out_, err_);
+    arguments.insert(arguments.begin(), {"--endpoints", store_.address(), "--timeout", "60s"});
+    return RunCli(arguments, context);
+  }
+  std::string Write(const std::string& name, const std::string& bytes) {
+    std::string path = dir_->path() + "/" + name;
+    std::ofstream(path, std::ios::binary) << bytes;
+    return path;
+  }
+
+  std::ostringstream out_;
+  std::ostringstream err_;
+  Result<TempDir> dir_ = TempDir::Make("decree-import-test");
+  test::FakeStore store_;
+};
+
+TEST_F(ImportExportTest, AnAmbiguityAnywhereInAFileIsFoundBeforeTheFirstWrite) {
+  std::string file;
+  for (int i = 0; i < 1200; ++i) file += std::to_string(i) + "\t" + std::string(1000, 'v') + "\n";
+  EXPECT_EQ(Run({"import", Write("in.tsv", file + "a\tb\tc\n")}), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("line 1201: found 3 columns"));
+  EXPECT_EQ(Run({"import", "-"}, "a\t1\nb\tC:\\Users\n"), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("nothing was written"));
+  EXPECT_TRUE(store_.rows.empty());
+
+  EXPECT_EQ(Run({"import", "-"}, file + "a\tb\tc\n"), kExitError) << "a pipe is read only once";
+  EXPECT_THAT(err_.str(), testing::HasSubstr("earlier records were written"));
+}
+
+TEST_F(ImportExportTest, ADryRunReportsAndWritesNothing) {
+  const std::string file = "Key;Value;expires_at\na;1;\nb;2;1\n;3;\n";
+  EXPECT_EQ(Run({"import", "--dry-run", "-"}, file), kExitError);
+  EXPECT_EQ(out_.str(), "a\t1\n");
+  EXPECT_THAT(err_.str(), testing::StartsWith("format: CSV, semicolon-separated, with a header"));
+  EXPECT_THAT(err_.str(), testing::HasSubstr("expires_at has passed: 1"));
+  EXPECT_THAT(err_.str(), testing::HasSubstr("line 4: invalid_argument: the key is empty"));
+  EXPECT_TRUE(store_.rows.empty());
+}
+
+TEST_F(ImportExportTest, ResumesWithinAJsonArrayOnOneLine) {
+  const std::string first = R"([{"key":"a","value":"1"},)";
+  const std::string path = Write("in.json", first + R"({"key":"b"}])");
+  EXPECT_EQ(Run({"import", path}), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("record 2"));
+  store_.rows.clear();
+  Write("in.json", first + R"({"key":"b","value":"2"}])");
+  EXPECT_EQ(Run({"import", "--resume", path}), kExitOk) << err_.str();
+  EXPECT_EQ(store_.rows, (Rows{{"b", "2"}}));
+}
+
+TEST_F(ImportExportTest, ResumesFromTheStateFileOfRelease010) {
+  const std::string path = Write("in.tsv", "a\t1\r\n\r\nb\t2\r\nc\t3\r\n");
+  Write("in.tsv.decree-import", "3 " + std::to_string(Hash64("a\t1") * 31 + Hash64("b\t2")) + "\n");
+  EXPECT_EQ(Run({"import", "--resume", path}), kExitOk) << err_.str();
+  EXPECT_EQ(store_.rows, (Rows{{"c", "3"}}));
+}
+
+TEST_F(ImportExportTest, AFirstKeyThatStartsWithAByteOrderMarkRoundTrips) {
+  const Rows rows = {{"\uFEFFkey", "value"}};
+  store_.rows = rows;
+  ASSERT_EQ(Run({"export", "-", "--format", "tsv"}), kExitOk);
+  store_.rows.clear();
+  EXPECT_EQ(Run({"import", "-"}, out_.str()), kExitOk);
+  EXPECT_EQ(store_.rows, rows);
+}
+
+TEST_F(ImportExportTest, APartialExportCutAnywhereKeepsItsCompleteRecords) {
+  const std::vector<Record> records = {{"a", "x\nb,\"y\",,\n"}, {"c\\", "\xff"}, {"d", "4"}};
+  for (const auto format : {RecordFormat::kJsonLines, RecordFormat::kTsv, RecordFormat::kCsv}) {
+    std::string whole(format == RecordFormat::kCsv ? kCsvHeader : "");
+    std::map<std::size_t, std::string> key_by_end = {{0, ""}};
+    for (const Record& record : records) {
+      whole += ToLine(format, record) + "\n";
+      key_by_end[whole.size()] = record.key;
+    }
+    for (std::size_t size = 0; size <= whole.size(); ++size) {
+      const std::string path = Write("out.part", whole.substr(0, size));
+      const auto key = PartialExport(path).TruncateToLastRecord(format);
+      ASSERT_TRUE(key) << whole.substr(0, size);
+      const auto last = std::prev(key_by_end.upper_bound(size));
+      EXPECT_EQ(*key, last->second) << whole.substr(0, size);
+      EXPECT_EQ(std::filesystem::file_size(path), last->first);
+    }
+  }
+}
+
+}  // namespace
+}  // namespace decree::cli

@@ -1,0 +1,308 @@
+#include "client/cli/input/record_reader.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <array>
+#include <utility>
+
+#include "client/cli/input/record_fields.h"
+#include "client/cli/output.h"
+#include "kv/base/base64.h"
+#include "kv/base/random.h"
+#include "tests/support/text_samples.h"
+
+namespace decree::cli::input {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+using Pairs = std::vector<std::pair<std::string, std::string>>;
+
+struct Reading {
+  Pairs pairs;
+  std::vector<Record> records;
+  std::string notes;
+  std::string errors;   // of single records
+  std::string refusal;  // of the file
+};
+
+Reading ReadFrom(text::ByteSource& source, const InputOptions& options = {}) {
+  RecordReader reader(source, options);
+  Reading reading;
+  while (const auto record = reader.Next()) {
+    if (*record) {
+      reading.pairs.emplace_back((*record)->key, (*record)->value);
+      reading.records.push_back(**record);
+    } else {
+      reading.errors += std::to_string(reader.position()) + ": " + record->error().detail() + "\n";
+    }
+  }
+  for (const std::string& note : reader.notes()) reading.notes += note + "\n";
+  if (!reader.status()) reading.refusal = reader.status().error().ToString();
+  return reading;
+}
+
+Reading ReadFile(const std::string& bytes, const InputOptions& options = {}) {
+  test::SteppedSource source(bytes);
+  return ReadFrom(source, options);
+}
+
+// Returns the notes.
+std::string ExpectPairs(const std::string& bytes, const Pairs& pairs,
+                        const InputOptions& options = {}) {
+  const Reading reading = ReadFile(bytes, options);
+  EXPECT_EQ(reading.refusal + reading.errors, "") << Excerpt(bytes);
+  EXPECT_EQ(reading.pairs, pairs) << Excerpt(bytes);
+  return reading.notes;
+}
+
+Pairs Cities() { return {{"city/1", "Oslo"}, {"city/2", "Lima"}}; }
+
+TEST(RecordReaderTest, EverySpellingGivesTheSameRecords) {
+  for (const std::string_view file : {
+           "city/1\tOslo\ncity/2\tLima\n",
+           "city/1\tOslo\t\n \n\t\ncity/2\tLima\t",
+           "city/1,Oslo\ncity/2,Lima\n",
+           "city/1;\"Oslo\"\n\ncity/2;Lima\n;\n",
+           "key,value\ncity/1,Oslo\n   \ncity/2,Lima\n,\n",
+           "\"Value\";\"KEY \";Remarks;\nOslo;city/1;a,b;\nLima;city/2;;\n",
+           "key, value\ncity/1, \"Oslo\"\ncity/2, Lima\n",
+           "sep=;\nkey;value\ncity/1;Oslo\ncity/2;Lima\n",
+           "\"Cities\" 2024,\n# by id, name\nkey,value\ncity/1,Oslo\ncity/2,Lima\n",
+           "Exported,today\n\nname,value\ncity/1,Oslo\ncity/2,Lima\n",
+           "Cities\nvalue\tkey\nOslo\tcity/1\nLima\tcity/2\n",
+           "key|value\ncity/1|Oslo\ncity/2|Lima\n",
+           R"( {"key":"city/1","value":"Oslo"})"
+           "\n \n"
+           R"({"Value":"Lima","Key":"city/2"})",
+           R"([{"key":"city/1","value":"Oslo"},{"key_b64":"Y2l0eS8y","value_b64":"TGltYQ=="}])",
+           "{\n\"key\":\"city/1\",\n\"value\":\"Oslo\"\n}\n{\n\"key\":\"city/"
+           "2\",\"value\":\"Lima\"}",
+           R"({"items":[{"key":"city/1","value":"Oslo"},{"key":"city/2","value":"Lima"}],"n":[2]})",
+           "{\n\t\"city/1\":\t\"Oslo\",\n\t\"city/2\":\t\"Lima\"\n}\n",
+           R"({"header":{"cluster_id":1},"kvs":[{"key":"Y2l0eS8x","value":"T3Nsbw==",)"
+           R"("create_revision":2,"mod_revision":2},{"key":"Y2l0eS8y","value":"TGltYQ=="}]})",
+           "[\n\t{\"key\":\"city/1\",\"flags\":0,\"value\":\"T3Nsbw==\"},\n"
+           "\t{\"key\":\"city/2\",\"flags\":0,\"value\":\"TGltYQ==\"}\n]\n",
+       }) {
+    for (const std::string_view ending : {"\n", "\r\n", "\r"}) {
+      std::string ascii;
+      for (const char& c : file) ascii += c == '\n' ? ending : std::string_view(&c, 1);
+      const std::u16string wide(ascii.begin(), ascii.end());
+      for (const std::string& bytes :
+           {ascii, "\uFEFF" + ascii, test::Utf16Bytes(wide, text::Encoding::kUtf16Le),
+            test::Utf16Bytes(u"\uFEFF" + wide, text::Encoding::kUtf16Le),
+            test::Utf16Bytes(u"\uFEFF" + wide, text::Encoding::kUtf16Be)}) {
+        EXPECT_THAT(ExpectPairs(bytes, Cities()), testing::StartsWith("format: "));
+      }
+    }
+  }
+}
+
+TEST(RecordReaderTest, AmbiguousFilesNameTheLineAndTheFlagThatSettlesThem) {
+  struct Case {
+    const char* file;
+    const char* line;
+    const char* flag;
+    InputOptions options;
+    Pairs pairs;
+  };
+  const std::vector<Case> cases = {
+      {"fruit,colour\nfig,red\n", "line 1", "--header", {.header = true}, {{"fig", "red"}}},
+      {"fig,red\n", "line 1", "--no-header", {.header = false}, {{"fig", "red"}}},
+      {"Report\na\t1\n", "line 1", "--skip 1", {.skip = 1}, {{"a", "1"}}},
+      {"Report,\n,\na,1\n", "line 1", "--skip 1", {.skip = 1}, {{"a", "1"}}},
+      {"a;1,5\n", "line 1", "--separator", {.separator = ';'}, {{"a", "1,5"}}},
+      {"\nu/1\tAda\tRome\n", "line 2", "--value-column", {.value_column = "3"}, {{"u/1", "Rome"}}},
+      {"d\tC:\\Users\n", "line 1", "tsv-raw", {FileFormat::kTsvRaw}, {{"d", "C:\\Users"}}},
+      {"By,me\nkey,value\na,1\n", "line 2", "--skip 1", {.header = true, .skip = 1}, {{"a", "1"}}},
+      {"id,name,value\n1,a,b\n", "line 1", "--key-column", {.key_column = "ID"}, {{"1", "b"}}},
+      {R"([{"id":1,"value":"b"}])", "line 1", "--key-column", {.key_column = "id"}, {{"1", "b"}}},
+      {R"([{"key":"a","flags":0,"value":"b"}])",
+       "line 1",
+       "--format json",
+       {FileFormat::kJson},
+       {{"a", "b"}}},
+  };
+  for (const Case& c : cases) {
+    const Reading reading = ReadFile(c.file);
+    EXPECT_THAT(reading.refusal, testing::AllOf(HasSubstr(c.line), HasSubstr(c.flag))) << c.file;
+    ExpectPairs(c.file, c.pairs, c.options);
+  }
+}
+
+TEST(RecordReaderTest, RefusesFilesThatAreBrokenOrNotRecords) {
+  const std::vector<std::pair<std::string, const char*>> cases = {
+      {"key,value\na,b,c\n", "line 2: found 3 columns, expected 2"},
+      {"key,value\na,\"b\nc,d\n", "line 2: a quote is never closed"},
+      {"key,value\na,\"b\"c\n", "line 2: text follows a closing quote"},
+      {"key,value,value\n", "cannot tell the key and the value"},
+      {"just some text\n", "line 1: no tab, comma or semicolon"},
+      {"[{\"key\":\"a\",\"value\":\"1\"},\n]", "line 2: invalid JSON at column 1"},
+      {"// comment, with a comma\n[]", "line 1: invalid JSON"},
+      {R"([{"key":"a","value":"1"})", "incomplete"},
+      {R"([["a","1"]])", "found an array"},
+      {R"({"key":"a","value":"1","if_absent":true})", "decree batch"},
+      {R"({"ops":[{"op":"put","key":"a","value":"1"}]})", "decree batch"},
+      {"\x1F\x8B\x08", "gunzip"},
+      {"PK\x03\x04", "save the sheet as CSV"},
+      {std::string(100, '['), "too_large: line 1: JSON is nested deeper"},
+      {"key,value\n" + std::string(20'000, ','), "too_large: line 2 has more than 16384 columns"},
+  };
+  for (const auto& [file, message] : cases) {
+    EXPECT_THAT(ReadFile(file).refusal, HasSubstr(message)) << Excerpt(file);
+  }
+}
+
+TEST(RecordReaderTest, RefusesEndlessRecordsInBoundedMemory) {
+  for (const auto& [start, filler] : std::vector<std::pair<std::string, char>>{
+           {"a\t1\nb\t", 'x'}, {"[{\"key\":\"", 'x'}, {"{\"key\":1,\"value\":1}\n[", ' '}}) {
+    test::SteppedSource source(start, SIZE_MAX, filler);
+    EXPECT_THAT(ReadFrom(source).refusal, HasSubstr("limit of 8 MiB")) << start;
+    EXPECT_LT(source.delivered(), text::kMaxLineBytes + (1 << 20));
+  }
+  std::string unclosed = "key,value\na,\"";
+  for (int i = 0; i < 130; ++i) unclosed.append(1 << 16, 'x').push_back('\n');
+  EXPECT_THAT(ReadFile(unclosed).refusal, HasSubstr("line 2: a quote is not closed within"));
+}
+
+TEST(RecordReaderTest, APossibleExportIsReadAsItWasWrittenWithAWarning) {
+  EXPECT_THAT(ExpectPairs("key\tvalue\na\t1\n", {{"key", "value"}, {"a", "1"}}),
+              HasSubstr("--header"));
+  ExpectPairs("key\tvalue\na\t1\n", {{"a", "1"}}, {.header = true});
+  EXPECT_THAT(ExpectPairs("key\tvalue\na\t1\n", {{"a", "1"}}, {.skip = 1}), Not(HasSubstr("warn")));
+  EXPECT_THAT(ExpectPairs("a\t\"b \"\"c\"\"\"\n", {{"a", "\"b \"\"c\"\"\""}}),
+              HasSubstr("--format csv"));
+  ExpectPairs("a\t\"b \"\"c\"\"\"\n", {{"a", "b \"c\""}}, {FileFormat::kCsv});
+  EXPECT_THAT(ExpectPairs("a\tC:\\new\n", {{"a", "C:\new"}}), HasSubstr("--format tsv-raw"));
+  EXPECT_THAT(ExpectPairs("a\t\xE9\n", {{"a", "\xE9"}}), HasSubstr("not UTF-8"));
+  EXPECT_THAT(ExpectPairs("a\t1\n\uFEFFb\t2\n", {{"a", "1"}, {"\uFEFFb", "2"}}),
+              HasSubstr("U+FEFF"));
+  for (const std::string key :
+       {"\xFF\xFE", "\xFE\xFFx", "\x1F\x8B", "{tag}", "{\"a\"", "[", "{}", " ", "sep=,", "a,b"}) {
+    ExpectPairs(key + "\t\n", {{key, ""}});
+  }
+  ExpectPairs(" \t{\"key\":1}\n", {{" ", "{\"key\":1}"}});
+  ExpectPairs("a\tx\ry\nb\t2\n", {{"a", "x\ry"}, {"b", "2"}});
+}
+
+TEST(RecordReaderTest, ReadsQuotedTabsAndLineBreaksFromASpreadsheet) {
+  ExpectPairs("a\t\"x\ny\"\r\nb\t\"p\tq\"\r\n", {{"a", "x\ny"}, {"b", "p\tq"}});
+  ExpectPairs("key\tvalue\r\na\t\"x, y\"\r\n", {{"a", "x, y"}});
+  EXPECT_THAT(ReadFile("a\t\"x\ny\"\n", {FileFormat::kTsv}).refusal, HasSubstr("--format csv"));
+}
+
+TEST(RecordReaderTest, StoresOtherJsonValuesAsTheyAreSpelled) {
+  const std::string value = R"({"a":[1.10,-0,1e400,12345678901234567890123,"\"",{},null],"b":[]})";
+  const std::string file = "{\"key\":7,\"value\":true}\n{\"key\":\"n\",\"value\":-1.50}\n" +
+                           (R"({"key":"o","value": )" + value + "}\n");
+  EXPECT_THAT(ExpectPairs(file, {{"7", "true"}, {"n", "-1.50"}, {"o", value}}),
+              HasSubstr("JSON text"));
+}
+
+TEST(RecordReaderTest, ReportsWhatItIgnores) {
+  const std::string consul = R"({"key":"a","flags":3,"value":"MQ=="})";
+  EXPECT_THAT(ExpectPairs(consul, {{"a", "MQ=="}}),
+              testing::AllOf(HasSubstr("field \"flags\""), HasSubstr("--format consul")));
+  EXPECT_THAT(ExpectPairs(consul, {{"a", "1"}}, {FileFormat::kConsul}), HasSubstr("other than 0"));
+  EXPECT_THAT(ExpectPairs("key,value,Owner\na,1,me\n", {{"a", "1"}}), HasSubstr("\"Owner\""));
+  EXPECT_THAT(ExpectPairs("key,value\na,'=1\n", {{"a", "'=1"}}), HasSubstr("apostrophe"));
+}
+
+TEST(RecordReaderTest, ABadLineSpoilsOnlyItself) {
+  const std::vector<std::pair<const char*, const char*>> cases = {
+      {R"({"key":"a")", "invalid JSON"},
+      {R"({"key":"a","value":"1"} {})", "more than one value"},
+      {R"({"key":"a"})", "missing field \"value\""},
+      {R"({"key":"a","value":null})", "is null"},
+      {R"({"key":true,"value":"v"})", "must be a string, found a boolean"},
+      {R"({"key":"","value":"v"})", "the key is empty"},
+      {R"({"key":"a","value":"?","enc":"base64"})", "not valid base64"},
+      {R"({"key":"a","value":"b","enc":"hex"})", "\"enc\""},
+      {R"({"key":"a","value":"b","ttl":30})", "with a unit"},
+      {R"({"key":"a","value":"b","expires_at":1893456000})", "milliseconds"},
+      {"7", "found a number"}};
+  for (const auto& [line, message] : cases) {
+    const std::string good = "{\"key\":\"k\",\"value\":\"v\"}\n";
+    const Reading reading = ReadFile(std::string("\n").append(good).append(line) + "\n" + good);
+    EXPECT_THAT(reading.errors, testing::AllOf(testing::StartsWith("3: "), HasSubstr(message)));
+    EXPECT_EQ(reading.pairs.size(), 2U) << line;
+  }
+}
+
+TEST(RecordReaderTest, ReadsExpiries) {
+  constexpr std::int64_t kNewYear2030Ms = 1'893'456'000'000;
+  const Reading reading = ReadFile("key,value,TTL,Expires At\na,1,30s,\nb,2,,1893456000000\n");
+  ASSERT_EQ(reading.records.size(), 2U) << reading.errors << reading.refusal;
+  EXPECT_EQ(reading.records[0].ttl, std::chrono::seconds(30));
+  EXPECT_EQ(reading.records[1].expires_at_ms, kNewYear2030Ms);
+  for (const char* time :
+       {"2030-01-01T00:00:00Z", "2030-01-01 05:30+05:30", "2029-12-31T19:00:00.000400-0500"}) {
+    EXPECT_EQ(ParseTimestamp(time), kNewYear2030Ms) << time;
+  }
+  for (const char* time : {"2030-01-01T00:00:00", "2030-02-30T00:00:00Z", "01/02/2030"}) {
+    EXPECT_EQ(ParseTimestamp(time), std::nullopt) << time;
+  }
+}
+
+// Strings of what has a meaning in some format.
+std::string AwkwardBytes(Random& random, std::uint64_t min_parts) {
+  constexpr std::array<std::string_view, 24> kParts = {
+      "\t", "\n", "\r", "\\", "\"", "'", ",", ";",   " ",     "=",      "-",    "#",
+      "{",  "[",  "}",  ":",  "n",  "1", "|", "key", "value", "\u00E9", "\xFF", {"\0", 1}};
+  std::string bytes;
+  for (std::uint64_t n = random.Between(min_parts, 5); n > 0; --n) {
+    bytes += kParts[random.Below(kParts.size())];
+  }
+  return bytes;
+}
+
+TEST(RecordReaderTest, EveryExportIsDetectedAndRoundTrips) {
+  for (std::uint64_t seed = 1; seed <= 1500 && !HasFailure(); ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    Random random(seed);
+    const auto format = static_cast<RecordFormat>(seed % 3);
+    std::string file(format == RecordFormat::kCsv ? kCsvHeader : "");
+    std::vector<Record> records(random.Between(1, 4));
+    for (Record& record : records) {
+      record = {AwkwardBytes(random, 1), AwkwardBytes(random, 0)};
+      if (format != RecordFormat::kTsv && random.Chance(0.5)) {
+        record.expires_at_ms = static_cast<std::int64_t>(random.Between(1ULL << 40, 1ULL << 42));
+      }
+      file += ToLine(format, record) + "\n";
+    }
+    const Reading reading = ReadFile(file);
+    ASSERT_EQ(reading.records.size(), records.size())
+        << Printable(file) << reading.refusal << reading.errors;
+    for (std::size_t i = 0; i < records.size(); ++i) {
+      EXPECT_EQ(reading.records[i].key, records[i].key);
+      EXPECT_EQ(reading.records[i].value, records[i].value);
+      EXPECT_EQ(reading.records[i].expires_at_ms, records[i].expires_at_ms);
+    }
+  }
+}
+
+TEST(RecordReaderTest, JsonDocumentsRoundTripAcrossAnyReadBoundary) {
+  for (std::uint64_t seed = 1; seed <= 200 && !HasFailure(); ++seed) {
+    Random random(seed);
+    Pairs pairs;
+    std::string file = "[{\"key\":\"k\",\"value\":\"v\"}\n";
+    pairs.emplace_back("k", "v");
+    for (int i = 0; i < 5; ++i) {
+      const std::string key = AwkwardBytes(random, 1);
+      const std::string number = std::to_string(random.Next()).substr(0, random.Between(1, 20));
+      const std::array<std::string, 4> values = {number, "-" + number + ".250", number + "E-7",
+                                                 R"({"\n":[0,-0.0,"\\",false],"n":null})"};
+      pairs.emplace_back(key, values[random.Below(values.size())]);
+      file += R"(,{"key_b64":")" + ToBase64(key) + R"(","value":)" + pairs.back().second + "}";
+    }
+    test::SteppedSource source(file + "]", seed % 2 == 0 ? 1 : 2 + 11 * random.Below(2));
+    source.pauses = true;  // ends the sample after the first line
+    const Reading reading = ReadFrom(source);
+    EXPECT_EQ(reading.pairs, pairs) << "seed " << seed << ": " << reading.refusal;
+  }
+}
+
+}  // namespace
+}  // namespace decree::cli::input

@@ -1,0 +1,144 @@
+"""Import and export with real processes: expiries, etcd's dumps, limits and the auth file."""
+import csv
+import json
+import resource
+import shutil
+import subprocess
+import urllib.parse
+
+from harness import die_with_parent, expect, wait_until
+
+
+def _ok(cluster, *arguments, **options):
+    done = cluster.cli(*arguments, **options)
+    expect(done.returncode == 0, f"{arguments}: {done.returncode} {done.stderr[-500:]!r}")
+    return done
+
+
+def _get(node, key):
+    return node.call("GET", "/v1/kv/" + urllib.parse.quote(key, safe=""))
+
+
+def _write(cluster, name, content):
+    with open(cluster.path(name), "wb") as file:
+        file.write(content)
+    return cluster.path(name)
+
+
+def test_exports_keep_bytes_and_expiries(cluster):
+    node = cluster.first(shards=2)
+    values = {"bytes": bytes(range(256)), "formula": b"=1+1", "lines": b'a,"b"\r\nc', "empty": b""}
+    for key, value in values.items():
+        expect(node.call("PUT", f"/v1/kv/{key}", value).status == 201, key)
+    _ok(cluster, "import", "-", stdin=b'{"key":"session","value":"s","ttl":"1h"}\n'
+                                      b'{"key":"expired","value":"e","expires_at":1}\n')
+    expect(_get(node, "expired").status == 404, "an expired record was written")
+    for name in ("out.jsonl", "out.csv"):
+        expiry = _get(node, "session").headers.get("Decree-Expires-At")
+        expect(expiry, "the TTL was ignored")
+        _ok(cluster, "export", cluster.path(name))
+        for key in (*values, "session"):
+            node.call("DELETE", f"/v1/kv/{key}")
+        _ok(cluster, "import", cluster.path(name))
+        for key, value in values.items():
+            got = _get(node, key)
+            expect((got.status, got.body) == (200, value), f"{name}, {key}: {got}")
+            expect(not got.headers.get("Decree-Expires-At"), f"{name}: {key} expires")
+        # The expiry moves by the duration of one write, which the CLI's timeout bounds.
+        shift = int(_get(node, "session").headers.get("Decree-Expires-At", 0)) - int(expiry)
+        expect(abs(shift) < 60_000, f"{name}: the expiry moved by {shift} ms")
+    with open(cluster.path("out.csv"), encoding="utf-8", newline="") as file:
+        rows = {row["key"]: row["value"] for row in csv.DictReader(file)}
+    expect((rows["formula"], rows["lines"]) == ("'=1+1", 'a,"b"\r\nc'), f"{rows}")
+
+
+def test_imports_what_etcdctl_prints(cluster):
+    for program in ("etcd", "etcdctl"):
+        expect(shutil.which(program), f"{program} is missing: scripts/install-deps.sh --tests")
+    client, peer = (f"http://127.0.0.1:{cluster.free_port()}" for _ in range(2))
+
+    def etcdctl(*arguments, stdin=b"", check=True):
+        return subprocess.run([shutil.which("etcdctl"), "--endpoints", client,
+                               "--command-timeout=30s", *arguments], input=stdin,
+                              env={"ETCDCTL_API": "3"}, capture_output=True, check=check)
+
+    values = {"app/name": "Zoë".encode(), "app/bytes": bytes(range(256)), "app/empty": b""}
+    command = [shutil.which("etcd"), "--data-dir", cluster.path("etcd"), "--name", "e",
+               "--listen-client-urls", client, "--advertise-client-urls", client,
+               "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+               "--initial-cluster", f"e={peer}", "--heartbeat-interval", "20",
+               "--election-timeout", "100"]
+    with subprocess.Popen(command, env={}, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                          preexec_fn=die_with_parent) as etcd:
+        try:
+            node = cluster.first(shards=2)
+            wait_until("etcd serves", lambda: etcdctl("get", "k", check=False).returncode == 0, 60)
+            empty = etcdctl("get", "", "--prefix", "-w", "json").stdout
+            for key, value in values.items():
+                etcdctl("put", key, *(() if value else ("",)), stdin=value)
+            lease = json.loads(etcdctl("lease", "grant", "3600", "-w", "json").stdout)["ID"]
+            etcdctl("put", "lock", "me", f"--lease={lease:x}")
+            dump = etcdctl("get", "", "--prefix", "-w", "json").stdout
+            limited = etcdctl("get", "", "--prefix", "--limit=1", "-w", "json").stdout
+        finally:
+            etcd.kill()
+    _ok(cluster, "import", "-", stdin=empty)
+    expect(_ok(cluster, "scan").stdout == b"", "an empty dump has no records")
+    said = _ok(cluster, "import", "-", stdin=dump).stderr
+    expect(b"format: etcd" in said and b"lease" in said and b"--limit" not in said, f"{said!r}")
+    for key, value in {**values, "lock": b"me"}.items():
+        got = _get(node, key)
+        expect((got.status, got.body) == (200, value), f"{key}: {got}")
+    said = _ok(cluster, "import", "--dry-run", "-", stdin=limited).stderr
+    expect(b"--limit" in said, f"no warning about an incomplete dump: {said!r}")
+
+
+def test_huge_input_is_refused_without_reading_it(cluster):
+    cluster.first(shards=2)
+    path = _write(cluster, "huge.tsv", b"first\t1\nbig\t")
+    with open(path, "r+b") as file:
+        file.truncate(600 << 20)
+    endpoints = f"127.0.0.1:{cluster.nodes[0].rpc}"
+    for arguments in (("import", "-"), ("batch", "-"), ("put", "k", "-")):
+        with open(path, "rb", buffering=0) as file:
+            done = subprocess.run([cluster.program("decree"), "--endpoints", endpoints, *arguments],
+                                  stdin=file, capture_output=True, check=False)
+            expect(done.returncode == 1 and b"too_large" in done.stderr, f"{done}")
+            expect(file.tell() < 20 << 20, f"{arguments} read {file.tell()} bytes")
+
+
+def test_a_slow_pipe_is_imported_as_it_arrives(cluster):
+    node = cluster.first(shards=2)
+    command = [cluster.program("decree"), "--endpoints", f"127.0.0.1:{node.rpc}", "import", "-"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0,
+                          preexec_fn=die_with_parent) as process:
+        for key in ("a", "b"):
+            process.stdin.write(f"{key}\t1\n".encode())
+            wait_until(f"{key} is written", lambda key=key: _get(node, key).status == 200, 30)
+    expect(process.returncode == 0, f"exit code {process.returncode}")
+
+
+def test_token_new_never_damages_the_auth_file(cluster):
+    path = cluster.path("auth.txt")
+
+    def token_new(name, limit=resource.RLIM_INFINITY):
+        return subprocess.run(
+            [cluster.program("decree"), "token", "new", name, "--role", "admin", "--auth-file",
+             path], capture_output=True, check=False,
+            preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (limit, limit)))
+
+    def content():
+        with open(path, "rb") as file:
+            return file.read()
+
+    first = token_new("first").stdout
+    edited = b"\xef\xbb\xbf# tokens\r\n" + content().rstrip() + b"  # owner"
+    _write(cluster, "auth.txt", edited)
+    for name, limit in (("a\nb", resource.RLIM_INFINITY), ("short", len(edited) + 10)):
+        done = token_new(name, limit)
+        expect(done.returncode in (1, 2) and content() == edited, f"{done} {content()!r}")
+    second = token_new("second").stdout
+    cluster.first(2, "--auth-file", path)
+    for token in (first, second):
+        saved = _write(cluster, "token", token.decode().replace("\n", "\r\n").encode("utf-16"))
+        _ok(cluster, "--token-file", saved, "put", "k", "v")
