@@ -96,14 +96,16 @@ apt_get() {
   rm -f "$log"
 }
 
-# Debian starts nginx on port 80, now and at boot, but the tests run their own on loopback. An nginx
+# Debian starts nginx and etcd, now and at boot, but the tests run their own on loopback. A server
 # that was installed before is left alone.
-disable_nginx() {
-  installed nginx || return 0
-  "${root[@]}" invoke-rc.d --quiet nginx stop
-  "${root[@]}" update-rc.d nginx disable
+disable_new_servers() {
+  for package in "${missing[@]}"; do
+    [[ $package == nginx || $package == etcd-server ]] && installed "$package" || continue
+    "${root[@]}" invoke-rc.d --quiet "${package%-server}" stop || true
+    "${root[@]}" update-rc.d "${package%-server}" disable || true
+  done
 }
-[[ " ${missing[*]} " != *" nginx "* ]] || trap disable_nginx EXIT
+trap disable_new_servers EXIT
 
 echo "Reading package lists..."
 apt_get update

@@ -17,7 +17,5 @@ EXPOSE 4740 4780
 ENV DECREE_DATA=/var/lib/decree/data DECREE_INSECURE=true DECREE_ALLOWED_HOSTS=decree \
     DECREE_LISTEN=0.0.0.0:4740 DECREE_ADVERTISE=localhost:4740 \
     DECREE_HTTP=0.0.0.0:4780 DECREE_ADVERTISE_HTTP=localhost:4780
-# Prevents DNS rebinding. Add each name with a dot that HTTP clients use.
-ENV DECREE_ALLOWED_HOSTS=localhost
 HEALTHCHECK --start-period=60s CMD curl -fsS http://localhost:4780/readyz
 ENTRYPOINT ["decreed"]
