@@ -65,10 +65,11 @@ class DeferredState {
   }
 
   void Close() {
+    std::unique_ptr<Engine> engine;  // destroyed without the mutex, because that submits a job
     const std::lock_guard lock(mutex_);
     closed_ = true;
     use_->EngineGone();
-    engine_.reset();
+    engine = std::move(engine_);
   }
 
   std::atomic<bool> creation_queued{false};
