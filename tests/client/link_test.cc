@@ -126,7 +126,8 @@ TEST_F(LinkTest, MoreThanAWindowOfRequestsWaitsHereAndWasNeverSent) {
   Dial(server.address());
   std::vector<std::future<RpcResponse>> answers;
   for (std::size_t i = 0; i < SendWindow::kFirst + 100; ++i) {
-    answers.push_back(Start(1000, {}, Method::kRead));
+    // A sent request that timed out first would make room for a waiting one.
+    answers.push_back(Start(i < SendWindow::kFirst ? 2000 : 1000, {}, Method::kRead));
   }
   std::map<Errc, std::size_t> codes;
   for (auto& answer : answers) ++codes[answer.get().code];
