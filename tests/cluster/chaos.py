@@ -28,7 +28,8 @@ SHARDS = 16
 SHARD_MIB = 4  # that a move has to copy, in about a second
 MOVE_RATE = 4 << 20
 HEALTHY_WITHIN = 120
-STAGES = ("intent", "add_learner", "snapshot", "catch_up", "verify", "seal", "activate", "publish")
+STAGES = ("intent", "add_learner", "snapshot", "catch_up", "verify", "seal", "activate", "publish",
+          "clean_up")
 WRONG_CLOCKS_S = (-200_000, -5, 5, 200_000)  # beyond the TTL of the filling
 
 
