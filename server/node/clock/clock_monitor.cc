@@ -78,7 +78,8 @@ void ClockMonitor::OnAnswer(NodeId node, Instant sent, const RpcResponse& respon
   peer.asking = false;
   const Instant now = executor_.Now();
   const Result<WallMs> wall = Decode<WallMs>(response.body);
-  if (response.code == Errc::kInvalidArgument) {
+  // Release 0.1.0 takes the call for one to the placement group, which it may not host.
+  if (response.code == Errc::kInvalidArgument || response.code == Errc::kStaleMap) {
     peer = {.unsupported = true};
   } else if (response.code == Errc::kOk && wall && *wall < kMaxClockSample &&
              now - sent <= kMaxClockRoundTrip) {

@@ -96,8 +96,13 @@ void RestoreGuard::TellPeers() {
 HistoryExchange RestoreGuard::Describe(NodeId peer) const {
   HistoryExchange ours;
   ours.map_version = node_.map_version;
+  // What looks restored at another address may be a copy. Its runs would become evidence against
+  // the original, so they wait until the placement leader has accepted the address.
+  const auto map = node_.control->map();
+  const NodeAddress* registered = map ? map->Address(node_.node()) : nullptr;
+  const bool accepted = registered != nullptr && registered->rpc == node_.config.advertise_rpc;
   for (const auto& [id, disk] : disks_) {
-    if (!disk.durable.empty()) ours.runs[id] = disk.durable;
+    if (!disk.durable.empty() && (accepted || !disk.history.restored)) ours.runs[id] = disk.durable;
   }
   if (const auto known = witnessed_.find(peer); known != witnessed_.end()) {
     ours.witnessed = known->second;

@@ -8,7 +8,7 @@
 namespace decree::node {
 namespace {
 
-// A shard can have a quorum while the cluster has none. It then resumes with the clocks at hand.
+// A shard can have a quorum while the cluster has none. It then resumes where it stopped.
 constexpr Duration kMaxWaitForClocks = 1s;
 
 }  // namespace

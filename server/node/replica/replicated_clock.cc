@@ -27,6 +27,13 @@ void ReplicatedClock::Lead(Instant now, const ClockReading& cluster, WallMs floo
                            std::int64_t offset_ms) {
   offset_ms_ = offset_ms;
   last_ = 0;
+  if (!anchored_ && !cluster.from_majority && floor != 0) {
+    // The clocks at hand may all be wrong, so the outage counts neither now nor later.
+    Anchor(now, floor);
+    UpdateOffset(floor, cluster.latest);
+    offset_ms_ = std::min(offset_ms_, offset_ms);
+    return;
+  }
   if (!anchored_) {
     Anchor(now, std::max(AddMs(0, cluster.earliest + offset_ms), floor));
     // Writes of this term may have been made at the latest time. A smaller offset keeps the next

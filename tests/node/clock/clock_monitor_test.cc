@@ -69,7 +69,7 @@ TEST_F(ClockMonitorTest, DropsLateAnswersAndOldSamples) {
 
 TEST_F(ClockMonitorTest, DoesNotWaitForNodesOfTheFirstRelease) {
   Reply(2, Errc::kInvalidArgument);
-  Reply(3, Errc::kInvalidArgument);
+  Reply(3, Errc::kStaleMap);
   EXPECT_TRUE(monitor_.Report().cluster.agreed());
 }
 

@@ -86,6 +86,16 @@ TEST_F(ReplicatedClockTest, ARestartWithoutAgreementNeverMakesTimeJumpLater) {
   EXPECT_EQ(restarted.Read(now_, Agreed(TrueTime()), applied), applied + 5000);
 }
 
+TEST_F(ReplicatedClockTest, AFastClockThatRestartsAloneExpiresNothing) {
+  ClockReading alone = Agreed(TrueTime() + kHour);
+  alone.from_majority = false;
+  const WallMs applied = TrueTime() - 5000;
+  clock_.Lead(now_, alone, applied, 0);
+  EXPECT_EQ(clock_.Read(now_, alone, applied), applied);
+  EXPECT_EQ(clock_.Read(now_, Agreed(TrueTime()), applied), applied);
+  EXPECT_EQ(clock_.offset_ms(), -5000);
+}
+
 TEST_F(ReplicatedClockTest, AReplicaThatMissedALeaderTakesTheStoredOffset) {
   FollowFor(1s);
   Wait(10s);
