@@ -109,9 +109,8 @@ void AppliedChecker::ReadCommands(ShardId shard, const consensus::ChosenDecree& 
   const auto payload = DecodePayload(View(decree.decree.payload));
   if (!payload || !*payload) return;
   const std::optional<CommandBatch>& batch = *payload;
-  WallMs& time = times_[shard];
-  if (batch->time_ms < time) world_.Fail("shard " + ToString(shard) + ": replicated time fell");
-  time = batch->time_ms;
+  // An election can choose a batch of an old ballot after one of a newer ballot.
+  times_[shard] = std::max(times_[shard], batch->time_ms);
   if (batch->commands.size() != applied.results.size()) return;
   for (std::size_t i = 0; i < applied.results.size(); ++i) {
     NoteSession(shard, decree.slot, batch->commands[i], applied.results[i]);
