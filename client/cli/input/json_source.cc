@@ -1,5 +1,7 @@
 #include "client/cli/input/json_source.h"
 
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "client/cli/input/json_records.h"
@@ -10,6 +12,13 @@
 
 namespace decree::cli::input {
 namespace {
+
+// Whether a member beside the array of records describes the listing rather than holds data.
+bool IsEnvelopeMember(std::string_view name) {
+  constexpr std::array<std::string_view, 8> kNames = {"complete", "count", "cursor",      "header",
+                                                      "more",     "next",  "next_cursor", "total"};
+  return std::ranges::count(kNames, name) > 0;
+}
 
 // A syntax error spoils only its line.
 class JsonLinesSource final : public RecordSource {
@@ -63,6 +72,7 @@ class JsonDocumentSource final : public RecordSource {
                      ReadState& state)
       : map_(shape.layout == JsonLayout::kMap),
         guessed_consul_(shape.format == FileFormat::kConsul && options.format != shape.format),
+        member_(shape.member),
         skip_(options.skip),
         lines_(lines),
         state_(state),
@@ -84,6 +94,12 @@ class JsonDocumentSource final : public RecordSource {
     if (!map_) state_.status = records_.CheckIsRecord(item);
     if (!state_.status) return std::nullopt;
     auto record = map_ ? records_.ConvertMember(item) : records_.Convert(item);
+    if (record && guessed_consul_ && !IsUtf8(record->value) &&
+        state_.notes.First(Topic::kNotUtf8)) {
+      state_.notes.Warn(item.line,
+                        "a value decoded from base64 is not UTF-8; pass --format json if this is "
+                        "not a Consul export");
+    }
     if (record) return record;
     const Error& error = record.error();
     if (guessed_consul_ && error == Errc::kInvalidArgument) {
@@ -124,10 +140,24 @@ class JsonDocumentSource final : public RecordSource {
       state_.notes.Warn(
           "the dump has \"more\":true, so it lacks some keys; create it without --limit");
     }
+    WarnAboutOtherMembers();
+  }
+
+  // They may follow the records, so they are known only at the end.
+  void WarnAboutOtherMembers() {
+    std::string list;
+    for (const std::string& name : splitter_.other_members()) {
+      if (IsEnvelopeMember(name)) continue;
+      list.append(list.empty() ? "\"" : ", \"").append(name).push_back('"');
+    }
+    if (list.empty()) return;
+    state_.notes.Warn("ignored the members " + Excerpt(list) + "; only the records in \"" +
+                      Excerpt(member_) + "\" are read");
   }
 
   const bool map_;
   const bool guessed_consul_;
+  const std::string member_;
   const std::uint64_t skip_;
   text::TextReader& lines_;
   ReadState& state_;

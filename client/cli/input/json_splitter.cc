@@ -47,6 +47,7 @@ class ItemBuilder {
     if (!Gather(part, code)) return false;
     name_ = std::exchange(token_, {});
     if (WithinField()) AppendNested(boost::json::serialize(Text(name_)) + ":");
+    if (layout_ == JsonLayout::kMember && depth_ == 1 && name_ != member_) NoteOtherMember();
     return true;
   }
   bool on_string_part(Text part, std::size_t, Code& code) { return Gather(part, code); }
@@ -69,12 +70,22 @@ class ItemBuilder {
   JsonItem item;
   std::uint64_t line = 0;
   bool more = false;
+  std::vector<std::string> other_members;
 
  private:
   static constexpr std::size_t kNoItems = kMaxJsonDepth * 2;
 
   bool InObjectItem() const { return depth_ > item_depth_ && item.kind == JsonKind::kObject; }
   bool WithinField() const { return InObjectItem() && depth_ > item_depth_ + 1; }
+
+  void NoteOtherMember() {
+    constexpr std::size_t kMaxNames = 64;
+    constexpr std::size_t kMaxNameBytes = 256;
+    std::string name = name_.substr(0, kMaxNameBytes);
+    if (other_members.size() < kMaxNames && std::ranges::count(other_members, name) == 0) {
+      other_members.push_back(std::move(name));
+    }
+  }
 
   bool Charge(std::size_t bytes, Code& code) {
     size_ += bytes;
@@ -229,5 +240,9 @@ std::deque<JsonItem>& JsonSplitter::items() { return parser_->handler().items; }
 const JsonItem& JsonSplitter::unfinished() const { return parser_->handler().item; }
 
 bool JsonSplitter::more_announced() const { return parser_->handler().more; }
+
+const std::vector<std::string>& JsonSplitter::other_members() const {
+  return parser_->handler().other_members;
+}
 
 }  // namespace decree::cli::input

@@ -54,6 +54,8 @@ class JsonSplitter {
   bool within_value() const { return within_value_; }
   std::uint64_t values() const { return values_; }  // top-level values begun
   bool more_announced() const;                      // kMember: etcd's "more":true was seen
+  // kMember: the names of the first other members of the top-level objects.
+  const std::vector<std::string>& other_members() const;
 
  private:
   struct Parser;

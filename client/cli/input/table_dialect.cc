@@ -101,18 +101,45 @@ Dialect TabDialect(const Sample& sample, const InputOptions& options) {
   return header || aligned ? CsvDialect('\t') : plain;
 }
 
+bool NamedAs(const InputOptions& options, std::string_view extension) {
+  return NormalizeName(options.file_name).ends_with(extension);
+}
+
+bool SplitsEveryRow(const Fit& fit) { return fit.split > 0 && fit.unsplit == 0 && fit.uneven == 0; }
+
+// A separator with which every row is CSV that has its tabs within quotes.
+std::optional<char> SeparatorAroundTabs(const Sample& sample, std::uint64_t skip) {
+  const auto has_bare_tab = [](const TableRow& row) {
+    return std::ranges::any_of(row.cells, [](const Cell& cell) {
+      return !cell.quoted && cell.text.find('\t') != std::string::npos;
+    });
+  };
+  for (const char separator : {',', ';', '|'}) {
+    const std::vector<TableRow> rows = SampleRows(sample, CsvDialect(separator));
+    if (SplitsEveryRow(FitOf(rows, skip)) && std::ranges::none_of(rows, has_bare_tab)) {
+      return separator;
+    }
+  }
+  return std::nullopt;
+}
+
 Result<Dialect> DetectSeparator(const Sample& sample, const InputOptions& options) {
   const Dialect tab = TabDialect(sample, options);
   const std::vector<TableRow> tab_rows = SampleRows(sample, tab);
   const Fit tabs = FitOf(tab_rows, options.skip);
   if (FindNamedHeader(tab_rows, options) != nullptr) return tab;
-  if (tabs.plausible() && tabs.unsplit == 0) return tab;
+  if (tabs.plausible() && tabs.unsplit == 0) {
+    const bool csv = options.format == FileFormat::kCsv || NamedAs(options, ".csv");
+    const auto other = csv ? SeparatorAroundTabs(sample, options.skip) : std::nullopt;
+    return other ? WithPadding(sample, *other) : tab;
+  }
   std::map<char, Fit> fits;
   for (const char separator : {',', ';', '|'}) {
     const std::vector<TableRow> rows = SampleRows(sample, CsvDialect(separator));
     if (FindNamedHeader(rows, options) != nullptr) return WithPadding(sample, separator);
     fits[separator] = FitOf(rows, options.skip);
   }
+  if (NamedAs(options, ".psv") && fits['|'].plausible()) return WithPadding(sample, '|');
   const char best = fits[';'].faults() < fits[','].faults() ? ';' : ',';
   const Fit& fit = fits[best];
   if (tabs.split > 0 && (!fit.plausible() || tabs.unsplit <= fit.unsplit)) return tab;
@@ -178,6 +205,26 @@ Result<Dialect> DetectDialect(const Sample& sample, const InputOptions& options)
   if (sample.may_be_export) return TsvDialect(sample);
   if (const auto declared = DeclaredSeparator(sample)) return WithPadding(sample, *declared);
   return DetectSeparator(sample, options);
+}
+
+std::optional<char> RivalSeparator(const Sample& sample, const InputOptions& options,
+                                   char separator) {
+  const bool detected = options.format == FileFormat::kAuto || options.format == FileFormat::kCsv;
+  if (!detected || options.separator || DeclaredSeparator(sample)) return std::nullopt;
+  const auto fit = [&](char c) { return FitOf(SampleRows(sample, CsvDialect(c)), options.skip); };
+  if (separator == '|') return std::nullopt;
+  if (separator != '\t') {
+    const Fit pipes = fit('|');
+    if (pipes.plausible() && pipes.faults() <= fit(separator).faults()) return '|';
+    return std::nullopt;
+  }
+  // Commas are common in TSV values, so they count only if the quotes or the name suggest CSV.
+  if (NamedAs(options, ".tsv")) return std::nullopt;
+  if (const auto other = SeparatorAroundTabs(sample, options.skip)) return other;
+  for (const char other : {',', ';'}) {
+    if (NamedAs(options, ".csv") && SplitsEveryRow(fit(other))) return other;
+  }
+  return std::nullopt;
 }
 
 std::string SeparatorName(char separator) {

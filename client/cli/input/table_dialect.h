@@ -22,6 +22,10 @@ std::vector<TableRow> SampleRows(const Sample& sample, const Dialect& dialect);
 
 Result<Dialect> DetectDialect(const Sample& sample, const InputOptions& options);
 
+// Another separator that fits the rows as well as the detected one, if no flag has decided.
+std::optional<char> RivalSeparator(const Sample& sample, const InputOptions& options,
+                                   char separator);
+
 std::string SeparatorName(char separator);  // as --separator takes it
 
 }  // namespace decree::cli::input

@@ -62,6 +62,53 @@ bool StandsOut(const TableRow* row, const std::vector<TableRow>& rows) {
   return row != &rows.back() && !HasOnlyWords(row[1]);
 }
 
+// Without the quotes, colons or brackets around it.
+std::string_view BareName(std::string_view name) {
+  constexpr std::string_view kPunctuation = "'\"`:*_[]<>";
+  name.remove_prefix(std::min(name.find_first_not_of(kPunctuation), name.size()));
+  return name.substr(0, name.find_last_not_of(kPunctuation) + 1);
+}
+
+// "key12" and "key3" both give "key#".
+std::string NamePattern(const TableRow& row, std::size_t column) {
+  const std::vector<std::string> names = ColumnNames(row);
+  std::string pattern;
+  if (column >= names.size()) return pattern;
+  for (const char c : BareName(names[column])) {
+    const bool digit = c >= '0' && c <= '9';
+    if (!digit || !pattern.ends_with('#')) pattern.push_back(digit ? '#' : c);
+  }
+  return pattern;
+}
+
+bool IsValueName(std::string_view name) { return name == "value" || name == "values"; }
+
+// A word, then "value", which the next row does not repeat.
+bool LabelsValues(const TableRow* row, const std::vector<TableRow>& rows) {
+  const std::string first = NamePattern(*row, 0);
+  const std::string second = NamePattern(*row, 1);
+  return IsValueName(second) &&
+         (HasOnlyWords(*row) || first == "key" || first == "keys" || first == "name" ||
+          first == "id") &&
+         (row == &rows.back() || NamePattern(row[1], 1) != second);
+}
+
+// Numbered or qualified names, as in "key1,value1" and "user.id,user.name". They are data if later
+// rows continue the numbering.
+bool ResemblesHeader(const TableRow* row, const std::vector<TableRow>& rows) {
+  const std::string first = NamePattern(*row, 0);
+  const std::string second = NamePattern(*row, 1);
+  if (first.empty() || !IsLetter(first.front())) return false;
+  const std::size_t dot = first.rfind('.');
+  const bool qualified = dot != std::string::npos && second.starts_with(first.substr(0, dot + 1));
+  const std::string_view word = std::string_view(second).substr(0, second.find('#'));
+  if (!qualified && !IsValueName(BareName(word))) return false;
+  return std::none_of(row + 1, rows.data() + rows.size(), [&](const TableRow& later) {
+    return NamePattern(later, 0) == first ||
+           (second.ends_with('#') && NamePattern(later, 1) == second);
+  });
+}
+
 // Without a header, nothing marks the rows above `first` as a title rather than as records.
 Status CheckRowsAbove(const TableRow* first, const std::vector<TableRow>& rows,
                       const Dialect& dialect, std::uint64_t skip, InputNotes& notes) {
@@ -133,22 +180,27 @@ Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dial
   if (options.header == true) return first == nullptr ? &rows.front() : first;
 
   if (named != nullptr && named->line <= options.skip) return kNone;
-  const TableRow* suspect = named == nullptr && first && HasOnlyWords(*first) ? first : named;
-  if (suspect == nullptr) {
+  const bool unnamed = named == nullptr && first != nullptr;
+  const bool labels = unnamed && LabelsValues(first, rows);
+  const bool resembles = unnamed && ResemblesHeader(first, rows);
+  const TableRow* suspect = labels || (unnamed && HasOnlyWords(*first)) ? first : named;
+  const bool weak = suspect == nullptr;
+  if (weak) {
     const Status above = CheckRowsAbove(first, rows, dialect, options.skip, notes);
     if (!above) return above.error();
-    return kNone;
+    if (!resembles) return kNone;
+    suspect = first;
   }
   const std::string flag = named == nullptr || leads
                                ? "--header to skip it"
                                : "--header --skip " + std::to_string(named->line - 1) +
                                      " to skip it and the lines above";
   const std::string advice = "pass " + flag + ", or --no-header if it is a record";
-  if (dialect.csv || suspect->width() > 2) {
+  if (!weak && (dialect.csv || suspect->width() > 2 || (labels && !may_be_export))) {
     return InvalidAt(suspect->line, ListCells(*suspect) + " may be a header; " + advice);
   }
   // Release 0.1.0 imported this row as a record.
-  if (named != nullptr || StandsOut(suspect, rows)) {
+  if (named != nullptr || labels || resembles || !may_be_export || StandsOut(suspect, rows)) {
     notes.Warn(suspect->line,
                ListCells(*suspect) + " looks like a header but is read as a record; " + advice);
   }

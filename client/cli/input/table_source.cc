@@ -203,6 +203,10 @@ Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const Inpu
                        std::to_string(layout.header->line - 1));
     }
     layout.skipped_lines = std::max(layout.skipped_lines, layout.header->line);
+  } else if (const auto rival = RivalSeparator(sample, options, dialect->separator)) {
+    state.notes.Warn("columns are split at each " + SeparatorName(dialect->separator) +
+                     ", but another separator fits too; to use it, pass --separator " +
+                     SeparatorName(*rival));
   }
   const auto columns = AssignColumns(*header, options, state.notes);
   if (!columns) return columns.error();

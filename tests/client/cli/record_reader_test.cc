@@ -132,6 +132,72 @@ TEST(RecordReaderTest, AmbiguousFilesNameTheLineAndTheFlagThatSettlesThem) {
   }
 }
 
+TEST(RecordReaderTest, RefusesALikelyHeaderUnlessTheFileMayBeAnExport) {
+  for (const std::string& file : std::vector<std::string>{
+           "Setting\tValue\r\nkey1\tvalue1\r\n", "Key:,Value:\nkey1,value1\n",
+           "'key','value'\nkey1,value1\n",
+           test::Utf16Bytes(u"\uFEFFKeys\tValues\nkey1\tvalue1\n", text::Encoding::kUtf16Le)}) {
+    EXPECT_THAT(ReadFile(file).refusal, HasSubstr("--header")) << Excerpt(file);
+    ExpectPairs(file, {{"key1", "value1"}}, {.header = true});
+  }
+  EXPECT_THAT(ExpectPairs("Setting\tValue\nos\tbsd\n", {{"Setting", "Value"}, {"os", "bsd"}}),
+              HasSubstr("--header"));
+}
+
+TEST(RecordReaderTest, WarnsAboutAPossibleHeaderUnlessLaterRowsResembleIt) {
+  for (const char* file : {"key1,value1\nhost,local\n", "user.id,user.name\n7,Ada\n",
+                           "Fruit\tColour\r\nfig\tred\r\n", "foo\tvalue\r\nbar\tvalue\r\n"}) {
+    const Reading reading = ReadFile(file);
+    EXPECT_EQ(reading.pairs.size(), 2U) << file << reading.refusal;
+    EXPECT_THAT(reading.notes, HasSubstr("--header")) << file;
+  }
+  for (const char* file : {"key1,value1\nkey2,value2\n", "a,value1\nb,value2\n",
+                           "db.host,local\ndb.port,80\n", "host\tlocal\nuser\tada\n"}) {
+    const Reading reading = ReadFile(file);
+    EXPECT_EQ(reading.pairs.size(), 2U) << file << reading.refusal;
+    EXPECT_THAT(reading.notes, Not(HasSubstr("warning"))) << file;
+  }
+}
+
+TEST(RecordReaderTest, NamesTheMembersBesideAnArrayOfRecords) {
+  EXPECT_THAT(ExpectPairs(R"({"name":"app","tags":[{"key":"env","value":"prod"}],"port":80})",
+                          {{"env", "prod"}}),
+              HasSubstr(R"(ignored the members "name", "port")"));
+  EXPECT_THAT(ExpectPairs(R"({"name":{"first":"app"},"items":[]})", {}),
+              HasSubstr(R"(ignored the members "name";)"));
+  for (const char* envelope : {R"({"items":[],"next_cursor":null})",
+                               R"({"header":{"cluster_id":1},"kvs":[],"more":false,"count":0})"}) {
+    EXPECT_THAT(ExpectPairs(envelope, {}), Not(HasSubstr("warning"))) << envelope;
+  }
+}
+
+TEST(RecordReaderTest, WarnsIfAGuessedConsulValueIsNotText) {
+  const std::string file = R"([{"key":"a","value":"true","flags":1}])";
+  EXPECT_THAT(ExpectPairs(file, {{"a", "\xB6\xBB\x9E"}}), HasSubstr("--format json"));
+  EXPECT_THAT(ReadFile(file, {FileFormat::kConsul}).notes, Not(HasSubstr("--format json")));
+  EXPECT_THAT(ReadFile(R"([{"key":"a","value":"MQ==","flags":0}])").notes,
+              Not(HasSubstr("warning")));
+}
+
+TEST(RecordReaderTest, TheExtensionOrAWarningSettlesTwoSeparatorsThatFit) {
+  const std::string quoted = "a/1,\"x\ty\"";
+  const Pairs by_tab = {{"a/1,\"x", "y\""}};
+  ExpectPairs(quoted + "\r\n", {{"a/1", "x\ty"}}, {.file_name = "in.CSV"});
+  ExpectPairs(quoted + "\n", {{"a/1", "x\ty"}}, {FileFormat::kCsv});
+  EXPECT_THAT(ExpectPairs(quoted + "\r\n", by_tab), HasSubstr("--separator comma"));
+  EXPECT_THAT(ExpectPairs(quoted + "\n", by_tab, {.file_name = "export.csv"}),
+              HasSubstr("--separator comma"));
+  EXPECT_THAT(ExpectPairs(quoted + "\n", by_tab, {.file_name = "export.tsv"}),
+              Not(HasSubstr("--separator")));
+  EXPECT_THAT(ExpectPairs("a/1\tx,y\r\n", {{"a/1", "x,y"}}), Not(HasSubstr("warning")));
+
+  const std::string piped = "a/1|x,y\na/2|z,w\n";
+  EXPECT_THAT(ReadFile(piped).notes, HasSubstr("--separator pipe"));
+  EXPECT_THAT(ReadFile(piped, {.separator = ','}).notes, Not(HasSubstr("warning")));
+  ExpectPairs(piped, {{"a/1", "x,y"}, {"a/2", "z,w"}}, {.file_name = "in.psv"});
+  EXPECT_THAT(ReadFile("a/1,x|y\na/2,z\n").notes, Not(HasSubstr("warning")));
+}
+
 TEST(RecordReaderTest, RefusesFilesThatAreBrokenOrNotRecords) {
   const std::vector<std::pair<std::string, const char*>> cases = {
       {"key,value\na,b,c\n", "line 2: found 3 columns, expected 2"},
