@@ -27,6 +27,9 @@ double SecondsSince(Clock::time_point began) {
 int Demo::Run() {
   const InterruptGuard guard;
   const auto began = Clock::now();
+  const Status read = ReadInput();
+  if (Interrupted()) return kExitInterrupted;
+  if (!read) return context_.FailWith(kExitError, read.error().ToString());
   const Status done = RunPhases();
   if (load_) load_->Stop();
   if (!done) report_.Problem(done.error().ToString());
@@ -46,7 +49,7 @@ int Demo::Run() {
 
 Status Demo::RunPhases() {
   using Step = Status (Demo::*)();
-  const Step steps[] = {&Demo::ReadInput, &Demo::StartCluster, &Demo::Import};
+  const Step steps[] = {&Demo::StartCluster, &Demo::Import};
   for (const Step step : steps) {
     if (auto ok = (this->*step)(); !ok) return ok;
   }
@@ -103,7 +106,7 @@ Status Demo::StartCluster() {
 
 Status Demo::Import() {
   Title("importing " + FormatCount(static_cast<double>(records_.size())) + " records from " +
-        input_name_);
+        Printable(input_name_));
   const auto began = Clock::now();
   const auto shards = db_->ShardCount();
   if (!shards) return shards.error();

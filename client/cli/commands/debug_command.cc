@@ -130,9 +130,10 @@ int MakeBundle(Context& context, const std::string& folder) {
                 << bundle.missing();
   }
   if (bundle.answers() == 0) return kExitUnreachable;
-  context.out << bundle.answers() << " responses saved in " << folder
-              << " (no keys or values); review the files, then run: tar -czf " << folder
-              << ".tar.gz " << folder << '\n';
+  const std::string shown = context.ForOutput(folder);
+  context.out << bundle.answers() << " responses saved in " << shown
+              << " (no keys or values); review the files, then run: tar -czf " << shown
+              << ".tar.gz " << shown << '\n';
   return kExitOk;
 }
 

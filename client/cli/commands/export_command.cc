@@ -1,5 +1,7 @@
 // export: every record into a file, shard by shard and in key order within each, so that the last
 // line of a broken off export says where to go on.
+#include <fcntl.h>
+
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -8,6 +10,7 @@
 #include "client/cli/bulk/partial_export.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
+#include "client/cli/descriptor.h"
 #include "client/cli/input/record_fields.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
@@ -34,11 +37,23 @@ RecordFormat FormatOf(const ExportArgs& args) {
   return name.ends_with(".csv") ? RecordFormat::kCsv : RecordFormat::kJsonLines;
 }
 
+bool IsTerminalDevice(const std::string& path) {
+  std::error_code none;
+  if (!fs::is_character_file(path, none)) return false;
+  const Descriptor device(open(path.c_str(), O_WRONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC));
+  return device.valid() && IsTerminal(device.get());
+}
+
 class ExportRun {
  public:
   // `last`: the key that an earlier run wrote last; empty: there was none.
-  ExportRun(Context& context, const ExportArgs& args, std::string last, std::ostream& out)
-      : context_(context), format_(FormatOf(args)), last_(std::move(last)), out_(out) {
+  ExportRun(Context& context, const ExportArgs& args, std::string last, std::ostream& out,
+            bool to_terminal = false)
+      : context_(context),
+        format_(FormatOf(args)),
+        last_(std::move(last)),
+        out_(out),
+        to_terminal_(to_terminal) {
     options_.prefix = args.prefix;
     options_.limit = 512;
     options_.read.timeout = context.patience();
@@ -53,7 +68,8 @@ class ExportRun {
       context_.err << "note: TSV does not carry TTLs; jsonl and csv do\n";
     }
     if (format_ == RecordFormat::kCsv && last_.empty()) out_ << kCsvHeader;
-    Progress progress(context_.err, context_.err_is_terminal, "export", *shards);
+    // A bar leaves its line open, so records on the same terminal would run into it.
+    Progress progress(context_.err, context_.err_is_terminal && !to_terminal_, "export", *shards);
     std::uint32_t shard = last_.empty() ? 0 : ShardOf(last_, *shards).value;
     for (options_.after = last_; shard < *shards; options_.after.clear()) {
       if (const Status done = Write(shard); !done) return done;
@@ -124,7 +140,14 @@ class ExportRun {
     const std::string_view mark = text::ByteOrderMark(text::Encoding::kUtf8);
     const bool first = rows_++ == 0 && last_.empty();
     if (first && format_ == RecordFormat::kTsv && record.key.starts_with(mark)) out_ << mark;
-    out_ << ToLine(format_, record) << '\n';
+    const std::string line = ToLine(format_, record);
+    if (!to_terminal_) {
+      out_ << line << '\n';
+    } else if (format_ == RecordFormat::kJsonLines) {
+      out_ << JsonText(json::parse(line)) << std::endl;
+    } else {
+      out_ << PrintableLines(line) << std::endl;
+    }
   }
 
   Status StreamStatus() const {
@@ -135,6 +158,7 @@ class ExportRun {
   const RecordFormat format_;
   const std::string last_;
   std::ostream& out_;
+  const bool to_terminal_;
   ScanOptions options_;
   std::uint64_t rows_ = 0;
   std::vector<std::string> lookup_keys_;
@@ -205,7 +229,8 @@ int Export(Context& context, const ExportArgs& args) {
   std::ofstream device;
   if (args.file != "-") device.open(args.file, std::ios::binary);
   std::ostream& out = args.file == "-" ? context.out : device;
-  const Status done = ExportRun(context, args, {}, out).Run();
+  const bool terminal = args.file == "-" ? context.out_is_terminal : IsTerminalDevice(args.file);
+  const Status done = ExportRun(context, args, {}, out, terminal).Run();
   out.flush();
   if (done && !out) return context.FailWith(kExitError, "cannot write to " + args.file);
   return done ? int{kExitOk} : Failed(context, done, {});

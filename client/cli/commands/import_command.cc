@@ -242,7 +242,8 @@ class ImportRun {
     if (from_file()) {
       context_.err << "  next: "
                    << (importer_->cut_off() || Interrupted() ? "" : "fix the errors above and ")
-                   << "run `decree import --resume " << args_.file << "` with the same options\n";
+                   << "run `decree import --resume " << Printable(args_.file)
+                   << "` with the same options\n";
     }
     return Interrupted() ? kExitInterrupted : kExitError;
   }

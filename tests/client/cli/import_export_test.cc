@@ -24,6 +24,7 @@ class ImportExportTest : public testing::Test {
     out_.str({});
     err_.str({});
     Context context(in, out_, err_);
+    context.out_is_terminal = context.err_is_terminal = terminal_;
     arguments.insert(arguments.begin(), {"--endpoints", store_.address(), "--timeout", "60s"});
     return RunCli(arguments, context);
   }
@@ -33,6 +34,7 @@ class ImportExportTest : public testing::Test {
     return path;
   }
 
+  bool terminal_ = false;
   std::ostringstream out_;
   std::ostringstream err_;
   Result<TempDir> dir_ = TempDir::Make("decree-import-test");
@@ -87,6 +89,36 @@ TEST_F(ImportExportTest, AFirstKeyThatStartsWithAByteOrderMarkRoundTrips) {
   store_.rows.clear();
   EXPECT_EQ(Run({"import", "-"}, out_.str()), kExitOk);
   EXPECT_EQ(store_.rows, rows);
+}
+
+TEST_F(ImportExportTest, AnExportToATerminalEscapesControlCharactersAndDrawsNoBar) {
+  store_.version = 1;  // 0 would mean that the rows are absent
+  store_.rows = {{"k", "\x1b[2J\u009b\x7f"}, {"r", "a\rb"}};
+  ASSERT_EQ(Run({"export", "-", "--format", "tsv"}), kExitOk);
+  EXPECT_THAT(out_.str(), testing::HasSubstr("k\t\x1b[2J\u009b\x7f\n"));
+  terminal_ = true;
+  for (const char* format : {"tsv", "csv", "jsonl"}) {
+    ASSERT_EQ(Run({"export", "-", "--format", format}), kExitOk);
+    EXPECT_EQ((out_.str() + err_.str()).find_first_of("\x1b\x9b\x7f\r"), std::string::npos)
+        << format;
+  }
+  EXPECT_THAT(out_.str(), testing::HasSubstr(R"({"key":"k","value":"\u001b[2J\u009b\u007f"})"));
+}
+
+TEST_F(ImportExportTest, FileNamesInAdviceAreEscaped) {
+  EXPECT_EQ(Run({"import", Write("in\x1b.csv", "key,value\n,1\n")}), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("in\\x1b.csv` with the same options"));
+  terminal_ = true;
+  store_.admin["GET /v1/admin/cluster"].body = "{}";
+  EXPECT_EQ(Run({"debug", "bundle", dir_->path() + "/out\x1b"}), kExitOk) << err_.str();
+  EXPECT_THAT(out_.str(), testing::HasSubstr("out\\x1b.tar.gz"));
+  EXPECT_EQ(out_.str().find('\x1b'), std::string::npos);
+}
+
+TEST_F(ImportExportTest, TheDemoReportsABadInputAndNothingElse) {
+  EXPECT_EQ(Run({"demo", "--input", Write("in.csv", "just some text\n")}), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("in.csv: line 1: no tab"));
+  EXPECT_EQ(out_.str(), "");
 }
 
 TEST_F(ImportExportTest, APartialExportCutAnywhereKeepsItsCompleteRecords) {
