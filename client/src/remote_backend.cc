@@ -28,6 +28,27 @@ struct AdminTry {
   std::function<void(Result<AdminReply>)> done;
 };
 
+// Remembers why the last request for the shard map failed, because the Caller reports only a code.
+class MapFailureCourier final : public RemoteCourier {
+ public:
+  using RemoteCourier::RemoteCourier;
+
+  void Call(NodeId node, RpcRequest request, RpcReply reply) override {
+    if (request.method == Method::kGetMap) {
+      reply = [failure = failure_, inner = std::move(reply)](RpcResponse response) {
+        *failure = response.code == Errc::kOk ? std::string() : response.detail;
+        inner(std::move(response));
+      };
+    }
+    RemoteCourier::Call(node, std::move(request), std::move(reply));
+  }
+  const std::string& map_failure() const { return *failure_; }
+
+ private:
+  // Late replies may outlive the courier.
+  const std::shared_ptr<std::string> failure_ = std::make_shared<std::string>();
+};
+
 class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<RemoteBackend> {
  public:
   RemoteBackend(std::vector<std::string> endpoints, Keys keys)
@@ -65,7 +86,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   const std::shared_ptr<IoLoop> loop_;
   const std::shared_ptr<LinkShared> shared_;
   // On the loop's thread only:
-  RemoteCourier courier_;
+  MapFailureCourier courier_;
   std::unique_ptr<Caller> caller_;  // null once closed
   const std::shared_ptr<Calls> calls_ = std::make_shared<Calls>();
   std::set<std::shared_ptr<AdminTry>> admin_;  // under way
@@ -108,7 +129,11 @@ void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
       const auto map = backend && backend->caller_ ? backend->caller_->map() : nullptr;
       if (code != Errc::kOk || !map) {
         const Errc reason = code == Errc::kOk ? Errc::kUnavailable : code;
-        return once->Answer(Error(reason, "the shard map could not be fetched"));
+        std::string why = "the shard map could not be fetched";
+        if (backend && !backend->courier_.map_failure().empty()) {
+          why += ": " + backend->courier_.map_failure();
+        }
+        return once->Answer(Error(reason, std::move(why)));
       }
       once->Answer(static_cast<std::uint32_t>(map->shards.size()));
     });

@@ -37,14 +37,16 @@ def test_waiting_for_a_rebalance_and_a_drain(cluster):
 def test_the_http_port_is_recognized(cluster):
     node = cluster.first(1)
     command = [cluster.program("decree"), "--endpoints",
-               f"decree://127.0.0.1:{node.http}/?timeout=500ms", "get", "k"]
+               f"decree://127.0.0.1:{node.http}/?timeout=500ms"]
 
-    def is_recognized():  # on a loaded machine, the timeout can come first
-        done = subprocess.run(command, capture_output=True, timeout=60, check=False)
+    def is_recognized(arguments):  # on a loaded machine, the timeout can come first
+        done = subprocess.run(command + arguments, input=b"a\t1\n", capture_output=True,
+                              timeout=60, check=False)
         expect(done.returncode == 5, f"{done}")
         return b"it is an HTTP port" in done.stderr and b"decreed --listen" in done.stderr
 
-    wait_until("the error names the HTTP port", is_recognized, 10)
+    for arguments in (["get", "k"], ["import", "-"], ["export", "-"], ["check"], ["watch"]):
+        wait_until(f"{arguments[0]} names the HTTP port", lambda: is_recognized(arguments), 10)
 
 
 def test_a_watch_on_a_terminal_escapes_control_characters(cluster):
@@ -67,3 +69,16 @@ def test_a_watch_on_a_terminal_escapes_control_characters(cluster):
             os.close(screen)
             os.close(terminal)
     expect(shown.startswith(b"put\tk\\x1b[2J\t\\x07\\xc2\\x9b\r\n"), f"{shown}")
+
+
+def test_an_export_to_a_terminal_device_escapes_control_characters(cluster):
+    cluster.first(1).call("PUT", "/v1/kv/k", b"\x1b[2J")
+    screen, terminal = pty.openpty()
+    try:
+        done = cluster.cli("export", "--format", "tsv", os.ttyname(terminal))
+        expect(done.returncode == 0 and select.select([screen], [], [], 30)[0], f"{done}")
+        shown = os.read(screen, 4096)
+    finally:
+        os.close(screen)
+        os.close(terminal)
+    expect(shown.startswith(b"k\t\\x1b[2J"), f"{shown}")
