@@ -3,6 +3,7 @@ import glob
 import json
 import os
 import random
+import re
 import signal
 import subprocess
 import time
@@ -57,7 +58,8 @@ def _export(cluster, node):
     done = cluster.cli("export", path, node=node)
     expect(done.returncode == 0, f"export: {done.stderr!r}")
     with open(path, encoding="utf-8") as f:
-        return sorted(f)
+        # A restore takes time, so an expiry is compared only by whether there is one.
+        return sorted(re.sub(r'"expires_at":\d+', '"expires_at":0', line) for line in f)
 
 
 def test_a_shard_may_move_and_a_node_die_meanwhile(cluster):

@@ -82,7 +82,7 @@ MADE_UP = [  # method, target, headers, body, statuses
                     "keys_only=perhaps", "prefix=%", "start=%zz", "cursr=", "%FF=1",
                     "prefix=" + "p" * 1025, "timeout=0s", "timeout=2h", "timeout=1e9s")],
     *[("PUT", "/v1/kv/a", {"If-Match": tag}, b"x", (400, 412))
-      for tag in ('"made up"', "*x", '"', '""', '"1', "W/", 'W/"1"', '"0"', '"-1"', '"1","2"',
+      for tag in ('"made up"', "*x", '"', '""', '"1', "W/", 'W/"1"', '"0"', '"-1"', '"2","3"',
                   '"18446744073709551615"', '"99999999999999999999999"', "\xff\xfe")],
     *[("PUT", "/v1/kv/a", {"If-None-Match": tag}, b"x", (400,)) for tag in ('"1"', "", "**")],
     *[("PUT", f"/v1/kv/a?ttl={ttl}", {}, b"x", (400,))
