@@ -60,7 +60,7 @@ void VerifyChain(SSL_CTX* context, Verification run) {
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
                                                                               X509_STORE_CTX_free);
   STACK_OF(X509)* intermediates = nullptr;
-  SSL_CTX_get0_chain_certs(context, &intermediates);
+  SSL_CTX_get0_chain_certs(context, static_cast<void*>(&intermediates));
   if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context),
                                     SSL_CTX_get0_certificate(context), intermediates) != 1) {
     throw std::bad_alloc();

@@ -128,8 +128,11 @@ bool FileReserve::ResizeTo(std::uint64_t bytes) {
   Status resized;
   if (!file_) {
     auto created = files_->Open(ReservePath(directory_), File::Mode::kCreate);
-    if (created) file_ = *std::move(created);
-    if (!created) resized = created.error();
+    if (created) {
+      file_ = *std::move(created);
+    } else {
+      resized = created.error();
+    }
   }
   if (file_) resized = file_->Resize(bytes);
   if (resized) held_bytes_ = bytes;

@@ -25,7 +25,8 @@ class RemoteCourierTest : public ::testing::Test {
   // A loaded machine may give up on the direct connection before the probe is answered.
   RpcResponse Read(std::uint32_t node, int tries = 1) {
     RpcResponse response = calls_->Call(NodeId{node}, {Method::kRead, ShardId{1}, 60'000, "key"});
-    return response.code == Errc::kOk || tries == 1 ? response : Read(node, tries - 1);
+    if (response.code == Errc::kOk || tries == 1) return response;
+    return Read(node, tries - 1);
   }
   RpcResponse Answer(const RpcRequest& request) {
     if (request.method == Method::kRead) return test::FakeServer::Ok("local " + request.body);

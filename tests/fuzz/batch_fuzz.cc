@@ -24,7 +24,7 @@ void CheckSeed(std::string_view seed) {
   DECREE_CHECK(cli::ParseBatchFile(std::string(seed)).has_value());
 }
 
-const Registration kBatch{{"batch", Run, Seeds, CheckSeed}};
+const Registration batch_target{{"batch", Run, Seeds, CheckSeed}};
 
 }  // namespace
 }  // namespace decree::fuzz

@@ -49,7 +49,7 @@ std::vector<std::string> Seeds() {
           test::Utf16Bytes(wide, text::Encoding::kUtf16Be)};
 }
 
-const Registration kText{{"text", Run, Seeds}};
+const Registration text_target{{"text", Run, Seeds}};
 
 }  // namespace
 }  // namespace decree::fuzz

@@ -70,12 +70,12 @@ class Authority {
     X509_EXTENSION_free(extension);
   }
   void Save(const std::string& name, EVP_PKEY* key, X509* certificate) const {
-    std::FILE* file = std::fopen(Path(name + ".key").c_str(), "w");
-    PEM_write_PrivateKey(file, key, nullptr, nullptr, 0, nullptr, nullptr);
-    std::fclose(file);
-    file = std::fopen(Path(name + ".crt").c_str(), "w");
-    PEM_write_X509(file, certificate);
-    std::fclose(file);
+    BIO* file = BIO_new_file(Path(name + ".key").c_str(), "w");
+    PEM_write_bio_PrivateKey(file, key, nullptr, nullptr, 0, nullptr, nullptr);
+    BIO_free(file);
+    file = BIO_new_file(Path(name + ".crt").c_str(), "w");
+    PEM_write_bio_X509(file, certificate);
+    BIO_free(file);
   }
 
   std::string folder_;

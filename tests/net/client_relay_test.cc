@@ -11,7 +11,7 @@ namespace {
 
 TEST(ClientRelayTest, AClientsShardCallsReachTheNodeAsRelays) {
   Net client(0, 0);
-  Net node(7, 1);
+  const Net node(7, 1);
   for (const Method method : {Method::kRead, Method::kWatch, Method::kBackupRead}) {
     const RpcRequest relay = RelayedTo(NodeId{2}, {method, ShardId{3}, 60'000, "body"});
     EXPECT_EQ(client.CallAddress(node.address(), relay).body, "echo:" + relay.body);
@@ -20,7 +20,7 @@ TEST(ClientRelayTest, AClientsShardCallsReachTheNodeAsRelays) {
 
 TEST(ClientRelayTest, CallsThatNeedANodeAsTheSenderAreRefused) {
   Net client(0, 0);
-  Net node(7, 1);
+  const Net node(7, 1);
   for (const Method method : {Method::kGetMap, Method::kAdmin, Method::kJoin, Method::kCompact,
                               Method::kDestroyReplica, Method::kRelay}) {
     const RpcRequest relay = RelayedTo(NodeId{2}, {method, ShardId{3}, 60'000, "body"});
@@ -34,7 +34,7 @@ TEST(ClientRelayTest, TheInnerCallNeedsTheClientsCredentials) {
   const auto node_guard = Guard::Open(authority.Issue("node")).value();
   const auto no_certificate = Guard::Open(authority.OnlyCa()).value();
   const auto certificate = Guard::Open(authority.IssueToClient("app")).value();
-  Net node(7, 1, 0, 0, {}, node_guard.get());
+  const Net node(7, 1, 0, 0, {}, node_guard.get());
   Net stranger(0, 0, 0, 0, {}, no_certificate.get());
   Net client(0, 0, 0, 0, {}, certificate.get());
   const RpcRequest relay = RelayedTo(NodeId{2}, Ask("key"));

@@ -13,14 +13,14 @@ enum class FileFormat { kAuto, kJsonLines, kJson, kCsv, kTsv, kTsvRaw, kEtcd, kC
 
 struct InputOptions {
   FileFormat format = FileFormat::kAuto;
-  std::optional<text::Encoding> encoding{};
-  std::optional<char> separator{};  // of CSV
-  std::optional<bool> header{};
+  std::optional<text::Encoding> encoding;
+  std::optional<char> separator;  // of CSV
+  std::optional<bool> header;
   // A column's name or its number from 1, or the name of a JSON field.
-  std::string key_column{};
-  std::string value_column{};
-  std::uint64_t skip = 0;   // records that start in this many first lines are left out
-  std::string file_name{};  // its extension decides only between two valid readings
+  std::string key_column;
+  std::string value_column;
+  std::uint64_t skip = 0;  // records that start in this many first lines are left out
+  std::string file_name;   // its extension decides only between two valid readings
 };
 
 }  // namespace decree::cli::input

@@ -114,7 +114,7 @@ Result<Record> JsonRecords::Convert(const JsonItem& item) {
   RecordFields fields;
   fields.key = key->text;
   fields.key_is_base64 = format_ == FileFormat::kEtcd || EqualIgnoringCase(key->name, "key_b64");
-  if (IsSet(value)) {
+  if (value != nullptr && IsSet(value)) {
     fields.value = value->text;
     fields.value_is_base64 = dump || EqualIgnoringCase(value->name, "value_b64");
     NoteValue(*value, item.line);

@@ -120,7 +120,7 @@ Result<Columns> AssignColumns(const TableRow* header, const InputOptions& option
   if (!key) return key.error();
   const auto value = SelectedColumn("--value-column", options.value_column, names);
   if (!value) return value.error();
-  if (names.empty()) return WithoutHeader(*key, *value, notes);
+  if (header == nullptr || names.empty()) return WithoutHeader(*key, *value, notes);
   return WithHeader(*header, names, *key, *value, notes);
 }
 

@@ -39,7 +39,7 @@ void CompactionTrigger::CompactIfDue(Instant now) {
   const bool full = engine_.DiskFull();
   std::uint64_t garbage = total_.bytes - compacted_.bytes;
   if (idle) garbage += (total_.keys - compacted_.keys) * kTombstoneWeightBytes;
-  const std::uint64_t divisor = (idle ? 8 : 2) * (full ? 8 : 1);
+  const std::uint64_t divisor = std::uint64_t{idle ? 8U : 2U} * (full ? 8U : 1U);
   if (garbage < std::max(kMinGarbageBytes, engine_.ApproximateBytes() / divisor)) return;
   before_attempt_ = std::exchange(compacted_, total_);
   if (!full) return engine_.Compact(nullptr);
