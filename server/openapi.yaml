@@ -905,7 +905,7 @@ components:
             required: [shard, move, reason]
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
-              move: {type: integer, minimum: 0, description: 0 if the alarm concerns no move}
+              move: {$ref: '#/components/schemas/Id', description: 0 if the alarm concerns no move}
               kind: {type: string, description: '`clock_skew` or `disk_full`; absent for an alarm about a shard'}
               node: {type: [integer, 'null']}
               reason: {type: string}

@@ -1,6 +1,6 @@
 """`decree compact` in a cluster that is partly upgraded."""
 import release
-from harness import expect
+from harness import expect, wait_until
 
 
 def test_a_node_of_the_release_is_reported_as_skipped(cluster):
@@ -10,6 +10,8 @@ def test_a_node_of_the_release_is_reported_as_skipped(cluster):
     expect(done.returncode == 1 and b"placement leader runs a release" in done.stderr, f"{done}")
     # With two nodes, the first stays the only voter and so leads the placement group.
     cluster.join()
+    wait_until("node 2 has a replica of each shard",
+               lambda: all(len(shard["replicas"]) == 2 for shard in cluster.shards()), 40)
     cluster.wait_healthy()
     expect(first.terminate() == 0, "the stop failed")
     first.program = cluster.program("decreed")
