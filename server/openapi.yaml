@@ -899,13 +899,13 @@ components:
         upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
         alarms:
           type: array
-          description: Stalled moves, digest mismatches, wrong clocks, and full or restored disks. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison
+          description: Stalled moves, digest mismatches, wrong clocks, and full or restored disks. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
           items:
             type: object
             required: [shard, move, reason]
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
-              move: {$ref: '#/components/schemas/Id', description: 0 if the alarm concerns no move}
+              move: {$ref: '#/components/schemas/Id'}
               kind: {type: string, description: '`clock_skew` or `disk_full`; absent for an alarm about a shard'}
               node: {type: [integer, 'null']}
               reason: {type: string}
