@@ -62,7 +62,7 @@ void SpaceGate::Write(ShardHost& host, Command&& command, RpcReply&& reply) {
   if (role == consensus::Role::kFollower || !AddsData(command)) return pass();
   const std::optional<Instant> settled_at = Sample(host.disk(), SizeBound(command)).settled_at;
   const bool full_here = settled_at.has_value();
-  if (!full_here && cluster_.full_disks.empty()) return pass();
+  if (!full_here && cluster_.shortage.full_disks.empty()) return pass();
   const OtherVoters others = CountOtherVoters(host);
   if (!full_here && (others.full == 0 || others.with_space + 1 >= others.majority)) return pass();
   if (role != consensus::Role::kLeader) return reply(host.Refusal());
@@ -148,18 +148,22 @@ SpaceGate::OtherVoters SpaceGate::CountOtherVoters(const ShardHost& host) const 
     if (!place.voter) continue;
     ++voters;
     if (place.disk == host.disk().incarnation() && place.node == worker_.node()) continue;
-    if (IsKnownFull(place.disk)) {
-      ++others.full;
-    } else if (std::ranges::count(cluster_.silent_nodes, place.node) == 0) {
-      ++others.with_space;
-    }
+    if (IsOutOfService(host.key().shard, place)) continue;
+    ++(IsKnownFull(place.disk) ? others.full : others.with_space);
   }
   others.majority = voters / 2 + 1;
   return others;
 }
 
+bool SpaceGate::IsOutOfService(ShardId shard, const ReplicaPlace& place) const {
+  const SpaceShortage& shortage = cluster_.shortage;
+  return std::ranges::count(cluster_.silent_nodes, place.node) != 0 ||
+         std::ranges::count(shortage.unusable_disks, place.disk) != 0 ||
+         std::ranges::binary_search(shortage.stale_replicas, ReplicaKey{shard, place.replica});
+}
+
 bool SpaceGate::IsKnownFull(Incarnation disk) const {
-  return std::ranges::count(cluster_.full_disks, disk) != 0;
+  return std::ranges::count(cluster_.shortage.full_disks, disk) != 0;
 }
 
 Instant SpaceGate::Now() const { return worker_.executor().Now(); }

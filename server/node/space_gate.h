@@ -15,6 +15,7 @@
 #include "kv/api/command.h"
 #include "kv/api/rpc.h"
 #include "kv/api/shard_map.h"
+#include "kv/base/codec.h"
 #include "kv/engine/disk.h"
 
 namespace decree::node {
@@ -25,9 +26,20 @@ class Worker;
 // False for deletes and for the commands that deletes and reads depend on.
 bool AddsData(const Command& command);
 
+// Travels in the `detail` of the answer to a report, which release 0.1.0 ignores. Empty while no
+// disk is full.
+struct SpaceShortage {
+  std::vector<Incarnation> full_disks;
+  // Voters among these cannot vote in the place of one on a full disk.
+  std::vector<Incarnation> unusable_disks;
+  std::vector<ReplicaKey> stale_replicas;  // in key order
+  bool operator==(const SpaceShortage&) const = default;
+  DECREE_FIELDS(full_disks, unusable_disks, stale_replicas)
+};
+
 // What the placement leader last said. Only a hint: a wrong one affects availability, not safety.
 struct ClusterSpace {
-  std::vector<Incarnation> full_disks;
+  SpaceShortage shortage;
   std::vector<NodeId> silent_nodes;
   bool operator==(const ClusterSpace&) const = default;
 };
@@ -54,7 +66,7 @@ class SpaceGate {
     // have heard of it or reported their own disks.
     std::optional<Instant> settled_at;
   };
-  // Of a shard, without the one on the local disk.
+  // Of a shard, without the one on the local disk and those that are out of service.
   struct OtherVoters {
     std::size_t with_space = 0;
     std::size_t full = 0;
@@ -64,6 +76,7 @@ class SpaceGate {
   void Refuse(ShardHost& host, Command&& command, RpcReply&& reply, std::string detail);
   const DiskState& Sample(const store::Disk& disk, std::size_t bytes);
   OtherVoters CountOtherVoters(const ShardHost& host) const;
+  bool IsOutOfService(ShardId shard, const ReplicaPlace& place) const;
   bool IsKnownFull(Incarnation disk) const;
   Instant Now() const;
 

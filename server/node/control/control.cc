@@ -45,6 +45,24 @@ ClockMonitor::Hooks ClockHooks(ControlContext& node) {
   return {call, publish, [&node](LogLevel level, std::string_view line) { node.Log(level, line); }};
 }
 
+std::string EncodeShortage(const std::vector<FullDisk>& full_disks,
+                           const rebalance::PlacementState& state, const RestoreGuard& restores) {
+  if (full_disks.empty()) return {};
+  SpaceShortage shortage;
+  for (const FullDisk& full : full_disks) shortage.full_disks.push_back(full.disk);
+  for (const auto& [id, node] : state.nodes()) {
+    for (const rebalance::DiskRecord& disk : node.disks) {
+      const bool usable = state.WhyGone({.node = id, .disk = disk.incarnation}).empty();
+      if (!usable) shortage.unusable_disks.push_back(disk.incarnation);
+    }
+  }
+  for (const auto& [id, report] : restores.reports()) {
+    for (const StaleReplica& stale : report.stale) shortage.stale_replicas.push_back(stale.key);
+  }
+  std::ranges::sort(shortage.stale_replicas);
+  return Encode(shortage);
+}
+
 }  // namespace
 
 Control::Control(ControlContext& node)
@@ -542,7 +560,7 @@ void Control::AcceptReport(NodeReport report, FormatLevel used, const RpcReply& 
   answer.move_rate_bytes_per_s = state->settings().move_rate_bytes_per_s;
   RpcResponse response;
   response.served_by = node_->node();
-  response.detail = EncodeFullDisks(desk_.FullDisks());
+  response.detail = EncodeShortage(desk_.FullDisks(), *state, restores_);
   response.body = Encode(answer);
   reply(std::move(response));
 }

@@ -132,7 +132,8 @@ void Reporter::OnAnswer(const RpcResponse& response) {
   moving_ = answer->moving;
   others_share_ = answer->move_share;
   for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
-  const ClusterSpace space{DecodeFullDisks(response.detail), answer->silent};
+  const Result<SpaceShortage> shortage = Decode<SpaceShortage>(response.detail);
+  const ClusterSpace space{shortage ? *shortage : SpaceShortage{}, answer->silent};
   if (std::exchange(cluster_space_, space) == space) return;
   for (const auto& worker : node_->workers) {
     worker->executor().Post([&gate = worker->space_gate(), space] { gate.SetClusterSpace(space); });
