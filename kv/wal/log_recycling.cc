@@ -3,6 +3,7 @@
 // a cold shard with its one promise never pins the log. Replay is order-free, which makes the
 // copies harmless.
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "kv/base/bug.h"
@@ -15,6 +16,15 @@ namespace {
 
 // Spares kept while space is short. No other program can take their space.
 constexpr std::size_t kTightSpares = 2;
+
+// Copies can leave half of each new segment unused. With at most a third needed, copying them
+// still shortens the log, so it cannot go on forever.
+bool IsMostlyTrimmed(const LogBook& book, const std::deque<std::uint64_t>& segments,
+                     std::uint64_t log_bytes) {
+  std::uint64_t needed = 0;
+  for (const std::uint64_t sequence : segments) needed += book.LiveBytes(sequence);
+  return needed <= log_bytes / 3;
+}
 
 }  // namespace
 
@@ -40,11 +50,15 @@ void FileLog::FitToBudget() {
 
 // A segment without live votes costs a few promises to free. One with a few live votes is worth
 // copying once half of the goal is used up; one with many waits until their owner flushes
-// (OldestPin).
+// (OldestPin). A closed replica never does, so at twice the goal they are copied too, provided that
+// the budget has room for the copy.
 bool FileLog::Recyclable(std::uint64_t sequence) const {
   const std::uint64_t live = book_.LiveBytes(sequence);
   if (live == 0) return true;
-  if (Tight()) return live_bytes_ > budget_bytes_ / 2 && live <= sizes_[sequence - first_] / 8;
+  const std::uint64_t budget = budget_bytes_;
+  const bool overdue = live_bytes_ / 2 > std::min(budget, goal_segments_ * options_.segment_bytes);
+  if (overdue && live <= budget && IsMostlyTrimmed(book_, live_, live_bytes_)) return true;
+  if (Tight()) return live_bytes_ > budget / 2 && live <= sizes_[sequence - first_] / 8;
   return live_.size() > goal_segments_ / 2 && live <= options_.segment_bytes / 8;
 }
 

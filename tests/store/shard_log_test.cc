@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <deque>
 #include <mutex>
 #include <thread>
 
@@ -87,6 +88,46 @@ TEST_F(FileLogTest, AColdShardNeverBlocksRecyclingAndLosesNothing) {
 }
 
 // P9: the segment with the trim goes, the knowledge that rows must hold those slots stays.
+// As a stale replica, which stays closed: it fills three segments and never trims.
+TEST_F(FileLogTest, AReplicaThatNeverTrimsKeepsItsVotesAndTheLogStaysBounded) {
+  auto log = files_.Open();
+  ASSERT_TRUE(AppendAndWait(*log, cold_, PromiseRecord(5)));
+  for (std::uint64_t slot = 1; slot <= 45; ++slot) Vote(*log, cold_, slot);
+  const std::string before = DescribeLog(*log, cold_);
+  std::size_t most_segments = 0;
+  for (std::uint64_t slot = 1; slot <= 800; ++slot) {
+    Vote(*log, hot_, slot);
+    log->Trim(hot_, Slot{slot});
+    most_segments = std::max(most_segments, log->live_segments());
+    if (slot % 110 != 0) continue;
+    files_.Crash(log);
+    log = files_.Open();
+    EXPECT_EQ(DescribeLog(*log, cold_), before) << "after " << slot;
+  }
+  EXPECT_LE(most_segments, 20U) << "twice the goal, and what is written during the copy";
+  EXPECT_EQ(DescribeLog(*log, cold_), before);
+}
+
+TEST_F(FileLogTest, UnderASmallBudgetUntrimmedVotesAreCopiedOnlyWhileThatFreesSpace) {
+  LogFiles files(512 << 10, 64 << 20);
+  std::deque<Task> turns;
+  files.options().later = [&](Task turn) { turns.push_back(std::move(turn)); };
+  auto log = files.Open();
+  log->SetBudget(1 << 20);
+  const auto vote = [&](ReplicaKey key, std::uint64_t slot) {  // one fills just half of a segment
+    log->Append(key, VoteRecord(slot, 1, std::string(263'000, 'v')), nullptr);
+    if (key == hot_) log->Trim(key, Slot{slot});
+    for (int i = 0; i < 200 && !turns.empty(); ++i, turns.pop_front()) turns.front()();
+    return turns.empty();
+  };
+  for (std::uint64_t slot = 1; slot <= 5; ++slot) ASSERT_TRUE(vote(cold_, slot));
+  for (std::uint64_t slot = 1; slot <= 20; ++slot) {
+    ASSERT_TRUE(vote(hot_, slot)) << "the log keeps copying";
+    ASSERT_LE(log->live_segments(), 12U);
+  }
+  EXPECT_EQ(log->Recover(cold_)->votes.size(), 5U);
+}
+
 TEST_F(FileLogTest, TheTrimOfAColdShardOutlivesItsSegment) {
   auto log = files_.Open();
   for (std::uint64_t slot = 1; slot <= 9; ++slot) Vote(*log, cold_, slot);
