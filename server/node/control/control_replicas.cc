@@ -149,6 +149,7 @@ void Control::OnReplicaBusy(store::Disk& disk, ReplicaKey key, const Error& erro
 // to change for the replica to go on from a later slot.
 void Control::ReplaceRows(store::Disk& disk, ReplicaKey key,
                           std::shared_ptr<store::Staging> received) {
+  restores_.OnRowsReplaced(key);
   opening_.insert(key);
   StartAgain(disk, key, std::move(received));
 }

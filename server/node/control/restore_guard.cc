@@ -61,8 +61,11 @@ void RestoreGuard::Activate() {
 
 // Evidence against a disk implies that the cluster has reached level 2.
 bool RestoreGuard::Stores() const {
-  const auto restored = [](const auto& disk) { return disk.second.history.restored; };
-  return active_ && (node_.format_level >= kFormatLevel2 || std::ranges::any_of(disks_, restored));
+  return active_ && (node_.format_level >= kFormatLevel2 || AnyRestored());
+}
+
+bool RestoreGuard::AnyRestored() const {
+  return std::ranges::any_of(disks_, [](const auto& disk) { return disk.second.history.restored; });
 }
 
 // An idle cluster neither writes nor sends anything here.
@@ -87,8 +90,8 @@ void RestoreGuard::TellPeers() {
     if (address.node == node_.node()) continue;
     const PeerState& peer = peers_[address.node];
     // Exchanges can overtake each other, so a report is refreshed for as long as there is one.
-    const bool due =
-        peer.told != version_ || reports_.contains(node_.node()) || reports_.contains(address.node);
+    const bool due = peer.told != version_ || reports_.contains(node_.node()) ||
+                     reports_.contains(address.node) || unconfirmed_.contains(address.node);
     if (due && !peer.calling) Call(address.node);
   }
 }
@@ -97,12 +100,13 @@ HistoryExchange RestoreGuard::Describe(NodeId peer) const {
   HistoryExchange ours;
   ours.map_version = node_.map_version;
   // What looks restored at another address may be a copy. Its runs would become evidence against
-  // the original, so they wait until the placement leader has accepted the address.
+  // the original, so they wait until the placement leader has accepted the address. A report
+  // without runs counts as unconfirmed.
   const auto map = node_.control->map();
   const NodeAddress* registered = map ? map->Address(node_.node()) : nullptr;
   const bool accepted = registered != nullptr && registered->rpc == node_.config.advertise_rpc;
   for (const auto& [id, disk] : disks_) {
-    if (!disk.durable.empty() && (accepted || !disk.history.restored)) ours.runs[id] = disk.durable;
+    if (!disk.durable.empty() && (accepted || !AnyRestored())) ours.runs[id] = disk.durable;
   }
   if (const auto known = witnessed_.find(peer); known != witnessed_.end()) {
     ours.witnessed = known->second;
@@ -141,10 +145,11 @@ HistoryExchange RestoreGuard::Exchange(NodeId peer, const HistoryExchange& their
 void RestoreGuard::Receive(NodeId peer, const HistoryExchange& theirs) {
   if (peer == node_.node()) return;
   newest_map_ = std::max(newest_map_, theirs.map_version);
-  if (theirs.report == RestoreReport{}) {
-    reports_.erase(peer);
-  } else {
-    std::ranges::sort((reports_[peer] = theirs.report).stale, {}, &StaleReplica::key);
+  reports_.erase(peer);
+  unconfirmed_.erase(peer);
+  if (theirs.report != RestoreReport{}) {
+    RestoreReport& report = (theirs.runs.empty() ? unconfirmed_ : reports_)[peer] = theirs.report;
+    std::ranges::sort(report.stale, {}, &StaleReplica::key);
   }
   bool urgent = Witness(peer, theirs);
   for (const auto& [id, stamp] : theirs.witnessed) {
@@ -248,10 +253,12 @@ bool RestoreGuard::StaysStale(DiskState& disk, const StaleReplica& replica, cons
   // The restored map may show a membership that has long been replaced.
   if (replica.missing || map.version < newest_map_) return true;
   std::vector<StaleReplica> others;
-  for (const auto& [node, report] : reports_) {
-    const auto of_shard = std::ranges::equal_range(
-        report.stale, key.shard, {}, [](const StaleReplica& other) { return other.key.shard; });
-    others.insert(others.end(), of_shard.begin(), of_shard.end());
+  for (const auto* reports : {&reports_, &unconfirmed_}) {
+    for (const auto& [node, report] : *reports) {
+      const auto of_shard = std::ranges::equal_range(
+          report.stale, key.shard, {}, [](const StaleReplica& other) { return other.key.shard; });
+      others.insert(others.end(), of_shard.begin(), of_shard.end());
+    }
   }
   if (!MustResume(*shard, key.replica, others)) return true;
   Warn("stays in service for shards that have no quorum without it");
@@ -284,6 +291,20 @@ void RestoreGuard::Publish() {
   for (const StaleReplica& replica : before.stale) {
     if (!IsStale(node_.node(), replica.key)) node_.control->ResumeReplica(replica.key);
   }
+}
+
+// No later comparison can find such a difference. A learner has acknowledged nothing.
+void RestoreGuard::OnRowsReplaced(ReplicaKey key) const {
+  const auto restored = std::ranges::find_if(
+      reports_, [](const auto& report) { return !report.second.warning.empty(); });
+  const auto map = node_.control->map();
+  const ShardEntry* shard = map ? map->Find(key.shard) : nullptr;
+  if (restored == reports_.end() || shard == nullptr) return;
+  const auto place = std::ranges::find(shard->replicas, key.replica, &ReplicaPlace::replica);
+  if (place == shard->replicas.end() || !place->voter) return;
+  node_.Log(LogLevel::kError, "replica " + ToString(key) +
+                                  " is overwritten by a snapshot without a comparison; " +
+                                  restored->second.warning);
 }
 
 bool RestoreGuard::IsStale(NodeId node, ReplicaKey key) const {

@@ -41,6 +41,9 @@ class RestoreGuard {
   void Tick(std::uint64_t progress);
   HistoryExchange Exchange(NodeId peer, const HistoryExchange& theirs);
 
+  // Logs an error if the replica's old rows may hold the only copy of acknowledged writes.
+  void OnRowsReplaced(ReplicaKey key) const;
+
   bool IsStale(NodeId node, ReplicaKey key) const;
   // Of this node and its peers; only those that have something to say.
   const std::map<NodeId, RestoreReport>& reports() const { return reports_; }
@@ -60,6 +63,7 @@ class RestoreGuard {
   };
 
   bool Stores() const;
+  bool AnyRestored() const;
   HistoryExchange Describe(NodeId peer) const;
   void TellPeers();
   void Call(NodeId peer);
@@ -79,6 +83,9 @@ class RestoreGuard {
   std::map<NodeId, PeerState> peers_;
   std::map<NodeId, DiskStamps> witnessed_;
   std::map<NodeId, RestoreReport> reports_;
+  // Of peers that may be copies. They only decide who resumes, which cannot wait for a placement
+  // leader; nothing is replaced because of them.
+  std::map<NodeId, RestoreReport> unconfirmed_;
   std::string warning_;
   std::function<void()> asked_;
   std::size_t calls_ = 0;

@@ -90,6 +90,26 @@ TEST_F(DuplicateCheckTest, ThePlacementLeaderStopsTheSecondOfTwoThatBothStarted)
   EXPECT_TRUE(Eventually([&] { return Healthy(); }));
 }
 
+TEST_F(DuplicateCheckTest, AnOldCopyThatStartedDoesNotMakeTheOriginalLookRestored) {
+  Form(3);
+  const DiskSnapshot snapshot = Snapshot(3);
+  Write(1, "k", "v");
+  const std::set<ReplicaKey> before = ReplicasOn(3);
+  WorldNode& copy = CopyOf(3, snapshot);
+  bool refused = false;
+  copy.config.on_removed = [&](const std::string&, bool) { refused = true; };
+  N(3).silent = true;  // only until the copy has passed its own check
+  copy.Start();
+  ASSERT_TRUE(world_.clock().RunUntil([&] { return copy.started.has_value(); }));
+  N(3).silent = false;
+  ASSERT_TRUE(Eventually([&] { return refused; }));
+  ASSERT_TRUE(Catalog(copy.disk(0)).LoadHistory()->restored);
+  Write(1, "k", "w");
+  EXPECT_TRUE(Eventually([&] { return Healthy(); }));
+  EXPECT_FALSE(Detected(3));
+  EXPECT_EQ(ReplicasOn(3), before);
+}
+
 TEST_F(DuplicateCheckTest, AcceptsANewNameForTheSameProcess) {
   Form(3);
   Move(3, "alias", true);

@@ -29,6 +29,26 @@ TEST_F(RestoreGuardTest, ARestoredNodeFormsNoQuorumWithALaggingOneAlsoAfterARest
   EXPECT_EQ(Read(3, "k"), "new");
 }
 
+TEST_F(RestoreGuardTest, ASnapshotThatMayOverwriteAcknowledgedWritesIsLogged) {
+  Form(3);
+  N(2).Kill();
+  const DiskSnapshot snapshot = Snapshot(3);
+  Write(1, "k", "acknowledged");
+  N(1).Kill();
+  Restore(3, snapshot);
+  for (const std::size_t id : {2, 3}) N(id).Start();
+  Write(2, "k", "diverged");
+  for (int i = 0; i < 8; ++i) Write(2, "k", std::string(1'000'000, 'v'));
+  for (const std::size_t id : {2, 3}) N(id).Restart();  // they no longer retain the log for node 1
+  Write(2, "k", "last");
+  ASSERT_FALSE(Detected(3));
+  N(1).Start();
+  EXPECT_TRUE(Eventually([&] { return Logged(1, "is overwritten by a snapshot"); }));
+  EXPECT_TRUE(Eventually([&] { return Healthy(); }));
+  EXPECT_TRUE(HasAlarm("acknowledged writes may be lost"));
+  EXPECT_FALSE(Logged(3, "is overwritten by a snapshot")) << "its successors began empty";
+}
+
 TEST_F(RestoreGuardTest, DetectsASnapshotFromBeforeTheUpgrade) {
   Form(3, kFirstFormatLevel);
   Write(1, "k", "v");
