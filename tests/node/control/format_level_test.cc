@@ -102,6 +102,20 @@ TEST_F(FormatLevelTest, FinalizingRaisesEveryDirectoryAndSurvivesRestarts) {
   EXPECT_EQ(world_.Get(first, "k").read.value, "before");
 }
 
+// Without the stored offset, a restart would count the step as time that has passed.
+TEST_F(FormatLevelTest, FinalizingMakesIdleShardsStoreTheirClockOffset) {
+  WorldNode& node = Start(kNewestFormatLevel);
+  const Operation put{.kind = OperationKind::kPut, .key = "k", .ttl_ms = 3'600'000};
+  ASSERT_EQ(world_.Do(node, put).code, Errc::kOk);
+  world_.clock().wall_jump_ms = 7'200'000;
+  world_.clock().RunFor(15s);
+  ASSERT_EQ(Finalize().status, 200u);
+  world_.clock().RunFor(2s);
+  node.Restart();
+  world_.clock().RunFor(5s);
+  EXPECT_EQ(world_.Get(node, "k").code, Errc::kOk);
+}
+
 TEST_F(FormatLevelTest, ADirectoryThatCannotBeRaisedKeepsTheLevelDown) {
   Start(2);
   Start(2).disk(0).SetFull(true);
