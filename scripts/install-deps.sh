@@ -9,7 +9,7 @@
 #   --quick       the programs that scripts/test.sh runs without options
 #   --sanitizers  clang, its sanitizers and its symbolizer
 #   --lint        the linters
-#   --packaging   what builds and tests the Debian packages and the API reference
+#   --packaging   what builds and tests the Debian packages, alert rules and API reference
 set -euo pipefail
 
 # shellcheck source=/dev/null
@@ -17,6 +17,8 @@ system=$(source "${DECREE_OS_RELEASE:-/etc/os-release}" 2>/dev/null &&
   echo "${ID:-unknown} ${VERSION_ID:-}" || uname -s)
 boost=  # Debian 12's default Boost is too old.
 [[ $system != "debian 12" ]] || boost=1.81
+promtool=promtool  # In Debian 12 it is part of the server's package.
+[[ $system != "debian 12" ]] || promtool=prometheus
 
 packages=(
   g++ cmake ninja-build pkg-config ccache mold python3 python3-yaml curl
@@ -41,7 +43,7 @@ for option in "${options[@]}"; do
       packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy nodejs git)
       command -v npm >/dev/null || packages+=(npm)  # Some builds of Node.js include it.
       ;;
-    --packaging) packages+=(doxygen debootstrap git) ;;
+    --packaging) packages+=(doxygen debootstrap git "$promtool") ;;
     -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "error: unknown option $option; see scripts/install-deps.sh --help" >&2; exit 2 ;;
   esac
@@ -96,11 +98,33 @@ apt_get() {
   rm -f "$log"
 }
 
-# Debian starts nginx and etcd, now and at boot, but the tests run their own on loopback. A server
-# that was installed before is left alone.
+# Debian starts nginx, etcd and Prometheus, now and at boot, but the tests need only their programs.
+# A server that was installed before is left alone.
+servers=()
+for package in "${missing[@]}"; do
+  [[ ! $package =~ ^(nginx|etcd-server|prometheus)$ ]] || servers+=("$package")
+done
+policy=${DECREE_POLICY_RC:-/usr/sbin/policy-rc.d}
+own_policy=
+
+# Debian's installation scripts start no service for which this program exits with 101. Where the
+# system has its own policy, that decides, and the servers are stopped afterwards.
+forbid_new_servers() {
+  [[ ${#servers[@]} -gt 0 && ! -e $policy && ! -L $policy ]] || return 0
+  local IFS='|'
+  own_policy=1
+  "${root[@]}" tee "$policy" >/dev/null <<EOF
+#!/bin/sh
+# Temporary, written by Decree's scripts/install-deps.sh.
+for word; do case \${word%.service} in ${servers[*]%-server}) exit 101 ;; esac; done
+EOF
+  "${root[@]}" chmod 755 "$policy"
+}
+
 disable_new_servers() {
-  for package in "${missing[@]}"; do
-    [[ $package == nginx || $package == etcd-server ]] && installed "$package" || continue
+  [[ -z $own_policy ]] || "${root[@]}" rm -f "$policy"
+  for package in "${servers[@]}"; do
+    installed "$package" || continue
     "${root[@]}" invoke-rc.d --quiet "${package%-server}" stop || true
     "${root[@]}" update-rc.d "${package%-server}" disable || true
   done
@@ -109,6 +133,7 @@ trap disable_new_servers EXIT
 
 echo "Reading package lists..."
 apt_get update
+forbid_new_servers
 echo "Installing ${#missing[@]} of ${#packages[@]} packages: ${missing[*]}"
 apt_get install --no-install-recommends "${missing[@]}"
 echo "Installed."

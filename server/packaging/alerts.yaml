@@ -44,7 +44,7 @@ groups:
         expr: max by (job) (decree_alarms) > 0
         labels: {severity: critical}
         annotations:
-          summary: A move has stalled, replicas of a shard have diverged, or a disk is full
+          summary: A move has stalled, replicas are stale or have diverged, a clock is wrong, or a disk is full
           action: 'Run `decree status` for details.'
       - alert: DecreeMovesRolledBack
         expr: sum by (job) (increase(decree_moves_total{outcome="rolled_back"}[1h])) > 3
@@ -58,6 +58,13 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.instance }} or its CA expires in {{ $value | humanizeDuration }}'
           action: 'Replace the certificate and send SIGHUP. Other nodes reject an expired certificate.'
+      - alert: DecreeClockSkew
+        expr: abs(decree_clock_skew_seconds) >= 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} away from the majority'
+          action: 'Synchronize its clock, for example with NTP. The node needs no restart.'
       - alert: DecreeDiskFailed
         expr: decree_disk_failed > 0
         labels: {severity: critical}

@@ -10,7 +10,7 @@ import yaml
 from dockerfile import PACKAGING
 
 SERIES = {
-    # Cluster a has lost a node, b is healthy, and c has no placement leader.
+    # Cluster a has lost a node, b is short of files, and c has no placement leader.
     'decree_build_info{job="a",instance="a1"}': "1x30",
     'decree_build_info{job="a",instance="a2"}': "1 stale",
     'decree_build_info{job="b",instance="b1"}': "1x30",
@@ -19,6 +19,11 @@ SERIES = {
     'decree_nodes_up{job="a",instance="a1"}': "2x30",
     'decree_nodes{job="b",instance="b1"}': "3x30",
     'decree_nodes_up{job="b",instance="b1"}': "3x30",
+    # A clock in a is behind and one in c is ahead. In b one is nearly right, one briefly wrong.
+    'decree_clock_skew_seconds{job="a",instance="a1"}': "-7200x30",
+    'decree_clock_skew_seconds{job="b",instance="b1"}': "0.9x30",
+    'decree_clock_skew_seconds{job="b",instance="b2"}': "0x17 60x2 0x9",
+    'decree_clock_skew_seconds{job="c",instance="c1"}': "1x30",
     'up{job="a",instance="a2"}': "1 0x29",
     'up{job="other",instance="o2"}': "0x30",
     'process_open_fds{job="b",instance="b1"}': "99x30",
@@ -27,12 +32,12 @@ SERIES = {
     'process_max_fds{job="other",instance="o1"}': "100x30",
 }
 FIRING = [("DecreeNodeDown", "a"), ("DecreeScrapeFails", "a"), ("DecreeFilesRunOut", "b"),
-          ("DecreeNoPlacementLeader", "c")]
+          ("DecreeNoPlacementLeader", "c"), ("DecreeClockSkew", "a"), ("DecreeClockSkew", "c")]
 
 
 def main():
     if shutil.which("promtool") is None:
-        print("SKIPPED: no promtool (Debian's package prometheus)")
+        print("SKIPPED: no promtool; run scripts/install-deps.sh --packaging")
         return 77
     expected = {"expr": 'count by (alertname, job) (ALERTS{alertstate="firing"})',
                 "eval_time": "20m",

@@ -54,10 +54,10 @@ class NewFilesTest(InDirectory):
 
 
 class InstallDepsTest(InDirectory):
-    def install(self, system, version, *options, dpkg_query="exit 1"):
+    def install(self, system, version, *options, dpkg_query="exit 1", during_apt=":"):
         """Runs the script against a mock apt. Returns its output and the arguments of apt-get."""
         record = 'echo "$@" >>calls'
-        mocks = {"dpkg-query": dpkg_query, "id": "echo 0", "apt-get": record,
+        mocks = {"dpkg-query": dpkg_query, "id": "echo 0", "apt-get": f"{record}; {during_apt}",
                  "invoke-rc.d": record, "update-rc.d": record}
         for name, body in mocks.items():
             (self.root / name).write_text(f"#!/bin/sh\n{body}\n")
@@ -65,6 +65,7 @@ class InstallDepsTest(InDirectory):
         (self.root / "calls").write_text("")
         (self.root / "release").write_text(f"ID={system}\nVERSION_ID={version}\n")
         output = self.output(SCRIPTS / "install-deps.sh", *options, DECREE_OS_RELEASE="./release",
+                             DECREE_POLICY_RC="./policy",
                              PATH=f"{self.root}:{os.environ['PATH']}")
         return output, set((self.root / "calls").read_text().split())
 
@@ -89,6 +90,21 @@ class InstallDepsTest(InDirectory):
         self.assertLessEqual({"nginx", "stop", "disable"}, calls)
         _, calls = self.install("debian", 12, "--quick", dpkg_query='[ "$4" = nginx ] && echo ii')
         self.assertFalse(calls & {"nginx", "stop", "disable"})
+
+    def test_promtool_is_installed_without_starting_prometheus(self):
+        ask = ('for name in prometheus prometheus.service ssh; do ./policy --quiet $name start; '
+               'echo $name=$? >>calls; done 2>/dev/null')
+        _, calls = self.install("debian", 12, "--packaging", during_apt=ask,
+                                dpkg_query="grep -q doxygen calls && echo ii")
+        self.assertLessEqual({"prometheus=101", "prometheus.service=101", "ssh=0", "disable"},
+                             calls)
+        self.assertFalse((self.root / "policy").exists())
+        self.assertIn("promtool", self.install("debian", 13, "--packaging")[1])
+
+    def test_the_policy_of_the_system_is_left_alone(self):
+        (self.root / "policy").write_text("its own")
+        self.install("debian", 12, "--packaging")
+        self.assertEqual((self.root / "policy").read_text(), "its own")
 
     def test_another_system_gets_a_list(self):
         output, packages = self.install("fedora", 41)
