@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/daemon/config_file.h"
+#include "server/daemon/daemon_log.h"
 #include "server/daemon/memory_limit.h"
 #include "server/daemon/settings.h"
 
@@ -41,10 +42,10 @@ struct Flags {
   bool accept_loss = false;
 };
 
-ConfigOutcome Stop(int exit_code, std::string text) {
+ConfigOutcome Stop(int exit_code, std::string_view text) {
   ConfigOutcome outcome;
   outcome.exit_code = exit_code;
-  outcome.text = std::move(text);
+  outcome.text = EscapeControls(text);
   return outcome;
 }
 

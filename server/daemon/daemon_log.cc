@@ -44,13 +44,13 @@ std::string Quoted(std::string_view text) {
   for (const char c : text) {
     if (c == '"' || c == '\\') {
       out += {'\\', c};
-    } else if (static_cast<unsigned char>(c) < 0x20) {
-      out += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
+    } else if (c == '\n') {
+      out += "\\u000a";
     } else {
       out.push_back(c);
     }
   }
-  return out + "\"";
+  return EscapeControls(out) + "\"";
 }
 
 std::string Timestamp() {
@@ -61,6 +61,22 @@ std::string Timestamp() {
 }
 
 }  // namespace
+
+std::string EscapeControls(std::string_view text) {
+  std::string out;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto byte = [&](std::size_t at) { return static_cast<unsigned char>(text[at]); };
+    // U+0080 to U+009F: in UTF-8 the second byte is the code point.
+    const bool c1 = byte(i) == 0xc2 && i + 1 < text.size() && (byte(i + 1) & 0xe0) == 0x80;
+    if (c1) ++i;
+    if (c1 || byte(i) == 0x7f || (byte(i) < 0x20 && text[i] != '\n')) {
+      out += fmt::format("\\u{:04x}", unsigned{byte(i)});
+    } else {
+      out.push_back(text[i]);
+    }
+  }
+  return out;
+}
 
 std::string FormatLogLine(LogFormat format, LogLevel level, std::string_view time,
                           std::string_view message) {

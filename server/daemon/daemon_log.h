@@ -10,6 +10,10 @@ namespace decree {
 LogSink OpenDaemonLog(LogFormat format, LogLevel level);
 void SetDaemonLogLevel(LogLevel level);
 
+// Writes control characters other than the newline as \u001b, so that a terminal does not act on
+// them.
+std::string EscapeControls(std::string_view text);
+
 // One line without its newline; for tests.
 std::string FormatLogLine(LogFormat format, LogLevel level, std::string_view time,
                           std::string_view message);

@@ -253,9 +253,9 @@ int Main(std::vector<std::string> arguments) {
   ::signal(SIGPIPE, SIG_IGN);
   store::RaiseOpenFileLimit();  // every replica holds a few files open
   if (!outcome.config.recover.empty()) {
-    std::fputs(WarnOfOtherOwners(outcome.config.server.dirs).c_str(), stderr);
+    std::fputs(EscapeControls(WarnOfOtherOwners(outcome.config.server.dirs)).c_str(), stderr);
     const RecoverOutcome recovered = Recover(outcome.config);
-    std::fputs(recovered.text.c_str(), recovered.exit_code == 0 ? stdout : stderr);
+    std::fputs(EscapeControls(recovered.text).c_str(), recovered.exit_code == 0 ? stdout : stderr);
     return recovered.exit_code;
   }
   return Daemon(std::move(arguments), std::move(outcome.config)).Run();
