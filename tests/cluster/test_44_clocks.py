@@ -1,4 +1,5 @@
 """Wrong wall clocks with real processes: TTLs, expiry times, backups, the alarm and the metric."""
+import json
 import re
 import subprocess
 import time
@@ -40,6 +41,22 @@ def test_keys_written_after_a_correction_survive_a_restart_and_a_restore(cluster
          cluster.path("backup")], env=node.environment, capture_output=True, check=False)
     expect(restored.returncode == 0, f"restore: {restored.stderr}")
     expect_an_hour_left(target, "late", written)
+
+
+def test_import_follows_the_clock_of_the_cluster(cluster):
+    hurtable(cluster)
+    target = cluster.first(2)
+    machine = cluster.new_node()  # never started: only its clock is used
+    for offset in (TWO_HOURS, -TWO_HOURS):
+        set_faults(machine, wall_offset_s=offset)
+        written = time.time()
+        record = {"key": f"k{offset}", "value": "v", "expires_at": int(written + 3600) * 1000}
+        imported = subprocess.run(
+            [cluster.program("decree"), "--endpoints", f"127.0.0.1:{target.rpc}", "import", "-"],
+            input=json.dumps(record).encode(), env=machine.environment, capture_output=True,
+            check=False)
+        expect(imported.returncode == 0, f"import: {imported.stderr}")
+        expect_an_hour_left(target, record["key"], written)
 
 
 def test_a_wrong_clock_has_an_alarm_and_a_metric(cluster):

@@ -23,9 +23,9 @@ static_assert(kImportBatchBytes + kImportBatchRecords * kBatchOpOverhead <= kMax
 
 // Computed for each try, so that waiting does not delay the expiry. A record that has expired
 // meanwhile gets the shortest TTL.
-WriteOptions ExpiryOptions(const Record& record) {
+WriteOptions ExpiryOptions(const Record& record, const ClusterTime& time) {
   WriteOptions options;
-  options.ttl = RemainingTtl(record);
+  options.ttl = RemainingTtl(record, time);
   if (options.ttl.count() < 0) options.ttl = std::chrono::milliseconds(1);
   return options;
 }
@@ -42,7 +42,7 @@ bool NotTheRecords(const Error& error) {
          error == Errc::kDeadlineExceeded;
 }
 
-void Importer::Put(std::uint64_t line, Record record) {
+void Importer::Put(std::uint64_t line, Record record, ClusterTime time) {
   const std::uint32_t id = ShardOf(record.key, static_cast<std::uint32_t>(shards_.size())).value;
   const std::size_t bytes = record.key.size() + record.value.size();
   std::unique_lock lock(mutex_);
@@ -54,7 +54,7 @@ void Importer::Put(std::uint64_t line, Record record) {
   last_line_ = line;
   bytes_ += bytes;
   Batch& next = shards_[id].next;
-  next.lines.push_back({line, std::move(record)});
+  next.lines.push_back({line, std::move(record), time});
   next.bytes += bytes;
   const bool full = next.lines.size() == kImportBatchRecords || next.bytes >= kImportBatchBytes;
   if (!full && shards_[id].writes > 0) return;
@@ -76,13 +76,13 @@ void Importer::Send(const BatchPtr& batch, int tries_left) {
   };
   if (batch->lines.size() == 1) {
     const Record& record = batch->lines.front().record;
-    WriteOptions options = ExpiryOptions(record);
+    WriteOptions options = ExpiryOptions(record, batch->lines.front().time);
     options.timeout = timeout_ / kTries;
     return db_.AsyncPut(record.key, record.value, options, done);
   }
   WriteBatch writes;
   for (const Line& line : batch->lines) {
-    writes.Put(line.record.key, line.record.value, ExpiryOptions(line.record));
+    writes.Put(line.record.key, line.record.value, ExpiryOptions(line.record, line.time));
   }
   db_.AsyncBatch(std::move(writes), BatchOptions{timeout_ / kTries}, done);
 }

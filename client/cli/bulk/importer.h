@@ -36,8 +36,8 @@ class Importer {
   ~Importer() { Drain(); }
 
   // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
-  // must come in increasing order.
-  void Put(std::uint64_t line, Record record);
+  // must come in increasing order. `time` is the clock for the record's expiry time.
+  void Put(std::uint64_t line, Record record, ClusterTime time = {});
   // A line that is no record.
   void Reject(std::uint64_t line, const Error& error);
   void Drain();
@@ -56,6 +56,7 @@ class Importer {
   struct Line {
     std::uint64_t number;
     Record record;
+    ClusterTime time;
   };
   struct Batch {
     std::uint32_t shard = 0;

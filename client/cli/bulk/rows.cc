@@ -36,12 +36,10 @@ std::string ToCsvLine(const Record& record) {
 
 }  // namespace
 
-std::chrono::milliseconds RemainingTtl(const Record& record) {
+std::chrono::milliseconds RemainingTtl(const Record& record, const ClusterTime& time) {
   using std::chrono::milliseconds;
   if (record.expires_at_ms == 0) return record.ttl;
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const milliseconds left =
-      milliseconds(record.expires_at_ms) - std::chrono::duration_cast<milliseconds>(now);
+  const milliseconds left(record.expires_at_ms - static_cast<std::int64_t>(time.NowMs()));
   return left.count() == 0 ? milliseconds(-1) : left;
 }
 

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/cli/bulk/cluster_time.h"
+
 namespace decree::cli {
 
 struct Record {
@@ -18,7 +20,7 @@ struct Record {
 };
 
 // The TTL to write the record with now. Zero: none. Negative: it has expired.
-std::chrono::milliseconds RemainingTtl(const Record& record);
+std::chrono::milliseconds RemainingTtl(const Record& record, const ClusterTime& time);
 
 // {"key","value"}; fields that are not UTF-8 are base64 under the name with the suffix.
 boost::json::object KeyValueJson(const std::string& key, const std::string& value,

@@ -93,7 +93,9 @@ void PrintExpired(std::ostream& err, std::uint64_t count) {
     err << "note: records skipped because their expires_at has passed: " << count << '\n';
 }
 
-bool HasExpired(const Record& record) { return RemainingTtl(record).count() < 0; }
+bool HasExpired(const Record& record, const ClusterTime& time) {
+  return RemainingTtl(record, time).count() < 0;
+}
 
 // The result of reading the whole input without writing.
 struct InputCheck {
@@ -114,7 +116,7 @@ InputCheck CheckInput(Context& context, const ImportArgs& args, input::RecordRea
       ++check.failed;
       KeepFirst(check.errors, std::string(reader.unit()) + " " + std::to_string(reader.position()) +
                                   ": " + record->error().ToString());
-    } else if (HasExpired(**record)) {
+    } else if (HasExpired(**record, ClusterTime())) {  // a dry run needs no cluster
       ++check.expired;
     } else if (++check.records <= kPreviewRecords) {
       check.preview.rows.push_back({Excerpt((*record)->key), Excerpt((*record)->value)});
@@ -199,14 +201,19 @@ class ImportRun {
     return reader_.position() == done.line && reader_.digest() == done.digest;
   }
   void Take(const Place& place, Result<Record> record) {
-    if (record && HasExpired(*record)) {
+    // Asking needs the placement group, on which an import without expiry times does not depend.
+    if (record && record->expires_at_ms != 0 && !time_) {
+      time_ = ClusterTime::Ask(context_.db(), context_.patience());
+    }
+    const ClusterTime time = time_.value_or(ClusterTime());
+    if (record && HasExpired(*record, time)) {
       ++expired_;
       return;
     }
     // Behind a line that failed no import goes on.
     if (from_file() && importer_->failed() == 0) digests_[place.line] = place.digest;
     if (record) {
-      importer_->Put(place.line, std::move(*record));
+      importer_->Put(place.line, std::move(*record), time);
     } else {
       importer_->Reject(place.line, record.error());
     }
@@ -256,6 +263,7 @@ class ImportRun {
   Clock::time_point next_save_;
   input::RecordReader reader_;
   std::uint64_t expired_ = 0;
+  std::optional<ClusterTime> time_;
   std::optional<Importer> importer_;  // once the start of the input is checked
   // Of the lines up to each, as far back as one may still be under way.
   std::map<std::uint64_t, std::uint64_t> digests_;
@@ -281,7 +289,7 @@ int Import(Context& context, const ImportArgs& args) {
     bytes = input::OpenInput(args.file, context.in);
     if (!bytes) return context.Fail(bytes.error());
   }
-  // Nobody there is said at once, not after all tries of the first records.
+  // Reports an unreachable cluster now, instead of after the retries of the first records.
   const auto shards = context.db().ShardCount();
   if (!shards) return context.Fail(shards.error());
   return ImportRun(context, args, **bytes, notes).Run(*shards);
