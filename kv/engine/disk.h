@@ -62,6 +62,9 @@ class Disk {
   // Runs a job that waits for the disk on one of its background threads (in the simulator: as a
   // task of its own). What is queued when the disk closes runs first. Any thread.
   virtual void RunInBackground(Task job) = 0;
+  // For a shutdown: from now on a write fails instead of waiting for space or a file descriptor,
+  // and so does one that is waiting. Any thread.
+  virtual void StopWaiting() {}
 
   // ---- small durable facts (identity, replica shells, tombstones, last known members) ----
   // Durable when PutMeta returns; rare. Any thread, but one at a time for each key.

@@ -391,7 +391,7 @@ void FileLog::Note(const Item& item, const LogPlace& place) {
 bool FileLog::WaitAfter(const Error& error) {
   constexpr auto kPause = std::chrono::milliseconds(20);
   const bool no_space = error == Errc::kNoSpace && options_.waits_for_space;
-  if (error != Errc::kBusy && !no_space) return false;
+  if (!may_wait_ || (error != Errc::kBusy && !no_space)) return false;
   if (options_.later || in_spare_time_) return false;  // whoever could help waits for us
   if (no_space) segments_->SetSegmentBytes(SegmentBytesFor(0));
   std::unique_lock lock(queue_mutex_);

@@ -59,6 +59,8 @@ class FileLog : public Log {
   // A budget below the goal replaces it: the log then uses smaller segments, keeps few spares, and
   // recycles without waiting for appends. Any thread.
   void SetBudget(std::uint64_t bytes);
+  // As Disk::StopWaiting. Recover can be blocked by a writer that waits.
+  void StopWaiting() { may_wait_ = false; }
 
   std::size_t live_segments();
   void Count(DiskCounts& counts);  // any thread
@@ -118,6 +120,7 @@ class FileLog : public Log {
 
   std::atomic<std::uint64_t> budget_bytes_{UINT64_MAX};
   std::atomic<std::uint64_t> live_bytes_{0};  // the sum of sizes_
+  std::atomic<bool> may_wait_{true};
 
   std::mutex queue_mutex_;
   std::condition_variable wake_;

@@ -1,6 +1,7 @@
 #include "server/embedded/server.h"
 
 #include <algorithm>
+#include <atomic>
 #include <bit>
 #include <boost/json.hpp>
 #include <chrono>
@@ -267,6 +268,8 @@ struct Server::Impl {
   void Start(std::function<void(Status)> ready);
   void Stop(Duration grace);
   void StopServing(Duration grace);
+  void AwaitCore(Event& event, Duration grace);
+  void StopWaitingForDisks();
   void Close();
 
   const ServerOptions options;
@@ -290,6 +293,7 @@ struct Server::Impl {
   bool rejoins = false;
   bool started = false;
   bool stopped = false;
+  std::atomic<bool> writes_abandoned{false};  // by Stop, so their failure is not fatal
 };
 
 // What opens is used; the node decides whether it can do without the rest. A directory that another
@@ -431,6 +435,7 @@ Status Server::Impl::MakeCore() {
     TellOfItself(done);
   };
   config.on_disks_lost = [this](const std::string& reason) {
+    if (writes_abandoned) return;
     runtime.Fail(reason, options.on_disks_lost ? options.on_disks_lost : options.on_fatal);
   };
   config.on_removed = [this](const std::string& reason, bool before_start) {
@@ -482,7 +487,7 @@ void Server::Impl::StopServing(Duration grace) {
   };
   const auto handed_over = std::make_shared<Event>();
   core->HandOver(grace, [handed_over] { handed_over->Happen(); });
-  handed_over->Await(runtime, grace + kCloseMargin);
+  AwaitCore(*handed_over, grace);
   const auto http_done = std::make_shared<Event>();
   const auto native_done = std::make_shared<Event>();
   if (http) http->Stop(left() / 2, [http_done] { http_done->Happen(); });
@@ -491,16 +496,29 @@ void Server::Impl::StopServing(Duration grace) {
   if (native) native_done->Await(runtime, left());
   const auto closed = std::make_shared<Event>();
   core->Stop(left(), [closed] { closed->Happen(); });
-  closed->Await(runtime, left() + kCloseMargin);
+  AwaitCore(*closed, left());
   // What outlived the grace has been answered by the replicas that closed.
   if (http) http_done->Await(runtime, std::min(grace, kFlushAnswers));
   if (native) native->Stop();
   peers.Shutdown();
 }
 
+// Once the grace is over, a worker must no longer be blocked by a full disk.
+void Server::Impl::AwaitCore(Event& event, Duration grace) {
+  if (event.Await(runtime, grace)) return;
+  StopWaitingForDisks();
+  event.Await(runtime, kCloseMargin);
+}
+
+void Server::Impl::StopWaitingForDisks() {
+  writes_abandoned = true;
+  for (const auto& disk : disks) disk->StopWaiting();
+}
+
 void Server::Impl::Stop(Duration grace) {
   if (std::exchange(stopped, true)) return;
   if (started && !runtime.failed()) StopServing(grace);
+  StopWaitingForDisks();
   runtime.Stop();
 }
 

@@ -294,6 +294,26 @@ TEST_F(FileLogTest, TooManyOpenFilesHoldTheLogUpAndDoNotEndIt) {
   EXPECT_EQ(files_.Open()->Recover(hot_)->votes.back().slot, Slot{60});
 }
 
+TEST_F(FileLogTest, StopWaitingFailsAnAppendThatWaitsForSpace) {
+  std::atomic<bool> full{false};
+  std::atomic<int> attempts{0};
+  files_.options().waits_for_space = true;
+  files_.SetHook([&](FileOp op, const std::string&) {
+    if (op != FileOp::kWrite || !full) return 0;
+    ++attempts;
+    return ENOSPC;
+  });
+  std::promise<Status> appended;
+  auto log = files_.Open();
+  full = true;
+  log->Append(hot_, VoteRecord(1, 1, "v"), [&](Status status) { appended.set_value(status); });
+  while (attempts < 3) std::this_thread::yield();
+  log->StopWaiting();
+  auto result = appended.get_future();
+  ASSERT_EQ(result.wait_for(std::chrono::seconds(30)), std::future_status::ready);
+  EXPECT_EQ(result.get().error(), Errc::kNoSpace);
+}
+
 TEST_F(FileLogTest, ALogThatWaitsForOpenFilesCanBeClosed) {
   std::atomic<bool> none{false};
   files_.SetHook(

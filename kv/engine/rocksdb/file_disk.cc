@@ -70,6 +70,10 @@ class FileDisk : public Disk {
   }
 
   void RunInBackground(Task job) override { parts_.pools.jobs->Submit(nullptr, std::move(job)); }
+  void StopWaiting() override {
+    parts_.reserve->AllowWaiting(false);
+    parts_.log->StopWaiting();
+  }
   Result<std::optional<std::string>> GetMeta(std::string_view key) override {
     return parts_.facts->Get(key);
   }
