@@ -19,7 +19,8 @@ using IpAddresses = std::vector<std::string>;  // numeric, in order of preferenc
 // Calls getaddrinfo, which blocks and cannot be interrupted.
 Result<IpAddresses> SystemLookup(const std::string& host);
 
-// Must be owned by a shared_ptr. A lookup shares that ownership, so nobody has to wait for it.
+// Must be owned by a shared_ptr. Each running lookup keeps the resolver alive, so the owner can
+// release it without waiting for the lookup to finish.
 class Resolver : public std::enable_shared_from_this<Resolver> {
  public:
   using Lookup = std::function<Result<IpAddresses>(const std::string& host)>;

@@ -1,7 +1,8 @@
 // The host names under which a node answers HTTP requests (decreed --allowed-hosts).
 //
-// Whoever owns a domain can point it at a node's address, so that a browser treats the owner's page
-// as having the node's origin (DNS rebinding). Such requests still name that domain in Host.
+// This prevents DNS rebinding: an attacker points a domain at a node's address, so that a browser
+// lets the attacker's page read the node's responses. The Host header of such a request contains
+// the attacker's domain, which is not on the list.
 #pragma once
 
 #include <optional>

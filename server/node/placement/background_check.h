@@ -1,6 +1,6 @@
 // Compares the replicas of one shard after another while this node leads the placement group, and
-// keeps the result of every comparison, whoever asked for it. A difference only raises an alarm.
-// Control executor only.
+// records the results, including those of `decree check`. A difference raises an alarm and changes
+// no data. Control executor only.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,6 @@
 #include "server/node/placement/full_disks.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace decree::node {
 
@@ -22,20 +21,6 @@ std::vector<FullDisk> FindFullDisks(const PlacementLeader& leader) {
     }
   }
   return full;
-}
-
-std::string EncodeFullDisks(const std::vector<FullDisk>& disks) {
-  if (disks.empty()) return {};
-  std::vector<Incarnation> incarnations;
-  incarnations.reserve(disks.size());
-  for (const FullDisk& full : disks) incarnations.push_back(full.disk);
-  return Encode(incarnations);
-}
-
-std::vector<Incarnation> DecodeFullDisks(std::string_view detail) {
-  if (detail.empty()) return {};
-  auto disks = Decode<std::vector<Incarnation>>(detail);
-  return disks ? *std::move(disks) : std::vector<Incarnation>();
 }
 
 }  // namespace decree::node

@@ -1,10 +1,9 @@
 // How the cluster learns which disks are full, in fields that release 0.1.0 already has. A node
 // reports such a disk as completely used. The placement leader lists them in the `detail` of its
-// answer to each report, which that release ignores.
+// answer to each report (SpaceShortage), which that release ignores.
 #pragma once
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "kv/fs/files.h"
@@ -21,8 +20,5 @@ struct FullDisk {
 };
 // Of the nodes that are alive.
 std::vector<FullDisk> FindFullDisks(const PlacementLeader& leader);
-
-std::string EncodeFullDisks(const std::vector<FullDisk>& disks);
-std::vector<Incarnation> DecodeFullDisks(std::string_view detail);
 
 }  // namespace decree::node
