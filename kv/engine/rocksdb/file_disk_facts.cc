@@ -16,7 +16,8 @@ rocksdb::WriteOptions Synced() {
 
 // The first database of a process starts RocksDB's timer thread, which wakes for each database
 // every ten seconds, to flush a log that we do not have. A thread inherits by how much it may be
-// woken late: with this, a thousand shards wake it five times a second instead of a hundred.
+// woken late. The kernel still wakes it with any earlier timer interrupt on its core, so with this
+// a thousand databases wake it about sixty times a second instead of a hundred.
 rocksdb::Status OpenWithLazyTimers(const rocksdb::Options& options, const std::string& path,
                                    std::unique_ptr<rocksdb::DB>* db) {
   constexpr unsigned long kLateNs = 200'000'000;
