@@ -54,6 +54,9 @@ class Disk {
   // A release that does not know this level refuses the directory. It never falls.
   virtual FormatLevel format_level() const = 0;
   virtual Status RaiseFormatLevel(FormatLevel level) = 0;  // durable on return; as PutMeta
+  // The whole cluster has reached this level, at most format_level(). Rows that are opened from now
+  // on may use its formats, which reach other nodes in snapshots. Not durable.
+  virtual void UseFormatLevel(FormatLevel /*level*/) {}
   virtual const std::string& path() const = 0;
   virtual Log& log() = 0;
   // Any thread. Call it regularly: it also adapts the reserve and the log to the free space.

@@ -19,6 +19,16 @@ void FileCache::SetLimit(std::size_t limit) {
   EvictDownTo(limit);
 }
 
+void FileCache::Evict(const std::string& path) {
+  const std::lock_guard cache_lock(mutex_);
+  open_.remove_if([&path](CachedFile* file) {
+    if (file->path_ != path) return false;
+    const std::lock_guard lock(file->mutex_);
+    file->descriptor_.reset();
+    return true;
+  });
+}
+
 // Second-chance eviction, so that a read need not take the cache's mutex.
 void FileCache::EvictDownTo(std::size_t count) {
   for (std::size_t chances = open_.size(); open_.size() > count;) {

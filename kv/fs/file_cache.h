@@ -29,7 +29,8 @@ class CachedFile;
 class FileCache {
  public:
   explicit FileCache(std::size_t limit) { SetLimit(limit); }
-  void SetLimit(std::size_t limit);  // at least 1
+  void SetLimit(std::size_t limit);     // at least 1
+  void Evict(const std::string& path);  // linear in the number of open files
 
  private:
   friend class CachedFile;

@@ -56,6 +56,14 @@ TEST_F(FileCacheTest, AFileThatGoesFreesItsPlace) {
   EXPECT_TRUE(a->IfOpen());
 }
 
+TEST_F(FileCacheTest, EvictClosesOnlyTheNamedFile) {
+  const auto a = Opened("a");
+  const auto b = Opened("b");
+  cache_->Evict(dir_.Sub("b"));
+  EXPECT_TRUE(a->IfOpen());
+  EXPECT_FALSE(b->IfOpen());
+}
+
 TEST_F(FileCacheTest, AMissingFileGivesItsErrno) {
   EXPECT_FALSE(CachedFile(cache_, dir_.Sub("missing")).Open(&error_));
   EXPECT_EQ(error_, ENOENT);

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <thread>
 
+#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
@@ -18,6 +19,7 @@ namespace {
 struct TableFaults {
   std::atomic<int> writes{0};  // so many fail halfway, as at a quota
   std::atomic<bool> syncs{false};
+  std::atomic<const char*> extension{".sst"};  // of the files that fail
 };
 
 class QuotaTable : public rocksdb::FSWritableFileOwnerWrapper {
@@ -63,7 +65,7 @@ class QuotaFileSystem : public rocksdb::FileSystemWrapper {
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus opened = target()->NewWritableFile(path, options, file, debug);
-    if (opened.ok() && path.ends_with(".sst")) {
+    if (opened.ok() && path.ends_with(faults_.extension.load())) {
       *file = std::make_unique<QuotaTable>(std::move(*file), faults_);
     }
     return opened;
@@ -85,6 +87,7 @@ class RocksReserveFilesTest : public testing::Test {
     shared_ = std::make_shared<RocksShared>(RocksSharedOptions{
         .env =
             rocksdb::NewCompositeEnv(RocksFilesWithReserve(files, reserve, ReserveUse::kTables))});
+    shared_->AllowBlobFiles();
     engine_ = std::make_unique<RocksEngine>(
         OpenRocksDatabase(dir_.Sub("rows"), true, shared_).value(), pools_, dir_.Sub("staging"));
   }
@@ -145,6 +148,30 @@ TEST_F(RocksReserveFilesTest, ACompactionWithoutSpaceLeavesTheDatabaseUsable) {
   faults_.writes = 0;
   EXPECT_TRUE(Compact());
   EXPECT_EQ(engine_->Get("2").value(), "b15838");
+}
+
+TEST_F(RocksReserveFilesTest, ABlobFileWithoutSpaceLeavesTheDatabaseUsable) {
+  faults_.extension = ".blob";
+  const std::string large(kMinBlobBytes, 'v');
+  for (int i = 0; i < 2000; ++i) ASSERT_TRUE(engine_->Write({{std::to_string(i), large}}));
+  faults_.writes = 1'000'000;
+  Status flushed = FlushAndWait(*engine_);
+  ASSERT_FALSE(flushed);
+  EXPECT_EQ(flushed.error(), Errc::kBusy);
+  EXPECT_TRUE(shared_->Demand().flush_refused);
+  EXPECT_TRUE(engine_->Write({{"1", std::nullopt}}));
+  faults_.writes = 0;
+  for (; !flushed && flushed.error() == Errc::kBusy; flushed = FlushAndWait(*engine_)) {
+    std::this_thread::yield();
+  }
+  ASSERT_TRUE(flushed);
+
+  faults_.writes = 1'000'000;
+  EXPECT_EQ(Compact().error(), Errc::kNoSpace);
+  EXPECT_TRUE(engine_->Write({{"2", std::nullopt}}));
+  faults_.writes = 0;
+  EXPECT_TRUE(Compact());
+  EXPECT_EQ(engine_->Get("3").value(), large);
 }
 
 TEST_F(RocksReserveFilesTest, ASyncThatFindsNoSpaceIsAFailedDisk) {

@@ -50,6 +50,10 @@ class FileDisk : public Disk {
     if (written) parts_.identity.format_level = level;
     return written;
   }
+  void UseFormatLevel(FormatLevel level) override {
+    DECREE_CHECK(level <= format_level());
+    if (level >= kFormatLevel2) parts_.rows->AllowBlobFiles();
+  }
   const std::string& path() const override { return path_; }
   Log& log() override { return *parts_.log; }
 

@@ -52,7 +52,7 @@ Result<bool> FileDiskRows::NeverCreated(const std::string& path) const {
   const Result<std::vector<std::string>> names = files_->List(path);
   if (!names) return names.error();
   return std::none_of(names->begin(), names->end(), [](const std::string& name) {
-    return name == "CURRENT" || name.ends_with(".sst");
+    return name == "CURRENT" || name.ends_with(".sst") || name.ends_with(".blob");
   });
 }
 

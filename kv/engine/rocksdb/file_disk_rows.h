@@ -38,6 +38,7 @@ class FileDiskRows {
   // checksums are given are not read.
   Status CheckStaged(const std::string& staged, const FileChecksums& sums);
   void Count(DiskCounts& counts) const { shared_->Count(counts); }
+  void AllowBlobFiles() { shared_->AllowBlobFiles(); }
   SpaceDemand Demand() const { return shared_->Demand(); }
   // Puts the synced and checked files of a staging directory in the place of the replica's rows,
   // and opens them.

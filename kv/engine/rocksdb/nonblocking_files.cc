@@ -112,4 +112,21 @@ rocksdb::IOStatus NonBlockingFiles::NewRandomAccessFile(
   return rocksdb::IOStatus::OK();
 }
 
+// RocksDB asks for the size of a blob file before it opens it.
+rocksdb::IOStatus NonBlockingFiles::GetFileSize(const std::string& path,
+                                                const rocksdb::IOOptions& options,
+                                                std::uint64_t* size,
+                                                rocksdb::IODebugContext* debug) {
+  if (must_not_block) return RefuseToBlock();
+  return target()->GetFileSize(path, options, size, debug);
+}
+
+// RocksDB 9.4 to 9.7 keep the reader of a deleted blob file, whose descriptor would hold the space.
+rocksdb::IOStatus NonBlockingFiles::DeleteFile(const std::string& path,
+                                               const rocksdb::IOOptions& options,
+                                               rocksdb::IODebugContext* debug) {
+  if (path.ends_with(".blob")) tables_->Evict(path);
+  return target()->DeleteFile(path, options, debug);
+}
+
 }  // namespace decree::store

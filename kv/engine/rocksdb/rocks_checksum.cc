@@ -7,8 +7,10 @@
 #include <xxhash.h>
 
 #include <cstdio>
+#include <set>
 #include <vector>
 
+#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
 
 namespace decree::store {
@@ -61,9 +63,9 @@ class Factory : public rocksdb::FileChecksumGenFactory {
   const char* Name() const override { return "decree.xxh3-64.factory"; }
 };
 
-std::string TableName(std::uint64_t number) {
+std::string NumberedName(std::uint64_t number, const char* extension) {
   char name[32];
-  std::snprintf(name, sizeof name, "%06llu.sst", static_cast<unsigned long long>(number));
+  std::snprintf(name, sizeof name, "%06llu.%s", static_cast<unsigned long long>(number), extension);
   return name;
 }
 
@@ -82,9 +84,14 @@ Result<FileChecksums> ChecksumsOf(rocksdb::DB& db, const std::string& path) {
   rocksdb::Status status = db.GetLiveFilesChecksumInfo(list.get());
   if (status.ok()) status = list->GetAllFileChecksums(&numbers, &sums, &functions);
   if (!status.ok()) return RocksError(status, path);
+  // A blob file that was removed in between gets a table's name, which no file has.
+  std::set<std::uint64_t> blobs;
+  for (const rocksdb::BlobMetaData& file : BlobFilesOf(db)) blobs.insert(file.blob_file_number);
   FileChecksums found;
   for (std::size_t i = 0; i < numbers.size(); ++i) {
-    if (functions[i] == kName) found.emplace(TableName(numbers[i]), std::move(sums[i]));
+    if (functions[i] != kName) continue;
+    const char* extension = blobs.contains(numbers[i]) ? "blob" : "sst";
+    found.emplace(NumberedName(numbers[i], extension), std::move(sums[i]));
   }
   return found;
 }

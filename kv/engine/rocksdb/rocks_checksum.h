@@ -34,7 +34,7 @@ class FileChecksum {
   std::unique_ptr<State> state_;
 };
 
-// File name -> checksum, of the tables that are live now, as the manifest has them.
+// File name -> checksum, of the live tables and blob files, as the manifest has them.
 using FileChecksums = std::map<std::string, std::string>;
 Result<FileChecksums> ChecksumsOf(rocksdb::DB& db, const std::string& path);
 

@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 
+#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 
 namespace decree::store {
@@ -22,10 +23,11 @@ class RocksCounts : public rocksdb::EventListener {
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& flush) override {
     const auto& table = flush.table_properties;
     flushed_ += table.data_size + table.index_size + table.filter_size;
+    for (const auto& blobs : flush.blob_file_addition_infos) flushed_ += blobs.total_blob_bytes;
     LookAt(*db);
   }
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& merge) override {
-    compacted_ += merge.stats.total_output_bytes;
+    compacted_ += merge.stats.total_output_bytes + merge.stats.total_output_bytes_blob;
     LookAt(*db);
   }
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& table) override {
@@ -38,7 +40,7 @@ class RocksCounts : public rocksdb::EventListener {
   void LookAt(rocksdb::DB& db) {
     Tables tables;
     db.GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &tables.pending);
-    db.GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &tables.bytes);
+    tables.bytes = LiveFileBytes(db);
     std::lock_guard lock(mutex_);
     tables_[&db] = tables;
     FindLargest();

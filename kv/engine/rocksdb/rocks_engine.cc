@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_view.h"
@@ -72,24 +73,36 @@ Status RocksDatabase::Flush() {
   Status flushed = Written(shared_->Flush(*db_));
   flush_refused_ = !flushed && flushed.error() == Errc::kBusy;
   if (flushed) flushed_bytes_ = before;
+  has_blobs_ = Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0;
   ++flushes_;
   return flushed;
 }
 
-std::uint64_t RocksDatabase::bytes() const {
-  return Property(*db_, rocksdb::DB::Properties::kLiveSstFilesSize) + unflushed_bytes();
+std::uint64_t RocksDatabase::bytes() const { return LiveFileBytes(*db_) + unflushed_bytes(); }
+
+Status RocksDatabase::Compact() {
+  compaction_queued_ = false;
+  return Rewrite(1.0);
+}
+
+// On a full disk it would fail again after each flush. Deletes lead to Compact there.
+Status RocksDatabase::CollectBlobs() {
+  collection_queued_ = false;
+  const double share = disk_full() ? 0 : BlobShareToCollect(*db_);
+  return share > 0 ? Rewrite(share) : Status();
 }
 
 // Without space it leaves the database as it was. Any other error stops the database as one of an
 // automatic compaction does: the next write reports it.
-Status RocksDatabase::Compact() {
-  compaction_queued_ = false;
+Status RocksDatabase::Rewrite(double blob_share) {
   if (closing_) return EngineClosed(*this);
   if (Status flushed = Flush(); !flushed) return flushed;
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   options.allow_write_stall = true;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+  options.blob_garbage_collection_age_cutoff = blob_share;
   options.canceled = &closing_;
   const rocksdb::Status compacted = db_->CompactRange(options, nullptr, nullptr);
   if (closing_) return EngineClosed(*this);
@@ -165,21 +178,26 @@ void RocksEngine::SubmitRead(Task read) {
   });
 }
 
-// A queued compaction does not hold the database: closing it would wait for the compactions of
-// other replicas.
 void RocksEngine::Compact(Done done) {
   if (!database_->QueueCompaction() && !done) return;
-  pools_.compactions->Submit(
-      nullptr, [weak = std::weak_ptr(database_), use = database_->use(), done = std::move(done)] {
-        Status status = Error(Errc::kCancelled, "the database is closed");
-        use->JobQueued();
-        if (const auto database = weak.lock()) status = database->Compact();
-        if (done) done(status);
-        use->JobDone();
-      });
+  SubmitCompaction(&RocksDatabase::Compact, std::move(done));
+}
+
+// A queued compaction does not hold the database: closing it would wait for the compactions of
+// other replicas.
+void RocksEngine::SubmitCompaction(Status (RocksDatabase::*compact)(), Done done) {
+  pools_.compactions->Submit(nullptr, [weak = std::weak_ptr(database_), use = database_->use(),
+                                       compact, done = std::move(done)] {
+    Status status = Error(Errc::kCancelled, "the database is closed");
+    use->JobQueued();
+    if (const auto database = weak.lock()) status = (*database.*compact)();
+    if (done) done(status);
+    use->JobDone();
+  });
 }
 
 void RocksEngine::Flush(Done done) {
+  if (database_->QueueBlobCollection()) SubmitCompaction(&RocksDatabase::CollectBlobs, nullptr);
   const auto shared_done = std::make_shared<Done>(std::move(done));
   const bool queued = pools_.jobs->Submit(database_->use(), [database = database_, shared_done] {
     if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));
@@ -218,6 +236,7 @@ Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(const std::string& path
   if (const auto status = OpenRocks(options, path, RocksAccess::kReadWrite, &db); !status.ok()) {
     return RocksError(status, path);
   }
+  if (const auto status = CheckBlobFiles(*db); !status.ok()) return RocksError(status, path);
   return std::make_shared<RocksDatabase>(path, std::move(db), std::move(shared), std::move(use));
 }
 

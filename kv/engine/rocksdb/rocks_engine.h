@@ -32,9 +32,12 @@ class RocksDatabase {
   // False if a compaction is queued already. Otherwise the caller must arrange for Compact.
   bool QueueCompaction() { return !compaction_queued_.exchange(true); }
   Status Compact();  // returns when it has finished; kNoSpace if its output does not fit
+  // As QueueCompaction, for CollectBlobs. Also false if there are no blob files.
+  bool QueueBlobCollection() { return has_blobs_ && !collection_queued_.exchange(true); }
+  Status CollectBlobs();  // as Compact, but only if enough of the blob files is garbage
   bool disk_full() const { return shared_->disk_full(); }
   void CancelCompaction() { closing_ = true; }
-  std::uint64_t bytes() const;  // of tables and unflushed rows
+  std::uint64_t bytes() const;  // of tables, blob files and unflushed rows
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by
   // itself counts until the next Flush.
   std::uint64_t unflushed_bytes() const { return written_bytes_ - flushed_bytes_; }
@@ -47,6 +50,8 @@ class RocksDatabase {
   void CountBackgroundRead() const { shared_->counts().CountBackgroundRead(); }
 
  private:
+  Status Rewrite(double blob_share);  // all tables, and that share of the blob files, oldest first
+
   const std::string path_;
   const std::shared_ptr<RocksShared> shared_;  // outlives db_: cache, write buffers, logger
   std::unique_ptr<rocksdb::DB> db_;
@@ -56,6 +61,8 @@ class RocksDatabase {
   std::atomic<std::uint64_t> flushes_{0};
   std::atomic<bool> flush_refused_{false};  // the last one, for lack of descriptors or space
   std::atomic<bool> compaction_queued_{false};
+  std::atomic<bool> has_blobs_{false};  // as of the last flush
+  std::atomic<bool> collection_queued_{false};
   std::atomic<bool> closing_{false};
 };
 
@@ -90,6 +97,7 @@ class RocksEngine : public Engine {
 
  private:
   void SubmitRead(Task read);
+  void SubmitCompaction(Status (RocksDatabase::*compact)(), Done done);
 
   std::shared_ptr<RocksDatabase> database_;
   const EnginePools pools_;

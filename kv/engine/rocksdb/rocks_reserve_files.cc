@@ -105,7 +105,8 @@ class ReserveFileSystem : public rocksdb::FileSystemWrapper {
   IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                            std::unique_ptr<rocksdb::FSWritableFile>* file,
                            IODebugContext* debug) override {
-    const ReserveUse use = path.ends_with(".sst") ? tables_ : ReserveUse::kEssential;
+    const bool rows = path.ends_with(".sst") || path.ends_with(".blob");
+    const ReserveUse use = rows ? tables_ : ReserveUse::kEssential;
     IOStatus status = RetryUntilSpace(
         *reserve_, use, 0, [&] { return target()->NewWritableFile(path, options, file, debug); });
     if (status.ok()) *file = std::make_unique<ReserveWritableFile>(std::move(*file), reserve_, use);

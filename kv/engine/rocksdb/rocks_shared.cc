@@ -17,6 +17,7 @@
 #include "kv/base/check.h"
 #include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/replica_files.h"
+#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
@@ -147,6 +148,14 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.allow_concurrent_memtable_write = false;  // one writer
   options.enable_write_thread_adaptive_yield = false;
   options.avoid_flush_during_shutdown = true;
+  options.enable_blob_files = blob_files_;
+  options.min_blob_size = kMinBlobBytes;
+  options.blob_file_size = options.target_file_size_base;
+  options.blob_compression_type = rocksdb::kLZ4Compression;
+  options.blob_cache = cache_;
+  // RocksDB's own collection rewrites the oldest quarter of the files in every compaction, with or
+  // without garbage. RocksDatabase::CollectBlobs replaces it.
+  options.enable_blob_garbage_collection = false;
   return options;
 }
 

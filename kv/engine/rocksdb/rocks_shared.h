@@ -8,6 +8,7 @@
 #include <rocksdb/status.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -51,6 +52,8 @@ class RocksShared {
   // Rows of a replica: WAL off (the disk's log replays what a crash loses), so nothing is flushed
   // on closing either.
   rocksdb::Options RowOptions() const;
+  // Databases that are opened from now on write blob files. Needs RocksDB's threads. Any thread.
+  void AllowBlobFiles() { blob_files_ = true; }
   FileCache& tables() const { return *tables_; }  // the descriptors of all replicas' tables
   // The disk's facts: few, small, each write synced.
   rocksdb::Options FactOptions() const;
@@ -82,6 +85,7 @@ class RocksShared {
   const std::shared_ptr<FileCache> tables_ = std::make_shared<FileCache>(SIZE_MAX);
   const std::shared_ptr<rocksdb::Env> row_env_;
   const std::shared_ptr<rocksdb::Env> env_;  // its threads serve every database of the process
+  std::atomic<bool> blob_files_{false};
   std::mutex databases_mutex_;
   int databases_ = 0;
 };

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
 
 namespace decree::store {
@@ -104,6 +105,7 @@ Status CheckRocksFiles(const std::string& path, const RocksShared& shared,
   rocksdb::Status status = OpenRocks(shared.RowOptions(), path, RocksAccess::kReadOnly, &db);
   // Opening reads no row. What was damaged at its source must not be met for the first time when it
   // is in use here: then it would be this disk that is damaged.
+  if (status.ok()) status = CheckBlobFiles(*db);
   if (status.ok()) status = CompareTables(*db, path, sums);
   if (status.ok()) return {};
   const Error error = RocksError(status, path);
