@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -33,13 +34,16 @@ rocksdb::IOStatus TableError(const std::string& what, int error) {
 // Replaces RocksDB's file, which does not expose its descriptor.
 class TableFile : public rocksdb::FSRandomAccessFile {
  public:
-  explicit TableFile(std::unique_ptr<CachedFile> file) : file_(std::move(file)) {}
+  TableFile(std::unique_ptr<CachedFile> file, std::shared_ptr<BlobOpenings> openings)
+      : file_(std::move(file)), openings_(std::move(openings)) {}
 
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&,
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext*) const override {
     *result = {scratch, 0};
     if (must_not_block) return ReadCached(offset, size, result, scratch);
+    std::optional<BlobOpenings::Scope> opening;
+    if (opening_reads_ > 0 && opening_reads_-- > 0) opening.emplace(*openings_, file_->path());
     int open_error = 0;
     const auto fd = file_->Open(&open_error);
     if (!fd) return TableError("cannot open " + file_->path(), open_error);
@@ -87,6 +91,8 @@ class TableFile : public rocksdb::FSRandomAccessFile {
   }
 
   const std::unique_ptr<CachedFile> file_;
+  const std::shared_ptr<BlobOpenings> openings_;
+  mutable std::atomic<int> opening_reads_{2};  // a blob file's header and footer
 };
 
 }  // namespace
@@ -101,14 +107,36 @@ bool NonBlockingScope::refused() const { return refused_to_block; }
 
 NonBlockingScope::~NonBlockingScope() { must_not_block = false; }
 
+BlobOpenings::Scope::Scope(BlobOpenings& openings, const std::string& path)
+    : openings_(path.ends_with(".blob") ? &openings : nullptr) {
+  if (openings_ == nullptr) return;
+  const std::lock_guard lock(openings_->mutex_);
+  entry_ = openings_->directories_.insert(path.substr(0, path.rfind('/')));
+  openings_->any_ = true;
+}
+
+BlobOpenings::Scope::~Scope() {
+  if (openings_ == nullptr) return;
+  const std::lock_guard lock(openings_->mutex_);
+  openings_->directories_.erase(entry_);
+  openings_->any_ = !openings_->directories_.empty();
+}
+
+bool BlobOpenings::AnyIn(const std::string& directory) const {
+  if (!any_) return false;
+  const std::lock_guard lock(mutex_);
+  return directories_.contains(directory);
+}
+
 rocksdb::IOStatus NonBlockingFiles::NewRandomAccessFile(
     const std::string& path, const rocksdb::FileOptions& options,
     std::unique_ptr<rocksdb::FSRandomAccessFile>* file, rocksdb::IODebugContext* /*debug*/) {
   DECREE_CHECK(!options.use_direct_reads && !options.use_mmap_reads);
   if (must_not_block) return RefuseToBlock();
+  const BlobOpenings::Scope opening(*openings_, path);
   auto table = std::make_unique<CachedFile>(tables_, path);
   if (int error = 0; !table->Open(&error)) return TableError("cannot open " + path, error);
-  *file = std::make_unique<TableFile>(std::move(table));
+  *file = std::make_unique<TableFile>(std::move(table), openings_);
   return rocksdb::IOStatus::OK();
 }
 
@@ -118,6 +146,7 @@ rocksdb::IOStatus NonBlockingFiles::GetFileSize(const std::string& path,
                                                 std::uint64_t* size,
                                                 rocksdb::IODebugContext* debug) {
   if (must_not_block) return RefuseToBlock();
+  const BlobOpenings::Scope opening(*openings_, path);
   return target()->GetFileSize(path, options, size, debug);
 }
 

@@ -4,8 +4,11 @@
 
 #include <rocksdb/file_system.h>
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -26,11 +29,38 @@ class NonBlockingScope {
   bool refused() const;
 };
 
+// The blob files that are waiting for the disk while RocksDB opens them. It holds a mutex then,
+// which any other read of the file waits for without calling the file system. Thread-safe.
+class BlobOpenings {
+ public:
+  // Lists `path` while it exists, if that is a blob file.
+  class Scope {
+   public:
+    Scope(BlobOpenings& openings, const std::string& path);
+    ~Scope();
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+
+   private:
+    BlobOpenings* const openings_;  // null: not a blob file
+    std::multiset<std::string>::iterator entry_;
+  };
+
+  bool AnyIn(const std::string& directory) const;
+
+ private:
+  std::atomic<bool> any_{false};
+  mutable std::mutex mutex_;
+  std::multiset<std::string> directories_;
+};
+
 class NonBlockingFiles : public rocksdb::FileSystemWrapper {
  public:
   NonBlockingFiles(const std::shared_ptr<rocksdb::FileSystem>& base,
-                   std::shared_ptr<FileCache> tables)
-      : rocksdb::FileSystemWrapper(base), tables_(std::move(tables)) {}
+                   std::shared_ptr<FileCache> tables, std::shared_ptr<BlobOpenings> openings)
+      : rocksdb::FileSystemWrapper(base),
+        tables_(std::move(tables)),
+        openings_(std::move(openings)) {}
   const char* Name() const override { return "DecreeNonBlockingFiles"; }
 
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
@@ -44,6 +74,7 @@ class NonBlockingFiles : public rocksdb::FileSystemWrapper {
 
  private:
   const std::shared_ptr<FileCache> tables_;
+  const std::shared_ptr<BlobOpenings> openings_;
 };
 
 }  // namespace decree::store

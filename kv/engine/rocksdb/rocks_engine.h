@@ -36,6 +36,7 @@ class RocksDatabase {
   bool QueueBlobCollection() { return has_blobs_ && !collection_queued_.exchange(true); }
   Status CollectBlobs();  // as Compact, but only if enough of the blob files is garbage
   bool disk_full() const { return shared_->disk_full(); }
+  bool opens_blob_file() const { return shared_->blob_openings().AnyIn(path_); }
   void CancelCompaction() { closing_ = true; }
   std::uint64_t bytes() const;  // of tables, blob files and unflushed rows
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by

@@ -49,9 +49,11 @@ std::shared_ptr<rocksdb::Env> OwnEnv(std::shared_ptr<rocksdb::FileSystem> files,
 }
 
 std::shared_ptr<rocksdb::Env> RowEnv(const std::shared_ptr<FileCache>& tables,
+                                     const std::shared_ptr<BlobOpenings>& openings,
                                      const RocksSharedOptions& options) {
-  return OwnEnv(std::make_shared<NonBlockingFiles>(std::make_shared<ReplicaFiles>(), tables),
-                options, ReserveUse::kTables);
+  const auto files = std::make_shared<ReplicaFiles>();
+  return OwnEnv(std::make_shared<NonBlockingFiles>(files, tables, openings), options,
+                ReserveUse::kTables);
 }
 
 // Snapshots, backups and data directories pass between builds with different RocksDB versions, so
@@ -84,7 +86,7 @@ RocksShared::RocksShared(const RocksSharedOptions& options)
       row_tables_(RowTableFactory(cache_)),
       write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes)),
       logger_(std::make_shared<SinkLogger>(options.log)),
-      row_env_(options.env ? options.env : RowEnv(tables_, options)),
+      row_env_(options.env ? options.env : RowEnv(tables_, blob_openings_, options)),
       env_(options.env ? options.env
                        : OwnEnv(rocksdb::FileSystem::Default(), options, ReserveUse::kEssential)) {
   env_->IncBackgroundThreadsIfNeeded(options.background_threads, rocksdb::Env::LOW);

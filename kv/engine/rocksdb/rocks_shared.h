@@ -18,6 +18,7 @@
 
 #include "decree/result.h"
 #include "kv/base/log_sink.h"
+#include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/rocks_counts.h"
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/file_cache.h"
@@ -55,6 +56,7 @@ class RocksShared {
   // Databases that are opened from now on write blob files. Needs RocksDB's threads. Any thread.
   void AllowBlobFiles() { blob_files_ = true; }
   FileCache& tables() const { return *tables_; }  // the descriptors of all replicas' tables
+  BlobOpenings& blob_openings() const { return *blob_openings_; }
   // The disk's facts: few, small, each write synced.
   rocksdb::Options FactOptions() const;
   const std::shared_ptr<Files>& files() const { return options_.files; }
@@ -83,6 +85,7 @@ class RocksShared {
   const std::shared_ptr<RocksCounts> counts_ = std::make_shared<RocksCounts>();
   const std::shared_ptr<rocksdb::Logger> logger_;
   const std::shared_ptr<FileCache> tables_ = std::make_shared<FileCache>(SIZE_MAX);
+  const std::shared_ptr<BlobOpenings> blob_openings_ = std::make_shared<BlobOpenings>();
   const std::shared_ptr<rocksdb::Env> row_env_;
   const std::shared_ptr<rocksdb::Env> env_;  // its threads serve every database of the process
   std::atomic<bool> blob_files_{false};

@@ -26,6 +26,7 @@ Error ReadError(const rocksdb::Status& status, const RocksDatabase& database, Re
 
 StoredRow GetRow(const RocksDatabase& database, const rocksdb::ReadOptions& options,
                  std::string_view key, ReadMode mode) {
+  if (mode == ReadMode::kNonBlocking && database.opens_blob_file()) return Errc::kBusy;
   const NonBlockingScope scope(mode == ReadMode::kNonBlocking);
   std::string value;
   const rocksdb::Status status = database.db().Get(options, Slice(key), &value);
@@ -81,12 +82,14 @@ class RocksCursor : public RowCursor {
     refused_ = scope.refused();
   }
   void Seek(std::string_view key) override {
+    if (RefuseBesideOpening()) return;
     const NonBlockingScope scope(non_blocking());
     iterator_->Seek(Slice(key));
     refused_ = refused_ || scope.refused();
   }
   bool Valid() const override { return !refused_ && iterator_->Valid(); }
   void Next() override {
+    if (RefuseBesideOpening()) return;
     const NonBlockingScope scope(non_blocking());
     iterator_->Next();
     refused_ = refused_ || scope.refused();
@@ -102,6 +105,10 @@ class RocksCursor : public RowCursor {
 
  private:
   bool non_blocking() const { return mode_ == ReadMode::kNonBlocking; }
+  bool RefuseBesideOpening() {
+    refused_ = refused_ || (non_blocking() && moment_->database().opens_blob_file());
+    return refused_;
+  }
 
   const std::shared_ptr<const PinnedMoment> moment_;
   const ReadMode mode_;
