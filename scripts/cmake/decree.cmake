@@ -20,6 +20,13 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
 endif()
 
+# The variable is local to Decree's directories. Tests follow it, because they link the libraries.
+if(DECREE_LTO)
+  include(CheckIPOSupported)
+  check_ipo_supported(LANGUAGES CXX)
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
+endif()
+
 add_library(decree_flags INTERFACE)
 target_compile_features(decree_flags INTERFACE cxx_std_20)
 target_include_directories(decree_flags INTERFACE
