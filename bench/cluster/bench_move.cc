@@ -33,7 +33,8 @@ std::vector<fs::path> TablesBelow(const std::string& folder) {
   std::error_code bad;
   fs::recursive_directory_iterator entry(folder, bad);
   for (; !bad && entry != fs::recursive_directory_iterator(); entry.increment(bad)) {
-    if (entry->path().extension() == ".sst") tables.push_back(entry->path());
+    const fs::path extension = entry->path().extension();
+    if (extension == ".sst" || extension == ".blob") tables.push_back(entry->path());
   }
   return tables;
 }

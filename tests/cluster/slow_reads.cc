@@ -48,7 +48,8 @@ bool IsSlow(int fd, off_t offset) {
   std::array<char, 4096> path;
   const std::string link = "/proc/self/fd/" + std::to_string(fd);
   const ssize_t size = readlink(link.c_str(), path.data(), path.size());
-  return size > 0 && std::string_view(path.data(), size).ends_with(".sst");
+  const std::string_view name(path.data(), size > 0 ? size : 0);
+  return name.ends_with(".sst") || name.ends_with(".blob");
 }
 
 // Sleeps in steps, so that a test can release a read by lowering the delay.

@@ -11,7 +11,8 @@ from load import kv
 
 def _table_bytes(node):
     sizes = []
-    for table in Path(node.folder).glob("**/rows/*/*.sst"):
+    folder = Path(node.folder)
+    for table in [*folder.glob("**/rows/*/*.sst"), *folder.glob("**/rows/*/*.blob")]:
         try:
             sizes.append(table.stat().st_size)
         except FileNotFoundError:  # compacted meanwhile
@@ -53,6 +54,7 @@ def test_a_hanging_table_read_delays_no_other_shard(cluster):
     cluster.wait_healthy()
     for key in ("{a}z", other):  # Once these are answered, the log has been replayed.
         _call(node, "PUT", key, b"")
+    _call(node, "GET", "{a}02")  # Opens the blob file, so that each read below hangs by itself.
     set_delay(600_000_000)
     with futures.ThreadPoolExecutor(2) as pool:
         try:

@@ -115,7 +115,7 @@ def test_bit_rot_is_found_in_the_background(cluster):
     tables = f"{node.folder}/rows/0-*/*.sst"
     wait_until("the rows are flushed", lambda: glob.glob(tables), 30)
     node.terminate()
-    table = max(glob.glob(tables), key=os.path.getsize)
+    table = max(glob.glob(f"{node.folder}/rows/0-*/*.blob"), key=os.path.getsize)
     with open(table, "r+b") as file:
         file.seek(os.path.getsize(table) // 2)
         file.write(b"bit rot")

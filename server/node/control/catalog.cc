@@ -47,6 +47,7 @@ Result<FormatLevel> Catalog::LoadFormatLevel() {
 
 Status Catalog::SaveFormatLevel(FormatLevel level) {
   if (Status raised = disk_->RaiseFormatLevel(level); !raised) return raised;
+  disk_->UseFormatLevel(level);
   const Result<FormatLevel> saved = LoadFormatLevel();
   if (!saved) return saved.error();
   return *saved == level ? Status() : disk_->PutMeta(kFormatLevelKey, Encode(level));
