@@ -37,7 +37,7 @@ def _rebalance(report):
 def _move(report):
     yield "cp and sync, MiB/s", report["copy_mib_per_s"]
     for stage in _STAGES:
-        for figure in ("mib_per_s", "of_copy", "of_redis_loaded", "of_redis_idle"):
+        for figure in ("mib_per_s", "of_copy"):
             yield f"{stage}: {figure}", report[stage][figure]
 
 

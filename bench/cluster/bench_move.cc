@@ -198,6 +198,11 @@ double MedianOf(const std::vector<MoveTimes>& all, Figure figure) {
 
 double Rate(double bytes, double seconds) { return seconds > 0 ? bytes / seconds : 0; }
 
+// Redis 7's resharding speed on another machine. The ratios to it say nothing about this run, and
+// remain only in the JSON and plain output, for scripts that were written against 0.1.0.
+constexpr double kRedisLoadedMibPerS = 5.9;
+constexpr double kRedisIdleMibPerS = 28.8;
+
 // Of the files' bytes a second up to a moment of the move, alone and against the copy.
 json::object SpeedJson(const std::vector<MoveTimes>& all, double MoveTimes::*moment) {
   const double mib_per_s = MedianOf(all, [moment](const MoveTimes& one) {
@@ -241,12 +246,15 @@ json::object MoveBench::Report() const {
 }
 
 void MoveBench::Print(const json::object& report) const {
-  Table table{{"STAGE", "SECONDS", "MIB/S", "X CP + SYNC", "X REDIS LOADED", "X REDIS IDLE"}, {}};
+  Table table{{"STAGE", "SECONDS", "MIB/S", "X CP + SYNC"}, {}};
   for (const char* name : {"up_to_catch_up", "up_to_verify", "verified", "done"}) {
     const json::value& one = report.at(name);
     table.rows.push_back({name, Digits(one.at("seconds")), Digits(one.at("mib_per_s"), 0),
-                          Digits(one.at("of_copy")), Digits(one.at("of_redis_loaded"), 1),
-                          Digits(one.at("of_redis_idle"), 1)});
+                          Digits(one.at("of_copy"))});
+    if (context_.format() != Format::kPlain) continue;
+    for (const char* legacy : {"of_redis_loaded", "of_redis_idle"}) {
+      table.rows.back().push_back(Digits(one.at(legacy), 1));
+    }
   }
   context_.Show(json::value(report), table);
   context_.out << "medians of " << times_.size() << " moves; cp + sync "

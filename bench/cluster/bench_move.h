@@ -1,6 +1,6 @@
 // decree bench move: how fast a shard moves between two processes on this machine, unthrottled and
 // without load, against `cp` of the same files with `sync`. The stages are taken from the decree
-// log, each move beside a copy of its own; its speed also stands against Redis's resharding.
+// log, each move beside a copy of its own.
 #pragma once
 
 #include <optional>

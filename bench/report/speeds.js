@@ -53,7 +53,7 @@ function movePage(report) {
   const rows = Object.entries(STAGES).map(([name, words]) => {
     const one = report[name];
     return [`the new replica ${words}`, speed(one.mib_per_s), `${short(one.seconds)} s`,
-            times(one.of_copy), times(one.of_redis_loaded), times(one.of_redis_idle)];
+            times(one.of_copy)];
   });
   return [
     make('h1', {},
@@ -61,9 +61,8 @@ function movePage(report) {
     make('p', {class: 'lead'}, `Medians of ${plural(report.moves.length, 'move')} of `
          + `${report.settings.mib} MiB back and forth, without load.`),
     section('Time to each stage', table(
-      ['', 'speed', 'elapsed', 'vs cp and sync', 'vs Redis reshard under load',
-       'vs best idle Redis reshard'],
-      [...rows, ['cp and sync of the same files', speed(report.copy_mib_per_s), '', '', '', '']])),
+      ['', 'speed', 'elapsed', 'vs cp and sync'],
+      [...rows, ['cp and sync of the same files', speed(report.copy_mib_per_s), '', '']])),
     targetTable(report.targets),
   ];
 }

@@ -132,7 +132,7 @@ def test_a_move_is_measured_beside_a_copy(cluster):
     expect(0 < report["verified"]["of_copy"], f"{report}")
     done = report["done"]
     expect(abs(done["of_redis_idle"] * 28.8 - done["mib_per_s"]) < 0.01, f"beside Redis: {done}")
-    expect(len(report["targets"]) == 4, f"{report['targets']}")
+    expect(len(report["targets"]) == 2, f"{report['targets']}")
 
 
 def test_usage_errors_of_the_daemon_are_2(cluster):

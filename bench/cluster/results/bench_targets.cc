@@ -92,11 +92,7 @@ std::vector<Target> MoveTargets(const json::object& report) {
   return {Compare("speed up to catch_up, of cp and sync", "speed until catch_up / cp and sync",
                   Find(report, {"up_to_catch_up", "of_copy"}), Bound::kAtLeast, 0.6),
           Compare("speed with verify, of cp and sync", "speed including verify / cp and sync",
-                  Find(report, {"verified", "of_copy"}), Bound::kAtLeast, 0.3),
-          Compare("times Redis's reshard under load", "speed / Redis resharding under load",
-                  Find(report, {"done", "of_redis_loaded"}), Bound::kAtLeast, 50),
-          Compare("times Redis's best idle reshard", "speed / best idle Redis resharding",
-                  Find(report, {"done", "of_redis_idle"}), Bound::kAtLeast, 10)};
+                  Find(report, {"verified", "of_copy"}), Bound::kAtLeast, 0.3)};
 }
 
 json::array TargetsJson(const std::vector<Target>& targets) {

@@ -1,5 +1,5 @@
-// What the project set out to reach, and whether a report of a benchmark reaches it. Ratios of one
-// run on one machine but for those to Redis, which was measured on the same kind of machine.
+// What the project set out to reach, and whether a report of a benchmark reaches it. Every ratio
+// compares figures of one run.
 #pragma once
 
 #include <string>
@@ -22,11 +22,5 @@ std::vector<Target> MoveTargets(const json::object& report);
 json::array TargetsJson(const std::vector<Target>& targets);
 Table TargetsTable(const std::vector<Target>& targets, Format format = Format::kTable);
 bool AllMet(const std::vector<Target>& targets);
-
-// Resharding of 103 MiB in a Redis 7 cluster of three masters and three replicas on a machine with
-// two cores, in MiB/s: under 40 % of its full load, and its best, idle with a pipeline of 100 keys
-// (the table in docs/benchmarks.md).
-inline constexpr double kRedisLoadedMibPerS = 5.9;
-inline constexpr double kRedisIdleMibPerS = 28.8;
 
 }  // namespace decree::cli

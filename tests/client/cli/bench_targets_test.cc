@@ -88,12 +88,12 @@ TEST(BenchTargetsTest, AfterNodesWereAddedMovesAreComparedWithTheControlRun) {
   EXPECT_EQ(Missed(report).size(), 2u) << "and without one with nothing";
 }
 
-TEST(BenchTargetsTest, AMoveIsComparedWithACopyAndWithRedis) {
+TEST(BenchTargetsTest, AMoveIsComparedWithACopyOnly) {
   json::object report = json::parse(R"({"up_to_catch_up": {"of_copy": 0.6},
-    "verified": {"of_copy": 0.3}, "done": {"of_redis_loaded": 50, "of_redis_idle": 10}})")
+    "verified": {"of_copy": 0.3}, "done": {"of_redis_loaded": 1, "of_redis_idle": 1}})")
                             .as_object();
   EXPECT_TRUE(AllMet(MoveTargets(report)));
-  report["done"].as_object()["of_redis_idle"] = 9.9;
+  report["up_to_catch_up"].as_object()["of_copy"] = 0.59;
   EXPECT_FALSE(AllMet(MoveTargets(report)));
 }
 
