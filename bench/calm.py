@@ -6,11 +6,14 @@ import argparse
 import json
 import os
 import statistics
+import sys
 import threading
 import time
 
-import peer_systems
-from harness import Cluster, wait_until
+from large_rows.node import process_cpu_seconds
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tests/cluster"))
+from harness import Cluster, wait_until  # noqa: E402
 
 _CALM_S = 30  # until leaderships are spread, and the shards sleep
 _LOOK_S = 10
@@ -38,12 +41,12 @@ def idle(build, shards):
         for i in range(64):
             nodes[0].call("PUT", f"/v1/kv/k{i}", b"v")
         time.sleep(_CALM_S)
-        before = [peer_systems.cpu_us([node.process.pid]) for node in nodes]
+        before = [process_cpu_seconds(node.process.pid) for node in nodes]
         time.sleep(_LOOK_S)
-        spent = [peer_systems.cpu_us([node.process.pid]) - was for node, was in zip(nodes, before)]
+        spent = [process_cpu_seconds(node.process.pid) - was for node, was in zip(nodes, before)]
         memory = [resident_mib(node.process.pid) for node in nodes]
         nodes[2].terminate()
-        return {"shards": shards, "cpu_percent_of_a_core": max(spent) / _LOOK_S / 1e4,
+        return {"shards": shards, "cpu_percent_of_a_core": 100 * max(spent) / _LOOK_S,
                 "cpu_percent_of_each": [one / _LOOK_S / 1e4 for one in spent],
                 "resident_mib": max(memory), "ready_after_s": _ready_after(nodes[2])}
 

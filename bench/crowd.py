@@ -7,7 +7,7 @@ import math
 import socket
 import time
 
-import peer_systems  # noqa: F401  the way to the next ones
+import calm  # noqa: F401  puts the next two on the import path
 from harness import http_call
 from load import Threads
 

@@ -1,10 +1,21 @@
 """The parts of large.py that need no cluster."""
+import contextlib
+import io
 import json
+import os
 import sys
 import unittest
+from collections.abc import Iterator
+from pathlib import Path
+from unittest import mock
 
-from large_rows import embedded, expiry, memory, overload, records, wrk
-from large_rows.report import CURRENT, RELEASE, Figure, Report, Target, at_least, at_most
+import large
+from large_rows import (embedded, etcd, expiry, memory, native, overload, rebalance, records,
+                        valkey, wrk)
+from large_rows.intervals import Interval
+from large_rows.report import CURRENT, OTHER, RELEASE, Figure, Report, Target, at_least, at_most
+from large_rows.runner import PeerStep, Row, Runner
+from large_rows.subject import TINY, Build, Subject, Tools
 
 
 def verdict(target: Target, **values: list[float]) -> str:
@@ -28,6 +39,7 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(verdict(triple, release=[10, 20], current=[30, 60]), "met")
         self.assertEqual(verdict(triple, release=[10, 20], current=[29, 59]), "MISSED")
         self.assertEqual(verdict(triple, current=[30]), "needs --baseline")
+        self.assertEqual(verdict(triple, other=[10], current=[30]), "needs --baseline")
         self.assertEqual(verdict(triple, release=[], current=[30]), "not measured")
 
     def test_the_table_has_figures_and_failures(self) -> None:
@@ -63,8 +75,8 @@ class RecordsTest(unittest.TestCase):
 
 class MeasurementTest(unittest.TestCase):
     def test_failed_requests_and_silent_seconds_do_not_count_as_throughput(self) -> None:
-        result = wrk.parse("second 7 50\nsecond 9 40\nRunning\n\ntotal 100 2.0 10 1\n")
-        self.assertEqual((result.rate, result.failed), (45, 11))
+        result = wrk.parse("second 7 50\nsecond 9 40\nRunning\n\ntotal 100 2.0 10 1 500 9000\n")
+        self.assertEqual((result.rate, result.failed, result.p99_ms), (45, 11, 9))
         self.assertEqual(expiry.rates(result.per_second, 7, 10), [50, 0, 40])
 
     def test_transfers_and_cutovers_are_not_lost_leaders(self) -> None:
@@ -85,6 +97,84 @@ class MeasurementTest(unittest.TestCase):
                 {"name": "OpenEmptyRocks/iterations:1", "run_type": "iteration", "real_time": 4}]
         figures = embedded.figures(json.dumps({"benchmarks": runs}))
         self.assertEqual([figure.value for figure in figures], [2, 9, 12, 3])
+
+    def test_the_spread_over_shard_counts_ignores_one_slow_round(self) -> None:
+        self.assertEqual(native.spread_percent([[100, 10, 100], [75, 75, 200]]), 25)
+
+
+class RebalanceTest(unittest.TestCase):
+    def test_a_step_is_compared_with_the_controls_on_both_sides(self) -> None:
+        measured = [Interval(100, 1, 1, p99_ms) for p99_ms in (90, 2, 6, 4, 20, 6)]
+        outcomes = [rebalance.Outcome(7, [0, 0, 0, 4, 8]), rebalance.Outcome(9, [0])]
+        found = {one.name: one.value for one in rebalance.figures("x", measured, outcomes)}
+        self.assertLessEqual({"x: failed requests": 6, "x, add: p99 / control": 2,
+                              "x, drain: p99 / control": 4, "x, drain: s": 9,
+                              "x, add: median pause, ms": 6, "x, add: max pause, ms": 8,
+                              "x, drain: median pause, ms": 0}.items(), found.items())
+
+    def test_only_the_moves_of_a_step_count(self) -> None:
+        moves = [{"created": created, "finished": finished, "switch_pause_ms": pause}
+                 for created, finished, pause in ((9, 20, 99), (10, 2010, 3), (11, 510, None))]
+        self.assertEqual(rebalance.outcome(moves, 10), (2, [3]))
+        self.assertRaisesRegex(RuntimeError, "no replica", rebalance.outcome, moves, 12)
+
+
+class PeerTest(unittest.TestCase):
+    def test_an_etcd_transaction_has_one_put_per_key(self) -> None:
+        request = etcd.transaction(range(7, 9), 200)
+        self.assertEqual(len(request), 2 * 224)
+        self.assertEqual(request[224:248],
+                         b"\x12\xdd\x01\x12\xda\x01\x0a\x0dkey0000000008\x12\xc8\x01")
+
+    def test_a_set_and_its_wait_are_one_put(self) -> None:
+        self.assertEqual(valkey.put_rate('"test","rps"\n"SET k v ; WAIT 1 0","500.0"\n'), 250)
+
+    def test_a_fourth_primary_gets_a_quarter_of_the_slots(self) -> None:
+        self.assertEqual([slot for primary in range(3) for slot in valkey.owned_slots(primary)],
+                         list(range(16384)))
+        self.assertEqual(sum(len(valkey.migrated_slots(primary)) for primary in range(3)), 4096)
+
+    def test_a_failed_migration_is_not_timed(self) -> None:
+        self.assertFalse(valkey.migrations_succeeded([{"state": "success"}, {"state": "snapshot"}]))
+        with self.assertRaisesRegex(RuntimeError, "0-9: lost"):
+            valkey.migrations_succeeded([{"state": "failed", "slot_ranges": "0-9",
+                                          "message": "lost"}])
+
+
+class CommandTest(unittest.TestCase):
+    def test_a_missing_peer_is_named_with_its_remedy(self) -> None:
+        for row, remedy in (("rebalance", "conda-forge valkey-server"), ("http", "etcd-server")):
+            args = large.make_parser().parse_args(["directory", "--rows", row])
+            with mock.patch.dict(os.environ, PATH=""):
+                self.assertIn(remedy, large.missing_program(args) or "")
+
+    def test_flags_and_environment_apply_to_the_measured_build_only(self) -> None:
+        builds = large.builds_of(large.make_parser().parse_args(
+            ["d", "--against", "b", "--workers", "2", "--flags=--leases off", "--env", "A=1"]))
+        self.assertEqual(builds[OTHER][1:], (["DECREE_WORKERS=2"], ()))
+        self.assertEqual(builds[CURRENT][1:], (["DECREE_WORKERS=2", "A=1"], ["--leases", "off"]))
+
+    def test_builds_take_turns_and_see_the_peer_of_the_same_round_only(self) -> None:
+        peer_rates = iter([10, 20])  # The third round fails.
+        seen = []
+
+        def peer(_: Subject) -> Iterator[Figure]:
+            yield Figure("peer", next(peer_rates))
+
+        def step(subject: Subject) -> Iterator[Figure]:
+            seen.append((subject.name, subject.shared.get("peer")))
+            yield Figure("own", 1)
+
+        report = Report([RELEASE, CURRENT])
+        with mock.patch("subprocess.check_output", return_value=b""):
+            subjects = [Subject(name, Build(Path()), Path(), TINY, Tools(Path(), Path()), None)
+                        for name in (RELEASE, CURRENT)]
+        with contextlib.redirect_stdout(io.StringIO()):
+            Runner(subjects, report, True).run(
+                "row", Row((PeerStep("etcd", peer), step), max_rounds=None), 3)
+        self.assertEqual(seen, [(RELEASE, 10), (CURRENT, 10), (CURRENT, 20), (RELEASE, 20),
+                                (RELEASE, None), (CURRENT, None)])
+        self.assertEqual([row for _, row, _ in report.failures], ["row (etcd)"])
 
 
 if __name__ == "__main__":

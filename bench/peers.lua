@@ -1,6 +1,6 @@
--- The load of peers.py for wrk. Each thread sends the requests of one file to one address, in random
--- order: PEERS_PLACES is "HOST PORT FILE;HOST PORT FILE...", and a line of a file is method, target
--- and body, with tabs between them.
+-- The load of overload.py for wrk. Each thread sends the requests of one file to one address, in
+-- random order: PEERS_PLACES is "HOST PORT FILE;HOST PORT FILE...", and a line of a file is method,
+-- target and body, with tabs between them.
 local places = {}
 for host, port, file in os.getenv("PEERS_PLACES"):gmatch("([^; ]+) (%d+) ([^;]+)") do
   places[#places + 1] = {host = host, port = port, file = file}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measure every performance target on this machine and report whether it is met:
+"""Measure the performance targets that large.py leaves out, and report whether they are met:
 bench/table.py [--build build] [--runs 3] [--seconds 4] [--kills 10] [--all] [--json FILE]"""
 import argparse
 import json
@@ -10,16 +10,10 @@ import sys
 import tempfile
 
 import calm
-import peer_systems
-import peers
 
-_SHARDS = (1, 16, 64, 256)
 _OF_A_ROW = ("ops_per_s", "p50_ms", "p99_ms", "cpu_us_per_op")
-_ETCD_GRPC = 15_600  # puts a second, 1,000 clients: no loader for it is packaged
-_PHXPAXOS = (63_600, 17.8)  # one group: values a second, CPU us; there is no package of it
 # Scripts select rows of the JSON report by label, so it keeps the labels of earlier releases.
 _JSON_LABELS = {
-    "times etcd's CPU per operation": "of etcd's CPU an operation",
     "64 groups, times 1 group, 64 in flight": "64 groups, times 1 group, 64 under way",
     "64 groups, times 1 group, 1,024 in flight": "the same, 1,024 under way",
     "write outage, median, s": "longest silence, median, s",
@@ -57,23 +51,11 @@ class Figures:
             self.note(f"{name} {figure}", row[figure])
 
     def measure(self):
-        steps = [self._peers, self._micro] * self.options.runs + [self._shards, self._calm]
+        steps = [self._micro] * self.options.runs + [self._amplification, self._calm]
         steps += [self._untargeted] * self.options.all
         for number, step in enumerate(steps, 1):
             print(f"{number} of {len(steps)}: {step.__name__[1:]}", file=sys.stderr, flush=True)
             step()
-
-    def _peers(self):
-        seconds = self.options.seconds
-        for self.machine, row in peers.measure_native(self.build, seconds):
-            self.note_row(f"{row['work']} {row['connections']}", row)
-        for name, kind in (("decree", peer_systems.Decree), ("etcd", peer_systems.Etcd),
-                           ("redis", peer_systems.Redis)):
-            if kind.missing():
-                sys.exit(f"cannot measure {name}: install {' and '.join(kind.missing())}")
-            with kind(self.build) as system:
-                for work, load in system.works(64, seconds):
-                    self.note_row(f"{name} {work}", peers.measure(system, 64, work, load))
 
     def _micro(self):
         report = _program(self.build, "decree-bench-micro", "--benchmark_out_format=json",
@@ -82,34 +64,25 @@ class Figures:
             name = one["name"].replace("/process_time", "").replace("/real_time", "")
             self.note(f"{name} ops_per_s", one.get("items_per_second", 0))
             self.note(f"{name} us", 1e6 / max(1e-9, one.get("items_per_second", 0)))
-            self.note(f"{name} cpu_us", one.get("cpu_us", 0))
 
     def _serve(self, names, *arguments):
         """`decree bench` on its usual 50,000 keys: a row for each of its results."""
         how = ("--runs", str(self.options.runs), "--seconds", str(self.options.seconds))
         told = _program(self.build, "decree", "bench", *arguments, "--in-flight", "64", *how)
-        results = told["results"]
+        self.machine, results = told["machine"], told["results"]
         for name, result in zip(names, results):
             for run in result["runs"]:
                 cpu = run["server_cpu_us_per_op"]
                 self.note_row(name, {**run, **run["all"], "cpu_us_per_op": cpu})
         return results
 
-    def _shards(self):
-        for shards in _SHARDS:
-            self._serve([f"put, {shards} shards"], "put", "--shards", str(shards))
+    def _amplification(self):
         told = self._serve(["put of 1024 B"], "put", "--value-bytes", "1024")[0]
         self.of["disk"] = [run["disk_bytes_per_byte_put"] / 3 for run in told["runs"]]
 
     def _untargeted(self):
         self._serve(["put of 128 B"], "put", "--value-bytes", "128")
-        self._serve(["put of 16384 B"], "put", "--value-bytes", "16384", "--keys", "5000")
         self._serve([f"YCSB {letter}" for letter in "ABCDEF"], "ycsb", *"abcdef")
-        for kind in (peer_systems.Decree, peer_systems.Etcd):
-            with kind(self.build) as system:
-                for work, load in system.works(1, self.options.seconds):
-                    self.note_row(f"{kind.__name__.lower()} {work}, 1 connection",
-                                  peers.measure(system, 1, work, load))
 
     def _calm(self):
         idle = calm.idle(self.build, 1024)
@@ -123,10 +96,6 @@ class Figures:
         """Run by run, as both were measured side by side."""
         return [ours / theirs for ours, theirs in zip(self.of[name], self.of[other])]
 
-    def shards_apart(self):
-        medians = [statistics.median(self.of[f"put, {n} shards ops_per_s"]) for n in _SHARDS]
-        return [100 * (1 - min(medians) / max(medians))]
-
     def groups_apart(self, under_way):
         return self.ratio(*(f"ChosenOnDisk/groups:{groups}/under_way:{under_way}/batched:1 "
                             "ops_per_s" for groups in (64, 1)))
@@ -135,39 +104,15 @@ class Figures:
 def rows(figures):
     """(work, figure, wanted, its values); wanted is (">=" or "<=", number)."""
     of, ratio = figures.of, figures.ratio
-    http_put, http_get = "decree HTTP put, at one node", "decree HTTP get, at one node"
-    lone = "ChosenOnDisk/groups:1/under_way:64/batched:1"
     return [
-        ("HTTP put, 64 connections", "times etcd's operations", (">=", 5),
-         ratio(f"{http_put} ops_per_s", "etcd HTTP put ops_per_s")),
-        ("", "times etcd's CPU per operation", ("<=", 0.2),
-         ratio(f"{http_put} cpu_us_per_op", "etcd HTTP put cpu_us_per_op")),
-        ("HTTP linearizable get, 64 connections", "times etcd's operations", (">=", 5),
-         ratio(f"{http_get} ops_per_s", "etcd HTTP get ops_per_s")),
-        ("native put, 64 in flight, 64 shards", "operations/s", (">=", 60_000),
-         of["native put 64 ops_per_s"]),
-        ("", "times Redis SET+WAIT 1", (">=", 3),
-         ratio("native put 64 ops_per_s", "redis SET and WAIT 1 ops_per_s")),
-        ("", "CPU us/operation", ("<=", 25), of["native put 64 cpu_us_per_op"]),
-        ("", "p99, ms", ("<=", 2.5), of["native put 64 p99_ms"]),
-        ("native put, 1,000 in flight", "times etcd's gRPC with 1,000 clients (15,600/s)",
-         (">=", 6), [value / _ETCD_GRPC for value in of["native put 1000 ops_per_s"]]),
-        ("1, 16, 64, 256 shards", "% between best and worst", ("<=", 20), figures.shards_apart()),
         ("embedded, one replica, durable", "put, 64 in flight, times RocksDB's 64 synced threads",
          (">=", 1), ratio("EmbeddedPut/in_flight:64 ops_per_s",
                           "RocksAlone/SyncedPut/threads:64 ops_per_s")),
         ("", "cached get, times RocksDB's time", ("<=", 2),
          ratio("EmbeddedBlockingGet us", "RocksAlone/Get us")),
-        ("consensus only, batched, 1 group", "times phxpaxos (63,600/s)", (">=", 1),
-         [value / _PHXPAXOS[0] for value in of[f"{lone} ops_per_s"]]),
-        ("", "CPU us/value", ("<=", _PHXPAXOS[1]), of[f"{lone} cpu_us"]),
-        ("", "64 groups, times 1 group, 64 in flight", (">=", 1), figures.groups_apart(64)),
+        ("consensus only, batched", "64 groups, times 1 group, 64 in flight", (">=", 1),
+         figures.groups_apart(64)),
         ("", "64 groups, times 1 group, 1,024 in flight", (">=", 1), figures.groups_apart(1024)),
-        ("native linearizable get, 64 in flight", "operations/s", (">=", 100_000),
-         of["native get 64 ops_per_s"]),
-        ("", "CPU us/operation", ("<=", 8), of["native get 64 cpu_us_per_op"]),
-        ("one connection", "put p50, ms", ("<=", 0.30), of["native put 1 p50_ms"]),
-        ("", "get p50, ms", ("<=", 0.08), of["native get 1 p50_ms"]),
         (f"leader killed, {figures.options.kills} times", "write outage, median, s",
          ("<=", 0.5), of["killed median"]),
         ("", "worst, s", ("<=", 1), of["killed worst"]),
@@ -185,7 +130,7 @@ def main():
     parser.add_argument("--seconds", type=float, default=4, help="Duration of each run.")
     parser.add_argument("--kills", type=int, default=10, help="Number of leader kills.")
     parser.add_argument("--all", action="store_true",
-                        help="Also measure other value sizes, YCSB and a single HTTP connection.")
+                        help="Also measure small values and YCSB.")
     parser.add_argument("--json", help="Write the report to this file.")
     figures = Figures(parser.parse_args())
     figures.measure()

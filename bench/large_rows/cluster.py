@@ -10,6 +10,8 @@ from typing import Any
 
 from .node import Node, wait_until
 
+_REBALANCE_TIMEOUT_S = 4 * 3600
+
 
 class Cluster:
     """`command` runs decreed. `close` kills the nodes, which is quick and loses no write."""
@@ -42,6 +44,12 @@ class Cluster:
         for ports_file in sorted(self._directory.glob("ports*.json")):
             self.nodes.append(Node(self._directory, int(ports_file.stem.removeprefix("ports"))))
             self.start(self.nodes[-1])
+        # An interrupted run may have left the balancer off, or a fourth node.
+        wait_until("the cluster is healthy", self.is_healthy)
+        self.set_balancer(True)
+        for node in self.nodes[3:]:
+            self.drain(node)
+            self.remove_drained(node)
 
     def add_node(self, *flags: str) -> Node:
         """The first node creates the cluster, and later ones join it."""
@@ -55,6 +63,26 @@ class Cluster:
         while len(self.nodes) < 3:
             self.add_node()
         self.wait_until_settled(timeout_s=timeout_s)
+
+    def set_balancer(self, on: bool) -> None:
+        self.entry.admin("settings", "PATCH", {"rebalance": "on" if on else "off"})
+
+    def _status(self, node: Node) -> dict[str, Any]:
+        return dict(next(e for e in self.entry.admin("nodes")["nodes"] if e["id"] == node.id))
+
+    def add_and_fill(self) -> None:
+        """Leader transfers need not end under load, so only moves are awaited."""
+        node = self.add_node()
+        wait_until("the new node has its share of replicas",
+                   lambda: (self.is_healthy() and self._status(node)["replicas"] > 0 and
+                            not self.entry.admin("plan", "POST", {})["moves"]),
+                   _REBALANCE_TIMEOUT_S, every=0.25)
+
+    def drain(self, node: Node) -> None:
+        if self._status(node)["state"] != "drained":
+            self.entry.admin(f"nodes/{node.id}:drain", "POST", {})
+        wait_until("the node is drained", lambda: self._status(node)["state"] == "drained",
+                   _REBALANCE_TIMEOUT_S, every=0.25)
 
     def remove_drained(self, node: Node) -> None:
         self.entry.admin(f"nodes/{node.id}:remove", "POST", {})

@@ -1,5 +1,5 @@
--- A load for wrk. Arguments: put, timed-put, get, mixed, scan or a fixed URL path; the number of
--- keys; the size of a value; a seed.
+-- A load for wrk. Arguments: put, timed-put, get, mixed, scan, etcd-put, etcd-get or a fixed URL
+-- path; the number of keys; the size of a value; a seed.
 local kind, keys
 local values = {}
 
@@ -14,22 +14,45 @@ local function count_response(status)
   if status < 300 then successes = successes + 1 end
 end
 
+local ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+local function digit(group, shift)
+  return ALPHABET:byte(bit.band(bit.rshift(group, shift), 63) + 1)
+end
+
+local function base64(text)
+  local groups = {}
+  for at = 1, #text, 3 do
+    local a, b, c = text:byte(at, at + 2)
+    local group = a * 65536 + (b or 0) * 256 + (c or 0)
+    groups[#groups + 1] = string.char(digit(group, 18), digit(group, 12),
+      b and digit(group, 6) or 61, c and digit(group, 0) or 61)
+  end
+  return table.concat(groups)
+end
+
 function init(args)
   kind, keys = args[1], tonumber(args[2])
   math.randomseed(tonumber(args[4]))
   -- wrk parses responses only if this function exists, which would slow the other loads.
   if kind == "timed-put" then kind, response = "put", count_response end
-  if kind ~= "put" and kind ~= "mixed" then return end
-  for i = 1, 4096 do
+  if kind ~= "put" and kind ~= "mixed" and kind ~= "etcd-put" then return end
+  for i = 1, math.ceil(2^20 / tonumber(args[3])) do
     local bytes = {}
     for j = 1, tonumber(args[3]) do bytes[j] = string.char(math.random(0, 255)) end
-    values[i] = table.concat(bytes)
+    values[i] = kind == "etcd-put" and base64(table.concat(bytes)) or table.concat(bytes)
   end
 end
 
 function request()
   if kind:sub(1, 1) == "/" then return wrk.format("GET", kind) end
   local key = string.format("key%010d", math.random(0, keys - 1))
+  if kind == "etcd-get" then
+    return wrk.format("POST", "/v3/kv/range", nil, string.format('{"key":"%s"}', base64(key)))
+  end
+  if kind == "etcd-put" then
+    return wrk.format("POST", "/v3/kv/put", nil,
+      string.format('{"key":"%s","value":"%s"}', base64(key), values[math.random(#values)]))
+  end
   if kind == "scan" then return wrk.format("GET", "/v1/kv?limit=50&start=" .. key) end
   if kind == "put" or (kind == "mixed" and math.random(2) == 1) then
     return wrk.format("PUT", "/v1/kv/" .. key, nil, values[math.random(#values)])
@@ -37,8 +60,9 @@ function request()
   return wrk.format("GET", "/v1/kv/" .. key)
 end
 
-function done(summary)
+function done(summary, latency)
   local errors = summary.errors
-  io.write(string.format("\ntotal %d %f %d %d\n", summary.requests, summary.duration / 1e6,
-    errors.status, errors.connect + errors.read + errors.write + errors.timeout))
+  io.write(string.format("\ntotal %d %f %d %d %d %d\n", summary.requests, summary.duration / 1e6,
+    errors.status, errors.connect + errors.read + errors.write + errors.timeout,
+    latency:percentile(50), latency:percentile(99)))
 end

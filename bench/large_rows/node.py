@@ -28,12 +28,17 @@ class Response(NamedTuple):
     body: bytes
 
 
-def _reserve(port: int) -> socket.socket:
+def reserve_port(port: int) -> socket.socket:
     """The node can listen on a bound port, but the kernel gives it to no other socket."""
     reservation = socket.socket()
     reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     reservation.bind(("127.0.0.1", port))
     return reservation
+
+
+def process_cpu_seconds(pid: int) -> float:
+    """From the process's CPU clock (clock_getcpuclockid). /proc counts only in 10 ms ticks."""
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 class Node:
@@ -45,7 +50,7 @@ class Node:
         self._process: subprocess.Popen[bytes] | None = None
         # A node keeps the ports of its first start, so that the others find it again.
         ports = json.loads(self.ports_file.read_text()) if self.ports_file.exists() else {}
-        self._reservations = [_reserve(ports.get(name, 0)) for name in ("rpc", "http")]
+        self._reservations = [reserve_port(ports.get(name, 0)) for name in ("rpc", "http")]
         self.rpc, self.http = (f"127.0.0.1:{s.getsockname()[1]}" for s in self._reservations)
 
     @property
@@ -107,8 +112,7 @@ class Node:
         return json.loads(self.call(method, target, content).body)
 
     def cpu_seconds(self) -> float:
-        """From the process's CPU clock (clock_getcpuclockid). /proc counts only in 10 ms ticks."""
-        return time.clock_gettime(~self.pid << 3 | 2)
+        return process_cpu_seconds(self.pid)
 
     def peak_rss_mib(self) -> float:
         status = Path(f"/proc/{self.pid}/status").read_text()

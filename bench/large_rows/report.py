@@ -2,7 +2,7 @@
 import statistics
 from typing import NamedTuple
 
-CURRENT, RELEASE = "current", "release"
+CURRENT, RELEASE, OTHER = "current", "release", "other"
 
 
 class Target(NamedTuple):
@@ -63,20 +63,22 @@ class Report:
     def _ratios(self, name: str) -> list[float]:
         """Within each round, because the machine's speed drifts."""
         values = self._values[name]
-        return [new / old for old, new in zip(values.get(RELEASE, []), values.get(CURRENT, []))
-                if old]
+        pairs = zip(values.get(self._builds[0], []), values.get(CURRENT, []))
+        return [new / old for old, new in pairs if old]
 
     def verdict(self, name: str) -> str:
         target = self._targets[name]
         if target is None:
             return ""
+        if target.of_release and RELEASE not in self._builds:
+            return "needs --baseline"
         values = self._ratios(name) if target.of_release else self._values[name].get(CURRENT)
         if not values:
-            return "not measured" if RELEASE in self._builds else "needs --baseline"
+            return "not measured"
         return "met" if target.is_met(values) else "MISSED"
 
     def table(self) -> str:
-        compared = RELEASE in self._builds
+        compared = len(self._builds) > 1
         lines = [["median (min to max)", *self._builds, *["ratio"] * compared, "target", ""]]
         for name, values in self._values.items():
             lines.append([name, *(_spread(values.get(build, [])) for build in self._builds),

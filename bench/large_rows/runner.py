@@ -1,29 +1,66 @@
 """The list of rows, and the order in which builds take turns with them."""
+import functools
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from . import embedded, expiry, idle, memory, overload, rates, restart, scale, space, tombstones
+from . import (embedded, expiry, http_rates, idle, memory, move, native, overload, rates, rebalance,
+               restart, space, tombstones)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
 
+class PeerStep(NamedTuple):
+    """Measures another system once per round. All builds find its figures in `shared`."""
+    system: str
+    step: Step
+
+
 class Row(NamedTuple):
-    steps: tuple[Step, ...]
+    steps: tuple[Step | PeerStep, ...]
     filled: bool = False  # needs the filled cluster to be running
     max_rounds: int | None = 1  # None: as many as --rounds
+    first: tuple[Step, ...] = ()  # before the rounds
+    last: tuple[Step, ...] = ()
+    quiet_s: int = 3  # how long a step waits at most for the compactions of the previous one
+
+    @property
+    def peers(self) -> set[str]:
+        return {step.system for step in self.steps if isinstance(step, PeerStep)}
+
+
+def _beside_etcd(comparisons: Sequence[http_rates.Comparison]) -> tuple[Step | PeerStep, ...]:
+    steps: list[Step | PeerStep] = []
+    for comparison in comparisons:
+        steps += [PeerStep("etcd", comparison.measure_etcd), comparison.measure]
+    return tuple(steps)
 
 
 # Rows that disturb the filled cluster come after those that are sensitive to it.
 ROWS = {
     "get": Row((rates.get, rates.slow_get), filled=True, max_rounds=None),
     "scan": Row((rates.scan, rates.slow_scan), filled=True, max_rounds=None),
+    "http": Row(_beside_etcd(http_rates.FILLED), filled=True, max_rounds=None),
+    "latency": Row((native.single_put_filled,), filled=True, max_rounds=None),
     "put": Row((rates.hot_put, rates.put, rates.slow_put), filled=True, max_rounds=None),
     "overload": Row((overload.measure,), filled=True),
     "import": Row((rates.import_existing,), filled=True, max_rounds=2),
     "restart": Row((restart.measure,), filled=True, max_rounds=2),
-    "scale": Row((scale.measure,), filled=True),
+    "scale": Row((rebalance.FILLED.measure,), filled=True, max_rounds=None,
+                 first=(rebalance.FILLED.find_peak,)),
     "memory": Row((memory.measure,)),
+    "http-small": Row(_beside_etcd(http_rates.SMALL), max_rounds=None),
+    "native-put": Row((PeerStep("valkey", native.valkey_put), native.put, native.single_put),
+                      max_rounds=None),
+    "native-get": Row((native.get,), max_rounds=None),
+    "spread": Row(tuple(functools.partial(native.put_in_shards, index) for index in range(4)),
+                  max_rounds=None, last=(native.shard_spread,)),
+    "large-values": Row((native.large_put,), max_rounds=None, first=(native.fill_large,),
+                        quiet_s=15),
+    "rebalance": Row((rebalance.SMALL.measure, PeerStep("valkey", rebalance.measure_valkey)),
+                     max_rounds=None, first=(rebalance.SMALL.find_peak,)),
+    "rebalance-http": Row((rebalance.measure_http,), max_rounds=None),
+    "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
     "expiry": Row((expiry.in_one_shard, expiry.in_all_shards)),
     "space": Row((space.measure,)),
@@ -41,50 +78,89 @@ def _start_and_warm_up(subject: Subject) -> Iterator[Figure]:
 
 
 class Runner:
-    def __init__(self, subjects: list[Subject], report: Report) -> None:
+    """The last subject is the measured build. It also runs the peers."""
+
+    def __init__(self, subjects: list[Subject], report: Report, with_peers: bool) -> None:
         self._subjects = subjects
         self._report = report
+        self._with_peers = with_peers
         self._started = time.monotonic()
+        self._shared: dict[str, float] = {}
+        for subject in subjects:
+            subject.shared = self._shared
 
     def run(self, name: str, row: Row, rounds: int) -> None:
-        """A build that fails drops out of this row only."""
+        """A build or a peer that fails drops out of this row only."""
         remaining = list(self._subjects)
+        with_peers = self._with_peers
+
+        def run_all(steps: Sequence[Step | PeerStep]) -> None:
+            nonlocal remaining, with_peers
+            for step in steps:
+                if not isinstance(step, PeerStep):
+                    remaining = [s for s in remaining if self._run_step(name, row, step, s)]
+                elif with_peers and remaining:
+                    with_peers = self._run_peer_step(name, row, step)
+
         if row.filled:
-            remaining = [s for s in remaining if self._run_step(name, _start_and_warm_up, s)]
+            run_all([_start_and_warm_up])
         else:
             self.stop()
+        run_all(row.first)
         for _ in range(min(rounds, row.max_rounds or rounds)):
-            for step in row.steps:
-                remaining = [s for s in remaining if self._run_step(name, step, s)]
+            run_all(row.steps)
             remaining.reverse()  # cancels a drift in the machine's speed
+        run_all(row.last)
+        self._shared.clear()
+        for subject in self._subjects:
+            subject.end_row()
 
     def stop(self) -> None:
         for subject in self._subjects:
+            subject.end_row()
             subject.stop()
 
-    def _run_step(self, row: str, step: Step, subject: Subject) -> bool:
-        self._wait_until_quiet()
+    def _run_step(self, name: str, row: Row, step: Step, subject: Subject) -> bool:
+        if self._record(name, row, step, subject, subject.latest):
+            return True
+        subject.end_row()
+        subject.stop()  # It may have a dead node or a slow disk; the next row restarts it.
+        return False
+
+    def _run_peer_step(self, name: str, row: Row, peer: PeerStep) -> bool:
+        figures: dict[str, float] = {}
+        host = self._subjects[-1]
+        succeeded = self._record(f"{name} ({peer.system})", row, peer.step, host, figures)
+        if not succeeded:  # No later round may be compared with the figures of an earlier one.
+            for figure in self._shared.keys() & host.history.keys():
+                del self._shared[figure]
+        self._shared.update(figures)
+        return succeeded
+
+    def _record(self, name: str, row: Row, step: Step, subject: Subject,
+                latest: dict[str, float]) -> bool:
+        self._wait_until_quiet(row.quiet_s)
         try:
             for figure in step(subject):
-                subject.latest[figure.name] = figure.value
+                latest[figure.name] = figure.value
+                subject.history.setdefault(figure.name, []).append(figure.value)
                 self._report.add(subject.name, figure)
                 self._print(subject, f"{figure.name} = {number(figure.value)}")
         except Exception as error:  # The remaining rows are worth running whatever went wrong.
             reason = str(error) if isinstance(error, (RuntimeError, OSError)) else repr(error)
-            self._report.fail(subject.name, row, reason)
-            self._print(subject, f"{row} FAILED: {reason}")
-            subject.stop()  # It may have a dead node or a slow disk; the next row restarts it.
+            self._report.fail(subject.name, name, reason)
+            self._print(subject, f"{name} FAILED: {reason}")
             return False
         return True
 
-    def _wait_until_quiet(self) -> None:
-        """Gives compactions from the previous load up to three seconds to finish."""
-        clusters = [subject.cluster for subject in self._subjects if subject.is_running]
+    def _wait_until_quiet(self, seconds: int) -> None:
         try:
-            for _ in range(15):
-                before = sum(cluster.cpu_seconds() for cluster in clusters)
+            for _ in range(5 * seconds):
+                before = sum(subject.cpu_seconds() for subject in self._subjects)
+                if before == 0:  # No server is running.
+                    return
                 time.sleep(0.2)
-                if sum(cluster.cpu_seconds() for cluster in clusters) - before < 0.05:
+                if sum(subject.cpu_seconds() for subject in self._subjects) - before < 0.05:
                     return
         except (RuntimeError, OSError):  # A node has exited, which its build's next step reports.
             pass

@@ -5,10 +5,14 @@ import tempfile
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple, TypeVar, cast
 
-from . import records, wrk
+from . import intervals, records, wrk
 from .cluster import Cluster
+from .peer import Peer
 from .report import Figure
+
+Servers = TypeVar("Servers", bound=Cluster | Peer)
 
 
 @dataclass(frozen=True)
@@ -17,6 +21,13 @@ class Sizes:
     value_bytes: int = 256
     rounds: int = 3
     seconds: int = 3  # of a load whose rate is measured
+    warm_up_s: float = 1
+    control_s: int = 3  # of each control interval of a rebalance
+    rate: int | None = None  # offered during a rebalance; by default half of the peak
+    rebalance_keys: int = 60_000
+    native_keys: int = 50_000
+    shard_counts: tuple[int, int, int, int] = (1, 16, 64, 256)
+    move_mib: int = 256
     overload_s: int = 20
     imported_keys: int = 200_000
     memory_phase_s: int = 8
@@ -33,20 +44,39 @@ class Sizes:
 
 TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000, memory_phase_s=1,
              large_values=16, removed_keys=2000, space_keys=20_000, space_shards=1, space_wait_s=2,
-             shards=8, idle_shards=128, idle_s=1, many_shards=128)
+             shards=8, idle_shards=128, idle_s=1, many_shards=128, warm_up_s=0.2, control_s=1,
+             rebalance_keys=2000, native_keys=500, shard_counts=(1, 2, 4, 8), move_mib=4)
+
+
+class Build(NamedTuple):
+    directory: Path
+    environment: Sequence[str] = ()  # NAME=VALUE, for decreed
+    flags: Sequence[str] = ()
+
+
+class Tools(NamedTuple):
+    """The same for all builds."""
+    slow_reads_library: Path
+    load: Path
 
 
 class Subject:
-    def __init__(self, name: str, build: Path, directory: Path, sizes: Sizes,
-                 slow_reads_library: Path, memory: str | None) -> None:
+    def __init__(self, name: str, build: Build, directory: Path, sizes: Sizes, tools: Tools,
+                 memory: str | None) -> None:
         self.name = name
-        self.build = build
+        self.build = build.directory
+        self.directory = directory
+        self.tools = tools
         self.sizes = sizes
         self.latest: dict[str, float] = {}  # the last value of each figure
-        self.has_memory_flag = b"--memory" in subprocess.check_output([build / "decreed", "--help"])
+        self.history: dict[str, list[float]] = {}  # all its values
+        self.shared: dict[str, float] = {}  # between the builds, until the row ends
+        usage = subprocess.check_output([self.build / "decreed", "--help"])
+        self.has_memory_flag = b"--memory" in usage
         self.memory = memory if self.has_memory_flag else None
-        self._directory = directory
-        self._library = slow_reads_library
+        self._build = build
+        self._row = contextlib.ExitStack()
+        self._kept: dict[str, Cluster | Peer] = {}
         self._filled: Cluster | None = None
 
     @property
@@ -59,21 +89,27 @@ class Subject:
         assert self._filled
         return self._filled
 
-    def _decreed(self, memory: str | None) -> list[str]:
-        return [str(self.build / "decreed"), *(["--memory", memory] if memory else [])]
+    def decreed(self, memory: str | None = None) -> list[str]:
+        memory = memory or self.memory
+        return ["env", *self._build.environment, str(self.build / "decreed"), *self._build.flags,
+                *(["--memory", memory] if memory else [])]
+
+    def cpu_seconds(self) -> float:
+        """Of all servers that are running."""
+        return sum(one.cpu_seconds() for one in (self._filled, *self._kept.values()) if one)
 
     def start(self, memory: str | None = None) -> Iterator[Figure]:
         """Starts the filled cluster. The first run creates and fills it."""
         self.stop()
         keys, value_bytes = self.sizes.keys, self.sizes.value_bytes
-        directory = self._directory / self.name
+        directory = self.directory / self.name
         marker = directory / f"filled-{keys}{'' if value_bytes == 256 else f'x{value_bytes}'}"
         if directory.exists() and not (marker.exists() and
-                                       len(list(directory.glob("ports*.json"))) == 3):
+                                       len(list(directory.glob("ports*.json"))) >= 3):
             raise RuntimeError(f"{directory} is not a three-node cluster with {keys} values of "
                                f"{value_bytes} bytes; remove it")
         directory.mkdir(exist_ok=True)
-        self._filled = Cluster(directory, self._decreed(memory or self.memory), self._library)
+        self._filled = Cluster(directory, self.decreed(memory), self.tools.slow_reads_library)
         if marker.exists():
             self.cluster.start_existing()
         else:
@@ -104,17 +140,52 @@ class Subject:
         return wrk.Load(self.cluster.entry.http, kind, connections, seconds,
                         keys or self.sizes.keys, self.sizes.value_bytes)
 
+    def native_load(self, cluster: Cluster, keys: int, value_bytes: int, put_percent: int, *,
+                    rate: int | None = None, in_flight: int = 64) -> intervals.NativeLoad:
+        port = int(cluster.entry.rpc.rpartition(":")[2])
+        workload = intervals.Workload("decree", port, keys, value_bytes, put_percent)
+        return intervals.NativeLoad(self.tools.load, workload, rate=rate, in_flight=in_flight)
+
+    def keep(self, name: str,
+             start: Callable[[], contextlib.AbstractContextManager[Servers]]) -> Servers:
+        """Servers that start at their first use and run until the row ends."""
+        if name not in self._kept:
+            self._kept[name] = self._row.enter_context(start())
+        return cast(Servers, self._kept[name])
+
+    def row_directory(self) -> Path:
+        """A new directory that is deleted when the row ends."""
+        return self._row.enter_context(self.scratch())
+
+    def end_row(self) -> None:
+        self._kept.clear()
+        self._row.close()
+
+    def small_cluster(self, keys: int = 0, value_bytes: int = 1, shards: int | None = None,
+                      flags: Sequence[str] = ()) -> Cluster:
+        """Three nodes with the balancer off, for all rounds of the row."""
+        @contextlib.contextmanager
+        def start() -> Iterator[Cluster]:
+            with self.temporary_cluster(shards or self.sizes.shards, flags=flags) as cluster:
+                cluster.grow_to_three()
+                cluster.set_balancer(False)
+                if keys:
+                    self.fill(cluster, records.tsv(range(keys), value_bytes), in_flight=256)
+                yield cluster
+        return self.keep(f"{keys} keys, {value_bytes} bytes, {shards} shards", start)
+
     @contextlib.contextmanager
     def scratch(self) -> Iterator[Path]:
         """A temporary directory on the disk that is being measured."""
-        with tempfile.TemporaryDirectory(prefix="scratch-", dir=self._directory) as directory:
+        with tempfile.TemporaryDirectory(prefix="scratch-", dir=self.directory) as directory:
             yield Path(directory)
 
     @contextlib.contextmanager
-    def temporary_cluster(self, shards: int, wrapper: Sequence[str] = ()) -> Iterator[Cluster]:
+    def temporary_cluster(self, shards: int, wrapper: Sequence[str] = (),
+                          flags: Sequence[str] = ()) -> Iterator[Cluster]:
         """One node at first. `wrapper` is a command that executes decreed."""
         with self.scratch() as directory, contextlib.closing(
-                Cluster(directory, [*wrapper, *self._decreed(self.memory)])) as cluster:
+                Cluster(directory, [*wrapper, *self.decreed(), *flags])) as cluster:
             cluster.add_node("--shards", str(shards))
             yield cluster
 

@@ -13,16 +13,19 @@ class Result(NamedTuple):
     requests: int
     rate: float  # of successful requests
     failed: int
+    p50_ms: float
+    p99_ms: float
     per_second: dict[int, int]  # successful requests by Unix second; only for "timed-put"
 
 
 def parse(output: str) -> Result:
-    total = re.search(r"(?m)^total (\d+) (\S+) (\d+) (\d+)$", output)
+    total = re.search(r"(?m)^total (\d+) (\S+) (\d+) (\d+) (\d+) (\d+)$", output)
     if not total:
         raise RuntimeError(f"wrk printed no result: {output.strip()}")
     requests, rejected, broken = int(total[1]), int(total[3]), int(total[4])
     seconds = re.findall(r"(?m)^second (\d+) (\d+)$", output)
     return Result(requests, (requests - rejected) / float(total[2]), rejected + broken,
+                  int(total[5]) / 1000, int(total[6]) / 1000,
                   {int(second): int(count) for second, count in seconds})
 
 
@@ -41,6 +44,9 @@ class Load:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
         self._process.kill()
         self._process.wait()
 

@@ -100,7 +100,7 @@ function targetTable(targets) {
 const problemsOf = (report) => [...(report.problems ?? []), ...(report.complaints ?? []),
                                 ...(report.control_run?.problems ?? [])];
 
-// Of another system, which is seen from outside only (bench/redis_rebalance.py).
+// Of another system, which is seen from outside only. Release 0.1.0 wrote such reports for Redis.
 function peerPage(report) {
   document.title = `${report.system}: a live rebalance`;
   return [make('h1', {}, headline(report)), make('p', {class: 'lead'}, report.about),

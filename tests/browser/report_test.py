@@ -2,14 +2,12 @@
 """The pages that decree bench writes, as a reader sees them: report_test.py --build build."""
 import os
 import re
-import shutil
 import subprocess
 import sys
 
 from chromium import Page, test_pages
 from harness import expect
 
-REDIS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../bench/redis_rebalance.py")
 BRIEF = {
     "rebalance": ["rebalance", "--shards", "4", "--keys", "200", "--moves", "2", "--rate", "200",
                   "--phase-seconds", "1", "--no-control"],
@@ -77,18 +75,6 @@ def check_rebalance(reader, path):
     expect("p99.9" in reader.text(".readout"), f"a second is told: {reader.text('.readout')}")
 
 
-def check_redis(reader, cluster, ours):
-    theirs = cluster.path("redis.json")
-    subprocess.run([sys.executable, REDIS, "--json", theirs, "--keys", "2000", "--rate", "500",
-                    "--shards", "64", "--moves", "2", "--phase-seconds", "1"], timeout=300,
-                   check=True, stdout=subprocess.DEVNULL)
-    for name, reports in (("redis", [theirs]), ("both", [theirs, ours])):
-        bench(cluster, "report", *reports, "--html", cluster.path(f"{name}.html"))
-        reader.open(cluster.path(f"{name}.html"), name)
-        expect(reader.count("path.main") == 2 * len(reports), f"the lines of {name}")
-        expect("Three masters" in reader.text(), reader.text())
-
-
 def run(cluster, photographs):
     for name, arguments in BRIEF.items():
         bench(cluster, *arguments, "--html", cluster.path(f"{name}.html"), "--json",
@@ -104,8 +90,6 @@ def run(cluster, photographs):
         expect("cp and sync" in reader.text(), reader.text())
         reader.open(cluster.path("several.html"), "several")
         expect("3 runs" in reader.text("h1") and reader.count("path.main") == 4, reader.text("h1"))
-        if shutil.which("redis-server"):
-            check_redis(reader, cluster, one)
 
 
 if __name__ == "__main__":

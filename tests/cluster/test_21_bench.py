@@ -1,12 +1,9 @@
-"""What measures a cluster: decree bench put, get and ycsb, and the comparison with others."""
+"""What measures a cluster: decree bench put, get and ycsb."""
 import json
-import os
 import subprocess
-import sys
 
 from harness import expect
 
-PEERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "bench/peers.py")
 BRIEF = ("--timeout", "30s", "--keys", "200", "--seconds", "0.2", "--warm-up", "0.1")
 
 
@@ -88,21 +85,4 @@ def test_a_cluster_is_started_to_be_measured(cluster):
     expect(report["daemon"]["leases"] == "on", f"{report['daemon']}")
 
 
-def test_peers_that_are_not_installed_are_named(cluster):
-    path = cluster.path("peers.json")
-    done = subprocess.run(
-        [sys.executable, "-B", PEERS, "--build", cluster.build, "--seconds", "0.2", "--json", path],
-        env={**os.environ, "PATH": cluster.folder}, timeout=240, check=False,
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    expect(done.returncode == 0, f"peers.py: {done}")
-    expect("Not measured: etcd; install etcd and wrk" in done.stdout, done.stdout)
-    expect("| decree | native put | 64 |" in done.stdout, done.stdout)
-    with open(path, encoding="utf-8") as file:
-        report = json.load(file)
-    expect(len(report["rows"]) == 6 and all(row["ops_per_s"] > 0 for row in report["rows"]),
-           f"{report['rows']}")
-    expect(set(report["missing"]) == {"decree", "etcd", "redis"}, f"{report['missing']}")
-
-
 test_a_cluster_is_started_to_be_measured.needs_the_machine = True
-test_peers_that_are_not_installed_are_named.needs_the_machine = True

@@ -1,0 +1,114 @@
+#include "bench/load/valkey_client.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <boost/crc.hpp>
+#include <cstdlib>
+#include <iostream>
+#include <utility>
+
+namespace decree::bench {
+namespace {
+
+constexpr std::size_t kSlots = 16384;
+
+void Require(bool condition, std::string_view problem) {
+  if (condition) return;
+  std::cerr << "error: " << problem << std::endl;
+  std::_Exit(1);
+}
+
+std::size_t SlotOf(std::string_view key) {
+  boost::crc_optimal<16, 0x1021> xmodem;
+  xmodem.process_bytes(key.data(), key.size());
+  return xmodem.checksum() % kSlots;
+}
+
+void AppendBulk(std::string& bytes, std::string_view text) {
+  bytes.append("$").append(std::to_string(text.size())).append("\r\n").append(text).append("\r\n");
+}
+
+// The first line of the next reply, without its line ending. A value after it is skipped.
+std::optional<std::string> ReadReply(std::FILE* stream) {
+  std::array<char, 1024> buffer{};
+  if (std::fgets(buffer.data(), buffer.size(), stream) == nullptr) return std::nullopt;
+  std::string line(buffer.data());
+  Require(line.ends_with("\r\n"), "Valkey sent an incomplete reply");
+  line.resize(line.size() - 2);
+  if (line.starts_with('$') && line != "$-1") {
+    std::string value(std::stoul(line.substr(1)) + 2, '\0');
+    if (std::fread(value.data(), value.size(), 1, stream) != 1) return std::nullopt;
+  }
+  return line;
+}
+
+}  // namespace
+
+ValkeyClient::ValkeyClient(int port) : port_of_slot_(kSlots, port) {}
+
+ValkeyClient::~ValkeyClient() {
+  for (auto& [port, connection] : connections_) {
+    shutdown(fileno(connection.stream), SHUT_RDWR);
+    connection.reader.join();
+    std::fclose(connection.stream);
+  }
+}
+
+void ValkeyClient::Send(std::string_view key, std::optional<std::string_view> value, Done done) {
+  std::string bytes = value ? "*3\r\n$3\r\nSET\r\n" : "*2\r\n$3\r\nGET\r\n";
+  AppendBulk(bytes, key);
+  if (value) AppendBulk(bytes, *value);
+  Route({SlotOf(key), std::move(bytes), std::move(done)}, std::nullopt);
+}
+
+void ValkeyClient::Route(Request request, std::optional<int> moved_to) {
+  const std::lock_guard lock(mutex_);
+  if (moved_to) port_of_slot_[request.slot] = *moved_to;
+  Connection& connection = Connect(port_of_slot_[request.slot]);
+  const std::string& bytes = connection.pending.emplace_back(std::move(request)).bytes;
+  const ssize_t sent = send(fileno(connection.stream), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  Require(std::cmp_equal(sent, bytes.size()), "failed to send a request to Valkey");
+}
+
+ValkeyClient::Connection& ValkeyClient::Connect(int port) {
+  Connection& connection = connections_[port];
+  if (connection.stream != nullptr) return connection;
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(static_cast<std::uint16_t>(port));
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  const int descriptor = socket(AF_INET, SOCK_STREAM, 0);
+  const int on = 1;
+  Require(descriptor >= 0 &&
+              setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0 &&
+              connect(descriptor, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0,
+          "failed to connect to Valkey at port " + std::to_string(port));
+  connection.stream = fdopen(descriptor, "r");
+  Require(connection.stream != nullptr, "failed to allocate a stream");
+  connection.reader = std::thread([this, &connection] { ReadReplies(connection); });
+  return connection;
+}
+
+void ValkeyClient::ReadReplies(Connection& connection) {
+  while (const auto reply = ReadReply(connection.stream)) {
+    std::unique_lock lock(mutex_);
+    Require(!connection.pending.empty(), "Valkey sent a reply without a request");
+    Request request = std::move(connection.pending.front());
+    connection.pending.pop_front();
+    lock.unlock();
+    if (reply->starts_with("-MOVED ")) {
+      Route(std::move(request), std::stoi(reply->substr(reply->rfind(':') + 1)));
+    } else if (*reply == "$-1") {
+      request.done("key not found");
+    } else {
+      request.done(reply->starts_with('-') ? std::string_view(*reply) : std::string_view());
+    }
+  }
+  const std::lock_guard lock(mutex_);
+  Require(connection.pending.empty(), "Valkey closed a connection with requests in flight");
+}
+
+}  // namespace decree::bench
