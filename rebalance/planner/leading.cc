@@ -9,9 +9,21 @@ namespace {
 // Rates fluctuate more than sizes: a node is left alone within so many times the threshold.
 constexpr double kLoadThresholds = 4;
 
+double PresentToLasting(Layout& layout) {
+  double present = 0;
+  double lasting = 0;
+  for (const ShardLayout& shard : layout.shards()) {
+    if (!shard.numbered()) continue;
+    present += shard.ops;
+    lasting += shard.lasting_ops;
+  }
+  return lasting > 0 ? present / lasting : 1;
+}
+
 }  // namespace
 
 Leading::Leading(Layout& layout, Measure measure) : layout_(layout), measure_(measure) {
+  if (measure == Measure::kLastingShare) scale_ = PresentToLasting(layout);
   for (const DiskLoad& disk : layout.disks()) {
     if (disk.open) nodes_[disk.node].weight += disk.weight;
   }

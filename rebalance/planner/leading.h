@@ -11,7 +11,8 @@ namespace decree::rebalance {
 
 class Leading {
  public:
-  enum class Measure { kOps, kLastingOps, kCount };
+  // kLastingShare is kLastingOps, scaled so that all shards add up to their present rate.
+  enum class Measure { kOps, kLastingOps, kLastingShare, kCount };
 
   Leading(Layout& layout, Measure measure);
 
@@ -27,7 +28,7 @@ class Leading {
   double Fair(NodeId node) const { return mean_ * nodes_.at(node).weight; }
   double Size(const ShardLayout& shard) const {
     if (measure_ == Measure::kCount) return 1;
-    return measure_ == Measure::kOps ? shard.ops : shard.lasting_ops;
+    return measure_ == Measure::kOps ? shard.ops : shard.lasting_ops * scale_;
   }
   bool Above(NodeId node, double more = 0) const {
     return Load(node) + more - Fair(node) > Slack(node);
@@ -54,6 +55,7 @@ class Leading {
 
   Layout& layout_;
   const Measure measure_;
+  double scale_ = 1;
   std::map<NodeId, Node> nodes_;
   double mean_ = 0;  // a level: load per weight
 };

@@ -32,7 +32,8 @@ class Evener {
       : layout_(layout),
         plan_(plan),
         leading_(layout, measure),
-        ops_(layout, Leading::Measure::kOps) {
+        ops_(layout, Leading::Measure::kOps),
+        lasting_(layout, Leading::Measure::kLastingShare) {
     by_load_ = measure == Leading::Measure::kOps;
     for (ShardLayout& shard : layout.shards()) {
       const bool placed = layout.view().placed_leaders.contains(shard.id);
@@ -79,12 +80,16 @@ class Evener {
     for (const Copy& copy : shard.copies) {
       if (copy.node == shard.leader || !CouldLead(layout_, leading_, shard, copy)) continue;
       if (!leading_.Improves(shard, copy.node)) continue;
+      if (by_load_ && !Lasts(shard, copy.node)) continue;
       if (!also_too_much && leading_.Above(copy.node, leading_.Size(shard))) continue;
       if (!by_load_ && UnevensLoad(shard, copy.node)) continue;
       if (!best || leading_.Level(copy.node) < leading_.Level(best->node)) best = &copy;
     }
     return best;
   }
+  // Nodes measure their rates over different half seconds. When throughput swings, as it does under
+  // overload, uniform load therefore looks uneven in almost every report.
+  bool Lasts(const ShardLayout& shard, NodeId to) const { return lasting_.Improves(shard, to); }
   // The pass by load would hand it back, or another one over.
   bool UnevensLoad(const ShardLayout& shard, NodeId to) const {
     return ops_.Above(to, shard.ops) || ops_.Below(shard.leader, shard.ops);
@@ -97,6 +102,7 @@ class Evener {
                                std::move(reason)});
     leading_.HandOver(shard, to.node);
     ops_.HandOver(shard, to.node);
+    lasting_.HandOver(shard, to.node);
     shard.leader = to.node;
   }
   void ExplainShard(const ShardLayout& shard) {
@@ -112,6 +118,9 @@ class Evener {
     } else if (!least) {
       layout_.Reject(shard, from, NodeId{}, "no_voter",
                      "node " + ToString(from) + " leads too much; no other voter could lead");
+    } else if (by_load_ && leading_.Improves(shard, least->node) && !Lasts(shard, least->node)) {
+      layout_.Reject(shard, from, least->node, "load_settles",
+                     "node " + ToString(from) + " leads too much now, but not on average");
     } else {
       layout_.Reject(shard, from, least->node, "not_better",
                      leading_.Reason(from, least->node) + "; handing over " +
@@ -123,6 +132,7 @@ class Evener {
   Plan& plan_;
   Leading leading_;
   Leading ops_;
+  Leading lasting_;
   bool by_load_ = false;
   std::vector<ShardLayout*> shards_;
 };

@@ -106,6 +106,25 @@ TEST_F(LoadTest, OperationsAreEvenedOutByHandingOver) {
   EXPECT_TRUE(cluster_.MakeIt().transfers.empty()) << "a fixed point";
 }
 
+// Under overload, each node's report covers another part of the swings in throughput.
+TEST_F(LoadTest, RatesThatAreEvenOnAverageMoveNoLeader) {
+  for (const std::uint32_t node : {1, 2, 3}) Load(node, 200);
+  for (auto& [shard, load] : cluster_.view.loads) load.lasting_ops_per_s = load.ops_per_s;
+  for (const std::uint32_t high : {1, 2, 3}) {
+    for (const std::uint32_t node : {1, 2, 3}) Load(node, node == high ? 400 : 100);
+    const Plan plan = cluster_.MakeIt();
+    EXPECT_TRUE(plan.transfers.empty()) << high;
+    ASSERT_FALSE(plan.rejected.empty());
+    EXPECT_EQ(plan.rejected[0].rule, "load_settles");
+  }
+}
+
+TEST_F(LoadTest, UnevenLoadCountsThoughItsAverageIsStillLow) {
+  Load(1, 300);
+  for (auto& [shard, load] : cluster_.view.loads) load.lasting_ops_per_s = load.ops_per_s / 30;
+  EXPECT_FALSE(cluster_.MakeIt().transfers.empty());
+}
+
 // Nobody can share it, and the others are below the mean for its sake alone.
 TEST_F(LoadTest, AHotShardMakesNobodyElseHandTheirsRound) {
   for (const std::uint32_t node : {1, 2, 3}) Load(node, 35);
