@@ -21,8 +21,8 @@
 namespace decree::store {
 
 // A place where received snapshot files gather, invisible to reads, dropped whole on abort and at
-// start-up. Any thread, one at a time: filling and preparing wait for the disk and belong on its
-// background threads.
+// start-up. Any thread, one at a time, except that Appends to different files may overlap. Filling
+// and preparing wait for the disk and belong on its background threads.
 class Staging {
  public:
   virtual ~Staging() = default;  // uncommitted: dropped

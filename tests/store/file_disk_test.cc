@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
+#include <thread>
 
 #include "kv/base/frame.h"
 #include "kv/wal/log_format.h"
@@ -250,6 +251,26 @@ TEST_F(FileDiskTest, ADamagedTableIsNeverInstalled) {
     }
     ASSERT_EQ(staging->Prepare().error(), Errc::kCorruption) << "byte " << at;
   }
+}
+
+TEST_F(FileDiskTest, DifferentFilesAreStagedConcurrently) {
+  auto disk = Open();
+  PutRow(*disk, "x");
+  auto engine = *disk->OpenRows(key_);
+  const auto source = *CheckpointAndWait(*engine);
+  auto staging = *disk->Stage(Key(5, 3));
+  std::vector<std::thread> writers;
+  for (const SnapshotFile& file : source->files()) {
+    writers.emplace_back([&, file] {
+      for (std::uint64_t at = 0; at < file.bytes; at += 16) {
+        EXPECT_TRUE(staging->Append(file.name, at, *source->Read(file.name, at, 16)));
+      }
+    });
+  }
+  for (std::thread& writer : writers) writer.join();
+  const auto installed = staging->Commit();
+  ASSERT_TRUE(installed) << installed.error().ToString();
+  EXPECT_EQ(RowOr((*installed)->Get("row")), "x");
 }
 
 // Between two disks of one file system: the same bytes, under one more name.

@@ -1,6 +1,7 @@
 #include <algorithm>
-#include <deque>
+#include <list>
 #include <map>
+#include <mutex>
 #include <utility>
 
 #include "kv/engine/rocksdb/file_disk_rows.h"
@@ -10,7 +11,7 @@
 namespace decree::store {
 namespace {
 
-constexpr std::size_t kUnsynced = 4;  // files of 32 MiB, mostly
+constexpr std::size_t kUnsynced = 5;  // open files; of 32 MiB, mostly
 
 class FileStaging : public Staging {
  public:
@@ -25,6 +26,7 @@ class FileStaging : public Staging {
   }
 
   Status Append(const std::string& file, std::uint64_t offset, std::string_view bytes) override {
+    std::unique_lock lock(mutex_);
     if (committed_) return AlreadyCommitted();
     if (Status fits = CheckStagedAppend(file, offset, Size(file)); !fits) return fits;
     const auto known = received_.find(file);
@@ -33,10 +35,18 @@ class FileStaging : public Staging {
     }
     prepared_ = false;
     if (Status opened = Use(file); !opened) return opened;
-    if (Status written = open_->WriteAt(offset, bytes); !written) return written;
-    open_->WriteOut(offset, bytes.size());
-    received_[file].Add(offset, bytes);
-    return {};
+    OpenFile& open = unsynced_.back();
+    Received& received = received_[file];
+    open.writing = true;
+    lock.unlock();
+    Status written = open.file->WriteAt(offset, bytes);
+    if (written) {
+      open.file->WriteOut(offset, bytes.size());
+      received.Add(offset, bytes);
+    }
+    lock.lock();
+    open.writing = false;
+    return written;
   }
 
   // The name goes again if anything fails: nobody may ever write through it.
@@ -117,6 +127,12 @@ class FileStaging : public Staging {
     }
   };
 
+  struct OpenFile {
+    std::string name;
+    std::unique_ptr<File> file;
+    bool writing = false;  // without the mutex
+  };
+
   static Error AlreadyCommitted() {
     return Error(Errc::kInvalidArgument, "the snapshot is already installed");
   }
@@ -135,10 +151,14 @@ class FileStaging : public Staging {
     return (*file)->Sync();
   }
 
-  // Keeps one file open: chunks of one file come one after another.
+  // Makes the file the last of unsynced_.
   Status Use(const std::string& name) {
-    if (name == open_name_) return {};
-    if (Status left = Leave(); !left) return left;
+    const auto open = std::ranges::find(unsynced_, name, &OpenFile::name);
+    if (open != unsynced_.end()) {
+      unsynced_.splice(unsynced_.end(), unsynced_, open);
+      return synced_;
+    }
+    if (Status synced = SyncAllBut(kUnsynced - 1); !synced) return synced;
     const bool fresh = !received_.contains(name);
     if (fresh) {  // whatever has that name is none of ours
       const Result<bool> there = files_->Exists(Place(name));
@@ -149,42 +169,36 @@ class FileStaging : public Staging {
     }
     auto file = files_->Open(Place(name), fresh ? File::Mode::kCreate : File::Mode::kReadWrite);
     if (!file) return file.error();
-    open_ = *std::move(file);
-    open_name_ = name;
+    unsynced_.push_back({name, *std::move(file)});
     return {};
   }
 
   // A sync waits for what is on its way to the disk, and would hold up what comes next: by the time
   // of a later file it has hardly anything left to wait for. Synced by whoever wrote it: a
   // descriptor that is opened later may not be told what went wrong.
-  Status Leave() {
-    if (!open_) return {};
-    unsynced_.push_back(std::move(open_));
-    open_name_.clear();
-    return SyncAllBut(kUnsynced);
-  }
   // What failed once is never whole, whatever a later sync says.
   Status SyncAllBut(std::size_t files) {
-    while (synced_ && unsynced_.size() > files) {
-      synced_ = unsynced_.front()->Sync();
-      unsynced_.pop_front();
+    auto open = unsynced_.begin();
+    while (synced_ && unsynced_.size() > files && open != unsynced_.end()) {
+      if (open->writing) {
+        ++open;
+        continue;
+      }
+      synced_ = open->file->Sync();
+      open = unsynced_.erase(open);
     }
     return synced_;
   }
-  Status SyncAll() {
-    if (Status left = Leave(); !left) return left;
-    return SyncAllBut(0);
-  }
+  Status SyncAll() { return SyncAllBut(0); }
 
   FileDiskRows& rows_;
   const std::shared_ptr<Files> files_;
   const ReplicaKey key_;
   const std::string directory_;
+  std::mutex mutex_;  // between Appends
   std::map<std::string, Received> received_;
-  std::unique_ptr<File> open_;
-  std::string open_name_;
-  std::deque<std::unique_ptr<File>> unsynced_;  // whole files, in their order
-  Status synced_;                               // all that came before them
+  std::list<OpenFile> unsynced_;  // the least recently written first
+  Status synced_;                 // all that came before them
   bool prepared_ = false;
   bool committed_ = false;
 };

@@ -6,16 +6,16 @@
 
 namespace decree::node {
 
-void ChunkWindow::Begin(std::vector<File> files) {
+void ChunkWindow::Begin(std::vector<File> files, std::size_t streams) {
   files_ = std::move(files);
-  SkipWhole();
+  for (std::size_t i = 0; i < streams; ++i) OpenNextFile();
 }
 
-// To the next file of which something is missing, if only its name.
-void ChunkWindow::SkipWhole() {
-  for (; file_ < files_.size(); ++file_) {
-    offset_ = files_[file_].have;
-    if (offset_ < files_[file_].bytes || offset_ == 0) return;
+// The next file of which something is missing, if only its name.
+void ChunkWindow::OpenNextFile() {
+  while (next_file_ < files_.size()) {
+    const File& file = files_[next_file_++];
+    if (file.have < file.bytes || file.have == 0) return streams_.push_back(next_file_ - 1);
   }
 }
 
@@ -33,18 +33,21 @@ void ChunkWindow::OnAnswer(const Chunk& chunk, Instant now) {
 }
 
 ChunkWindow::Chunk* ChunkWindow::Extend(std::uint32_t most) {
-  if (chunks_.size() >= kChunks || file_ == files_.size()) return nullptr;
-  const std::uint64_t left = files_[file_].bytes - offset_;
+  if (chunks_.size() >= kChunks || streams_.empty()) return nullptr;
+  File& file = files_[streams_.front()];
+  const std::uint64_t left = file.bytes - file.have;
   Chunk chunk;
   chunk.number = ++last_number_;
-  chunk.file = file_;
-  chunk.offset = offset_;
+  chunk.file = streams_.front();
+  chunk.offset = file.have;
   chunk.size = static_cast<std::uint32_t>(std::min<std::uint64_t>(left, most));
   if (chunk.size == 0) chunk.state = State::kHere;
-  offset_ += chunk.size;
-  if (offset_ == files_[file_].bytes) {
-    ++file_;
-    SkipWhole();
+  file.have += chunk.size;
+  streams_.pop_front();
+  if (file.have < file.bytes) {
+    streams_.push_back(chunk.file);
+  } else {
+    OpenNextFile();
   }
   chunks_.push_back(std::move(chunk));
   return &chunks_.back();
@@ -62,11 +65,17 @@ bool ChunkWindow::Any(State state) const {
                      [state](const Chunk& chunk) { return chunk.state == state; });
 }
 
-std::vector<ChunkWindow::Chunk> ChunkWindow::TakeReady() {
+std::vector<ChunkWindow::Chunk> ChunkWindow::TakeReady(const std::set<std::size_t>& busy) {
+  std::set<std::size_t> blocked = busy;
   std::vector<Chunk> ready;
-  while (!chunks_.empty() && chunks_.front().state == State::kHere) {
-    ready.push_back(std::move(chunks_.front()));
-    chunks_.pop_front();
+  for (auto chunk = chunks_.begin(); chunk != chunks_.end();) {
+    if (chunk->state != State::kHere) blocked.insert(chunk->file);
+    if (blocked.contains(chunk->file) || (!ready.empty() && ready.front().file != chunk->file)) {
+      ++chunk;
+      continue;
+    }
+    ready.push_back(std::move(*chunk));
+    chunk = chunks_.erase(chunk);
   }
   return ready;
 }

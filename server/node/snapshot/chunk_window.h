@@ -1,9 +1,11 @@
 // The pieces of a snapshot's files that are on their way. Several at a time, so that the source
-// reads, the network carries and this disk writes at once; they are written in their order. Pure.
+// reads, the network carries and this disk writes at once. Each file is written in order, because
+// its checksum is computed on the way; different files may be written concurrently. Pure.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,7 +28,7 @@ class ChunkWindow {
     kHere
   };
   struct Chunk {
-    std::uint64_t number = 0;  // grows in the order of the files
+    std::uint64_t number = 0;  // grows with each piece
     std::size_t file = 0;
     std::uint64_t offset = 0;
     std::uint32_t size = 0;  // 0: a file without bytes, which has to be there all the same
@@ -40,7 +42,8 @@ class ChunkWindow {
     std::uint64_t have = 0;  // of them are here already, from the beginning on
   };
 
-  void Begin(std::vector<File> files);
+  // Pieces are cut from `streams` files in turn.
+  void Begin(std::vector<File> files, std::size_t streams = 1);
   // Whether one more may be asked for.
   bool HasRoom() const;
   void OnAnswer(const Chunk& chunk, Instant now);
@@ -51,18 +54,18 @@ class ChunkWindow {
   std::deque<Chunk>& chunks() { return chunks_; }
   Chunk* Find(std::uint64_t number);
   bool Any(State state) const;
-  // Takes those out that are here before any other.
-  std::vector<Chunk> TakeReady();
-  void PutBack(std::vector<Chunk> chunks);  // that were taken out last
+  // Takes out the pieces that can be written next to one file, which is not among `busy`.
+  std::vector<Chunk> TakeReady(const std::set<std::size_t>& busy = {});
+  void PutBack(std::vector<Chunk> chunks);  // that were taken out last of their file
   // Everything was taken out.
-  bool finished() const { return chunks_.empty() && file_ == files_.size(); }
+  bool finished() const { return chunks_.empty() && streams_.empty(); }
 
  private:
-  void SkipWhole();
+  void OpenNextFile();
 
-  std::vector<File> files_;
-  std::size_t file_ = 0;  // where the next piece begins
-  std::uint64_t offset_ = 0;
+  std::vector<File> files_;          // `have` includes the pieces that were cut
+  std::deque<std::size_t> streams_;  // files being cut; the next piece is of the first
+  std::size_t next_file_ = 0;
   std::uint64_t last_number_ = 0;
   std::size_t limit_ = 1;
   std::deque<Chunk> chunks_;

@@ -17,6 +17,8 @@ constexpr int kTriesPerChunk = 5;
 constexpr int kTriesOfNamed = 2;  // whoever named the source names another, or serves itself
 constexpr std::uint64_t kCallTimeoutMs = 5000;
 constexpr std::size_t kChecksumBytes = 8;
+// Files written at once: a disk has two background threads, and writes to one file take turns.
+constexpr std::size_t kWriteStreams = 2;
 
 // At 128 KiB/s, beside what a source waits for its turn: a shard may have no quorum meanwhile.
 std::uint64_t PatienceMs(std::uint32_t bytes) {
@@ -46,7 +48,7 @@ Status CheckChunk(const ChunkWindow::Chunk& chunk) {
 struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   using Chunk = ChunkWindow::Chunk;
   using State = ChunkWindow::State;
-  // Chunks that are written together, on a thread of the disk.
+  // Chunks of one file that are written together, on a thread of the disk.
   struct Batch {
     std::vector<Chunk> chunks;
     std::size_t written = 0;
@@ -74,8 +76,10 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   ChunkWindow window;
   std::uint64_t total = 0;
   std::uint64_t received = 0;
-  bool writing = false;             // the staging place is in use on a thread of the disk
-  std::optional<Error> ending;      // as soon as that is over
+  std::size_t writing = 0;          // jobs that use the staging place on threads of the disk
+  std::set<std::size_t> busy;       // the files that they write
+  std::optional<Error> ending;      // as soon as they are over
+  bool spoiled = false;             // one of them failed, so no later fetch may use the files
   std::optional<Instant> asked_at;  // or since the source last answered one of several questions
   FetchPace pace = FetchPace::kUsual;
   bool resting = false;
@@ -131,7 +135,7 @@ SnapshotFetch::SnapshotFetch(HostEnv& env, store::Disk& disk, ReplicaKey key, co
 }
 
 SnapshotFetch::~SnapshotFetch() {
-  if (!pull_->writing) pull_->staging.reset();  // before the disk goes
+  if (pull_->writing == 0) pull_->staging.reset();  // before the disk goes
   pull_->partial = {};
   if (!pull_->done) return;  // it has ended by itself
   pull_->done = nullptr;
@@ -139,7 +143,7 @@ SnapshotFetch::~SnapshotFetch() {
 }
 
 PartialSnapshot SnapshotFetch::TakePartial() {
-  if (pull_->writing) return {};
+  if (pull_->writing > 0) return {};
   if (pull_->partial.staging) return std::move(pull_->partial);  // nothing was done with it yet
   return {std::move(pull_->staging), pull_->info.files};
 }
@@ -300,28 +304,27 @@ void SnapshotFetch::Pull::StartChunks() {
     received += have;
     files.push_back({file.bytes, have});
   }
-  window.Begin(std::move(files));
+  window.Begin(std::move(files), kWriteStreams);
   Pump();
 }
 
 // ---- chunks ----
 
 // What waits for the disk runs on the disk's threads, never on the worker, whose other shards have
-// heartbeats to send. Nothing else touches the staging place meanwhile.
+// heartbeats to send. The worker does not touch the staging place meanwhile.
 void SnapshotFetch::Pull::InBackground(std::function<Status(store::Staging&)> work,
                                        std::function<void(Pull&, Status)> then) {
-  writing = true;
+  ++writing;
   disk->RunInBackground([pull = shared_from_this(), executor = &env->executor(),
                          work = std::move(work), then = std::move(then)] {
     const Status status = work(*pull->staging);
     executor->Post([pull, status, then] {
-      pull->writing = false;
+      --pull->writing;
+      if (pull->done && !pull->ending) return then(*pull, status);
+      pull->spoiled = pull->spoiled || !status;
+      if (pull->writing > 0) return;
       if (!pull->done) return pull->staging.reset();
-      if (pull->ending) {
-        if (!status) pull->staging.reset();  // nobody may go on in what was not written
-        return pull->Finish(*pull->ending);
-      }
-      then(*pull, status);
+      pull->Fail(*pull->ending);
     });
   });
 }
@@ -437,15 +440,17 @@ void SnapshotFetch::Pull::AskAgain(Chunk& chunk, const Error& why) {
 }
 
 void SnapshotFetch::Pull::Write() {
-  if (writing) return;
-  if (window.finished()) {
+  if (writing == 0 && window.finished()) {
     return InBackground([](store::Staging& to) { return to.Prepare(); },
                         [](Pull& pull, const Status& status) { pull.OnPrepared(status); });
   }
-  const auto batch = std::make_shared<Batch>(Batch{window.TakeReady(), 0});
-  if (batch->chunks.empty()) return;
-  InBackground([this, batch](store::Staging&) { return WriteBatch(*batch); },
-               [batch](Pull& pull, const Status& status) { pull.OnWritten(*batch, status); });
+  while (writing < kWriteStreams) {
+    const auto batch = std::make_shared<Batch>(Batch{window.TakeReady(busy), 0});
+    if (batch->chunks.empty()) return;
+    busy.insert(batch->chunks.front().file);
+    InBackground([this, batch](store::Staging&) { return WriteBatch(*batch); },
+                 [batch](Pull& pull, const Status& status) { pull.OnWritten(*batch, status); });
+  }
 }
 
 // On a thread of the disk; what it reads of the fetch does not change any more.
@@ -464,14 +469,15 @@ Status SnapshotFetch::Pull::WriteBatch(Batch& batch) const {
 }
 
 void SnapshotFetch::Pull::OnWritten(Batch& batch, const Status& status) {
+  busy.erase(batch.chunks.front().file);
   std::uint64_t written = 0;
   for (std::size_t i = 0; i < batch.written; ++i) written += batch.chunks[i].size;
   received += written;
   room->Written(written);
   if (status) return Pump();
   if (status.error() != Errc::kCorruption) {
-    staging.reset();
-    return Finish(status.error());
+    spoiled = true;
+    return Fail(status.error());
   }
   const auto damaged = batch.chunks.begin() + static_cast<std::ptrdiff_t>(batch.written);
   damaged->state = State::kWanted;
@@ -504,8 +510,12 @@ void SnapshotFetch::Pull::CloseAt(const consensus::Member& member, std::uint64_t
 
 // What is just being written is part of what has come.
 void SnapshotFetch::Pull::Fail(const Error& why) {
-  if (!writing) return Finish(why);
-  ending = why;
+  if (writing > 0) {
+    ending = why;
+    return;
+  }
+  if (spoiled) staging.reset();
+  Finish(why);
 }
 
 void SnapshotFetch::Pull::Finish(Result<std::unique_ptr<store::Staging>> result) {

@@ -23,6 +23,23 @@ TEST(ChunkWindowTest, CutsFilesIntoPiecesInTheirOrder) {
   EXPECT_EQ(window.Extend(100), nullptr);
 }
 
+TEST(ChunkWindowTest, TwoFilesAreWrittenAtOnceEachInItsOrder) {
+  ChunkWindow window;
+  window.Begin({{300}, {300}, {100}}, 2);
+  for (const std::size_t file : {0, 1, 0, 1}) EXPECT_EQ(window.Extend(100)->file, file);
+  for (const std::uint64_t number : {2, 3, 4}) window.Find(number)->state = State::kHere;
+  const auto second = window.TakeReady();
+  ASSERT_EQ(second.size(), 2u) << "the first file lacks its first piece";
+  EXPECT_EQ(second[0].file, 1u);
+  EXPECT_EQ(second[1].offset, 100u);
+  for (int i = 0; i < 2; ++i) window.Extend(100)->state = State::kHere;
+  EXPECT_TRUE(window.TakeReady({1}).empty()) << "the second file is being written";
+  window.Find(1)->state = State::kHere;
+  EXPECT_EQ(window.TakeReady({1}).size(), 3u);
+  EXPECT_EQ(window.TakeReady({0}).size(), 1u);
+  EXPECT_EQ(window.Extend(100)->file, 2u);
+}
+
 TEST(ChunkWindowTest, ASnapshotWithoutFilesIsFinished) {
   ChunkWindow window;
   window.Begin({});
