@@ -1,6 +1,7 @@
 #include "kv/fs/background_pool.h"
 
 #include <pthread.h>
+#include <sched.h>
 
 #include <algorithm>
 #include <system_error>
@@ -59,6 +60,10 @@ BackgroundPool::BackgroundPool(std::function<void(Task)> later)
 BackgroundPool::BackgroundPool(std::size_t threads) {
   for (std::size_t i = 0; i < std::max<std::size_t>(1, threads); ++i) {
     threads_.emplace_back([this] { Run(); });
+    // A job must not preempt the worker that submits it. Unlike a lower priority, this policy keeps
+    // the thread's share of the CPU, so it cannot starve while it holds a lock. It may be refused.
+    const sched_param none{};
+    pthread_setschedparam(threads_.back().native_handle(), SCHED_BATCH, &none);
   }
 }
 

@@ -240,8 +240,6 @@ COVERED_BY = {
         ("tests/node/replica/shard_host_apply_test.cc", "FollowerApplyTest"),
     "server/node/replica/digest_runner.cc":
         ("tests/node/replica/shard_host_test.cc", "ReplacementTest compares digests"),
-    "server/node/replica/leadership_tracker.cc":
-        ("tests/node/replica/shard_host_test.cc", "LeadershipGoesToAPeerThatIsHeard"),
     "server/node/replica/log_truncator.cc":
         ("tests/node/replica/shard_host_log_test.cc", "ShardHostLogTest"),
     "server/node/replica/membership_changer.cc":

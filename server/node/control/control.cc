@@ -275,6 +275,8 @@ void Control::OfferMap(ShardMap map) {
   if (map_ && map.version == map_->version) return;
   if (map_ && map.version < map_->version && !DECREE_BUG_MAP_VERSION_BACKWARDS) return;
   if (map.cluster != identity_.cluster) return;
+  const bool only_shards =
+      map_ && map.nodes == map_->nodes && Encode(map.placement) == Encode(map_->placement);
   map_ = std::make_shared<const ShardMap>(std::move(map));
   node_->map_version = map_->version;
   node_->read_doors.Make(static_cast<std::uint32_t>(map_->shards.size()));
@@ -289,11 +291,26 @@ void Control::OfferMap(ShardMap map) {
     worker->executor().Post(
         [worker = worker.get(), map = map_] { worker->caller().OfferMap(map); });
   }
+  only_shards ? SaveMapLater() : SaveMap();
+  ServeIfReady();
+}
+
+void Control::SaveMap() {
   for (Catalog* catalog : catalogs_.Working()) {
     const Status saved = catalog->SaveMap(*map_);
     if (!saved && saved.error() != Errc::kBusy) OnDiskFailed(catalog->disk(), saved.error());
   }
-  ServeIfReady();
+}
+
+// Saving blocks worker 0 for a sync, and moves change the map many times a second. A restart needs
+// only the addresses and the placement group; the shards' entries are hints.
+void Control::SaveMapLater() {
+  if (std::exchange(map_save_due_, true)) return;
+  Executor& control = node_->control_executor();
+  control.RunAt(control.Now() + 1s, [this] {
+    map_save_due_ = false;
+    if (!node_->stopping) SaveMap();
+  });
 }
 
 NodeFigures Control::Figures() {

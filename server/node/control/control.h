@@ -86,6 +86,8 @@ class Control {
                    std::shared_ptr<store::Staging> received, Opened done);
   void OnUnopened(store::Disk& disk, const Error& error);
   void ServeIfReady();
+  void SaveMap();
+  void SaveMapLater();
   void FinishStart(Status status);
   void ProposeBootstrap();
   void HandleMap(NodeId from, const RpcRequest& request, const RpcReply& reply);
@@ -120,6 +122,7 @@ class Control {
   std::function<void(Status)> ready_;
   Identity identity_;
   std::shared_ptr<const ShardMap> map_;
+  bool map_save_due_ = false;
   Relay relay_;
   PlacementLink link_;
   Reporter reporter_;

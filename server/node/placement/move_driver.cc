@@ -7,6 +7,7 @@
 #include "kv/base/mark.h"
 #include "rebalance/move/stall_watch.h"
 #include "rebalance/placement/display_text.h"
+#include "server/node/replica/transfer_answer.h"
 
 namespace decree::node {
 namespace {
@@ -15,6 +16,8 @@ constexpr Duration kScanEvery = 100ms;
 constexpr Duration kMinPollInterval = 10ms;
 constexpr Duration kMaxPollInterval = 500ms;
 constexpr int kPausePart = 8;  // of the time that the stage has taken so far
+constexpr int kLastPausePart = 64;  // the same, once a snapshot has mostly arrived
+constexpr Duration kMaxSlotWait = 2s;
 constexpr Duration kDigestTimeout =
     5s;  // digests that do not come (a replica restarted): mark again
 // After a switch whose writes did not drain in time; doubled from one to the next.
@@ -41,13 +44,50 @@ std::vector<ReplicaPlace> Witnesses(const rebalance::PlacementState& state,
   return places;
 }
 
+bool RestoresRedundancy(const rebalance::MoveRecord& move) {
+  return move.cause == rebalance::MoveCause::kRepair || move.cause == rebalance::MoveCause::kFill;
+}
+
 // Once its Seal is chosen the target has a vote, and may not know it yet.
 FetchPace PaceOf(const rebalance::MoveRecord& move) {
   if (move.stage > rebalance::Stage::kSeal) return FetchPace::kUrgent;
   if (move.paused) return FetchPace::kHeld;
-  const bool urgent =
-      move.cause == rebalance::MoveCause::kRepair || move.cause == rebalance::MoveCause::kFill;
-  return urgent ? FetchPace::kUrgent : FetchPace::kUsual;
+  return RestoresRedundancy(move) ? FetchPace::kUrgent : FetchPace::kUsual;
+}
+
+// The slot that an action needs, if any.
+std::optional<MoveSlots::Key> SlotFor(const rebalance::MoveRecord& move,
+                                      const rebalance::MoveView& view,
+                                      rebalance::ActionKind action) {
+  if (RestoresRedundancy(move) || move.cancelled) return std::nullopt;
+  switch (action) {
+    case rebalance::ActionKind::kCreateTarget:
+      return MoveSlots::Key{move.target.node, MoveStep::kCreate};
+    case rebalance::ActionKind::kAddLearner:
+      return MoveSlots::Key{move.target.node, MoveStep::kCopy};
+    case rebalance::ActionKind::kMark:
+      return MoveSlots::Key{move.target.node, MoveStep::kDigest};
+    case rebalance::ActionKind::kTransfer:
+    case rebalance::ActionKind::kSeal:
+      if (!view.leader_member) return std::nullopt;
+      return MoveSlots::Key{view.leader_member->node, MoveStep::kCutover};
+    case rebalance::ActionKind::kDestroySource:
+      return MoveSlots::Key{move.source.node, MoveStep::kCleanUp};
+    default:
+      return std::nullopt;
+  }
+}
+
+// Copies and digests go on after the action that started them.
+bool StepContinues(MoveStep step, rebalance::Stage stage) {
+  return (step == MoveStep::kCopy && stage <= rebalance::Stage::kSnapshot) ||
+         (step == MoveStep::kDigest && stage == rebalance::Stage::kVerify);
+}
+
+Duration HandOverPause(const RpcResponse& response) {
+  const auto answer = Decode<TransferAnswer>(response.body);
+  constexpr std::uint64_t kMaxPauseUs = 3'600'000'000;  // keeps sums from overflowing
+  return std::chrono::microseconds(answer ? std::min(answer->pause_us, kMaxPauseUs) : 0);
 }
 
 }  // namespace
@@ -71,6 +111,8 @@ struct MoveDriver::Task {
   MoveProgress progress;
   Duration switch_pause{};  // after the last switch that was given up
   Instant next_switch;
+  Duration hand_over_pause{};  // of the transfers that this move asked for
+  MoveStep step = MoveStep::kCreate;  // of the slot that it asked for last
   std::uint64_t counted_bytes = 0;
   Instant counted_at;
 };
@@ -85,6 +127,8 @@ void MoveDriver::Stop() {
   running_ = false;
   ++generation_;
   tasks_.clear();
+  slots_.Clear();
+  drain_pauses_.clear();
 }
 
 void MoveDriver::Tick(std::uint64_t generation) {
@@ -97,6 +141,10 @@ void MoveDriver::Tick(std::uint64_t generation) {
 void MoveDriver::Kick() {
   const rebalance::PlacementState* state = port_->state();
   if (!running_ || !state) return;
+  for (const auto& [id, task] : tasks_) {
+    const rebalance::MoveRecord* move = Record(task);
+    if (!move || move->cancelled) slots_.Release(port_->executor(), id);
+  }
   std::erase_if(tasks_, [&](const auto& item) { return !Record(item.second); });
   for (const rebalance::MoveRecord* move : state->ActiveMoves()) {
     if (tasks_.count(move->id)) continue;
@@ -113,6 +161,12 @@ std::optional<MoveProgress> MoveDriver::Progress(MoveId move) const {
   const auto task = tasks_.find(move);
   if (task == tasks_.end()) return std::nullopt;
   return task->second->progress;
+}
+
+void MoveDriver::OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer) {
+  const rebalance::NodeRecord* node = port_->state() ? port_->state()->Node(from) : nullptr;
+  if (node == nullptr || node->state != rebalance::NodeState::kDraining) return;
+  drain_pauses_[{shard, from}] = HandOverPause(answer);
 }
 
 const rebalance::MoveRecord* MoveDriver::Record(const TaskPtr& task) const {
@@ -294,6 +348,7 @@ void MoveDriver::Decide(const TaskPtr& task) {
   NoteComparison(task);
   CheckStall(task, *move);
   const rebalance::Action action = rebalance::NextAction(*move, task->view);
+  if (!TakeSlot(task, *move, action.kind)) return;
   if (action.kind == rebalance::ActionKind::kWait) {
     task->refusal.clear();
   } else {
@@ -307,6 +362,24 @@ void MoveDriver::Decide(const TaskPtr& task) {
                                      rebalance::DisplayText(action.why));
   }
   Execute(task, *move, action);
+}
+
+// False: the move waits, and is polled again when it has the slot. The wait must not look like a
+// stall.
+bool MoveDriver::TakeSlot(const TaskPtr& task, const rebalance::MoveRecord& move,
+                          rebalance::ActionKind action) {
+  Executor& executor = port_->executor();
+  const std::optional<MoveSlots::Key> key = SlotFor(move, task->view, action);
+  if (!key) {
+    if (!StepContinues(task->step, move.stage)) slots_.Release(executor, move.id);
+    return true;
+  }
+  task->step = key->second;
+  const Duration stall = std::chrono::seconds(port_->state()->settings().move_stall_s);
+  return slots_.Acquire(executor, move.id, *key, std::min(kMaxSlotWait, stall / 4), [this, task] {
+    task->stage_began = port_->executor().Now();  // or the wait would lengthen the poll interval
+    Poll(task);
+  });
 }
 
 // ---- doing ----
@@ -334,7 +407,7 @@ void MoveDriver::Execute(const TaskPtr& task, const rebalance::MoveRecord& move,
         port_->Log(LogLevel::kError,
                    "shard " + ToString(move.shard) + ": " + rebalance::DisplayText(action.alarm));
       }
-      return Advance(task, action.advance);
+      return Advance(task, move, action.advance);
     default:
       return Change(task, move, action);
   }
@@ -353,6 +426,9 @@ void MoveDriver::Wait(const TaskPtr& task, const rebalance::MoveRecord& move) {
 void MoveDriver::OnDone(const TaskPtr& task, const RpcResponse& response) {
   const bool ok = response.code == Errc::kOk;
   if (!ok) SOMETIMES(move_action_refused);
+  if (ok && task->done == rebalance::ActionKind::kTransfer) {
+    task->hand_over_pause += HandOverPause(response);
+  }
   if (response.code == Errc::kBusy && task->done == rebalance::ActionKind::kSeal) {
     task->switch_pause = std::clamp(2 * task->switch_pause, kFirstSwitchPause, kLongestSwitchPause);
     task->next_switch = port_->executor().Now() + task->switch_pause;
@@ -373,8 +449,12 @@ void MoveDriver::PollSoon(const TaskPtr& task, bool succeeded) {
   if (succeeded && !task->repeats) return Poll(task);
   Executor& executor = port_->executor();
   const Instant now = executor.Now();
-  const Duration pause = std::clamp<Duration>((now - task->stage_began) / kPausePart,
-                                              kMinPollInterval, kMaxPollInterval);
+  const MoveProgress& progress = task->progress;
+  const bool ends_soon = task->stage == rebalance::Stage::kSnapshot && progress.bytes_done > 0 &&
+                         progress.bytes_done >= progress.bytes_total / 4 * 3;
+  const Duration pause =
+      std::clamp<Duration>((now - task->stage_began) / (ends_soon ? kLastPausePart : kPausePart),
+                           kMinPollInterval, kMaxPollInterval);
   executor.RunAt(now + pause, [this, task] { Poll(task); });
 }
 
@@ -450,7 +530,16 @@ void MoveDriver::Change(const TaskPtr& task, const rebalance::MoveRecord& move,
 }
 
 // The answers at hand are as good for the next stage: no need to ask again before deciding.
-void MoveDriver::Advance(const TaskPtr& task, rebalance::AdvanceMove advance) {
+void MoveDriver::Advance(const TaskPtr& task, const rebalance::MoveRecord& move,
+                         rebalance::AdvanceMove advance) {
+  if (advance.stage == rebalance::Stage::kPublish) {
+    const auto drained = drain_pauses_.extract({move.shard, move.source.node});
+    if (!drained.empty()) task->hand_over_pause += drained.mapped();
+  }
+  if (advance.switch_pause_ms) {
+    const auto hand_over = std::chrono::ceil<milliseconds>(task->hand_over_pause);
+    *advance.switch_pause_ms += static_cast<std::uint64_t>(hand_over.count());
+  }
   if (advance.stage == rebalance::Stage::kRolledBack) {
     advance.bytes_total = task->progress.bytes_total;
     advance.bytes_done = task->progress.bytes_done;

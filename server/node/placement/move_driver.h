@@ -11,10 +11,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "rebalance/move/move.h"
 #include "rebalance/planner/planner.h"
 #include "server/node/node_rpc.h"
+#include "server/node/placement/move_slots.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {
@@ -47,6 +49,8 @@ class MoveDriver {
   // The placement state changed: looks for moves that began or ended.
   void Kick();
   std::optional<MoveProgress> Progress(MoveId move) const;
+  // If that node is being drained, the transfer's pause counts towards the shard's move off it.
+  void OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer);
 
  private:
   struct Task;
@@ -64,6 +68,8 @@ class MoveDriver {
   static std::uint64_t LargestReplica(const TaskPtr& task);
   void NoteComparison(const TaskPtr& task);
   std::optional<double> SecondsLeft(const TaskPtr& task) const;
+  bool TakeSlot(const TaskPtr& task, const rebalance::MoveRecord& move,
+                rebalance::ActionKind action);
   void Execute(const TaskPtr& task, const rebalance::MoveRecord& move,
                const rebalance::Action& action);
   void Wait(const TaskPtr& task, const rebalance::MoveRecord& move);
@@ -72,7 +78,8 @@ class MoveDriver {
   void Mark(const TaskPtr& task, const rebalance::MoveRecord& move);
   void Change(const TaskPtr& task, const rebalance::MoveRecord& move,
               const rebalance::Action& action);
-  void Advance(const TaskPtr& task, rebalance::AdvanceMove advance);
+  void Advance(const TaskPtr& task, const rebalance::MoveRecord& move,
+               rebalance::AdvanceMove advance);
   void Propose(const TaskPtr& task, rebalance::PlacementChange change);
   void OnDone(const TaskPtr& task, const RpcResponse& response);
   void PollSoon(const TaskPtr& task, bool succeeded);
@@ -84,6 +91,8 @@ class MoveDriver {
   bool running_ = false;
   std::uint64_t generation_ = 0;
   std::map<MoveId, TaskPtr> tasks_;
+  MoveSlots slots_;
+  std::map<std::pair<ShardId, NodeId>, Duration> drain_pauses_;  // until the replica's cutover
 };
 
 }  // namespace decree::node

@@ -57,6 +57,9 @@ class PlacementDesk : public PlacementPort {
   void Log(LogLevel level, std::string_view line) override;
   bool IsStale(ShardId shard, const ReplicaPlace& place) override;
   void OnChecked(const CheckedShard& checked) override { check_.OnChecked(checked); }
+  void OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer) override {
+    mover_.OnHandedOver(shard, from, answer);
+  }
   ReplicaFindings Findings() override;
 
  private:

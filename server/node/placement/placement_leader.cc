@@ -21,7 +21,7 @@ constexpr std::size_t kPlanLimit = 256;
 // Of a plan that is shown: it may be approved, by a single decree of far less than 1 MiB.
 constexpr std::size_t kShownMoves = 5'000;
 constexpr std::size_t kShownReasons = 10'000;
-constexpr std::size_t kLoadTransfersATime = 16;
+constexpr int kLoadTransfersATime = 16;
 constexpr Duration kLoadSettles = 15s;
 // Nodes report at different moments, so any change of the load looks uneven at first.
 constexpr Duration kLoadPersists = 3s;
@@ -47,7 +47,7 @@ bool SameSize(std::uint64_t a, std::uint64_t b) {
 }
 
 // So that leaderships are spread in a quarter of a minute, however many shards there are.
-std::size_t TransfersATime(std::size_t shards) { return std::max<std::size_t>(4, shards / 16); }
+int TransfersATime(std::size_t shards) { return std::max(4, static_cast<int>(shards / 16)); }
 
 bool SameRegistration(const rebalance::NodeRecord& known, const rebalance::NodeRecord& said) {
   const bool name = said.name.empty() || said.name == known.name;
@@ -524,16 +524,18 @@ void PlacementLeader::HandLeadersOver(const rebalance::Plan& plan) {
   load_transfers_wanted_since_ = wanted ? std::min(load_transfers_wanted_since_, now) : kNever;
   const bool settled = wanted && now - load_transfers_wanted_since_ >= kLoadPersists &&
                        (load_transfers_at_.ns == 0 || now - load_transfers_at_ >= kLoadSettles);
-  const std::size_t most = TransfersATime(port_->state()->shards().size());
-  std::size_t transfers = 0;
+  const int most = TransfersATime(port_->state()->shards().size());
+  int transfers = 0;
   for (const rebalance::PlannedTransfer& transfer : plan.transfers) {
     const bool load = transfer.cause == TransferCause::kLoad;
     const bool leaves = transfer.cause == TransferCause::kLeaves;
     if (!leaves && !port_->state()->settings().rebalance) continue;
     if (load && !settled) continue;
-    if (transfers++ >= (load ? kLoadTransfersATime : most)) continue;
+    if (transfers >= (load ? kLoadTransfersATime : most)) continue;
     if (load) load_transfers_at_ = now;
-    Transfer(transfer, {});
+    port_->executor().RunAt(now + kTick / most * transfers++, [this, transfer, life = generation_] {
+      if (life == generation_ && port_->state()) Transfer(transfer, {});
+    });
   }
 }
 
@@ -551,20 +553,18 @@ void PlacementLeader::Transfer(const rebalance::PlannedTransfer& transfer,
                                std::function<void(bool)> done) {
   const rebalance::ShardRecord* shard = port_->state()->Shard(transfer.shard);
   if (!shard) return;
-  ChangeMembers change;
-  change.kind = ChangeKind::kTransferLeader;
-  change.epoch = shard->entry.epoch;
-  change.member = {transfer.to_replica, transfer.to};
-  rebalance::NoteTransfer note{transfer.shard, transfer.from, transfer.to, transfer.reason};
-  RpcRequest request{Method::kChangeMembers, transfer.shard, 1000, Encode(change)};
-  port_->CallNode(transfer.from, std::move(request),
-                  [this, generation = generation_, note = std::move(note),
-                   done = std::move(done)](const RpcResponse& response) {
-                    const bool handed = response.code == Errc::kOk;
-                    if (generation != generation_) return;
-                    if (handed) port_->Propose(note, [](const CommandResult&) {});
-                    if (done) done(handed);
-                  });
+  const ChangeMembers change{
+      ChangeKind::kTransferLeader, {}, shard->entry.epoch, {transfer.to_replica, transfer.to}};
+  auto then = [this, life = generation_, transfer, done = std::move(done)](RpcResponse response) {
+    if (life != generation_) return;
+    const bool handed = response.code == Errc::kOk;
+    const rebalance::NoteTransfer note{transfer.shard, transfer.from, transfer.to, transfer.reason};
+    if (handed) port_->Propose(note, [](const CommandResult&) {});
+    if (handed) port_->OnHandedOver(transfer.shard, transfer.from, response);
+    if (done) done(handed);
+  };
+  port_->CallNode(transfer.from, {Method::kChangeMembers, transfer.shard, 1000, Encode(change)},
+                  std::move(then));
 }
 
 void PlacementLeader::HandOver(const std::vector<rebalance::PlannedTransfer>& transfers) {

@@ -58,6 +58,8 @@ class PlacementPort {
   // The replica is closed because its disk was restored from an old snapshot.
   virtual bool IsStale(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }
   virtual void OnChecked(const CheckedShard& /*checked*/) {}  // a comparison has ended
+  // A leadership transfer of the planner has succeeded.
+  virtual void OnHandedOver(ShardId /*shard*/, NodeId /*from*/, const RpcResponse& /*answer*/) {}
   virtual ReplicaFindings Findings() { return {}; }
 };
 

@@ -14,6 +14,8 @@ class HostLoop {
   virtual void WakeUp() = 0;
   // Wakes the replica and returns the response that sends a client to the leader.
   virtual RpcResponse Redirect() = 0;
+  // True while an election is about to end. Requests then wait instead of being redirected.
+  virtual bool AwaitsLeader() const = 0;
   // Closes the host permanently after a storage error (P8).
   virtual void Fail(const Error& error) = 0;
 

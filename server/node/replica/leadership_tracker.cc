@@ -6,6 +6,21 @@
 
 namespace decree::node {
 
+// A new promise means that a candidate passed PreVote or was told to take over, and a new epoch
+// starts with an election. A replica that merely lost its leader may be cut off, and holds nothing.
+// Neither does the placement group, whose proposals belong to one leadership.
+bool LeadershipTracker::FollowElection() {
+  if (promised_ != replica_.promised() || epoch_ != replica_.config().epoch) {
+    promised_ = replica_.promised();
+    epoch_ = replica_.config().epoch;
+    if (!awaits_leader_) wait_ends_ = context_.Now() + MaxElectionWait(context_.config().consensus);
+  }
+  const bool awaits = !replica_.leader() && context_.Now() < wait_ends_ &&
+                      replica_.config().IsVoter(context_.key().replica) &&
+                      context_.key().shard != kPlacementShard;
+  return std::exchange(awaits_leader_, awaits) && !awaits;
+}
+
 void LeadershipTracker::Update(bool leads) {
   const bool serves = leads && replica_.ReadyLeader();
   if (serves && !serves_since_) serves_since_ = context_.Now();

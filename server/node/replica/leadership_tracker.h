@@ -1,4 +1,5 @@
-// A replica's leadership as its host last saw it, and the choice of a successor.
+// A replica's leadership as its host last saw it, the wait for an election's winner, and the choice
+// of a successor.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +11,24 @@
 
 namespace decree::node {
 
+// How long requests wait for an election that is under way.
+inline Duration MaxElectionWait(const consensus::Options& options) { return 2 * options.heartbeat; }
+
 class LeadershipTracker {
  public:
   LeadershipTracker(const ReplicaContext& context, const consensus::Replica& replica)
-      : context_(context), replica_(replica) {}
+      : context_(context),
+        replica_(replica),
+        promised_(replica.promised()),
+        epoch_(replica.config().epoch) {}
+
+  // Call after each of the replica's events. True if AwaitsLeader has just become false.
+  bool FollowElection();
+  // An election is about to end, so requests are held: refused without a leader hint, their clients
+  // would back off for much longer than it takes.
+  bool AwaitsLeader() const { return awaits_leader_; }
+  // When FollowElection must be called even if no event arrives.
+  Instant deadline() const { return awaits_leader_ ? wait_ends_ : kNever; }
 
   // The host has finished handling a leadership change.
   void Update(bool leads);
@@ -28,6 +43,10 @@ class LeadershipTracker {
   const ReplicaContext& context_;
   const consensus::Replica& replica_;
 
+  consensus::Ballot promised_;
+  Epoch epoch_;
+  Instant wait_ends_;
+  bool awaits_leader_ = false;
   bool leads_ = false;
   std::optional<Instant> serves_since_;
   std::map<ReplicaId, int> transfer_attempts_;

@@ -1,6 +1,7 @@
 #include "server/node/replica/member_change.h"
 
 #include "kv/base/mark.h"
+#include "server/node/replica/transfer_answer.h"
 
 namespace decree::node {
 namespace {
@@ -32,16 +33,21 @@ Duration Patience(const ChangeMembers& request) {
 
 }  // namespace
 
-MemberChange::MemberChange(ChangeMembers request, RpcReply reply, Instant now)
-    : request_(std::move(request)), reply_(std::move(reply)), deadline_(now + Patience(request_)) {}
+MemberChange::MemberChange(ChangeMembers request, RpcReply reply, Instant now,
+                           Duration election_wait)
+    : request_(std::move(request)),
+      reply_(std::move(reply)),
+      deadline_(now + Patience(request_)),
+      election_wait_(election_wait) {}
 
 MemberChange::Progress MemberChange::Finish(consensus::Replica& replica, Errc code,
-                                            std::string detail) {
+                                            std::string detail, std::string body) {
   if (holding_) replica.ResumeProposals();
   holding_ = false;
   RpcResponse response;
   response.code = code;
   response.detail = std::move(detail);
+  response.body = std::move(body);
   response.epoch = replica.config().epoch;
   reply_(std::move(response));
   return Progress::kFinished;
@@ -110,9 +116,10 @@ MemberChange::Progress MemberChange::OnRefused(consensus::Replica& replica,
 }
 
 MemberChange::Progress MemberChange::StepTransfer(consensus::Replica& replica, Instant now) {
-  if (replica.role() != consensus::Role::kLeader) {
-    return Finish(replica, transfer_asked_ ? Errc::kOk : Errc::kNotLeader);
+  if (stepped_down_ || replica.role() != consensus::Role::kLeader) {
+    return transfer_asked_ ? AwaitSuccessor(replica, now) : Finish(replica, Errc::kNotLeader);
   }
+  last_chosen_ = replica.chosen();
   if (!transfer_asked_) {
     const consensus::Config& config = replica.config();
     if (!config.IsVoter(request_.member.id) || request_.member.id == replica.self()) {
@@ -125,6 +132,16 @@ MemberChange::Progress MemberChange::StepTransfer(consensus::Replica& replica, I
   if (now < deadline_) return Progress::kWaiting;
   SOMETIMES(change_of_leader_not_taken);
   return Finish(replica, Errc::kUnavailable, "the target did not take over in time");
+}
+
+// The first slot that the successor has chosen is its barrier; from then on it takes writes.
+MemberChange::Progress MemberChange::AwaitSuccessor(consensus::Replica& replica, Instant now) {
+  if (!std::exchange(stepped_down_, true)) deadline_ = now + election_wait_;
+  const bool ready = replica.leader() && replica.chosen() > last_chosen_;
+  if (!ready && now < deadline_) return Progress::kWaiting;
+  const auto pause = std::chrono::ceil<std::chrono::microseconds>(now - first_wait_.value_or(now));
+  return Finish(replica, Errc::kOk, {},
+                Encode(TransferAnswer{static_cast<std::uint64_t>(pause.count())}));
 }
 
 }  // namespace decree::node

@@ -14,7 +14,8 @@ namespace decree::node {
 
 class MemberChange {
  public:
-  MemberChange(ChangeMembers request, RpcReply reply, Instant now);
+  // A transfer waits for `election_wait` to see its successor ready, and succeeds even if not.
+  MemberChange(ChangeMembers request, RpcReply reply, Instant now, Duration election_wait);
 
   enum class Progress {
     kWaiting,
@@ -25,14 +26,19 @@ class MemberChange {
   Progress Step(consensus::Replica& replica, Instant now);
   // The host closes or lost its leadership for another reason than this change.
   void Abandon(const RpcResponse& answer);
+  void OnWriteWaits(Instant now) {
+    if (transfer_asked_ && !first_wait_) first_wait_ = now;
+  }
   bool holds_writes() const { return holding_; }
   // When to look again without an event; once proposed, only events end it.
   Instant deadline() const { return proposed_ ? kNever : deadline_; }
 
  private:
-  Progress Finish(consensus::Replica& replica, Errc code, std::string detail = {});
+  Progress Finish(consensus::Replica& replica, Errc code, std::string detail = {},
+                  std::string body = {});
   bool Satisfied(const consensus::Replica& replica) const;
   Progress StepTransfer(consensus::Replica& replica, Instant now);
+  Progress AwaitSuccessor(consensus::Replica& replica, Instant now);
   Progress TryPropose(consensus::Replica& replica, Instant now);
   Progress OnRefused(consensus::Replica& replica, const consensus::ProposeResult& result,
                      Instant now);
@@ -40,9 +46,13 @@ class MemberChange {
   ChangeMembers request_;
   RpcReply reply_;
   Instant deadline_;
+  Duration election_wait_;
   bool proposed_ = false;
   bool holding_ = false;
   bool transfer_asked_ = false;
+  Slot last_chosen_;  // while this replica led
+  bool stepped_down_ = false;
+  std::optional<Instant> first_wait_;  // of a write, during the transfer
 };
 
 // Measures a switch: from the first write that had to wait for it to the first moment writes flow

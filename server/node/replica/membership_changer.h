@@ -1,10 +1,12 @@
-// Runs a shard's membership changes, one at a time, and tells the write pipeline when a Seal pauses
-// writes.
+// Runs a shard's membership changes and leadership transfers, one at a time, and tells the write
+// pipeline when a Seal pauses writes.
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "consensus/replica.h"
+#include "server/node/replica/cache_warmer.h"
 #include "server/node/replica/host_loop.h"
 #include "server/node/replica/member_change.h"
 #include "server/node/replica/replica_context.h"
@@ -15,14 +17,21 @@ namespace decree::node {
 class MembershipChanger {
  public:
   MembershipChanger(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-                    WritePipeline& writes)
-      : context_(context), loop_(loop), replica_(replica), writes_(writes) {}
+                    const store::StateMachine& machine, WritePipeline& writes)
+      : context_(context),
+        loop_(loop),
+        replica_(replica),
+        writes_(writes),
+        warmer_(context, machine) {}
+
+  // A client reads or writes this key.
+  void OnRequest(std::string_view key) { warmer_.OnRequest(key); }
 
   void Start(ChangeMembers&& change, RpcReply&& reply);
   // Advances the current change, if any. True: the replica may have new output.
   bool Step();
   // When Step must be called even if no event arrives.
-  Instant deadline() const { return change_ ? change_->deadline() : kNever; }
+  Instant deadline() const { return change_ && !warming_ ? change_->deadline() : kNever; }
   void Close(const RpcResponse& answer);
 
  private:
@@ -31,7 +40,9 @@ class MembershipChanger {
   consensus::Replica& replica_;
   WritePipeline& writes_;
 
+  CacheWarmer warmer_;
   std::optional<MemberChange> change_;
+  bool warming_ = false;  // change_ is a transfer that waits for warmer_
 };
 
 }  // namespace decree::node

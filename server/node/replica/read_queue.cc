@@ -66,9 +66,22 @@ void ReadQueue::ReadSlot(RpcReply&& reply) {
 
 void ReadQueue::Enqueue(Query query, RpcReply&& reply) {
   DECREE_CHECK(!context_.closed());  // or the read would never be answered
+  if (loop_.AwaitsLeader()) {
+    return held_.push_back({std::move(query), std::move(reply), context_.Now()});
+  }
   if (replica_.role() != consensus::Role::kLeader) return reply(loop_.Redirect());
   waiting_.push_back({std::move(query), std::move(reply), context_.Now()});
   if (waiting_.size() == 1) context_.OnWorker([this] { StartRound(); })();
+}
+
+void ReadQueue::ResubmitHeld() {
+  for (PendingRead& read : std::exchange(held_, {})) {
+    if (context_.closed()) {
+      read.reply(context_.Refusal());
+    } else {
+      Enqueue(std::move(read.query), std::move(read.reply));
+    }
+  }
 }
 
 // All reads of a turn share a round, which starts after every one of them has arrived.
@@ -89,6 +102,10 @@ void ReadQueue::OnRoundsDecided(const std::vector<consensus::ReadReady>& ready) 
     std::vector<PendingRead> reads = std::move(open->second);
     rounds_.erase(open);
     DECREE_CHECK(!reads.empty());
+    if (!round.ok && !context_.closed() && loop_.AwaitsLeader()) {
+      for (PendingRead& read : reads) held_.push_back(std::move(read));
+      continue;
+    }
     const Instant decided = context_.Now();
     for (PendingRead& read : reads) Execute(round.ok, read.query, std::move(read.reply));
     context_.env().slow_log().NoteRead(context_.key().shard,
@@ -124,6 +141,7 @@ void ReadQueue::StopDirectReads() {
 void ReadQueue::Close(const RpcResponse& answer) {
   DECREE_CHECK(context_.closed());  // so a reply cannot add a read during these loops
   for (const PendingRead& read : waiting_) read.reply(answer);
+  for (const PendingRead& read : std::exchange(held_, {})) read.reply(answer);
   for (const auto& [id, reads] : rounds_) {
     for (const PendingRead& read : reads) read.reply(answer);
   }

@@ -38,6 +38,8 @@ class ReadQueue {
   void Scan(ShardScan&& scan, RpcReply&& reply);
   void ReadSlot(RpcReply&& reply);
   void OnRoundsDecided(const std::vector<consensus::ReadReady>& ready);
+  // Runs or redirects the reads that were held during an election.
+  void ResubmitHeld();
 
   // Call before sending any output: peers may rely on a lease having been given up.
   void PublishLease();
@@ -69,6 +71,7 @@ class ReadQueue {
 
   std::vector<PendingRead> waiting_;  // for the next round; non-empty while StartRound is posted
   std::map<consensus::ReadId, std::vector<PendingRead>> rounds_;  // requested, not yet decided
+  std::vector<PendingRead> held_;                                 // while HostLoop::AwaitsLeader
   consensus::ReadId last_round_ = 0;
   consensus::Ballot published_ballot_;  // the last one in which direct reads were allowed
   std::uint64_t operations_ = 0;

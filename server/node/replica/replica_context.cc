@@ -25,6 +25,9 @@ RpcResponse ReplicaContext::Refusal() const {
   if (!member) SOMETIMES(request_to_a_removed_member);
   const auto leader = replica_.leader();
   if (leader && leader->id != key_.replica) response.leader = leader->node;
+  // A removed replica hears no more leaders, but the one that sealed it out usually goes on.
+  const consensus::Member* last = replica_.config().Find(replica_.promised().replica);
+  if (!member && !leader && last != nullptr) response.leader = last->node;
   return response;
 }
 

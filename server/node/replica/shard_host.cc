@@ -26,7 +26,7 @@ ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
       applier_(context_, *this, *this, *replica_, *engine_, *machine_, watchdog_),
       executor_(context_, *engine_, kv_, watchdog_),
       reads_(context_, *this, *replica_, kv_, applier_, executor_),
-      membership_(context_, *this, *replica_, writes_),
+      membership_(context_, *this, *replica_, *machine_, writes_),
       digests_(context_, disk, *engine_),
       sender_(context_, *replica_, *engine_, *machine_),
       truncator_(context_, *this, *replica_, disk, *engine_, *machine_, applier_, sender_),
@@ -127,7 +127,7 @@ void ShardHost::Pump() {
   if (closed()) return;
   if (kv_ && replica_->asleep()) kv_->Rest();
   wake = std::min({wake, membership_.deadline(), watches_.deadline(), applier_.deadline(),
-                   watchdog_.deadline(), compactions_.deadline()});
+                   watchdog_.deadline(), compactions_.deadline(), leadership_.deadline()});
   env().Wake(*this, std::min(wake, writes_.ScheduleExpiry()));
 }
 
@@ -136,6 +136,7 @@ void ShardHost::Pump() {
 bool ShardHost::CarryOut(consensus::Output&& output) {
   DECREE_CHECK(pumping_);
   const Slot applied = replica_->applied();
+  const bool wait_ended = leadership_.FollowElection();
   PersistOutput(output);
   SendAll(output.send);
   if (!output.chosen.empty()) applier_.OnChosen(std::move(output.chosen));
@@ -146,11 +147,12 @@ bool ShardHost::CarryOut(consensus::Output&& output) {
     elected ? applier_.ApplyWaiting() : applier_.ApplyReady();
   }
   if (closed()) return false;
-  if (output.leadership_changed) OnLeadershipChange();
+  if (output.leadership_changed || wait_ended) OnLeadershipChange();
+  if (wait_ended) reads_.ResubmitHeld();
   if (!output.reads.empty()) reads_.OnRoundsDecided(output.reads);
   if (output.snapshot) receiver_.OnNeeded(*output.snapshot);
   return replica_->applied() != applied || output.leadership_changed || !output.reads.empty() ||
-         output.snapshot;
+         output.snapshot || wait_ended;
 }
 
 void ShardHost::PersistOutput(consensus::Output& output) {

@@ -71,9 +71,11 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
 
   // ---- requests ----
   void Write(Command&& command, RpcReply&& reply) {
+    membership_.OnRequest(command.key);
     writes_.Write(std::move(command), std::move(reply));
   }
   void Read(ReadRequest&& request, RpcReply&& reply) {
+    membership_.OnRequest(request.key);
     reads_.Read(std::move(request), std::move(reply));
   }
   void Scan(ScanRequest&& request, RpcReply&& reply) {
@@ -144,6 +146,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void OnLeadershipChange();
 
   RpcResponse Redirect() override;
+  bool AwaitsLeader() const override { return leadership_.AwaitsLeader(); }
   void Fail(const Error& error) override;
   void OnRunApplied(const AppliedRun& run, Instant started, Instant ended) override;
   void OnAppliedSlotAdvanced() override;

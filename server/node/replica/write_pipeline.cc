@@ -35,7 +35,7 @@ WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
 }
 
 void WritePipeline::Write(Command&& command, RpcReply&& reply) {
-  const bool accepts = replica_.role() == consensus::Role::kLeader || ElectingAfterCutover();
+  const bool accepts = replica_.role() == consensus::Role::kLeader || WaitsForElection();
   if (context_.closed() || !accepts) return reply(loop_.Redirect());
   ++operations_;
   if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
@@ -56,9 +56,10 @@ void WritePipeline::Write(Command&& command, RpcReply&& reply) {
   ScheduleProposals();
 }
 
-// Writes wait through this election, because the same replica usually leads the next epoch.
-bool WritePipeline::ElectingAfterCutover() const {
-  return replica_.role() == consensus::Role::kCandidate && pause_.holding();
+// After a cutover they wait for the whole campaign, because this replica usually wins it.
+bool WritePipeline::WaitsForElection() const {
+  const bool candidate = replica_.role() == consensus::Role::kCandidate;
+  return loop_.AwaitsLeader() || (candidate && pause_.holding());
 }
 
 // Most stalls pass. A lasting one would block all writes to the shard, because a leader whose
@@ -206,7 +207,7 @@ bool WritePipeline::OnNotLeader() {
   RpcResponse unknown = context_.Refusal();
   unknown.code = DECREE_BUG_UNKNOWN_SAID_AS_REFUSED ? unknown.code : Errc::kOutcomeUnknown;
   NoteFailed(queue_.FailOpen(unknown));
-  if (ElectingAfterCutover()) {
+  if (WaitsForElection()) {
     SOMETIMES(writers_wait_over_a_switch);
     return true;
   }

@@ -37,6 +37,7 @@ class WritePipeline {
   void OnApplied(const AppliedRun& run, Instant started, Instant ended);
   // True if the engine has refused writes for so long that another replica should lead.
   bool CheckStall();
+  bool HasWaiting() const { return queue_.HasWaiting(); }
   std::uint64_t operations() const { return operations_; }
 
   // ---- replicated time ----
@@ -47,8 +48,8 @@ class WritePipeline {
 
   // ---- leadership and closing ----
   void OnElected();
-  // Fails all proposed writes. Waiting writes are refused too, unless this replica is a candidate
-  // for the epoch after a cutover: then they stay queued and the result is true.
+  // Fails all proposed writes. Waiting writes are refused too, unless an election is about to end:
+  // then they stay queued and the result is true.
   bool OnNotLeader();
   WriteSteps FailWaiting(const RpcResponse& answer);
   void FailProposed(const RpcResponse& answer) { queue_.FailOpen(answer); }
@@ -64,7 +65,7 @@ class WritePipeline {
   const SwitchPause& pause() const { return pause_; }
 
  private:
-  bool ElectingAfterCutover() const;
+  bool WaitsForElection() const;
   void ScheduleProposals();
   void ProposeWaiting();
   bool ProposeOneBatch();

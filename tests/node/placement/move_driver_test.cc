@@ -85,6 +85,53 @@ TEST_F(MoveDriverTest, ALeadingSourceHandsOverBeforeTheSeal) {
   EXPECT_EQ(world_.shard(kShard).config.voters.size(), 3u);
 }
 
+TEST_F(MoveDriverTest, ThePauseIncludesTheHandOver) {
+  Grow();
+  world_.shard(kShard).leader = ReplicaId{2};
+  world_.hand_over_us = 6'200;
+  const MoveId id = world_.Start(kShard, ReplicaId{2}, NodeId{4});
+  Run(id);
+  EXPECT_EQ(world_.Move(id).switch_pause_ms, 7u);
+}
+
+TEST_F(MoveDriverTest, ThePauseIncludesTheHandOverThatBeganADrain) {
+  Grow();
+  world_.Apply(rebalance::SetNodeState{NodeId{2}, rebalance::NodeState::kDraining, ""});
+  driver_.OnHandedOver(kShard, NodeId{2}, {.body = Encode(TransferAnswer{3'000})});
+  const MoveId id = world_.Start(kShard, ReplicaId{2}, NodeId{4});
+  Run(id);
+  EXPECT_EQ(world_.Move(id).switch_pause_ms, 3u);
+}
+
+TEST(MoveDriverPaceTest, SmallMovesCopyAFewAtATimeButFillUpsDoNotWait) {
+  constexpr std::uint32_t kShards = 16;
+  PlacementWorld world(kShards);
+  MoveDriver driver(world);
+  const auto most_copies = [&](ReplicaId source, std::uint32_t node) {
+    const NodeId to = world.Join(node);
+    const auto cause = source ? rebalance::MoveCause::kBalance : rebalance::MoveCause::kFill;
+    for (std::uint32_t i = 0; i < kShards; ++i) {
+      const Epoch epoch = world.state()->Shard(ShardId{i})->entry.epoch;
+      const rebalance::StartMove start{ShardId{i}, epoch, source, to, {}, cause};
+      EXPECT_EQ(world.Apply(start).code, Errc::kOk);
+    }
+    driver.Start();
+    driver.Kick();
+    std::size_t most = 0;
+    EXPECT_TRUE(world.clock().RunUntil([&] {
+      const auto moves = world.state()->ActiveMoves();
+      const auto copies =
+          std::ranges::count(moves, Stage::kSnapshot, &rebalance::MoveRecord::stage);
+      most = std::max(most, static_cast<std::size_t>(copies));
+      return moves.empty();
+    }));
+    return most;
+  };
+  EXPECT_EQ(most_copies({}, 2), kShards);
+  EXPECT_EQ(most_copies({}, 3), kShards);
+  EXPECT_LE(most_copies(ReplicaId{2}, 4), MoveSlots::Limit(MoveStep::kCopy));
+}
+
 // Its target has a vote now: without its rows the shard may lack a quorum until somebody resumes.
 TEST_F(MoveDriverTest, AMoveThatIsPausedHoldsItsTargetUntilTheSealIsChosen) {
   Grow();

@@ -17,6 +17,7 @@
 #include "server/node/control/catalogs.h"
 #include "server/node/node_rpc.h"
 #include "server/node/placement/placement_port.h"
+#include "server/node/replica/transfer_answer.h"
 #include "tests/node/replica/host_cluster.h"
 #include "tests/support/mem_disk.h"
 
@@ -144,6 +145,7 @@ class PlacementWorld : public PlacementPort {
   std::set<Method> ignored;      // answered kOk, and nothing happens
   std::set<ChangeKind> refused;  // changes of members that the shard's leader cannot begin
   std::function<RpcResponse(NodeId)> on_compact;
+  std::uint64_t hand_over_us = 0;
   int refusals = 0;
   Errc refusal = Errc::kOk;        // else what proposals are answered with
   std::int64_t wall_ahead_ms = 0;  // of replicated time
@@ -277,6 +279,7 @@ class PlacementWorld : public PlacementPort {
       status.leader = id == shard.leader;
       if (shard.config.Find(id)) status.config = shard.config;
       status.chosen = status.durable_chosen = status.applied = shard.chosen;
+      if (status.leader) status.switch_epoch = shard.config.epoch;
       status.has_snapshot = shard.with_rows.contains(id);
       status.epoch_started = shard.started >= shard.config.epoch;
       status.snapshot_bytes_total = status.snapshot_bytes_done = status.data_bytes = 700;
@@ -336,7 +339,7 @@ class PlacementWorld : public PlacementPort {
     if (change.kind == ChangeKind::kTransferLeader) {
       EXPECT_TRUE(shard.config.IsVoter(change.member.id));
       shard.leader = change.member.id;
-      return Say(Errc::kOk);
+      return {.body = Encode(TransferAnswer{hand_over_us})};
     }
     consensus::Decree decree;
     decree.move = change.move;

@@ -319,6 +319,8 @@ inline void HostNode::Handle(const RpcRequest& request, RpcReply reply) {
   } else if (request.method == Method::kSnapshotRead) {
     ++snapshots_read;
     snapshots_.Read(*Decode<SnapshotRead>(request.body), *this, std::move(reply));
+  } else if (request.method == Method::kReadMany) {
+    host->ReadMany(*Decode<ReadManyRequest>(request.body), std::move(reply));
   } else {
     snapshots_.Close(Decode<SnapshotClose>(request.body)->id);
     reply({});
