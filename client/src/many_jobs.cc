@@ -98,7 +98,7 @@ Status MultiWriteJob::Prepare(KeyWrite&& from, Write* write) const {
   if (!made) return made.error();
   write->op = std::move(*made);
   return DisplayLimits(CheckWriteLimits(CommandKind::kPut, write->op.key, write->op.value,
-                                        write->op.condition, write->op.ttl_ms),
+                                        ViewOf(write->op.condition), write->op.ttl_ms),
                        write->op.ttl_ms);
 }
 

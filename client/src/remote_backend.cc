@@ -8,6 +8,7 @@
 #include "client/src/transport/remote_courier.h"
 #include "decree/detail/answer_once.h"
 #include "kv/base/own_thread.h"
+#include "kv/routing/send_window.h"
 
 namespace decree::client {
 namespace {
@@ -55,7 +56,8 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
       : loop_(IoLoop::Start()),
         shared_(std::make_shared<LinkShared>()),
         courier_(*loop_, shared_, std::move(endpoints)),
-        caller_(std::make_unique<Caller>(*loop_, courier_)) {
+        caller_(std::make_unique<Caller>(*loop_, courier_,
+                                         CallerOptions{.max_window = SendWindow::kMost})) {
     shared_->keys = std::move(keys);
     courier_.UseMap([this] { return caller_ ? caller_->map() : nullptr; });
   }

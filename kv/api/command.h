@@ -1,9 +1,13 @@
 // What clients ask of a shard. Commands go through the shard's log and change it; reads do not.
+//
+// A command has two forms with one encoding. `Command` owns its keys and values. `CommandView`
+// points into other storage, and is what a node uses from admission to apply.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "decree/result.h"
@@ -35,12 +39,15 @@ enum class ConditionKind : std::uint8_t {
   kMax = kValueIs
 };
 
-struct Condition {
+template <class Bytes>
+struct BasicCondition {
   ConditionKind kind = ConditionKind::kNone;
   std::uint64_t version = 0;
-  std::string value;
+  Bytes value;
   DECREE_FIELDS(kind, version, value)
 };
+using Condition = BasicCondition<std::string>;
+using ConditionView = BasicCondition<std::string_view>;
 
 // Names one command of one client for exactly-once execution. Client 0: no session, may run twice.
 struct SessionRef {
@@ -65,33 +72,59 @@ struct OnceToken {
 enum class BatchOpKind : std::uint8_t { kPut = 0, kDelete = 1, kCheck = 2, kMax = kCheck };
 
 // One operation of a kBatch. A check changes nothing, but its condition must hold.
-struct BatchOp {
+template <class Bytes>
+struct BasicBatchOp {
   BatchOpKind kind = BatchOpKind::kPut;
-  std::string key;
-  std::string value;  // put
-  Condition condition;
+  Bytes key;
+  Bytes value;  // put
+  BasicCondition<Bytes> condition;
   std::uint64_t ttl_ms = 0;  // put; 0: never expires
   DECREE_FIELDS(kind, key, value, condition, ttl_ms)
 };
+using BatchOp = BasicBatchOp<std::string>;
+using BatchOpView = BasicBatchOp<std::string_view>;
 
-struct Command {
+template <class Bytes>
+struct BasicCommand {
   CommandKind kind = CommandKind::kPut;
   SessionRef session;
-  std::string key;
-  std::string value;
-  Condition condition;
+  Bytes key;
+  Bytes value;
+  BasicCondition<Bytes> condition;
   std::uint64_t ttl_ms = 0;  // 0: never expires
-  std::vector<BatchOp> ops;  // kBatch only, and all it has: of one shard, no key written twice
+  // kBatch only, and all it has: of one shard, no key written twice.
+  std::vector<BasicBatchOp<Bytes>> ops;
   std::optional<OnceToken> once;
   DECREE_FIELDS(kind, session, key, value, condition, ttl_ms, ops, once)
 };
+using Command = BasicCommand<std::string>;
+using CommandView = BasicCommand<std::string_view>;
 
 // What a CommandBatch decree carries. The replicated clock: never falls, see docs/consensus.md.
-struct CommandBatch {
+template <class Bytes>
+struct BasicCommandBatch {
   WallMs time_ms = 0;
-  std::vector<Command> commands;
+  std::vector<BasicCommand<Bytes>> commands;
   DECREE_FIELDS(time_ms, commands)
 };
+using CommandBatch = BasicCommandBatch<std::string>;
+using CommandBatchView = BasicCommandBatch<std::string_view>;
+
+inline ConditionView ViewOf(const Condition& condition) {
+  return {condition.kind, condition.version, condition.value};
+}
+inline std::vector<BatchOpView> ViewOf(const std::vector<BatchOp>& ops) {
+  std::vector<BatchOpView> views;
+  views.reserve(ops.size());
+  for (const BatchOp& op : ops) {
+    views.push_back({op.kind, op.key, op.value, ViewOf(op.condition), op.ttl_ms});
+  }
+  return views;
+}
+inline CommandView ViewOf(const Command& command) {
+  return {command.kind, command.session, command.key, command.value,
+          ViewOf(command.condition), command.ttl_ms, ViewOf(command.ops), command.once};
+}
 
 // What one operation of a batch did. A check gives the version that it found, a delete of nothing
 // 0.

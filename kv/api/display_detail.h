@@ -56,7 +56,7 @@ inline Status DisplayLimits(const Status& checked, std::uint64_t ttl_ms) {
 
 // CheckBatchLimits with a translated error.
 inline Status CheckBatchForDisplay(const std::vector<BatchOp>& ops) {
-  const Status checked = CheckBatchLimits(ops);
+  const Status checked = CheckBatchLimits(ViewOf(ops));
   if (checked) return {};
   const auto over =
       std::find_if(ops.begin(), ops.end(), [](const BatchOp& op) { return op.ttl_ms > kMaxTtlMs; });

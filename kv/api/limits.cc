@@ -10,7 +10,7 @@ namespace {
 // As many again are left that a number of JSON holds exactly.
 constexpr std::uint64_t kMaxSkippedVersion = std::uint64_t{1} << 52;
 
-Status CheckSize(const char* what, const std::string& bytes, std::size_t limit) {
+Status CheckSize(const char* what, std::string_view bytes, std::size_t limit) {
   if (bytes.size() <= limit) return {};
   return Error(Errc::kTooLarge, std::string("the ") + what + " has " +
                                     std::to_string(bytes.size()) + " bytes, the limit is " +
@@ -21,7 +21,7 @@ bool NamesKey(CommandKind kind) {
   return kind == CommandKind::kPut || kind == CommandKind::kDelete;
 }
 
-Status CheckOp(const BatchOp& op) {
+Status CheckOp(const BatchOpView& op) {
   if (op.kind != BatchOpKind::kPut && (!op.value.empty() || op.ttl_ms != 0)) {
     return Error(Errc::kInvalidArgument, "only a put has a value or a time to live");
   }
@@ -37,20 +37,20 @@ Status CheckScanCount(const char* what, std::size_t count, std::size_t limit) {
                                            what + ", got " + std::to_string(count));
 }
 
-bool HasOwnWrite(const Command& command) {
+bool HasOwnWrite(const CommandView& command) {
   return !command.key.empty() || !command.value.empty() || command.ttl_ms != 0 ||
          command.condition.kind != ConditionKind::kNone || !command.condition.value.empty();
 }
 
 }  // namespace
 
-Status CheckKey(const std::string& key) {
+Status CheckKey(std::string_view key) {
   if (key.empty()) return Error(Errc::kInvalidArgument, "the key is empty");
   return CheckSize("key", key, kMaxKeyBytes);
 }
 
-Status CheckWriteLimits(CommandKind kind, const std::string& key, const std::string& value,
-                        const Condition& condition, std::uint64_t ttl_ms) {
+Status CheckWriteLimits(CommandKind kind, std::string_view key, std::string_view value,
+                        const ConditionView& condition, std::uint64_t ttl_ms) {
   const Status named = NamesKey(kind) ? CheckKey(key) : CheckSize("key", key, kMaxKeyBytes);
   if (!named) return named;
   if (Status size = CheckSize("value", value, kMaxValueBytes); !size) return size;
@@ -66,7 +66,7 @@ Status CheckWriteLimits(CommandKind kind, const std::string& key, const std::str
   return {};
 }
 
-Status CheckBatchLimits(const std::vector<BatchOp>& ops) {
+Status CheckBatchLimits(const std::vector<BatchOpView>& ops) {
   if (ops.empty() || ops.size() > kMaxBatchOps) {
     return Error(Errc::kInvalidArgument, "a batch has 1 to " + std::to_string(kMaxBatchOps) +
                                              " operations, not " + std::to_string(ops.size()));
@@ -74,16 +74,16 @@ Status CheckBatchLimits(const std::vector<BatchOp>& ops) {
   std::size_t bytes = kCommandOverhead;
   std::unordered_map<std::string_view, std::size_t> written;
   for (std::size_t i = 0; i < ops.size(); ++i) {
-    const std::string name = "operation " + std::to_string(i);
+    const auto name = [i] { return "operation " + std::to_string(i); };
     if (const Status op = CheckOp(ops[i]); !op) {
-      return Error(op.error().code(), name + ": " + op.error().detail());
+      return Error(op.error().code(), name() + ": " + op.error().detail());
     }
     bytes += SizeBound(ops[i]);
     if (ops[i].kind == BatchOpKind::kCheck) continue;
     const auto [first, fresh] = written.emplace(ops[i].key, i);
     if (!fresh) {
       return Error(Errc::kInvalidArgument,
-                   name + ": it writes the key of operation " + std::to_string(first->second));
+                   name() + ": it writes the key of operation " + std::to_string(first->second));
     }
   }
   if (bytes <= kMaxCommandBytes) return {};
@@ -92,7 +92,7 @@ Status CheckBatchLimits(const std::vector<BatchOp>& ops) {
 }
 
 // Replicas store these details in session results, so rewording one changes the storage format.
-Status CheckLimits(const Command& command) {
+Status CheckLimits(const CommandView& command) {
   if (command.kind == CommandKind::kBatch) {
     if (!HasOwnWrite(command)) return CheckBatchLimits(command.ops);
     return Error(Errc::kInvalidArgument, "a batch has nothing but its operations");

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "decree/result.h"
@@ -34,28 +35,31 @@ inline constexpr std::size_t kBatchOpOverhead = 40;  // as above, of one operati
 static_assert(4 * kMaxCommandBytes <= kMaxFramePayload, "one command fits into a frame with room");
 
 // kTooLarge or kInvalidArgument, naming the field; nothing over a limit may reach a log.
-Status CheckLimits(const Command& command);
-Status CheckWriteLimits(CommandKind kind, const std::string& key, const std::string& value,
-                        const Condition& condition, std::uint64_t ttl_ms);
+Status CheckLimits(const CommandView& command);
+inline Status CheckLimits(const Command& command) { return CheckLimits(ViewOf(command)); }
+Status CheckWriteLimits(CommandKind kind, std::string_view key, std::string_view value,
+                        const ConditionView& condition, std::uint64_t ttl_ms);
 // A batch: 1 to kMaxBatchOps operations, no larger together than the largest other command, no key
 // twice. Errors name the operation, counted from 0.
-Status CheckBatchLimits(const std::vector<BatchOp>& ops);
+Status CheckBatchLimits(const std::vector<BatchOpView>& ops);
 Status CheckLimits(const ReadRequest& request);
 Status CheckLimits(const ReadManyRequest& request);
 Status CheckLimits(const ScanRequest& request);
 Status CheckLimits(const ScanShardsRequest& request);
 Status CheckLimits(const WatchRequest& request);
-Status CheckKey(const std::string& key);
+Status CheckKey(std::string_view key);
 Status CheckReadKeys(const std::vector<std::string>& keys);  // 1 to kMaxReadKeys of them
 
 // What an encoded command takes at most.
-inline std::size_t SizeBound(const BatchOp& op) {
+template <class Bytes>
+std::size_t SizeBound(const BasicBatchOp<Bytes>& op) {
   return op.key.size() + op.value.size() + op.condition.value.size() + kBatchOpOverhead;
 }
-inline std::size_t SizeBound(const Command& command) {
+template <class Bytes>
+std::size_t SizeBound(const BasicCommand<Bytes>& command) {
   std::size_t bytes =
       command.key.size() + command.value.size() + command.condition.value.size() + kCommandOverhead;
-  for (const BatchOp& op : command.ops) bytes += SizeBound(op);
+  for (const auto& op : command.ops) bytes += SizeBound(op);
   return bytes;
 }
 

@@ -23,50 +23,63 @@ PayloadParts SplitPayload(std::string_view payload) {
   return {header, reader.Raw(reader.left())};
 }
 
-std::string BeginPayload(const PayloadHeader& header) {
-  std::string payload(1, static_cast<char>(kPayloadFormat));
-  Writer(payload).Sized(Encode(header));
-  return payload;
+void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& header) {
+  payload.push_back(static_cast<char>(header ? kPayloadFormat : kPlainPayloadFormat));
+  if (header) Writer(payload).Sized(Encode(*header));
 }
 
-// The fields in their order, as DECREE_FIELDS names them.
-void SkipCondition(Reader& reader) {
-  for (int i = 0; i < 2; ++i) reader.Varint();  // kind, version
-  reader.Sized();                               // value
-}
-
-std::string_view SkipKeyAndValue(Reader& reader) {
-  const std::string_view key = reader.Sized();
-  reader.Sized();  // value
-  SkipCondition(reader);
-  reader.Varint();  // ttl_ms
-  return key;
-}
-
-template <class KeyVisitor>
-CommandKind SkipCommand(Reader& reader, const KeyVisitor& visit, std::optional<OnceToken>& once) {
-  const auto kind = static_cast<CommandKind>(reader.Varint());
-  for (int i = 0; i < 4; ++i) reader.Varint();  // session
-  const std::string_view key = SkipKeyAndValue(reader);
-  if (kind == CommandKind::kPut || kind == CommandKind::kDelete) visit(key);
-  for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
-    reader.Varint();  // kind
-    visit(SkipKeyAndValue(reader));
+template <class Batch>
+Result<std::optional<Batch>> DecodeBatch(std::string_view payload) {
+  if (payload.empty()) return std::optional<Batch>();
+  if (!HasKnownFormat(payload)) {
+    return UnknownFormat("a batch of commands in the log",
+                         static_cast<std::uint8_t>(payload.front()), kPayloadFormat);
   }
-  Get(reader, once);
-  return kind;
+  Result<Batch> batch = Decode<Batch>(SplitPayload(payload).batch);
+  return batch ? std::optional(std::move(*batch)) : std::nullopt;
+}
+
+// Returns the batch's time; nullopt if the payload is no batch, perhaps after some visits.
+template <class Visitor>
+std::optional<WallMs> VisitCommands(std::string_view payload, const Visitor& visit) {
+  if (!HasKnownFormat(payload)) return std::nullopt;
+  Reader reader(SplitPayload(payload).batch);
+  const WallMs time_ms = reader.Varint();
+  CommandView command;
+  for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
+    Get(reader, command);
+    if (reader.ok()) visit(command);
+  }
+  return reader.done() ? std::optional(time_ms) : std::nullopt;
 }
 
 }  // namespace
 
+// The log keeps the payload, so it gets little more room than it needs.
+std::string BeginPayload(const std::optional<PayloadHeader>& header, WallMs time_ms,
+                         std::size_t commands, std::size_t command_bytes) {
+  constexpr std::size_t kUsualPrefixBytes = 32;
+  constexpr std::size_t kUsualHintBytes = 16;
+  const std::size_t hints = header ? header->heads.size() : 0;
+  std::string payload;
+  payload.reserve(kUsualPrefixBytes + hints * kUsualHintBytes + command_bytes);
+  AppendHeader(payload, header);
+  Writer writer(payload);
+  writer.Varint(time_ms);
+  writer.Varint(commands);
+  return payload;
+}
+
 std::string EncodePayload(const CommandBatch& batch) {
-  std::string payload(1, static_cast<char>(kPlainPayloadFormat));
+  std::string payload;
+  AppendHeader(payload, std::nullopt);
   AppendEncoded(payload, batch);
   return payload;
 }
 
 std::string EncodePayload(const PayloadHeader& header, const CommandBatch& batch) {
-  std::string payload = BeginPayload(header);
+  std::string payload;
+  AppendHeader(payload, header);
   AppendEncoded(payload, batch);
   return payload;
 }
@@ -81,44 +94,33 @@ std::string WithoutHints(std::string_view payload) {
   std::optional<PayloadHeader> header = DecodePayloadHeader(payload);
   if (!header) return std::string(payload);
   header->heads.clear();
-  return BeginPayload(*header).append(SplitPayload(payload).batch);
+  std::string stripped;
+  AppendHeader(stripped, header);
+  return stripped.append(SplitPayload(payload).batch);
 }
 
 Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload) {
-  if (payload.empty()) return std::optional<CommandBatch>();
-  if (!HasKnownFormat(payload)) {
-    return UnknownFormat("a batch of commands in the log",
-                         static_cast<std::uint8_t>(payload.front()), kPayloadFormat);
-  }
-  Result<CommandBatch> batch = Decode<CommandBatch>(SplitPayload(payload).batch);
-  return batch ? std::optional(std::move(*batch)) : std::nullopt;
+  return DecodeBatch<CommandBatch>(payload);
+}
+
+Result<std::optional<CommandBatchView>> ViewPayload(std::string_view payload) {
+  return DecodeBatch<CommandBatchView>(payload);
 }
 
 bool PayloadHolds(std::string_view payload, CommandKind kind) {
-  if (!HasKnownFormat(payload)) return false;
-  Reader reader(SplitPayload(payload).batch);
-  reader.Varint();  // time_ms
   bool found = false;
-  std::optional<OnceToken> once;
-  const auto ignore = [](std::string_view) {};
-  for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
-    found |= SkipCommand(reader, ignore, once) == kind;
-  }
-  return found && reader.done();
+  const auto look = [&](const CommandView& command) { found |= command.kind == kind; };
+  return VisitCommands(payload, look) && found;
 }
 
 WallMs VisitPayloadKeys(std::string_view payload,
                         const std::function<void(std::string_view)>& visit,
                         const std::function<void(const OnceToken&)>& visit_once) {
-  if (!HasKnownFormat(payload)) return 0;
-  Reader reader(SplitPayload(payload).batch);
-  const WallMs time_ms = reader.Varint();
-  std::optional<OnceToken> once;
-  for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
-    SkipCommand(reader, visit, once);
-    if (once && visit_once) visit_once(*once);
-  }
-  return time_ms;
+  const auto visit_command = [&](const CommandView& command) {
+    VisitKeys(command, [&](std::string_view key, const ConditionView&) { visit(key); });
+    if (command.once && visit_once) visit_once(*command.once);
+  };
+  return VisitCommands(payload, visit_command).value_or(0);
 }
 
 }  // namespace decree

@@ -44,13 +44,17 @@ struct PayloadHeader {
 
 // Visits each key that the command writes or checks, with its condition.
 template <class Visitor>
-void VisitKeys(const Command& command, const Visitor& visit) {
+void VisitKeys(const CommandView& command, const Visitor& visit) {
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
     visit(command.key, command.condition);
   }
-  for (const BatchOp& op : command.ops) visit(op.key, op.condition);
+  for (const BatchOpView& op : command.ops) visit(op.key, op.condition);
 }
 
+// The start of a payload. The caller appends `commands` encoded commands, for whose `command_bytes`
+// there is room. Without a header the payload has the plain format.
+std::string BeginPayload(const std::optional<PayloadHeader>& header, WallMs time_ms,
+                         std::size_t commands, std::size_t command_bytes);
 std::string EncodePayload(const CommandBatch& batch);  // in the plain format
 std::string EncodePayload(const PayloadHeader& header, const CommandBatch& batch);
 // Nullopt: the payload has none, or a malformed one.
@@ -60,6 +64,8 @@ std::string WithoutHints(std::string_view payload);
 // Nullopt: no batch at all, which does nothing, on every replica alike. kImpossible: a format that
 // this program does not know.
 Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload);
+// The same, pointing into `payload`.
+Result<std::optional<CommandBatchView>> ViewPayload(std::string_view payload);
 // Whether the payload holds a command of that kind; without copying keys and values.
 bool PayloadHolds(std::string_view payload, CommandKind kind);
 // Visits the keys that the payload's commands write or check, and their idempotency keys, without

@@ -182,7 +182,7 @@ void Put(BasicWriter<Out>& w, const T& v) {
     w.Varint((static_cast<std::uint64_t>(s) << 1) ^ static_cast<std::uint64_t>(s >> 63));
   } else if constexpr (IsStrongId<T>::value) {
     w.Varint(v.value);
-  } else if constexpr (std::is_same_v<T, std::string>) {
+  } else if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>) {
     w.Sized(v);
   } else if constexpr (std::is_same_v<T, Blob>) {
     w.Sized(View(v));
@@ -212,6 +212,12 @@ void AppendEncoded(std::string& out, const T& v) {
   codec_detail::Counted counted;
   BasicWriter counter(counted);
   Put(counter, v);
+  constexpr std::size_t kLarge = 4096;  // from here on, zero-filling costs more than appending
+  if (counted.size >= kLarge) {
+    out.reserve(out.size() + counted.size);
+    Writer appender(out);
+    return Put(appender, v);
+  }
   out.resize(out.size() + counted.size);
   codec_detail::Placed placed{out.data() + out.size() - counted.size};
   BasicWriter writer(placed);
@@ -252,6 +258,8 @@ void Get(Reader& r, T& v) {
     const std::string_view bytes = r.Sized();
     v.clear();
     if (!bytes.empty()) v.append(bytes);
+  } else if constexpr (std::is_same_v<T, std::string_view>) {
+    v = r.Sized();  // points into the input
   } else if constexpr (std::is_same_v<T, Blob>) {
     const std::string_view bytes = r.Sized();
     v = bytes.empty() ? nullptr : std::make_shared<const std::string>(bytes);

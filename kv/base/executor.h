@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <utility>
 
 #include "kv/base/time.h"
 
@@ -17,6 +18,9 @@ class Executor {
   // Runs the task on this worker, later, in the order of the posts of one poster. Any thread may
   // call.
   virtual void Post(Task task) = 0;
+  // Like Post, but after the other tasks of this turn where the executor has turns. For sending or
+  // writing at once what they all produce.
+  virtual void PostLast(Task task) { Post(std::move(task)); }
   // Runs the task on this worker at or after the instant. Call from this worker. There is no
   // cancellation: a task that came too late finds out by itself.
   virtual void RunAt(Instant when, Task task) = 0;

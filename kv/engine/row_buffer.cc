@@ -35,44 +35,64 @@ class FailedView : public RowView {
   const Error why_;
 };
 
-std::uint64_t BytesOf(const RowBatch& batch) {
-  std::uint64_t bytes = 0;
-  for (const RowWrite& row : batch) bytes += RowOverlay::BytesOf(row.key, row.value);
-  return bytes;
+std::uint64_t BufferedBytes(std::string_view key, const std::optional<std::string>& value) {
+  constexpr std::uint64_t kAround = 100;
+  return kAround + key.size() + (value ? value->size() : 0);
 }
 
 }  // namespace
 
 RowBuffer::RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit)
-    : engine_(std::move(engine)), limit_(limit), rows_(*engine_) {}
+    : engine_(std::move(engine)), limit_(limit) {}
 
 Status RowBuffer::Write(RowBatch&& batch) {
-  if (rows_.bytes() + BytesOf(batch) > limit_) {
+  std::uint64_t bytes = bytes_;
+  for (const RowWrite& row : batch) bytes += BufferedBytes(row.key, row.value);
+  if (bytes > limit_) {
     if (Status handed_on = HandOn(); !handed_on) return handed_on;
   }
   const std::lock_guard lock(mutex_);
-  for (RowWrite& row : batch) rows_.Write(std::move(row));
+  for (RowWrite& row : batch) Keep(std::move(row));
   return {};
 }
 
+// What the engine has under a key does not change here: the first to write it here knows.
+void RowBuffer::Keep(RowWrite&& write) const {
+  const auto [at, first] = rows_.try_emplace(std::move(write.key));
+  if (first) at->second.fresh = write.fresh;
+  if (!first) bytes_ -= BufferedBytes(at->first, at->second.value);
+  if (!write.value && at->second.fresh) {
+    rows_.erase(at);
+  } else {
+    bytes_ += BufferedBytes(at->first, write.value);
+    at->second.value = std::move(write.value);
+  }
+}
+
 Status RowBuffer::HandOn() const {
-  if (rows_.bytes() == 0) return {};
+  if (bytes_ == 0) return {};
   const std::lock_guard lock(mutex_);
-  RowBatch batch = rows_.Take();
+  RowBatch batch;
+  batch.reserve(rows_.size());
+  for (auto& [key, row] : rows_) batch.push_back({key, std::move(row.value), row.fresh});
+  constexpr std::size_t kKeptRoom = 256;  // rows
+  rows_.clear();
+  if (rows_.bucket_count() > kKeptRoom) rows_.rehash(0);
+  bytes_ = 0;
   std::ranges::sort(batch, {}, &RowWrite::key);  // the engine finds each near the one before
   Status written = engine_->Write(std::move(batch));
   if (!written) {
     SOMETIMES(buffered_rows_refused);
-    for (RowWrite& row : batch) rows_.Write(std::move(row));
+    for (RowWrite& row : batch) Keep(std::move(row));
   }
   return written;
 }
 
-std::optional<RowOverlay::Changed> RowBuffer::FindBuffered(std::string_view key) const {
+std::optional<RowBuffer::Value> RowBuffer::FindBuffered(std::string_view key) const {
   const std::lock_guard lock(mutex_);
-  const RowOverlay::Changed* changed = rows_.Find(key);
-  if (!changed) return std::nullopt;
-  return std::optional<RowOverlay::Changed>(std::in_place, *changed);
+  const auto found = rows_.find(key);
+  if (found == rows_.end()) return std::nullopt;
+  return std::optional<Value>(std::in_place, found->second.value);
 }
 
 Result<std::optional<std::string>> RowBuffer::Get(std::string_view key) const {
@@ -134,10 +154,10 @@ void RowBuffer::RunInBackground(std::function<void()> job) {
 }
 
 std::uint64_t RowBuffer::ApproximateBytes() const {
-  return engine_->ApproximateBytes() + rows_.bytes();
+  return engine_->ApproximateBytes() + bytes_;
 }
 std::uint64_t RowBuffer::UnflushedBytes() const {
-  return engine_->UnflushedBytes() + rows_.bytes();
+  return engine_->UnflushedBytes() + bytes_;
 }
 
 }  // namespace decree::store

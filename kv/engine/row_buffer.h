@@ -10,10 +10,11 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
+#include "kv/base/flat_map.h"
 #include "kv/engine/engine.h"
-#include "kv/engine/row_overlay.h"
 
 namespace decree::store {
 
@@ -21,6 +22,7 @@ class RowBuffer : public Engine {
  public:
   // Keeps no more than `limit` bytes.
   RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit);
+  void SetLimit(std::uint64_t limit) { limit_ = limit; }  // from the writer's thread
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override { return engine_->Stalled(); }
@@ -39,14 +41,22 @@ class RowBuffer : public Engine {
   std::uint64_t UnflushedBytes() const override;
 
  private:
+  using Value = std::optional<std::string>;  // none: deleted
+  struct Row {
+    Value value;
+    bool fresh = false;  // the engine has no row under this key
+  };
+
+  void Keep(RowWrite&& write) const;
   Status HandOn() const;
-  std::optional<RowOverlay::Changed> FindBuffered(std::string_view key) const;
+  std::optional<Value> FindBuffered(std::string_view key) const;
 
   const std::unique_ptr<Engine> engine_;
-  const std::uint64_t limit_;
+  std::uint64_t limit_;
   // Of rows_, which other threads look into. Held until what was handed on can be read there.
   mutable std::mutex mutex_;
-  mutable RowOverlay rows_;
+  mutable FlatMap<std::string, Row> rows_;
+  mutable std::uint64_t bytes_ = 0;  // that rows_ takes in memory, roughly
 };
 
 }  // namespace decree::store

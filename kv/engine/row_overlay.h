@@ -2,26 +2,22 @@
 // earlier ones did, and all of it reaches the engine as one atomic write.
 #pragma once
 
+#include <cstddef>
 #include <functional>
-#include <memory>
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
-#include "kv/base/flat_map.h"
 #include "kv/engine/engine.h"
 
 namespace decree::store {
 
 class RowOverlay {
  public:
-  explicit RowOverlay(const Engine& engine) : engine_(engine) {}
+  explicit RowOverlay(const Engine& engine);
 
   Result<std::optional<std::string>> Get(std::string_view key) const;
-  // What was put here under the key, or that it was deleted; null: neither. Valid until a change.
-  using Changed = std::optional<std::string>;
-  const Changed* Find(std::string_view key) const;
   void Put(std::string key, std::string value);
   void PutFresh(std::string key, std::string value);  // where there is no row (RowWrite::fresh)
   void Delete(std::string key);
@@ -32,28 +28,18 @@ class RowOverlay {
   using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
   Status Visit(std::string_view prefix, const Visitor& visit, std::string_view from = {}) const;
 
-  // What the changes take in memory, roughly; 0: there are none.
-  std::size_t bytes() const { return bytes_; }
-  static std::size_t BytesOf(std::string_view key, const Changed& value) {
-    constexpr std::size_t kAround = 100;
-    return kAround + key.size() + (value ? value->size() : 0);
-  }
-
-  RowBatch Take();  // everything put and deleted, in any order; the overlay is empty afterwards
+  RowBatch Take();  // every write, in order; the overlay is empty afterwards
 
  private:
-  struct Change {
-    Changed value;
-    bool fresh = false;  // the engine has no row under this key
-  };
-  using Order = std::set<std::string, std::less<>>;
+  using Index = std::map<std::string, std::size_t, std::less<>>;  // key -> its latest write
 
-  const Order& InOrder() const;
+  const Index& UpdateIndex() const;
 
   const Engine& engine_;
-  FlatMap<std::string, Change> changes_;
-  std::size_t bytes_ = 0;
-  mutable std::optional<Order> order_;  // their keys, from the first visit on: most get none
+  RowBatch writes_;
+  // Most batches are never read, so only reads build the index.
+  mutable Index index_;
+  mutable std::size_t indexed_ = 0;  // of writes_
 };
 
 }  // namespace decree::store

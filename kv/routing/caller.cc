@@ -44,7 +44,7 @@ Status CheckOperation(const Operation& operation) {
       return CheckBatchForDisplay(operation.ops);
     default:
       return DisplayLimits(CheckWriteLimits(KindOf(operation), operation.key, operation.value,
-                                            operation.condition, operation.ttl_ms),
+                                            ViewOf(operation.condition), operation.ttl_ms),
                            operation.ttl_ms);
   }
 }
@@ -187,7 +187,7 @@ void Caller::Impl::Fail(CallerOp& op, Error error) {
 // The deadline has passed, or the last attempt that it may have failed. Certain refusals of the
 // last attempt say more than "late".
 void Caller::Impl::FailLate(CallerOp& op) {
-  if (op.phase == CallerPhase::kQueued) {
+  if (op.phase == CallerPhase::kQueued && op.unanswered == 0) {
     return Fail(op, Error(Errc::kBusy, "the shard leader is overloaded"));
   }
   Error reason = op.last;

@@ -38,8 +38,6 @@ class Courier {
   // most once: whoever sends it again on the way answers kOutcomeUnknown, unless the log gave a
   // result.
   virtual void Call(NodeId node, RpcRequest request, RpcReply reply) = 0;
-  // Whether one more write to this node would have to wait for the answer to another.
-  virtual bool IsCrowded(NodeId /*node*/) { return false; }
 };
 
 enum class OperationKind : std::uint8_t {
@@ -105,6 +103,9 @@ struct CallerOptions {
   // An attempt is repeated elsewhere when neither it nor its like in the shard was answered so
   // long.
   Duration attempt_timeout = 600ms;
+  // The largest SendWindow of reads and of writes to one node. 0: no operation waits, as on a node,
+  // whose listeners limit what comes in.
+  std::size_t max_window = 0;
 };
 
 class Caller {

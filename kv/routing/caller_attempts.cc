@@ -56,8 +56,8 @@ std::string ReasonOf(const CallerOp& op, const RpcResponse& response) {
          " has no leader: a quorum of its voters is not reachable";
 }
 
-Command BuildCommand(const CallerOp& op) {
-  Command command;
+CommandView BuildCommand(const CallerOp& op) {
+  CommandView command;
   command.session.client = op.session->client;
   if (op.opens_session) {
     command.kind = CommandKind::kOpenSession;
@@ -67,10 +67,10 @@ Command BuildCommand(const CallerOp& op) {
   command.session.opened = op.session->opened;
   command.session.acked_below = op.session->sequences.oldest();
   command.kind = KindOf(op.operation);
-  command.ops = op.operation.ops;
+  command.ops = ViewOf(op.operation.ops);
   command.key = op.operation.key;
   command.value = op.operation.value;
-  command.condition = op.operation.condition;
+  command.condition = ViewOf(op.operation.condition);
   command.ttl_ms = op.operation.ttl_ms;
   command.once = op.once;
   return command;
@@ -132,15 +132,16 @@ void Caller::Impl::Send(CallerOp& op) {
   RpcRequest request = BuildRequest(op);
   const Duration waits = milliseconds(WatchWaitMs(op, request));
   SetAlarm(op, executor.Now() + waits + options.attempt_timeout * patience);
-  courier.Call(
-      target, std::move(request),
-      [weak = weak_from_this(), id = op.id, attempt = op.attempt, target](RpcResponse response) {
-        const auto self = weak.lock();
-        if (!self) return;
-        const Errc code = response.code;
-        self->OnAnswer(id, attempt, target, std::move(response));
-        self->PumpQueue(target, code);
-      });
+  const CallerTicket ticket = TakeTicket(op, request);
+  courier.Call(target, std::move(request),
+               [weak = weak_from_this(), id = op.id, attempt = op.attempt, target,
+                ticket](RpcResponse response) {
+                 const auto self = weak.lock();
+                 if (!self) return;
+                 const Errc code = response.code;
+                 self->OnAnswer(id, attempt, target, std::move(response));
+                 self->ReturnTicket(ticket, code);  // last, so that nothing new overtakes the queue
+               });
 }
 
 RpcRequest Caller::Impl::BuildRequest(const CallerOp& op) const {

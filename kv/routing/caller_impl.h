@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -26,6 +27,7 @@
 #include "kv/routing/caller.h"
 #include "kv/routing/key_scan.h"
 #include "kv/routing/map_fetcher.h"
+#include "kv/routing/send_window.h"
 
 namespace decree {
 
@@ -87,9 +89,20 @@ struct CallerShard {
 
 // Who waits for room on the way to one node.
 struct CallerQueue {
+  explicit CallerQueue(std::size_t max_window) : window(max_window) {}
+
+  SendWindow window;
   std::set<std::uint64_t> waiting;  // operations in phase kQueued, in their order
   std::set<std::uint64_t> begun;    // or here, with a sequence: it holds up its session
   Instant heard_at;                 // its last answer
+};
+
+// The place of one attempt in a window.
+struct CallerTicket {
+  CallerQueue* queue = nullptr;  // null: it takes none
+  Instant sent;
+  Instant deadline;
+  std::size_t places = 0;
 };
 
 // A scan of all shards in progress.
@@ -221,10 +234,12 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
                      const OperationResult& result);
 
   // ---- crowded nodes (caller_queues.cc) ----
+  CallerQueue* QueueOf(const CallerOp& op, NodeId node);  // null: it never waits
+  CallerTicket TakeTicket(const CallerOp& op, const RpcRequest& request);
   bool Enqueue(CallerOp& op, NodeId node);  // false: there is room
   void Dequeue(const CallerOp& op);
   CallerOp* NextOf(const CallerQueue& queue);  // null: nobody waits
-  void PumpQueue(NodeId node, Errc answer);
+  void ReturnTicket(const CallerTicket& ticket, Errc answer);
   void OnLongQueue(CallerOp& op);
 
   // ---- sessions (caller_sessions.cc) ----
@@ -247,7 +262,8 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   std::uint64_t op_bytes = 0;
   std::size_t watches = 0;  // of ops
   std::unordered_map<ShardId, CallerShard> shards;
-  std::unordered_map<NodeId, CallerQueue> queues;
+  // By node, and whether for writes: reads do not wait behind them. Never erased.
+  std::map<std::pair<NodeId, bool>, CallerQueue> queues;
   Instant per_shard_scans_until;  // a node lacks Method::kScanShards
 };
 

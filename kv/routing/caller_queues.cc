@@ -1,17 +1,44 @@
-// Writes to a crowded node wait here, as a rule before they have a sequence: giving one up costs
-// nothing, its outcome is certain, and no shard keeps the results of later ones for its sake. Time
-// in a queue is no silence of the node, each of whose answers makes room.
+// Operations wait here while their node's window is full; writes as a rule before they have a
+// sequence: giving one up costs nothing, its outcome is certain, and no shard keeps the results of
+// later ones for its sake. Time in a queue is no silence of the node, each of whose answers makes
+// room.
 #include <utility>
 
 #include "kv/routing/caller_impl.h"
 
 namespace decree {
+namespace {
+
+SendWindow::Outcome WindowOutcome(Errc code) {
+  if (code == Errc::kBusy) return SendWindow::Outcome::kTurnedAway;
+  if (code == Errc::kOutcomeUnknown) return SendWindow::Outcome::kSilence;
+  const bool refused = code == Errc::kNotLeader || code == Errc::kStaleMap ||
+                       code == Errc::kUnavailable || code == Errc::kUnauthorized;
+  return refused ? SendWindow::Outcome::kRefused : SendWindow::Outcome::kDone;
+}
+
+}  // namespace
+
+// A watch is answered when something happens, so it says nothing about the node's load.
+CallerQueue* Caller::Impl::QueueOf(const CallerOp& op, NodeId node) {
+  if (options.max_window == 0 || !node || op.IsWatch() || op.opens_session) return nullptr;
+  return &queues.try_emplace({node, op.IsWrite()}, options.max_window).first->second;
+}
+
+CallerTicket Caller::Impl::TakeTicket(const CallerOp& op, const RpcRequest& request) {
+  CallerQueue* const queue = QueueOf(op, op.target);
+  if (queue == nullptr) return {};
+  const std::size_t places = SendWindow::PlacesOf(request.body.size());
+  queue->window.Sent(places);
+  return {queue, executor.Now(), op.deadline, places};
+}
 
 bool Caller::Impl::Enqueue(CallerOp& op, NodeId node) {
-  if (!node || !op.IsWrite() || op.opens_session || !courier.IsCrowded(node)) return false;
+  CallerQueue* const queue = QueueOf(op, node);
+  if (queue == nullptr || !queue->window.full()) return false;
   op.phase = CallerPhase::kQueued;
   op.queued_at = node;
-  std::set<std::uint64_t>& waiting = op.session ? queues[node].begun : queues[node].waiting;
+  std::set<std::uint64_t>& waiting = op.session ? queue->begun : queue->waiting;
   waiting.insert(waiting.end(), op.id);
   // Who found it silent before sees soon whether it still is.
   SetAlarm(op, executor.Now() + options.attempt_timeout / (node == op.silent ? 10 : 1));
@@ -20,7 +47,7 @@ bool Caller::Impl::Enqueue(CallerOp& op, NodeId node) {
 
 void Caller::Impl::Dequeue(const CallerOp& op) {
   if (op.phase != CallerPhase::kQueued) return;
-  CallerQueue& queue = queues[op.queued_at];
+  CallerQueue& queue = *QueueOf(op, op.queued_at);
   (op.session ? queue.begun : queue.waiting).erase(op.id);
 }
 
@@ -34,22 +61,23 @@ CallerOp* Caller::Impl::NextOf(const CallerQueue& queue) {
   return late ? &ops.at(*waiting.rbegin()) : &first;
 }
 
-void Caller::Impl::PumpQueue(NodeId node, Errc answer) {
-  const auto at = queues.find(node);
-  if (at == queues.end()) return;
-  CallerQueue& queue = at->second;
-  if (answer != Errc::kOutcomeUnknown) queue.heard_at = executor.Now();
-  while (!closed && !courier.IsCrowded(node)) {
+void Caller::Impl::ReturnTicket(const CallerTicket& ticket, Errc answer) {
+  if (ticket.queue == nullptr) return;
+  CallerQueue& queue = *ticket.queue;
+  const Instant now = executor.Now();
+  queue.window.Ended(now, ticket.sent, ticket.deadline, WindowOutcome(answer), ticket.places);
+  if (answer != Errc::kOutcomeUnknown) queue.heard_at = now;
+  while (!closed && !queue.window.full()) {
     CallerOp* op = NextOf(queue);
     if (op == nullptr) return;
     Dequeue(*op);
-    op->NearsItsEnd(executor.Now()) ? FailLate(*op) : Advance(*op);
+    op->NearsItsEnd(now) ? FailLate(*op) : Advance(*op);
   }
 }
 
 // A node that hangs stays crowded; by now another one may lead.
 void Caller::Impl::OnLongQueue(CallerOp& op) {
-  const Instant silent_at = queues[op.queued_at].heard_at + options.attempt_timeout;
+  const Instant silent_at = QueueOf(op, op.queued_at)->heard_at + options.attempt_timeout;
   if (executor.Now() < silent_at) return SetAlarm(op, silent_at);
   Dequeue(op);
   ForgetLeader(op, op.queued_at);

@@ -19,7 +19,7 @@ CommandResult Refusal(Errc code, std::string detail, std::uint64_t version) {
   return result;
 }
 
-bool Holds(const Condition& condition, std::uint64_t version, std::string_view value) {
+bool Holds(const ConditionView& condition, std::uint64_t version, std::string_view value) {
   switch (condition.kind) {
     case ConditionKind::kNone:
       return true;
@@ -41,7 +41,7 @@ Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) 
   slot_ = chosen.slot;
   if (chosen.decree.kind == consensus::DecreeKind::kCommandBatch) {
     const std::string_view payload = View(chosen.decree.payload);
-    const auto batch = DecodePayload(payload);
+    const auto batch = ViewPayload(payload);
     if (!batch) return batch.error();
     if (*batch) {
       const Status done = ApplyCommands(**batch, DecodePayloadHeader(payload), &applied);
@@ -54,8 +54,8 @@ Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) 
   return applied;
 }
 
-Status KvApply::ApplyCommands(const CommandBatch& batch, const std::optional<PayloadHeader>& header,
-                              AppliedSlot* applied) {
+Status KvApply::ApplyCommands(const CommandBatchView& batch,
+                              const std::optional<PayloadHeader>& header, AppliedSlot* applied) {
   // The hints of later slots are no older than those of this one.
   heads_.BeginSlot(slot_, header ? header->heads_as_of : slot_.Prev());
   hints_ = header && heads_.KnowsChangesAfter(header->heads_as_of) ? Hints(header->heads) : Hints();
@@ -69,12 +69,12 @@ Status KvApply::ApplyCommands(const CommandBatch& batch, const std::optional<Pay
   if (const Status purged = answers_.Purge(facts_.time_ms, rows_); !purged) return purged;
   sessions_.ExpireIdle(facts_.time_ms, rows_);
   applied->results.reserve(batch.commands.size());
-  for (const Command& command : batch.commands) {
+  for (const CommandView& command : batch.commands) {
     Result<CommandResult> result = RunOnce(command, applied);
     if (!result) return result.error();
     applied->results.push_back(std::move(*result));
     std::size_t keys = 0;
-    VisitKeys(command, [&keys](std::string_view, const Condition&) { ++keys; });
+    VisitKeys(command, [&keys](std::string_view, const ConditionView&) { ++keys; });
     hints_ = hints_.subspan(std::min(keys, hints_.size()));
   }
   return history_.Trim(facts_.time_ms, rows_);
@@ -121,7 +121,7 @@ Status KvApply::PurgeExpired(std::size_t limit) {
   return {};
 }
 
-Result<CommandResult> KvApply::RunOnce(const Command& command, AppliedSlot* applied) {
+Result<CommandResult> KvApply::RunOnce(const CommandView& command, AppliedSlot* applied) {
   const SessionRef& session = command.session;
   if (command.kind == CommandKind::kOpenSession) {
     return sessions_.Open(session.client, Now(), rows_);
@@ -138,7 +138,7 @@ Result<CommandResult> KvApply::RunOnce(const Command& command, AppliedSlot* appl
   return result;
 }
 
-Result<CommandResult> KvApply::Execute(const Command& command, AppliedSlot* applied) {
+Result<CommandResult> KvApply::Execute(const CommandView& command, AppliedSlot* applied) {
   // The door checks the limits too; here they hold for every command that reached the log.
   if (const Status limits = CheckLimits(command); !limits) {
     return Refusal(limits.error().code(), limits.error().detail());
@@ -152,7 +152,7 @@ Result<CommandResult> KvApply::Execute(const Command& command, AppliedSlot* appl
   return result;
 }
 
-Result<CommandResult> KvApply::Run(const Command& command, AppliedSlot* applied) {
+Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* applied) {
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
     return Mutate(command);
   }
@@ -175,7 +175,7 @@ Result<CommandResult> KvApply::Run(const Command& command, AppliedSlot* applied)
   return Refusal(Errc::kInvalidArgument, "this shard does not know that command");
 }
 
-Result<CommandResult> KvApply::Mutate(const Command& command) {
+Result<CommandResult> KvApply::Mutate(const CommandView& command) {
   const Result<Current> current = Load(command.key, command.condition, 0);
   if (!current) return current.error();
   if (!Holds(command.condition, current->version(), current->value)) {
@@ -192,7 +192,7 @@ Result<CommandResult> KvApply::Mutate(const Command& command) {
   return result;
 }
 
-Result<KvApply::Current> KvApply::Load(std::string_view key, const Condition& condition,
+Result<KvApply::Current> KvApply::Load(std::string_view key, const ConditionView& condition,
                                        std::size_t index) const {
   const bool with_value = condition.kind == ConditionKind::kValueIs;
   const RowHead* known = with_value ? nullptr : KnownHead(key, index);
@@ -226,7 +226,7 @@ Result<KvApply::Current> KvApply::ReadRow(std::string_view key, bool with_value)
   return current;
 }
 
-BatchOpResult KvApply::Put(const std::string& key, const std::string& value, std::uint64_t ttl_ms,
+BatchOpResult KvApply::Put(std::string_view key, std::string_view value, std::uint64_t ttl_ms,
                            const Current& current) {
   Forget(key, current);
   BatchOpResult result;
@@ -249,7 +249,7 @@ BatchOpResult KvApply::Put(const std::string& key, const std::string& value, std
   return result;
 }
 
-BatchOpResult KvApply::Delete(const std::string& key, const Current& current) {
+BatchOpResult KvApply::Delete(std::string_view key, const Current& current) {
   BatchOpResult result;
   if (!current.head.exists) return result;
   Forget(key, current);

@@ -23,7 +23,7 @@
 namespace decree::store {
 
 CommandResult Refusal(Errc code, std::string detail, std::uint64_t version = 0);
-bool Holds(const Condition& condition, std::uint64_t version, std::string_view value);
+bool Holds(const ConditionView& condition, std::uint64_t version, std::string_view value);
 inline RowHead HeadOf(const DataRow& row) {
   return {true, row.version, row.expires_at_ms, row.value.size()};
 }
@@ -65,23 +65,24 @@ class KvApply {
 
   using Hints = std::span<const std::optional<RowHead>>;
 
-  Status ApplyCommands(const CommandBatch& batch, const std::optional<PayloadHeader>& header,
+  Status ApplyCommands(const CommandBatchView& batch, const std::optional<PayloadHeader>& header,
                        AppliedSlot* applied);
   Status PurgeExpired(std::size_t limit);
-  Result<CommandResult> RunOnce(const Command& command, AppliedSlot* applied);
-  Result<CommandResult> Execute(const Command& command, AppliedSlot* applied);
-  Result<CommandResult> Run(const Command& command, AppliedSlot* applied);
-  Result<CommandResult> Mutate(const Command& command);
+  Result<CommandResult> RunOnce(const CommandView& command, AppliedSlot* applied);
+  Result<CommandResult> Execute(const CommandView& command, AppliedSlot* applied);
+  Result<CommandResult> Run(const CommandView& command, AppliedSlot* applied);
+  Result<CommandResult> Mutate(const CommandView& command);
   // What the condition and a change need to know. `index` counts the running command's keys.
-  Result<Current> Load(std::string_view key, const Condition& condition, std::size_t index) const;
+  Result<Current> Load(std::string_view key, const ConditionView& condition,
+                       std::size_t index) const;
   const RowHead* KnownHead(std::string_view key, std::size_t index) const;
   Result<Current> ReadRow(std::string_view key, bool with_value) const;
-  BatchOpResult Put(const std::string& key, const std::string& value, std::uint64_t ttl_ms,
+  BatchOpResult Put(std::string_view key, std::string_view value, std::uint64_t ttl_ms,
                     const Current& current);
-  BatchOpResult Delete(const std::string& key, const Current& current);
+  BatchOpResult Delete(std::string_view key, const Current& current);
   // kv_batch.cc
-  Result<CommandResult> RunBatch(const std::vector<BatchOp>& ops);
-  BatchOpResult RunOp(const BatchOp& op, const Current& current);
+  Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops);
+  BatchOpResult RunOp(const BatchOpView& op, const Current& current);
   // Takes the row out of the counters and of the expiry index; the data row itself is the caller's.
   void Forget(std::string_view key, const Current& current);
   void Expired(std::string_view key);  // tells who watches

@@ -7,12 +7,14 @@
 
 namespace decree::store {
 
-Result<CommandResult> KvApply::RunBatch(const std::vector<BatchOp>& ops) {
+Result<CommandResult> KvApply::RunBatch(const std::vector<BatchOpView>& ops) {
   // All conditions are of the rows before the batch. No key is written twice in it, so that what
   // was found is what an operation replaces.
   std::vector<Current> found;
   CommandResult result;
-  for (const BatchOp& op : ops) {
+  found.reserve(ops.size());
+  result.ops.reserve(ops.size());
+  for (const BatchOpView& op : ops) {
     Result<Current> current = Load(op.key, op.condition, found.size());
     if (!current) return current.error();
     if (!Holds(op.condition, current->version(), current->value)) {
@@ -38,7 +40,7 @@ Result<CommandResult> KvApply::RunBatch(const std::vector<BatchOp>& ops) {
   return result;
 }
 
-BatchOpResult KvApply::RunOp(const BatchOp& op, const Current& current) {
+BatchOpResult KvApply::RunOp(const BatchOpView& op, const Current& current) {
   switch (op.kind) {
     case BatchOpKind::kPut:
       return Put(op.key, op.value, op.ttl_ms, current);

@@ -70,8 +70,10 @@ struct KvMachine::Impl {
 
   bool verify_heads = false;
   std::string loaded_ranges{};  // the first keys of those that the last Prefetch with any found
+  WallMs next_expiry = 0;       // kept, because a leader asks after every event
 
   Status Load();
+  void UpdateNextExpiry();
   void FindColdRanges(WallMs now, std::size_t purge_limit, std::vector<RowRange>& cold);
 };
 
@@ -92,7 +94,16 @@ Status KvMachine::Impl::Load() {
   read_time_ms = facts.time_ms;
   read_offset_ms = facts.clock_offset_ms;
   behind = false;
+  UpdateNextExpiry();
   return {};
+}
+
+void KvMachine::Impl::UpdateNextExpiry() {
+  WallMs next = key_expiry;
+  for (const WallMs due : {sessions.NextExpiry(), history.NextExpiry()}) {
+    if (due != 0) next = std::min(next, due);
+  }
+  next_expiry = next == kNoExpiry ? 0 : next;
 }
 
 // The ranges follow from the applied state, so the slots of a backlog all name the same ones.
@@ -171,6 +182,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   impl_->removals.keys += apply.removals().keys;
   impl_->removals.bytes += apply.removals().bytes;
   impl_->behind = false;
+  impl_->UpdateNextExpiry();
   return applied;
 }
 
@@ -255,13 +267,7 @@ Status KvMachine::VisitEventKeys(std::uint64_t after,
 
 const HistoryFacts& KvMachine::history() const { return impl_->history.facts(); }
 
-WallMs KvMachine::NextExpiry() const {
-  WallMs next = impl_->key_expiry;
-  for (const WallMs due : {impl_->sessions.NextExpiry(), impl_->history.NextExpiry()}) {
-    if (due != 0) next = std::min(next, due);
-  }
-  return next == kNoExpiry ? 0 : next;
-}
+WallMs KvMachine::NextExpiry() const { return impl_->next_expiry; }
 
 bool KvMachine::HasExpiredKeys(WallMs now) const { return impl_->key_expiry <= now; }
 

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "consensus/output.h"
@@ -13,9 +14,14 @@
 
 namespace decree::store {
 
+struct LogEntry {
+  ReplicaKey key;
+  consensus::Persist record;
+};
+
 class Log {
  public:
-  // Called once for each append, in the order of the appends of one replica, later, on
+  // Called once for each append, in the order of the appends, later, on
   // whichever thread wrote: post to your worker and return. After a failure every later append
   // fails too, for good (P8).
   using Done = std::function<void(Status)>;
@@ -24,6 +30,12 @@ class Log {
 
   // Queues one atomic record. Any thread. Order is kept for each replica.
   virtual void Append(ReplicaKey key, consensus::Persist record, Done done) = 0;
+  // Queues at least one record, each atomic, and reports once, when all are durable. Any thread.
+  virtual void AppendAll(std::vector<LogEntry> entries, Done done) {
+    for (LogEntry& entry : entries) {
+      Append(entry.key, std::move(entry.record), &entry == &entries.back() ? done : nullptr);
+    }
+  }
   // The rows of `key` hold everything <= slot durably: votes and chosen values at or below it may
   // be dropped. Promises, watermarks and the slot itself stay, so that Recover can tell what the
   // rows must hold. Cheap; durable no later than the next append; takes effect when segments are

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "kv/base/check.h"
 #include "kv/base/codec.h"
 #include "kv/base/mark.h"
 #include "kv/base/spare_time.h"
@@ -76,7 +77,6 @@ FileLog::~FileLog() {
   Mark();
 }
 
-// Each thread sees to it that its own is written: another one may be busy for long.
 void FileLog::Enqueue(Item item, bool wake) {
   bool first = false;
   {
@@ -86,7 +86,27 @@ void FileLog::Enqueue(Item item, bool wake) {
     first = wake && !work_;
     work_ = work_ || wake;
   }
-  if (!wake || (options_.later && !first)) return;
+  if (wake) WakeWriter(first);
+}
+
+void FileLog::AppendAll(std::vector<LogEntry> entries, Done done) {
+  DECREE_CHECK(!entries.empty());
+  bool first = false;
+  {
+    const std::lock_guard lock(queue_mutex_);
+    for (LogEntry& entry : entries) {
+      queued_bytes_ += RoughBytes(entry.record);
+      queue_.push_back({LogRecordType::kPersist, entry.key, std::move(entry.record), 0, {}});
+    }
+    queue_.back().done = std::move(done);
+    first = !std::exchange(work_, true);
+  }
+  WakeWriter(first);
+}
+
+// Each thread sees to it that its own is written: another one may be busy for long.
+void FileLog::WakeWriter(bool first) {
+  if (options_.later && !first) return;
   if (options_.later) return TurnLater();
   if (spare_time == nullptr || !options_.in_spare_time) return wake_.notify_one();
   if (spare_time->IsAskedBy(self_.get())) return;  // not `this`: a later log may have its address
@@ -387,7 +407,7 @@ void FileLog::Note(const Item& item, const LogPlace& place) {
   }
 }
 
-// Until somebody may have closed a file or freed space; false when the log is closing.
+// Pauses so that descriptors or space can be freed. False: do not retry.
 bool FileLog::WaitAfter(const Error& error) {
   constexpr auto kPause = std::chrono::milliseconds(20);
   const bool no_space = error == Errc::kNoSpace && options_.waits_for_space;

@@ -50,6 +50,7 @@ class FileLog : public Log {
   ~FileLog() override;  // writes, syncs and reports what is queued
 
   void Append(ReplicaKey key, consensus::Persist record, Done done) override;
+  void AppendAll(std::vector<LogEntry> entries, Done done) override;
   void Trim(ReplicaKey key, Slot slot) override;
   void Forget(ReplicaKey key) override;
   Result<consensus::Recovered> Recover(ReplicaKey key) override;
@@ -80,6 +81,7 @@ class FileLog : public Log {
   FileLog(FileLogOptions options, std::unique_ptr<LogSegments> segments, RecoveredLog recovered);
 
   void Enqueue(Item item, bool wake);
+  void WakeWriter(bool first);
   Result<Places> FindPlaces(ReplicaKey key, const std::vector<std::uint64_t>& segments);
   Result<consensus::Persist> ReadRecord(RecordReader& reader, const LogPlace& place);
 

@@ -31,57 +31,6 @@ constexpr Duration kFlushAnswers = 1s;  // beyond the grace, for the last answer
 constexpr std::size_t kMostWorkers = 1024;
 constexpr Duration kFatalCheck = 100ms;  // how soon a wait notices that the workers have stopped
 
-// NodeCore behind the interface that the doors know.
-class CoreDoor final : public NodeDoor {
- public:
-  explicit CoreDoor(const Guard& guard) : guard_(&guard) {}
-  void Set(node::NodeCore* core) { core_ = core; }
-  void OnEnvelopes(std::vector<consensus::Envelope> envelopes) override {
-    core_->OnEnvelopes(std::move(envelopes));
-  }
-  void OnRequest(NodeId from, RpcRequest request, RpcReply reply) override {
-    core_->OnRequest(from, std::move(request), std::move(reply));
-  }
-  void OnLinkDown(NodeId node) override { core_->OnLinkDown(node); }
-  void Admin(AdminRequest request, Duration timeout,
-             std::function<void(AdminResponse)> done) override {
-    core_->Admin(std::move(request), timeout, std::move(done));
-  }
-  void Figures(std::function<void(const node::NodeFigures&)> done) override {
-    core_->Figures(std::move(done));
-  }
-  NodeId id() const override { return core_->id(); }
-  bool ready() const override { return core_->ready(); }
-  void CheckStrictReadiness(std::function<void(const Status&)> done) override {
-    core_->CheckStrictReadiness(std::move(done));
-  }
-  std::int64_t CertificateEnds() const override {
-    const auto tls = guard_->tls();
-    return tls ? tls->valid_until_s() : 0;
-  }
-  std::uint64_t Operate(std::size_t worker, Operation operation, OperationCallback done) override {
-    return core_->caller(worker).Start(std::move(operation), std::move(done));
-  }
-  void Cancel(std::size_t worker, std::uint64_t operation) override {
-    core_->caller(worker).Cancel(operation);
-  }
-  void CountShards(std::size_t worker, Duration timeout,
-                   std::function<void(Result<std::uint32_t>)> done) override {
-    Caller& caller = core_->caller(worker);
-    if (const auto map = caller.map()) return done(static_cast<std::uint32_t>(map->shards.size()));
-    caller.RefreshMap(timeout, [&caller, done = std::move(done)](Errc code) {
-      if (const auto map = caller.map()) {
-        return done(static_cast<std::uint32_t>(map->shards.size()));
-      }
-      done(Error(code == Errc::kOk ? Errc::kUnavailable : code, "there is no shard map yet"));
-    });
-  }
-
- private:
-  const Guard* const guard_;
-  node::NodeCore* core_ = nullptr;
-};
-
 // Something that happens once, awaited by a thread that is no worker.
 class Event {
  public:
@@ -264,6 +213,7 @@ struct Server::Impl {
   Status BindAdminHttp(std::size_t connections);
   void CheckAdvertised();
   Status MakeCore();
+  void MakeListeners();
   void TellOfItself(const std::function<void(std::string)>& done);
   void Start(std::function<void(Status)> ready);
   void Stop(Duration grace);
@@ -281,7 +231,10 @@ struct Server::Impl {
   std::vector<std::unique_ptr<store::Disk>> disks;
   std::optional<Error> lost_disk;  // of `dirs`, the first that did not open
   Peers peers;
-  CoreDoor door{*guard};
+  // Bound before the node exists, because it advertises their ports. The listeners take them.
+  std::unique_ptr<Acceptor> rpc_acceptor;
+  std::unique_ptr<Acceptor> http_acceptor;
+  std::unique_ptr<Acceptor> admin_acceptor;
   std::unique_ptr<node::NodeCore> core;
   std::unique_ptr<NativeListener> native;
   std::unique_ptr<HttpListener> http;
@@ -343,18 +296,12 @@ Status Server::Impl::BindPorts() {
   if (options.listen) {
     auto acceptor = Acceptor::Bind(runtime, *options.listen, options.log, 0, guard.get());
     if (!acceptor) return acceptor.error();
-    native = std::make_unique<NativeListener>(runtime, std::move(*acceptor), door, peers.identity(),
-                                              options.log, NativeTuning{.memory = request_memory});
-    ports.rpc = native->bound().port;
-    auto address = Advertised(options.advertise, native->bound(), "advertise");
+    rpc_acceptor = std::move(*acceptor);
+    ports.rpc = rpc_acceptor->bound().port;
+    auto address = Advertised(options.advertise, rpc_acceptor->bound(), "advertise");
     if (!address) return address.error();
     advertise = std::move(*address);
   }
-  if (!options.http && !options.admin_http) {
-    metrics.emplace(runtime, door);
-    return {};
-  }
-  http = std::make_unique<HttpListener>(runtime, door, options.log, request_memory);
   // Clients that take all they get leave the way in for whoever looks after the node.
   const std::size_t connections = ConnectionsAllowed();
   const std::size_t for_admin = options.admin_http ? connections / 4 : 0;
@@ -368,7 +315,7 @@ Status Server::Impl::BindHttp(std::size_t connections) {
   auto acceptor = Acceptor::Bind(runtime, *options.http, options.log, connections, guard.get());
   if (!acceptor) return acceptor.error();
   const HostPort bound = (*acceptor)->bound();
-  http->AddPort(std::move(*acceptor), options.admin_http ? HttpPart::kData : HttpPart::kAll);
+  http_acceptor = std::move(*acceptor);
   ports.http = bound.port;
   auto address = Advertised(options.advertise_http, bound, "advertise-http");
   if (!address) return address.error();
@@ -386,7 +333,7 @@ Status Server::Impl::BindAdminHttp(std::size_t connections) {
     return Error(acceptor.error().code(), "admin-http: " + acceptor.error().detail());
   }
   const HostPort bound = (*acceptor)->bound();
-  http->AddPort(std::move(*acceptor), HttpPart::kAdmin);
+  admin_acceptor = std::move(*acceptor);
   ports.admin_http = bound.port;
   const auto named = ParseHostPort(options.advertise_http);
   HostPort own = bound;
@@ -404,7 +351,7 @@ void Server::Impl::CheckAdvertised() {
   const auto address = ParseHostPort(advertise);
   guard->CheckCertificateFor(address ? address->host : "");
   if (!address || !options.log) return;
-  if (options.advertise.empty() && IsUnspecified(native->bound()) && IsLoopback(*address)) {
+  if (options.advertise.empty() && IsUnspecified(rpc_acceptor->bound()) && IsLoopback(*address)) {
     options.log(LogLevel::kWarn, "found no network address to advertise, so other machines cannot "
                                  "reach this node; set --advertise");
   }
@@ -442,6 +389,10 @@ Status Server::Impl::MakeCore() {
     if (!options.on_removed) return runtime.Fail(reason, options.on_fatal);
     options.on_removed(reason, before_start);
   };
+  config.certificate_ends = [this] {
+    const auto tls = guard->tls();
+    return tls ? tls->valid_until_s() : 0;
+  };
   config.guarded = guard->closed();
   config.on_tokens = [this](const std::vector<TokenEntry>& tokens) {
     guard->SetClusterTokens(tokens);
@@ -449,9 +400,24 @@ Status Server::Impl::MakeCore() {
   std::vector<store::Disk*> all;
   for (const auto& disk : disks) all.push_back(disk.get());
   core = std::make_unique<node::NodeCore>(std::move(config), runtime.executors(), peers, all);
-  door.Set(core.get());
-  peers.SetDoor(&door);
+  peers.SetDoor(core.get());
   return {};
+}
+
+void Server::Impl::MakeListeners() {
+  if (rpc_acceptor) {
+    native = std::make_unique<NativeListener>(runtime, std::move(rpc_acceptor), *core,
+                                              peers.identity(), options.log,
+                                              NativeTuning{.memory = request_memory});
+  }
+  if (!http_acceptor && !admin_acceptor) {
+    metrics.emplace(runtime, *core);
+    return;
+  }
+  http = std::make_unique<HttpListener>(runtime, *core, options.log, request_memory);
+  const HttpPart part = admin_acceptor ? HttpPart::kData : HttpPart::kAll;
+  if (http_acceptor) http->AddPort(std::move(http_acceptor), part);
+  if (admin_acceptor) http->AddPort(std::move(admin_acceptor), HttpPart::kAdmin);
 }
 
 // The schema NodeItself of openapi.yaml.
@@ -549,6 +515,7 @@ Result<std::unique_ptr<Server>> Server::Create(ServerOptions options) {
   if (status) impl->CheckAdvertised();
   if (status) status = impl->MakeCore();
   if (!status) return status.error();
+  impl->MakeListeners();
   return std::unique_ptr<Server>(new Server(std::move(impl)));
 }
 

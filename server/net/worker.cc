@@ -64,20 +64,26 @@ bool Worker::RunMailbox() {
     batch_.swap(mailbox_);
   }
   if (batch_.empty()) return false;
+  RunBatch();
+  return true;
+}
+
+void Worker::RunBatch() {
   for (Task& task : batch_) {
     if (stopping()) break;
     std::exchange(task, nullptr)();
   }
   batch_.clear();
-  return true;
 }
 
 // What posts lead to is run in the same turn. True: more wait.
 bool Worker::RunPosts() {
   int rounds = 0;
   while (rounds < kRounds && RunMailbox()) ++rounds;
-  for (Task& task : std::exchange(last_, {})) {
-    if (!stopping()) task();
+  // One of them may fill an outbox, which must be written before this thread waits for a sync.
+  while (!last_.empty()) {
+    batch_.swap(last_);
+    RunBatch();
   }
   return rounds == kRounds;
 }

@@ -20,8 +20,7 @@ class Worker final : public Executor {
   Worker(std::size_t index, std::function<void(const std::string&)> fail);
 
   void Post(Task task) override;
-  // Like Post, but behind all posts of this turn: one write for what they all send. Any thread.
-  void PostLast(Task task);
+  void PostLast(Task task) override;
   void RunAt(Instant when, Task task) override;
   Instant Now() override;
   WallMs WallNow() override;
@@ -50,6 +49,7 @@ class Worker final : public Executor {
   void Loop();
   bool RunPosts();
   bool RunMailbox();
+  void RunBatch();
   void RunDue();
   std::size_t Sleep();
   bool UseSpareTime(bool free);

@@ -89,6 +89,28 @@ void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 
 Caller& NodeCore::caller(std::size_t worker) { return impl_->workers[worker]->caller(); }
 
+std::uint64_t NodeCore::Operate(std::size_t worker, Operation operation, OperationCallback done) {
+  return caller(worker).Start(std::move(operation), std::move(done));
+}
+
+void NodeCore::Cancel(std::size_t worker, std::uint64_t operation) {
+  caller(worker).Cancel(operation);
+}
+
+void NodeCore::CountShards(std::size_t worker, Duration timeout,
+                           std::function<void(Result<std::uint32_t>)> done) {
+  Caller& own = caller(worker);
+  if (const auto map = own.map()) return done(static_cast<std::uint32_t>(map->shards.size()));
+  own.RefreshMap(timeout, [&own, done = std::move(done)](Errc code) {
+    if (const auto map = own.map()) return done(static_cast<std::uint32_t>(map->shards.size()));
+    done(Error(code == Errc::kOk ? Errc::kUnavailable : code, "there is no shard map yet"));
+  });
+}
+
+std::int64_t NodeCore::CertificateEnds() const {
+  return impl_->config.certificate_ends ? impl_->config.certificate_ends() : 0;
+}
+
 std::optional<Result<ReadResult>> NodeCore::ReadHere(std::string_view key) const {
   const ReadDoor* door = impl_->read_doors.Find(key);
   if (door == nullptr) return std::nullopt;

@@ -26,6 +26,7 @@
 #include "kv/state/history.h"
 #include "kv/state/sessions.h"
 #include "server/node/memory_budget.h"
+#include "server/node/node_door.h"
 #include "server/node/node_figures.h"
 #include "server/node/replica/host_watch.h"
 #include "server/node/transport.h"
@@ -87,16 +88,17 @@ struct NodeConfig {
   std::function<void(const std::string&, bool before_start)> on_removed;
   // The tokens of the cluster, once this node knows who it is and whenever they change: worker 0.
   std::function<void(const std::vector<TokenEntry>&)> on_tokens;
+  std::function<std::int64_t()> certificate_ends;  // NodeDoor::CertificateEnds; may be unset
   bool guarded = false;  // its doors ask who comes; told to those who change tokens
 };
 
-class NodeCore {
+class NodeCore final : public NodeDoor {
  public:
   // The seams outlive the node. Executors must be running (or be run) for anything to happen.
   NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport& transport,
            std::vector<store::Disk*> disks);
   // Once no executor runs any more: Stop leaves timers behind that find nothing to do.
-  ~NodeCore();
+  ~NodeCore() override;
 
   // Opens the replicas on the disks, then bootstraps, joins or rejoins. `ready` runs on worker 0
   // when this node is registered and serves calls (a rejoin does not wait for a quorum), or with
@@ -111,29 +113,35 @@ class NodeCore {
   void Stop(Duration grace, std::function<void()> done);
 
   // From the transport. Any thread. A reply runs on some worker, exactly once.
-  void OnEnvelopes(std::vector<consensus::Envelope> envelopes);
-  void OnRequest(NodeId from, RpcRequest request, RpcReply reply);
+  void OnEnvelopes(std::vector<consensus::Envelope> envelopes) override;
+  void OnRequest(NodeId from, RpcRequest request, RpcReply reply) override;
   // A link to that node, over which something was sent, went down.
-  void OnLinkDown(NodeId node);
+  void OnLinkDown(NodeId node) override;
 
   // ---- for the doors (HTTP, embedded client) ----
   // Use from that worker only. The caller's operations are answered through any leader in the
   // cluster.
   Caller& caller(std::size_t worker);
+  std::uint64_t Operate(std::size_t worker, Operation operation, OperationCallback done) override;
+  void Cancel(std::size_t worker, std::uint64_t operation) override;
+  void CountShards(std::size_t worker, Duration timeout,
+                   std::function<void(Result<std::uint32_t>)> done) override;
   // Any thread, which does the read itself. Nothing: this node cannot answer it at once, or only
   // its shard's worker can; ask that one's caller. It is linearizable.
   std::optional<Result<ReadResult>> ReadHere(std::string_view key) const;
   // GET/POST/PATCH/DELETE under /v1/admin, any thread; the answer runs on worker 0.
-  void Admin(AdminRequest request, Duration timeout, std::function<void(AdminResponse)> done);
+  void Admin(AdminRequest request, Duration timeout,
+             std::function<void(AdminResponse)> done) override;
 
   // Any thread; the answer runs on worker 0.
-  void Figures(std::function<void(const NodeFigures&)> done);
+  void Figures(std::function<void(const NodeFigures&)> done) override;
 
-  NodeId id() const;  // 0 before it is known
+  NodeId id() const override;  // 0 before it is known
   ClusterId cluster() const;
-  bool ready() const;  // serving and not stopping: /readyz. Any thread.
+  bool ready() const override;  // serving and not stopping: /readyz. Any thread.
   // /readyz?strict=true. Any thread; the answer runs on worker 0.
-  void CheckStrictReadiness(std::function<void(const Status&)> done);
+  void CheckStrictReadiness(std::function<void(const Status&)> done) override;
+  std::int64_t CertificateEnds() const override;
   std::size_t workers() const;
 
   struct Impl;

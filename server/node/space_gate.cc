@@ -28,7 +28,7 @@ const std::vector<consensus::Decree>* CarriedDecrees(const consensus::Message& m
 
 bool DecreeAddsData(const consensus::Decree& decree) {
   if (decree.kind != consensus::DecreeKind::kCommandBatch) return false;
-  const auto batch = DecodePayload(View(decree.payload));
+  const auto batch = ViewPayload(View(decree.payload));
   return batch && *batch && std::ranges::any_of((*batch)->commands, AddsData);
 }
 
@@ -49,58 +49,64 @@ RpcResponse GateResponse(const ShardHost& host, NodeId node, Errc code, std::str
 
 }  // namespace
 
-bool AddsData(const Command& command) {
-  const auto adds = [](const BatchOp& op) {
+bool AddsData(const CommandView& command) {
+  const auto adds = [](const BatchOpView& op) {
     return op.kind != BatchOpKind::kDelete && op.kind != BatchOpKind::kCheck;
   };
   return command.kind == CommandKind::kPut || std::ranges::any_of(command.ops, adds);
 }
 
-void SpaceGate::Write(ShardHost& host, Command&& command, RpcReply&& reply) {
-  const auto pass = [&] { host.Write(std::move(command), std::move(reply)); };
+void SpaceGate::Write(ShardHost& host, PendingWrite&& write) {
+  const auto pass = [&] { host.Write(std::move(write)); };
   const consensus::Role role = host.replica().role();
-  if (role == consensus::Role::kFollower || !AddsData(command)) return pass();
-  const std::optional<Instant> settled_at = Sample(host.disk(), SizeBound(command)).settled_at;
+  // Without a leader, a follower may hold the write and then win the election.
+  const bool redirects = role == consensus::Role::kFollower && host.replica().leader();
+  if (redirects || !AddsData(*write.command)) return pass();
+  const std::optional<Instant> settled_at =
+      Sample(host.disk(), SizeBound(*write.command)).settled_at;
   const bool full_here = settled_at.has_value();
   if (!full_here && cluster_.shortage.full_disks.empty()) return pass();
   const OtherVoters others = CountOtherVoters(host);
   if (!full_here && (others.full == 0 || others.with_space + 1 >= others.majority)) return pass();
-  if (role != consensus::Role::kLeader) return reply(host.Refusal());
+  if (role != consensus::Role::kLeader) return write.reply.Send(host.Refusal());
 
   const NodeId node = worker_.node();
   std::string detail = full_here ? "the disk of node " + ToString(node) + " is full"
                                  : "too few replicas of shard " + ToString(host.key().shard) +
                                        " have free disk space";
   if (full_here && Now() < *settled_at) {
-    return reply(GateResponse(host, node, Errc::kBusy, std::move(detail)));
+    return write.reply.Send(GateResponse(host, node, Errc::kBusy, std::move(detail)));
   }
   // A placement leader of release 0.1.0 names no full disks. Leadership would go round in circles.
   if (full_here && others.with_space >= others.majority && IsKnownFull(host.disk().incarnation())) {
     SOMETIMES(leadership_given_up_on_a_full_disk);
     host.GiveUpLeadership();
-    return reply(GateResponse(host, node, Errc::kBusy, std::move(detail)));
+    return write.reply.Send(GateResponse(host, node, Errc::kBusy, std::move(detail)));
   }
-  Refuse(host, std::move(command), std::move(reply), std::move(detail));
+  Refuse(host, std::move(write), std::move(detail));
 }
 
 // A write that repeats an idempotency key only fetches its first answer, and a refusal would deny
 // that it was applied. So the key is looked up first, with the guarantee of a linearizable read.
-void SpaceGate::Refuse(ShardHost& host, Command&& command, RpcReply&& reply, std::string detail) {
+void SpaceGate::Refuse(ShardHost& host, PendingWrite&& write, std::string detail) {
   SOMETIMES(write_refused_for_space);
   detail += "; reads and deletes still work, and writes resume when space is freed";
   RpcResponse refusal =
       AsNoSpaceRefusal(GateResponse(host, worker_.node(), Errc::kNoSpace, std::move(detail)));
-  if (!command.once || DECREE_BUG_FULL_DISK_REFUSES_REPEAT) return reply(std::move(refusal));
+  if (!write.command->once || DECREE_BUG_FULL_DISK_REFUSES_REPEAT) {
+    return write.reply.Send(std::move(refusal));
+  }
   host.ReadSlot([executor = &worker_.executor(), weak = host.weak_from_this(),
-                 command = std::move(command), reply = std::move(reply),
-                 refusal = std::move(refusal)](RpcResponse read) mutable {
-    if (read.code != Errc::kOk) return reply(std::move(read));
+                 write = std::move(write), refusal = std::move(refusal)](RpcResponse read) mutable {
+    if (read.code != Errc::kOk) return write.reply.Send(std::move(read));
     const auto leader = weak.lock();
-    if (leader && !MayRememberAnswer(*leader, *command.once)) return reply(std::move(refusal));
+    if (leader && !MayRememberAnswer(*leader, *write.command->once)) {
+      return write.reply.Send(std::move(refusal));
+    }
     // A host that is answering takes no write.
-    executor->Post([weak, command = std::move(command), reply = std::move(reply)]() mutable {
-      if (const auto open = weak.lock()) return open->Write(std::move(command), std::move(reply));
-      reply({.code = Errc::kUnavailable, .detail = "the replica is closing"});
+    executor->Post([weak, write = std::move(write)]() mutable {
+      if (const auto open = weak.lock()) return open->Write(std::move(write));
+      write.reply.Send({.code = Errc::kUnavailable, .detail = "the replica is closing"});
     });
   });
 }

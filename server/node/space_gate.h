@@ -17,6 +17,7 @@
 #include "kv/api/shard_map.h"
 #include "kv/base/codec.h"
 #include "kv/engine/disk.h"
+#include "server/node/replica/pending_write.h"
 
 namespace decree::node {
 
@@ -24,7 +25,7 @@ class ShardHost;
 class Worker;
 
 // False for deletes and for the commands that deletes and reads depend on.
-bool AddsData(const Command& command);
+bool AddsData(const CommandView& command);
 
 // Travels in the `detail` of the answer to a report, which release 0.1.0 ignores. Empty while no
 // disk is full.
@@ -50,7 +51,7 @@ class SpaceGate {
 
   void SetClusterSpace(ClusterSpace cluster) { cluster_ = std::move(cluster); }
   // Passes the write to the host, or answers it.
-  void Write(ShardHost& host, Command&& command, RpcReply&& reply);
+  void Write(ShardHost& host, PendingWrite&& write);
   // False if the message carries data for which there is no space. It is then treated as lost, and
   // consensus sends it again.
   bool AdmitReplication(const ShardHost& host, const consensus::Message& message);
@@ -73,7 +74,7 @@ class SpaceGate {
     std::size_t majority = 1;  // of all voters
   };
 
-  void Refuse(ShardHost& host, Command&& command, RpcReply&& reply, std::string detail);
+  void Refuse(ShardHost& host, PendingWrite&& write, std::string detail);
   const DiskState& Sample(const store::Disk& disk, std::size_t bytes);
   OtherVoters CountOtherVoters(const ShardHost& host) const;
   bool IsOutOfService(ShardId shard, const ReplicaPlace& place) const;

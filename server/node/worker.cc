@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kv/api/limits.h"
+#include "kv/api/payload.h"
 #include "kv/base/mark.h"
 #include "server/node/node_shared.h"
 #include "server/node/placement/placement_machine.h"
@@ -17,7 +18,6 @@ namespace {
 
 // Wake-ups are rounded up to this, so that the heartbeats of all shards leave in one frame a peer.
 constexpr std::int64_t kWakeGridNs = 5'000'000;
-constexpr std::size_t kFewWrites = 512;  // at a time, of a worker: never turned away
 
 // Shards whose leader may be lost wake at most so fast on the average: 1,000 a second.
 constexpr Duration kWakeSpread = 1ms;
@@ -31,8 +31,6 @@ RpcResponse Reject(Errc code, std::string detail = {}) {
   response.detail = std::move(detail);
   return response;
 }
-
-RpcResponse Overloaded() { return Reject(Errc::kBusy, "this node is overloaded; retry later"); }
 
 // Decodes a body and runs the handler, or refuses what does not decode.
 template <class Body, class Handler>
@@ -50,14 +48,14 @@ bool WithinLimits(const Body& body, const RpcReply& reply) {
   return static_cast<bool>(limits);
 }
 
-// The first key that is of another shard; null: there is none.
-const std::string* Stranger(const Command& command, ShardId shard, std::uint32_t shards) {
-  const bool write = command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete;
-  if (write && ShardOf(command.key, shards) != shard) return &command.key;
-  for (const BatchOp& op : command.ops) {
-    if (ShardOf(op.key, shards) != shard) return &op.key;
-  }
-  return nullptr;
+// The first key that is of another shard, if there is one.
+std::optional<std::string_view> Stranger(const CommandView& command, ShardId shard,
+                                         std::uint32_t shards) {
+  std::optional<std::string_view> stranger;
+  VisitKeys(command, [&](std::string_view key, const ConditionView&) {
+    if (!stranger && ShardOf(key, shards) != shard) stranger = key;
+  });
+  return stranger;
 }
 const std::string* Stranger(const ReadRequest& read, ShardId shard, std::uint32_t shards) {
   return ShardOf(read.key, shards) == shard ? nullptr : &read.key;
@@ -75,7 +73,7 @@ bool OfShard(ShardId shard, const std::shared_ptr<const ShardMap>& map, const Bo
              const RpcReply& reply) {
   if (!map || map->shards.empty()) return true;
   const auto shards = static_cast<std::uint32_t>(map->shards.size());
-  const std::string* stranger = Stranger(body, shard, shards);
+  const auto stranger = Stranger(body, shard, shards);
   if (!stranger) return true;
   reply(Reject(Errc::kInvalidArgument, "a key belongs to shard " +
                                            ToString(ShardOf(*stranger, shards)) +
@@ -149,7 +147,8 @@ Worker::Worker(NodeShared& node, Executor& executor, WorkerListener& listener)
       executor_(&executor),
       listener_(&listener),
       slow_log_(node.config.slow_request, node.config.log),
-      gate_(node.config.consensus.election_min / 4, node.config.memory.waiting_write_bytes),
+      admission_(*this, node.config),
+      log_batcher_(executor),
       flush_scheduler_(node.config.memory),
       courier_(std::make_unique<NodeCourier>(*this)),
       caller_(std::make_unique<Caller>(executor, *courier_)) {}
@@ -213,24 +212,19 @@ void Worker::CloseReplica(ReplicaKey key) {
   backups_.DropReplica(key);
   const std::shared_ptr<ShardHost> host = std::move(found->second);
   hosts_.erase(found);
-  const auto wake = wake_of_.find(key);
-  if (wake != wake_of_.end()) {
-    wakes_.erase({wake->second, key});
-    wake_of_.erase(wake);
-  }
+  wakes_.erase({host->tick_at(), key});
   host->Close();
   HostChanged(*host);
 }
 
 void Worker::CloseAll() {
   closed_ = true;
-  gate_.TurnAllAway();
+  admission_.RefuseWaiting();
   snapshots_.Clear();
   backups_.Clear();
   for (auto& [key, host] : hosts_) host->Close();
   hosts_.clear();
   wakes_.clear();
-  wake_of_.clear();
 }
 
 void Worker::CloseDisk(const store::Disk& disk) {
@@ -287,7 +281,7 @@ void Worker::Receive(std::vector<consensus::Envelope>&& envelopes) {
     // Messages never create replicas: one for an unknown or removed id is dropped.
     const auto host = Find({envelope.shard, envelope.to.id});
     if (!host) SOMETIMES(message_for_an_unknown_replica);
-    if (!host || !space_gate_.AdmitReplication(*host, envelope.message)) continue;
+    if (!host || !space_gate().AdmitReplication(*host, envelope.message)) continue;
     host->Receive(std::move(envelope));
   }
 }
@@ -296,7 +290,7 @@ void Worker::Send(consensus::Envelope envelope) {
   outbox_.push_back(std::move(envelope));
   if (flush_posted_) return;
   flush_posted_ = true;
-  executor_->Post([this] { FlushOutbox(); });
+  executor_->PostLast([this] { FlushOutbox(); });
 }
 
 void Worker::FlushOutbox() {
@@ -318,16 +312,12 @@ void Worker::FlushOutbox() {
 // message. One that falls asleep has none.
 void Worker::Wake(ShardHost& host, Instant when) {
   NoteChanged(host);  // a host calls this after every event
-  const auto former = wake_of_.find(host.key());
   if (when != kNever) when.ns += kWakeGridNs - 1 - (when.ns + kWakeGridNs - 1) % kWakeGridNs;
-  if (former != wake_of_.end()) {
-    if (former->second <= when && when != kNever) return;
-    wakes_.erase({former->second, host.key()});
-    wake_of_.erase(former);
-  }
+  Instant& tick_at = host.tick_at();
+  if (tick_at == when || (tick_at < when && when != kNever)) return;
+  wakes_.erase({std::exchange(tick_at, when), host.key()});
   if (when == kNever) return;
   wakes_.emplace(when, host.key());
-  wake_of_[host.key()] = when;
   ArmTimer(when);
 }
 
@@ -345,7 +335,7 @@ void Worker::OnTimer() {
   std::vector<ReplicaKey> due;
   while (!wakes_.empty() && wakes_.begin()->first <= now) {
     due.push_back(wakes_.begin()->second);
-    wake_of_.erase(due.back());
+    hosts_.at(due.back())->tick_at() = kNever;
     wakes_.erase(wakes_.begin());
   }
   // Each once a turn: one that asks for a moment already past must not starve the others.
@@ -409,48 +399,68 @@ void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
   }
   executor_->Post([this, arrived = executor_->Now(), request = std::move(request),
                    reply = std::move(reply)]() mutable {
-    const Method method = request.method;
-    const bool counts = method == Method::kWrite || method == Method::kRead ||
-                        method == Method::kReadMany || method == Method::kScan ||
-                        method == Method::kScanShards;
-    std::uint64_t& asked = method == Method::kWrite ? times_.writes_asked : times_.reads_asked;
-    const bool timed = counts && (++asked <= kAllTimed || asked % kSampled == 0);
-    if (counts) purge_budget_.OnClientRequest(arrived);
-    if (timed) Time(arrived, method, reply);
+    const bool timed = CountRequest(request.method, arrived);
+    if (request.method == Method::kWrite) {
+      return HandleWrite(std::move(request), {std::move(reply), arrived, timed});
+    }
+    if (timed) TimeRead(arrived, reply);
     Handle(std::move(request), std::move(reply));
   });
 }
 
+// True: the request is sampled for the latency histograms.
+bool Worker::CountRequest(Method method, Instant arrived) {
+  const bool reads = method == Method::kRead || method == Method::kReadMany ||
+                     method == Method::kScan || method == Method::kScanShards;
+  if (!reads && method != Method::kWrite) return false;
+  purge_budget_.OnClientRequest(arrived);
+  std::uint64_t& asked = reads ? times_.reads_asked : times_.writes_asked;
+  return ++asked <= kAllTimed || asked % kSampled == 0;
+}
+
 // Refusals are not counted: they are quick, whatever the load.
-void Worker::Time(Instant arrived, Method method, RpcReply& reply) {
-  reply = [this, arrived, method, inner = std::move(reply)](RpcResponse response) {
-    Histogram& times = method == Method::kWrite ? times_.writes : times_.reads;
+void Worker::TimeRead(Instant arrived, RpcReply& reply) {
+  reply = [this, arrived, inner = std::move(reply)](RpcResponse response) {
     const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
-    if (served) times.Record(executor_->Now() - arrived);
+    if (served) times_.reads.Record(executor_->Now() - arrived);
     inner(std::move(response));
   };
+}
+
+// Null: this node has no replica of the shard, and the request was answered.
+std::shared_ptr<ShardHost> Worker::HostFor(ShardId shard, const RpcReply& reply) {
+  auto host = FindShard(shard);
+  if (host) {
+    NoteChanged(*host);
+    return host;
+  }
+  SOMETIMES(request_for_an_absent_replica);
+  RpcResponse response = Reject(Errc::kStaleMap, "this node has no replica of the shard");
+  response.map_version = map_version();
+  reply(std::move(response));
+  return nullptr;
+}
+
+void Worker::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
+  const auto host = HostFor(request.shard, reply.callback);
+  if (!host) return;
+  Result<EncodedCommand> command = EncodedCommand::Parse(std::move(request.body));
+  if (!command) return reply.Send(Reject(Errc::kInvalidArgument, "malformed request body"));
+  const CommandView& view = **command;
+  if (view.kind == CommandKind::kPlacement) return reply.Send(Reject(Errc::kInvalidArgument));
+  if (!WithinLimits(view, reply.callback)) return;
+  if (!OfShard(request.shard, caller_->map(), view, reply.callback)) return;
+  admission_.Write(*host, milliseconds(request.timeout_ms),
+                   {*std::move(command), std::move(reply)});
 }
 
 void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
   if (request.method == Method::kReplicaStatus) return HandleStatus(request, reply);
   if (request.method == Method::kCompact) return HandleCompact(request, reply);
   if (ServeOpenFiles(request, reply, snapshots_, backups_, *this)) return;
-  const auto host = FindShard(request.shard);
-  if (!host) {
-    SOMETIMES(request_for_an_absent_replica);
-    RpcResponse response = Reject(Errc::kStaleMap, "this node has no replica of the shard");
-    response.map_version = map_version();
-    return reply(std::move(response));
-  }
-  NoteChanged(*host);
+  const auto host = HostFor(request.shard, reply);
+  if (!host) return;
   switch (request.method) {
-    case Method::kWrite:
-      return With<Command>(request, reply, [&](Command&& command, RpcReply&& r) {
-        if (command.kind == CommandKind::kPlacement) return r(Reject(Errc::kInvalidArgument));
-        if (!WithinLimits(command, r)) return;
-        if (!OfShard(request.shard, caller_->map(), command, r)) return;
-        Write(*host, milliseconds(request.timeout_ms), std::move(command), std::move(r));
-      });
     case Method::kRead:
       return With<ReadRequest>(request, reply, [&](ReadRequest&& read, RpcReply&& r) {
         if (!WithinLimits(read, r)) return;
@@ -496,57 +506,6 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
       reply(Reject(Errc::kInvalidArgument,
                    "unknown method " + std::to_string(static_cast<unsigned>(request.method))));
   }
-}
-
-// Where more is asked than can be done, writes take longer than their callers wait, and all work is
-// for nothing. So new ones are turned away while answers take a good part of that time. Few never
-// are: their answers may be far away.
-void Worker::Write(ShardHost& host, Duration patience, Command&& command, RpcReply&& reply) {
-  const bool mine = host.replica().role() == consensus::Role::kLeader;  // else it says who leads
-  const bool late = writes_under_way_ >= kFewWrites && last_write_took_ > patience / 2;
-  if (mine && late && command.kind != CommandKind::kMark) {
-    return reply(Overloaded());
-  }
-  ++writes_under_way_;
-  RpcReply timed = [this, began = executor_->Now(),
-                    reply = std::move(reply)](RpcResponse response) {
-    --writes_under_way_;
-    if (response.code == Errc::kOk) last_write_took_ = executor_->Now() - began;
-    reply(std::move(response));
-  };
-  if (!mine || !gate_.Concerns(host.key().shard, SizeBound(command))) {
-    return space_gate_.Write(host, std::move(command), std::move(timed));
-  }
-  WriteInTurn(host.key().shard, patience, std::move(command), std::move(timed));
-}
-
-void Worker::WriteInTurn(ShardId shard, Duration patience, Command&& command, RpcReply&& reply) {
-  const std::size_t bytes = SizeBound(command);
-  auto turn = [this, shard, bytes, command = std::move(command),
-               reply = std::move(reply)](bool goes) mutable {
-    if (!goes) return reply(Overloaded());
-    RpcReply leave = [this, shard, bytes, entered = executor_->Now(),
-                      reply = std::move(reply)](RpcResponse response) {
-      LeaveTheGate(shard, bytes, entered);
-      reply(std::move(response));
-    };
-    const auto host = FindShard(shard);
-    if (!host) return leave(Reject(Errc::kStaleMap, "the shard moved off this node"));
-    space_gate_.Write(*host, std::move(command), std::move(leave));
-  };
-  const Instant now = executor_->Now();
-  const Duration waits = std::clamp<Duration>(patience, 0s, std::chrono::hours(1)) / 4 * 3;
-  gate_.Enter(shard, bytes, now + waits, std::move(turn));
-  gate_.Admit(shard, now);
-}
-
-// The next ones come later: a host that is answering takes no write.
-void Worker::LeaveTheGate(ShardId shard, std::size_t bytes, Instant entered) {
-  gate_.Leave(shard, bytes, executor_->Now() - entered);
-  if (!gate_.HasWaiting()) return;
-  executor_->Post([this, shard, life = std::weak_ptr(life_)] {
-    if (!life.expired()) gate_.Admit(shard, executor_->Now());
-  });
 }
 
 void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {

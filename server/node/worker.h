@@ -10,14 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "kv/base/flat_map.h"
 #include "kv/routing/caller.h"
 #include "server/node/replica/host_env.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/snapshot/snapshot_server.h"
-#include "server/node/space_gate.h"
 #include "server/node/worker_listener.h"
-#include "server/node/write_gate.h"
+#include "server/node/write_admission.h"
 
 namespace decree::node {
 
@@ -53,7 +51,7 @@ class Worker : public HostEnv {
   void WakeSleepersOf(NodeId leader);
   void SetClusterClock(ClusterClock clock) { cluster_clock_ = std::move(clock); }
   Caller& caller() { return *caller_; }
-  SpaceGate& space_gate() { return space_gate_; }
+  SpaceGate& space_gate() { return admission_.space_gate(); }
   HostTimes TakeTimes() { return std::exchange(times_, HostTimes()); }  // since the last call
   // The replicas that opened, closed or did anything since the last call, in no particular order.
   std::vector<ReplicaKey> TakeChanged();
@@ -67,6 +65,7 @@ class Worker : public HostEnv {
   const ClusterClock& cluster_clock() const override { return cluster_clock_; }
   PurgeBudget& purge_budget() override { return purge_budget_; }
   FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
+  LogBatcher& log_batcher() override { return log_batcher_; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   MoveGate& move_gate(const store::Disk& disk) override;
@@ -86,11 +85,11 @@ class Worker : public HostEnv {
                       const std::shared_ptr<SpacePromise>& room, ShardHost::Rows rows);
   void CallHere(RpcRequest request, RpcReply reply);
   void Receive(std::vector<consensus::Envelope>&& envelopes);
+  bool CountRequest(Method method, Instant arrived);
+  void HandleWrite(RpcRequest&& request, WriteReply&& reply);
   void Handle(RpcRequest&& request, RpcReply&& reply);
-  void Time(Instant arrived, Method method, RpcReply& reply);
-  void Write(ShardHost& host, Duration patience, Command&& command, RpcReply&& reply);
-  void WriteInTurn(ShardId shard, Duration patience, Command&& command, RpcReply&& reply);
-  void LeaveTheGate(ShardId shard, std::size_t bytes, Instant entered);
+  void TimeRead(Instant arrived, RpcReply& reply);
+  std::shared_ptr<ShardHost> HostFor(ShardId shard, const RpcReply& reply);
   void HandleStatus(const RpcRequest& request, const RpcReply& reply);
   void NoteChanged(ShardHost& host);
   void HandleCompact(const RpcRequest& request, RpcReply& reply);
@@ -103,7 +102,6 @@ class Worker : public HostEnv {
   WorkerListener* listener_;
   boost::container::flat_map<ReplicaKey, std::shared_ptr<ShardHost>> hosts_;
   std::set<std::pair<Instant, ReplicaKey>> wakes_;
-  FlatMap<ReplicaKey, Instant> wake_of_;
   std::set<ReplicaKey> waking_;  // that WakeSleepersOf has not woken yet
   Instant timer_ = kNever;
   std::vector<consensus::Envelope> outbox_;
@@ -112,14 +110,12 @@ class Worker : public HostEnv {
   std::set<const store::Disk*> closed_disks_;
   const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);  // of this object
   HostTimes times_;
-  std::size_t writes_under_way_ = 0;
-  Duration last_write_took_{};  // until its answer
   std::vector<ReplicaKey> changed_;
   ClusterClock cluster_clock_;
   PurgeBudget purge_budget_;
   SlowLog slow_log_;
-  WriteGate gate_;
-  SpaceGate space_gate_{*this};
+  WriteAdmission admission_;
+  LogBatcher log_batcher_;
   FlushScheduler flush_scheduler_;
   SnapshotServer snapshots_;
   std::unique_ptr<NodeCourier> courier_;

@@ -78,8 +78,6 @@ class ScriptedCourier : public Courier {
     Answer(opens && on_open ? on_open : on_call, call);
   }
 
-  bool IsCrowded(NodeId node) override { return crowded && crowded(node); }
-
   std::vector<SeenCall> CallsOf(CommandKind kind) const {
     std::vector<SeenCall> found;
     for (const SeenCall& call : calls) {
@@ -92,7 +90,6 @@ class ScriptedCourier : public Courier {
   Behaviour on_map;
   Behaviour on_open;  // null: as any call
   Behaviour on_call;
-  std::function<bool(NodeId)> crowded;
   Duration delay = 1ms;
   std::vector<SeenCall> calls;  // all but kGetMap
   std::vector<SeenCall> map_calls;
@@ -179,6 +176,10 @@ class CallerTest : public testing::Test {
     courier_.on_call = Serves;
   }
 
+  void UseWindow(std::size_t max_window) {
+    const CallerOptions options{.max_window = max_window};
+    caller_ = std::make_unique<Caller>(executor_, courier_, options);
+  }
   // A place for a result; the test fails if it is answered twice.
   std::shared_ptr<std::optional<OperationResult>> Start(Operation operation) {
     auto place = std::make_shared<std::optional<OperationResult>>();

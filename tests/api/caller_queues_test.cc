@@ -1,6 +1,7 @@
 // A Caller whose nodes have more to do than they can.
 #include <gtest/gtest.h>
 
+#include "kv/routing/send_window.h"
 #include "tests/api/caller_fixture.h"
 
 namespace decree {
@@ -39,9 +40,9 @@ TEST_F(BusyLeaderTest, ReadsSayNothingOfWrites) {
 }
 
 TEST_F(CallerTest, WritesToACrowdedNodeWaitWithoutASequenceAndTheLateGiveWay) {
+  UseWindow(1);
   Do(PutOperation("0"));
   courier_.delay = 450ms;
-  courier_.crowded = [this](NodeId) { return executor_.Now() < courier_.calls.back().at + 450ms; };
   std::map<char, std::shared_ptr<std::optional<OperationResult>>> results;
   for (char key = '1'; key <= '8'; ++key) {
     results[key] = Start(PutOperation({key}));
@@ -58,12 +59,14 @@ TEST_F(CallerTest, WritesToACrowdedNodeWaitWithoutASequenceAndTheLateGiveWay) {
 }
 
 TEST_F(CallerTest, NobodyStaysInTheQueueOfANodeThatHangs) {
+  UseWindow(1);
   const NodeId hangs = Do(PutOperation("k")).node;
-  courier_.crowded = [hangs](NodeId node) { return node == hangs; };
   const Instant elected = executor_.Now() + 650ms;
-  courier_.on_call = [&](const SeenCall& call) {
+  courier_.on_call = [&](const SeenCall& call) -> std::optional<RpcResponse> {
+    if (call.node == hangs) return std::nullopt;
     return call.at < elected ? Refuses(Errc::kNotLeader, hangs) : Serves(call);
   };
+  Start(PutOperation("fills the window"));
   Operation put = PutOperation("k");
   put.timeout = 1100ms;  // too little to wait there twice
   const OperationResult result = Do(put);
@@ -72,13 +75,44 @@ TEST_F(CallerTest, NobodyStaysInTheQueueOfANodeThatHangs) {
 }
 
 TEST_F(CallerTest, WhoseTurnComesAtTheLastMomentIsNotSent) {
+  UseWindow(1);
   Do(PutOperation("k"));
   courier_.delay = 480ms;
-  courier_.crowded = [this](NodeId) { return executor_.Now() < courier_.calls.back().at + 480ms; };
   Start(PutOperation("k"));
   Operation impatient = PutOperation("k");
   impatient.timeout = 500ms;
   EXPECT_EQ(Do(impatient).code, Errc::kBusy);
+}
+
+TEST_F(CallerTest, TheQueueSurvivesAPauseOfTheNode) {
+  map_ = MapOf({1});
+  UseWindow(SendWindow::kMost);
+  Do(PutOperation("k"));
+  Operation put = PutOperation("k");
+  put.timeout = 5s;
+  courier_.delay = 3s;
+  std::vector<std::shared_ptr<std::optional<OperationResult>>> results(2 * SendWindow::kFirst);
+  for (auto& result : results) result = Start(put);
+  courier_.delay = 1ms;
+  executor_.RunFor(5s);
+  for (const auto& result : results) ASSERT_EQ(result->value().code, Errc::kOk);
+}
+
+TEST_F(CallerTest, ReadsBeyondTheWindowWaitAndWereNeverSent) {
+  UseWindow(SendWindow::kMost);
+  Do(GetOperation("k"));
+  courier_.calls.clear();
+  courier_.delay = 400ms;
+  Operation get = GetOperation("k");
+  for (std::size_t i = 0; i < SendWindow::kFirst; ++i) Start(get);
+  get.timeout = 300ms;
+  const auto waits = Start(get);
+  const auto write = Start(PutOperation("k"));
+  executor_.RunFor(900ms);
+  EXPECT_EQ(waits->value().code, Errc::kBusy);
+  EXPECT_EQ(waits->value().attempts, 0u);
+  EXPECT_EQ(write->value().code, Errc::kOk) << "writes have a window of their own";
+  EXPECT_EQ(courier_.calls.size(), SendWindow::kFirst + 2);  // with the session's opening
 }
 
 }  // namespace

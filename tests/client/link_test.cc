@@ -2,9 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include <atomic>
 #include <future>
-#include <map>
 #include <vector>
 
 #include "kv/base/frame.h"
@@ -118,22 +116,6 @@ TEST_F(LinkTest, ACallThatWasSentAndNotAnsweredIsOutcomeUnknown) {
   Dial(server.address());
   ASSERT_EQ(Call(5000, "connects").code, Errc::kOk);  // so that the next one is sent at once
   EXPECT_EQ(Call(50).code, Errc::kOutcomeUnknown);
-}
-
-TEST_F(LinkTest, MoreThanAWindowOfRequestsWaitsHereAndWasNeverSent) {
-  std::atomic<std::size_t> seen{0};
-  FakeServer server([&seen](const RpcRequest&, const FakeServer::Respond&) { ++seen; });
-  Dial(server.address());
-  std::vector<std::future<RpcResponse>> answers;
-  for (std::size_t i = 0; i < SendWindow::kFirst + 100; ++i) {
-    // A sent request that timed out first would make room for a waiting one.
-    answers.push_back(Start(i < SendWindow::kFirst ? 2000 : 1000, {}, Method::kRead));
-  }
-  std::map<Errc, std::size_t> codes;
-  for (auto& answer : answers) ++codes[answer.get().code];
-  EXPECT_EQ(codes[Errc::kBusy], 100u) << "who was sent does not know, who was not does";
-  EXPECT_EQ(codes[Errc::kOutcomeUnknown], SendWindow::kFirst);
-  EXPECT_EQ(seen, SendWindow::kFirst);
 }
 
 TEST_F(LinkTest, ABrokenConnectionIsOutcomeUnknownAndDialledAgain) {

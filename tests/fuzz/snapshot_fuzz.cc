@@ -28,6 +28,7 @@ class Source : public HostEnv {
   const ClusterClock& cluster_clock() const override { return cluster_clock_; }
   PurgeBudget& purge_budget() override { return purges_; }
   FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
+  LogBatcher& log_batcher() override { return log_batcher_; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   node::MoveGate& move_gate(const store::Disk&) override { return gate_; }
@@ -57,6 +58,7 @@ class Source : public HostEnv {
   ClusterClock cluster_clock_;
   PurgeBudget purges_;
   FlushScheduler flush_scheduler_{config_.memory};
+  LogBatcher log_batcher_{executor_};
   HostTimes times_;
   SlowLog slow_log_{1s, nullptr};
   node::MoveGate gate_;

@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
-
 #include "tests/support/mem_disk.h"
 
 namespace decree::store {
@@ -74,16 +72,15 @@ TEST_F(RowOverlayTest, RowsThatCannotBeReadAreNotAbsent) {
   EXPECT_EQ(seen.find('z'), std::string::npos);
 }
 
-TEST_F(RowOverlayTest, TakenBatchHoldsTheLastChangeOfEachRow) {
+TEST_F(RowOverlayTest, TheLastChangeOfEachRowWinsInTheTakenBatch) {
   rows_.Put("x", "1");
+  EXPECT_EQ(*rows_.Get("x"), "1");
   rows_.Put("x", "2");
+  EXPECT_EQ(*rows_.Get("x"), "2");
   rows_.Delete("b");
-  RowBatch batch = rows_.Take();
-  std::ranges::sort(batch, {}, &RowWrite::key);
-  ASSERT_EQ(batch.size(), 2u);
-  EXPECT_EQ(batch[0].key, "b");
-  EXPECT_EQ(batch[0].value, std::nullopt);
-  EXPECT_EQ(batch[1].value, "2");
+  ASSERT_TRUE(engine_->Write(rows_.Take()));
+  EXPECT_EQ(*engine_->Get("b"), std::nullopt);
+  EXPECT_EQ(*engine_->Get("x"), "2");
   EXPECT_TRUE(rows_.Take().empty());
 }
 

@@ -273,5 +273,6 @@ COVERED_BY = {
     "server/node/placement/placement_desk.cc":
         ("tests/node/control/control_test.cc", "the placement leader"),
     "server/node/control/reporter.cc": ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
+    "server/node/write_admission.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
     "server/node/worker.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
 }

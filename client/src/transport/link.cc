@@ -21,16 +21,6 @@ constexpr Duration kSweepEvery = 20ms;
 constexpr Duration kGiveUpAfter = 2s;
 constexpr std::size_t kRequestOverhead = 64;  // what a frame holds beside the body, at most
 
-// Whoever waits here hears so much before his time is over that nothing was sent.
-constexpr Duration kLastMoment = 40ms;
-
-SendWindow::Outcome OutcomeOf(Errc code) {
-  if (code == Errc::kBusy) return SendWindow::Outcome::kTurnedAway;
-  const bool refused = code == Errc::kNotLeader || code == Errc::kStaleMap ||
-                       code == Errc::kUnavailable || code == Errc::kUnauthorized;
-  return refused ? SendWindow::Outcome::kRefused : SendWindow::Outcome::kDone;
-}
-
 std::uint64_t MillisLeft(Instant deadline, Instant now) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(1, (deadline - now) / milliseconds(1)));
 }
@@ -59,7 +49,7 @@ void Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
     return Refuse(std::move(reply), Errc::kTooLarge,
                   "the request exceeds the frame limit of 16 MiB");
   }
-  if (out_.size() + waiting_bytes_ > options_.max_queued_bytes) {
+  if (out_.size() > options_.max_queued_bytes) {
     return Refuse(std::move(reply), Errc::kUnavailable,
                   "the send queue to " + address_ + " is full");
   }
@@ -233,7 +223,6 @@ bool Link::OnHello(std::string_view payload) {
   state_ = State::kOpen;
   protocol_ = *protocol;
   node_ = hello->node;
-  for (Lane* lane : {&reads_, &writes_}) lane->window.Restart();
   std::vector<std::uint64_t> ids;
   for (const auto& [id, pending] : pending_) ids.push_back(id);
   std::sort(ids.begin(), ids.end());
@@ -254,35 +243,16 @@ bool Link::OnResponse(std::string_view payload) {
   if (found == pending_.end()) return true;  // its caller was answered already: too late
   const Pending pending = std::move(found->second);
   pending_.erase(found);
-  Leave(pending, OutcomeOf(response.code));
   pending.reply(std::move(response));
   return true;
 }
 
 // ---- sending ----
 
-// What a node answers as soon as it can has a lane; the rest waits for something.
-Link::Lane* Link::LaneOf(Method method) {
-  if (method == Method::kWrite) return &writes_;
-  const bool reads = method == Method::kRead || method == Method::kReadMany ||
-                     method == Method::kScan || method == Method::kScanShards;
-  return reads ? &reads_ : nullptr;
-}
-
 void Link::Send(std::uint64_t id, Pending& pending) {
   if (pending.sent) return;
-  const Instant now = loop_.Now();
-  Lane* const lane = LaneOf(pending.request.method);
-  if (lane && lane->window.full()) {
-    waiting_bytes_ += pending.request.body.size();
-    return lane->waiting.push_back(id);
-  }
-  pending.places = SendWindow::PlacesOf(pending.request.body.size());
-  if (lane) lane->window.Sent(pending.places);
-  pending.lane = lane;
   pending.sent = true;
-  pending.sent_at = now;
-  pending.request.timeout_ms = MillisLeft(pending.deadline, now);
+  pending.request.timeout_ms = MillisLeft(pending.deadline, loop_.Now());
   const std::size_t begin = BeginFrame(out_);
   Writer writer(out_);
   writer.Varint(id);
@@ -290,44 +260,6 @@ void Link::Send(std::uint64_t id, Pending& pending) {
   FinishFrame(out_, begin, static_cast<std::uint16_t>(FrameType::kRequest));
   pending.request = {};
   ScheduleFlush();
-}
-
-// Whoever has waited for half of his time gives way to the others: all of them would be answered at
-// the last moment else, and many too late. Where nobody else waits, it is his turn after all.
-std::uint64_t Link::NextOf(Lane& lane) {
-  while (!lane.waiting.empty()) {
-    const std::uint64_t id = lane.waiting.front();
-    lane.waiting.pop_front();
-    const auto found = pending_.find(id);
-    if (found == pending_.end()) continue;
-    const Duration left = found->second.deadline - loop_.Now();
-    if (2 * left >= milliseconds(found->second.request.timeout_ms)) return id;
-    lane.late.push_back(id);
-  }
-  if (lane.late.empty()) return 0;
-  const std::uint64_t id = lane.late.front();
-  lane.late.pop_front();
-  return id;
-}
-
-void Link::SendWaiting(Lane& lane) {
-  while (!lane.window.full()) {
-    const std::uint64_t id = NextOf(lane);
-    if (id == 0) return;
-    const auto found = pending_.find(id);
-    if (found == pending_.end()) continue;
-    if (!lane.window.IsWorthIt(found->second.deadline - loop_.Now())) continue;
-    waiting_bytes_ -= found->second.request.body.size();
-    Send(id, found->second);
-  }
-}
-
-// Its place is free for the next one.
-void Link::Leave(const Pending& pending, SendWindow::Outcome outcome) {
-  if (!pending.lane) return;
-  pending.lane->window.Ended(loop_.Now(), pending.sent_at, pending.deadline, outcome,
-                             pending.places);
-  SendWaiting(*pending.lane);
 }
 
 void Link::ScheduleFlush() {
@@ -364,7 +296,7 @@ void Link::Sweep() {
   sweeping_ = true;
   loop_.RunAt(loop_.Now() + kSweepEvery, [self = shared_from_this()] {
     self->sweeping_ = false;
-    if (self->loop_.Now() >= self->next_late_ - kLastMoment) self->EndLate();
+    if (self->loop_.Now() >= self->next_late_) self->EndLate();
     self->EndSilence();
     self->Sweep();
   });
@@ -377,25 +309,13 @@ void Link::EndLate() {
   next_late_ = kNever;
   boost::unordered::erase_if(pending_, [&](auto& call) {
     Pending& pending = call.second;
-    const bool waits = connected && !pending.sent;
-    const bool is_late = pending.deadline - (waits ? kLastMoment : Duration{}) <= now;
+    const bool is_late = pending.deadline <= now;
     if (!is_late) next_late_ = std::min(next_late_, pending.deadline);
     if (is_late) late.push_back(std::move(pending));
     return is_late;
   });
-  for (Lane* lane : {&reads_, &writes_}) {
-    std::erase_if(lane->late, [this](std::uint64_t id) { return !pending_.contains(id); });
-  }
-  for (const Pending& pending : late) {
-    if (pending.sent && connected) silent_since_ = std::min(silent_since_, now);
-    if (!pending.sent && connected) waiting_bytes_ -= pending.request.body.size();
-    if (pending.sent) Leave(pending, SendWindow::Outcome::kSilence);
-  }
   for (Pending& pending : late) {
-    if (!pending.sent && connected) {
-      pending.reply(Failure(Errc::kBusy, address_ + " is overloaded"));
-      continue;
-    }
+    if (pending.sent && connected) silent_since_ = std::min(silent_since_, now);
     pending.reply(Failure(pending.sent ? Errc::kOutcomeUnknown : Errc::kUnavailable,
                           "timed out waiting for a response from " + address_));
   }
@@ -430,11 +350,6 @@ void Link::Fail(Errc code, const std::string& why) {
 void Link::AnswerAll(Errc unsent, const std::string& why) {
   auto pending = std::move(pending_);
   pending_.clear();
-  for (Lane* lane : {&reads_, &writes_}) {
-    lane->waiting.clear();
-    lane->late.clear();
-  }
-  waiting_bytes_ = 0;
   for (auto& [id, call] : pending) {
     call.reply(Failure(call.sent ? Errc::kOutcomeUnknown : unsent, why));
   }

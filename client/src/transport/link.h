@@ -6,7 +6,6 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <concepts>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -15,7 +14,6 @@
 
 #include "client/src/transport/io_loop.h"
 #include "client/src/transport/keys.h"
-#include "client/src/transport/send_window.h"
 #include "kv/api/rpc.h"
 #include "kv/auth/wire.h"
 #include "kv/base/flat_map.h"
@@ -64,28 +62,18 @@ class Link : public std::enable_shared_from_this<Link> {
   bool resting() const { return state_ == State::kIdle && loop_.Now() < next_attempt_; }
   // Calls have timed out since anything was heard: somebody else may know better.
   bool silent() const { return silent_since_ != kNever; }
-  bool crowded() const { return open() && writes_.window.full(); }  // for writes
-  std::uint64_t protocol() const { return protocol_; }              // of all frames after Hello
+  std::uint64_t protocol() const { return protocol_; }  // of all frames after Hello
   Duration backoff() const { return backoff_; }  // the longest pause after the next failure
   const std::string& address() const { return address_; }
 
  private:
   enum class State { kIdle, kConnecting, kGreeting, kOpen, kClosed };
-  // Reads do not wait behind writes, which take longer.
-  struct Lane {
-    SendWindow window;
-    std::deque<std::uint64_t> waiting;  // some may have been answered meanwhile
-    std::deque<std::uint64_t> late;     // of these, who gave way to the others
-  };
   struct Pending {
     RpcReply reply;
     Instant deadline;
     RpcRequest request;  // kept until it is sent
     NodeId relay_to;
     bool sent = false;
-    Instant sent_at;
-    Lane* lane = nullptr;
-    std::size_t places = 0;  // of its window
   };
 
   void Refuse(RpcReply reply, Errc code, const std::string& why);
@@ -100,10 +88,6 @@ class Link : public std::enable_shared_from_this<Link> {
   bool OnHello(std::string_view payload);
   bool OnResponse(std::string_view payload);
   void Send(std::uint64_t id, Pending& pending);
-  Lane* LaneOf(Method method);
-  std::uint64_t NextOf(Lane& lane);  // 0: nobody waits
-  void SendWaiting(Lane& lane);
-  void Leave(const Pending& pending, SendWindow::Outcome outcome);
   void ScheduleFlush();
   void Flush();
   void Sweep();
@@ -138,9 +122,6 @@ class Link : public std::enable_shared_from_this<Link> {
   Instant silent_since_ = kNever;  // when a call timed out and nothing was heard since
   std::uint64_t next_id_ = 1;
   FlatMap<std::uint64_t, Pending> pending_;
-  Lane reads_;
-  Lane writes_;
-  std::size_t waiting_bytes_ = 0;
   bool sweeping_ = false;
   Instant next_late_ = kNever;  // no deadline is earlier
   std::string in_;

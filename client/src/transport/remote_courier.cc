@@ -108,15 +108,6 @@ Link* RemoteCourier::RelayEndpoint() {
   return found;
 }
 
-bool RemoteCourier::IsCrowded(NodeId node) {
-  const auto map = map_ && !closed_ ? map_() : nullptr;
-  const NodeAddress* address = map ? map->Address(node) : nullptr;
-  if (!address || address->rpc.empty()) return false;
-  const Link& direct = LinkTo(address->rpc);
-  const Link* const same = direct.open() ? &direct : EndpointOf(node);
-  return same && same->crowded();
-}
-
 void RemoteCourier::Close() {
   closed_ = true;
   alive_.reset();

@@ -22,7 +22,6 @@ class RemoteCourier : public Courier {
                 std::vector<std::string> endpoints);
 
   void Call(NodeId node, RpcRequest request, RpcReply reply) override;
-  bool IsCrowded(NodeId node) override;
   void Close();
 
   // Where addresses of nodes come from; may answer null.

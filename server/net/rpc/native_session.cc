@@ -1,5 +1,6 @@
 #include "server/net/rpc/native_session.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -287,14 +288,13 @@ bool NativeSession::Drain() {
 }
 
 void NativeSession::Reply(std::uint64_t id, const RpcResponse& response) {
-  std::string frame;
-  if (!AppendCallFrame(frame, FrameType::kResponse, id, response)) {
+  const Outbox::Appended appended = outbox_.Append([&](std::string& out) {
+    if (AppendCallFrame(out, FrameType::kResponse, id, response)) return;
     RpcResponse too_large;
     too_large.code = Errc::kTooLarge;
     too_large.detail = "the response exceeds the frame size limit";
-    AppendCallFrame(frame, FrameType::kResponse, id, too_large);
-  }
-  const Outbox::Appended appended = outbox_.Append(std::move(frame));
+    AppendCallFrame(out, FrameType::kResponse, id, too_large);
+  });
   --unanswered_;
   // The flag is raised before MayRead looks at the count again, so that no wake-up is lost.
   const bool resume = paused_.load() && unanswered_.load() <= kMaxUnanswered / 2;
@@ -326,16 +326,17 @@ void NativeSession::OnConsensus(const Frame& frame) {
   if (!IsPeer()) return Close("consensus message from a sender that is not a node of this cluster");
   auto envelopes = Decode<std::vector<consensus::Envelope>>(frame.payload);
   if (!envelopes) return Close("malformed consensus message");
-  if (envelopes_.empty()) envelopes_.reserve(envelopes->size());
-  for (consensus::Envelope& envelope : *envelopes) {
-    if (envelope.from.node == hello_.node) {
-      envelopes_.push_back(std::move(envelope));
-    } else if (!std::exchange(told_strange_, true) && log_) {
+  std::erase_if(*envelopes, [this](const consensus::Envelope& envelope) {
+    if (envelope.from.node == hello_.node) return false;
+    if (!std::exchange(told_strange_, true) && log_) {
       log_(LogLevel::kError, "node " + ToString(hello_.node) +
                                  " sent a message claiming to be from node " +
                                  ToString(envelope.from.node) + ": dropped");
     }
-  }
+    return true;
+  });
+  if (envelopes_.empty()) return envelopes_.swap(*envelopes);
+  std::ranges::move(*envelopes, std::back_inserter(envelopes_));
 }
 
 void NativeSession::OnReadDone() {

@@ -6,7 +6,6 @@
 #include <map>
 #include <mutex>
 #include <string>
-#include <string_view>
 #include <utility>
 
 namespace decree::net {
@@ -19,25 +18,20 @@ class Outbox {
     bool refused = false;      // over the bound
     bool wake = false;         // the writer sleeps: post it
     std::uint64_t offset = 0;  // position in the stream of all that was ever appended
+    std::size_t size = 0;
   };
-  Appended Append(std::string_view bytes) {
+  // `encode` appends to the string that it is given, under the lock, so that bytes are copied once.
+  template <class Encoder>
+  Appended Append(const Encoder& encode) {
     std::lock_guard lock(mutex_);
-    const Appended result = Place(bytes.size());
-    if (!result.refused) buffer_.append(bytes);
-    return result;
-  }
-  Appended Append(std::string&& bytes) {
-    constexpr std::size_t kLarge = std::size_t{64} << 10;  // better moved than copied
-    if (bytes.size() < kLarge) return Append(std::string_view(bytes));
-    std::lock_guard lock(mutex_);
-    const Appended result = Place(bytes.size());
-    if (result.refused) return result;
-    if (buffer_.empty()) {
-      buffer_ = std::move(bytes);
-    } else {
-      buffer_.append(bytes);
+    const std::size_t begin = buffer_.size();
+    encode(buffer_);
+    if (buffer_.size() == begin) return {};
+    if (buffer_.size() > bound_) {
+      buffer_.resize(begin);
+      return {.refused = true};
     }
-    return result;
+    return {false, !std::exchange(awake_, true), taken_ + begin, buffer_.size() - begin};
   }
 
   // Swaps what waits into `into`. If nothing waits, the writer goes to sleep and false is returned.
@@ -93,11 +87,6 @@ class Outbox {
   }
 
  private:
-  Appended Place(std::size_t size) {
-    if (buffer_.size() + size > bound_) return {true, false, 0};
-    return {false, !std::exchange(awake_, true), taken_ + buffer_.size()};
-  }
-
   const std::size_t bound_;
   mutable std::mutex mutex_;
   std::string buffer_;

@@ -46,12 +46,6 @@ void Peer::Wake() {
   worker_.PostLast([self = shared_from_this()] { self->Kick(); });
 }
 
-void Peer::Send(std::string_view frames) {
-  if (outbox_.size() > tuning_.consensus_queue_bytes) return;
-  const Outbox::Appended appended = outbox_.Append(frames);
-  if (appended.wake) Wake();
-}
-
 void Peer::Call(Executor& on, const RpcRequest& request, RpcReply reply) {
   const Instant deadline = worker_.Now() + milliseconds(request.timeout_ms);
   std::uint64_t id = 0;
@@ -64,12 +58,10 @@ void Peer::Call(Executor& on, const RpcRequest& request, RpcReply reply) {
     calls_.emplace(id, Pending{deadline, &on, std::move(reply)});
   }
   if (earliest) worker_.Post([self = shared_from_this(), deadline] { self->SweepAfter(deadline); });
-  std::string frame;
-  const bool fits = AppendCallFrame(frame, FrameType::kRequest, id, request);
-  const std::size_t size = frame.size();
-  const Outbox::Appended appended =
-      fits ? outbox_.Append(std::move(frame)) : Outbox::Appended{true, false, 0};
-  if (appended.refused) {
+  bool fits = false;
+  const Outbox::Appended appended = outbox_.Append(
+      [&](std::string& out) { fits = AppendCallFrame(out, FrameType::kRequest, id, request); });
+  if (!fits || appended.refused) {
     return Refuse(id, fits ? Error(Errc::kUnavailable, "the send queue to " + Name() + " is full")
                            : Error(Errc::kTooLarge, "the request exceeds the frame size limit"));
   }
@@ -79,7 +71,7 @@ void Peer::Call(Executor& on, const RpcRequest& request, RpcReply reply) {
     if (found != calls_.end()) {
       found->second.placed = true;
       found->second.offset = appended.offset;
-      found->second.size = size;
+      found->second.size = appended.size;
     }
   }
   if (appended.wake) Wake();
@@ -119,7 +111,11 @@ void Peer::SetAddress(const std::string& address) {
 // A link that is up is told before anything that is sent from now on; one that is being greeted
 // said something else in its Hello and begins again.
 void Peer::IdentityChanged() {
-  if (up_.load()) Send(EncodeFrame(FrameType::kHello, identity_.ToPeerHello()));
+  if (up_.load()) {
+    Send([hello = identity_.ToPeerHello()](std::string& out) {
+      out += EncodeFrame(FrameType::kHello, hello);
+    });
+  }
   worker_.Post([self = shared_from_this()] {
     if (self->state_ != State::kGreeting) return;
     self->CloseLink("reconnecting with this node's newly assigned identity");

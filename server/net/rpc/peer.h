@@ -41,7 +41,12 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
        std::function<void()> on_down);
 
   // ---- any thread ----
-  void Send(std::string_view frames);  // dropped when the link is down or its outbox full
+  // `encode` appends whole frames to a string. They are dropped when the link is down or its outbox
+  // is full.
+  template <class Encoder>
+  void Send(const Encoder& encode) {
+    if (outbox_.size() <= tuning_.consensus_queue_bytes && outbox_.Append(encode).wake) Wake();
+  }
   void Call(Executor& on, const RpcRequest& request, RpcReply reply);
   void SetAddress(const std::string& address);
   void IdentityChanged();
@@ -131,8 +136,6 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
 // A frame with a call in it: varint id, then the encoded body (RpcRequest or RpcResponse).
 template <class Body>
 bool AppendCallFrame(std::string& out, FrameType type, std::uint64_t id, const Body& body) {
-  constexpr std::size_t kAround = 128;  // the body's, roughly: a large one is copied once
-  out.reserve(out.size() + kAround + body.body.size());
   const std::size_t begin = BeginFrame(out);
   Writer(out).Varint(id);
   AppendEncoded(out, body);

@@ -138,7 +138,6 @@ void Peers::Shutdown() {
 }
 
 void Peers::Send(std::vector<Envelope> envelopes) {
-  constexpr std::size_t kUsualEnvelope = 256;  // bytes
   const NodeId here{impl_->identity.node.load()};
   std::vector<Envelope> local;
   std::map<NodeId, std::vector<const Envelope*>> by_node;
@@ -146,17 +145,15 @@ void Peers::Send(std::vector<Envelope> envelopes) {
     if (envelope.to.node == here) {
       local.push_back(std::move(envelope));
     } else {
-      by_node[envelope.to.node].push_back(&envelope);
+      std::vector<const Envelope*>& group = by_node[envelope.to.node];
+      group.reserve(envelopes.size());
+      group.push_back(&envelope);
     }
   }
   impl_->DeliverHere(std::move(local));
-  std::string frames;
-  frames.reserve(envelopes.size() * kUsualEnvelope);
-  for (const auto& [to, group] : by_node) {
-    if (const auto peer = impl_->Find(to, Channel::kControl)) {
-      frames.clear();
-      AppendEnvelopes(frames, group, impl_->log);
-      peer->Send(frames);
+  for (const auto& group : by_node) {
+    if (const auto peer = impl_->Find(group.first, Channel::kControl)) {
+      peer->Send([&](std::string& out) { AppendEnvelopes(out, group.second, impl_->log); });
     }
   }
 }

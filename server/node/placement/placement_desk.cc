@@ -149,7 +149,7 @@ void PlacementDesk::Propose(rebalance::PlacementChange change,
     refusal.code = Errc::kNotLeader;
     return reply(std::move(refusal));
   }
-  host->Write(std::move(command), std::move(reply));
+  host->Write(command, std::move(reply));
 }
 
 void PlacementDesk::CallNode(NodeId to, RpcRequest request, RpcReply reply) {

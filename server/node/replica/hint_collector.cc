@@ -20,16 +20,18 @@ constexpr std::size_t kMaxHintReads = 64;
 std::size_t HintCollector::Collect(const WriteQueue& queue) {
   DECREE_CHECK(commands_.size() <= queue.waiting());
   const std::size_t goal = std::min(queue.waiting(), WriteQueue::kMaxBatchCommands);
-  while (commands_.size() < goal && pending_reads_ < kMaxHintReads) Add(queue.At(commands_.size()));
+  while (commands_.size() < goal && pending_reads_ < kMaxHintReads) {
+    Add(*queue.At(commands_.size()));
+  }
   if (pending_reads_ == 0) return commands_.size();
   const auto reading =
       std::ranges::find_if(commands_, [](const Entry& entry) { return entry.pending_reads > 0; });
   return static_cast<std::size_t>(reading - commands_.begin());
 }
 
-void HintCollector::Add(const Command& command) {
+void HintCollector::Add(const CommandView& command) {
   commands_.push_back({machine_.facts().applied});
-  VisitKeys(command, [this](const std::string& key, const Condition& condition) {
+  VisitKeys(command, [this](std::string_view key, const ConditionView& condition) {
     ++commands_.back().keys;
     heads_.emplace_back();
     if (condition.kind == ConditionKind::kValueIs) return;  // every replica needs the value
@@ -39,7 +41,7 @@ void HintCollector::Add(const Command& command) {
   });
 }
 
-void HintCollector::ReadInBackground(const std::string& key) {
+void HintCollector::ReadInBackground(std::string_view key) {
   SOMETIMES(hint_read_in_background);
   ++commands_.back().pending_reads;
   ++pending_reads_;

@@ -7,7 +7,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
-#include <string>
+#include <string_view>
 
 #include "kv/api/payload.h"
 #include "kv/state/state_machine.h"
@@ -43,8 +43,8 @@ class HintCollector {
     std::size_t pending_reads = 0;
   };
 
-  void Add(const Command& command);
-  void ReadInBackground(const std::string& key);
+  void Add(const CommandView& command);
+  void ReadInBackground(std::string_view key);
   void OnRead(std::uint64_t command, std::uint64_t head, const store::StoredRow& row);
 
   const ReplicaContext& context_;

@@ -11,6 +11,7 @@
 #include "server/node/replica/flush_scheduler.h"
 #include "server/node/replica/host_times.h"
 #include "server/node/replica/kept_log.h"
+#include "server/node/replica/log_batcher.h"
 #include "server/node/replica/purge_budget.h"
 #include "server/node/replica/read_door.h"
 #include "server/node/slow_log.h"
@@ -34,6 +35,7 @@ class HostEnv {
   virtual const ClusterClock& cluster_clock() const = 0;
   virtual PurgeBudget& purge_budget() = 0;
   virtual FlushScheduler& flush_scheduler() = 0;
+  virtual LogBatcher& log_batcher() = 0;
   virtual HostTimes& times() = 0;
   virtual SlowLog& slow_log() = 0;
   virtual MoveGate& move_gate(const store::Disk& disk) = 0;

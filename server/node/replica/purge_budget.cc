@@ -29,11 +29,8 @@ PurgeBudget::Grant PurgeBudget::Take(Instant now) {
 }
 
 // Each put with a TTL pays for one removal, so that no rate of such puts outruns the budget.
-std::uint32_t PurgePacer::LimitFor(const CommandBatch& batch, Instant now) {
-  for (const Command& command : batch.commands) {
-    credit_ += command.ttl_ms != 0 ? 1 : 0;
-    for (const BatchOp& op : command.ops) credit_ += op.ttl_ms != 0 ? 1 : 0;
-  }
+std::uint32_t PurgePacer::LimitFor(std::size_t puts_with_ttl, Instant now) {
+  credit_ += puts_with_ttl;
   if (now >= next_at_) {
     const PurgeBudget::Grant grant = budget_.Take(now);
     credit_ += grant.keys;

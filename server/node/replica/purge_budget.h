@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "kv/api/command.h"
 #include "kv/base/time.h"
 
 namespace decree::node {
@@ -36,7 +35,7 @@ class PurgePacer {
   explicit PurgePacer(PurgeBudget& budget) : budget_(budget) {}
 
   // The purge limit of a batch that is proposed while keys are overdue.
-  std::uint32_t LimitFor(const CommandBatch& batch, Instant now);
+  std::uint32_t LimitFor(std::size_t puts_with_ttl, Instant now);
   Instant next_at() const { return next_at_; }  // an empty batch would remove nothing before
 
  private:

@@ -6,12 +6,22 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
-#include "kv/engine/row_buffer.h"
 
 namespace decree::node {
+namespace {
+
+// Usually 256 KiB: room for the results that overloaded clients acknowledge late, of which each
+// would cost the engine two more writes. A worker with few replicas gives each up to 1 MiB, because
+// they have all of its requests in flight. More would make handing the rows on a noticeable pause.
+std::uint64_t RowBufferBytes(HostEnv& env) {
+  return env.config().flush_bytes /
+         std::clamp<std::uint64_t>(env.flush_scheduler().replicas(), 4, 16);
+}
+
+}  // namespace
 
 ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
-                     std::unique_ptr<store::Engine> engine,
+                     std::unique_ptr<store::RowBuffer> engine,
                      std::unique_ptr<store::StateMachine> machine,
                      std::unique_ptr<consensus::Replica> replica)
     : disk_(&disk),
@@ -41,10 +51,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
                                                    const consensus::Config& genesis,
                                                    const MachineFactory& factory, Rows rows) {
   if (!rows) return rows.error();
-  // Usually 256 KiB: room for the results that overloaded clients acknowledge late, of which each
-  // would cost the engine two more writes.
-  const std::uint64_t buffered = env.config().flush_bytes / 16;
-  auto engine = std::make_unique<store::RowBuffer>(*std::move(rows), buffered);
+  auto engine = std::make_unique<store::RowBuffer>(*std::move(rows), RowBufferBytes(env));
   auto machine = factory(*engine, genesis);
   if (!machine) return machine.error();
   auto recovered = disk.log().Recover(key);
@@ -62,6 +69,8 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
   std::shared_ptr<ShardHost> host(
       new ShardHost(env, disk, key, std::move(engine), std::move(*machine), std::move(replica)));
   host->context_.SetOwner(host);
+  LogBatcher::Listener* const listener = host.get();
+  host->as_log_listener_ = std::shared_ptr<LogBatcher::Listener>(host, listener);
   const Status whole = host->CheckRows(trimmed, watermark);
   if (!whole) return whole.error();
   host->truncator_.Open();
@@ -161,14 +170,12 @@ void ShardHost::PersistOutput(consensus::Output& output) {
     SendAll(output.send_after_persist);
     return;
   }
-  auto then = context_.OnWorker(
-      [this, id = output.persist->id, after = std::move(output.send_after_persist)](
-          Status status) mutable { OnPersisted(id, after, std::move(status)); });
-  disk_->log().Append(key(), std::move(*output.persist), std::move(then));
+  env().log_batcher().Append(disk_->log(), {key(), std::move(*output.persist)},
+                             std::move(output.send_after_persist), as_log_listener_);
 }
 
 void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
-                            Status status) {
+                            const Status& status) {
   if (!status && !DECREE_BUG_FAILED_SYNC_IGNORED)
     return Fail(status.error());  // P8: nothing more is sent
   SendAll(after);
@@ -198,6 +205,7 @@ void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant end
 void ShardHost::OnAppliedSlotAdvanced() {
   watches_.Serve();
   if (!kv_) env().HostChanged(*this);
+  engine_->SetLimit(RowBufferBytes(env()));
   truncator_.MaybeFlush();
 }
 

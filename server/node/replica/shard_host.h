@@ -15,6 +15,7 @@
 #include "kv/api/read_many.h"
 #include "kv/api/rpc.h"
 #include "kv/engine/disk.h"
+#include "kv/engine/row_buffer.h"
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
 #include "server/node/replica/applier.h"
@@ -43,6 +44,7 @@ using MachineFactory = std::function<Result<std::unique_ptr<store::StateMachine>
 
 class ShardHost final : public std::enable_shared_from_this<ShardHost>,
                         private HostLoop,
+                        private LogBatcher::Listener,
                         private Applier::Listener,
                         private SnapshotReceiver::Listener {
  public:
@@ -70,9 +72,13 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Close();
 
   // ---- requests ----
-  void Write(Command&& command, RpcReply&& reply) {
-    membership_.OnRequest(command.key);
-    writes_.Write(std::move(command), std::move(reply));
+  void Write(PendingWrite&& write) {
+    membership_.OnRequest(write.command->key);
+    writes_.Write(std::move(write));
+  }
+  // A command of the node's own, which bypasses admission.
+  void Write(const Command& command, RpcReply&& reply) {
+    Write({EncodedCommand(command), {std::move(reply), Now()}});
   }
   void Read(ReadRequest&& request, RpcReply&& reply) {
     membership_.OnRequest(request.key);
@@ -121,16 +127,18 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   bool leading() const { return !closed() && replica_->ReadyLeader(); }
   WallMs Time() { return writes_.clock().Time(); }  // replicated; leading only
   void OnClusterClockMoved();
-  bool closed() const { return context_.closed(); }
+  bool closed() const override { return context_.closed(); }
   std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
   // For the worker's list of replicas that may have changed. Returns the previous value.
   bool SetChanged(bool changed) { return std::exchange(changed_, changed); }
+  // For the worker's timer queue: when it will call Tick.
+  Instant& tick_at() { return tick_at_; }
   rebalance::ReplicaStatus Describe() const;
   RpcResponse Refusal() const { return context_.Refusal(); }
 
  private:
-  ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key, std::unique_ptr<store::Engine> engine,
-            std::unique_ptr<store::StateMachine> machine,
+  ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
+            std::unique_ptr<store::RowBuffer> engine, std::unique_ptr<store::StateMachine> machine,
             std::unique_ptr<consensus::Replica> replica);
 
   HostEnv& env() const { return context_.env(); }
@@ -141,7 +149,8 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Pump() override;
   bool CarryOut(consensus::Output&& output);
   void PersistOutput(consensus::Output& output);
-  void OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after, Status status);
+  void OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
+                   const Status& status) override;
   void SendAll(std::vector<consensus::Outgoing>& messages);
   void OnLeadershipChange();
 
@@ -153,13 +162,15 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void OnSnapshotReceived(Slot at_least, std::unique_ptr<store::Staging> staged) override;
 
   store::Disk* const disk_;
-  const std::unique_ptr<store::Engine> engine_;
+  const std::unique_ptr<store::RowBuffer> engine_;
   const std::unique_ptr<store::StateMachine> machine_;
   store::KvMachine* const kv_;  // machine_, if this is a numbered shard
   const std::unique_ptr<consensus::Replica> replica_;
   ReplicaContext context_;
   bool pumping_ = false;
   bool changed_ = false;
+  Instant tick_at_ = kNever;
+  std::weak_ptr<LogBatcher::Listener> as_log_listener_;
 
   // Each part refers only to members declared above it.
   LeadershipTracker leadership_;

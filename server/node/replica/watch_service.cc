@@ -35,8 +35,8 @@ void WatchService::RenewHistory() {
   renewing_ = true;
   Command renewal;
   renewal.kind = CommandKind::kWatch;
-  writes_.Write(std::move(renewal),
-                context_.Guard([this](const RpcResponse&) { renewing_ = false; }));
+  RpcReply reply = context_.Guard([this](const RpcResponse&) { renewing_ = false; });
+  writes_.Write({EncodedCommand(renewal), {std::move(reply), context_.Now()}});
 }
 
 }  // namespace decree::node

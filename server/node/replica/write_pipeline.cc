@@ -18,6 +18,12 @@ constexpr Duration kExpiryPause = 50ms;
 // The clocks are read again after this long, however distant the next expiry is.
 constexpr Duration kLongestSleep = 60s;
 
+std::size_t CountExpiringPuts(const CommandView& command) {
+  std::size_t puts = command.ttl_ms != 0 ? 1 : 0;
+  for (const BatchOpView& op : command.ops) puts += op.ttl_ms != 0 ? 1 : 0;
+  return puts;
+}
+
 }  // namespace
 
 WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
@@ -34,24 +40,26 @@ WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
   if (kv_) hints_.emplace(context, engine, *kv_, watchdog, [this] { ScheduleProposals(); });
 }
 
-void WritePipeline::Write(Command&& command, RpcReply&& reply) {
+void WritePipeline::Write(PendingWrite&& write) {
   const bool accepts = replica_.role() == consensus::Role::kLeader || WaitsForElection();
-  if (context_.closed() || !accepts) return reply(loop_.Redirect());
+  if (context_.closed() || !accepts) return write.reply.Send(loop_.Redirect());
   ++operations_;
   if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
   if (DECREE_BUG_CAS_AT_PROPOSE && kv_) {
+    Command command = *Decode<Command>(write.command.bytes());
     const auto now = kv_->Read({command.key, Consistency::kStale});
     if (now && now->version == command.condition.version) command.condition = {};
+    write.command = EncodedCommand(command);
   }
   if (engine_.Stalled()) {
     if (!stalled_since_) stalled_since_ = context_.Now();
     loop_.WakeUp();  // for CheckStall
-    return reply(context_.Busy("the disk of this shard's leader cannot keep up"));
+    return write.reply.Send(context_.Busy("the disk of this shard's leader cannot keep up"));
   }
   stalled_since_.reset();
-  if (!queue_.Push(std::move(command), std::move(reply), context_.Now())) {
-    // NOLINTNEXTLINE(bugprone-use-after-move): a failed Push leaves its arguments intact.
-    return reply(context_.Busy("too many writes are waiting for this shard"));
+  if (!queue_.Push(std::move(write))) {
+    // NOLINTNEXTLINE(bugprone-use-after-move): a failed Push leaves its argument intact.
+    return write.reply.Send(context_.Busy("too many writes are waiting for this shard"));
   }
   ScheduleProposals();
 }
@@ -99,31 +107,36 @@ bool WritePipeline::ProposeOneBatch() {
   if (ready == 0 && queue_.HasWaiting()) return false;
   if (replica_.inflight() >= context_.config().max_open_batches) return false;
   if (kv_ && !HasMemoryForBatch()) return false;
-  CommandBatch batch{clock_.Time(), queue_.TakeBatch(ready)};
+  const WallMs time_ms = clock_.Time();
+  const auto [commands, bytes] = queue_.NextBatch(ready);
+  std::string encoded =
+      BeginPayload(HeaderOf(commands, time_ms, with_header), time_ms, commands, bytes);
+  for (std::size_t i = 0; i < commands; ++i) encoded.append(queue_.At(i).bytes());
   consensus::Decree decree;
   decree.kind = consensus::DecreeKind::kCommandBatch;
-  decree.payload = std::make_shared<const std::string>(EncodeBatch(batch, with_header));
-  const Blob payload = decree.payload;
-  const consensus::ProposeResult result = replica_.Propose(context_.Now(), std::move(decree));
-  if (result.code != consensus::ProposeCode::kProposed) {
-    queue_.PutBack(std::move(batch.commands));
-    return false;
-  }
-  if (with_header) hints_->Pop(batch.commands.size());
-  clock_.OnProposed(batch.time_ms);
-  queue_.Opened(result.slot, payload, context_.Now());
+  decree.payload = std::make_shared<const std::string>(std::move(encoded));
+  Blob payload = decree.payload;
+  const Instant now = context_.Now();
+  const consensus::ProposeResult result = replica_.Propose(now, std::move(decree));
+  if (result.code != consensus::ProposeCode::kProposed) return false;
+  if (with_header) hints_->Pop(commands);
+  clock_.OnProposed(time_ms);
+  queue_.Opened(commands, result.slot, std::move(payload), now);
   return true;
 }
 
-std::string WritePipeline::EncodeBatch(const CommandBatch& batch, bool with_hints) {
+std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallMs time_ms,
+                                                     bool with_hints) {
   const std::optional<std::int64_t> offset = clock_.NewOffset();
-  if (!with_hints && !offset) return EncodePayload(batch);
-  PayloadHeader header = with_hints ? hints_->Header(batch.commands.size()) : PayloadHeader();
+  if (!with_hints && !offset) return std::nullopt;
+  PayloadHeader header = with_hints ? hints_->Header(commands) : PayloadHeader();
   header.clock_offset_ms = offset;
-  if (kv_ && kv_->HasExpiredKeys(batch.time_ms)) {
-    header.purge_limit = purges_.LimitFor(batch, context_.Now());
+  if (kv_ && kv_->HasExpiredKeys(time_ms)) {
+    std::size_t expiring = 0;
+    for (std::size_t i = 0; i < commands; ++i) expiring += CountExpiringPuts(*queue_.At(i));
+    header.purge_limit = purges_.LimitFor(expiring, context_.Now());
   }
-  return EncodePayload(header, batch);
+  return header;
 }
 
 WriteSteps WritePipeline::FailWaiting(const RpcResponse& answer) {

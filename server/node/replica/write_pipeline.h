@@ -28,7 +28,7 @@ class WritePipeline {
   WritePipeline(const WritePipeline&) = delete;
   WritePipeline& operator=(const WritePipeline&) = delete;
 
-  void Write(Command&& command, RpcReply&& reply);
+  void Write(PendingWrite&& write);
   // Proposes one batch of waiting writes, unless a posted task is about to. True if it did.
   bool ProposeBacklog() {
     return queue_.HasWaiting() && !proposals_scheduled_ && ProposeOneBatch();
@@ -69,7 +69,7 @@ class WritePipeline {
   void ScheduleProposals();
   void ProposeWaiting();
   bool ProposeOneBatch();
-  std::string EncodeBatch(const CommandBatch& batch, bool with_hints);
+  std::optional<PayloadHeader> HeaderOf(std::size_t commands, WallMs time_ms, bool with_hints);
   bool HasMemoryForBatch();
   void NoteSteps(Slot slot, Instant chosen, Instant applied);
   void NoteFailed(const WriteSteps& steps);

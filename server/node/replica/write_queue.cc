@@ -7,54 +7,52 @@
 #include "kv/base/mark.h"
 
 namespace decree::node {
+namespace {
 
-bool WriteQueue::Push(Command&& command, RpcReply&& reply, Instant now) {
-  const std::size_t bytes = SizeBound(command);
+// A sender may pad its numbers, so the encoding can exceed the bound of its fields.
+std::size_t QueuedBytes(const EncodedCommand& command) {
+  return std::max(SizeBound(*command), command.bytes().size());
+}
+
+}  // namespace
+
+bool WriteQueue::Push(PendingWrite&& write) {
+  const std::size_t bytes = QueuedBytes(write.command);
   if (waiting_bytes_ + bytes > kMaxWaitingBytes) return false;
   waiting_bytes_ += bytes;
-  waiting_.push_back({std::move(command), std::move(reply), bytes, now});
+  waiting_.push_back(std::move(write));
   return true;
 }
 
-std::vector<Command> WriteQueue::TakeBatch(std::size_t max_commands) {
-  DECREE_CHECK(taken_.empty());
-  std::vector<Command> commands;
-  commands.reserve(std::min(waiting_.size(), max_commands));
-  taken_.reserve(commands.capacity());
-  std::size_t bytes = 0;
-  if (!waiting_.empty()) taken_arrived_ = waiting_.front().arrived;
-  while (!waiting_.empty() && commands.size() < max_commands) {
-    Waiting& next = waiting_.front();
-    if (!commands.empty() && bytes + next.bytes > kMaxBatchBytes) break;
-    bytes += next.bytes;
-    waiting_bytes_ -= next.bytes;
-    commands.push_back(std::move(next.command));
-    taken_.push_back(std::move(next.reply));
+WriteQueue::BatchSize WriteQueue::NextBatch(std::size_t max_commands) const {
+  BatchSize batch;
+  std::size_t queued = 0;
+  for (; batch.commands < std::min(waiting_.size(), max_commands); ++batch.commands) {
+    const EncodedCommand& command = At(batch.commands);
+    queued += QueuedBytes(command);
+    if (batch.commands > 0 && queued > kMaxBatchBytes) break;
+    batch.bytes += command.bytes().size();
+  }
+  return batch;
+}
+
+void WriteQueue::Opened(std::size_t commands, Slot slot, Blob payload, Instant now) {
+  DECREE_CHECK(commands <= waiting_.size());
+  open_.push_back({slot, std::move(payload), {}, now});
+  open_.back().replies.reserve(commands);
+  for (; commands > 0; --commands) {
+    waiting_bytes_ -= QueuedBytes(waiting_.front().command);
+    open_.back().replies.push_back(std::move(waiting_.front().reply));
     waiting_.pop_front();
   }
-  return commands;
-}
-
-void WriteQueue::Opened(Slot slot, Blob payload, Instant now) {
-  open_.push_back({slot, std::move(payload), std::move(taken_), taken_arrived_, now});
-  taken_.clear();
-}
-
-void WriteQueue::PutBack(std::vector<Command>&& commands) {
-  SOMETIMES(write_batch_put_back);
-  DECREE_CHECK(commands.size() == taken_.size());
-  for (std::size_t i = commands.size(); i-- > 0;) {
-    const std::size_t bytes = SizeBound(commands[i]);
-    waiting_bytes_ += bytes;
-    waiting_.push_front({std::move(commands[i]), std::move(taken_[i]), bytes, taken_arrived_});
-  }
-  taken_.clear();
 }
 
 std::optional<WriteSteps> WriteQueue::StepsOf(Slot slot) const {
   for (const Open& batch : open_) {
     if (batch.slot == slot && batch.replies.empty()) break;  // for an expiry: nobody waits
-    if (batch.slot == slot) return WriteSteps{batch.replies.size(), batch.arrived, batch.proposed};
+    if (batch.slot == slot) {
+      return WriteSteps{batch.replies.size(), batch.replies.front().arrived, batch.proposed};
+    }
     if (batch.slot > slot) break;
   }
   return std::nullopt;
@@ -75,7 +73,7 @@ void WriteQueue::Settle(Slot slot, const Blob& payload, const store::AppliedSlot
       } else {
         response.code = Errc::kOutcomeUnknown;
       }
-      batch.replies[i](std::move(response));
+      batch.replies[i].Send(std::move(response));
     }
   }
 }
@@ -86,9 +84,10 @@ WriteSteps WriteQueue::FailOpen(const RpcResponse& answer) {
   std::deque<Open> open = std::move(open_);
   open_.clear();
   for (Open& batch : open) {
-    if (steps.writes == 0) steps = {0, batch.arrived, batch.proposed};
+    if (batch.replies.empty()) continue;
+    if (steps.writes == 0) steps = {0, batch.replies.front().arrived, batch.proposed};
     steps.writes += batch.replies.size();
-    for (RpcReply& reply : batch.replies) reply(answer);
+    for (const WriteReply& reply : batch.replies) reply.Send(answer);
   }
   return steps;
 }
@@ -96,11 +95,11 @@ WriteSteps WriteQueue::FailOpen(const RpcResponse& answer) {
 WriteSteps WriteQueue::FailWaiting(const RpcResponse& answer) {
   if (!waiting_.empty()) SOMETIMES(write_sent_elsewhere);
   WriteSteps steps;
-  if (!waiting_.empty()) steps = {waiting_.size(), waiting_.front().arrived};
-  std::deque<Waiting> waiting = std::move(waiting_);
+  if (!waiting_.empty()) steps = {waiting_.size(), waiting_.front().reply.arrived};
+  std::deque<PendingWrite> waiting = std::move(waiting_);
   waiting_.clear();
   waiting_bytes_ = 0;
-  for (Waiting& write : waiting) write.reply(answer);
+  for (const PendingWrite& write : waiting) write.reply.Send(answer);
   return steps;
 }
 

@@ -12,6 +12,7 @@
 #include "kv/api/rpc.h"
 #include "kv/base/codec.h"
 #include "kv/state/state_machine.h"
+#include "server/node/replica/pending_write.h"
 #include "server/node/slow_log.h"
 
 namespace decree::node {
@@ -24,19 +25,20 @@ class WriteQueue {
   static constexpr std::size_t kMaxBatchCommands = 1024;
 
   // False: the queue is full; nothing was taken.
-  bool Push(Command&& command, RpcReply&& reply, Instant now);
+  bool Push(PendingWrite&& write);
   bool HasWaiting() const { return !waiting_.empty(); }
   std::size_t waiting() const { return waiting_.size(); }
-  const Command& At(std::size_t index) const { return waiting_[index].command; }
+  const EncodedCommand& At(std::size_t index) const { return waiting_[index].command; }
   std::size_t NextBatchBytes() const { return std::min(waiting_bytes_, kMaxBatchBytes); }  // about
 
-  // Moves the next batch out of the waiting line into `commands`; Propose'd with Open, or given
-  // back.
-  std::vector<Command> TakeBatch(std::size_t max_commands = kMaxBatchCommands);
-  // The batch taken last was proposed at `slot` with this payload.
-  void Opened(Slot slot, Blob payload, Instant now);
-  // It was refused: its commands wait again, first in line.
-  void PutBack(std::vector<Command>&& commands);
+  struct BatchSize {
+    std::size_t commands = 0;
+    std::size_t bytes = 0;  // encoded
+  };
+  // The writes at the front that make up the next batch.
+  BatchSize NextBatch(std::size_t max_commands = kMaxBatchCommands) const;
+  // The first `commands` were proposed at `slot` with this payload.
+  void Opened(std::size_t commands, Slot slot, Blob payload, Instant now);
 
   // How far the batch at the slot is: arrived and proposed. None: it is not ours.
   std::optional<WriteSteps> StepsOf(Slot slot) const;
@@ -51,24 +53,14 @@ class WriteQueue {
   WriteSteps FailWaiting(const RpcResponse& answer);
 
  private:
-  struct Waiting {
-    Command command;
-    RpcReply reply;
-    std::size_t bytes;
-    Instant arrived;
-  };
   struct Open {
     Slot slot;
     Blob payload;
-    std::vector<RpcReply> replies;
-    Instant arrived;  // the first of them
+    std::vector<WriteReply> replies;
     Instant proposed;
   };
-  std::deque<Waiting> waiting_;
+  std::deque<PendingWrite> waiting_;
   std::size_t waiting_bytes_ = 0;
-  // The batch between TakeBatch and Opened or PutBack.
-  std::vector<RpcReply> taken_;
-  Instant taken_arrived_;
   std::deque<Open> open_;
 };
 

@@ -80,6 +80,7 @@ class HostNode : public HostEnv {
   const ClusterClock& cluster_clock() const override { return cluster_clock_; }
   PurgeBudget& purge_budget() override { return purges; }
   FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
+  LogBatcher& log_batcher() override { return log_batcher_; }
   HostTimes& times() override { return times_; }
   SlowLog& slow_log() override { return slow_log_; }
   MoveGate& move_gate(const store::Disk&) override { return gate; }
@@ -128,6 +129,7 @@ class HostNode : public HostEnv {
   SnapshotServer snapshots_;
   KeptLog kept_log_;
   FlushScheduler flush_scheduler_{config_.memory};
+  LogBatcher log_batcher_{executor()};
   HostTimes times_;
   SlowLog slow_log_{1s, nullptr};
   Instant wake_ = kNever;

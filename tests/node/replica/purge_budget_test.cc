@@ -12,12 +12,12 @@ namespace {
 class PurgeBudgetTest : public ::testing::Test {
  protected:
   // Keys that so many shards may remove in ten seconds, each proposing every millisecond.
-  std::vector<std::size_t> Removed(std::size_t shards, bool clients, const CommandBatch& batch) {
+  std::vector<std::size_t> Removed(std::size_t shards, bool clients, std::size_t puts_with_ttl) {
     std::vector<PurgePacer> pacers(shards, PurgePacer(budget_));
     std::vector<std::size_t> removed(shards);
     for (Instant now = Instant{} + 1h; now < Instant{} + 1h + 10s; now = now + 1ms) {
       if (clients) budget_.OnClientRequest(now);
-      for (std::size_t i = 0; i < shards; ++i) removed[i] += pacers[i].LimitFor(batch, now);
+      for (std::size_t i = 0; i < shards; ++i) removed[i] += pacers[i].LimitFor(puts_with_ttl, now);
     }
     return removed;
   }
@@ -25,14 +25,14 @@ class PurgeBudgetTest : public ::testing::Test {
 };
 
 TEST_F(PurgeBudgetTest, WithoutClientsEveryShardRemovesAtFullSpeed) {
-  for (const std::size_t keys : Removed(20, false, {})) {
+  for (const std::size_t keys : Removed(20, false, 0)) {
     EXPECT_EQ(keys, 200 * store::kPurgedKeysPerSlot);
   }
 }
 
 TEST_F(PurgeBudgetTest, WithClientsTheShardsShareTheRateAndNoneStarves) {
   std::size_t total = 0;
-  for (const std::size_t keys : Removed(20, true, {})) {
+  for (const std::size_t keys : Removed(20, true, 0)) {
     EXPECT_GE(keys, 200u);
     total += keys;
   }
@@ -40,10 +40,7 @@ TEST_F(PurgeBudgetTest, WithClientsTheShardsShareTheRateAndNoneStarves) {
 }
 
 TEST_F(PurgeBudgetTest, RemovalKeepsUpWithAnyRateOfPutsWithATtl) {
-  Command put;
-  put.ttl_ms = 1;
-  const CommandBatch batch{0, std::vector<Command>(100, put)};
-  EXPECT_GE(Removed(1, true, batch).front(), 100u * 10'000);
+  EXPECT_GE(Removed(1, true, 100).front(), 100u * 10'000);
 }
 
 }  // namespace

@@ -19,8 +19,9 @@ constexpr Instant kThen{7};
 
 struct Replies {
   std::vector<RpcResponse> answers;
-  RpcReply Next() {
-    return [this](RpcResponse response) { answers.push_back(std::move(response)); };
+  PendingWrite For(const Command& command, Instant arrived = kThen) {
+    return {EncodedCommand(command),
+            {[this](RpcResponse response) { answers.push_back(std::move(response)); }, arrived}};
   }
 };
 
@@ -35,11 +36,11 @@ store::AppliedSlot Applied(Slot slot, std::size_t results) {
 TEST(WriteQueueTest, AnswersEachWriteOfABatchInOrder) {
   WriteQueue queue;
   Replies replies;
-  ASSERT_TRUE(queue.Push(Put("a"), replies.Next(), kThen));
-  ASSERT_TRUE(queue.Push(Put("b"), replies.Next(), kThen));
-  EXPECT_EQ(queue.TakeBatch().size(), 2u);
+  ASSERT_TRUE(queue.Push(replies.For(Put("a"))));
+  ASSERT_TRUE(queue.Push(replies.For(Put("b"))));
+  EXPECT_EQ(queue.NextBatch().commands, 2u);
   const Blob payload = std::make_shared<const std::string>("batch");
-  queue.Opened(Slot{5}, payload, kThen);
+  queue.Opened(2, Slot{5}, payload, kThen);
   queue.Settle(Slot{5}, payload, Applied(Slot{5}, 2), RpcResponse{});
   ASSERT_EQ(replies.answers.size(), 2u);
   EXPECT_EQ(Decode<CommandResult>(replies.answers[0].body)->version, 1u);
@@ -49,9 +50,8 @@ TEST(WriteQueueTest, AnswersEachWriteOfABatchInOrder) {
 TEST(WriteQueueTest, AnotherValueInOurSlotLeavesTheOutcomeUnknown) {
   WriteQueue queue;
   Replies replies;
-  queue.Push(Put("a"), replies.Next(), kThen);
-  queue.TakeBatch();
-  queue.Opened(Slot{5}, std::make_shared<const std::string>("ours"), kThen);
+  queue.Push(replies.For(Put("a")));
+  queue.Opened(1, Slot{5}, std::make_shared<const std::string>("ours"), kThen);
   queue.Settle(Slot{5}, std::make_shared<const std::string>("theirs"), Applied(Slot{5}, 1),
                RpcResponse{});
   ASSERT_EQ(replies.answers.size(), 1u);
@@ -61,19 +61,17 @@ TEST(WriteQueueTest, AnotherValueInOurSlotLeavesTheOutcomeUnknown) {
 TEST(WriteQueueTest, KnowsHowLongABatchHasBeenUnderWay) {
   WriteQueue queue;
   Replies replies;
-  queue.Push(Put("a"), replies.Next(), Instant{10});
-  queue.Push(Put("b"), replies.Next(), Instant{20});
-  queue.PutBack(queue.TakeBatch());
-  queue.TakeBatch();
-  queue.Opened(Slot{5}, nullptr, Instant{30});
+  queue.Push(replies.For(Put("a"), Instant{10}));
+  queue.Push(replies.For(Put("b"), Instant{20}));
+  queue.Opened(2, Slot{5}, nullptr, Instant{30});
   const auto steps = queue.StepsOf(Slot{5});
   ASSERT_TRUE(steps);
   EXPECT_EQ(steps->writes, 2u);
   EXPECT_EQ(steps->arrived, Instant{10});
   EXPECT_EQ(steps->proposed, Instant{30});
   EXPECT_FALSE(queue.StepsOf(Slot{4}));
-  EXPECT_TRUE(queue.TakeBatch().empty());
-  queue.Opened(Slot{6}, nullptr, Instant{90});
+  EXPECT_EQ(queue.NextBatch().commands, 0u);
+  queue.Opened(0, Slot{6}, nullptr, Instant{90});
   EXPECT_FALSE(queue.StepsOf(Slot{6})) << "nobody waits for an expiry";
 }
 
@@ -81,11 +79,10 @@ TEST(WriteQueueTest, TellsHowFarTheFirstOfThoseCameThatFail) {
   WriteQueue queue;
   Replies replies;
   for (const std::int64_t at : {10, 20, 30}) {
-    queue.Push(Put("a"), replies.Next(), Instant{at});
-    queue.Push(Put("b"), replies.Next(), Instant{at + 1});
+    queue.Push(replies.For(Put("a"), Instant{at}));
+    queue.Push(replies.For(Put("b"), Instant{at + 1}));
     if (at == 30) break;  // those wait
-    queue.TakeBatch();
-    queue.Opened(Slot{5}, nullptr, Instant{at + 5});
+    queue.Opened(2, Slot{5}, nullptr, Instant{at + 5});
   }
   const WriteSteps open = queue.FailOpen({});
   EXPECT_EQ(open.writes, 4u);
@@ -102,21 +99,20 @@ TEST(WriteQueueTest, TellsHowFarTheFirstOfThoseCameThatFail) {
 TEST(WriteQueueTest, RefusedBatchKeepsItsPlaceInLine) {
   WriteQueue queue;
   Replies replies;
-  queue.Push(Put("a"), replies.Next(), kThen);
-  queue.Push(Put("b"), replies.Next(), kThen);
-  queue.PutBack(queue.TakeBatch());
-  queue.Push(Put("c"), replies.Next(), kThen);
-  const std::vector<Command> batch = queue.TakeBatch();
-  ASSERT_EQ(batch.size(), 3u);
-  EXPECT_EQ(batch[0].key, "a");
-  EXPECT_EQ(batch[2].key, "c");
+  queue.Push(replies.For(Put("a")));
+  queue.Push(replies.For(Put("b")));
+  EXPECT_EQ(queue.NextBatch().commands, 2u);
+  queue.Push(replies.For(Put("c")));
+  ASSERT_EQ(queue.NextBatch().commands, 3u);
+  EXPECT_EQ(queue.At(0)->key, "a");
+  EXPECT_EQ(queue.At(2)->key, "c");
 }
 
 TEST(WriteQueueTest, BoundsABatchByBytes) {
   WriteQueue queue;
   Replies replies;
-  for (int i = 0; i < 4; ++i) queue.Push(Put("k", 400'000), replies.Next(), kThen);
-  EXPECT_EQ(queue.TakeBatch().size(), 2u);
+  for (int i = 0; i < 4; ++i) queue.Push(replies.For(Put("k", 400'000)));
+  EXPECT_EQ(queue.NextBatch().commands, 2u);
 }
 
 // What a condition compares with travels through the log like the value.
@@ -129,11 +125,12 @@ TEST(WriteQueueTest, CountsTheExpectedValueOfACas) {
     return command;
   };
   std::size_t taken = 0;
-  while (queue.Push(cas(), replies.Next(), kThen)) ++taken;
+  while (queue.Push(replies.For(cas()))) ++taken;
   EXPECT_LE(taken * kMaxValueBytes, WriteQueue::kMaxWaitingBytes);
-  queue.PutBack(queue.TakeBatch());
-  EXPECT_FALSE(queue.Push(cas(), replies.Next(), kThen)) << "what was put back counts again";
-  EXPECT_EQ(queue.TakeBatch().size(), 1u);
+  EXPECT_EQ(queue.NextBatch().commands, 1u);
+  EXPECT_FALSE(queue.Push(replies.For(cas()))) << "a batch counts until it is proposed";
+  queue.Opened(1, Slot{5}, nullptr, kThen);
+  EXPECT_TRUE(queue.Push(replies.For(cas())));
 }
 
 TEST(WriteQueueTest, NoBatchIsLargerThanItsBoundOrItsOnlyCommand) {
@@ -147,14 +144,16 @@ TEST(WriteQueueTest, NoBatchIsLargerThanItsBoundOrItsOnlyCommand) {
     command.condition.version = command.ttl_ms = UINT64_MAX;
     ASSERT_LE(Encode(command).size(), SizeBound(command));
     ASSERT_LE(SizeBound(command), kMaxCommandBytes);
-    queue.Push(std::move(command), replies.Next(), kThen);
+    queue.Push(replies.For(command));
   }
   while (queue.HasWaiting()) {
-    const CommandBatch batch{UINT64_MAX, queue.TakeBatch()};
-    const std::size_t most =
-        batch.commands.size() == 1 ? kMaxCommandBytes : WriteQueue::kMaxBatchBytes;
-    EXPECT_LE(EncodePayload(batch).size(), most + 16);
-    queue.Opened(Slot{1}, nullptr, kThen);
+    const auto [commands, bytes] = queue.NextBatch();
+    std::string payload = BeginPayload(std::nullopt, UINT64_MAX, commands, bytes);
+    for (std::size_t i = 0; i < commands; ++i) payload += queue.At(i).bytes();
+    EXPECT_EQ((*DecodePayload(payload))->commands.size(), commands);
+    const std::size_t most = commands == 1 ? kMaxCommandBytes : WriteQueue::kMaxBatchBytes;
+    EXPECT_LE(payload.size(), most + 16);
+    queue.Opened(commands, Slot{1}, nullptr, kThen);
   }
 }
 
@@ -162,22 +161,21 @@ TEST(WriteQueueTest, RefusesWhatDoesNotFitAndLosesNothing) {
   WriteQueue queue;
   Replies replies;
   std::size_t taken = 0;
-  while (queue.Push(Put("k", 1'000'000), replies.Next(), kThen)) ++taken;
+  while (queue.Push(replies.For(Put("k", 1'000'000)))) ++taken;
   EXPECT_LE(taken * 1'000'000, WriteQueue::kMaxWaitingBytes);
   EXPECT_GE((taken + 1) * 1'000'100, WriteQueue::kMaxWaitingBytes);
   RpcResponse answer;
   answer.code = Errc::kNotLeader;
   queue.FailWaiting(answer);
   EXPECT_EQ(replies.answers.size(), taken);
-  EXPECT_TRUE(queue.Push(Put("k", 1'000'000), replies.Next(), kThen));
+  EXPECT_TRUE(queue.Push(replies.For(Put("k", 1'000'000))));
 }
 
 TEST(WriteQueueTest, LostLeadershipLeavesOpenBatchesUnknown) {
   WriteQueue queue;
   Replies replies;
-  queue.Push(Put("a"), replies.Next(), kThen);
-  queue.TakeBatch();
-  queue.Opened(Slot{5}, nullptr, kThen);
+  queue.Push(replies.For(Put("a")));
+  queue.Opened(1, Slot{5}, nullptr, kThen);
   RpcResponse unknown;
   unknown.code = Errc::kOutcomeUnknown;
   queue.FailOpen(unknown);

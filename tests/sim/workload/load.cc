@@ -5,6 +5,7 @@
 
 #include "kv/api/shard_map.h"
 #include "kv/routing/key_scan.h"
+#include "kv/routing/send_window.h"
 
 namespace decree::sim {
 namespace {
@@ -79,7 +80,8 @@ class Load::Outside {
         executor_(cluster.world(), life_, clock_, Hops{}),
         transport_(cluster.world(), cluster.network(), life_),
         courier_(cluster, executor_, transport_),
-        caller_(std::make_unique<Caller>(executor_, courier_)) {
+        caller_(std::make_unique<Caller>(executor_, courier_,
+                                         CallerOptions{.max_window = SendWindow::kMost})) {
     courier_.Watch(*caller_);
   }
   ~Outside() { life_->alive = false; }

@@ -1,8 +1,8 @@
-#include "client/src/transport/send_window.h"
+#include "kv/routing/send_window.h"
 
 #include <gtest/gtest.h>
 
-namespace decree::client {
+namespace decree {
 namespace {
 
 using Outcome = SendWindow::Outcome;
@@ -75,7 +75,6 @@ TEST(SendWindow, WhoDoesNotLeadSaysNothingOfIt) {
   Instant now{1'000'000'000};
   KeepFull(window, now, 10, 10us, Outcome::kRefused);
   EXPECT_EQ(window.size(), SendWindow::kFirst);
-  EXPECT_TRUE(window.IsWorthIt(3ms));
 }
 
 TEST(SendWindow, FewLargeRequestsFillIt) {
@@ -105,13 +104,5 @@ TEST(SendWindow, GrowsQuicklyWhileAnswersAre) {
   EXPECT_EQ(window.size(), SendWindow::kFirst / 8 * 9);
 }
 
-TEST(SendWindow, KnowsWhenItIsTooLate) {
-  SendWindow window;
-  Instant now{1'000'000'000};
-  KeepFull(window, now, 10, 50ms);
-  EXPECT_TRUE(window.IsWorthIt(300ms));
-  EXPECT_FALSE(window.IsWorthIt(100ms));
-}
-
 }  // namespace
-}  // namespace decree::client
+}  // namespace decree

@@ -1,8 +1,8 @@
-#include "client/src/transport/send_window.h"
+#include "kv/routing/send_window.h"
 
 #include <algorithm>
 
-namespace decree::client {
+namespace decree {
 
 void SendWindow::Ended(Instant now, Instant sent, Instant deadline, Outcome outcome,
                        std::size_t places) {
@@ -18,7 +18,7 @@ void SendWindow::Ended(Instant now, Instant sent, Instant deadline, Outcome outc
       quickest_ = std::min(quickest_, now - sent);
       if (was_full && usual_ - quickest_ > patience_ / 4) return Shrink(now, sent);
       if (!was_full || (answers_ += places) < size_) return;
-      size_ = std::min(size_ + (usual_ < patience_ / 8 ? size_ / 8 : places), kMost);
+      size_ = std::min(size_ + (usual_ < patience_ / 8 ? size_ / 8 : places), most_);
       answers_ = 0;
       return;
     case Outcome::kTurnedAway:
@@ -29,8 +29,8 @@ void SendWindow::Ended(Instant now, Instant sent, Instant deadline, Outcome outc
 
 void SendWindow::Shrink(Instant now, Instant sent) {
   if (sent < rests_until_) return;
-  size_ = std::max(kLeast, size_ - size_ / 8);
+  size_ = std::max(std::min(kLeast, most_), size_ - size_ / 8);
   rests_until_ = now + usual_;
 }
 
-}  // namespace decree::client
+}  // namespace decree

@@ -1,4 +1,4 @@
-// How many requests a connection has on their way at a time. More wait on this side, where giving
+// How many requests a client has in flight to a node. More wait on this side, where giving
 // them up costs nothing, instead of in the sockets and queues of a node that cannot keep up: there
 // all of them would be answered too late.
 //
@@ -13,7 +13,7 @@
 
 #include "kv/base/time.h"
 
-namespace decree::client {
+namespace decree {
 
 class SendWindow {
  public:
@@ -23,20 +23,21 @@ class SendWindow {
 
   enum class Outcome { kDone, kRefused, kTurnedAway, kSilence };
 
+  SendWindow() = default;
+  // Never larger than `most`; for tests.
+  explicit SendWindow(std::size_t most) : most_(most), size_(std::min(kFirst, most)) {}
+
   bool full() const { return open_ >= size_; }
   std::size_t size() const { return size_; }
-  // Whether an answer can be expected within the time that is left.
-  bool IsWorthIt(Duration left) const { return left > 2 * usual_ + 2ms; }
 
   static std::size_t PlacesOf(std::size_t bytes) { return std::min(1 + bytes / 2048, kFirst / 16); }
   void Sent(std::size_t places = 1) { open_ += places; }
   void Ended(Instant now, Instant sent, Instant deadline, Outcome outcome, std::size_t places = 1);
-  // The connection is another one.
-  void Restart() { *this = {}; }
 
  private:
   void Shrink(Instant now, Instant sent);
 
+  std::size_t most_ = kMost;
   std::size_t open_ = 0;
   std::size_t size_ = kFirst;
   std::size_t answers_ = 0;  // while it was full, since it grew
@@ -46,4 +47,4 @@ class SendWindow {
   Instant rests_until_{};  // what was sent before says nothing new
 };
 
-}  // namespace decree::client
+}  // namespace decree

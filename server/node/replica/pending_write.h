@@ -1,0 +1,47 @@
+// A client's write on its way through a leader. Everything that must happen when it ends is data
+// here, so that no layer has to wrap its reply.
+#pragma once
+
+#include <cstddef>
+#include <utility>
+
+#include "kv/api/encoded_command.h"
+#include "kv/api/rpc.h"
+#include "kv/base/ids.h"
+#include "kv/base/time.h"
+
+namespace decree::node {
+
+struct WriteReply;
+
+class WriteObserver {
+ public:
+  virtual void OnWriteEnded(const WriteReply& reply, Errc code) = 0;
+
+ protected:
+  ~WriteObserver() = default;
+};
+
+struct WriteReply {
+  RpcReply callback;
+  Instant arrived;
+  bool timed = false;                 // sampled for the latency histogram
+  WriteObserver* observer = nullptr;  // of an admitted write
+  // What the write holds of the WriteGate, and since when. 0 bytes: nothing.
+  ShardId shard = {};
+  std::size_t gate_bytes = 0;
+  Instant gate_entered = {};
+
+  // Call exactly once.
+  void Send(RpcResponse response) const {
+    if (observer != nullptr) observer->OnWriteEnded(*this, response.code);
+    callback(std::move(response));
+  }
+};
+
+struct PendingWrite {
+  EncodedCommand command;
+  WriteReply reply;
+};
+
+}  // namespace decree::node
