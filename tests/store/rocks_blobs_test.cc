@@ -36,6 +36,22 @@ TEST(BlobCollectionTest, TakesTheOldestFilesThatFreeMoreThanTheyCost) {
   EXPECT_EQ(CountBlobFilesToCollect(std::vector<BlobFileUsage>(20, {10'000, 0}), 0), 20U);
 }
 
+TEST(BlobCollectionTest, RewritesAtMost512MibOfLiveRowsAtOnce) {
+  using Numbers = std::vector<std::uint64_t>;
+  std::vector<rocksdb::BlobMetaData> files(40);
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    files[i].blob_file_number = 100 + i;
+    files[i].total_blob_bytes = 40 * kBlobMib;
+    files[i].garbage_blob_bytes = 8 * kBlobMib;
+  }
+  EXPECT_EQ(GroupBlobFiles(files, SIZE_MAX), (Numbers{115, 131, 139}));
+  EXPECT_EQ(GroupBlobFiles(files, 17), (Numbers{115, 116}));
+  EXPECT_EQ(GroupBlobFiles({}, SIZE_MAX), Numbers{0});
+  EXPECT_EQ(static_cast<int>(40 * BlobAgeCutoff(files, 115)), 16);
+  EXPECT_EQ(BlobAgeCutoff(files, 139), 1.0);
+  EXPECT_EQ(BlobAgeCutoff({}, 0), 0.0);
+}
+
 class RocksBlobsTest : public testing::Test {
  protected:
   RocksBlobsTest() {

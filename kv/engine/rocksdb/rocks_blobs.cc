@@ -14,6 +14,8 @@ namespace {
 constexpr std::int64_t kBlobFileWeightBytes = std::int64_t{1} << 20;
 // The longer a collection waits, the fewer live rows remain in the old files.
 constexpr std::int64_t kMinCollectionGainBytes = std::int64_t{16} << 20;
+// Half of the largest disk reserve. The rest is for the tables.
+constexpr std::uint64_t kMaxBlobGroupBytes = std::uint64_t{512} << 20;
 
 std::uint64_t IntPropertyOf(rocksdb::DB& db, const rocksdb::Slice& name) {
   std::uint64_t value = 0;
@@ -43,13 +45,35 @@ std::size_t CountBlobFilesToCollect(const std::vector<BlobFileUsage>& files,
   return best_count;
 }
 
-double BlobShareToCollect(rocksdb::DB& db) {
+std::size_t CountBlobFilesToCollect(rocksdb::DB& db) {
   std::vector<BlobFileUsage> files;
   for (const rocksdb::BlobMetaData& file : BlobFilesOf(db)) {
     files.push_back({file.total_blob_bytes - file.garbage_blob_bytes, file.garbage_blob_bytes});
   }
-  const std::size_t count =
-      CountBlobFilesToCollect(files, IntPropertyOf(db, rocksdb::DB::Properties::kLiveSstFilesSize));
+  return CountBlobFilesToCollect(files,
+                                 IntPropertyOf(db, rocksdb::DB::Properties::kLiveSstFilesSize));
+}
+
+std::vector<std::uint64_t> GroupBlobFiles(const std::vector<rocksdb::BlobMetaData>& files,
+                                          std::size_t count) {
+  std::vector<std::uint64_t> last_files{0};
+  std::uint64_t bytes = 0;
+  for (std::size_t i = 0; i < std::min(count, files.size()); ++i) {
+    const std::uint64_t live = files[i].total_blob_bytes - files[i].garbage_blob_bytes;
+    if (bytes > 0 && bytes + live > kMaxBlobGroupBytes) {
+      last_files.emplace_back();
+      bytes = 0;
+    }
+    bytes += live;
+    last_files.back() = files[i].blob_file_number;
+  }
+  return last_files;
+}
+
+double BlobAgeCutoff(const std::vector<rocksdb::BlobMetaData>& files, std::uint64_t last_file) {
+  const auto count = std::ranges::count_if(files, [last_file](const rocksdb::BlobMetaData& file) {
+    return file.blob_file_number <= last_file;
+  });
   if (count == 0) return 0;
   // RocksDB multiplies by the number of files and rounds down.
   return std::min(1.0, (static_cast<double>(count) + 0.5) / static_cast<double>(files.size()));

@@ -23,8 +23,17 @@ struct BlobFileUsage {
 std::size_t CountBlobFilesToCollect(const std::vector<BlobFileUsage>& files,
                                     std::uint64_t table_bytes);
 
-// The same for a database, as a value for blob_garbage_collection_age_cutoff. 0: none.
-double BlobShareToCollect(rocksdb::DB& db);
+// The same for a database.
+std::size_t CountBlobFilesToCollect(rocksdb::DB& db);
+
+// A compaction frees no blob file before it has copied all of them, and the disk's reserve is
+// bounded. So the oldest `count` files are rewritten in groups. Returns the number of each group's
+// last file; 0 for the only group if there are no files.
+std::vector<std::uint64_t> GroupBlobFiles(const std::vector<rocksdb::BlobMetaData>& files,
+                                          std::size_t count);
+
+// The blob_garbage_collection_age_cutoff that covers the files up to `last_file`.
+double BlobAgeCutoff(const std::vector<rocksdb::BlobMetaData>& files, std::uint64_t last_file);
 
 // The database's current blob files, oldest first.
 std::vector<rocksdb::BlobMetaData> BlobFilesOf(rocksdb::DB& db);

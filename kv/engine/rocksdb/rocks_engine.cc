@@ -82,27 +82,34 @@ std::uint64_t RocksDatabase::bytes() const { return LiveFileBytes(*db_) + unflus
 
 Status RocksDatabase::Compact() {
   compaction_queued_ = false;
-  return Rewrite(1.0);
+  return Rewrite(SIZE_MAX);
 }
 
 // On a full disk it would fail again after each flush. Deletes lead to Compact there.
 Status RocksDatabase::CollectBlobs() {
   collection_queued_ = false;
-  const double share = disk_full() ? 0 : BlobShareToCollect(*db_);
-  return share > 0 ? Rewrite(share) : Status();
+  const std::size_t files = disk_full() ? 0 : CountBlobFilesToCollect(*db_);
+  return files > 0 ? Rewrite(files) : Status();
+}
+
+Status RocksDatabase::Rewrite(std::size_t blob_files) {
+  if (closing_) return EngineClosed(*this);
+  if (Status flushed = Flush(); !flushed) return flushed;
+  for (const std::uint64_t last_file : GroupBlobFiles(BlobFilesOf(*db_), blob_files)) {
+    if (Status rewritten = RewriteUpTo(last_file); !rewritten) return rewritten;
+  }
+  return {};
 }
 
 // Without space it leaves the database as it was. Any other error stops the database as one of an
 // automatic compaction does: the next write reports it.
-Status RocksDatabase::Rewrite(double blob_share) {
-  if (closing_) return EngineClosed(*this);
-  if (Status flushed = Flush(); !flushed) return flushed;
+Status RocksDatabase::RewriteUpTo(std::uint64_t last_blob_file) {
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   options.allow_write_stall = true;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
-  options.blob_garbage_collection_age_cutoff = blob_share;
+  options.blob_garbage_collection_age_cutoff = BlobAgeCutoff(BlobFilesOf(*db_), last_blob_file);
   options.canceled = &closing_;
   const rocksdb::Status compacted = db_->CompactRange(options, nullptr, nullptr);
   if (closing_) return EngineClosed(*this);

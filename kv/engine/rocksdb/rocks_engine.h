@@ -51,7 +51,8 @@ class RocksDatabase {
   void CountBackgroundRead() const { shared_->counts().CountBackgroundRead(); }
 
  private:
-  Status Rewrite(double blob_share);  // all tables, and that share of the blob files, oldest first
+  Status Rewrite(std::size_t blob_files);  // all tables, and so many of the oldest blob files
+  Status RewriteUpTo(std::uint64_t last_blob_file);
 
   const std::string path_;
   const std::shared_ptr<RocksShared> shared_;  // outlives db_: cache, write buffers, logger
