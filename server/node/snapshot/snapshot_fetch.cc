@@ -216,6 +216,8 @@ Status SnapshotFetch::Pull::CheckInfo() const {
   for (std::size_t i = 0; sound && i < info.contents.size(); ++i) {
     sound = info.contents[i].size() == info.files[i].bytes;
   }
+  std::set<std::string> names;  // two writers must never share a file
+  for (const auto& file : info.files) sound = sound && names.insert(file.name).second;
   if (sound) return {};
   return Error(Errc::kCorruption, "a malformed answer to SnapshotOpen");
 }
