@@ -257,7 +257,9 @@ void FileLog::WriteInSpareTime(bool free) noexcept {
   {
     const std::lock_guard lock(queue_mutex_);
     if (busy_ || !work_) return;  // who is busy looks again
-    const bool small = queued_bytes_ <= std::min(kSmallWrite, appender_.room());
+    // Several records mean concurrent requests, which the worker can serve while the thread syncs.
+    const bool small =
+        queue_.size() <= 1 && queued_bytes_ <= std::min(kSmallWrite, appender_.room());
     if (!free || !small || upkeep_ || needs_thread_ || !IsQuick()) return wake_.notify_one();
     busy_ = true;
     items = TakeLocked();

@@ -479,6 +479,17 @@ TEST_F(SpareTimeLogTest, WhoeverAppendedWritesIfTheDiskIsQuickAndNothingElseIsTo
   EXPECT_FALSE(WrittenHere(false));
 }
 
+TEST_F(SpareTimeLogTest, SeveralRecordsGoToTheWriterThreadAndAreReportedOnce) {
+  ASSERT_TRUE(IsWrittenHereSoon());
+  const ReplicaKey other{ShardId{77}, ReplicaId{1}};
+  std::promise<std::thread::id> writer;
+  log_->AppendAll({{hot_, PromiseRecord(++round_)}, {other, PromiseRecord(5)}},
+                  [&](Status) { writer.set_value(std::this_thread::get_id()); });
+  here_.Use(true);
+  EXPECT_NE(writer.get_future().get(), std::this_thread::get_id());
+  EXPECT_EQ(DescribeLog(*log_, other), "p5 w0");
+}
+
 TEST_F(SpareTimeLogTest, ASlowDiskKeepsNobodyButTheWriterThread) {
   ASSERT_TRUE(IsWrittenHereSoon());
   slow_ = true;
