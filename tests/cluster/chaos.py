@@ -184,6 +184,7 @@ class Chaos:
     def kill_all_with_a_wrong_clock(self, node, seconds):
         set_faults(node, wall_offset_s=self.rng.choice(WRONG_CLOCKS_S))
         self.kill_all(node, seconds)
+        self.resting.set()  # A cluster with active moves does not count as healthy.
         self.cluster.wait_healthy(HEALTHY_WITHIN)
         set_faults(node)
 
@@ -359,6 +360,15 @@ def report(chaos, took):
         print("  " + complaint)
 
 
+def describe(chaos):
+    """Prints the evidence for a failure, because the cluster's directories are removed."""
+    for target in ("cluster", "moves?ended=0", "shards"):
+        answer = chaos.admin("GET", target)
+        print(f"{target}: {answer.body.decode() if answer else 'no node responds'}")
+    for node in chaos.cluster.nodes:
+        print(f"log of node {node.number}:\n{node.log(4000)}")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--build", required=True, help="folder with decreed and decree")
@@ -384,6 +394,7 @@ def main():
             cluster.expect_equal_replicas()
         except Failure as failure:
             print(f"FAILED: {failure}")
+            describe(chaos)
             return 1
         finally:
             chaos.end()
