@@ -15,10 +15,13 @@ namespace {
 
 constexpr std::size_t kSlots = 16384;
 
-void Require(bool condition, std::string_view problem) {
-  if (condition) return;
+[[noreturn]] void Abort(std::string_view problem) {
   std::cerr << "error: " << problem << std::endl;
   std::_Exit(1);
+}
+
+void Require(bool condition, std::string_view problem) {
+  if (!condition) Abort(problem);
 }
 
 std::size_t SlotOf(std::string_view key) {
@@ -82,8 +85,8 @@ ValkeyClient::Connection& ValkeyClient::Connect(int port) {
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   const int descriptor = socket(AF_INET, SOCK_STREAM, 0);
   const int on = 1;
-  Require(descriptor >= 0 &&
-              setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0 &&
+  if (descriptor < 0) Abort("failed to create a socket");
+  Require(setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0 &&
               connect(descriptor, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0,
           "failed to connect to Valkey at port " + std::to_string(port));
   connection.stream = fdopen(descriptor, "r");

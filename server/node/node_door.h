@@ -26,6 +26,7 @@ class NodeDoor {
   virtual void Figures(std::function<void(const NodeFigures&)> done) = 0;
   virtual NodeId id() const = 0;
   virtual bool ready() const = 0;
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): NodeCore keeps the callback.
   virtual void CheckStrictReadiness(std::function<void(const Status&)> done) {
     done(Error(Errc::kUnavailable, "this node does not support strict readiness"));
   }

@@ -43,6 +43,7 @@ TEST(EmbeddedStopTest, EndsAWaitForSpaceAndLeavesTheDirectoryUsable) {
   ASSERT_GE(log, 0);
   const int original = ::dup(log);
   const int full = ::open("/dev/full", O_WRONLY | O_CLOEXEC);  // every write fails with ENOSPC
+  if (original < 0 || full < 0) FAIL() << "failed to open a descriptor";
   ASSERT_EQ(::dup2(full, log), log);
   // The control thread stores the new level itself, and uses up the reserve before it waits.
   server->core().Admin({"POST", "/v1/admin/upgrade:finalize", ""}, 60s,

@@ -43,7 +43,8 @@ class TableFile : public rocksdb::FSRandomAccessFile {
     *result = {scratch, 0};
     if (must_not_block) return ReadCached(offset, size, result, scratch);
     std::optional<BlobOpenings::Scope> opening;
-    if (opening_reads_ > 0 && opening_reads_-- > 0) opening.emplace(*openings_, file_->path());
+    const int reads_left = opening_reads_ > 0 ? opening_reads_.fetch_sub(1) : 0;
+    if (reads_left > 0) opening.emplace(*openings_, file_->path());
     int open_error = 0;
     const auto fd = file_->Open(&open_error);
     if (!fd) return TableError("cannot open " + file_->path(), open_error);

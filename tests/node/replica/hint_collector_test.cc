@@ -25,8 +25,7 @@ class HintCollectorTest : public ::testing::Test {
   void Put(const std::string& key) {
     Command command;
     command.key = key;
-    leader_->Write(std::move(command),
-                   [this](const RpcResponse& answer) { answers_.push_back(answer); });
+    leader_->Write(command, [this](const RpcResponse& answer) { answers_.push_back(answer); });
   }
 
   HostCluster cluster_;
