@@ -131,6 +131,8 @@ class MoveStageTest : public ScenarioTest,
     if (harm() == kCrash) {
       world_.RunFor(2 * kSeconds);
     } else {
+      // A move that is not chosen yet is reported as "none" too, but has not ended.
+      if (stage() == Stage::kIntent) world_.RunFor(2 * kSeconds);
       EXPECT_TRUE(WaitUntil([&] { return Ended(); }, 120 * kSeconds)) << StageNow();
     }
     cluster_->node(machine).Boot();
