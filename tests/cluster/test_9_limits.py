@@ -1,4 +1,5 @@
 """What a node does at its limits: out of connections, stopping with requests in flight, alone."""
+import contextlib
 import http.client
 import os
 import resource
@@ -142,8 +143,11 @@ def _expect_interruptible(cluster, node):
 
 
 def _sockets(pid):
-    folder = f"/proc/{pid}/fd"
-    return any(os.readlink(f"{folder}/{fd}").startswith("socket:") for fd in os.listdir(folder))
+    for entry in os.scandir(f"/proc/{pid}/fd"):
+        with contextlib.suppress(FileNotFoundError):  # closed since it was listed
+            if os.readlink(entry.path).startswith("socket:"):
+                return True
+    return False
 
 
 def test_settings_of_a_new_cluster_are_ignored_with_a_notice(cluster):
