@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "decree/result.h"
@@ -27,7 +28,11 @@ enum class CommandKind : std::uint8_t {
   kClaim = 6,        // does nothing but remember its `once`: kv/routing/idempotency.h
   kWatch = 7,        // the shard is watched: its rows keep a history (kv/api/watch.h)
   kSkip = 8,         // versions from now on are above `condition.version`: for a restore
-  kMax = kSkip
+  // Format level 2; see kv/api/transaction.h.
+  kCrossShardBatch = 9,   // as kBatch; the leader coordinates it, and it never reaches a log
+  kTransactionStep = 10,  // `value` is a txn::Step, and `ops` are this shard's part of the batch
+  kFence = 11,            // `value` is a txn::Fence
+  kMax = kFence
 };
 
 enum class ConditionKind : std::uint8_t {
@@ -69,16 +74,28 @@ struct OnceToken {
   DECREE_FIELDS(name_high, name_low, asked)
 };
 
-enum class BatchOpKind : std::uint8_t { kPut = 0, kDelete = 1, kCheck = 2, kMax = kCheck };
+enum class BatchOpKind : std::uint8_t {
+  kPut = 0,
+  kDelete = 1,
+  kCheck = 2,  // changes nothing, but its condition must hold
+  // Format level 2.
+  kGet = 3,
+  kAdd = 4,    // adds `value` to the key's value; both are signed 64-bit decimal numbers
+  kTouch = 5,  // writes the key again with its value; an absent key is a false condition
+  kMax = kTouch
+};
+inline bool Writes(BatchOpKind kind) {
+  return kind != BatchOpKind::kCheck && kind != BatchOpKind::kGet;
+}
 
-// One operation of a kBatch. A check changes nothing, but its condition must hold.
+// One operation of a kBatch.
 template <class Bytes>
 struct BasicBatchOp {
   BatchOpKind kind = BatchOpKind::kPut;
   Bytes key;
-  Bytes value;  // put
+  Bytes value;  // put, add
   BasicCondition<Bytes> condition;
-  std::uint64_t ttl_ms = 0;  // put; 0: never expires
+  std::uint64_t ttl_ms = 0;  // 0: a put or touch never expires, and an add keeps the key's expiry
   DECREE_FIELDS(kind, key, value, condition, ttl_ms)
 };
 using BatchOp = BasicBatchOp<std::string>;
@@ -92,7 +109,7 @@ struct BasicCommand {
   Bytes value;
   BasicCondition<Bytes> condition;
   std::uint64_t ttl_ms = 0;  // 0: never expires
-  // kBatch only, and all it has: of one shard, no key written twice.
+  // Of a batch, which has nothing else. No key is written twice.
   std::vector<BasicBatchOp<Bytes>> ops;
   std::optional<OnceToken> once;
   DECREE_FIELDS(kind, session, key, value, condition, ttl_ms, ops, once)
@@ -126,8 +143,8 @@ inline CommandView ViewOf(const Command& command) {
           ViewOf(command.condition), command.ttl_ms, ViewOf(command.ops), command.once};
 }
 
-// What one operation of a batch did. A check gives the version that it found, a delete of nothing
-// 0.
+// What one operation of a batch did. A check or get gives the version that it found, a delete of
+// nothing 0.
 struct BatchOpResult {
   std::uint64_t version = 0;
   bool created = false;  // as in CommandResult
@@ -146,8 +163,14 @@ struct CommandResult {
   // what those before it found: so their number is the index of the one that failed, `version` is
   // the current one of its key, and nothing was done.
   std::vector<BatchOpResult> ops;
-  DECREE_FIELDS(code, version, created, expires_at_ms, detail, ops)
+  // Of a batch with a get or an add: for each operation, the value that it read or the new sum.
+  TrailingVector<std::string> values = {};
+  DECREE_FIELDS(code, version, created, expires_at_ms, detail, ops, values)
 };
+
+inline CommandResult FailedResult(Errc code, std::string detail, std::uint64_t version = 0) {
+  return {.code = code, .version = version, .detail = std::move(detail)};
+}
 
 struct ReadRequest {
   std::string key;

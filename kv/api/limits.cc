@@ -1,5 +1,6 @@
 #include "kv/api/limits.h"
 
+#include <charconv>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -22,7 +23,13 @@ bool NamesKey(CommandKind kind) {
 }
 
 Status CheckOp(const BatchOpView& op) {
-  if (op.kind != BatchOpKind::kPut && (!op.value.empty() || op.ttl_ms != 0)) {
+  if (op.kind == BatchOpKind::kAdd) {
+    if (!ParseCounter(op.value)) {
+      return Error(Errc::kInvalidArgument, "the delta must be a signed 64-bit integer");
+    }
+  } else if (op.kind == BatchOpKind::kTouch) {
+    if (!op.value.empty()) return Error(Errc::kInvalidArgument, "a touch does not accept a value");
+  } else if (op.kind != BatchOpKind::kPut && (!op.value.empty() || op.ttl_ms != 0)) {
     return Error(Errc::kInvalidArgument, "only a put has a value or a time to live");
   }
   if (op.kind == BatchOpKind::kCheck && op.condition.kind == ConditionKind::kNone) {
@@ -79,7 +86,7 @@ Status CheckBatchLimits(const std::vector<BatchOpView>& ops) {
       return Error(op.error().code(), name() + ": " + op.error().detail());
     }
     bytes += SizeBound(ops[i]);
-    if (ops[i].kind == BatchOpKind::kCheck) continue;
+    if (!Writes(ops[i].kind)) continue;
     const auto [first, fresh] = written.emplace(ops[i].key, i);
     if (!fresh) {
       return Error(Errc::kInvalidArgument,
@@ -91,9 +98,23 @@ Status CheckBatchLimits(const std::vector<BatchOpView>& ops) {
                                     std::to_string(kMaxCommandBytes));
 }
 
+std::optional<std::int64_t> ParseCounter(std::string_view text) {
+  std::int64_t number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, number);
+  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+}
+
 // Replicas store these details in session results, so rewording one changes the storage format.
 Status CheckLimits(const CommandView& command) {
-  if (command.kind == CommandKind::kBatch) {
+  if (command.kind == CommandKind::kTransactionStep) {
+    const CommandView rest{
+        .key = command.key, .condition = command.condition, .ttl_ms = command.ttl_ms};
+    if (HasOwnWrite(rest)) return Error(Errc::kInvalidArgument, "malformed transaction step");
+    if (Status size = CheckSize("step", command.value, kMaxStepBytes); !size) return size;
+    return command.ops.empty() ? Status() : CheckBatchLimits(command.ops);
+  }
+  if (command.kind == CommandKind::kBatch || command.kind == CommandKind::kCrossShardBatch) {
     if (!HasOwnWrite(command)) return CheckBatchLimits(command.ops);
     return Error(Errc::kInvalidArgument, "a batch has nothing but its operations");
   }

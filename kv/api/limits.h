@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,7 +33,12 @@ inline constexpr std::size_t kMaxCommandBytes =
     kMaxKeyBytes + 2 * kMaxValueBytes + kCommandOverhead;
 inline constexpr std::size_t kMaxBatchOps = 512;
 inline constexpr std::size_t kBatchOpOverhead = 40;  // as above, of one operation of a batch
-static_assert(4 * kMaxCommandBytes <= kMaxFramePayload, "one command fits into a frame with room");
+// The values that one batch may get. It also bounds what a batch gets and touches in one shard.
+inline constexpr std::size_t kMaxBatchReadBytes = 2 * kMaxValueBytes;
+// An encoded txn::Step, which may carry the results of a whole batch.
+inline constexpr std::size_t kMaxStepBytes = kMaxBatchReadBytes + 256 * kMaxBatchOps;
+static_assert(3 * (kMaxCommandBytes + kMaxStepBytes) <= kMaxFramePayload,
+              "one command fits into a frame with room");
 
 // kTooLarge or kInvalidArgument, naming the field; nothing over a limit may reach a log.
 Status CheckLimits(const CommandView& command);
@@ -42,6 +48,8 @@ Status CheckWriteLimits(CommandKind kind, std::string_view key, std::string_view
 // A batch: 1 to kMaxBatchOps operations, no larger together than the largest other command, no key
 // twice. Errors name the operation, counted from 0.
 Status CheckBatchLimits(const std::vector<BatchOpView>& ops);
+// A signed 64-bit decimal number with nothing around it: the value of a counter, or a delta.
+std::optional<std::int64_t> ParseCounter(std::string_view text);
 Status CheckLimits(const ReadRequest& request);
 Status CheckLimits(const ReadManyRequest& request);
 Status CheckLimits(const ScanRequest& request);

@@ -117,7 +117,7 @@ WallMs VisitPayloadKeys(std::string_view payload,
                         const std::function<void(std::string_view)>& visit,
                         const std::function<void(const OnceToken&)>& visit_once) {
   const auto visit_command = [&](const CommandView& command) {
-    VisitKeys(command, [&](std::string_view key, const ConditionView&) { visit(key); });
+    VisitKeys(command, [&](const KeyAccess& access) { visit(access.key); });
     if (command.once && visit_once) visit_once(*command.once);
   };
   return VisitCommands(payload, visit_command).value_or(0);

@@ -42,13 +42,26 @@ struct PayloadHeader {
   DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms)
 };
 
-// Visits each key that the command writes or checks, with its condition.
+// How a command uses one key.
+struct KeyAccess {
+  std::string_view key;
+  bool writes = false;
+  bool needs_value = false;  // a RowHead is not enough
+};
+
+inline KeyAccess AccessOf(const BatchOpView& op) {
+  const bool reads = op.kind == BatchOpKind::kGet || op.kind == BatchOpKind::kAdd ||
+                     op.kind == BatchOpKind::kTouch;
+  return {op.key, Writes(op.kind), reads || op.condition.kind == ConditionKind::kValueIs};
+}
+
+// Visits the KeyAccess of each key that the command names.
 template <class Visitor>
 void VisitKeys(const CommandView& command, const Visitor& visit) {
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
-    visit(command.key, command.condition);
+    visit(KeyAccess{command.key, true, command.condition.kind == ConditionKind::kValueIs});
   }
-  for (const BatchOpView& op : command.ops) visit(op.key, op.condition);
+  for (const BatchOpView& op : command.ops) visit(AccessOf(op));
 }
 
 // The start of a payload. The caller appends `commands` encoded commands, for whose `command_bytes`

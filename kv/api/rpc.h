@@ -47,7 +47,8 @@ enum class Method : std::uint8_t {
   kSnapshotRead = 24,
   kSnapshotClose = 25,
   kRelay = 26,
-  kMax = kRelay
+  kReadBatch = 27,  // format level 2; body: txn::ReadBatch -> CommandResult
+  kMax = kReadBatch
 };
 inline bool IsBetweenNodes(Method method) {
   return method >= Method::kReport || (method >= Method::kCompact && method < Method::kJoin);

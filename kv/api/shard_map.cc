@@ -29,6 +29,10 @@ const NodeAddress* ShardMap::Address(NodeId node) const {
   return at == nodes.end() ? nullptr : &*at;
 }
 
+ShardId ShardMap::Locate(std::string_view key) const {
+  return ShardOf(key, static_cast<std::uint32_t>(shards.size()));
+}
+
 std::string_view HashedPart(std::string_view key) {
   for (std::size_t open = key.find('{'); open != key.npos; open = key.find('{', open + 1)) {
     const std::size_t close = key.find('}', open + 1);

@@ -46,6 +46,7 @@ struct ShardMap {
 
   const ShardEntry* Find(ShardId shard) const;  // placement too; null: no such shard
   const NodeAddress* Address(NodeId node) const;
+  ShardId Locate(std::string_view key) const;  // the map must have shards
 };
 
 // The bytes of the key that are hashed: its first non-empty {tag}, else all of it.

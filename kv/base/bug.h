@@ -15,7 +15,8 @@ namespace decree {
 
 struct PlantedBug {
   std::string_view name;  // DECREE_BUG_<name>
-  // consensus, seal, reads, lease, log, snapshot, session, batch, watch, move, placement
+  // consensus, seal, reads, lease, log, snapshot, session, transaction, batch, watch, move,
+  // placement
   std::string_view area;
   std::string_view where;  // the files that hold it, separated by spaces
   std::string_view what;   // the rule it breaks

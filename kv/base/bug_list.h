@@ -112,9 +112,29 @@
       "a leader's hint is used although the key may have changed since (S2)")                     \
   BUG(FAILED_PREFETCH_IS_ABSENT, "session", "kv/state/state_machine.cc",                          \
       "a key whose prefetch failed is treated as absent (P9)")                                    \
-  BUG(BATCH_CHECKS_AS_IT_GOES, "batch", "kv/state/kv_batch.cc",                                   \
+  BUG(READ_LOCK_NOT_TAKEN, "transaction", "kv/txn/lock_table.cc",                                 \
+      "a prepare does not lock the keys that it only reads (T3)")                                 \
+  BUG(DECIDE_OVERRULES_ABORT, "transaction", "kv/txn/home.cc",                                    \
+      "an attempt commits although its abort is recorded (T4)")                                   \
+  BUG(LATE_PREPARE_COMMITTED, "transaction", "kv/txn/participant.cc",                             \
+      "the intent of a late duplicate of a prepare is committed again (T5)")                      \
+  BUG(READ_IGNORES_LOCKS, "transaction", "server/node/txn/lock_queue.cc",                         \
+      "a linearizable read does not wait for an exclusive lock (T6)")                             \
+  BUG(LOCK_RELEASED_ON_TIMEOUT, "transaction", "server/node/txn/transaction_recovery.cc",         \
+      "a participant drops an intent without asking the home (T7)")                               \
+  BUG(HOLDER_NEVER_WOUNDED, "transaction", "kv/txn/wait_order.cc",                                \
+      "an older request waits for a younger lock holder (T8)")                                    \
+  BUG(LOCKED_KEY_EXPIRES, "transaction", "kv/state/kv_apply.cc",                                  \
+      "a locked key is purged when its time is up (T9)")                                          \
+  BUG(DECISION_WITHOUT_SESSION, "transaction", "kv/txn/coordinator.cc",                           \
+      "the home does not record an answer under the client's session (T10)")                      \
+  BUG(FENCE_IGNORED, "transaction", "kv/txn/participant.cc",                                      \
+      "a prepare passes a backup's fence (T11)")                                                  \
+  BUG(READS_NOT_VALIDATED, "transaction", "kv/txn/coordinator.cc",                                \
+      "a read-only batch is answered after its first round (T12)")                                \
+  BUG(BATCH_CHECKS_AS_IT_GOES, "batch", "kv/txn/batch.cc",                                        \
       "a batch is done up to the operation whose condition does not hold")                        \
-  BUG(BATCH_LOSES_ITS_LAST_OP, "batch", "kv/state/kv_batch.cc",                                   \
+  BUG(BATCH_LOSES_ITS_LAST_OP, "batch", "kv/txn/batch.cc",                                        \
       "the last operation of a batch is answered and not done")                                   \
   BUG(HISTORY_CUT_IN_SILENCE, "watch", "kv/state/history.cc",                                     \
       "a watch goes on over events that were trimmed, without a reset")                           \

@@ -40,6 +40,13 @@ inline std::string_view View(const Blob& blob) {
   return blob ? std::string_view(*blob) : std::string_view();
 }
 
+// A sequence that is left out of the encoding when it is empty, so that a struct can gain it and
+// keep its earlier bytes. It must be the last field of everything that contains it.
+template <class T>
+struct TrailingVector : std::vector<T> {
+  using std::vector<T>::vector;
+};
+
 // The largest valid enumerator; specialise it beside the enum (decoding refuses what is above).
 template <class E>
 inline constexpr E kEnumMax = E::kMax;
@@ -150,6 +157,10 @@ struct IsVector : std::false_type {};
 template <class T>
 struct IsVector<std::vector<T>> : std::true_type {};
 template <class T>
+struct IsTrailing : std::false_type {};
+template <class T>
+struct IsTrailing<TrailingVector<T>> : std::true_type {};
+template <class T>
 struct IsBytes : std::false_type {};
 template <std::size_t N>
 struct IsBytes<std::array<unsigned char, N>> : std::true_type {};
@@ -197,6 +208,8 @@ void Put(BasicWriter<Out>& w, const T& v) {
   } else if constexpr (IsVector<T>::value || IsMap<T>::value) {
     w.Varint(v.size());
     for (const auto& item : v) Put(w, item);
+  } else if constexpr (IsTrailing<T>::value) {
+    if (!v.empty()) Put(w, static_cast<const std::vector<typename T::value_type>&>(v));
   } else if constexpr (IsVariant<T>::value) {
     w.Varint(v.index());
     std::visit([&w](const auto& alternative) { Put(w, alternative); }, v);
@@ -280,6 +293,11 @@ void Get(Reader& r, T& v) {
     constexpr std::size_t kBelieved = 64;  // of a count, before the elements have come
     v.reserve(n < kBelieved ? n : kBelieved);
     for (std::size_t i = 0; i < n && r.ok(); ++i) Get(r, v.emplace_back());
+  } else if constexpr (IsTrailing<T>::value) {
+    v.clear();
+    if (r.left() == 0) return;
+    Get(r, static_cast<std::vector<typename T::value_type>&>(v));
+    if (v.empty()) r.Fail();
   } else if constexpr (IsMap<T>::value) {
     v.clear();
     const std::size_t n = r.Count();

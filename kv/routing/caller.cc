@@ -40,6 +40,8 @@ Status CheckOperation(const Operation& operation) {
       return CheckLimits(*operation.scan_shards);
     case OperationKind::kWatch:
       return CheckLimits(operation.watch);
+    case OperationKind::kShardCall:
+      return {};
     case OperationKind::kBatch:
       return CheckBatchForDisplay(operation.ops);
     default:

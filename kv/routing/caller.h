@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kv/api/command.h"
@@ -52,7 +53,8 @@ enum class OperationKind : std::uint8_t {
   kGetMany,
   kSkip,
   kScanRange,  // of all shards
-  kScanShards  // one request of such a scan
+  kScanShards,  // one request of such a scan
+  kShardCall    // see ShardCall
 };
 
 struct Operation {
@@ -64,7 +66,7 @@ struct Operation {
   Consistency consistency = Consistency::kLinearizable;
   ShardId shard;     // scan, mark, skip, watch, get many: the shard; others: computed from the keys
   ScanRequest scan;  // scan
-  std::vector<BatchOp> ops;               // batch; keys of several shards are refused (kImpossible)
+  std::vector<BatchOp> ops;               // batch
   WatchRequest watch;                     // watch; it waits no longer than half of the time-out
   std::vector<std::string> keys;          // get many; all of the shard
   std::shared_ptr<const KeyRange> range;  // scan range
@@ -75,7 +77,18 @@ struct Operation {
   std::string tenant;  // whose idempotency key it is: the prefix of a token
   Duration timeout = 2s;
   RetryPolicy retry;
+  Method method = Method::kWrite;  // shard call
 };
+
+// A call to a shard's leader that is safe to repeat, and so needs no session. If a leader answers,
+// the result's code is kOk and its `command` is the answer (kv/api/transaction.h).
+inline Operation ShardCall(ShardId shard, Method method, std::string body, Duration timeout) {
+  return {.kind = OperationKind::kShardCall,
+          .value = std::move(body),
+          .shard = shard,
+          .timeout = timeout,
+          .method = method};
+}
 
 struct OperationResult {
   Errc code = Errc::kOk;

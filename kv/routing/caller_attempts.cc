@@ -6,6 +6,7 @@
 
 #include "kv/api/display_detail.h"
 #include "kv/api/no_space.h"
+#include "kv/api/transaction.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
 
@@ -56,6 +57,16 @@ std::string ReasonOf(const CallerOp& op, const RpcResponse& response) {
          " has no leader: a quorum of its voters is not reachable";
 }
 
+// The limits were checked before sending, so a batch that a node calls invalid is one that release
+// 0.1.0 cannot decode.
+Error FinalRefusal(const CallerOp& op, RpcResponse response) {
+  const bool needs_level_2 = op.crosses_shards || txn::NeedsFormatLevel2(op.operation.ops);
+  if (needs_level_2 && response.code == Errc::kInvalidArgument) {
+    return {Errc::kImpossible, std::string(txn::kNeedsFormatLevel2)};
+  }
+  return {RefusalCode(response), std::move(response.detail)};
+}
+
 CommandView BuildCommand(const CallerOp& op) {
   CommandView command;
   command.session.client = op.session->client;
@@ -66,7 +77,7 @@ CommandView BuildCommand(const CallerOp& op) {
   command.session.sequence = op.sequence;
   command.session.opened = op.session->opened;
   command.session.acked_below = op.session->sequences.oldest();
-  command.kind = KindOf(op.operation);
+  command.kind = op.crosses_shards ? CommandKind::kCrossShardBatch : KindOf(op.operation);
   command.ops = ViewOf(op.operation.ops);
   command.key = op.operation.key;
   command.value = op.operation.value;
@@ -95,6 +106,7 @@ bool DecodeBody(const CallerOp& op, const std::string& body, OperationResult* re
   if (op.operation.kind == OperationKind::kGetMany) return take(result->many);
   if (op.IsWatch()) return take(result->watch);
   if (!take(result->command)) return false;
+  if (op.operation.kind == OperationKind::kShardCall) return true;
   result->code = result->command.code;
   result->detail = DisplayDetail(result->command.detail);
   return true;
@@ -152,6 +164,9 @@ RpcRequest Caller::Impl::BuildRequest(const CallerOp& op) const {
   if (op.IsWrite()) {
     request.method = Method::kWrite;
     request.body = Encode(BuildCommand(op));
+  } else if (op.operation.kind == OperationKind::kShardCall) {
+    request.method = op.operation.method;
+    request.body = op.operation.value;
   } else if (op.operation.kind == OperationKind::kGet) {
     request.method = Method::kRead;
     request.body = Encode(ReadRequest{op.operation.key, op.operation.consistency});
@@ -185,10 +200,7 @@ void Caller::Impl::OnAnswer(std::uint64_t id, std::uint64_t attempt, NodeId targ
   if (op->silent == target) op->silent = NodeId{};
   if (verdict != Verdict::kAmbiguous || !op->IsWrite()) --op->unanswered;
   op->refuser = {response.served_by, response.epoch};
-  if (verdict == Verdict::kFinal) {
-    Error reason(RefusalCode(response), std::move(response.detail));
-    return Fail(*op, std::move(reason));
-  }
+  if (verdict == Verdict::kFinal) return Fail(*op, FinalRefusal(*op, std::move(response)));
   op->last = Error(response.code, ReasonOf(*op, response));
   if (op->opens_session) {
     shards[op->operation.shard].refusal = op->last.ToString();

@@ -160,6 +160,7 @@ struct CallerOp {
   Error last;                     // why the latest answered attempt did not do
   Refuser refuser;                // who said so
   bool located = false;           // operation.shard is a shard of the map
+  bool crosses_shards = false;    // a batch; operation.shard is its home
 
   // Who is busy so shortly before the end will still be then.
   bool NearsItsEnd(Instant now) const {
@@ -171,8 +172,9 @@ struct CallerOp {
            operation.kind == OperationKind::kScanRange;
   }
   bool IsWrite() const {
-    return opens_session || (operation.kind != OperationKind::kGet &&
-                             operation.kind != OperationKind::kGetMany && !IsScan() && !IsWatch());
+    return opens_session ||
+           (operation.kind != OperationKind::kGet && operation.kind != OperationKind::kGetMany &&
+            operation.kind != OperationKind::kShardCall && !IsScan() && !IsWatch());
   }
 };
 

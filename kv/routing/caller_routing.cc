@@ -4,42 +4,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/transaction.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
 
 namespace decree {
-namespace {
-
-// The shard of all keys of a batch, which is one command of one log.
-Result<ShardId> ShardOfAll(const std::vector<BatchOp>& ops, std::uint32_t count) {
-  const ShardId first = ShardOf(ops.front().key, count);
-  for (std::size_t i = 1; i < ops.size(); ++i) {
-    const ShardId shard = ShardOf(ops[i].key, count);
-    if (shard == first) continue;
-    return Error(Errc::kImpossible,
-                 "operation 0 is in shard " + ToString(first) + ", operation " + std::to_string(i) +
-                     " in shard " + ToString(shard) +
-                     ": a batch must stay within one shard; give all keys the same {tag}");
-  }
-  return first;
-}
-
-}  // namespace
 
 bool Caller::Impl::Locate(CallerOp& op) {
   if (op.opens_session) return true;
-  const auto count = static_cast<std::uint32_t>(map->shards.size());
-  if (op.operation.kind == OperationKind::kBatch) {
-    const Result<ShardId> shard = ShardOfAll(op.operation.ops, count);
-    if (!shard) {
-      Refuse(op, shard.error().code(), shard.error().detail());
-      return false;
-    }
-    op.operation.shard = *shard;
-  } else if (!op.IsScan() && op.operation.kind != OperationKind::kGetMany &&
-             op.operation.kind != OperationKind::kSkip &&
-             op.operation.kind != OperationKind::kMark && !op.IsWatch()) {
-    op.operation.shard = ShardOf(op.operation.key, count);
+  const OperationKind kind = op.operation.kind;
+  if (kind == OperationKind::kBatch) {
+    const ShardId home = op.operation.shard = txn::HomeOf(op.operation.ops, *map);
+    const auto elsewhere = [&](const BatchOp& each) { return map->Locate(each.key) != home; };
+    op.crosses_shards = std::ranges::any_of(op.operation.ops, elsewhere);
+  } else if (kind == OperationKind::kPut || kind == OperationKind::kDelete ||
+             kind == OperationKind::kGet || kind == OperationKind::kClaim) {
+    op.operation.shard = map->Locate(op.operation.key);
   }
   op.located = map->Find(op.operation.shard) != nullptr;
   if (op.located) return true;

@@ -8,6 +8,7 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
+#include "kv/txn/batch.h"
 
 namespace decree::store {
 namespace {
@@ -37,13 +38,6 @@ Result<std::uint64_t> ParseSize(std::string_view value) {
   return bytes;
 }
 
-std::optional<CommandResult> Refused(Errc code, const char* why) {
-  CommandResult refusal;
-  refusal.code = code;
-  refusal.detail = why;
-  return refusal;
-}
-
 }  // namespace
 
 Status IdempotencyTable::Load(const RowView& view) {
@@ -71,19 +65,33 @@ Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& to
         return std::optional(std::move(known->result));
       }
       SOMETIMES(idempotency_key_of_another_request);
-      return Refused(Errc::kImpossible, "this idempotency key was used for another request");
+      return FailedResult(Errc::kImpossible, "this idempotency key was used for another request");
     }
     Forget(known->expires_at_ms, token, kAnswerBytes + (*row)->size(), rows);
   }
-  if (bytes_ < limits_.bytes) return std::optional<CommandResult>();
+  if (HasRoom()) return std::optional<CommandResult>();
   SOMETIMES(idempotency_keys_over_limit);
-  return Refused(Errc::kBusy, "this shard can remember no more idempotency keys for now");
+  return FailedResult(Errc::kBusy, "this shard can remember no more idempotency keys for now");
 }
 
 void IdempotencyTable::Remember(const OnceToken& token, const CommandResult& result, WallMs now,
                                 RowOverlay& rows) {
-  if (result.code != Errc::kOk && result.code != Errc::kPreconditionFailed) return;
-  const WallMs expires_at_ms = now + limits_.kept_ms;
+  if (txn::IsEvaluated(result.code)) Keep(token, result, now + limits_.kept_ms, rows);
+}
+
+Result<std::optional<CommandResult>> IdempotencyTable::Find(const OnceToken& token, WallMs now,
+                                                            const RowOverlay& rows) {
+  const Result<std::optional<std::string>> row = rows.Get(OnceKey(token));
+  if (!row) return row.error();
+  if (!*row) return std::optional<CommandResult>();
+  Result<Answer> known = Decode<Answer>(**row);
+  if (!known) return Error(Errc::kCorruption, "malformed record: result of a transaction");
+  if (HasExpired(known->expires_at_ms, now)) return std::optional<CommandResult>();
+  return std::optional(std::move(known->result));
+}
+
+void IdempotencyTable::Keep(const OnceToken& token, const CommandResult& result,
+                            WallMs expires_at_ms, RowOverlay& rows) {
   std::string row = Encode(Answer{expires_at_ms, token.asked, result});
   const std::uint64_t bytes = kAnswerBytes + row.size();
   bytes_ += bytes;

@@ -2,7 +2,8 @@
 // replicated time in rows of their own: so they go wherever the shard goes, and outlive every
 // session and every leader. Checked at apply, where two that are under way at once are seen too.
 //
-// An answer is what the log decided: done, or a condition that was false. A refusal is none.
+// An answer is what the log decided by the keys' values: done, a false condition, a counter that
+// cannot be added to, or a result that is too large. A refusal is none.
 //
 // Nothing is forgotten before its hour is over, or a repeat would run again. So at the limit new
 // keys are turned away (kBusy) until old ones go; those that are known are still answered.
@@ -40,6 +41,12 @@ class IdempotencyTable {
   // then Remember".
   Result<std::optional<CommandResult>> Admit(const OnceToken& token, WallMs now, RowOverlay& rows);
   void Remember(const OnceToken& token, const CommandResult& result, WallMs now, RowOverlay& rows);
+  // The same for a result that is looked up by its name alone. The name must be new.
+  void Keep(const OnceToken& token, const CommandResult& result, WallMs expires_at_ms,
+            RowOverlay& rows);
+  static Result<std::optional<CommandResult>> Find(const OnceToken& token, WallMs now,
+                                                   const RowOverlay& rows);
+  bool HasRoom() const { return bytes_ < limits_.bytes; }
   // Forgets what is over, a bounded number; the rest counts as unknown already.
   Status Purge(WallMs now, RowOverlay& rows);
   // Writes the sum of the sizes if it changed since the last call.

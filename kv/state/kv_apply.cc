@@ -8,32 +8,10 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/state/kv_reads.h"
+#include "kv/state/transaction_rows.h"
 
 namespace decree::store {
-
-CommandResult Refusal(Errc code, std::string detail, std::uint64_t version) {
-  CommandResult result;
-  result.code = code;
-  result.version = version;
-  result.detail = std::move(detail);
-  return result;
-}
-
-bool Holds(const ConditionView& condition, std::uint64_t version, std::string_view value) {
-  switch (condition.kind) {
-    case ConditionKind::kNone:
-      return true;
-    case ConditionKind::kAbsent:
-      return version == 0;
-    case ConditionKind::kPresent:
-      return version != 0;
-    case ConditionKind::kVersionIs:
-      return version == condition.version;
-    case ConditionKind::kValueIs:
-      return version != 0 && value == condition.value;
-  }
-  return false;
-}
 
 Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) {
   DECREE_CHECK(chosen.slot == facts_.applied.Next());
@@ -74,7 +52,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
     if (!result) return result.error();
     applied->results.push_back(std::move(*result));
     std::size_t keys = 0;
-    VisitKeys(command, [&keys](std::string_view, const ConditionView&) { ++keys; });
+    VisitKeys(command, [&keys](const KeyAccess&) { ++keys; });
     hints_ = hints_.subspan(std::min(keys, hints_.size()));
   }
   return history_.Trim(facts_.time_ms, rows_);
@@ -98,8 +76,14 @@ Status KvApply::PurgeExpired(std::size_t limit) {
       return false;
     }
     if (!HasExpired(row->expires_at_ms, facts_.time_ms) || due.size() == limit) {
-      key_expiry_ = row->expires_at_ms;
+      key_expiry_ = std::min(key_expiry_, row->expires_at_ms);
       return false;
+    }
+    // A locked key expires when it is released (T9).
+    if (transactions_.locks().IsLocked(row->key) && !DECREE_BUG_LOCKED_KEY_EXPIRES) {
+      SOMETIMES(locked_key_overdue);
+      key_expiry_ = std::min(key_expiry_, row->expires_at_ms);
+      return true;
     }
     due.push_back({std::string(key), std::string(row->key), row->value_bytes});
     return true;
@@ -134,14 +118,14 @@ Result<CommandResult> KvApply::RunOnce(const CommandView& command, AppliedSlot* 
   if (DECREE_BUG_EXPIRED_SESSION_EXECUTES && expired) return Execute(command, applied);
   if (*known) return std::move(**known);
   Result<CommandResult> result = Execute(command, applied);
-  if (result) sessions_.Remember(session, *result, rows_);
+  if (result && !txn::IsTransient(*result)) sessions_.Remember(session, *result, rows_);
   return result;
 }
 
 Result<CommandResult> KvApply::Execute(const CommandView& command, AppliedSlot* applied) {
   // The door checks the limits too; here they hold for every command that reached the log.
   if (const Status limits = CheckLimits(command); !limits) {
-    return Refusal(limits.error().code(), limits.error().detail());
+    return FailedResult(limits.error().code(), limits.error().detail());
   }
   if (!command.once) return Run(command, applied);
   Result<std::optional<CommandResult>> known = answers_.Admit(*command.once, facts_.time_ms, rows_);
@@ -153,10 +137,15 @@ Result<CommandResult> KvApply::Execute(const CommandView& command, AppliedSlot* 
 }
 
 Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* applied) {
+  if (command.kind == CommandKind::kTransactionStep || command.kind == CommandKind::kFence) {
+    TransactionRows records(rows_, answers_, facts_.time_ms);
+    return transactions_.Apply(command, {*this, records, {facts_.config.epoch, slot_}});
+  }
+  if (transactions_.locks().Blocks(command, facts_.time_ms)) return txn::LockConflict();
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
     return Mutate(command);
   }
-  if (command.kind == CommandKind::kBatch) return RunBatch(command.ops);
+  if (command.kind == CommandKind::kBatch) return txn::RunBatch(command.ops, *this);
   if (command.kind == CommandKind::kClaim) return CommandResult{};
   if (command.kind == CommandKind::kWatch) {
     history_.Watch(facts_.time_ms, facts_.last_version);
@@ -172,18 +161,21 @@ Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* appl
     result.version = slot_.value;
     return result;
   }
-  return Refusal(Errc::kInvalidArgument, "this shard does not know that command");
+  return FailedResult(Errc::kInvalidArgument, "this shard does not know that command");
 }
 
 Result<CommandResult> KvApply::Mutate(const CommandView& command) {
-  const Result<Current> current = Load(command.key, command.condition, 0);
+  const bool compares = command.condition.kind == ConditionKind::kValueIs;
+  const Result<Current> current = Load({command.key, true, compares}, 0);
   if (!current) return current.error();
-  if (!Holds(command.condition, current->version(), current->value)) {
+  if (!txn::Holds(command.condition, current->version(), current->value)) {
     SOMETIMES(condition_failed_at_apply);
-    return Refusal(Errc::kPreconditionFailed, "the condition does not hold", current->version());
+    return FailedResult(Errc::kPreconditionFailed, "the condition does not hold",
+                        current->version());
   }
+  const WallMs expires_at_ms = txn::ExpiryAfter(facts_.time_ms, command.ttl_ms);
   const BatchOpResult done = command.kind == CommandKind::kPut
-                                 ? Put(command.key, command.value, command.ttl_ms, *current)
+                                 ? Put(command.key, command.value, expires_at_ms, *current)
                                  : Delete(command.key, *current);
   CommandResult result;
   result.version = done.version;
@@ -192,18 +184,14 @@ Result<CommandResult> KvApply::Mutate(const CommandView& command) {
   return result;
 }
 
-Result<KvApply::Current> KvApply::Load(std::string_view key, const ConditionView& condition,
-                                       std::size_t index) const {
-  const bool with_value = condition.kind == ConditionKind::kValueIs;
-  const RowHead* known = with_value ? nullptr : KnownHead(key, index);
-  if (known && verify_heads_) {
-    const Result<Current> stored = ReadRow(key, false);
-    DECREE_CHECK(!stored || stored->head == *known);
+Result<KvApply::Current> KvApply::Load(const KeyAccess& access, std::size_t index) const {
+  const RowHead* known = access.needs_value ? nullptr : KnownHead(access.key, index);
+  if (!known) return ToKeyState(rows_.Get(DataKey(access.key)), access, facts_.time_ms);
+  if (verify_heads_) {
+    const Result<RowHead> stored = HeadOf(rows_.Get(DataKey(access.key)));
+    DECREE_CHECK(!stored || *stored == *known);
   }
-  Result<Current> current = known ? Current{*known, false, {}} : ReadRow(key, with_value);
-  if (!current) return current;
-  current->live = current->head.exists && !HasExpired(current->head.expires_at_ms, facts_.time_ms);
-  return current;
+  return Current{*known, known->exists && !HasExpired(known->expires_at_ms, facts_.time_ms), {}};
 }
 
 // A key that changed after the leader read it is among the known heads, so they come first.
@@ -214,28 +202,15 @@ const RowHead* KvApply::KnownHead(std::string_view key, std::size_t index) const
   return &*hints_[index];
 }
 
-Result<KvApply::Current> KvApply::ReadRow(std::string_view key, bool with_value) const {
-  Current current;
-  const Result<std::optional<std::string>> bytes = rows_.Get(DataKey(key));
-  if (!bytes) return bytes.error();
-  if (!*bytes) return current;
-  const Result<DataRow> row = ParseDataValue(**bytes);
-  if (!row) return row.error();
-  current.head = HeadOf(*row);
-  if (with_value) current.value = row->value;
-  return current;
-}
-
-BatchOpResult KvApply::Put(std::string_view key, std::string_view value, std::uint64_t ttl_ms,
+BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs expires_at_ms,
                            const Current& current) {
   Forget(key, current);
   BatchOpResult result;
   result.version = ++facts_.last_version;
   if (DECREE_BUG_DELETE_FORGETS_VERSION && !current.live) result.version = 1;
   result.created = !current.live;
-  if (ttl_ms != 0) {
-    const WallMs latest = kNoExpiry - 1;
-    result.expires_at_ms = facts_.time_ms > latest - ttl_ms ? latest : facts_.time_ms + ttl_ms;
+  result.expires_at_ms = expires_at_ms;
+  if (expires_at_ms != 0) {
     key_expiry_ = std::min(key_expiry_, result.expires_at_ms);
     rows_.Put(ExpiryKey(result.expires_at_ms, key), ExpiryValue(value.size()));
   }

@@ -19,31 +19,28 @@
 #include "kv/state/row_heads.h"
 #include "kv/state/sessions.h"
 #include "kv/state/state_machine.h"
+#include "kv/txn/shard_state.h"
 
 namespace decree::store {
-
-CommandResult Refusal(Errc code, std::string detail, std::uint64_t version = 0);
-bool Holds(const ConditionView& condition, std::uint64_t version, std::string_view value);
-inline RowHead HeadOf(const DataRow& row) {
-  return {true, row.version, row.expires_at_ms, row.value.size()};
-}
 
 inline std::size_t PurgeLimit(const std::optional<PayloadHeader>& header) {
   return header ? std::min<std::size_t>(header->purge_limit, kPurgedKeysPerSlot)
                 : kPurgedKeysPerSlot;
 }
 
-class KvApply {
+class KvApply final : private txn::KeyStore {
  public:
   // `key_expiry` is at or below the earliest expiry row; kNoExpiry: there is none.
   KvApply(const Engine& engine, const MachineFacts& facts, SessionTable& sessions,
-          IdempotencyTable& answers, History& history, RowHeads& heads, WallMs key_expiry)
+          IdempotencyTable& answers, History& history, txn::ShardState& transactions,
+          RowHeads& heads, WallMs key_expiry)
       : rows_(engine),
         heads_(heads),
         facts_(facts),
         sessions_(sessions),
         answers_(answers),
         history_(history),
+        transactions_(transactions),
         key_expiry_(key_expiry) {}
 
   void VerifyHeads() { verify_heads_ = true; }  // as in KvMachine
@@ -55,14 +52,7 @@ class KvApply {
   const Removals& removals() const { return removals_; }
 
  private:
-  // The row under a key, which may be there although the key has expired and is absent.
-  struct Current {
-    RowHead head;
-    bool live = false;
-    std::string value;  // only if it was asked for
-    std::uint64_t version() const { return live ? head.version : 0; }
-  };
-
+  using Current = txn::KeyState;
   using Hints = std::span<const std::optional<RowHead>>;
 
   Status ApplyCommands(const CommandBatchView& batch, const std::optional<PayloadHeader>& header,
@@ -72,17 +62,12 @@ class KvApply {
   Result<CommandResult> Execute(const CommandView& command, AppliedSlot* applied);
   Result<CommandResult> Run(const CommandView& command, AppliedSlot* applied);
   Result<CommandResult> Mutate(const CommandView& command);
-  // What the condition and a change need to know. `index` counts the running command's keys.
-  Result<Current> Load(std::string_view key, const ConditionView& condition,
-                       std::size_t index) const;
+  Result<Current> Load(const KeyAccess& access, std::size_t index) const override;
+  ShardTime time() const override { return facts_.time(); }
   const RowHead* KnownHead(std::string_view key, std::size_t index) const;
-  Result<Current> ReadRow(std::string_view key, bool with_value) const;
-  BatchOpResult Put(std::string_view key, std::string_view value, std::uint64_t ttl_ms,
-                    const Current& current);
-  BatchOpResult Delete(std::string_view key, const Current& current);
-  // kv_batch.cc
-  Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops);
-  BatchOpResult RunOp(const BatchOpView& op, const Current& current);
+  BatchOpResult Put(std::string_view key, std::string_view value, WallMs expires_at_ms,
+                    const Current& current) override;
+  BatchOpResult Delete(std::string_view key, const Current& current) override;
   // Takes the row out of the counters and of the expiry index; the data row itself is the caller's.
   void Forget(std::string_view key, const Current& current);
   void Expired(std::string_view key);  // tells who watches
@@ -94,6 +79,7 @@ class KvApply {
   SessionTable& sessions_;
   IdempotencyTable& answers_;
   History& history_;
+  txn::ShardState& transactions_;
   WallMs key_expiry_;
   Slot slot_;
   Hints hints_;  // from the running command on; empty if the slot has none that can be used

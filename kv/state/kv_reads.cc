@@ -12,7 +12,43 @@ namespace {
 constexpr std::size_t kShortScanRows = 128;
 constexpr std::size_t kShortScanBytes = std::size_t{256} << 10;
 
+class RowKeyReader final : public txn::KeyReader {
+ public:
+  RowKeyReader(const std::function<StoredRow(std::string_view)>& get, ShardTime time)
+      : get_(get), time_(time) {}
+  Result<txn::KeyState> Load(const KeyAccess& access, std::size_t /*index*/) const override {
+    return ToKeyState(get_(DataKey(access.key)), access, time_.now);
+  }
+  ShardTime time() const override { return time_; }
+
+ private:
+  const std::function<StoredRow(std::string_view)>& get_;
+  ShardTime time_;
+};
+
 }  // namespace
+
+Result<txn::KeyState> ToKeyState(const StoredRow& row, const KeyAccess& access, WallMs now) {
+  if (!row) return row.error();
+  const std::optional<std::string>& bytes = *row;
+  if (!bytes) return txn::KeyState{};
+  const Result<DataRow> data = ParseDataValue(*bytes);
+  if (!data) return data.error();
+  return txn::KeyState{HeadOf(*data), !HasExpired(data->expires_at_ms, now),
+                       std::string(access.needs_value ? data->value : std::string_view())};
+}
+
+Result<CommandResult> EvaluateReads(const std::function<StoredRow(std::string_view)>& get,
+                                    const txn::ReadBatch& request, ShardTime time,
+                                    std::uint64_t last_version) {
+  Result<txn::Evaluation> evaluation =
+      txn::Evaluate(ViewOf(request.ops), request.positions, RowKeyReader(get, time));
+  if (!evaluation) return evaluation.error();
+  CommandResult& result = evaluation->result;
+  if (result.code == Errc::kOk) result.version = last_version;
+  if (!request.with_values) result.values.clear();
+  return std::move(result);
+}
 
 Result<ReadResult> ToReadResult(const StoredRow& row, ShardTime time) {
   if (!row) return row.error();

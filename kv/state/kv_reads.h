@@ -10,12 +10,21 @@
 #include "kv/api/command.h"
 #include "kv/api/read_many.h"
 #include "kv/api/scan_shards.h"
+#include "kv/api/transaction.h"
 #include "kv/engine/engine.h"
+#include "kv/txn/batch.h"
 
 namespace decree::store {
 
 // Interprets the row under DataKey(key). kNotFound if it is absent or has expired.
 Result<ReadResult> ToReadResult(const StoredRow& row, ShardTime time);
+
+Result<txn::KeyState> ToKeyState(const StoredRow& row, const KeyAccess& access, WallMs now);
+
+// Method::kReadBatch. `get` must see the rows as of `time` and `last_version`.
+Result<CommandResult> EvaluateReads(const std::function<StoredRow(std::string_view)>& get,
+                                    const txn::ReadBatch& request, ShardTime time,
+                                    std::uint64_t last_version);
 
 // Reads keys in order until the result is full. `get` must see one state of the rows.
 Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>& get,

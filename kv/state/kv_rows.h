@@ -13,6 +13,9 @@
 //   "monce"                    size of all of them
 //   "mhistory"                 format, HistoryFacts (history.h)
 //   "h" version                an event for watchers
+//   "t" attempt                txn::Intent
+//   "u" attempt                txn::Decision
+//   "mfences"                  txn::FenceRecords, unless there are none
 #pragma once
 
 #include <cstdint>
@@ -22,6 +25,7 @@
 
 #include "decree/result.h"
 #include "kv/api/command.h"
+#include "kv/api/payload.h"
 #include "kv/api/watch.h"
 
 namespace decree::store {
@@ -37,6 +41,10 @@ struct DataRow {
   WallMs expires_at_ms = 0;
   std::string_view value;  // points into the row's bytes
 };
+
+inline RowHead HeadOf(const DataRow& row) {
+  return {true, row.version, row.expires_at_ms, row.value.size()};
+}
 
 std::string DataKey(std::string_view key);
 std::string DataValue(const DataRow& row);

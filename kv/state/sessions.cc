@@ -15,13 +15,6 @@ namespace {
 constexpr std::uint64_t kSessionBytes = 64;
 constexpr std::uint64_t kResultBytes = 32;
 
-CommandResult Refusal(Errc code, const char* detail) {
-  CommandResult result;
-  result.code = code;
-  result.detail = detail;
-  return result;
-}
-
 }  // namespace
 
 Status SessionTable::Load(const RowView& view) {
@@ -55,7 +48,7 @@ Status SessionTable::LoadResults(const RowView& view) {
 }
 
 CommandResult SessionTable::Open(std::uint64_t client, ApplyMoment moment, RowOverlay& rows) {
-  if (client == 0) return Refusal(Errc::kInvalidArgument, "a session needs a client id");
+  if (client == 0) return FailedResult(Errc::kInvalidArgument, "a session needs a client id");
   auto at = sessions_.find(client);
   if (at != sessions_.end() && Idle(at->second, moment.time_ms)) {
     End(at, rows);
@@ -81,19 +74,19 @@ Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& sessi
   if (at == sessions_.end() || Idle(at->second, moment.time_ms) ||
       (session.opened != 0 && session.opened != at->second.header.opened.value)) {
     SOMETIMES(session_unknown_at_apply);
-    return std::optional(Refusal(Errc::kSessionExpired, "the session is unknown to this shard"));
+    return FailedResult(Errc::kSessionExpired, "the session is unknown to this shard");
   }
   Touch(at, moment);
   DropResultsBelow(at, session.acked_below, rows);
   if (session.sequence < at->second.header.acked_below) {
     // The client has this answer already: a late duplicate, whose result is gone.
     SOMETIMES(session_stale_duplicate);
-    return std::optional(Refusal(Errc::kSessionExpired, "the sequence was acknowledged already"));
+    return FailedResult(Errc::kSessionExpired, "the sequence was acknowledged already");
   }
   if (!at->second.results.contains(session.sequence)) return std::optional<CommandResult>();
   SOMETIMES(session_duplicate_answered);
   if (DECREE_BUG_RETRY_ANSWERED_FRESH) {
-    return std::optional(Refusal(Errc::kPreconditionFailed, "the condition does not hold"));
+    return FailedResult(Errc::kPreconditionFailed, "the condition does not hold");
   }
   Result<std::optional<std::string>> row = rows.Get(ResultKey(session.client, session.sequence));
   if (!row) return row.error();

@@ -12,6 +12,7 @@
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/sessions.h"
+#include "kv/state/transaction_rows.h"
 
 namespace decree::store {
 namespace {
@@ -67,6 +68,9 @@ struct KvMachine::Impl {
   std::atomic<WallMs> read_time_ms{0};
   std::atomic<std::int64_t> read_offset_ms{0};
   std::atomic<std::uint64_t> turn{0};
+  std::atomic<bool> has_locks{false};  // changes after the rows, and before any answer
+
+  txn::ShardState transactions{};
 
   bool verify_heads = false;
   std::string loaded_ranges{};  // the first keys of those that the last Prefetch with any found
@@ -86,6 +90,10 @@ Status KvMachine::Impl::Load() {
   if (const Status loaded = sessions.Load(*view); !loaded) return loaded;
   if (const Status loaded = answers.Load(*view); !loaded) return loaded;
   if (const Status loaded = history.Load(*view); !loaded) return loaded;
+  Result<txn::ShardState> stored_transactions = LoadTransactions(*view);
+  if (!stored_transactions) return stored_transactions.error();
+  transactions = *std::move(stored_transactions);
+  has_locks = !transactions.locks().empty();
   facts = MachineFacts{};
   facts.config = genesis;
   if (*stored) facts = std::move(**stored);
@@ -161,7 +169,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   applied.reserve(decrees.size());
   impl_->behind = true;  // until the batch is written
   KvApply apply(impl_->engine, impl_->facts, impl_->sessions, impl_->answers, impl_->history,
-                impl_->heads, impl_->key_expiry);
+                impl_->transactions, impl_->heads, impl_->key_expiry);
   if (impl_->verify_heads) apply.VerifyHeads();
   for (const consensus::ChosenDecree& decree : decrees) {
     Result<AppliedSlot> slot = apply.ApplyDecree(decree);
@@ -173,6 +181,8 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   if (written) {
     impl_->read_time_ms = apply.facts().time_ms;
     impl_->read_offset_ms = apply.facts().clock_offset_ms;
+    const bool has_locks = !impl_->transactions.locks().empty();
+    if (impl_->has_locks != has_locks) impl_->has_locks = has_locks;
   }
   ++impl_->turn;
   if (!written) return written.error();
@@ -230,6 +240,8 @@ void KvMachine::Rest() { impl_->heads.Reset(impl_->facts.applied); }
 
 const MachineFacts& KvMachine::facts() const { return impl_->facts; }
 
+const txn::ShardState& KvMachine::transactions() const { return impl_->transactions; }
+
 Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) const {
   const Engine& engine = impl_->engine;
   const std::string key = DataKey(request.key);
@@ -241,6 +253,7 @@ Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) co
 // one moment, or a key could be gone before what was written as it went.
 std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) const {
   const std::uint64_t turn = impl_->turn;
+  if (impl_->has_locks) return std::nullopt;
   Result<ReadResult> row = ToReadResult(impl_->engine.Get(DataKey(key)), {});
   if (!row || row->expires_at_ms == 0) return row;
   const WallMs now = impl_->read_time_ms;

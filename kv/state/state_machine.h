@@ -24,6 +24,7 @@
 #include "kv/state/history.h"
 #include "kv/state/row_range.h"
 #include "kv/state/sessions.h"
+#include "kv/txn/shard_state.h"
 
 namespace decree::store {
 
@@ -105,10 +106,13 @@ class KvMachine : public StateMachine {
   void VerifyHeads();
   const Removals& removals() const;  // since the machine was opened
 
+  // As of the applied slot. A linearizable read must wait for the locks in it.
+  const txn::ShardState& transactions() const;
+
   // Reads see everything applied. kNotFound for absent and expired keys.
   Result<ReadResult> Read(const ReadRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // The same on any thread, while the worker applies. Nothing: it cannot be told from here whether
-  // the key has expired.
+  // the key has expired or is locked.
   std::optional<Result<ReadResult>> ReadBeside(std::string_view key) const;
   Result<ScanResult> Scan(const ScanRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // For those who watch the shard. What it answers is whole only while history() says that the

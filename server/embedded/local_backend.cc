@@ -62,7 +62,8 @@ std::size_t LocalBackend::WorkerOf(const Operation& operation) const {
   const std::uint32_t shards = gate_->shards.load(std::memory_order_relaxed);
   const bool named = operation.kind == OperationKind::kScan ||
                      operation.kind == OperationKind::kWatch ||
-                     operation.kind == OperationKind::kGetMany;
+                     operation.kind == OperationKind::kGetMany ||
+                     operation.kind == OperationKind::kShardCall;
   if (named) return operation.shard.value % calls_.size();
   if (shards == 0) return 0;
   const bool batch = operation.kind == OperationKind::kBatch && !operation.ops.empty();

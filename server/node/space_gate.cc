@@ -51,7 +51,7 @@ RpcResponse GateResponse(const ShardHost& host, NodeId node, Errc code, std::str
 
 bool AddsData(const CommandView& command) {
   const auto adds = [](const BatchOpView& op) {
-    return op.kind != BatchOpKind::kDelete && op.kind != BatchOpKind::kCheck;
+    return op.kind != BatchOpKind::kDelete && Writes(op.kind);
   };
   return command.kind == CommandKind::kPut || std::ranges::any_of(command.ops, adds);
 }

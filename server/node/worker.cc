@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "kv/api/limits.h"
-#include "kv/api/payload.h"
 #include "kv/base/mark.h"
 #include "server/node/node_shared.h"
 #include "server/node/placement/placement_machine.h"
+#include "server/node/request_checks.h"
 #include "server/node/scan/node_scan.h"
 #include "server/node/timed_reply.h"
 
@@ -24,6 +24,7 @@ constexpr Duration kWakeSpread = 1ms;
 // The first requests between two reports are timed, beyond those one of so many.
 constexpr std::uint64_t kAllTimed = 64;
 constexpr std::uint64_t kSampled = 16;
+constexpr std::uint64_t kMaxWriteTimeoutMs = std::uint64_t{1} << 40;  // fits into a Duration
 
 RpcResponse Reject(Errc code, std::string detail = {}) {
   RpcResponse response;
@@ -40,45 +41,10 @@ void With(const RpcRequest& request, RpcReply& reply, Handler&& handler) {
   handler(std::move(*body), std::move(reply));
 }
 
-// What is over a limit must not reach a log: see kv/api/limits.h.
-template <class Body>
-bool WithinLimits(const Body& body, const RpcReply& reply) {
-  const Status limits = CheckLimits(body);
-  if (!limits) reply(Reject(limits.error().code(), limits.error().detail()));
-  return static_cast<bool>(limits);
-}
-
-// The first key that is of another shard, if there is one.
-std::optional<std::string_view> Stranger(const CommandView& command, ShardId shard,
-                                         std::uint32_t shards) {
-  std::optional<std::string_view> stranger;
-  VisitKeys(command, [&](std::string_view key, const ConditionView&) {
-    if (!stranger && ShardOf(key, shards) != shard) stranger = key;
-  });
-  return stranger;
-}
-const std::string* Stranger(const ReadRequest& read, ShardId shard, std::uint32_t shards) {
-  return ShardOf(read.key, shards) == shard ? nullptr : &read.key;
-}
-const std::string* Stranger(const ReadManyRequest& read, ShardId shard, std::uint32_t shards) {
-  for (const std::string& key : read.keys) {
-    if (ShardOf(key, shards) != shard) return &key;
-  }
-  return nullptr;
-}
-
-// A key in the log of another shard is one that nobody finds. Without a map there is no telling.
-template <class Body>
-bool OfShard(ShardId shard, const std::shared_ptr<const ShardMap>& map, const Body& body,
-             const RpcReply& reply) {
-  if (!map || map->shards.empty()) return true;
-  const auto shards = static_cast<std::uint32_t>(map->shards.size());
-  const auto stranger = Stranger(body, shard, shards);
-  if (!stranger) return true;
-  reply(Reject(Errc::kInvalidArgument, "a key belongs to shard " +
-                                           ToString(ShardOf(*stranger, shards)) +
-                                           ", not to the requested shard " + ToString(shard)));
-  return false;
+// Answers the request if its check has failed.
+bool Passes(const Status& check, const RpcReply& reply) {
+  if (!check) reply(Reject(check.error().code(), check.error().detail()));
+  return static_cast<bool>(check);
 }
 
 // Calls that name frozen files by a number: those of peers and those of clients. False: another
@@ -148,6 +114,7 @@ Worker::Worker(NodeShared& node, Executor& executor, WorkerListener& listener)
       listener_(&listener),
       slow_log_(node.config.slow_request, node.config.log),
       admission_(*this, node.config),
+      coordinators_(*this, admission_),
       log_batcher_(executor),
       flush_scheduler_(node.config.memory),
       courier_(std::make_unique<NodeCourier>(*this)),
@@ -219,6 +186,7 @@ void Worker::CloseReplica(ReplicaKey key) {
 
 void Worker::CloseAll() {
   closed_ = true;
+  coordinators_.Close();
   admission_.RefuseWaiting();
   snapshots_.Clear();
   backups_.Clear();
@@ -384,6 +352,15 @@ void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply
   CallHere(std::move(request), TimedReply(*executor_, timeout, std::move(reply)));
 }
 
+void Worker::CallShard(ShardId shard, Method method, std::string body, Duration timeout,
+                       std::function<void(Result<CommandResult>)> done) {
+  caller_->Start(ShardCall(shard, method, std::move(body), timeout),
+                 [done = std::move(done)](OperationResult&& result) {
+                   if (result.code == Errc::kOk) return done(std::move(result.command));
+                   done(Error(result.code, std::move(result.detail)));
+                 });
+}
+
 void Worker::CallHere(RpcRequest request, RpcReply reply) {
   RpcReply here = [executor = executor_, reply = std::move(reply)](RpcResponse response) mutable {
     executor->Post([reply = std::move(reply), response = std::move(response)]() mutable {
@@ -411,7 +388,8 @@ void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
 // True: the request is sampled for the latency histograms.
 bool Worker::CountRequest(Method method, Instant arrived) {
   const bool reads = method == Method::kRead || method == Method::kReadMany ||
-                     method == Method::kScan || method == Method::kScanShards;
+                     method == Method::kScan || method == Method::kScanShards ||
+                     method == Method::kReadBatch;
   if (!reads && method != Method::kWrite) return false;
   purge_budget_.OnClientRequest(arrived);
   std::uint64_t& asked = reads ? times_.reads_asked : times_.writes_asked;
@@ -447,11 +425,13 @@ void Worker::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   Result<EncodedCommand> command = EncodedCommand::Parse(std::move(request.body));
   if (!command) return reply.Send(Reject(Errc::kInvalidArgument, "malformed request body"));
   const CommandView& view = **command;
-  if (view.kind == CommandKind::kPlacement) return reply.Send(Reject(Errc::kInvalidArgument));
-  if (!WithinLimits(view, reply.callback)) return;
-  if (!OfShard(request.shard, caller_->map(), view, reply.callback)) return;
-  admission_.Write(*host, milliseconds(request.timeout_ms),
-                   {*std::move(command), std::move(reply)});
+  const Status check = CheckRequest(view, request.shard, caller_->map().get(), format_level());
+  if (!Passes(check, reply.callback)) return;
+  const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
+  const Duration timeout = milliseconds(std::min(request.timeout_ms, kMaxWriteTimeoutMs));
+  PendingWrite write{*std::move(command), std::move(reply)};
+  if (crosses_shards) return coordinators_.Start(*host, timeout, std::move(write));
+  admission_.Write(*host, timeout, std::move(write));
 }
 
 void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
@@ -463,26 +443,29 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
   switch (request.method) {
     case Method::kRead:
       return With<ReadRequest>(request, reply, [&](ReadRequest&& read, RpcReply&& r) {
-        if (!WithinLimits(read, r)) return;
-        if (!OfShard(request.shard, caller_->map(), read, r)) return;
+        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
         host->Read(std::move(read), std::move(r));
       });
     case Method::kReadMany:
       return With<ReadManyRequest>(request, reply, [&](ReadManyRequest&& read, RpcReply&& r) {
-        if (!WithinLimits(read, r)) return;
-        if (!OfShard(request.shard, caller_->map(), read, r)) return;
+        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
         host->ReadMany(std::move(read), std::move(r));
+      });
+    case Method::kReadBatch:
+      return With<txn::ReadBatch>(request, reply, [&](txn::ReadBatch&& read, RpcReply&& r) {
+        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
+        host->ReadBatch(std::move(read), std::move(r));
       });
     case Method::kScan:
       return With<ScanRequest>(request, reply, [&](ScanRequest&& scan, RpcReply&& r) {
-        if (!WithinLimits(scan, r)) return;
+        if (!Passes(CheckLimits(scan), r)) return;
         host->Scan(std::move(scan), std::move(r));
       });
     case Method::kScanShards:
       return ScanShards(*node_, request, std::move(reply));
     case Method::kWatch:
       return With<WatchRequest>(request, reply, [&](WatchRequest&& watch, RpcReply&& r) {
-        if (!WithinLimits(watch, r)) return;
+        if (!Passes(CheckLimits(watch), r)) return;
         host->Watch(std::move(watch), std::move(r));
       });
     case Method::kBackupSlot:

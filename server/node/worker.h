@@ -14,6 +14,7 @@
 #include "server/node/replica/host_env.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/snapshot/snapshot_server.h"
+#include "server/node/txn/coordinator_service.h"
 #include "server/node/worker_listener.h"
 #include "server/node/write_admission.h"
 
@@ -73,6 +74,8 @@ class Worker : public HostEnv {
   ReadDoor* read_door(ShardId shard) override;
   void Send(consensus::Envelope envelope) override;
   void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) override;
+  void CallShard(ShardId shard, Method method, std::string body, Duration timeout,
+                 std::function<void(Result<CommandResult>)> done) override;
   void Wake(ShardHost& host, Instant when) override;
   void HostChanged(ShardHost& host) override;
   void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) override;
@@ -115,6 +118,7 @@ class Worker : public HostEnv {
   PurgeBudget purge_budget_;
   SlowLog slow_log_;
   WriteAdmission admission_;
+  CoordinatorService coordinators_;
   LogBatcher log_batcher_;
   FlushScheduler flush_scheduler_;
   SnapshotServer snapshots_;

@@ -38,6 +38,10 @@ class Source : public HostEnv {
   void HostChanged(ShardHost&) override {}
   void ReplaceRows(ShardHost&, std::unique_ptr<store::Staging>) override {}
   void HostFailed(ShardHost&, const Error&) override {}
+  void CallShard(ShardId, Method, std::string, Duration,
+                 std::function<void(Result<CommandResult>)>) override {
+    DECREE_CHECK(false);  // a snapshot's receiver calls no other shard
+  }
   void Call(NodeId, Channel channel, RpcRequest request, RpcReply reply) override {
     DECREE_CHECK(channel == Channel::kBulk);
     asked.push_back({std::move(request), std::move(reply)});

@@ -7,6 +7,7 @@ LAYERS = [
     ("api", ["kv/api/*", "kv/routing/*"]),
     ("trust", ["kv/auth/*"]),
     ("dial", ["kv/dial/*"]),
+    ("txn", ["kv/txn/*"]),
     ("rocks", ["kv/engine/rocksdb/*"]),
     ("store", ["kv/engine/*", "kv/fs/*", "kv/state/*", "kv/wal/*"]),
     ("consensus", ["consensus/*"]),
@@ -27,7 +28,7 @@ LAYERS = [
     ("tests", ["tests/*"]),
 ]
 
-_NODE = {"public", "base", "api", "consensus", "store", "rebalance", "node"}
+_NODE = {"public", "base", "api", "txn", "consensus", "store", "rebalance", "node"}
 
 # Who may include whom. A layer may always include itself. "*": everything.
 EDGES = {
@@ -37,8 +38,9 @@ EDGES = {
     "trust": {"public", "base"},
     "dial": {"public", "base"},
     "consensus": {"public", "base"},
-    "store": {"public", "base", "api", "consensus"},
-    "rocks": {"public", "base", "api", "consensus", "store"},
+    "txn": {"public", "base", "api"},
+    "store": {"public", "base", "api", "txn", "consensus"},
+    "rocks": {"public", "base", "api", "txn", "consensus", "store"},
     "rebalance": {"public", "base", "api", "consensus"},
     "rebalance_main": {"public", "base", "api", "consensus", "rebalance"},
     "node": _NODE,
@@ -86,7 +88,7 @@ SYSTEM_INCLUDES = [
 EDGE_ONLY_INCLUDES = (r"(thread|mutex|shared_mutex|condition_variable|future|random|semaphore|"
                       r"latch|barrier|stop_token|pthread\.h|time\.h|ctime)")
 # Atomics are no clock and no lock, yet shared state has no business in the pure parts.
-NO_ATOMIC_LAYERS = {"public", "api", "consensus", "rebalance"}
+NO_ATOMIC_LAYERS = {"public", "api", "txn", "consensus", "rebalance"}
 
 # Calls of a clock, a sleep or a random device: (name, pattern).
 EDGE_ONLY_CALLS = [
@@ -136,7 +138,7 @@ MAX_LINE_COLUMNS = 100
 
 # Folders whose .cc files need a test of the same name.
 TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", "kv/state/",
-                  "kv/text/", "kv/wal/", "consensus/", "rebalance/", "server/node/",
+                  "kv/text/", "kv/txn/", "kv/wal/", "consensus/", "rebalance/", "server/node/",
                   "tests/support/")
 # source -> (the test file that covers it, why it has none of its own name)
 COVERED_BY = {

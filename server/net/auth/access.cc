@@ -99,6 +99,7 @@ std::string WhyNotWrite(std::string_view allowed, RpcRequest& request) {
       inside = command->key.starts_with(allowed);
       break;
     case CommandKind::kBatch:
+    case CommandKind::kCrossShardBatch:
       for (const BatchOp& op : command->ops) inside = inside && op.key.starts_with(allowed);
       break;
     case CommandKind::kOpenSession:
@@ -115,7 +116,8 @@ Role Needed(const RpcRequest& request) {
     CommandKind kind{};  // its first field
     Reader reader(request.body);
     Get(reader, kind);
-    return kind == CommandKind::kSkip ? Role::kAdmin : Role::kWrite;
+    const bool internal = kind == CommandKind::kSkip || kind == CommandKind::kTransactionStep;
+    return internal ? Role::kAdmin : Role::kWrite;
   }
   if (request.method != Method::kAdmin) return Role::kRead;
   const auto admin = Decode<AdminRequest>(request.body);

@@ -31,13 +31,13 @@ std::size_t HintCollector::Collect(const WriteQueue& queue) {
 
 void HintCollector::Add(const CommandView& command) {
   commands_.push_back({machine_.facts().applied});
-  VisitKeys(command, [this](std::string_view key, const ConditionView& condition) {
+  VisitKeys(command, [this](const KeyAccess& access) {
     ++commands_.back().keys;
     heads_.emplace_back();
-    if (condition.kind == ConditionKind::kValueIs) return;  // every replica needs the value
-    const Result<RowHead> head = machine_.TryHead(key);
+    if (access.needs_value) return;  // every replica has to read the row
+    const Result<RowHead> head = machine_.TryHead(access.key);
     if (head) heads_.back() = *head;
-    if (store::WouldBlock(head)) ReadInBackground(key);
+    if (store::WouldBlock(head)) ReadInBackground(access.key);
   });
 }
 

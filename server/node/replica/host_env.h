@@ -44,6 +44,9 @@ class HostEnv {
   // Queues an envelope; it leaves at the end of the turn, together with those of other shards.
   virtual void Send(consensus::Envelope envelope) = 0;
   virtual void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) = 0;
+  // A ShardCall (kv/routing/caller.h). `done` runs on this worker, never inside this call.
+  virtual void CallShard(ShardId shard, Method method, std::string body, Duration timeout,
+                         std::function<void(Result<CommandResult>)> done) = 0;
   // Calls host.Tick at or soon after the instant, or before it.
   virtual void Wake(ShardHost& host, Instant when) = 0;
   // Leadership, epoch or (placement) applied state changed.

@@ -58,6 +58,21 @@ void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
   });
 }
 
+void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
+  const ShardTime now = kv_->facts().time();
+  const std::uint64_t version = kv_->facts().last_version;
+  const Result<CommandResult> result = store::EvaluateReads(
+      [this](std::string_view key) { return engine_.TryGet(key); }, request, now, version);
+  if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
+  auto done = Defer(std::move(reply));
+  if (!done) return;
+  engine_.ReadInBackground(
+      [done = std::move(done), request, now, version](const store::RowView& view) {
+        const auto get = [&view](std::string_view key) { return view.Get(key); };
+        done(EncodeResult(store::EvaluateReads(get, request, now, version)));
+      });
+}
+
 void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
   const Result<ScanResult> result = kv_->Scan(request, store::ReadMode::kNonBlocking);
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);

@@ -38,6 +38,7 @@ class ReadExecutor {
 
   void Execute(const ReadRequest& request, RpcReply&& reply);
   void Execute(const ReadManyRequest& request, RpcReply&& reply);
+  void Execute(const txn::ReadBatch& request, RpcReply&& reply);
   void Execute(const ScanRequest& request, RpcReply&& reply);
   void Execute(const ShardScan& scan, RpcReply&& reply);  // the response has no body
   // Answers the reads that are still in the background.

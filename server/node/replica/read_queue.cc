@@ -7,15 +7,52 @@
 #include "kv/base/check.h"
 
 namespace decree::node {
+namespace {
+
+txn::AccessSet ReadSetOf(const ReadRequest& request) { return {.keys = {{request.key}}}; }
+
+txn::AccessSet ReadSetOf(const ReadManyRequest& request) {
+  txn::AccessSet access;
+  for (const std::string& key : request.keys) access.keys.push_back({key});
+  return access;
+}
+
+txn::AccessSet ReadSetOf(const txn::ReadBatch& request) {
+  txn::AccessSet access;
+  for (const BatchOp& op : request.ops) access.keys.push_back({op.key});
+  return access;
+}
+
+// The whole range, because a key that a transaction is about to insert has no row yet.
+txn::AccessSet ReadSetOf(const ScanRequest& request) {
+  return {.range = txn::ScanRange{request.prefix, request.after, {}}};
+}
+
+txn::AccessSet ReadSetOf(const ShardScan& scan) {
+  const store::PageBounds& bounds = scan.bounds;
+  return {.range =
+              txn::ScanRange{std::string(bounds.prefix), std::string(bounds.start), *scan.end}};
+}
+
+}  // namespace
+
+template <class Request>
+void ReadQueue::ExecuteUnlocked(const Request& request, RpcReply&& reply) {
+  if (locks_.idle()) return executor_.Execute(request, std::move(reply));
+  txn::AccessSet access = ReadSetOf(request);
+  if (!locks_.BlocksRead(access)) return executor_.Execute(request, std::move(reply));
+  auto read = [this, request](RpcReply&& to) { executor_.Execute(request, std::move(to)); };
+  locks_.WaitToRead(std::move(access), std::move(read), std::move(reply));
+}
 
 template <class Request>
 void ReadQueue::Submit(Consistency consistency, Request request, RpcReply&& reply) {
-  Query query = [this, request = std::move(request)](RpcReply&& to) {
-    executor_.Execute(request, std::move(to));
+  const bool linearizable = consistency == Consistency::kLinearizable || !replica_.config().epoch;
+  Query query = [this, linearizable, request = std::move(request)](RpcReply&& to) {
+    linearizable ? ExecuteUnlocked(request, std::move(to))
+                 : executor_.Execute(request, std::move(to));
   };
-  if (consistency == Consistency::kLinearizable || !replica_.config().epoch) {
-    return Enqueue(std::move(query), std::move(reply));
-  }
+  if (linearizable) return Enqueue(std::move(query), std::move(reply));
   const Instant arrived = context_.Now();
   applier_.ApplyReady();  // as fresh as this replica can be without waiting for the disk
   Execute(true, query, std::move(reply));
@@ -38,6 +75,12 @@ void ReadQueue::ReadMany(ReadManyRequest&& request, RpcReply&& reply) {
   operations_ += request.keys.size();
   const Consistency consistency = request.consistency;
   Submit(consistency, std::move(request), std::move(reply));
+}
+
+void ReadQueue::ReadBatch(txn::ReadBatch&& request, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  operations_ += request.ops.size();
+  Submit(Consistency::kLinearizable, std::move(request), std::move(reply));
 }
 
 void ReadQueue::Scan(ScanRequest&& request, RpcReply&& reply) {

@@ -1,6 +1,7 @@
 // The read path of a shard. A linearizable read waits for a round in which the replica confirms its
-// leadership, by lease or quorum; a stale read does not. Either then goes to the ReadExecutor. The
-// queue also publishes the lease to threads that read directly (read_door.h).
+// leadership, by lease or quorum, and then for the locks on its keys; a stale read does not. Either
+// then goes to the ReadExecutor. The queue also publishes the lease to threads that read directly
+// (read_door.h).
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include "server/node/replica/host_loop.h"
 #include "server/node/replica/read_executor.h"
 #include "server/node/replica/replica_context.h"
+#include "server/node/txn/lock_queue.h"
 
 namespace decree::node {
 
@@ -22,18 +24,21 @@ class ReadQueue {
  public:
   // `kv` is null in the placement group, which refuses these reads.
   ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-            const store::KvMachine* kv, Applier& applier, ReadExecutor& executor)
+            const store::KvMachine* kv, Applier& applier, LockQueue& locks,
+            ReadExecutor& executor)
       : context_(context),
         loop_(loop),
         replica_(replica),
         kv_(kv),
         applier_(applier),
+        locks_(locks),
         executor_(executor) {}
   ReadQueue(const ReadQueue&) = delete;
   ReadQueue& operator=(const ReadQueue&) = delete;
 
   void Read(ReadRequest&& request, RpcReply&& reply);
   void ReadMany(ReadManyRequest&& request, RpcReply&& reply);
+  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply);
   void Scan(ScanRequest&& request, RpcReply&& reply);
   void Scan(ShardScan&& scan, RpcReply&& reply);
   void ReadSlot(RpcReply&& reply);
@@ -58,6 +63,8 @@ class ReadQueue {
 
   template <class Request>
   void Submit(Consistency consistency, Request request, RpcReply&& reply);
+  template <class Request>
+  void ExecuteUnlocked(const Request& request, RpcReply&& reply);
   void Enqueue(Query query, RpcReply&& reply);
   void StartRound();
   void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
@@ -67,6 +74,7 @@ class ReadQueue {
   consensus::Replica& replica_;
   const store::KvMachine* const kv_;
   Applier& applier_;
+  LockQueue& locks_;
   ReadExecutor& executor_;
 
   std::vector<PendingRead> waiting_;  // for the next round; non-empty while StartRound is posted

@@ -33,9 +33,11 @@ ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
       leadership_(context_, *replica_),
       watchdog_(kStallElectionTimeouts * env.config().consensus.election_max),
       writes_(context_, *this, *replica_, *engine_, *machine_, watchdog_),
+      recovery_(context_, *replica_, kv_, writes_),
+      locks_(context_, *this, *replica_, kv_, writes_, recovery_),
       applier_(context_, *this, *this, *replica_, *engine_, *machine_, watchdog_),
       executor_(context_, *engine_, kv_, watchdog_),
-      reads_(context_, *this, *replica_, kv_, applier_, executor_),
+      reads_(context_, *this, *replica_, kv_, applier_, locks_, executor_),
       membership_(context_, *this, *replica_, *machine_, writes_),
       digests_(context_, disk, *engine_),
       sender_(context_, *replica_, *engine_, *machine_),
@@ -100,6 +102,8 @@ void ShardHost::Tick() {
   const Instant now = Now();
   replica_->Tick(now);
   writes_.ProposeExpiryIfDue();
+  recovery_.RunIfDue();
+  locks_.RunIfDue();
   membership_.Step();
   compactions_.CompactIfDue(now);
   if (watchdog_.CheckStall(now) || writes_.CheckStall()) GiveUpLeadership();
@@ -136,7 +140,8 @@ void ShardHost::Pump() {
   if (closed()) return;
   if (kv_ && replica_->asleep()) kv_->Rest();
   wake = std::min({wake, membership_.deadline(), watches_.deadline(), applier_.deadline(),
-                   watchdog_.deadline(), compactions_.deadline(), leadership_.deadline()});
+                   watchdog_.deadline(), compactions_.deadline(), leadership_.deadline(),
+                   recovery_.deadline(), locks_.deadline()});
   env().Wake(*this, std::min(wake, writes_.ScheduleExpiry()));
 }
 
@@ -197,7 +202,10 @@ void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
 void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant ended) {
   truncator_.OnApplied(run.decrees);
   if (kv_) compactions_.OnApplied(kv_->removals(), ended);
-  writes_.OnApplied(run, started, ended);
+  for (PendingWrite& conflict : writes_.OnApplied(run, started, ended)) {
+    locks_.Retry(std::move(conflict));
+  }
+  locks_.OnApplied();
   const consensus::ChosenDecree& last = run.decrees.back();
   if (store::HoldsMark(last.decree)) digests_.Start(last.slot);
 }
@@ -220,6 +228,8 @@ void ShardHost::OnLeadershipChange() {
   } else {
     const bool writes_wait = writes_.OnNotLeader();
     watches_.FailAll(Refusal());
+    locks_.FailAll(Refusal());
+    recovery_.OnNotLeader();
     if (!writes_wait) writes_.AbandonPause();
   }
   leadership_.Update(leads);
@@ -322,6 +332,7 @@ void ShardHost::Close() {
   answer.code = Errc::kUnavailable;
   answer.detail = "the replica is closing";
   writes_.FailWaiting(answer);
+  locks_.FailAll(answer);
   watches_.FailAll(answer);
   reads_.Close(answer);
   executor_.Close(answer);

@@ -35,6 +35,8 @@
 #include "server/node/replica/write_pipeline.h"
 #include "server/node/snapshot/snapshot_receiver.h"
 #include "server/node/snapshot/snapshot_sender.h"
+#include "server/node/txn/lock_queue.h"
+#include "server/node/txn/transaction_recovery.h"
 
 namespace decree::node {
 
@@ -74,7 +76,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // ---- requests ----
   void Write(PendingWrite&& write) {
     membership_.OnRequest(write.command->key);
-    writes_.Write(std::move(write));
+    locks_.Write(std::move(write));
   }
   // A command of the node's own, which bypasses admission.
   void Write(const Command& command, RpcReply&& reply) {
@@ -91,6 +93,10 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void ReadMany(ReadManyRequest&& request, RpcReply&& reply) {
     reads_.ReadMany(std::move(request), std::move(reply));
   }
+  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply) {
+    reads_.ReadBatch(std::move(request), std::move(reply));
+  }
+  void OnResolved(txn::AttemptId id) { recovery_.OnResolved(id); }
   // Reads an applied slot that covers every write acknowledged before the call.
   void ReadSlot(RpcReply&& reply) { reads_.ReadSlot(std::move(reply)); }
   void Watch(WatchRequest&& request, RpcReply&& reply) {
@@ -135,6 +141,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   Instant& tick_at() { return tick_at_; }
   rebalance::ReplicaStatus Describe() const;
   RpcResponse Refusal() const { return context_.Refusal(); }
+  RpcResponse Redirect() override;
 
  private:
   ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
@@ -154,7 +161,6 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void SendAll(std::vector<consensus::Outgoing>& messages);
   void OnLeadershipChange();
 
-  RpcResponse Redirect() override;
   bool AwaitsLeader() const override { return leadership_.AwaitsLeader(); }
   void Fail(const Error& error) override;
   void OnRunApplied(const AppliedRun& run, Instant started, Instant ended) override;
@@ -176,6 +182,8 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   LeadershipTracker leadership_;
   ReadWatchdog watchdog_;
   WritePipeline writes_;
+  TransactionRecovery recovery_;
+  LockQueue locks_;
   Applier applier_;
   ReadExecutor executor_;
   ReadQueue reads_;

@@ -1,6 +1,7 @@
 #include "server/node/replica/write_pipeline.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
@@ -154,14 +155,18 @@ bool WritePipeline::HasMemoryForBatch() {
   return false;
 }
 
-void WritePipeline::OnApplied(const AppliedRun& run, Instant started, Instant ended) {
+std::vector<PendingWrite> WritePipeline::OnApplied(const AppliedRun& run, Instant started,
+                                                   Instant ended) {
+  std::vector<PendingWrite> conflicts;
   DECREE_CHECK(run.results.size() == run.decrees.size());
   const RpcResponse frame = context_.AnswerFrame();
   for (std::size_t i = 0; i < run.decrees.size(); ++i) {
     const consensus::ChosenDecree& chosen = run.decrees[i];
     NoteSteps(chosen.slot, started, ended);
-    queue_.Settle(chosen.slot, chosen.decree.payload, run.results[i], frame);
+    std::ranges::move(queue_.Settle(chosen.slot, chosen.decree.payload, run.results[i], frame),
+                      std::back_inserter(conflicts));
   }
+  return conflicts;
 }
 
 void WritePipeline::NoteSteps(Slot slot, Instant chosen, Instant applied) {

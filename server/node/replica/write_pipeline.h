@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "consensus/replica.h"
 #include "kv/state/state_machine.h"
@@ -34,7 +35,8 @@ class WritePipeline {
     return queue_.HasWaiting() && !proposals_scheduled_ && ProposeOneBatch();
   }
   // Answers the writes in the slots of `run`, which was applied between the two instants.
-  void OnApplied(const AppliedRun& run, Instant started, Instant ended);
+  // Returns those that met a lock, unanswered.
+  std::vector<PendingWrite> OnApplied(const AppliedRun& run, Instant started, Instant ended);
   // True if the engine has refused writes for so long that another replica should lead.
   bool CheckStall();
   bool HasWaiting() const { return queue_.HasWaiting(); }

@@ -58,8 +58,11 @@ std::optional<WriteSteps> WriteQueue::StepsOf(Slot slot) const {
   return std::nullopt;
 }
 
-void WriteQueue::Settle(Slot slot, const Blob& payload, const store::AppliedSlot& applied,
-                        const RpcResponse& frame) {
+std::vector<PendingWrite> WriteQueue::Settle(Slot slot, const Blob& payload,
+                                             const store::AppliedSlot& applied,
+                                             const RpcResponse& frame) {
+  std::vector<PendingWrite> conflicts;
+  std::optional<CommandBatchView> commands;  // the payload has the only copy of them
   while (!open_.empty() && open_.front().slot <= slot) {
     Open batch = std::move(open_.front());
     open_.pop_front();
@@ -67,6 +70,13 @@ void WriteQueue::Settle(Slot slot, const Blob& payload, const store::AppliedSlot
     const bool ours = batch.slot == slot && same;
     DECREE_CHECK(!ours || applied.results.size() == batch.replies.size());
     for (std::size_t i = 0; i < batch.replies.size(); ++i) {
+      if (ours && applied.results[i].code == Errc::kLocked) {
+        SOMETIMES(lock_conflict_at_apply);
+        if (!commands) commands = *ViewPayload(View(payload));
+        conflicts.push_back({*EncodedCommand::Parse(Encode(commands->commands.at(i))),
+                             std::move(batch.replies[i])});
+        continue;
+      }
       RpcResponse response = frame;
       if (ours) {
         response.body = Encode(applied.results[i]);
@@ -76,6 +86,7 @@ void WriteQueue::Settle(Slot slot, const Blob& payload, const store::AppliedSlot
       batch.replies[i].Send(std::move(response));
     }
   }
+  return conflicts;
 }
 
 WriteSteps WriteQueue::FailOpen(const RpcResponse& answer) {

@@ -45,8 +45,9 @@ class WriteQueue {
 
   // The slot was chosen and applied. Answers the writes of that slot if it holds our batch; another
   // value there means that a later leader won: their outcome is unknown to this node.
-  void Settle(Slot slot, const Blob& payload, const store::AppliedSlot& applied,
-              const RpcResponse& frame);
+  // Returns the writes that met a lock, unanswered.
+  std::vector<PendingWrite> Settle(Slot slot, const Blob& payload,
+                                   const store::AppliedSlot& applied, const RpcResponse& frame);
   // Leadership is gone: open batches may or may not be chosen, waiting ones certainly are not. How
   // many there were, and how far the first of them.
   WriteSteps FailOpen(const RpcResponse& answer);

@@ -88,6 +88,11 @@ class HostNode : public HostEnv {
   ReadDoor* read_door(ShardId) override { return &door; }
   void Send(consensus::Envelope envelope) override;
   void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) override;
+  // There is only one shard here.
+  void CallShard(ShardId, Method, std::string, Duration,
+                 std::function<void(Result<CommandResult>)> done) override {
+    executor().Post([done = std::move(done)] { done(Error(Errc::kUnavailable)); });
+  }
   void Wake(ShardHost& host, Instant when) override;
   void HostChanged(ShardHost&) override {}
   void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) override;

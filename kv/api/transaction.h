@@ -1,0 +1,167 @@
+// The messages of transactions across shards (docs/transactions.md). Every one is answered with a
+// CommandResult. They are stored in logs and rows, and need format level 2.
+#pragma once
+
+#include <algorithm>
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "kv/api/command.h"
+#include "kv/api/shard_map.h"
+#include "kv/base/ids.h"
+
+namespace decree::txn {
+
+struct AttemptId {
+  std::uint64_t high = 0;
+  std::uint64_t low = 0;
+  auto operator<=>(const AttemptId&) const = default;
+  DECREE_FIELDS(high, low)
+};
+
+// Orders the requests that wait for locks (T8). Less is older.
+struct Age {
+  WallMs since_ms = 0;
+  std::uint64_t tiebreak = 0;
+  auto operator<=>(const Age&) const = default;
+  DECREE_FIELDS(since_ms, tiebreak)
+};
+
+// One try at committing a batch (T2).
+struct Attempt {
+  AttemptId id;
+  ShardId home;
+  WallMs deadline_ms = 0;         // in the home shard's replicated time
+  std::uint64_t lifetime_ms = 0;  // how long a participant holds its locks before it queries
+  Age age;                        // the same in all attempts of a batch
+  DECREE_FIELDS(id, home, deadline_ms, lifetime_ms, age)
+};
+
+struct LogPosition {
+  Epoch epoch;
+  Slot slot;
+  bool operator==(const LogPosition&) const = default;
+  DECREE_FIELDS(epoch, slot)
+};
+
+struct Prepared {
+  ShardId shard;
+  LogPosition position;
+  DECREE_FIELDS(shard, position)
+};
+
+// A commit names the prepare of every participant. An abort names none.
+struct Decision {
+  AttemptId id;
+  WallMs deadline_ms = 0;
+  std::vector<Prepared> prepares;
+  bool committed() const { return !prepares.empty(); }
+  DECREE_FIELDS(id, deadline_ms, prepares)
+};
+
+// For each operation that a message carries, its index in the whole batch.
+using Positions = std::vector<std::uint32_t>;
+
+// Locks and evaluates a participant's operations (T3). On success, `detail` is its LogPosition.
+struct Prepare {
+  Attempt attempt;
+  Positions positions;
+  std::uint64_t keep_ms = 0;  // how long the results are kept after the commit
+  DECREE_FIELDS(attempt, positions, keep_ms)
+};
+
+// Executes the home's operations and decides (T4). It carries the client's session and idempotency
+// key. On success, `detail` is the Decision, which may be that of an earlier attempt (T10).
+struct Decide {
+  Attempt attempt;
+  std::vector<Prepared> prepares;
+  Positions positions;
+  CommandResult others;  // the participants' results, merged
+  DECREE_FIELDS(attempt, prepares, positions, others)
+};
+
+// Applies or drops an intent (T5). After a commit the answer has the results of its operations, or
+// is kNotFound if they are not kept.
+struct Resolve {
+  AttemptId id;
+  std::optional<LogPosition> commit;  // none: abort
+  DECREE_FIELDS(id, commit)
+};
+
+// Asks the home to abort the attempt unless it is decided (T7). `detail` is the Decision.
+struct Query {
+  AttemptId id;
+  WallMs deadline_ms = 0;
+  DECREE_FIELDS(id, deadline_ms)
+};
+
+// Removes decisions that every participant has resolved, if their deadline has passed.
+struct Forget {
+  std::vector<AttemptId> ids;
+  DECREE_FIELDS(ids)
+};
+
+using Step = std::variant<Prepare, Decide, Resolve, Query, Forget>;
+
+// Method::kReadBatch: evaluates gets and checks without the log (T12). On success, `version` is the
+// last one that the shard has assigned.
+struct ReadBatch {
+  std::vector<BatchOp> ops;
+  Positions positions;
+  bool with_values = true;
+  DECREE_FIELDS(ops, positions, with_values)
+};
+
+// Sets or renews a fence, which refuses new prepares until it expires (T11). A duration of 0 lifts
+// it. On success, `detail` is a FenceState.
+struct Fence {
+  std::uint64_t id = 0;
+  std::uint64_t duration_ms = 0;
+  DECREE_FIELDS(id, duration_ms)
+};
+inline constexpr std::uint64_t kMaxFenceMs = 60'000;
+
+struct FenceState {
+  Slot since;  // the fence has held without a gap from this slot until this command; 0: none has
+  std::uint64_t intents = 0;
+  std::uint64_t decisions = 0;
+  DECREE_FIELDS(since, intents, decisions)
+};
+
+inline Command StepCommand(const Step& step, std::vector<BatchOp> ops = {}) {
+  return {.kind = CommandKind::kTransactionStep, .value = Encode(step), .ops = std::move(ops)};
+}
+inline Command FenceCommand(const Fence& fence) {
+  return {.kind = CommandKind::kFence, .value = Encode(fence)};
+}
+
+// What a participant must do about a decision.
+inline Resolve ResolveFor(const Decision& decision, ShardId shard) {
+  const auto found = std::ranges::find(decision.prepares, shard, &Prepared::shard);
+  if (found == decision.prepares.end()) return {decision.id, std::nullopt};
+  return {decision.id, found->position};
+}
+
+// The home of a batch is the highest of its shards. Its keys are taken last, so that batches of two
+// shards cannot deadlock each other.
+template <class Ops>
+ShardId HomeOf(const Ops& ops, const ShardMap& map) {
+  ShardId home;
+  for (const auto& op : ops) home = std::max(home, map.Locate(op.key));
+  return home;
+}
+
+template <class Bytes>
+bool NeedsFormatLevel2(const std::vector<BasicBatchOp<Bytes>>& ops) {
+  return std::ranges::any_of(ops, [](const auto& op) { return op.kind > BatchOpKind::kCheck; });
+}
+inline constexpr std::string_view kNeedsFormatLevel2 =
+    "batches across shards and the operations get, add and touch need format level 2: upgrade "
+    "all nodes, then run 'decree upgrade finalize'";
+
+}  // namespace decree::txn

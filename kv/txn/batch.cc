@@ -1,0 +1,172 @@
+#include "kv/txn/batch.h"
+
+#include <optional>
+#include <utility>
+
+#include "kv/api/limits.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::txn {
+namespace {
+
+Error TooManyValueBytes() {
+  return {Errc::kTooLarge, "the values that the batch reads exceed the limit of " +
+                               std::to_string(kMaxBatchReadBytes) + " bytes"};
+}
+
+Result<std::string> Sum(const KeyState& current, std::string_view delta) {
+  const std::optional<std::int64_t> before = current.live ? ParseCounter(current.value) : 0;
+  if (!before) return Error(Errc::kImpossible, "the value is not a signed 64-bit decimal number");
+  const std::optional<std::int64_t> change = ParseCounter(delta);
+  DECREE_CHECK(change.has_value());  // CheckBatchLimits
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(*before, *change, &sum)) {
+    return Error(Errc::kImpossible, "the sum does not fit into a signed 64-bit number");
+  }
+  return std::to_string(sum);
+}
+
+// Leaves in `current.value` only what the operation returns or writes: the values of all keys of a
+// batch could be half a gigabyte. Replicas store these details, so they must not be reworded.
+Status EvaluateOp(const BatchOpView& op, KeyState& current) {
+  const bool touches_nothing = op.kind == BatchOpKind::kTouch && !current.live;
+  if (touches_nothing || !Holds(op.condition, current.version(), current.value)) {
+    SOMETIMES(batch_condition_failed);
+    return Error(Errc::kPreconditionFailed, "the condition does not hold");
+  }
+  if (op.kind == BatchOpKind::kAdd) {
+    Result<std::string> sum = Sum(current, op.value);
+    if (!sum) return sum.error();
+    current.value = *std::move(sum);
+  } else if (!current.live || (op.kind != BatchOpKind::kGet && op.kind != BatchOpKind::kTouch)) {
+    std::string().swap(current.value);
+  }
+  return {};
+}
+
+// Adds what is known of the operation's result before anything is written.
+void AppendResult(const BatchOpView& op, std::size_t ops, KeyState& current, ShardTime time,
+                  CommandResult& result) {
+  BatchOpResult& seen = result.ops.emplace_back();
+  seen.version = current.version();
+  if (op.kind != BatchOpKind::kGet && op.kind != BatchOpKind::kAdd) return;
+  result.values.resize(ops);
+  std::string& value = result.values[result.ops.size() - 1];
+  value = op.kind == BatchOpKind::kGet ? std::exchange(current.value, {}) : current.value;
+  if (op.kind == BatchOpKind::kGet && current.live) {
+    seen.expires_at_ms = ToWallTime(current.head.expires_at_ms, time.clock_offset_ms);
+  }
+}
+
+BatchOpResult ExecuteWrite(const BatchOpView& op, const KeyState& current, KeyStore& keys) {
+  if (op.kind == BatchOpKind::kDelete) return keys.Delete(op.key, current);
+  const bool keeps_expiry = op.kind == BatchOpKind::kAdd && op.ttl_ms == 0 && current.live;
+  const WallMs expires_at_ms =
+      keeps_expiry ? current.head.expires_at_ms : ExpiryAfter(keys.time().now, op.ttl_ms);
+  const std::string_view value = op.kind == BatchOpKind::kPut ? op.value : current.value;
+  return keys.Put(op.key, value, expires_at_ms, current);
+}
+
+}  // namespace
+
+bool Holds(const ConditionView& condition, std::uint64_t version, std::string_view value) {
+  switch (condition.kind) {
+    case ConditionKind::kNone:
+      return true;
+    case ConditionKind::kAbsent:
+      return version == 0;
+    case ConditionKind::kPresent:
+      return version != 0;
+    case ConditionKind::kVersionIs:
+      return version == condition.version;
+    case ConditionKind::kValueIs:
+      return version != 0 && value == condition.value;
+  }
+  return false;
+}
+
+WallMs ExpiryAfter(WallMs now, std::uint64_t ttl_ms) {
+  constexpr WallMs kLatest = UINT64_MAX - 1;
+  if (ttl_ms == 0) return 0;
+  return now > kLatest - ttl_ms ? kLatest : now + ttl_ms;
+}
+
+Result<Evaluation> Evaluate(const std::vector<BatchOpView>& ops,
+                            std::span<const std::uint32_t> positions, const KeyReader& keys) {
+  DECREE_CHECK(positions.empty() || positions.size() == ops.size());
+  Evaluation evaluation;
+  evaluation.found.reserve(ops.size());
+  evaluation.result.ops.reserve(ops.size());
+  std::size_t value_bytes = 0;
+  for (std::size_t i = 0; i < ops.size(); ++i) {
+    Result<KeyState> current = keys.Load(AccessOf(ops[i]), i);
+    if (!current) return current.error();
+    Status status = EvaluateOp(ops[i], *current);
+    value_bytes += current->value.size();
+    if (status && value_bytes > kMaxBatchReadBytes) status = TooManyValueBytes();
+    if (!status) {
+      const std::size_t position = positions.empty() ? i : positions[i];
+      CommandResult failure =
+          FailedResult(status.error().code(),
+                       "operation " + std::to_string(position) + ": " + status.error().detail(),
+                       current->version());
+      if (positions.empty()) failure.ops = std::move(evaluation.result.ops);
+      failure.ops.resize(position);
+      evaluation.result = std::move(failure);
+      return evaluation;
+    }
+    AppendResult(ops[i], ops.size(), *current, keys.time(), evaluation.result);
+    evaluation.found.push_back(*std::move(current));
+  }
+  return evaluation;
+}
+
+// No key is written twice in a batch, so what was found is what each write replaces.
+void ExecuteWrites(const std::vector<BatchOpView>& ops, Evaluation& evaluation, KeyStore& keys) {
+  DECREE_CHECK(evaluation.result.ops.size() == evaluation.found.size());
+  for (std::size_t i = 0; i < evaluation.found.size(); ++i) {
+    const bool lost = DECREE_BUG_BATCH_LOSES_ITS_LAST_OP && i > 0 && i + 1 == ops.size();
+    if (!Writes(ops[i].kind) || lost) continue;
+    evaluation.result.ops[i] = ExecuteWrite(ops[i], evaluation.found[i], keys);
+  }
+}
+
+Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops, KeyStore& keys) {
+  Result<Evaluation> evaluation = Evaluate(ops, {}, keys);
+  if (!evaluation) return evaluation.error();
+  if (evaluation->result.code == Errc::kOk || DECREE_BUG_BATCH_CHECKS_AS_IT_GOES) {
+    SOMETIMES(batch_executed);
+    ExecuteWrites(ops, *evaluation, keys);
+  }
+  return std::move(evaluation->result);
+}
+
+bool IsEvaluated(Errc code) {
+  return code == Errc::kOk || code == Errc::kPreconditionFailed || code == Errc::kImpossible ||
+         code == Errc::kTooLarge;
+}
+
+void MergeResult(CommandResult& whole, CommandResult part,
+                 std::span<const std::uint32_t> positions) {
+  if (part.code != Errc::kOk) {
+    if (whole.code == Errc::kOk || part.ops.size() < whole.ops.size()) whole = std::move(part);
+    return;
+  }
+  if (whole.code != Errc::kOk) return;
+  DECREE_CHECK(part.ops.size() == positions.size());
+  if (!part.values.empty()) whole.values.resize(whole.ops.size());
+  for (std::size_t i = 0; i < positions.size(); ++i) {
+    whole.ops.at(positions[i]) = part.ops[i];
+    if (!part.values.empty()) whole.values[positions[i]] = std::move(part.values.at(i));
+  }
+  std::size_t value_bytes = 0;
+  for (const std::string& value : whole.values) value_bytes += value.size();
+  if (value_bytes <= kMaxBatchReadBytes) return;
+  const std::size_t ops = whole.ops.size();
+  whole = FailedResult(Errc::kTooLarge, TooManyValueBytes().detail());
+  whole.ops.resize(ops);
+}
+
+}  // namespace decree::txn

@@ -1,0 +1,231 @@
+#include "kv/txn/coordinator.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "kv/txn/batch.h"
+
+namespace decree::txn {
+namespace {
+
+constexpr unsigned kOptimisticAttempts = 2;
+
+Call StepCall(ShardId shard, const Step& step, std::vector<BatchOp> ops = {}) {
+  return {Call::Kind::kStep, shard, Encode(StepCommand(step, std::move(ops)))};
+}
+
+bool HasWrites(const std::vector<BatchOp>& ops) {
+  return std::ranges::any_of(ops, Writes, &BatchOp::kind);
+}
+
+Error Contended() { return {Errc::kBusy, "other requests are using the same keys; retry later"}; }
+
+// Peers are trusted, and their frames have checksums.
+template <class T>
+T DetailAs(const CommandResult& result) {
+  Result<T> decoded = Decode<T>(result.detail);
+  DECREE_CHECK(decoded.has_value());
+  return *std::move(decoded);
+}
+
+}  // namespace
+
+Coordinator::Coordinator(Command batch, const ShardMap& map, std::uint64_t keep_ms)
+    : ops_(batch.ops.size()), session_(batch.session), once_(batch.once), keep_ms_(keep_ms) {
+  // Only the log can remember the answer for an idempotency key.
+  if (!HasWrites(batch.ops) && !once_) optimistic_attempts_ = kOptimisticAttempts;
+  std::map<ShardId, Part> parts;
+  for (std::uint32_t i = 0; i < ops_; ++i) {
+    const ShardId shard = map.Locate(batch.ops[i].key);
+    Part& part = parts[shard];
+    part.shard = shard;
+    part.ops.push_back(std::move(batch.ops[i]));
+    part.positions.push_back(i);
+  }
+  DECREE_CHECK(parts.size() >= 2);
+  for (auto& [shard, part] : parts) parts_.push_back(std::move(part));
+}
+
+Output Coordinator::Begin(const Attempt& attempt) {
+  DECREE_CHECK(phase_ == Phase::kIdle && attempt.home == home());
+  attempt_ = attempt;
+  result_ = {};
+  result_.ops.resize(ops_);
+  failure_code_ = Errc::kOk;
+  if (optimistic_attempts_ > 0) {
+    --optimistic_attempts_;
+    return ReadRound(Phase::kRead);
+  }
+  phase_ = Phase::kPrepare;
+  Output output;
+  for (std::size_t i = 0; i + 1 < parts_.size(); ++i) {
+    const Part& part = parts_[i];
+    const Prepare prepare{attempt, part.positions, keep_ms_};
+    output.round.push_back(StepCall(part.shard, prepare, part.ops));
+  }
+  return output;
+}
+
+Output Coordinator::OnRound(std::vector<Answer> answers) {
+  DECREE_CHECK(phase_ != Phase::kIdle && !answers.empty());
+  switch (phase_) {
+    case Phase::kRead:
+      return OnRead(answers);
+    case Phase::kValidate:
+      return OnValidated(answers);
+    case Phase::kPrepare:
+      return OnPrepared(answers);
+    case Phase::kDecide:
+      return OnDecided(answers.front());
+    case Phase::kResolve:
+      return OnResolved(answers);
+    default:
+      return OnQueried(answers.front());
+  }
+}
+
+Output Coordinator::ReadRound(Phase phase) {
+  phase_ = phase;
+  Output output;
+  for (const Part& part : parts_) {
+    const ReadBatch read{part.ops, part.positions, phase == Phase::kRead};
+    output.round.push_back({Call::Kind::kRead, part.shard, Encode(read)});
+  }
+  return output;
+}
+
+bool Coordinator::Collect(std::vector<Answer>& answers) {
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    Answer& answer = answers[i];
+    if (answer && IsEvaluated(answer->code)) {
+      MergeResult(result_, *std::move(answer), parts_[i].positions);
+    } else if (failure_code_ != Errc::kNoSpace) {
+      // Without a Decide nothing is applied, whatever became of this call.
+      const Errc code = answer ? answer->code : answer.error().code();
+      failure_code_ = code == Errc::kBusy || code == Errc::kNoSpace ? code : Errc::kUnavailable;
+      failure_detail_ = "shard " + ToString(parts_[i].shard) + ": " +
+                        (answer ? answer->detail : answer.error().detail());
+    }
+  }
+  return failure_code_ == Errc::kOk;
+}
+
+// A false condition needs no validation: it was false at one moment of the request.
+Output Coordinator::OnRead(std::vector<Answer>& answers) {
+  read_versions_.clear();
+  for (const Answer& answer : answers) read_versions_.push_back(answer ? answer->version : 0);
+  const bool complete = Collect(answers);
+  if (result_.code != Errc::kOk) return End(std::move(result_));
+  if (!complete) return End(Error(failure_code_, failure_detail_));
+  if (DECREE_BUG_READS_NOT_VALIDATED) return End(std::move(result_));
+  return ReadRound(Phase::kValidate);
+}
+
+// Keys that are the same in both rounds all had those values between the rounds. An absent key may
+// have been written and deleted meanwhile, unless its shard has assigned no version at all.
+Output Coordinator::OnValidated(std::vector<Answer>& answers) {
+  for (std::size_t i = 0; i < parts_.size(); ++i) {
+    if (!answers[i] || answers[i]->code != Errc::kOk) return End(Contended());
+    const CommandResult& again = *answers[i];
+    for (std::size_t op = 0; op < parts_[i].positions.size(); ++op) {
+      const std::uint64_t version = result_.ops[parts_[i].positions[op]].version;
+      const bool proven = version != 0 || again.version == read_versions_[i];
+      if (again.ops.at(op).version == version && proven) continue;
+      SOMETIMES(read_only_batch_invalidated);
+      return End(Contended());
+    }
+  }
+  return End(std::move(result_));
+}
+
+// The home is asked even if a prepare has failed, because it may hold an earlier answer (T10).
+Output Coordinator::OnPrepared(std::vector<Answer>& answers) {
+  Decide decide{.attempt = attempt_};
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    if (!answers[i] || answers[i]->code != Errc::kOk) continue;
+    decide.prepares.push_back({parts_[i].shard, DetailAs<LogPosition>(*answers[i])});
+  }
+  const bool evaluated = Collect(answers) || result_.code != Errc::kOk;
+  decide.others = evaluated ? std::move(result_) : CommandResult{.code = Errc::kUnavailable};
+  result_ = {};
+  if (evaluated) decide.positions = parts_.back().positions;
+  Command command = StepCommand(decide, evaluated ? parts_.back().ops : std::vector<BatchOp>());
+  if (!DECREE_BUG_DECISION_WITHOUT_SESSION) command.session = session_;
+  command.once = once_;
+  phase_ = Phase::kDecide;
+  return {.round = {{Call::Kind::kDecide, home(), Encode(command)}}};
+}
+
+// Only this attempt's one Decide can commit it. If that did not, the intents can be dropped.
+Output Coordinator::OnDecided(Answer& answer) {
+  const Errc code = answer ? answer->code : answer.error().code();
+  if (code == Errc::kOutcomeUnknown) {
+    SOMETIMES(decide_without_answer);
+    phase_ = Phase::kQuery;
+    return {.round = {StepCall(home(), Query{attempt_.id, attempt_.deadline_ms})},
+            .answer = Answer(Error(code, "the leader of the home shard changed"))};
+  }
+  std::vector<Call> aborts = ResolveCalls({attempt_.id, attempt_.deadline_ms, {}});
+  if (code == Errc::kConflict) {
+    const bool failed = failure_code_ != Errc::kOk;
+    return End(failed ? Error(failure_code_, failure_detail_) : Contended(), std::move(aborts));
+  }
+  if (code != Errc::kOk) return End(std::move(answer), std::move(aborts));
+  const auto decision = DetailAs<Decision>(*answer);
+  result_ = *std::move(answer);
+  result_.detail.clear();
+  resolving_ = decision.id;
+  phase_ = Phase::kResolve;
+  if (decision.id == attempt_.id) return {.round = ResolveCalls(decision)};
+  SOMETIMES(earlier_attempt_answered);
+  return {.round = ResolveCalls(decision), .detached = std::move(aborts)};
+}
+
+// Versions are assigned by Resolve, so the answer needs that of every participant that writes.
+Output Coordinator::OnResolved(std::vector<Answer>& answers) {
+  bool resolved = true;
+  std::optional<ShardId> missing;
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    const Errc code = answers[i] ? answers[i]->code : Errc::kUnavailable;
+    resolved = resolved && (code == Errc::kOk || code == Errc::kNotFound);
+    if (!HasWrites(parts_[i].ops)) continue;
+    if (code == Errc::kOk) {
+      MergeResult(result_, *std::move(answers[i]), parts_[i].positions);
+    } else {
+      missing = parts_[i].shard;
+    }
+  }
+  Output output = End(std::move(result_));
+  if (missing) {
+    output.answer = Error(Errc::kOutcomeUnknown, "the batch is committed, but shard " +
+                                                     ToString(*missing) + " gave no results");
+  }
+  if (resolved) output.resolved = resolving_;
+  return output;
+}
+
+Output Coordinator::OnQueried(const Answer& answer) {
+  phase_ = Phase::kIdle;
+  if (!answer || answer->code != Errc::kOk) return {};
+  return {.detached = ResolveCalls(DetailAs<Decision>(*answer))};
+}
+
+std::vector<Call> Coordinator::ResolveCalls(const Decision& decision) const {
+  std::vector<Call> calls;
+  for (std::size_t i = 0; i + 1 < parts_.size(); ++i) {
+    calls.push_back(StepCall(parts_[i].shard, ResolveFor(decision, parts_[i].shard)));
+  }
+  return calls;
+}
+
+Output Coordinator::End(Answer answer, std::vector<Call> detached) {
+  phase_ = Phase::kIdle;
+  result_ = {};
+  return {.detached = std::move(detached), .answer = std::move(answer)};
+}
+
+}  // namespace decree::txn

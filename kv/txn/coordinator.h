@@ -1,0 +1,97 @@
+// Takes one batch across shards through two-phase commit, in rounds of parallel calls. It has no
+// clock, no I/O and no durable state (T2): its driver makes the calls of each Output and passes all
+// their answers back.
+//
+//   prepare -> decide -> resolve        a batch that writes
+//                 \--> query            only to release locks after a Decide without an answer
+//   read -> validate                    a read-only batch, for its first attempts (T12)
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/api/shard_map.h"
+#include "kv/api/transaction.h"
+
+namespace decree::txn {
+
+struct Call {
+  enum class Kind : std::uint8_t {
+    kRead,    // `body` is a ReadBatch
+    kStep,    // `body` is a Command, which may be delivered late or many times
+    kDecide,  // `body` is a Command, which must be proposed at most once
+    kMax = kDecide
+  };
+  Kind kind = Kind::kStep;
+  ShardId shard;
+  std::string body;
+  DECREE_FIELDS(kind, shard, body)
+};
+
+// An error stands for a call without a result. For a Decide, kOutcomeUnknown is the only error that
+// leaves open whether it was applied.
+using Answer = Result<CommandResult>;
+
+struct Output {
+  std::vector<Call> round;     // pass their answers to OnRound, in this order
+  std::vector<Call> detached;  // their answers are not needed
+  // The answer for the client. After an error other than kOutcomeUnknown, nothing was applied and
+  // Begin may be called again.
+  std::optional<Answer> answer;
+  std::optional<AttemptId> resolved;  // all participants have resolved this commit
+};
+
+class Coordinator {
+ public:
+  // `batch` has keys in several shards. Participants keep their results for `keep_ms`.
+  Coordinator(Command batch, const ShardMap& map, std::uint64_t keep_ms);
+
+  ShardId home() const { return parts_.back().shard; }
+  Output Begin(const Attempt& attempt);
+  Output OnRound(std::vector<Answer> answers);
+  // The call in flight follows the decision, so giving up on it cannot undo anything.
+  bool decided() const { return phase_ == Phase::kResolve || phase_ == Phase::kQuery; }
+
+  DECREE_FIELDS(phase_, attempt_, optimistic_attempts_, result_, read_versions_, resolving_,
+                failure_code_)
+
+ private:
+  enum class Phase : std::uint8_t { kIdle, kRead, kValidate, kPrepare, kDecide, kResolve, kQuery };
+  struct Part {
+    ShardId shard;
+    std::vector<BatchOp> ops;
+    Positions positions;
+  };
+
+  Output ReadRound(Phase phase);
+  Output OnRead(std::vector<Answer>& answers);
+  Output OnValidated(std::vector<Answer>& answers);
+  Output OnPrepared(std::vector<Answer>& answers);
+  Output OnDecided(Answer& answer);
+  Output OnResolved(std::vector<Answer>& answers);
+  Output OnQueried(const Answer& answer);
+  // Merges the answers into result_. False: one is missing, and failure_code_ says why.
+  bool Collect(std::vector<Answer>& answers);
+  std::vector<Call> ResolveCalls(const Decision& decision) const;
+  Output End(Answer answer, std::vector<Call> detached = {});
+
+  std::vector<Part> parts_;  // by shard, so the home is last
+  std::size_t ops_ = 0;
+  SessionRef session_;
+  std::optional<OnceToken> once_;
+  std::uint64_t keep_ms_;
+
+  Phase phase_ = Phase::kIdle;
+  Attempt attempt_;
+  unsigned optimistic_attempts_ = 0;  // that are left
+  CommandResult result_;
+  std::vector<std::uint64_t> read_versions_;  // each shard's last version in the first read
+  AttemptId resolving_;
+  Errc failure_code_ = Errc::kOk;  // of a call of this attempt
+  std::string failure_detail_;
+};
+
+}  // namespace decree::txn

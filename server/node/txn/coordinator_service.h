@@ -1,0 +1,72 @@
+// Drives the txn::Coordinator of each batch across shards whose home this worker leads: makes its
+// calls, gives each attempt an id and a deadline, and retries until the client's time is nearly up.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <tuple>
+#include <vector>
+
+#include "kv/txn/coordinator.h"
+#include "server/node/replica/pending_write.h"
+
+namespace decree::node {
+
+class ShardHost;
+class Worker;
+class WriteAdmission;
+
+class CoordinatorService {
+ public:
+  CoordinatorService(Worker& worker, WriteAdmission& admission)
+      : worker_(worker), admission_(admission) {}
+  CoordinatorService(const CoordinatorService&) = delete;
+  CoordinatorService& operator=(const CoordinatorService&) = delete;
+
+  // `write` is a kCrossShardBatch within the limits. `timeout` is the client's.
+  void Start(ShardHost& home, Duration timeout, PendingWrite&& write);
+  // Answers all batches. Their participants recover without the coordinator.
+  void Close();
+
+ private:
+  using Id = std::uint64_t;
+  using Sequence = std::tuple<ShardId, std::uint64_t, std::uint64_t>;  // home, client, sequence
+  struct Transaction {
+    txn::Coordinator coordinator;
+    std::vector<RpcReply> replies;  // of the request and its duplicates; empty once answered
+    std::optional<Sequence> sequence;
+    std::size_t bytes = 0;
+    txn::Age age;
+    Instant give_up_at;
+    Duration lifetime{};  // of an attempt
+    Instant attempt_began;
+    unsigned attempts = 0;
+    std::vector<txn::Answer> answers;  // of the running round
+    std::size_t pending = 0;
+  };
+
+  void BeginAttempt(Id id);
+  void CarryOut(Id id, txn::Output output);
+  void StartRound(Id id, std::vector<txn::Call> calls);
+  void Send(txn::Call call, Duration timeout, std::function<void(txn::Answer)> done);
+  void ProposeDecide(txn::Call call, std::function<void(txn::Answer)> done);
+  void OnAnswer(Id id, std::size_t index, txn::Answer answer);
+  bool ScheduleRetry(Id id, const Error& reason);
+  RpcResponse ResponseOf(ShardId home, const txn::Answer& answer) const;
+  void Reply(Transaction& transaction, const RpcResponse& response);
+  void Remove(Id id);
+
+  Worker& worker_;
+  WriteAdmission& admission_;
+  std::map<Id, Transaction> transactions_;
+  std::map<Sequence, Id> by_sequence_;  // of those that are not answered
+  std::size_t bytes_ = 0;
+  Id last_id_ = 0;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace decree::node

@@ -1,0 +1,184 @@
+#include "server/node/txn/lock_queue.h"
+
+#include <algorithm>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "kv/txn/wait_order.h"
+
+namespace decree::node {
+namespace {
+
+// Below CallerOptions::attempt_timeout, so that a caller does not take a wait for a dead node.
+constexpr Duration kMaxLockWait = 500ms;
+// Most holders are about to commit. Waiting this long before wounding one spares it an abort.
+constexpr Duration kWoundAfter = 20ms;
+constexpr std::size_t kMaxLockWaiters = 4096;
+
+std::optional<txn::Step> StepOf(const CommandView& command) {
+  if (command.kind != CommandKind::kTransactionStep || command.ops.empty()) return std::nullopt;
+  Result<txn::Step> step = Decode<txn::Step>(command.value);
+  return step ? std::optional(*std::move(step)) : std::nullopt;
+}
+
+const txn::Prepare* PrepareIn(const std::optional<txn::Step>& step) {
+  return step ? std::get_if<txn::Prepare>(&*step) : nullptr;
+}
+
+}  // namespace
+
+void LockQueue::Waiter::Refuse(const RpcResponse& answer) const {
+  if (write) write->reply.Send(answer);
+  if (read) read_reply(answer);
+}
+
+void LockQueue::Write(PendingWrite&& write) {
+  if (idle() || replica_.role() != consensus::Role::kLeader) return writes_.Write(std::move(write));
+  const bool blocked = kv_->transactions().locks().Blocks(*write.command, kv_->facts().time_ms);
+  // A prepare must not take a lock for which an older request is waiting.
+  const bool overtakes = !waiters_.empty() && PrepareIn(StepOf(*write.command)) != nullptr;
+  blocked || overtakes ? Retry(std::move(write)) : writes_.Write(std::move(write));
+}
+
+void LockQueue::Retry(PendingWrite&& write) {
+  SOMETIMES(write_waits_for_a_lock);
+  Waiter waiter{.arrived = write.reply.arrived};
+  VisitKeys(*write.command, [&](const KeyAccess& access) {
+    waiter.access.keys.push_back({std::string(access.key), access.writes});
+  });
+  txn::Age age = AgeOf(waiter.arrived);
+  const std::optional<txn::Step> step = StepOf(*write.command);
+  if (const txn::Prepare* prepare = PrepareIn(step)) {
+    age = prepare->attempt.age;
+    waiter.prepare = prepare->attempt.id;
+    std::erase_if(waiters_, [&](const auto& entry) {
+      return entry.second.prepare == waiter.prepare && !entry.second.waits();
+    });
+  } else if (const auto* decide = step ? std::get_if<txn::Decide>(&*step) : nullptr) {
+    age = decide->attempt.age;
+  }
+  waiter.write = std::move(write);
+  Add(age, std::move(waiter));
+}
+
+bool LockQueue::BlocksRead(const txn::AccessSet& access) const {
+  if (DECREE_BUG_READ_IGNORES_LOCKS) return false;
+  return !kv_->transactions().locks().Blockers(access, kv_->facts().time_ms).empty();
+}
+
+void LockQueue::WaitToRead(txn::AccessSet access, std::function<void(RpcReply&&)> read,
+                           RpcReply&& reply) {
+  SOMETIMES(read_waits_for_a_lock);
+  const Instant now = context_.Now();
+  Add(AgeOf(now), {.access = std::move(access),
+                   .arrived = now,
+                   .read = std::move(read),
+                   .read_reply = std::move(reply)});
+}
+
+txn::Age LockQueue::AgeOf(Instant arrived) const {
+  HostEnv& env = context_.env();
+  const Instant now = context_.Now();
+  const std::int64_t wall_ms = env.cluster_clock().Read(now, env.executor().WallNow()).middle();
+  return {AddMs(0, wall_ms - (now - arrived) / 1ms), 0};
+}
+
+void LockQueue::Add(txn::Age age, Waiter waiter) {
+  DECREE_CHECK(waiter.waits());
+  if (context_.closed()) return waiter.Refuse(context_.Refusal());
+  if (waiters_.size() >= kMaxLockWaiters) {
+    return waiter.Refuse(context_.Busy("too many requests are waiting for locks; retry later"));
+  }
+  waiters_.emplace(Place{age, ++last_number_}, std::move(waiter));
+  SchedulePass();
+}
+
+void LockQueue::OnApplied() {
+  if (!waiters_.empty()) SchedulePass();
+}
+
+void LockQueue::RunIfDue() {
+  if (waiters_.empty() || context_.Now() < next_pass_) return;
+  next_pass_ = context_.Now() + kWoundAfter / 2;
+  SchedulePass();
+}
+
+// In a later task, because a host that is answering takes no write.
+void LockQueue::SchedulePass() {
+  if (std::exchange(pass_scheduled_, true)) return;
+  context_.OnWorker([this] { Pass(); })();
+}
+
+void LockQueue::Pass() {
+  pass_scheduled_ = false;
+  const Instant now = context_.Now();
+  const txn::LockTable& locks = kv_->transactions().locks();
+  txn::WaitOrder order(locks, kv_->facts().time_ms);
+  std::vector<Place> proceeding;
+  std::vector<Place> expired;
+  for (const auto& [place, waiter] : waiters_) {
+    if (!waiter.waits()) {
+      order.Reserve(waiter.access);
+      continue;
+    }
+    const bool repeats = waiter.prepare && locks.Find(*waiter.prepare) != nullptr;
+    const txn::WaitOrder::Verdict verdict =
+        repeats ? txn::WaitOrder::Verdict{true, {}}
+                : order.Next(waiter.access, place.first, waiter.prepare.has_value());
+    if (verdict.proceeds) {
+      proceeding.push_back(place);
+      continue;
+    }
+    if (now - waiter.arrived >= kMaxLockWait) expired.push_back(place);
+    if (now - waiter.arrived < kWoundAfter) continue;
+    for (const txn::Attempt& holder : verdict.wounded) {
+      SOMETIMES(lock_holder_wounded);
+      recovery_.Query(holder);
+    }
+  }
+  for (const Place& place : proceeding) Proceed(place);
+  for (const Place& place : expired) {
+    const auto entry = waiters_.extract(place);
+    if (entry.empty()) continue;
+    entry.mapped().Refuse(context_.Busy("a key is locked by a transaction; retry later"));
+  }
+  if (!context_.closed()) loop_.Pump();
+}
+
+// Replies may call back into the host, so the waiter may be gone, or a read's keys locked again.
+void LockQueue::Proceed(Place place) {
+  const auto found = waiters_.find(place);
+  if (found == waiters_.end()) return;
+  Waiter& waiter = found->second;
+  std::optional<PendingWrite> write = std::exchange(waiter.write, std::nullopt);
+  if (!write) {
+    if (BlocksRead(waiter.access)) return;
+    auto entry = waiters_.extract(found);
+    return entry.mapped().read(std::move(entry.mapped().read_reply));
+  }
+  if (waiter.prepare) {
+    // It keeps its place until it is applied, or younger prepares would all be proposed after it.
+    auto leave = context_.Guard([this, place] {
+      waiters_.erase(place);
+      OnApplied();
+    });
+    write->reply.callback =
+        [leave, inner = std::move(write->reply.callback)](RpcResponse response) mutable {
+          leave();
+          inner(std::move(response));
+        };
+  } else {
+    waiters_.erase(found);
+  }
+  writes_.Write(*std::move(write));
+}
+
+void LockQueue::FailAll(const RpcResponse& answer) {
+  for (const auto& [place, waiter] : std::exchange(waiters_, {})) waiter.Refuse(answer);
+}
+
+}  // namespace decree::node

@@ -1,0 +1,53 @@
+// The part of a shard's leader that ends transactions without their coordinator (T7). As a
+// participant it asks the home about intents that are overdue or in an older request's way. As a
+// home it resolves commits that the coordinator left unfinished, and removes decision records.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <set>
+
+#include "kv/state/state_machine.h"
+#include "server/node/replica/replica_context.h"
+#include "server/node/replica/write_pipeline.h"
+
+namespace decree::node {
+
+class TransactionRecovery {
+ public:
+  // `kv` is null in the placement group, which has no transactions.
+  TransactionRecovery(const ReplicaContext& context, const consensus::Replica& replica,
+                      const store::KvMachine* kv, WritePipeline& writes)
+      : context_(context), replica_(replica), kv_(kv), writes_(writes) {}
+
+  // Has the home abort the attempt unless it is decided, then resolves the intent accordingly.
+  void Query(const txn::Attempt& attempt);
+  // All participants have resolved this commit, so its record may go at its deadline.
+  void OnResolved(txn::AttemptId id);
+  void OnNotLeader() { resolved_.clear(); }
+
+  void RunIfDue();
+  Instant deadline() const { return HasWork() ? next_run_ : kNever; }
+
+ private:
+  bool HasWork() const {
+    return kv_ != nullptr && !kv_->transactions().empty() && replica_.ReadyLeader();
+  }
+  bool Begin(txn::AttemptId id);  // false: it is in progress, or too many are
+  void QueryOverdueIntents(WallMs now);
+  void CleanUpDecisions(WallMs now);
+  void ResolveAll(const txn::Decision& decision);
+  void Propose(const txn::Step& step, std::function<void()> done);
+
+  const ReplicaContext& context_;
+  const consensus::Replica& replica_;
+  const store::KvMachine* const kv_;
+  WritePipeline& writes_;
+
+  std::set<txn::AttemptId> in_progress_;
+  std::set<txn::AttemptId> resolved_;
+  bool forgetting_ = false;
+  Instant next_run_;
+};
+
+}  // namespace decree::node
