@@ -70,7 +70,10 @@ void TransactionRows::SetFences(const std::vector<txn::FenceRecord>& fences) {
 
 void TransactionRows::KeepResult(txn::AttemptId id, const CommandResult& result,
                                  std::uint64_t keep_ms) {
-  answers_.Keep(ResultToken(id), result, now_ + keep_ms, rows_);
+  // Rounded up, so that few slots have to search for expired results.
+  constexpr WallMs kExpiryStepMs = 4000;
+  const WallMs expires_at_ms = ((now_ + keep_ms) / kExpiryStepMs + 1) * kExpiryStepMs;
+  answers_.Keep(ResultToken(id), result, expires_at_ms, rows_);
 }
 
 Result<std::optional<CommandResult>> TransactionRows::FindResult(txn::AttemptId id) const {

@@ -40,7 +40,7 @@ class NodeDoor {
   // only; the answer comes on it, perhaps inside the call.
   virtual void CountShards(std::size_t worker, Duration timeout,
                            std::function<void(Result<std::uint32_t>)> done) = 0;
-  // Nobody waits for the answer of that operation any more. On that worker only.
+  // Cancels the operation. On that worker only.
   virtual void Cancel(std::size_t worker, std::uint64_t operation) = 0;
 };
 

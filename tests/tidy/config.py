@@ -144,6 +144,8 @@ TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", 
 COVERED_BY = {
     "client/cli/bulk/cluster_time.cc":
         ("tests/cluster/test_44_clocks.py", "a restore from a machine with a wrong clock"),
+    "server/node/txn/coordinator_service.cc":
+        ("tests/sim/scenarios/scenario_transaction_test.cc", "transactions of whole nodes"),
     "server/node/replica/leader_clock.cc":
         ("tests/sim/scenarios/scenario_clock_test.cc", "restarts under wrong clocks"),
     # One suite runs against every kind of disk, so that files and memory keep the same contract.

@@ -9,7 +9,7 @@ namespace decree::node {
 namespace {
 
 constexpr std::size_t kMaxSampledKeyBytes = 128;  // bounds the memory of a sample
-// The values come back with the response, although nobody needs them.
+// The response carries the values, so its size is bounded.
 constexpr std::uint64_t kWarmUpResponseBytes = std::uint64_t{128} << 10;
 
 static_assert(CacheWarmer::kMaxKeys <= kMaxReadKeys);

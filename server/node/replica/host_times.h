@@ -17,6 +17,9 @@ struct HostTimes {
   std::uint64_t reads_asked = 0;
   std::uint64_t writes_asked = 0;
   std::uint64_t elections_won = 0;
+  std::uint64_t transactions = 0;  // batches across shards that were coordinated here
+  std::uint64_t transaction_retries = 0;
+  std::uint64_t lock_waits = 0;
 
   void Merge(const HostTimes& others) {
     reads.Merge(others.reads);
@@ -26,6 +29,9 @@ struct HostTimes {
     reads_asked += others.reads_asked;
     writes_asked += others.writes_asked;
     elections_won += others.elections_won;
+    transactions += others.transactions;
+    transaction_retries += others.transaction_retries;
+    lock_waits += others.lock_waits;
   }
 };
 

@@ -73,6 +73,7 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
     by_sequence_.emplace(sequence, id);
   }
   bytes_ += bytes;
+  ++worker_.times().transactions;
   transactions_.emplace(id, std::move(transaction));
   BeginAttempt(id);
 }
@@ -174,6 +175,7 @@ bool CoordinatorService::ScheduleRetry(Id id, const Error& reason) {
   const Instant retry_at = now + longest * static_cast<int>(executor.RandomWord() % 128) / 128;
   if (retry_at >= transaction.give_up_at) return false;
   SOMETIMES(transaction_retried);
+  ++worker_.times().transaction_retries;
   if (now - transaction.attempt_began >= transaction.lifetime) {
     transaction.lifetime = std::min(2 * transaction.lifetime, kMaxLifetime);
   }

@@ -93,6 +93,7 @@ void LockQueue::Add(txn::Age age, Waiter waiter) {
   if (waiters_.size() >= kMaxLockWaiters) {
     return waiter.Refuse(context_.Busy("too many requests are waiting for locks; retry later"));
   }
+  ++context_.env().times().lock_waits;
   waiters_.emplace(Place{age, ++last_number_}, std::move(waiter));
   SchedulePass();
 }

@@ -88,10 +88,9 @@ class HostNode : public HostEnv {
   ReadDoor* read_door(ShardId) override { return &door; }
   void Send(consensus::Envelope envelope) override;
   void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) override;
-  // There is only one shard here.
-  void CallShard(ShardId, Method, std::string, Duration,
+  void CallShard(ShardId shard, Method, std::string body, Duration,
                  std::function<void(Result<CommandResult>)> done) override {
-    executor().Post([done = std::move(done)] { done(Error(Errc::kUnavailable)); });
+    shard_calls.push_back({shard, *Decode<Command>(body), std::move(done)});
   }
   void Wake(ShardHost& host, Instant when) override;
   void HostChanged(ShardHost&) override {}
@@ -103,6 +102,12 @@ class HostNode : public HostEnv {
   void Open(ReplicaId replica, const consensus::Config& genesis, ShardHost::Rows rows);
   void Crash();  // power loss: the host is gone, unsynced writes too
 
+  struct OtherShardCall {
+    ShardId shard;
+    Command command;
+    std::function<void(Result<CommandResult>)> done;
+  };
+  std::vector<OtherShardCall> shard_calls;  // for the test to answer
   ReadDoor door;  // of its one replica
   std::shared_ptr<ShardHost> host;
   std::unique_ptr<store::MemDisk> disk;
