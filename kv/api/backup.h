@@ -40,7 +40,7 @@ struct FrozenShard {
 
 // kBackupRead -> the XXH3-64 of the bytes that follow (8 bytes, little endian), then as many bytes
 // from there on as the node likes to send; none: the end of the file. kBusy: ask again. kNotFound:
-// it is open no more.
+// it is open no more. An empty file name only keeps the files from being dropped.
 struct BackupRead {
   std::uint64_t id = 0;
   std::string file;

@@ -69,7 +69,7 @@ Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& to
     }
     Forget(known->expires_at_ms, token, kAnswerBytes + (*row)->size(), rows);
   }
-  if (HasRoom()) return std::optional<CommandResult>();
+  if (bytes_ < limits_.bytes) return std::optional<CommandResult>();
   SOMETIMES(idempotency_keys_over_limit);
   return FailedResult(Errc::kBusy, "this shard can remember no more idempotency keys for now");
 }

@@ -46,7 +46,8 @@ class IdempotencyTable {
             RowOverlay& rows);
   static Result<std::optional<CommandResult>> Find(const OnceToken& token, WallMs now,
                                                    const RowOverlay& rows);
-  bool HasRoom() const { return bytes_ < limits_.bytes; }
+  // Beyond the limit, so that idempotency keys alone cannot stop transactions.
+  bool HasRoomToKeep() const { return bytes_ < limits_.bytes + limits_.bytes / 2; }
   // Forgets what is over, a bounded number; the rest counts as unknown already.
   Status Purge(WallMs now, RowOverlay& rows);
   // Writes the sum of the sizes if it changed since the last call.

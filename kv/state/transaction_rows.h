@@ -28,7 +28,7 @@ class TransactionRows final : public txn::RecordStore {
   void AddDecision(const txn::Decision& decision) override;
   void RemoveDecision(txn::AttemptId id) override;
   void SetFences(const std::vector<txn::FenceRecord>& fences) override;
-  bool HasRoomForResults() const override { return answers_.HasRoom(); }
+  bool HasRoomForResults() const override { return answers_.HasRoomToKeep(); }
   void KeepResult(txn::AttemptId id, const CommandResult& result, std::uint64_t keep_ms) override;
   Result<std::optional<CommandResult>> FindResult(txn::AttemptId id) const override;
 

@@ -16,6 +16,13 @@ Error TooManyValueBytes() {
                                std::to_string(kMaxBatchReadBytes) + " bytes"};
 }
 
+CommandResult FailureAt(std::size_t position, const Error& error, std::uint64_t version) {
+  CommandResult failure = FailedResult(
+      error.code(), "operation " + std::to_string(position) + ": " + error.detail(), version);
+  failure.ops.resize(position);
+  return failure;
+}
+
 Result<std::string> Sum(const KeyState& current, std::string_view delta) {
   const std::optional<std::int64_t> before = current.live ? ParseCounter(current.value) : 0;
   if (!before) return Error(Errc::kImpossible, "the value is not a signed 64-bit decimal number");
@@ -107,13 +114,9 @@ Result<Evaluation> Evaluate(const std::vector<BatchOpView>& ops,
     value_bytes += current->value.size();
     if (status && value_bytes > kMaxBatchReadBytes) status = TooManyValueBytes();
     if (!status) {
-      const std::size_t position = positions.empty() ? i : positions[i];
       CommandResult failure =
-          FailedResult(status.error().code(),
-                       "operation " + std::to_string(position) + ": " + status.error().detail(),
-                       current->version());
+          FailureAt(positions.empty() ? i : positions[i], status.error(), current->version());
       if (positions.empty()) failure.ops = std::move(evaluation.result.ops);
-      failure.ops.resize(position);
       evaluation.result = std::move(failure);
       return evaluation;
     }
@@ -162,11 +165,12 @@ void MergeResult(CommandResult& whole, CommandResult part,
     if (!part.values.empty()) whole.values[positions[i]] = std::move(part.values.at(i));
   }
   std::size_t value_bytes = 0;
-  for (const std::string& value : whole.values) value_bytes += value.size();
-  if (value_bytes <= kMaxBatchReadBytes) return;
-  const std::size_t ops = whole.ops.size();
-  whole = FailedResult(Errc::kTooLarge, TooManyValueBytes().detail());
-  whole.ops.resize(ops);
+  for (std::size_t i = 0; i < whole.values.size(); ++i) {
+    value_bytes += whole.values[i].size();
+    if (value_bytes <= kMaxBatchReadBytes) continue;
+    whole = FailureAt(i, TooManyValueBytes(), 0);
+    return;
+  }
 }
 
 }  // namespace decree::txn

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <utility>
 
 #include "kv/base/bug.h"
@@ -23,6 +24,12 @@ bool HasWrites(const std::vector<BatchOp>& ops) {
 }
 
 Error Contended() { return {Errc::kBusy, "other requests are using the same keys; retry later"}; }
+
+// Whether a Decide that failed with this code was certainly not applied.
+bool IsRefusal(Errc code) {
+  return code == Errc::kNotLeader || code == Errc::kStaleMap || code == Errc::kUnavailable ||
+         code == Errc::kBusy || code == Errc::kNoSpace;
+}
 
 // Peers are trusted, and their frames have checksums.
 template <class T>
@@ -163,11 +170,11 @@ Output Coordinator::OnPrepared(std::vector<Answer>& answers) {
 // Only this attempt's one Decide can commit it. If that did not, the intents can be dropped.
 Output Coordinator::OnDecided(Answer& answer) {
   const Errc code = answer ? answer->code : answer.error().code();
-  if (code == Errc::kOutcomeUnknown) {
+  if (answer ? code == Errc::kOutcomeUnknown : !IsRefusal(code)) {
     SOMETIMES(decide_without_answer);
     phase_ = Phase::kQuery;
     return {.round = {StepCall(home(), Query{attempt_.id, attempt_.deadline_ms})},
-            .answer = Answer(Error(code, "the leader of the home shard changed"))};
+            .answer = Answer(Error(Errc::kOutcomeUnknown, "the leader of the home shard changed"))};
   }
   std::vector<Call> aborts = ResolveCalls({attempt_.id, attempt_.deadline_ms, {}});
   if (code == Errc::kConflict) {
@@ -175,7 +182,15 @@ Output Coordinator::OnDecided(Answer& answer) {
     return End(failed ? Error(failure_code_, failure_detail_) : Contended(), std::move(aborts));
   }
   if (code != Errc::kOk) return End(std::move(answer), std::move(aborts));
-  const auto decision = DetailAs<Decision>(*answer);
+  // A client chooses its sequence numbers, so a recorded answer may be that of any other request.
+  const Result<Decision> recorded = Decode<Decision>(answer->detail);
+  const std::span participants(parts_.data(), parts_.size() - 1);
+  if (!recorded || answer->ops.size() != ops_ ||
+      !std::ranges::equal(recorded->prepares, participants, {}, &Prepared::shard, &Part::shard)) {
+    return End(Error(Errc::kImpossible, "the sequence number was used for another request"),
+               std::move(aborts));
+  }
+  const Decision& decision = *recorded;
   result_ = *std::move(answer);
   result_.detail.clear();
   resolving_ = decision.id;
@@ -193,7 +208,7 @@ Output Coordinator::OnResolved(std::vector<Answer>& answers) {
     const Errc code = answers[i] ? answers[i]->code : Errc::kUnavailable;
     resolved = resolved && (code == Errc::kOk || code == Errc::kNotFound);
     if (!HasWrites(parts_[i].ops)) continue;
-    if (code == Errc::kOk) {
+    if (code == Errc::kOk && answers[i]->ops.size() == parts_[i].ops.size()) {
       MergeResult(result_, *std::move(answers[i]), parts_[i].positions);
     } else {
       missing = parts_[i].shard;

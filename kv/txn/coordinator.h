@@ -31,8 +31,7 @@ struct Call {
   DECREE_FIELDS(kind, shard, body)
 };
 
-// An error stands for a call without a result. For a Decide, kOutcomeUnknown is the only error that
-// leaves open whether it was applied.
+// An error stands for a call without a result.
 using Answer = Result<CommandResult>;
 
 struct Output {
@@ -55,8 +54,8 @@ class Coordinator {
   // The call in flight follows the decision, so giving up on it cannot undo anything.
   bool decided() const { return phase_ == Phase::kResolve || phase_ == Phase::kQuery; }
 
-  DECREE_FIELDS(phase_, attempt_, optimistic_attempts_, result_, read_versions_, resolving_,
-                failure_code_)
+  DECREE_FIELDS(phase_, attempt_, optimistic_attempts_, read_versions_, resolving_, failure_code_,
+                result_)
 
  private:
   enum class Phase : std::uint8_t { kIdle, kRead, kValidate, kPrepare, kDecide, kResolve, kQuery };

@@ -30,9 +30,9 @@ WriteAdmission::WriteAdmission(Worker& worker, const NodeConfig& config)
 void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& write) {
   const bool leads = host.replica().role() == consensus::Role::kLeader;
   const bool overloaded = in_progress_ >= kFewWrites && last_latency_ > timeout / 2;
-  // Steps without operations end transactions, and so release what others wait for.
+  // Fences and steps without operations release what others wait for.
   const CommandView& command = *write.command;
-  const bool exempt = command.kind == CommandKind::kMark ||
+  const bool exempt = command.kind == CommandKind::kMark || command.kind == CommandKind::kFence ||
                       (command.kind == CommandKind::kTransactionStep && command.ops.empty());
   if (leads && overloaded && !exempt) {
     return write.reply.Send(Overloaded());

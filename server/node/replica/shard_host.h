@@ -130,6 +130,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   const store::MachineFacts& facts() const { return machine_->facts(); }
   store::StateMachine& machine() { return *machine_; }
   bool fetching() const { return receiver_.fetch() != nullptr; }  // it waits for a snapshot
+  bool fenced() const { return kv_ != nullptr && kv_->transactions().participant.fenced(); }
   bool leading() const { return !closed() && replica_->ReadyLeader(); }
   WallMs Time() { return writes_.clock().Time(); }  // replicated; leading only
   void OnClusterClockMoved();

@@ -13,7 +13,7 @@ namespace {
 
 constexpr Duration kRecoveryInterval = 250ms;
 constexpr Duration kRecoveryCallTimeout = 2s;
-constexpr std::size_t kMaxRecoveries = 256;  // at once, of one shard
+constexpr std::size_t kMaxRecoveries = 256;  // at once, per home
 constexpr std::size_t kMaxForgotten = 8192;  // by one command
 
 }  // namespace
@@ -26,8 +26,15 @@ void TransactionRecovery::RunIfDue() {
   CleanUpDecisions(now);
 }
 
-bool TransactionRecovery::Begin(txn::AttemptId id) {
-  return in_progress_.size() < kMaxRecoveries && in_progress_.insert(id).second;
+bool TransactionRecovery::Begin(ShardId home, txn::AttemptId id) {
+  std::set<txn::AttemptId>& attempts = in_progress_[home];
+  return attempts.size() < kMaxRecoveries && attempts.insert(id).second;
+}
+
+void TransactionRecovery::End(ShardId home, txn::AttemptId id) {
+  std::set<txn::AttemptId>& attempts = in_progress_.at(home);
+  attempts.erase(id);
+  if (attempts.empty()) in_progress_.erase(home);
 }
 
 void TransactionRecovery::QueryOverdueIntents(WallMs now) {
@@ -44,11 +51,11 @@ void TransactionRecovery::QueryOverdueIntents(WallMs now) {
 }
 
 void TransactionRecovery::Query(const txn::Attempt& attempt) {
-  if (context_.closed() || !Begin(attempt.id)) return;
-  const auto answered = [this, id = attempt.id](const Result<CommandResult>& answer) {
+  if (context_.closed() || !Begin(attempt.home, attempt.id)) return;
+  const auto answered = [this, attempt](const Result<CommandResult>& answer) {
     const bool decided = answer && answer->code == Errc::kOk;
     const Result<txn::Decision> decision = Decode<txn::Decision>(decided ? answer->detail : "");
-    const auto end = [this, id] { in_progress_.erase(id); };
+    const auto end = [this, attempt] { End(attempt.home, attempt.id); };
     if (!decision) return end();
     Propose(txn::ResolveFor(*decision, context_.key().shard), end);
   };
@@ -78,7 +85,7 @@ void TransactionRecovery::CleanUpDecisions(WallMs now) {
 }
 
 void TransactionRecovery::ResolveAll(const txn::Decision& decision) {
-  if (!Begin(decision.id)) return;
+  if (!Begin(context_.key().shard, decision.id)) return;
   SOMETIMES(commit_resolved_by_its_home);
   struct Progress {
     std::size_t pending = 0;
@@ -88,7 +95,7 @@ void TransactionRecovery::ResolveAll(const txn::Decision& decision) {
   const auto answered = [this, progress, id = decision.id](const Result<CommandResult>& answer) {
     progress->failed = progress->failed || !answer;
     if (--progress->pending > 0) return;
-    in_progress_.erase(id);
+    End(context_.key().shard, id);
     if (!progress->failed) OnResolved(id);
   };
   for (const txn::Prepared& prepared : decision.prepares) {

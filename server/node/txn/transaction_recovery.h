@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <set>
 
 #include "kv/state/state_machine.h"
@@ -33,7 +34,8 @@ class TransactionRecovery {
   bool HasWork() const {
     return kv_ != nullptr && !kv_->transactions().empty() && replica_.ReadyLeader();
   }
-  bool Begin(txn::AttemptId id);  // false: it is in progress, or too many are
+  bool Begin(ShardId home, txn::AttemptId id);  // false: it is in progress, or too many are
+  void End(ShardId home, txn::AttemptId id);
   void QueryOverdueIntents(WallMs now);
   void CleanUpDecisions(WallMs now);
   void ResolveAll(const txn::Decision& decision);
@@ -44,7 +46,8 @@ class TransactionRecovery {
   const store::KvMachine* const kv_;
   WritePipeline& writes_;
 
-  std::set<txn::AttemptId> in_progress_;
+  // By home, so that one without a quorum does not hold up the others.
+  std::map<ShardId, std::set<txn::AttemptId>> in_progress_;
   std::set<txn::AttemptId> resolved_;
   bool forgetting_ = false;
   Instant next_run_;
