@@ -68,6 +68,9 @@ class Disk {
   // For a shutdown: from now on a write fails instead of waiting for space or a file descriptor,
   // and so does one that is waiting. Any thread.
   virtual void StopWaiting() {}
+  // The node stops using the disk because of this error. After a failed sync, the disk refuses to
+  // open again (P8).
+  virtual void OnTakenOut(const Error& /*error*/) {}
 
   // ---- small durable facts (identity, replica shells, tombstones, last known members) ----
   // Durable when PutMeta returns; rare. Any thread, but one at a time for each key.

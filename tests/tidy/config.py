@@ -177,7 +177,6 @@ COVERED_BY = {
     "kv/fs/staged_file.cc": ("tests/store/disk_test.cc", "conformance suite of Disk"),
     # Parts of the file disk and of the file log are tested through them, with injected failures.
     "kv/engine/rocksdb/file_disk_facts.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
-    "kv/engine/rocksdb/file_disk_failure.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
     "kv/engine/rocksdb/file_disk_identity.cc":
         ("tests/store/file_disk_test.cc", "part of the disk"),
     "kv/engine/rocksdb/file_disk_rows.cc": ("tests/store/file_disk_test.cc", "part of the disk"),

@@ -78,6 +78,9 @@ class FileDisk : public Disk {
     parts_.reserve->AllowWaiting(false);
     parts_.log->StopWaiting();
   }
+  void OnTakenOut(const Error& error) override {
+    if (IsFailedSync(error)) parts_.failure->Leave(error);
+  }
   Result<std::optional<std::string>> GetMeta(std::string_view key) override {
     return parts_.facts->Get(key);
   }

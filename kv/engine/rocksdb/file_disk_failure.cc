@@ -2,6 +2,15 @@
 
 namespace decree::store {
 
+// Neither RocksDB nor SystemError has a code for the call that failed.
+bool IsFailedSync(const Error& error) {
+  const auto names = [&](const std::string& call) {
+    return error.detail().starts_with(call + " ") ||
+           error.detail().find("IO error: While " + call) != std::string::npos;
+  };
+  return error == Errc::kIo && (names("fsync") || names("fdatasync"));
+}
+
 Status FailureMark::Check() const {
   if (!MayExist(*files_, path_)) return {};
   const Result<std::string> reason = ReadWholeFile(*files_, path_);

@@ -122,6 +122,7 @@ void Control::AnswerStatus(ReplicaKey key, rebalance::ReplicaStatus status, cons
 void Control::OnDiskFailed(store::Disk& disk, const Error& error) {
   if (!catalogs_.TakeOut(disk)) return;
   SOMETIMES(disk_taken_out);
+  disk.OnTakenOut(error);
   node_->Log(LogLevel::kError,
              "disk " + disk.path() + " failed and is taken out of service: " + error.ToString());
   for (const auto& worker : node_->workers) {
