@@ -1,0 +1,138 @@
+#include "decree/lock.h"
+
+#include <algorithm>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "client/src/lock_holder.h"
+
+namespace decree {
+namespace {
+
+constexpr std::chrono::milliseconds kFirstLockPoll{4};
+constexpr std::chrono::milliseconds kMaxLockPoll{200};
+
+Status CheckLockOptions(const LockOptions& options) {
+  const auto invalid = [](const std::string& rule, std::chrono::milliseconds value) {
+    return Error(Errc::kInvalidArgument, rule + ", got " + std::to_string(value.count()) + " ms");
+  };
+  if (options.ttl.count() <= 0) return invalid("ttl must be above zero", options.ttl);
+  if (options.safety_margin.count() < 0) {
+    return invalid("safety_margin must not be negative", options.safety_margin);
+  }
+  if (options.safety_margin > options.ttl / 2) {
+    return invalid("ttl must be at least twice the safety_margin of " +
+                       std::to_string(options.safety_margin.count()) + " ms",
+                   options.ttl);
+  }
+  const std::chrono::milliseconds validity = detail::LockValidity(options);
+  if (options.renew_interval.count() < 0 || options.renew_interval >= validity) {
+    return invalid("renew_interval must be from 0 to below " + std::to_string(validity.count()) +
+                       " ms, the ttl less its margins",
+                   options.renew_interval);
+  }
+  return {};
+}
+
+std::string UniqueLockValue(const std::string& owner, std::random_device& random) {
+  std::string value = owner.empty() ? owner : owner + " ";
+  for (int digit = 0; digit < 32; ++digit) value += "0123456789abcdef"[random() % 16];
+  return value;
+}
+
+// Reads first, so that waiters add nothing to the log, and so that a write with an unknown outcome
+// is recognised by its value. Such a write is repeated, because its TTL began at an unknown time.
+Result<detail::LockWrite> WriteLockKey(const Client& client, std::string_view key,
+                                       const std::string& value, const LockOptions& options) {
+  const Error taken(Errc::kConflict, "the lock has another holder");
+  const Result<Value> current = client.Get(key);
+  if (!current && current.error() != Errc::kNotFound) return current.error();
+  if (current && current->value != value) return taken;
+  const auto sent = std::chrono::steady_clock::now();
+  const WriteOptions write{.ttl = options.ttl};
+  const Result<Version> written =
+      current ? client.Cas(key, value, value, write) : client.PutIfAbsent(key, value, write);
+  if (!written) return written.error() == Errc::kPreconditionFailed ? taken : written.error();
+  if (std::chrono::steady_clock::now() >= sent + detail::LockValidity(options)) {
+    return Error(Errc::kOutcomeUnknown, "writing the lock took longer than its ttl allows");
+  }
+  return detail::LockWrite{*written, sent};
+}
+
+bool WorthWaitingForLock(Errc code) {
+  if (code == Errc::kShuttingDown) return false;
+  return code == Errc::kConflict || IsRetryable(code) || MaybeApplied(code);
+}
+
+// kConflict if the lock has another holder at the timeout.
+Result<std::shared_ptr<detail::LockHolder>> AcquireLockHolder(const Client& client,
+                                                              std::string_view key,
+                                                              std::chrono::milliseconds timeout,
+                                                              LockOptions options) {
+  if (const Status valid = CheckLockOptions(options); !valid) return valid.error();
+  const auto began = std::chrono::steady_clock::now();
+  std::random_device random;
+  const std::string value = UniqueLockValue(options.owner, random);
+  std::optional<Error> unknown;  // of a write that may have left the key behind
+  for (auto poll = kFirstLockPoll;; poll = std::min(2 * poll, kMaxLockPoll)) {
+    const Result<detail::LockWrite> written = WriteLockKey(client, key, value, options);
+    if (written) {
+      auto holder = std::make_shared<detail::LockHolder>(client, std::string(key), value,
+                                                         std::move(options), *written);
+      holder->StartRenewing();
+      return holder;
+    }
+    const Error error = written.error();
+    if (!unknown && MaybeApplied(error.code())) {
+      unknown = error;
+      continue;  // one more attempt, even after the timeout
+    }
+    const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(
+        std::chrono::steady_clock::now() - began);
+    if (waited >= timeout || !WorthWaitingForLock(error.code())) {
+      return error == Errc::kConflict ? error : unknown.value_or(error);
+    }
+    const std::chrono::milliseconds jittered = poll / 2 + poll * (random() % 100) / 200;
+    std::this_thread::sleep_for(std::min(jittered, timeout - waited));
+  }
+}
+
+}  // namespace
+
+Result<Lock> Lock::TryAcquire(const Client& client, std::string_view key, LockOptions options) {
+  auto holder = AcquireLockHolder(client, key, {}, std::move(options));
+  if (!holder) return holder.error();
+  return Lock(std::move(*holder));
+}
+
+Result<Lock> Lock::Acquire(const Client& client, std::string_view key,
+                           std::chrono::milliseconds timeout, LockOptions options) {
+  auto holder = AcquireLockHolder(client, key, timeout, std::move(options));
+  if (holder) return Lock(std::move(*holder));
+  if (holder.error() != Errc::kConflict) return holder.error();
+  return Error(Errc::kDeadlineExceeded, "the lock still has another holder after " +
+                                            std::to_string(timeout.count()) + " ms");
+}
+
+Lock::Lock(std::shared_ptr<detail::LockHolder> holder) : holder_(std::move(holder)) {}
+
+Lock::Lock(Lock&& other) noexcept = default;
+
+Lock& Lock::operator=(Lock&& other) noexcept {
+  if (this != &other) {
+    (void)Release();
+    holder_ = std::move(other.holder_);
+  }
+  return *this;
+}
+
+Lock::~Lock() { (void)Release(); }
+
+bool Lock::held() const { return holder_ && holder_->held(); }
+
+Version Lock::fencing_token() const { return holder_ ? holder_->fencing_token() : Version{}; }
+
+Status Lock::Release() { return holder_ ? holder_->Release() : Status(); }
+
+}  // namespace decree

@@ -1,0 +1,124 @@
+#include "client/src/lock_holder.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace decree::detail {
+namespace {
+
+constexpr std::chrono::milliseconds kRenewalRetryDelay{50};
+
+}  // namespace
+
+std::chrono::milliseconds LockValidity(const LockOptions& options) {
+  return options.ttl - options.safety_margin - options.ttl / 50;
+}
+
+LockHolder::LockHolder(const Client& client, std::string key, std::string value,
+                       LockOptions options, LockWrite acquired)
+    : client_(client),
+      key_(std::move(key)),
+      value_(std::move(value)),
+      options_(std::move(options)),
+      fencing_token_(acquired.version),
+      validity_(LockValidity(options_)),
+      interval_(options_.renew_interval.count() != 0 ? options_.renew_interval : validity_ / 3),
+      version_(acquired.version),
+      valid_until_(acquired.sent + validity_),
+      next_renewal_(acquired.sent + interval_) {}
+
+// The thread is still attached only if on_lost destroyed the Lock.
+LockHolder::~LockHolder() {
+  if (thread_.joinable()) thread_.detach();
+}
+
+void LockHolder::StartRenewing() {
+  const std::lock_guard guard(mutex_);
+  thread_ = std::thread([self = shared_from_this()] {
+    const std::optional<Error> lost = self->RenewUntilEnd();
+    if (lost && self->options_.on_lost) self->options_.on_lost(*lost);
+  });
+}
+
+bool LockHolder::held() const {
+  const std::lock_guard guard(mutex_);
+  return !released_ && !replaced_ && Clock::now() < valid_until_;
+}
+
+// Renewals are asynchronous, so that a stalled one delays neither the report of a loss nor Release.
+std::optional<Error> LockHolder::RenewUntilEnd() {
+  std::unique_lock guard(mutex_);
+  while (!released_) {
+    if (replaced_) return Error(Errc::kConflict, "the lock's key was deleted or overwritten");
+    const Clock::time_point now = Clock::now();
+    if (now >= valid_until_) {
+      return Error(
+          Errc::kDeadlineExceeded,
+          "the lock was not renewed in time" + (last_failure_.empty() ? "" : ": " + last_failure_));
+    }
+    if (renewing_ || now < next_renewal_) {
+      changed_.wait_until(guard, renewing_ ? valid_until_ : std::min(valid_until_, next_renewal_));
+      continue;
+    }
+    renewing_ = true;
+    guard.unlock();
+    SendRenewal();
+    guard.lock();
+  }
+  return std::nullopt;
+}
+
+void LockHolder::SendRenewal() {
+  client_.AsyncCas(key_, value_, value_, WriteOptions{.ttl = options_.ttl},
+                   [weak = weak_from_this(), sent = Clock::now()](const Result<Version>& result) {
+                     if (const auto self = weak.lock()) self->OnRenewal(sent, result);
+                   });
+}
+
+void LockHolder::OnRenewal(Clock::time_point sent, const Result<Version>& result) {
+  const std::lock_guard guard(mutex_);
+  const Clock::time_point now = Clock::now();
+  renewing_ = false;
+  if (result) {
+    version_ = *result;
+    // held() may have returned false already, and must not become true again.
+    if (now < valid_until_) valid_until_ = sent + validity_;
+    next_renewal_ = sent + interval_;
+    last_failure_.clear();
+  } else if (result.error() == Errc::kPreconditionFailed) {
+    replaced_ = true;
+  } else {
+    next_renewal_ = now + std::min(interval_, kRenewalRetryDelay);
+    last_failure_ = result.error().ToString();
+  }
+  changed_.notify_all();
+}
+
+Status LockHolder::Release() {
+  std::unique_lock guard(mutex_);
+  const bool first = !std::exchange(released_, true);
+  const Version version = version_;
+  // on_lost cannot join its own thread. That is left to a later call, or to the destructor.
+  std::thread thread;
+  if (thread_.get_id() != std::this_thread::get_id()) thread = std::move(thread_);
+  guard.unlock();
+  changed_.notify_all();
+  if (thread.joinable()) thread.join();
+  return first ? DeleteOwnKey(version) : Status();
+}
+
+// A renewal with an unknown outcome may have changed the version. Only a finite number of those
+// were sent, so the loop ends.
+Status LockHolder::DeleteOwnKey(Version version) const {
+  for (;;) {
+    const Result<bool> deleted = client_.Del(key_, {.if_version = version});
+    if (deleted) return {};
+    if (deleted.error() != Errc::kPreconditionFailed) return deleted.error();
+    const Result<Value> current = client_.Get(key_);
+    if (!current && current.error() != Errc::kNotFound) return current.error();
+    if (!current || current->value != value_) return {};
+    version = current->version;
+  }
+}
+
+}  // namespace decree::detail

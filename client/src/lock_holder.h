@@ -1,0 +1,70 @@
+// Renews and releases an acquired lock (decree/lock.h).
+//
+// The key's value is unique to the holder. A renewal is a compare-and-swap of that value with
+// itself, so it is safe to repeat after an unknown outcome, and cannot touch another holder's key.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "decree/client.h"
+#include "decree/lock.h"
+
+namespace decree::detail {
+
+// A successful write of the lock's key. Its TTL began no earlier than `sent`.
+struct LockWrite {
+  Version version;
+  std::chrono::steady_clock::time_point sent;
+};
+
+// How long after a write was sent the holder may rely on it.
+std::chrono::milliseconds LockValidity(const LockOptions& options);
+
+class LockHolder : public std::enable_shared_from_this<LockHolder> {
+ public:
+  LockHolder(const Client& client, std::string key, std::string value, LockOptions options,
+             LockWrite acquired);
+  ~LockHolder();
+
+  // The thread keeps this object alive until Release is called or the lock is lost.
+  void StartRenewing();
+  bool held() const;
+  Version fencing_token() const { return fencing_token_; }
+  Status Release();
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  // Returns why the lock was lost, or nothing if it was released.
+  std::optional<Error> RenewUntilEnd();
+  void SendRenewal();
+  void OnRenewal(Clock::time_point sent, const Result<Version>& result);
+  Status DeleteOwnKey(Version version) const;
+
+  const Client& client_;
+  const std::string key_;
+  const std::string value_;
+  const LockOptions options_;
+  const Version fencing_token_;
+  const std::chrono::milliseconds validity_;
+  const std::chrono::milliseconds interval_;
+
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  Version version_;  // of the last write known to have succeeded
+  Clock::time_point valid_until_;
+  Clock::time_point next_renewal_;
+  bool renewing_ = false;  // a renewal is waiting for its response
+  bool replaced_ = false;  // a renewal found another value, or no key
+  bool released_ = false;
+  std::string last_failure_;
+  std::thread thread_;
+};
+
+}  // namespace decree::detail
