@@ -13,3 +13,5 @@ decree_library(decree_node
 target_include_directories(decree_node PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 add_library(decree::node ALIAS decree_node)
+
+add_subdirectory(c_api)

@@ -1,7 +1,8 @@
 # Installation, in components: decree_client (the client library and its headers), decree_node (the
 # embeddable node, on top of the client), decree_library (the client as a shared library),
-# decree_library_dev (what links it, on top of the client), decree_server (decreed) and decree_tools
-# (decree).
+# decree_library_dev (what links it, on top of the client), decree_c (the C API's shared library),
+# decree_c_dev (what links it; find_package also needs decree_client), decree_server (decreed) and
+# decree_tools (decree).
 #   cmake --install build --prefix /opt/decree [--component decree_client]
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
@@ -17,7 +18,8 @@ if(DECREE_WITH_NODE)
   list(APPEND parts node)
   set_target_properties(decree_node PROPERTIES EXPORT_NAME node)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/server/include/decree
-    DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT decree_node FILES_MATCHING PATTERN "*.h")
+    DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT decree_node FILES_MATCHING PATTERN "*.h"
+    PATTERN c.h EXCLUDE)
 endif()
 target_include_directories(decree_flags INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 
@@ -51,6 +53,19 @@ configure_file(${CMAKE_CURRENT_LIST_DIR}/decree-client.pc.in
   ${PROJECT_BINARY_DIR}/decree-client.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/decree-client.pc
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT decree_client)
+
+if(TARGET decree_c)
+  target_include_directories(decree_c INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+  install(TARGETS decree_c EXPORT decree_c_targets
+    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT decree_c NAMELINK_COMPONENT decree_c_dev)
+  install(EXPORT decree_c_targets NAMESPACE decree:: FILE decree-c.cmake
+    DESTINATION ${package_dir} COMPONENT decree_c_dev)
+  install(FILES ${PROJECT_SOURCE_DIR}/server/include/decree/c.h
+    DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/decree COMPONENT decree_c_dev)
+  configure_file(${CMAKE_CURRENT_LIST_DIR}/decree.pc.in ${PROJECT_BINARY_DIR}/decree.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/decree.pc
+    DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT decree_c_dev)
+endif()
 
 if(TARGET decreed)
   install(TARGETS decreed RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT decree_server)

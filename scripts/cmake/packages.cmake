@@ -1,5 +1,6 @@
 # Debian packages: decree-server, decree-tools, the shared client library (libdecree-client0.1,
-# named as Debian does after its soname) and libdecree-dev. They land in build/packages.
+# named as Debian does after its soname), the C library (libdecree1) and libdecree-dev. They land
+# in build/packages.
 #   cd build && cpack
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME decree)
@@ -12,7 +13,7 @@ set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_COMPONENTS_GROUPING ONE_PER_GROUP)
 set(CPACK_COMPONENTS_ALL decree_server decree_tools decree_library decree_library_dev decree_client
   decree_node)
-foreach(part LIBRARY_DEV CLIENT NODE)
+foreach(part LIBRARY_DEV CLIENT NODE C_DEV)
   set(CPACK_COMPONENT_DECREE_${part}_GROUP dev)
 endforeach()
 
@@ -43,5 +44,14 @@ set(boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR})
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "${library} (= ${PROJECT_VERSION})"
   libboost${boost}-dev libboost-json${boost}-dev libboost-url${boost}-dev
   librocksdb-dev libxxhash-dev libssl-dev zlib1g-dev)
+if(TARGET decree_c)
+  list(APPEND CPACK_COMPONENTS_ALL decree_c decree_c_dev)
+  get_target_property(c_soversion decree_c SOVERSION)
+  set(CPACK_DEBIAN_DECREE_C_PACKAGE_NAME libdecree${c_soversion})
+  set(CPACK_DEBIAN_DECREE_C_DESCRIPTION "C library of the Decree store, with the embeddable node")
+  set(CPACK_DEBIAN_DECREE_C_PACKAGE_SECTION libs)
+  set(CPACK_DEBIAN_DECREE_C_PACKAGE_SHLIBDEPS ON)
+  list(APPEND CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libdecree${c_soversion} (= ${PROJECT_VERSION})")
+endif()
 list(JOIN CPACK_DEBIAN_DEV_PACKAGE_DEPENDS ", " CPACK_DEBIAN_DEV_PACKAGE_DEPENDS)
 include(CPack)

@@ -23,7 +23,11 @@ WANTED = {
                      "usr/share/bash-completion/completions/decree",
                      "usr/share/zsh/vendor-completions/_decree"],
     "libdecree-client0.1": ["usr/lib/libdecree_client.so.0.1"],
+    "libdecree1": ["usr/lib/libdecree.so.1"],
     "libdecree-dev": ["usr/include/decree/client.h", "usr/include/decree/node.h",
+                      "usr/include/decree/lock.h", "usr/include/decree/c.h",
+                      "usr/lib/libdecree.so", "usr/lib/pkgconfig/decree.pc",
+                      "usr/lib/cmake/decree/decree-c.cmake",
                       "usr/lib/libdecree_client.so",
                       "usr/lib/libdecree_client.a", "usr/lib/libdecree_node.a",
                       "usr/lib/cmake/decree/decreeConfig.cmake",
@@ -34,7 +38,8 @@ NEEDS = {
     "decree-server": ["libc6", "libstdc++6"],
     "decree-tools": ["libc6", "libstdc++6"],
     "libdecree-client0.1": ["libc6", "libstdc++6", "libxxhash0"],
-    "libdecree-dev": ["libdecree-client0.1 (= ", "librocksdb-dev",
+    "libdecree1": ["libc6", "libstdc++6", "librocksdb"],
+    "libdecree-dev": ["libdecree-client0.1 (= ", "libdecree1 (= ", "librocksdb-dev",
                       f"libboost{os.environ['DECREE_BOOST'].rsplit('.', 1)[0]}-dev"],
 }
 

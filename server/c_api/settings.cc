@@ -1,0 +1,115 @@
+#include "server/c_api/settings.h"
+
+#include <charconv>
+#include <concepts>
+#include <string>
+#include <string_view>
+
+#include "server/c_api/errors.h"
+
+namespace decree::c_api {
+namespace {
+
+// Each returns what it expected, or nothing on success.
+using Expected = std::string_view;
+
+Expected ParseValue(std::string_view text, std::string& field) {
+  field = text;
+  return {};
+}
+
+Expected ParseValue(std::string_view text, std::optional<std::string>& field) {
+  field = text;
+  return {};
+}
+
+Expected ParseValue(std::string_view text, std::vector<std::string>& field) {
+  field.emplace_back(text);
+  return text.empty() ? "a value" : "";
+}
+
+Expected ParseValue(std::string_view text, bool& field) {
+  field = text == "true";
+  return field || text == "false" ? "" : "true or false";
+}
+
+template <std::unsigned_integral Number>
+Expected ParseValue(std::string_view text, Number& field) {
+  const char* const end = text.data() + text.size();
+  const auto parsed = std::from_chars(text.data(), end, field);
+  return parsed.ec == std::errc() && parsed.ptr == end ? "" : "an unsigned integer in range";
+}
+
+Expected ParseValue(std::string_view text, std::chrono::milliseconds& field) {
+  const auto parsed = ParseDuration(text);
+  if (!parsed) return "a duration such as 30s";
+  field = *parsed;
+  return {};
+}
+
+template <auto Field>
+Expected ParseField(std::string_view text, NodeOptions& options) {
+  return ParseValue(text, options.*Field);
+}
+
+struct Setting {
+  std::string_view name;
+  Expected (*parse)(std::string_view, NodeOptions&);
+};
+
+// The names are those of the fields of NodeOptions.
+constexpr Setting kSettings[] = {
+    {"dirs", ParseField<&NodeOptions::dirs>},
+    {"shards", ParseField<&NodeOptions::shards>},
+    {"replicas", ParseField<&NodeOptions::replicas>},
+    {"format_level", ParseField<&NodeOptions::format_level>},
+    {"workers", ParseField<&NodeOptions::workers>},
+    {"memory_bytes", ParseField<&NodeOptions::memory_bytes>},
+    {"name", ParseField<&NodeOptions::name>},
+    {"zone", ParseField<&NodeOptions::zone>},
+    {"listen", ParseField<&NodeOptions::listen>},
+    {"advertise", ParseField<&NodeOptions::advertise>},
+    {"http", ParseField<&NodeOptions::http>},
+    {"join", ParseField<&NodeOptions::join>},
+    {"join_timeout", ParseField<&NodeOptions::join_timeout>},
+    {"tls_cert", ParseField<&NodeOptions::tls_cert>},
+    {"tls_key", ParseField<&NodeOptions::tls_key>},
+    {"tls_ca", ParseField<&NodeOptions::tls_ca>},
+    {"auth_file", ParseField<&NodeOptions::auth_file>},
+    {"insecure", ParseField<&NodeOptions::insecure>},
+    {"leases", ParseField<&NodeOptions::leases>},
+};
+
+Status ParseSetting(std::string_view text, NodeOptions& options) {
+  const auto invalid = [text](const std::string& problem) {
+    return Error(Errc::kInvalidArgument, "setting \"" + std::string(text) + "\": " + problem);
+  };
+  const std::size_t equals = text.find('=');
+  if (equals == std::string_view::npos) return invalid("expected name=value");
+  std::string names;
+  for (const Setting& setting : kSettings) {
+    if (setting.name == text.substr(0, equals)) {
+      const Expected expected = setting.parse(text.substr(equals + 1), options);
+      if (expected.empty()) return {};
+      return invalid("expected " + std::string(expected));
+    }
+    names.append(names.empty() ? "" : ", ").append(setting.name);
+  }
+  return invalid("unknown name; use one of " + names);
+}
+
+}  // namespace
+
+Result<NodeOptions> ParseSettings(const char* directory, const char* const* settings) {
+  if (directory == nullptr) return NullArgument("directory");
+  if (*directory == '\0')
+    return Error(Errc::kInvalidArgument, "directory must not be an empty string");
+  NodeOptions options;
+  options.dirs = {directory};
+  for (; settings != nullptr && *settings != nullptr; ++settings) {
+    if (const Status parsed = ParseSetting(*settings, options); !parsed) return parsed.error();
+  }
+  return options;
+}
+
+}  // namespace decree::c_api

@@ -1,0 +1,117 @@
+// Opening, connecting, and the operations on one key.
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "decree/c.h"
+#include "server/c_api/arguments.h"
+#include "server/c_api/errors.h"
+#include "server/c_api/handles.h"
+#include "server/c_api/settings.h"
+
+// Functions with C linkage are the same in every namespace.
+namespace decree::c_api {
+extern "C" {
+
+const char* decree_version() { return DECREE_VERSION; }
+
+int decree_open(const char* directory, const char* const* settings, decree_t** db,
+                decree_error_t** error) {
+  SetOutput(db, nullptr);
+  return Guard(Effect::kNone, error, [&]() -> Status {
+    if (db == nullptr) return NullArgument("db");
+    auto options = ParseSettings(directory, settings);
+    if (!options) return options.error();
+    auto node = Node::Open(std::move(*options));
+    if (!node) return node.error();
+    Client client = (*node)->client();
+    *db = new decree_t{std::move(*node), std::move(client)};
+    return {};
+  });
+}
+
+int decree_connect(const char* uri, decree_t** db, decree_error_t** error) {
+  SetOutput(db, nullptr);
+  return Guard(Effect::kNone, error, [&]() -> Status {
+    if (uri == nullptr) return NullArgument("uri");
+    if (db == nullptr) return NullArgument("db");
+    auto client = Client::Connect(std::string_view(uri));
+    if (!client) return client.error();
+    *db = new decree_t{nullptr, std::move(*client)};
+    return {};
+  });
+}
+
+uint16_t decree_listen_port(const decree_t* db) {
+  return db != nullptr && db->node ? db->node->rpc_port() : 0;
+}
+
+void decree_close(decree_t* db) {
+  // Time for a member of a cluster to hand over the shards that it leads.
+  static constexpr std::chrono::seconds kGrace{5};
+  const std::unique_ptr<decree_t> owned(db);
+  Guard(Effect::kNone, nullptr, [&]() -> Status {
+    if (owned && owned->node) owned->node->Stop(kGrace);
+    return {};
+  });
+}
+
+int decree_get(decree_t* db, const char* key, size_t key_size, const decree_read_options_t* options,
+               decree_row_t** row, decree_error_t** error) {
+  SetOutput(row, nullptr);
+  return Guard(Effect::kNone, error, [&]() -> Status {
+    if (db == nullptr) return NullArgument("db");
+    if (row == nullptr) return NullArgument("row");
+    const auto name = ToKey(key, key_size);
+    if (!name) return name.error();
+    const auto read = ToOptions(options);
+    if (!read) return read.error();
+    auto found = db->client.Get(*name, *read);
+    if (!found) return found.error();
+    *row = new OwnedRow(std::string(*name), std::move(found->value), found->version,
+                        found->expires_at);
+    return {};
+  });
+}
+
+void decree_row_free(decree_row_t* row) { delete static_cast<OwnedRow*>(row); }
+
+int decree_put(decree_t* db, const char* key, size_t key_size, const char* value, size_t value_size,
+               const decree_write_options_t* options, uint64_t* version, decree_error_t** error) {
+  // Set last, because `version` may point to the options' if_version.
+  Version new_version;
+  const int code = Guard(Effect::kWrite, error, [&]() -> Status {
+    if (db == nullptr) return NullArgument("db");
+    const auto name = ToKey(key, key_size);
+    if (!name) return name.error();
+    const auto bytes = ToValue(value, value_size);
+    if (!bytes) return bytes.error();
+    const auto write = ToOptions(options);
+    if (!write) return write.error();
+    const auto written = db->client.Put(*name, *bytes, *write);
+    if (!written) return written.error();
+    new_version = *written;
+    return {};
+  });
+  SetOutput(version, new_version.value);
+  return code;
+}
+
+int decree_delete(decree_t* db, const char* key, size_t key_size,
+                  const decree_write_options_t* options, int* deleted, decree_error_t** error) {
+  SetOutput(deleted, 0);
+  return Guard(Effect::kWrite, error, [&]() -> Status {
+    if (db == nullptr) return NullArgument("db");
+    const auto name = ToKey(key, key_size);
+    if (!name) return name.error();
+    const auto write = ToOptions(options);
+    if (!write) return write.error();
+    const auto existed = db->client.Del(*name, *write);
+    if (!existed) return existed.error();
+    SetOutput(deleted, *existed ? 1 : 0);
+    return {};
+  });
+}
+
+}  // extern "C"
+}  // namespace decree::c_api

@@ -1,0 +1,216 @@
+// The C API of Decree (C99): an embedded store or a client of a cluster, for programs in C and for
+// bindings to other languages. Link with `pkg-config --cflags --libs decree`.
+//
+// Errors. A function that can fail returns DECREE_OK or an error code. Its last argument, `error`,
+// may be NULL. Otherwise it receives NULL on success, and on failure an object to pass to
+// decree_error_free. On failure all other outputs are set to NULL or zero. A required pointer that
+// is NULL gives DECREE_INVALID_ARGUMENT. No C++ exception leaves the library.
+//
+// Memory. Arguments are copied. An object returned through a non-const pointer belongs to the
+// caller, who frees it with the function named for it; those functions accept NULL. Keys and values
+// are arbitrary bytes with a size, and the pointer may be NULL if the size is zero.
+//
+// Threads. Calls block. Any number of threads may share a decree_t. Other objects may be read by
+// several threads, but changed by only one at a time.
+//
+// Compatibility. Later releases only append fields to structs. Options begin with their own size,
+// and zero is the default of every other field: `decree_write_options_t o = {sizeof o};`. A NULL
+// pointer to options selects all defaults.
+#pragma once
+
+// NOLINTBEGIN(readability-identifier-naming, modernize-use-using): this header is C.
+
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+// Error codes, equal to those of decree::Errc. Later releases may add more.
+enum decree_code {
+  DECREE_OK = 0,                   // success
+  DECREE_NOT_FOUND = 1,            // the key does not exist
+  DECREE_PRECONDITION_FAILED = 2,  // a condition was false
+  DECREE_UNAVAILABLE = 3,          // no quorum or no leader; not applied
+  DECREE_OUTCOME_UNKNOWN = 4,      // the write may or may not have been applied
+  DECREE_DEADLINE_EXCEEDED = 5,    // timed out; not applied
+  DECREE_TOO_LARGE = 6,            // a key, value or batch is over its limit
+  DECREE_INVALID_ARGUMENT = 7,     // the message names the argument
+  DECREE_SESSION_EXPIRED = 8,      // the client's session is unknown; not applied
+  DECREE_SHUTTING_DOWN = 9,        // the node or client is stopping
+  DECREE_CONFLICT = 10,            // a conflicting operation is running
+  DECREE_BUSY = 11,                // overloaded or out of memory; try again later
+  DECREE_IMPOSSIBLE = 12,          // valid, but cannot be done; the message says why
+  DECREE_CORRUPTION = 13,          // stored or received bytes are damaged
+  DECREE_IO = 14,                  // the operating system refused a request
+  DECREE_NO_SPACE = 15,            // the disk is full
+  DECREE_WRONG_CLUSTER = 16,       // the data or the peer belongs to another cluster
+  DECREE_LOCKED = 17,              // the directory is in use
+  DECREE_NOT_LEADER = 18,          // internal: the client follows the leader
+  DECREE_STALE_MAP = 19,           // internal: the client refreshes its shard map
+  DECREE_CANCELLED = 20,           // the call was abandoned
+  DECREE_UNAUTHORIZED = 21         // the token is missing or wrong
+};
+
+// Bits of the `flags` fields. Each is valid only in the options named here.
+enum decree_flag {
+  DECREE_IF_ABSENT = 1,   // write: only if the key does not exist
+  DECREE_IF_PRESENT = 2,  // write: only if the key exists
+  DECREE_STALE = 4,       // read, scan: any replica may answer, and may miss recent writes
+  DECREE_REVERSE = 8,     // scan: in descending key order
+  DECREE_KEYS_ONLY = 16   // scan: without values
+};
+
+typedef struct decree_t decree_t;                    // an embedded store, or a client of a cluster
+typedef struct decree_error_t decree_error_t;        // why a call failed
+typedef struct decree_iterator_t decree_iterator_t;  // a scan in progress
+typedef struct decree_batch_t decree_batch_t;        // operations to execute atomically
+typedef struct decree_results_t decree_results_t;    // the results of a batch
+
+// A key and what was read or written. Only the library allocates rows. Key and value are followed
+// by a zero byte that their sizes do not count.
+struct decree_row_t {
+  const char* key;        // never NULL
+  size_t key_size;        // in bytes
+  const char* value;      // NULL if no value was read
+  size_t value_size;      // in bytes
+  uint64_t version;       // 0: the key does not exist
+  int64_t expires_at_ms;  // Unix time; 0: never
+};
+typedef struct decree_row_t decree_row_t;  // see the struct
+
+// Options of decree_get.
+struct decree_read_options_t {
+  size_t struct_size;   // sizeof this struct
+  uint32_t timeout_ms;  // 0: the connection's timeout, by default 2 s
+  uint32_t flags;       // DECREE_STALE
+};
+typedef struct decree_read_options_t decree_read_options_t;  // see the struct
+
+// Options of a write, with at most one condition. In a batch, timeout_ms and idempotency_key are
+// set in decree_batch_options_t instead.
+struct decree_write_options_t {
+  size_t struct_size;           // sizeof this struct
+  uint32_t timeout_ms;          // 0: the connection's timeout
+  uint32_t flags;               // DECREE_IF_ABSENT or DECREE_IF_PRESENT
+  uint64_t ttl_ms;              // the key expires this long after the write; 0: no TTL
+  uint64_t if_version;          // only if the key has this version; 0: no such condition
+  const char* idempotency_key;  // a write repeated under this string runs once; NULL: none
+};
+typedef struct decree_write_options_t decree_write_options_t;  // see the struct
+
+// Options of decree_scan. A key must satisfy all bounds, in either direction.
+struct decree_scan_options_t {
+  size_t struct_size;   // sizeof this struct
+  uint32_t timeout_ms;  // for each page; 0: the connection's timeout
+  uint32_t flags;       // DECREE_REVERSE, DECREE_KEYS_ONLY, DECREE_STALE
+  const char* prefix;   // only keys that start with it
+  size_t prefix_size;   // 0: any key
+  const char* start;    // only keys at or above it
+  size_t start_size;    // 0: no lower bound
+  const char* end;      // only keys below it
+  size_t end_size;      // 0: no upper bound
+  size_t page_rows;     // rows fetched per request, at most 10,000; 0: 1,000
+};
+typedef struct decree_scan_options_t decree_scan_options_t;  // see the struct
+
+// Options of decree_batch_execute.
+struct decree_batch_options_t {
+  size_t struct_size;           // sizeof this struct
+  uint32_t timeout_ms;          // 0: the connection's timeout
+  uint32_t flags;               // must be 0
+  const char* idempotency_key;  // a batch repeated under this string runs once; NULL: none
+};
+typedef struct decree_batch_options_t decree_batch_options_t;  // see the struct
+
+// The library's release, such as "0.1.0". The string is static.
+const char* decree_version(void);
+// The name of a code, such as "not_found", or "unknown_code". The string is static.
+const char* decree_code_name(int code);
+
+// The code that the failed call returned; DECREE_OK for NULL.
+int decree_error_code(const decree_error_t* error);
+// The code's name and the details. Valid until the error is freed; empty for NULL.
+const char* decree_error_message(const decree_error_t* error);
+// After DECREE_PRECONDITION_FAILED, the key's current version; 0 if the key does not exist.
+uint64_t decree_error_version(const decree_error_t* error);
+// Frees an error.
+void decree_error_free(decree_error_t* error);
+
+// Opens the embedded store in `directory`, and creates it if needed. `settings` is NULL or a
+// NULL-terminated array of "name=value" strings, such as "shards=4"; docs/c-api.md lists them.
+int decree_open(const char* directory, const char* const* settings, decree_t** db,
+                decree_error_t** error);
+// Creates a client for "decree://host:port,host:port/?timeout=500ms". It connects on first use.
+int decree_connect(const char* uri, decree_t** db, decree_error_t** error);
+// The port that an embedded store bound for its `listen` setting; otherwise 0.
+uint16_t decree_listen_port(const decree_t* db);
+// Stops an embedded store and frees `db`. No other call on `db` may be running.
+void decree_close(decree_t* db);
+
+// Reads a key. DECREE_NOT_FOUND if it does not exist. Free the row with decree_row_free.
+int decree_get(decree_t* db, const char* key, size_t key_size, const decree_read_options_t* options,
+               decree_row_t** row, decree_error_t** error);
+// Frees a row from decree_get. Other rows belong to their iterator or results.
+void decree_row_free(decree_row_t* row);
+// Writes a key. `version` may be NULL, and receives the new version.
+int decree_put(decree_t* db, const char* key, size_t key_size, const char* value, size_t value_size,
+               const decree_write_options_t* options, uint64_t* version, decree_error_t** error);
+// Deletes a key; a missing key is no error. `deleted` may be NULL, and receives 1 if it existed.
+int decree_delete(decree_t* db, const char* key, size_t key_size,
+                  const decree_write_options_t* options, int* deleted, decree_error_t** error);
+
+// Starts a scan in key order and fetches its first page. A scan is not a snapshot of the store.
+// Free the iterator with decree_iterator_free.
+int decree_scan(decree_t* db, const decree_scan_options_t* options, decree_iterator_t** iterator,
+                decree_error_t** error);
+// Sets `row` to the next row, or to NULL at the end. The row is valid until the next call on the
+// iterator. After an error, later calls return the same error.
+int decree_iterator_next(decree_iterator_t* iterator, const decree_row_t** row,
+                         decree_error_t** error);
+// Frees an iterator, before or after decree_close.
+void decree_iterator_free(decree_iterator_t* iterator);
+
+// Creates an empty batch, or returns NULL if memory is exhausted. If adding an operation fails,
+// decree_batch_execute fails with the same code and a message, so one check at the end is enough.
+decree_batch_t* decree_batch_create(void);
+// Frees a batch.
+void decree_batch_free(decree_batch_t* batch);
+// Adds a put.
+int decree_batch_put(decree_batch_t* batch, const char* key, size_t key_size, const char* value,
+                     size_t value_size, const decree_write_options_t* options);
+// Adds a delete.
+int decree_batch_delete(decree_batch_t* batch, const char* key, size_t key_size,
+                        const decree_write_options_t* options);
+// Adds the condition that the key has this version, or for 0 that it does not exist.
+int decree_batch_check(decree_batch_t* batch, const char* key, size_t key_size, uint64_t version);
+// Adds a read. The value of its result is NULL if the key does not exist.
+int decree_batch_get(decree_batch_t* batch, const char* key, size_t key_size);
+// Adds `delta` to the decimal number in the key; a missing key counts as 0. The value of its result
+// is the new number. DECREE_IMPOSSIBLE on execution if the value is no number or would overflow.
+int decree_batch_add(decree_batch_t* batch, const char* key, size_t key_size, int64_t delta,
+                     const decree_write_options_t* options);
+// Adds a touch, which sets the TTL of an existing key and keeps its value; 0 removes the TTL. The
+// ttl_ms of the options must be 0.
+int decree_batch_touch(decree_batch_t* batch, const char* key, size_t key_size, uint64_t ttl_ms,
+                       const decree_write_options_t* options);
+// Executes all operations or none, on any keys. The batch can be executed again. `results` may be
+// NULL; otherwise free it with decree_results_free.
+int decree_batch_execute(decree_t* db, const decree_batch_t* batch,
+                         const decree_batch_options_t* options, decree_results_t** results,
+                         decree_error_t** error);
+
+// The number of results, one for each operation; 0 for NULL.
+size_t decree_results_count(const decree_results_t* results);
+// The result of an operation, counted from 0, or NULL if there is none. Valid until the results are
+// freed.
+const decree_row_t* decree_results_at(const decree_results_t* results, size_t index);
+// Frees the results of a batch.
+void decree_results_free(decree_results_t* results);
+
+#ifdef __cplusplus
+}
+#endif
+
+// NOLINTEND(readability-identifier-naming, modernize-use-using)
