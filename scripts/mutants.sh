@@ -48,6 +48,10 @@ trap 'rm -rf "$results"' EXIT
 caught_by() {
   case $1 in
     *INV-*) grep -o 'INV-[0-9]*' <<<"$1" | head -1 ;;
+    *"breaks rule T"*) grep -o 'rule T[0-9]*' <<<"$1" | head -1 ;;
+    *"not strictly serializable"*) echo "serializability" ;;
+    *"wrong total"* | *"wrong balance"*) echo "bank" ;;
+    *"transaction records are left"*) echo "records left" ;;
     *"the history of key"* | *"answered twice"*) echo "linearizability" ;;
     *"went back from version"*) echo "shard maps" ;;
     *"taken for restored"*) echo "restored disks" ;;
@@ -56,6 +60,7 @@ caught_by() {
     *"a torn batch"*) echo "torn batch" ;;
     *"an exception left a task"*) echo "own check" ;;
     *"of session"* | *"was given out"* | *"facts are"* | *"rows are not"* | *"other results"* | \
+      *"wrong sum"* | *"an acknowledged write"* | \
       *"executed more often"* | *"another answer than before"* | *"was taken for another write"*)
       echo "what was applied" ;;
     *"never compare"*) echo "moves compared" ;;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/api/limits.h"
 #include "kv/api/payload.h"
 #include "kv/base/frame.h"
 #include "kv/engine/row_digest.h"
@@ -15,20 +16,32 @@ std::uint64_t HashOfWrite(bool put, const std::string& key, const std::string& v
 
 namespace {
 
-std::vector<DoneWrite> WritesOf(const Command& command, const CommandResult& result) {
-  std::vector<DoneWrite> writes;
-  const auto add = [&writes](bool put, const auto& write, const auto& done) {
-    writes.push_back({HashOfWrite(put, write.key, write.value), done.version, put, write.key,
-                      put && done.created});
-  };
+struct ExecutedOp {
+  BatchOp op;
+  BatchOpResult result;
+  std::string sum;  // of an add
+};
+
+std::uint64_t HashOfOp(const BatchOp& op) {
+  return Hash64(Encode(op.kind) + Encode(op.key) + op.value);
+}
+
+std::vector<ExecutedOp> WritesOf(const Command& command, const CommandResult& result) {
+  std::vector<ExecutedOp> writes;
   if (result.code != Errc::kOk) return writes;
-  const bool deleted = command.kind == CommandKind::kDelete && result.created;
-  if (command.kind == CommandKind::kPut || deleted) add(!deleted, command, result);
-  for (std::size_t i = 0; i < command.ops.size() && i < result.ops.size(); ++i) {
-    const bool removed = command.ops[i].kind == BatchOpKind::kDelete && result.ops[i].created;
-    const bool put = command.ops[i].kind == BatchOpKind::kPut;
-    if (put || removed) add(put, command.ops[i], result.ops[i]);
+  if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
+    const bool put = command.kind == CommandKind::kPut;
+    writes.push_back({{put ? BatchOpKind::kPut : BatchOpKind::kDelete, command.key, command.value},
+                      {result.version, result.created}});
   }
+  const std::size_t ops = command.kind == CommandKind::kBatch ? command.ops.size() : 0;
+  for (std::size_t i = 0; i < ops && i < result.ops.size(); ++i) {
+    const bool adds = command.ops[i].kind == BatchOpKind::kAdd;
+    writes.push_back({command.ops[i], result.ops[i], adds ? result.values.at(i) : ""});
+  }
+  std::erase_if(writes, [](const ExecutedOp& write) {
+    return write.op.kind == BatchOpKind::kDelete ? !write.result.created : !Writes(write.op.kind);
+  });
   return writes;
 }
 
@@ -49,10 +62,10 @@ void AppliedChecker::Fail(ReplicaKey key, Slot slot, const std::string& what) {
 
 void AppliedChecker::Called(const Operation& operation) {
   if (operation.kind == OperationKind::kPut) {
-    ++puts_[HashOfWrite(true, operation.key, operation.value)].called;
+    ++puts_[HashOfOp({BatchOpKind::kPut, operation.key, operation.value})].called;
   }
   for (const BatchOp& op : operation.ops) {
-    if (op.kind == BatchOpKind::kPut) ++puts_[HashOfWrite(true, op.key, op.value)].called;
+    if (op.kind == BatchOpKind::kPut || op.kind == BatchOpKind::kAdd) ++puts_[HashOfOp(op)].called;
   }
 }
 
@@ -61,6 +74,7 @@ void AppliedChecker::Applied(ReplicaKey key, const node::AppliedRun& run) {
     CompareSlot(key, run.decrees[i], run.results[i]);
   }
   CompareMachine(key, run);
+  intents_.OnRun(key.shard, run);
   const bool mark = run.results.back().has_mark;
   if (mark || run.decrees.back().slot.value % kRowsEvery == 0) CompareRows(key, run);
 }
@@ -113,45 +127,77 @@ void AppliedChecker::ReadCommands(ShardId shard, const consensus::ChosenDecree& 
   times_[shard] = std::max(times_[shard], batch->time_ms);
   if (batch->commands.size() != applied.results.size()) return;
   for (std::size_t i = 0; i < applied.results.size(); ++i) {
-    NoteSession(shard, decree.slot, batch->commands[i], applied.results[i]);
-    NoteWrites(shard, decree.slot, batch->commands[i], applied.results[i]);
+    const LoggedCommand logged{shard, decree.slot, times_[shard], batch->commands[i],
+                               applied.results[i]};
+    NoteSession(logged);
+    NoteWrites(logged);
+    if (const std::optional<ExecutedPart> part = intents_.OnCommand(logged)) {
+      NoteWrites({shard, decree.slot, logged.time_ms, part->batch, part->result});
+    }
   }
 }
 
-void AppliedChecker::NoteSession(ShardId shard, Slot slot, const Command& command,
-                                 const CommandResult& result) {
-  const SessionRef& session = command.session;
-  if (session.client == 0 || session.opened == 0 || result.code == Errc::kSessionExpired) return;
-  if (command.kind == CommandKind::kOpenSession) return;
-  const std::uint64_t hash = Hash64(Encode(result));
-  const SessionCommand name(shard, session.client, session.opened, session.sequence);
+void AppliedChecker::NoteSession(const LoggedCommand& logged) {
+  const SessionRef& session = logged.command.session;
+  const Errc code = logged.result.code;
+  if (session.client == 0 || session.opened == 0 || code == Errc::kSessionExpired) return;
+  if (logged.command.kind == CommandKind::kOpenSession) return;
+  const std::uint64_t hash = Hash64(Encode(logged.result));
+  const SessionCommand name(logged.shard, session.client, session.opened, session.sequence);
+  // A lock conflict or an aborted attempt is no answer, so it may precede one but not follow it.
+  const bool step = logged.command.kind == CommandKind::kTransactionStep;
+  const bool transient = code == Errc::kLocked || (step && code == Errc::kConflict);
+  if (transient && !session_results_.contains(name)) return;
   const auto [known, fresh] = session_results_.emplace(name, hash);
   if (known->second == hash) return;
-  world_.Fail("shard " + ToString(shard) + " at slot " + ToString(slot) + ": command " +
-              std::to_string(session.sequence) + " of session " + std::to_string(session.client) +
-              " has a second result");
+  world_.Fail("shard " + ToString(logged.shard) + " at slot " + ToString(logged.slot) +
+              ": command " + std::to_string(session.sequence) + " of session " +
+              std::to_string(session.client) + " has a second result");
 }
 
-void AppliedChecker::NoteWrites(ShardId shard, Slot slot, const Command& command,
-                                const CommandResult& result) {
-  for (const DoneWrite& done : WritesOf(command, result)) {
+void AppliedChecker::NoteWrites(const LoggedCommand& logged) {
+  const Command& command = logged.command;
+  for (const auto& [op, result, sum] : WritesOf(command, logged.result)) {
     const OnceToken once = command.once.value_or(OnceToken{});
-    const Write write{slot,
-                      done.hash,
+    const Write write{logged.slot,
+                      HashOfOp(op),
+                      Hash64(sum),
                       {command.session.client, command.session.sequence},
                       {once.name_high, once.name_low},
-                      times_[shard]};
-    const auto [known, fresh] = writes_.emplace(std::pair(shard, done.version), write);
+                      logged.time_ms};
+    const auto [known, fresh] = writes_.emplace(std::pair(logged.shard, result.version), write);
+    const Write& first = known->second;
     const bool repeat =
-        (known->second.session == write.session && write.session.first != 0) ||
-        (known->second.once == write.once && command.once && known->second.command == done.hash);
-    if (fresh && on_write) on_write(shard, done);
-    if (fresh && done.put) NotePut(shard, write, done.key);
+        (first.session == write.session && write.session.first != 0) ||
+        (first.once == write.once && command.once && first.command == write.command);
+    if (fresh) {
+      intents_.OnWrite(logged, op.key);
+      NoteValue(logged, op, result, sum);
+      NotePut(logged.shard, write, op.key);
+    }
     if (fresh || repeat) continue;
-    world_.Fail("shard " + ToString(shard) + " at slot " + ToString(slot) + ": version " +
-                std::to_string(done.version) + " was given out at slot " +
-                ToString(known->second.slot) + " already");
+    world_.Fail("shard " + ToString(logged.shard) + " at slot " + ToString(logged.slot) +
+                ": version " + std::to_string(result.version) + " was given out at slot " +
+                ToString(first.slot) + " already");
   }
+}
+
+void AppliedChecker::NoteValue(const LoggedCommand& logged, const BatchOp& op,
+                               const BatchOpResult& result, const std::string& sum) {
+  Row& row = rows_[op.key];
+  row.shard = logged.shard;
+  if (op.kind == BatchOpKind::kAdd) {
+    const std::int64_t before = result.created ? 0 : ParseCounter(row.value).value_or(0);
+    if (sum != std::to_string(before + ParseCounter(op.value).value_or(0))) {
+      world_.Fail("shard " + ToString(logged.shard) + " at slot " + ToString(logged.slot) +
+                  ": wrong sum " + sum + " of " + row.value + " and " + op.value + " in " + op.key);
+    }
+  }
+  if (op.kind != BatchOpKind::kTouch) row.value = op.kind == BatchOpKind::kAdd ? sum : op.value;
+  if (!on_write) return;
+  const bool put = op.kind != BatchOpKind::kDelete;
+  on_write(logged.shard, {HashOfWrite(put, op.key, row.value), result.version, put, op.key,
+                          put && result.created});
 }
 
 void AppliedChecker::NotePut(ShardId shard, const Write& write, const std::string& key) {
@@ -162,17 +208,21 @@ void AppliedChecker::NotePut(ShardId shard, const Write& write, const std::strin
 }
 
 void AppliedChecker::Answered(const Operation& operation, const OperationResult& result,
-                              const std::function<bool(Slot)>& chosen) {
+                              const std::function<bool(ShardId, Slot)>& chosen) {
   if (result.code != Errc::kOk) return;
-  for (const DoneWrite& done : WritesOf(ToCommand(operation), result.command)) {
-    const auto write = writes_.find({*result.shard, done.version});
+  for (const auto& [op, done, sum] : WritesOf(ToCommand(operation), result.command)) {
+    // The answer to a batch names only its home.
+    const auto row = rows_.find(op.key);
+    const bool elsewhere = operation.kind == OperationKind::kBatch && row != rows_.end();
+    const ShardId shard = elsewhere ? row->second.shard : *result.shard;
+    const auto write = writes_.find({shard, done.version});
     const std::string what =
-        "an acknowledged write of " + done.key + ", version " + std::to_string(done.version) + ", ";
+        "an acknowledged write of " + op.key + ", version " + std::to_string(done.version) + ", ";
     if (write == writes_.end()) {
       world_.Fail(what + "was applied nowhere");
-    } else if (write->second.command != done.hash) {
+    } else if (write->second.command != HashOfOp(op) || write->second.sum != Hash64(sum)) {
       world_.Fail(what + "is another one in the log");
-    } else if (!chosen(write->second.slot)) {
+    } else if (!chosen(shard, write->second.slot)) {
       world_.Fail(what + "is not chosen");
     }
   }

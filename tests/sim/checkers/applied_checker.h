@@ -3,10 +3,11 @@
 //     machine a slot, whichever replica applies it, in whichever life; at every kRowsEvery-th slot
 //     and at marks also one digest of all rows;
 //   - exactly once: a command of a session has one result, however often it was applied, and a
-//     version is given out once; a put, also one of a batch, is executed no more often than clients
-//     called it, in whichever sessions, and one with an idempotency key no more than once;
+//     version is given out once; a put or add, also of a batch, is executed no more often than
+//     clients called it, in whichever sessions, and one with an idempotency key no more than once;
 //   - no acknowledged write is lost: what a client was told is the result of a command that was
 //     applied at a chosen slot.
+// The writes of a transaction count where its Decide or Resolve executes them (intent_checker.h).
 #pragma once
 
 #include <cstdint>
@@ -18,11 +19,13 @@
 
 #include "kv/routing/caller.h"
 #include "server/node/replica/host_watch.h"
+#include "tests/sim/checkers/intent_checker.h"
 #include "tests/sim/env/world.h"
 
 namespace decree::sim {
 
-// A write that was executed, as a command or as an operation of a batch.
+// A write that was executed, as a command or as an operation of a batch. An add or a touch is a
+// put of the resulting value.
 struct DoneWrite {
   std::uint64_t hash = 0;  // of kind, key and value
   std::uint64_t version = 0;
@@ -34,13 +37,13 @@ std::uint64_t HashOfWrite(bool put, const std::string& key, const std::string& v
 
 class AppliedChecker {
  public:
-  explicit AppliedChecker(World& world) : world_(world) {}
+  explicit AppliedChecker(World& world) : world_(world), intents_(world) {}
 
   // Of every put of one key and value all are told of here, before they begin, or none.
   void Called(const Operation& operation);
   void Applied(ReplicaKey key, const node::AppliedRun& run);
   void Answered(const Operation& operation, const OperationResult& result,
-                const std::function<bool(Slot)>& chosen);
+                const std::function<bool(ShardId, Slot)>& chosen);
 
   // Is told of every write once, when the first replica has applied it.
   std::function<void(ShardId, const DoneWrite&)> on_write;
@@ -50,6 +53,9 @@ class AppliedChecker {
     const auto write = writes_.find({shard, version});
     return write == writes_.end() ? 0 : write->second.time_ms;
   }
+
+  IntentChecker& intents() { return intents_; }
+  const IntentChecker& intents() const { return intents_; }
 
   static constexpr std::uint64_t kRowsEvery = 16;
   std::uint64_t slots_compared() const { return slots_compared_; }
@@ -65,10 +71,15 @@ class AppliedChecker {
   // A write that was executed: what gave out a version.
   struct Write {
     Slot slot;
-    std::uint64_t command = 0;  // hash of kind, key and value
+    std::uint64_t command = 0;  // hash of kind, key and value, as the client gave them
+    std::uint64_t sum = 0;      // hash of what an add answered
     std::pair<std::uint64_t, std::uint64_t> session;
     std::pair<std::uint64_t, std::uint64_t> once;  // name of its idempotency key; 0: none
     WallMs time_ms = 0;                            // replicated
+  };
+  struct Row {
+    ShardId shard;
+    std::string value;  // the last one written; it may have expired
   };
   struct Puts {
     std::uint64_t called = 0;
@@ -83,12 +94,16 @@ class AppliedChecker {
   void CompareRows(ReplicaKey key, const node::AppliedRun& run);
   void ReadCommands(ShardId shard, const consensus::ChosenDecree& decree,
                     const store::AppliedSlot& applied);
-  void NoteSession(ShardId shard, Slot slot, const Command& command, const CommandResult& result);
-  void NoteWrites(ShardId shard, Slot slot, const Command& command, const CommandResult& result);
+  void NoteSession(const LoggedCommand& logged);
+  void NoteWrites(const LoggedCommand& logged);
+  void NoteValue(const LoggedCommand& logged, const BatchOp& op, const BatchOpResult& result,
+                 const std::string& sum);
   void NotePut(ShardId shard, const Write& write, const std::string& key);
   void Fail(ReplicaKey key, Slot slot, const std::string& what);
 
   World& world_;
+  IntentChecker intents_;
+  std::map<std::string, Row> rows_;  // by key
   std::uint64_t slots_compared_ = 0;
   std::uint64_t rows_compared_ = 0;
   std::map<ShardId, WallMs> times_;  // of the last batch

@@ -137,6 +137,34 @@ TEST_F(AppliedCheckerTest, RejectsASessionCommandThatRanTwice) {
   EXPECT_TRUE(Broken("a second result"));
 }
 
+TEST_F(AppliedCheckerTest, ALockConflictMayPrecedeAResultButNotFollowIt) {
+  std::uint64_t slot = 0;
+  for (const Errc code : {Errc::kLocked, Errc::kOk, Errc::kLocked}) {
+    EXPECT_TRUE(world_.failures().empty());
+    const std::vector<ChosenDecree> run{At(++slot, {InSession(Put("k", "a"), 1, 1)})};
+    const Results results{{Slot{slot}, {{.code = code}}}};
+    checker_.Applied(one_.key, {run, results, *one_.machine, *one_.engine});
+  }
+  EXPECT_TRUE(Broken("a second result"));
+}
+
+TEST_F(AppliedCheckerTest, AnAddAndATouchAreWritesOfTheResultingValue) {
+  std::vector<std::uint64_t> written;
+  checker_.on_write = [&](ShardId, const DoneWrite& write) { written.push_back(write.hash); };
+  const Command add{.kind = CommandKind::kBatch, .ops = {{BatchOpKind::kAdd, "k", "2"}}};
+  const Command touch{.kind = CommandKind::kBatch, .ops = {{BatchOpKind::kTouch, "k"}}};
+  checker_.Called({.kind = OperationKind::kBatch, .ops = add.ops});
+  Apply(one_, At(1, {Put("k", "5"), add, touch}));
+  EXPECT_EQ(written, (std::vector{HashOfWrite(true, "k", "5"), HashOfWrite(true, "k", "7"),
+                                  HashOfWrite(true, "k", "7")}));
+  EXPECT_TRUE(world_.failures().empty());
+  const std::vector<ChosenDecree> run{At(2, {add})};
+  const Results results{{Slot{2}, {{.ops = {{.version = 4}}, .values = {{"8"}}}}}};
+  checker_.Applied(one_.key, {run, results, *one_.machine, *one_.engine});
+  EXPECT_TRUE(Broken("wrong sum"));
+  EXPECT_TRUE(Broken("executed more often than it was called"));
+}
+
 TEST_F(AppliedCheckerTest, RejectsAVersionGivenOutTwice) {
   for (const std::uint64_t slot : {1, 2}) {
     const std::vector<ChosenDecree> run{At(slot, {Put("k", std::to_string(slot))})};
@@ -172,7 +200,7 @@ TEST_F(AppliedCheckerTest, RejectsAPutThatIsExecutedTwiceInTwoSessions) {
 }
 
 TEST_F(AppliedCheckerTest, EveryOperationOfABatchIsAWriteOfItsOwn) {
-  const auto chosen = [](Slot) { return true; };
+  const auto chosen = [](ShardId, Slot) { return true; };
   Command batch;
   batch.kind = CommandKind::kBatch;
   batch.ops = {{BatchOpKind::kPut, "a", "1", {}, 0}, {BatchOpKind::kPut, "b", "2", {}, 0}};
@@ -194,7 +222,7 @@ TEST_F(AppliedCheckerTest, EveryOperationOfABatchIsAWriteOfItsOwn) {
 }
 
 TEST_F(AppliedCheckerTest, AnAcknowledgedWriteWasAppliedAtAChosenSlot) {
-  const auto chosen = [](Slot slot) { return slot == Slot{1}; };
+  const auto chosen = [](ShardId, Slot slot) { return slot == Slot{1}; };
   Apply(one_, At(1, {Put("k", "a")}));
   Apply(one_, At(2, {Put("k", "b")}));
   checker_.Answered(PutOf("k", "a"), Ok(1), chosen);

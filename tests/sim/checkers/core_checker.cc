@@ -92,7 +92,7 @@ void CoreChecker::OnSend(const consensus::Envelope& envelope) {
 void CoreChecker::Answered(const Operation& operation, const OperationResult& result) {
   if (!result.shard) return;
   applied_.Answered(operation, result,
-                    [&](Slot slot) { return Of(*result.shard).ChosenHash(slot) != 0; });
+                    [this](ShardId shard, Slot slot) { return Of(shard).ChosenHash(slot) != 0; });
 }
 
 }  // namespace decree::sim

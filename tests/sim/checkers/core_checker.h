@@ -41,6 +41,9 @@ class CoreChecker {
   void TellOfWrites(std::function<void(ShardId, const DoneWrite&)> whom) {
     applied_.on_write = std::move(whom);
   }
+  void TellOfSteps(std::function<void(const LoggedCommand&, const txn::Step&)> whom) {
+    applied_.intents().on_step = std::move(whom);
+  }
 
   // ---- what is true of a shard, whoever knows it ----
   const consensus::Config& LatestConfig(ShardId shard) { return Of(shard).latest(); }

@@ -207,7 +207,40 @@ void CheckNothingIsLeft(Cluster& cluster, Nanos at_most) {
   cluster.world().Fail("at rest there are rows that nobody owns:" + Orphans(cluster, excused));
 }
 
+// Sends no request, because an idle shard has to clean up too.
+void CheckNoTransactionIsLeft(Cluster& cluster, Nanos at_most) {
+  const IntentChecker& intents = cluster.network().core_checker().applied().intents();
+  World& world = cluster.world();
+  for (const Nanos end = world.now() + at_most; !intents.Leftovers().empty();) {
+    if (world.now() >= end)
+      return world.Fail("transaction records are left:" + intents.Leftovers());
+    world.RunFor(100 * kMillis);
+  }
+}
+
 }  // namespace
+
+bool CheckYoungerHolderIsAborted(Cluster& cluster) {
+  const ShardId home{cluster.options().shards - 1};
+  const ShardId participant{0};
+  const bool level_2 = cluster.network().core_checker().applied().intents().judged() > 0;
+  if (home == participant || !level_2) return false;
+  const MachineId at = cluster.Members().front();
+  const std::string key = cluster.KeyOf(participant, "wound");
+  const txn::Attempt attempt{
+      .id = {1, 1}, .home = home, .lifetime_ms = 600'000, .age = {.since_ms = UINT64_MAX}};
+  const Command prepare = txn::StepCommand(txn::Prepare{attempt, {0}, 0}, {{.key = key}});
+  const OperationResult locked =
+      cluster.Do(at, ShardCall(participant, Method::kWrite, Encode(prepare), 5s));
+  if (locked.code != Errc::kOk || locked.command.code != Errc::kOk) return false;
+  OperationResult put;
+  for (int tries = 0; tries < 3; ++tries) {
+    put = cluster.Put(at, key, "older", 5s);
+    if (put.code == Errc::kOk) return true;
+  }
+  cluster.world().Fail("a put that waits for a younger lock holder breaks rule T8: " + put.detail);
+  return true;
+}
 
 void CheckDigests(Cluster& cluster, Nanos at_most) {
   for (std::uint32_t shard = 0; shard < cluster.options().shards; ++shard) {
@@ -233,6 +266,7 @@ void CheckAtRest(Cluster& cluster, History& history, const std::vector<std::stri
   }
   CheckCopies(cluster, options.settle);
   CheckNothingIsLeft(cluster, options.settle);
+  CheckNoTransactionIsLeft(cluster, options.transactions);
   ReadEverywhere(cluster, history, keys);
   history.Check();
   CheckDigests(cluster, options.digests);

@@ -24,13 +24,26 @@ void MachineWatch::Stepped(ReplicaKey key, const consensus::Replica& replica,
   checker_.Lease(key, replica, until ? std::optional(clock_.WorldTime(*until)) : std::nullopt);
 }
 
+namespace {
+
+bool NeedsLevel2(const consensus::Decree& decree) {
+  if (DecodePayloadHeader(View(decree.payload))) return true;
+  if (decree.kind != consensus::DecreeKind::kCommandBatch) return false;
+  const auto batch = ViewPayload(View(decree.payload));
+  return batch && *batch && std::ranges::any_of((*batch)->commands, [](const CommandView& command) {
+           return command.kind > CommandKind::kSkip || txn::NeedsFormatLevel2(command.ops);
+         });
+}
+
+}  // namespace
+
 // F2: a node never meets what its release could not read.
 void MachineWatch::Applied(ReplicaKey key, const node::AppliedRun& run) {
   checker_.Applied(key, run);
   if (supported_ >= kFormatLevel2) return;
   const auto* placement = dynamic_cast<const node::PlacementMachine*>(&run.machine);
   const bool newer = std::ranges::any_of(run.decrees, [](const consensus::ChosenDecree& chosen) {
-    return DecodePayloadHeader(View(chosen.decree.payload)).has_value();
+    return NeedsLevel2(chosen.decree);
   });
   if (newer || (placement != nullptr && placement->state().format_level() > supported_)) {
     world_.Fail("replica " + ToString(key) + " of an old release met format level 2");

@@ -124,8 +124,25 @@ LoadOptions WithManyReads(LoadOptions load, std::uint64_t seed) {
   return load;
 }
 
+// Transactions, in half of the seeds. They take the place of some plain operations.
+LoadOptions WithTransactions(LoadOptions load, std::uint64_t seed) {
+  Random random(seed ^ 0x7472616e73616374);
+  if (random.Chance(0.5)) return load;
+  load.max_think = load.max_think * 3 / 2;
+  load.crossing = 0.7;
+  TransactionOptions& transactions = load.transactions;
+  transactions.max_pause = static_cast<Nanos>(random.Between(400, 1'200)) * kMillis;
+  transactions.accounts = random.Between(2, 8);
+  transactions.lists = random.Between(2, 6);
+  transactions.timeout = milliseconds(random.Between(300, 4'000));
+  if (random.Chance(0.5)) transactions.backups = 0.1;
+  if (random.Chance(0.5)) transactions.extra_steps = 0.1;
+  return load;
+}
+
 LoadOptions LoadOf(Random& random, std::uint64_t seed) {
-  return WithManyReads(WithKeyedWrites(WithBatches(DrawLoad(random), seed), seed), seed);
+  const LoadOptions load = WithKeyedWrites(WithBatches(DrawLoad(random), seed), seed);
+  return WithTransactions(WithManyReads(load, seed), seed);
 }
 
 // Their answers are kept for longer than anything is repeated, and for less than the silence of
@@ -301,7 +318,7 @@ class Run {
         world_(options.seed * 2 + 1, options.trace),
         draw_(options.seed),
         cluster_(world_, OptionsOf(draw_, options)),
-        history_(world_),
+        history_(world_, cluster_.options().shards),
         load_(cluster_, history_, LoadOf(draw_, seed_)),
         watchers_(cluster_, DrawWatchers(seed_), seed_),
         faults_(cluster_),
@@ -323,6 +340,8 @@ class Run {
       Work();
       faults_.HealAll();
       CheckAtRest(cluster_, history_, load_.AllKeys());
+      load_.transactions().Finish();
+      if (world_.failures().empty() && CheckYoungerHolderIsAborted(cluster_)) ++holders_aborted_;
       watchers_.Finish();
     }
     return Report();
@@ -407,14 +426,18 @@ class Run {
 
   std::map<std::string, std::uint64_t> Compared() {
     const AppliedChecker& applied = cluster_.network().core_checker().applied();
-    return {{"values on the wire", cluster_.network().checker().chosen_seen()},
-            {"applied slots", applied.slots_compared()},
-            {"digests of rows", applied.rows_compared()},
-            {"operations judged", history_.judged()},
-            {"keys that expire", load_.expiries_judged()},
-            {"pairs written by batches", load_.pairs_judged()},
-            {"writes sent again", load_.repeats_judged()},
-            {"events of watches", watchers_.judged()}};
+    std::map<std::string, std::uint64_t> compared = load_.transactions().Compared();
+    compared.insert({{"values on the wire", cluster_.network().checker().chosen_seen()},
+                     {"applied slots", applied.slots_compared()},
+                     {"digests of rows", applied.rows_compared()},
+                     {"operations judged", history_.judged()},
+                     {"keys that expire", load_.expiries_judged()},
+                     {"pairs written by batches", load_.pairs_judged()},
+                     {"writes sent again", load_.repeats_judged()},
+                     {"events of watches", watchers_.judged()},
+                     {"transaction steps", applied.intents().judged()},
+                     {"younger holders aborted", holders_aborted_}});
+    return compared;
   }
 
   SeedReport Report() {
@@ -457,6 +480,7 @@ class Run {
   std::uint64_t moves_ended_ = 0;
   std::uint64_t loaded_operations_ = 0;
   std::uint64_t broken_ = 0;
+  std::uint64_t holders_aborted_ = 0;
 };
 
 }  // namespace

@@ -21,7 +21,7 @@ class ScenarioTest : public testing::Test {
  protected:
   void Form(MachineId machines, ClusterOptions options = {}) {
     cluster_ = std::make_unique<Cluster>(world_, options);
-    history_ = std::make_unique<History>(world_);
+    history_ = std::make_unique<History>(world_, options.shards);
     for (MachineId i = 0; i < machines; ++i) {
       cluster_->Add();
       ASSERT_TRUE(cluster_->WaitReady(10 * kSeconds)) << "machine " << i + 1;

@@ -128,6 +128,7 @@ void History::SettlePage(const Entry& scan, const OperationResult& result) {
 
 void History::AddParts(Entry& batch, const Operation& operation, const std::string& who) {
   for (const BatchOp& op : operation.ops) {
+    batch.crosses_shards |= ShardOf(op.key, shards_) != ShardOf(operation.ops[0].key, shards_);
     Operation part;
     if (op.kind == BatchOpKind::kPut) part.kind = OperationKind::kPut;
     if (op.kind == BatchOpKind::kDelete) part.kind = OperationKind::kDelete;
@@ -153,7 +154,8 @@ void History::SettleBatch(const Entry& batch, const OperationResult& result) {
   for (std::size_t i = 0; i < batch.page.size(); ++i) {
     Entry& part = entries_[batch.page[i]];
     part.settled = true;
-    part.dropped = !done && (!failed || i > ops.size());
+    const bool told = i == ops.size() || (i < ops.size() && !batch.crosses_shards);
+    part.dropped = !done && !(failed && told);
     if (part.dropped) continue;
     part.operation.answered = world_.Stamp();
     if (done) {

@@ -25,13 +25,14 @@ struct HistoryCounts {
 
 class History {
  public:
-  explicit History(World& world) : world_(world) {}
+  explicit History(World& world, std::uint32_t shards = 1) : world_(world), shards_(shards) {}
 
   // A handle for Answered. An operation that is never answered stays open.
   //   A stale read is held to one thing: what it returns was put into that key, with that version.
   //   A page of a shard counts as a read of each of `keys`, all of which belong to that shard.
   //   A batch counts as its operations, each judged with its own key; a check, and an operation
-  //   before the one whose condition failed, is a look at a version.
+  //   before the one whose condition failed, is a look at a version. A batch across shards that
+  //   failed tells only of that one operation.
   std::uint64_t Called(const Operation& operation, const std::string& who,
                        const std::vector<std::string>& keys = {});
   // Counts the operation; somebody else judges it.
@@ -59,6 +60,7 @@ class History {
     std::size_t limit = 0;  // scan: rows of a page
     bool counted_only = false;
     bool batch = false;
+    bool crosses_shards = false;
     std::vector<std::uint64_t> page;  // the reads that a scan stands for, the parts of a batch
     bool dropped = false;             // known to have had no effect, and to say nothing
   };
@@ -72,6 +74,7 @@ class History {
   void JudgeStale(const Entry& entry, const OperationResult& result);
 
   World& world_;
+  const std::uint32_t shards_;
   std::deque<Entry> entries_;
   std::map<std::pair<std::string, std::string>, std::uint64_t> puts_;  // by key and value
   HistoryCounts counts_;

@@ -109,7 +109,8 @@ Load::Load(Cluster& cluster, History& history, LoadOptions options)
       options_(options),
       ttl_judge_(cluster.world()),
       batch_judge_(cluster.world()),
-      keyed_writes_(cluster.world(), history) {
+      keyed_writes_(cluster.world(), history),
+      transactions_(cluster, history, options.transactions, AnyOutside()) {
   const auto outside = [this] {
     const auto machine = static_cast<MachineId>(kFirstOutsider + outsides_.size());
     outsides_.push_back(std::make_unique<Outside>(cluster_, machine));
@@ -130,6 +131,13 @@ Load::Load(Cluster& cluster, History& history, LoadOptions options)
   }
 }
 
+TransactionClient::StartOutside Load::AnyOutside() {
+  if (options_.outside_clients == 0) return nullptr;
+  return [this](const Operation& operation, OperationCallback done) {
+    outsides_[world_.random().Below(outsides_.size())]->Start(operation, std::move(done));
+  };
+}
+
 Load::Client& Load::Add(const std::string& name, Outside* outside) {
   clients_.push_back(std::make_unique<Client>());
   clients_.back()->name = name;
@@ -144,15 +152,24 @@ Load::~Load() {
 void Load::Start() {
   on_ = true;
   for (const auto& client : clients_) NextTurn(*client);
+  transactions_.Start();
 }
 
-void Load::Stop() { on_ = false; }
+void Load::Stop() {
+  on_ = false;
+  transactions_.Stop();
+}
+
+void Load::BeSilentUntil(Nanos when) {
+  silent_until_ = when;
+  transactions_.BeSilentUntil(when);
+}
 
 bool Load::Idle() const {
   for (const auto& client : clients_) {
     if (client->busy) return false;
   }
-  return true;
+  return transactions_.Idle();
 }
 
 std::vector<std::string> Load::Keys() const {
@@ -310,15 +327,18 @@ Operation Load::DrawMany() {
   return operation;
 }
 
-// Of keys that single operations write as well: one, and perhaps others of its shard.
+// Of keys that single operations write as well: one, and perhaps others of its shard or of any.
 Operation Load::DrawBatch(const Client& client) {
   Random& random = world_.random();
   Operation operation;
   operation.kind = OperationKind::kBatch;
   operation.timeout = options_.timeout;
   const std::string first = "k" + std::to_string(random.Below(options_.keys));
-  for (const std::string& key : KeysOf(ShardOf(first, cluster_.options().shards))) {
-    if (key != first && random.Chance(0.6)) continue;
+  const bool crosses = options_.crossing > 0 && random.Chance(options_.crossing);
+  const double left_out = crosses ? 1 - 1.5 / static_cast<double>(options_.keys) : 0.6;
+  const ShardId shard = ShardOf(first, cluster_.options().shards);
+  for (const std::string& key : crosses ? Keys() : KeysOf(shard)) {
+    if (key != first && random.Chance(left_out)) continue;
     BatchOp op;
     op.key = key;
     op.condition = DrawCondition(key);

@@ -14,6 +14,7 @@
 #include "tests/sim/env/cluster.h"
 #include "tests/sim/workload/history.h"
 #include "tests/sim/workload/keyed_writes.h"
+#include "tests/sim/workload/transaction_load.h"
 
 namespace decree::sim {
 
@@ -36,6 +37,8 @@ struct LoadOptions {
   double batches = 0;  // share of the operations: batches, and pages of what they wrote
   double many = 0;     // share of the operations: several keys of a shard, read at one moment
   double keyed = 0;    // share of the writes that have an idempotency key, and are sent again
+  double crossing = 0;  // share of the batches on plain keys that may span shards
+  TransactionOptions transactions;
 };
 
 class Load {
@@ -45,7 +48,7 @@ class Load {
 
   void Start();
   void Stop();  // no new operations
-  void BeSilentUntil(Nanos when) { silent_until_ = when; }
+  void BeSilentUntil(Nanos when);
   // A crowd at one door writes to one shard, all within `within`, each of them once.
   void Surge(MachineId door, ShardId shard, Nanos within);
   bool Idle() const;                         // none is under way
@@ -54,6 +57,7 @@ class Load {
   std::uint64_t expiries_judged() const { return ttl_judge_.judged(); }
   std::uint64_t pairs_judged() const { return batch_judge_.judged(); }
   std::uint64_t repeats_judged() const { return keyed_writes_.judged(); }
+  TransactionLoad& transactions() { return transactions_; }
 
  private:
   class Outside;
@@ -72,6 +76,7 @@ class Load {
   void Turn(Client& client);
   void NextTurn(Client& client);
   Nanos WhenAllowed(Nanos when);
+  TransactionClient::StartOutside AnyOutside();
   Client& Add(const std::string& name, Outside* outside);
   Operation DrawAny(const Client& client);
   Operation Draw(const Client& client);
@@ -102,6 +107,7 @@ class Load {
   TtlJudge ttl_judge_;
   BatchJudge batch_judge_;
   KeyedWrites keyed_writes_;
+  TransactionLoad transactions_;
   std::vector<std::unique_ptr<Outside>> outsides_;
   std::vector<std::unique_ptr<Client>> clients_;
 };

@@ -1,0 +1,195 @@
+#include "tests/sim/workload/bank_load.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "kv/api/transaction.h"
+
+namespace decree::sim {
+namespace {
+
+constexpr std::string_view kAccountPrefix = "account";
+constexpr unsigned kMaxDrainPolls = 5;
+
+std::int64_t BalanceOf(const std::string& value) { return value.empty() ? 0 : std::stoll(value); }
+
+// Empty unless every shard has answered.
+std::vector<txn::FenceState> FenceStatesOf(const std::vector<OperationResult>& results) {
+  std::vector<txn::FenceState> states;
+  for (const OperationResult& result : results) {
+    if (result.code != Errc::kOk || result.command.code != Errc::kOk) return {};
+    states.push_back(*Decode<txn::FenceState>(result.command.detail));
+  }
+  return states;
+}
+
+}  // namespace
+
+BankLoad::BankLoad(TransactionClient& client, std::size_t accounts)
+    : client_(client), judge_(client.world()) {
+  for (std::size_t i = 0; i < accounts; ++i) {
+    accounts_.push_back(std::string(kAccountPrefix) + std::to_string(i));
+  }
+}
+
+void BankLoad::StartAny() {
+  const std::uint64_t kind = client_.random().Below(10);
+  if (kind < 4) return TransferByAdds();
+  if (kind < 6) return TransferByVersions();
+  kind < 7 ? RewriteOneAccount() : ReadAll();
+}
+
+// Amounts are unique, so that the log shows an add that is executed twice.
+Amounts BankLoad::DrawTransfer() {
+  const std::vector<std::string> accounts = client_.Pick(accounts_, 2, 4);
+  Amounts changes;
+  for (std::size_t i = 1; i < accounts.size(); ++i) {
+    const auto amount = static_cast<std::int64_t>(client_.NextNumber());
+    changes[accounts[i]] = amount;
+    changes[accounts.front()] -= amount;
+  }
+  return changes;
+}
+
+void BankLoad::Transfer(const Amounts& changes, std::vector<BatchOp> ops) {
+  client_.Send(BatchOf(std::move(ops)), [this, changes](const OperationResult& result) {
+    judge_.Transferred(changes, OutcomeOf(result));
+  });
+}
+
+void BankLoad::TransferByAdds() {
+  const Amounts changes = DrawTransfer();
+  std::vector<BatchOp> ops;
+  for (const auto& [account, change] : changes) {
+    ops.push_back({.kind = BatchOpKind::kAdd, .key = account, .value = std::to_string(change)});
+  }
+  Transfer(changes, std::move(ops));
+}
+
+void BankLoad::TransferByVersions() {
+  const Amounts changes = DrawTransfer();
+  std::vector<std::string> accounts;
+  for (const auto& [account, change] : changes) accounts.push_back(account);
+  client_.Send(BatchOfGets(accounts), [this, changes](const OperationResult& read) {
+    if (read.code != Errc::kOk) return;
+    std::vector<BatchOp> ops;
+    for (const auto& [account, change] : changes) {
+      const std::size_t i = ops.size();
+      ops.push_back({.key = account,
+                     .value = std::to_string(BalanceOf(read.command.values.at(i)) + change),
+                     .condition = Unchanged(read.command.ops.at(i).version)});
+    }
+    Transfer(changes, std::move(ops));
+  });
+}
+
+// A plain put that passed a lock would undo a part of a transfer.
+void BankLoad::RewriteOneAccount() {
+  Operation get;
+  get.key = client_.Pick(accounts_, 1, 1).front();
+  client_.Send(get, [this, get](const OperationResult& read) {
+    if (read.code != Errc::kOk) return;
+    Operation put = get;
+    put.kind = OperationKind::kPut;
+    put.value = read.read.value;
+    put.condition = Unchanged(read.read.version);
+    client_.Send(put, [](const OperationResult&) {});
+  });
+}
+
+void BankLoad::ReadAll() {
+  client_.Send(BatchOfGets(accounts_), [this](const OperationResult& read) {
+    if (read.code != Errc::kOk) return;
+    Amounts balances;
+    for (std::size_t i = 0; i < accounts_.size(); ++i) {
+      balances[accounts_[i]] = BalanceOf(read.command.values.at(i));
+    }
+    judge_.SawAll("a read-only batch", balances);
+  });
+}
+
+void BankLoad::JudgeFinal(const std::vector<std::string>& values) {
+  Amounts balances;
+  for (std::size_t i = 0; i < accounts_.size(); ++i) {
+    balances[accounts_[i]] = BalanceOf(values.at(i));
+    judge_.SawFinal(accounts_[i], balances[accounts_[i]]);
+  }
+  judge_.SawAll("the final read", balances);
+}
+
+// Shards are asked at different moments, so that transfers can fall between them.
+void BankLoad::AskEveryShard(const std::function<Operation(ShardId)>& request,
+                             const Continuation& done) {
+  const std::uint32_t shards = client_.cluster().options().shards;
+  const auto results = std::make_shared<Results>(shards);
+  const auto pending = std::make_shared<std::uint32_t>(shards);
+  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+    const auto answered = [=](const OperationResult& result) {
+      (*results)[shard] = result;
+      if (--*pending == 0) done(*results);
+    };
+    client_.After(client_.world().Between(0, 60 * kMillis),
+                  [this, answered, operation = request(ShardId{shard})] {
+                    client_.Send(operation, answered);
+                  });
+  }
+}
+
+void BankLoad::Fence(const Backup& backup, std::uint64_t duration_ms, const Continuation& done) {
+  const std::string body = Encode(txn::FenceCommand({backup.id, duration_ms}));
+  AskEveryShard([&](ShardId shard) { return ShardCall(shard, Method::kWrite, body, {}); }, done);
+}
+
+// Some fences are so short that they expire before the backup ends.
+void BankLoad::StartBackup() {
+  if (std::exchange(backing_up_, true)) return;
+  const Backup unfenced{.id = client_.NextNumber()};
+  Fence(unfenced, client_.random().Between(30, 600), [this, unfenced](const Results& results) {
+    Backup backup = unfenced;
+    for (const txn::FenceState& state : FenceStatesOf(results)) {
+      backup.fenced_since.push_back(state.since);
+    }
+    backup.fenced_since.empty() ? EndBackup(backup, {}) : Drain(backup);
+  });
+}
+
+void BankLoad::Drain(const Backup& backup) {
+  Fence(backup, client_.random().Between(60, 600), [this, backup](const Results& results) {
+    const std::vector<txn::FenceState> states = FenceStatesOf(results);
+    if (states.empty() || backup.polls == kMaxDrainPolls) return EndBackup(backup, {});
+    const auto drained = [](const txn::FenceState& state) { return state.intents == 0; };
+    if (std::ranges::all_of(states, drained)) return Copy(backup);
+    Drain({backup.id, backup.fenced_since, backup.polls + 1});
+  });
+}
+
+// One page stands for the checkpoint of a shard.
+void BankLoad::Copy(const Backup& backup) {
+  const auto scan_accounts = [](ShardId shard) {
+    Operation scan;
+    scan.kind = OperationKind::kScan;
+    scan.shard = shard;
+    scan.scan.prefix = kAccountPrefix;
+    return scan;
+  };
+  AskEveryShard(scan_accounts, [this, backup](const Results& pages) { EndBackup(backup, pages); });
+}
+
+void BankLoad::EndBackup(const Backup& backup, const Results& pages) {
+  Fence(backup, 0, [this, backup, pages](const Results& results) {
+    backing_up_ = false;
+    const bool held = std::ranges::equal(FenceStatesOf(results), backup.fenced_since, {},
+                                         &txn::FenceState::since);
+    if (pages.empty() || !held) return;
+    Amounts balances;
+    for (const OperationResult& page : pages) {
+      if (page.code != Errc::kOk || !page.scan.complete) return;
+      for (const ScanRow& row : page.scan.rows) balances[row.key] = BalanceOf(row.value);
+    }
+    ++backups_judged_;
+    judge_.SawAll("a backup", balances);
+  });
+}
+
+}  // namespace decree::sim

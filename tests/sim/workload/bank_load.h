@@ -1,0 +1,57 @@
+// Transfers between accounts, reads of all accounts, and backups that follow rule T11.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "tests/sim/checkers/bank_judge.h"
+#include "tests/sim/workload/transaction_client.h"
+
+namespace decree::sim {
+
+class BankLoad {
+ public:
+  BankLoad(TransactionClient& client, std::size_t accounts);
+
+  void StartAny();
+  void StartBackup();  // unless one is running
+  // Takes the values of all accounts after the load has ended.
+  void JudgeFinal(const std::vector<std::string>& values);
+
+  const std::vector<std::string>& accounts() const { return accounts_; }
+  std::uint64_t totals_judged() const { return judge_.judged(); }
+  std::uint64_t backups_judged() const { return backups_judged_; }
+
+ private:
+  using Results = std::vector<OperationResult>;  // by shard
+  using Continuation = std::function<void(const Results&)>;
+  struct Backup {
+    std::uint64_t id = 0;
+    std::vector<Slot> fenced_since;
+    unsigned polls = 0;
+  };
+
+  Amounts DrawTransfer();
+  void Transfer(const Amounts& changes, std::vector<BatchOp> ops);
+  void TransferByAdds();
+  void TransferByVersions();
+  void RewriteOneAccount();
+  void ReadAll();
+
+  void AskEveryShard(const std::function<Operation(ShardId)>& request, const Continuation& done);
+  void Fence(const Backup& backup, std::uint64_t duration_ms, const Continuation& done);
+  void Drain(const Backup& backup);
+  void Copy(const Backup& backup);
+  void EndBackup(const Backup& backup, const Results& pages);
+
+  TransactionClient& client_;
+  BankJudge judge_;
+  std::vector<std::string> accounts_;
+  bool backing_up_ = false;
+  std::uint64_t backups_judged_ = 0;
+};
+
+}  // namespace decree::sim

@@ -1,0 +1,138 @@
+#include "tests/sim/workload/transaction_client.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace decree::sim {
+namespace {
+
+constexpr double kKeyedBatches = 0.15;
+constexpr unsigned kMaxKeyedCalls = 3;
+
+bool IsFinalAnswer(Errc code) { return code == Errc::kOk || code == Errc::kPreconditionFailed; }
+
+}  // namespace
+
+Operation BatchOf(std::vector<BatchOp> ops) {
+  Operation batch;
+  batch.kind = OperationKind::kBatch;
+  batch.ops = std::move(ops);
+  return batch;
+}
+
+Operation BatchOfGets(const std::vector<std::string>& keys) {
+  Operation batch = BatchOf({});
+  for (const std::string& key : keys) batch.ops.push_back({.kind = BatchOpKind::kGet, .key = key});
+  return batch;
+}
+
+Condition Unchanged(std::uint64_t version) {
+  return {version == 0 ? ConditionKind::kAbsent : ConditionKind::kVersionIs, version, {}};
+}
+
+linearizability::Outcome OutcomeOf(const OperationResult& result) {
+  if (result.code == Errc::kOk) return linearizability::Outcome::kCommitted;
+  return MaybeApplied(result.code) ? linearizability::Outcome::kUnknown
+                                   : linearizability::Outcome::kAborted;
+}
+
+TransactionClient::TransactionClient(Cluster& cluster, History& history, StartOutside outside,
+                                     Duration timeout)
+    : cluster_(cluster), history_(history), outside_(std::move(outside)), timeout_(timeout) {}
+
+std::vector<std::string> TransactionClient::Pick(std::vector<std::string> keys, std::size_t least,
+                                                 std::size_t most) {
+  const std::size_t count = std::min<std::size_t>(random().Between(least, most), keys.size());
+  for (std::size_t i = 0; i < count; ++i) {
+    std::swap(keys[i], keys[i + random().Below(keys.size() - i)]);
+  }
+  keys.resize(count);
+  return keys;
+}
+
+void TransactionClient::After(Nanos delay, Task task) {
+  ++under_way_;
+  world().At(world().now() + delay, EventKind::kClient, nullptr, 0, [this, task = std::move(task)] {
+    --under_way_;
+    task();
+  });
+}
+
+void TransactionClient::Send(Operation operation, const Done& done) {
+  operation.timeout = timeout_;
+  if (operation.kind == OperationKind::kShardCall) return SendOnce(operation, done);
+  const bool batch = operation.kind == OperationKind::kBatch;
+  CoreChecker& checker = cluster_.network().core_checker();
+  checker.Called(operation);
+  Operation counted;
+  if (batch || operation.kind == OperationKind::kPut) counted.kind = OperationKind::kPut;
+  const std::uint64_t handle = history_.Counted(counted, "transaction");
+  if (batch && random().Chance(kKeyedBatches)) {
+    operation.idempotency_key = "transaction" + std::to_string(NextNumber());
+  }
+  SendUntilKnown(operation, 0, [=, this, &checker](const OperationResult& result) {
+    history_.Answered(handle, result);
+    checker.Answered(operation, result);
+    if (result.code == Errc::kImpossible && cluster_.options().format_level >= kFormatLevel2) {
+      world().Fail("a valid batch was refused: " + result.detail);
+    }
+    done(result);
+  });
+}
+
+void TransactionClient::SendUntilKnown(const Operation& operation, unsigned earlier_calls,
+                                       const Done& done) {
+  SendOnce(operation, [=, this](const OperationResult& result) {
+    if (operation.idempotency_key.empty()) return done(result);
+    if (IsFinalAnswer(result.code)) {
+      if (random().Chance(0.5)) ExpectSameAnswer(operation, result);
+      return done(result);
+    }
+    if (earlier_calls == 0 && !MaybeApplied(result.code)) return done(result);
+    if (earlier_calls + 1 == kMaxKeyedCalls) return done({.code = Errc::kOutcomeUnknown});
+    SendUntilKnown(operation, earlier_calls + 1, done);
+  });
+}
+
+void TransactionClient::ExpectSameAnswer(const Operation& operation, const OperationResult& first) {
+  SendOnce(operation, [this, key = operation.idempotency_key,
+                       answer = Encode(first.command)](const OperationResult& again) {
+    if (!IsFinalAnswer(again.code) || Encode(again.command) == answer) return;
+    world().Fail("a batch that was sent again under key " + key +
+                 " got another answer than before");
+  });
+}
+
+void TransactionClient::SendOnce(const Operation& operation, const Done& done) {
+  ++under_way_;
+  const auto answered = std::make_shared<bool>(false);
+  const Done finish = [this, answered, done](const OperationResult& result) {
+    if (std::exchange(*answered, true)) return;
+    --under_way_;
+    After(0, [done, result] { done(result); });
+  };
+  if (outside_ && random().Chance(0.4)) return outside_(operation, finish);
+  const std::optional<MachineId> door = cluster_.AnyUp();
+  if (!door) return finish({.code = Errc::kUnavailable});
+  const std::shared_ptr<Life> life = cluster_.node(*door).life();
+  Supervise(life, answered, finish);
+  cluster_.Start(*door, operation, [life, finish](const OperationResult& result) {
+    if (life->alive) finish(result);
+  });
+}
+
+// A request that came while its node was paused begins when the node goes on.
+void TransactionClient::Supervise(const std::shared_ptr<Life>& life,
+                                  const std::shared_ptr<bool>& answered, const Done& finish) {
+  const Nanos patience = timeout_.count() + 2 * kSeconds;
+  world().At(world().now() + patience, EventKind::kClient, nullptr, 0, [=, this] {
+    if (*answered) return;
+    if (life->alive && life->paused_until + patience > world().now()) {
+      return Supervise(life, answered, finish);
+    }
+    if (life->alive) world().Fail("a transaction was never answered");
+    finish({.code = Errc::kOutcomeUnknown});
+  });
+}
+
+}  // namespace decree::sim
