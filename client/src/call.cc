@@ -1,5 +1,7 @@
 #include "client/src/call.h"
 
+#include <algorithm>
+
 #include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 
@@ -50,6 +52,76 @@ Status CheckDelete(const WriteOptions& options) {
   return Error(Errc::kInvalidArgument, "a delete does not accept if_absent or ttl");
 }
 
+BatchOpKind ToBatchOpKind(WriteBatch::Kind kind) {
+  switch (kind) {
+    case WriteBatch::Kind::kPut:
+      break;
+    case WriteBatch::Kind::kDelete:
+      return BatchOpKind::kDelete;
+    case WriteBatch::Kind::kCheck:
+      return BatchOpKind::kCheck;
+    case WriteBatch::Kind::kGet:
+      return BatchOpKind::kGet;
+    case WriteBatch::Kind::kAdd:
+      return BatchOpKind::kAdd;
+    case WriteBatch::Kind::kTouch:
+      return BatchOpKind::kTouch;
+  }
+  return BatchOpKind::kPut;
+}
+
+// An add or a touch has the arguments of a put, but exists only as an operation of a batch.
+Result<Operation> MakeBatchOfOne(BatchOpKind kind, PutCall call) {
+  Result<Operation> made = MakePut(std::move(call));
+  if (!made) return made;
+  made->kind = OperationKind::kBatch;
+  made->ops.push_back({kind, std::exchange(made->key, {}), std::exchange(made->value, {}),
+                       std::exchange(made->condition, {}), std::exchange(made->ttl_ms, 0)});
+  return made;
+}
+
+Error WithoutOperation(const Error& error) {
+  constexpr std::string_view kFirst = "operation 0: ";
+  if (!error.detail().starts_with(kFirst)) return error;
+  return {error.code(), error.detail().substr(kFirst.size()), error.present()};
+}
+
+Error ToBatchError(const OperationResult& result) {
+  Error error = ToError(result);
+  if (result.code != Errc::kPreconditionFailed) return error;
+  return {error.code(),
+          "operation " + std::to_string(result.command.ops.size()) + ": " + error.detail(),
+          error.present()};
+}
+
+Error MalformedBatchResult() {
+  return {Errc::kOutcomeUnknown, "the response lacks the result of an operation"};
+}
+
+Result<Operation> MakeRangeCall(OperationKind kind, ScanOptions options,
+                                std::optional<ShardId> shard = std::nullopt) {
+  KeyRange range;
+  range.prefix = std::move(options.prefix);
+  range.start = std::move(options.start);
+  range.end = std::move(options.end);
+  range.after = std::move(options.after);
+  range.limit = options.limit;
+  range.keys_only = options.keys_only;
+  range.consistency = ConsistencyOf(options.read);
+  range.reverse = options.reverse;
+  range.shard = shard;
+  if (const Status limits = CheckLimits(range); !limits) return limits.error();
+  if (const Status retry = CheckRetry(options.read.retry); !retry) return retry.error();
+  Operation operation = ToOperation(std::move(range), options.read.timeout, kind);
+  operation.retry = options.read.retry;
+  return operation;
+}
+
+std::optional<std::chrono::system_clock::time_point> ExpiryOf(WallMs expires_at_ms) {
+  if (expires_at_ms == 0) return std::nullopt;
+  return std::chrono::system_clock::time_point(milliseconds(expires_at_ms));
+}
+
 }  // namespace
 
 Status CheckRetry(const RetryPolicy& retry) {
@@ -72,11 +144,10 @@ Result<BatchOp> MakeBatchOp(WriteBatch::Op from) {
                  "idempotency_key cannot be set per operation; set it on the batch");
   }
   BatchOp op;
-  if (from.kind == WriteBatch::Kind::kDelete) {
-    op.kind = BatchOpKind::kDelete;
+  op.kind = ToBatchOpKind(from.kind);
+  if (op.kind == BatchOpKind::kDelete) {
     if (auto ok = CheckDelete(from.options); !ok) return ok.error();
   }
-  if (from.kind == WriteBatch::Kind::kCheck) op.kind = BatchOpKind::kCheck;
   op.key = std::move(from.key);
   op.value = std::move(from.value);
   if (auto ok = Apply(from.options, op); !ok) return ok.error();
@@ -168,50 +239,49 @@ Result<Operation> MakeBatch(BatchCall call) {
   return operation;
 }
 
-Result<Operation> MakeScan(ScanCall call) {
-  ScanOptions& options = call.options;
-  KeyRange range;
-  range.prefix = std::move(options.prefix);
-  range.start = std::move(options.start);
-  range.end = std::move(options.end);
-  range.after = std::move(options.after);
-  range.limit = options.limit;
-  range.keys_only = options.keys_only;
-  range.consistency = ConsistencyOf(options.read);
-  if (const Status limits = CheckLimits(range); !limits) return limits.error();
-  if (const Status retry = CheckRetry(options.read.retry); !retry) return retry.error();
-  Operation operation = ToOperation(std::move(range), options.read.timeout);
-  operation.retry = options.read.retry;
-  return operation;
+Result<Operation> MakeAdd(AddCall call) {
+  return MakeBatchOfOne(BatchOpKind::kAdd,
+                        {std::move(call.key), std::to_string(call.delta), call.options});
 }
 
+Result<Operation> MakeTouch(TouchCall call) {
+  call.options.ttl = call.ttl;
+  return MakeBatchOfOne(BatchOpKind::kTouch, {std::move(call.key), {}, call.options});
+}
+
+Result<Operation> MakeScan(ScanCall call) {
+  return MakeRangeCall(OperationKind::kScanRange, std::move(call.options));
+}
+
+// As a range, because Method::kScan does not return expiry times.
 Result<Operation> MakeScan(ScanShardCall call) {
-  const ScanOptions& options = call.options;
+  ScanOptions& options = call.options;
   if (!options.start.empty() || !options.end.empty() || options.keys_only) {
     return Error(Errc::kInvalidArgument, "start, end and keys_only are valid only for Scan");
   }
-  if (call.options.limit == 0) return Error(Errc::kInvalidArgument, "limit must be above zero");
-  Operation operation;
-  operation.kind = OperationKind::kScan;
-  operation.shard = ShardId{call.shard};
-  operation.scan.prefix = std::move(call.options.prefix);
-  operation.scan.after = std::move(call.options.after);
-  operation.scan.limit = call.options.limit;
-  operation.scan.consistency = ConsistencyOf(options.read);
-  operation.consistency = ConsistencyOf(options.read);
-  operation.timeout = call.options.read.timeout;
-  operation.retry = call.options.read.retry;
-  if (auto ok = CheckRetry(operation.retry); !ok) return ok.error();
-  return operation;
+  if (options.limit == 0) return Error(Errc::kInvalidArgument, "limit must be above zero");
+  options.limit = std::min(options.limit, kMaxScanRows);
+  return MakeRangeCall(OperationKind::kScanRange, std::move(options), ShardId{call.shard});
+}
+
+Result<Operation> MakeCount(CountCall call) {
+  call.options.limit = kMaxScanRows;
+  return MakeRangeCall(OperationKind::kCount, std::move(call.options));
+}
+
+Result<Operation> MakeDelPrefix(DelPrefixCall call) {
+  ScanOptions options;
+  options.prefix = std::move(call.prefix);
+  options.read.timeout = call.options.timeout;
+  options.read.retry = call.options.retry;
+  return MakeRangeCall(OperationKind::kDeleteRange, std::move(options));
 }
 
 Value ValueOf(ReadResult row) {
   Value value;
   value.value = std::move(row.value);
   value.version = Version{row.version};
-  if (row.expires_at_ms != 0) {
-    value.expires_at = std::chrono::system_clock::time_point(milliseconds(row.expires_at_ms));
-  }
+  value.expires_at = ExpiryOf(row.expires_at_ms);
   return value;
 }
 
@@ -226,16 +296,46 @@ Result<Version> ToVersion(OperationResult result) {
 }
 
 Result<std::vector<Version>> ToVersions(OperationResult result) {
-  if (result.code == Errc::kPreconditionFailed) {
-    const Error failed = ToError(result);
-    return Error(failed.code(),
-                 "operation " + std::to_string(result.command.ops.size()) + ": " + failed.detail(),
-                 failed.present());
-  }
-  if (result.code != Errc::kOk) return ToError(result);
+  if (result.code != Errc::kOk) return ToBatchError(result);
   std::vector<Version> versions;
   for (const BatchOpResult& op : result.command.ops) versions.push_back(Version{op.version});
   return versions;
+}
+
+Result<std::vector<OpResult>> ToOpResults(const std::vector<WriteBatch::Kind>& kinds,
+                                          OperationResult result) {
+  if (result.code != Errc::kOk) return ToBatchError(result);
+  CommandResult& command = result.command;
+  if (command.ops.size() != kinds.size()) return MalformedBatchResult();
+  std::vector<OpResult> results(kinds.size());
+  for (std::size_t i = 0; i < kinds.size(); ++i) {
+    const BatchOpResult& op = command.ops[i];
+    results[i] = {Version{op.version}, std::nullopt, op.created, ExpiryOf(op.expires_at_ms)};
+    const bool found = kinds[i] == WriteBatch::Kind::kGet && op.version != 0;
+    if (!found && kinds[i] != WriteBatch::Kind::kAdd) continue;
+    if (i >= command.values.size()) return MalformedBatchResult();
+    results[i].value = std::move(command.values[i]);
+  }
+  return results;
+}
+
+Result<std::int64_t> ToSum(const OperationResult& result) {
+  if (result.code != Errc::kOk) return WithoutOperation(ToError(result));
+  if (result.command.values.size() != 1) return MalformedBatchResult();
+  const std::optional<std::int64_t> sum = ParseCounter(result.command.values.front());
+  if (!sum) return MalformedBatchResult();
+  return *sum;
+}
+
+Result<Version> ToTouched(const OperationResult& result) {
+  if (result.code != Errc::kOk) return WithoutOperation(ToError(result));
+  if (result.command.ops.size() != 1) return MalformedBatchResult();
+  return Version{result.command.ops.front().version};
+}
+
+Result<std::uint64_t> ToCount(const OperationResult& result) {
+  if (result.code != Errc::kOk) return ToError(result);
+  return result.count;
 }
 
 Result<bool> ToRemoved(OperationResult result) {
@@ -249,7 +349,8 @@ Result<ScanPage> ToScanPage(OperationResult result) {
   page.complete = result.scan.complete;
   page.rows.reserve(result.scan.rows.size());
   for (ScanRow& row : result.scan.rows) {
-    page.rows.push_back({std::move(row.key), std::move(row.value), Version{row.version}});
+    page.rows.push_back({std::move(row.key), std::move(row.value), Version{row.version},
+                         ExpiryOf(row.expires_at_ms)});
   }
   return page;
 }

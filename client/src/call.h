@@ -14,6 +14,10 @@ Result<Operation> MakePut(PutCall call);
 Result<Operation> MakeDel(DelCall call);
 Result<Operation> MakeCas(CasCall call);
 Result<Operation> MakeBatch(BatchCall call);
+Result<Operation> MakeAdd(AddCall call);
+Result<Operation> MakeTouch(TouchCall call);
+Result<Operation> MakeCount(CountCall call);
+Result<Operation> MakeDelPrefix(DelPrefixCall call);
 Result<Operation> MakeScan(ScanShardCall call);
 Result<Operation> MakeScan(ScanCall call);
 Result<BatchOp> MakeBatchOp(WriteBatch::Op op);
@@ -25,6 +29,12 @@ Result<Value> ToValue(OperationResult result);
 Result<Version> ToVersion(OperationResult result);
 Result<bool> ToRemoved(OperationResult result);
 Result<std::vector<Version>> ToVersions(OperationResult result);
+// `kinds`: of the batch's operations.
+Result<std::vector<OpResult>> ToOpResults(const std::vector<WriteBatch::Kind>& kinds,
+                                          OperationResult result);
+Result<std::int64_t> ToSum(const OperationResult& result);
+Result<Version> ToTouched(const OperationResult& result);
+Result<std::uint64_t> ToCount(const OperationResult& result);
 Result<ScanPage> ToScanPage(OperationResult result);
 
 }  // namespace decree::detail

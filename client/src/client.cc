@@ -171,6 +171,33 @@ void Launch(const StatePtr& state, std::uint64_t call, BatchCall batch,
   Start(state, call, MakeBatch(std::move(batch)), std::move(done), ToVersions);
 }
 
+void Launch(const StatePtr& state, std::uint64_t call, ExecuteCall execute,
+            Done<std::vector<OpResult>> done) {
+  std::vector<WriteBatch::Kind> kinds;
+  for (const WriteBatch::Op& op : execute.batch.ops()) kinds.push_back(op.kind);
+  Start(state, call, MakeBatch({std::move(execute.batch), execute.options}), std::move(done),
+        [kinds = std::move(kinds)](OperationResult result) {
+          return ToOpResults(kinds, std::move(result));
+        });
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, AddCall add, Done<std::int64_t> done) {
+  Start(state, call, MakeAdd(std::move(add)), std::move(done), ToSum);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, TouchCall touch, Done<Version> done) {
+  Start(state, call, MakeTouch(std::move(touch)), std::move(done), ToTouched);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, CountCall count, Done<std::uint64_t> done) {
+  Start(state, call, MakeCount(std::move(count)), std::move(done), ToCount);
+}
+
+void Launch(const StatePtr& state, std::uint64_t call, DelPrefixCall del,
+            Done<std::uint64_t> done) {
+  Start(state, call, MakeDelPrefix(std::move(del)), std::move(done), ToCount);
+}
+
 void Launch(const StatePtr& state, std::uint64_t call, ScanShardCall scan, Done<ScanPage> done) {
   Start(state, call, MakeScan(std::move(scan)), std::move(done), ToScanPage);
 }
@@ -307,6 +334,37 @@ Result<Version> Client::Cas(std::string_view key, std::string_view expected, std
 
 Result<std::vector<Version>> Client::Batch(const WriteBatch& batch, BatchOptions options) const {
   return detail::LaunchAndWait<std::vector<Version>>(state_, detail::BatchCall{batch, options});
+}
+
+Result<std::vector<OpResult>> Client::Execute(const WriteBatch& batch, BatchOptions options) const {
+  return detail::LaunchAndWait<std::vector<OpResult>>(state_, detail::ExecuteCall{batch, options});
+}
+
+Status Client::Transact(const Transaction::Function& function, TransactOptions options) const {
+  if (const Status retry = detail::CheckRetry(options.retry); !retry) return retry.error();
+  if (options.timeout.count() < 0) return detail::NoTimeLeft();
+  options.timeout = detail::TimeoutOf(state_, options.timeout);
+  return Transaction::Run(*this, function, options);
+}
+
+Result<std::int64_t> Client::Add(std::string_view key, std::int64_t delta,
+                                 WriteOptions options) const {
+  return detail::LaunchAndWait<std::int64_t>(state_,
+                                             detail::AddCall{std::string(key), delta, options});
+}
+
+Result<Version> Client::Touch(std::string_view key, std::chrono::milliseconds ttl,
+                              WriteOptions options) const {
+  return detail::LaunchAndWait<Version>(state_, detail::TouchCall{std::string(key), ttl, options});
+}
+
+Result<std::uint64_t> Client::DelPrefix(std::string_view prefix, DelPrefixOptions options) const {
+  return detail::LaunchAndWait<std::uint64_t>(state_,
+                                              detail::DelPrefixCall{std::string(prefix), options});
+}
+
+Result<std::uint64_t> Client::Count(ScanOptions options) const {
+  return detail::LaunchAndWait<std::uint64_t>(state_, detail::CountCall{std::move(options)});
 }
 
 std::vector<Result<Value>> Client::MultiGet(std::vector<std::string> keys,

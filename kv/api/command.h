@@ -199,6 +199,8 @@ struct ScanRow {
   std::string key;
   std::string value;
   std::uint64_t version = 0;
+  // Wall time; 0: never, or unknown. Method::kScan does not carry it: see ScanShardsResult.
+  WallMs expires_at_ms = 0;
   DECREE_FIELDS(key, value, version)
 };
 struct ScanResult {

@@ -146,7 +146,7 @@ Status CheckLimits(const ScanRequest& request) {
   return CheckSize("'after' key", request.after, kMaxKeyBytes);
 }
 
-// The start after a key of the greatest length is that key and a zero byte.
+// The position above a key of the greatest length is that key and a zero byte.
 Status CheckLimits(const ScanShardsRequest& request) {
   for (const Status& checked :
        {CheckScanCount("shards", request.shards.size(), kMaxScanShards),
@@ -155,7 +155,7 @@ Status CheckLimits(const ScanShardsRequest& request) {
         CheckScanCount("bytes", request.max_bytes, kMaxScanBytes),
         CheckSize("prefix", request.prefix, kMaxKeyBytes),
         CheckSize("start key", request.start, kMaxKeyBytes + 1),
-        CheckSize("end key", request.end, kMaxKeyBytes)}) {
+        CheckSize("end key", request.end, kMaxKeyBytes + 1)}) {
     if (!checked) return checked;
   }
   for (const ShardPosition& position : request.shards) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "kv/api/command.h"
@@ -18,9 +19,35 @@ inline constexpr std::uint32_t kMaxScanRows = 10'000;               // of one pa
 inline constexpr std::size_t kMaxScanBytes = std::size_t{4} << 20;  // its keys and values
 inline constexpr std::size_t kMaxScanShards = 256;                  // of one request
 
+// The direction of a scan. A position lies between two keys, and is written as the lowest key above
+// it. So it is an inclusive lower bound and an exclusive upper bound in either direction.
+struct ScanOrder {
+  bool reverse = false;
+
+  // Of two keys, or of two positions.
+  bool Less(std::string_view a, std::string_view b) const { return reverse ? b < a : a < b; }
+  // The position from which `key` is the next one.
+  std::string PositionOf(std::string key) const {
+    if (reverse) key.push_back('\0');
+    return key;
+  }
+  // Whether the scan meets `key` before it stops at `cut`. Empty: it does not stop.
+  bool KeyPrecedes(std::string_view key, std::string_view cut) const {
+    return cut.empty() || (reverse ? key >= cut : key < cut);
+  }
+  // The same for a position to start from. Empty: the beginning.
+  bool Precedes(std::string_view from, std::string_view cut) const {
+    return from.empty() || cut.empty() || Less(from, cut);
+  }
+  // Of two positions to start from.
+  const std::string& Later(const std::string& a, const std::string& b) const {
+    return a.empty() || (!b.empty() && Less(a, b)) ? b : a;
+  }
+};
+
 struct ShardPosition {
   ShardId shard;
-  std::string start;  // applies if it is above the request's
+  std::string start;  // where the shard continues, if that is later than the request's bound
   DECREE_FIELDS(shard, start)
 };
 
@@ -29,30 +56,50 @@ struct ScanShardsRequest {
   std::string prefix;
   std::string start;  // inclusive
   std::string end;    // exclusive; empty: unbounded
-  // The result holds the lowest keys within these limits. One more row than a page has may be
+  // The result holds the first keys within these limits. One more row than a page has may be
   // requested, which shows whether the page is the last.
   std::uint32_t max_rows = 1;
   std::uint32_t max_rows_per_shard = 1;
   std::uint64_t max_bytes = kMaxScanBytes;  // the row that exceeds it is the last
   bool keys_only = false;
   Consistency consistency = Consistency::kLinearizable;
+  bool reverse = false;     // from `end` down to `start`
+  bool count_only = false;  // the pages have no rows, and the node chooses their length
   DECREE_FIELDS(shards, prefix, start, end, max_rows, max_rows_per_shard, max_bytes, keys_only,
-                consistency)
+                consistency, reverse, count_only)
 };
 
 // A shard's rows from its start up to `next`, all from one view.
 struct ShardPage {
   std::vector<ScanRow> rows;
-  std::optional<std::string> next;  // where to continue, inclusive; none: nothing follows
+  std::optional<std::string> next;  // the position to continue from; none: nothing follows
   Errc code = Errc::kOk;            // else the shard was not read
   NodeId leader;                    // as in RpcResponse
   Epoch epoch;
-  DECREE_FIELDS(rows, next, code, leader, epoch)
+  std::uint64_t count = 0;  // instead of the rows, if only that was requested
+  DECREE_FIELDS(rows, next, code, leader, epoch, count)
 };
 
 struct ScanShardsResult {
   std::vector<ShardPage> pages;  // in the order of the request
-  DECREE_FIELDS(pages)
+  // ScanRow::expires_at_ms of all rows, page by page; zeros at the end are left out.
+  std::vector<WallMs> expiries = {};
+  DECREE_FIELDS(pages, expiries)
+
+  void PackExpiries() {  // before it is encoded
+    for (const ShardPage& page : pages) {
+      for (const ScanRow& row : page.rows) expiries.push_back(row.expires_at_ms);
+    }
+    while (!expiries.empty() && expiries.back() == 0) expiries.pop_back();
+  }
+  void UnpackExpiries() {  // after it is decoded
+    std::size_t next = 0;
+    for (ShardPage& page : pages) {
+      for (ScanRow& row : page.rows) {
+        if (next < expiries.size()) row.expires_at_ms = expiries[next++];
+      }
+    }
+  }
 };
 
 // What a row counts towards the byte limits.

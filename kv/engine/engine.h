@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "decree/result.h"
+#include "kv/base/check.h"
 #include "kv/base/codec.h"
 #include "kv/base/ids.h"
 
@@ -40,7 +41,17 @@ struct PrefixRange {
   std::string_view prefix;
   ReadMode mode = ReadMode::kBlocking;
   bool fill_cache = false;  // a long scan must not evict what point reads use
+  // The cursor moves backward: Seek goes to the last row below its key, and Next to the row before.
+  bool reverse = false;
 };
+
+// The least key above all keys with the prefix; empty if there is none.
+inline std::string PrefixEnd(std::string_view prefix) {
+  std::string end(prefix);
+  while (end.ends_with('\xff')) end.pop_back();
+  if (!end.empty()) end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+  return end;
+}
 
 // A cursor over rows in bytewise key order.
 class RowCursor {
@@ -64,8 +75,9 @@ class RowView {
   // The same for a walk over most of the rows: it reads ahead.
   virtual std::unique_ptr<RowCursor> NewLongCursor() const { return NewCursor(); }
   // The same for rows with a prefix. It may end after the last of them, so that deleted rows
-  // further on cost nothing; callers still check the prefix.
-  virtual std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& /*range*/) const {
+  // further on cost nothing; callers still check the prefix. The views of an Engine override it.
+  virtual std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& range) const {
+    DECREE_CHECK(!range.reverse);
     return NewCursor();
   }
 };

@@ -30,6 +30,9 @@ class FailedView : public RowView {
   std::unique_ptr<RowCursor> NewCursor() const override {
     return std::make_unique<FailedCursor>(why_);
   }
+  std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& /*range*/) const override {
+    return NewCursor();
+  }
 
  private:
   const Error why_;

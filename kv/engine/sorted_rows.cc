@@ -11,17 +11,26 @@ namespace {
 
 class SortedRowsCursor : public RowCursor {
  public:
-  explicit SortedRowsCursor(std::shared_ptr<const SortedRows> rows)
-      : rows_(std::move(rows)), index_(rows_->size()) {}
-  void Seek(std::string_view key) override { index_ = rows_->LowerBound(key); }
+  SortedRowsCursor(std::shared_ptr<const SortedRows> rows, bool reverse)
+      : rows_(std::move(rows)), reverse_(reverse), index_(rows_->size()) {}
+  void Seek(std::string_view key) override {
+    index_ = rows_->LowerBound(key);
+    if (reverse_) StepBack();
+  }
   bool Valid() const override { return index_ < rows_->size(); }
-  void Next() override { ++index_; }
+  void Next() override {
+    if (reverse_) return StepBack();
+    ++index_;
+  }
   std::string_view key() const override { return (*rows_)[index_].key; }
   std::string_view value() const override { return (*rows_)[index_].value; }
   Status status() const override { return {}; }
 
  private:
+  void StepBack() { index_ = index_ == 0 ? rows_->size() : index_ - 1; }
+
   const std::shared_ptr<const SortedRows> rows_;
+  const bool reverse_;
   std::size_t index_;
 };
 
@@ -29,8 +38,9 @@ class SortedRowsView : public RowView {
  public:
   explicit SortedRowsView(std::shared_ptr<const SortedRows> rows) : rows_(std::move(rows)) {}
   StoredRow Get(std::string_view key) const override { return rows_->Get(key); }
-  std::unique_ptr<RowCursor> NewCursor() const override {
-    return std::make_unique<SortedRowsCursor>(rows_);
+  std::unique_ptr<RowCursor> NewCursor() const override { return NewPrefixCursor({}); }
+  std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& range) const override {
+    return std::make_unique<SortedRowsCursor>(rows_, range.reverse);
   }
 
  private:

@@ -34,6 +34,12 @@ Status CheckOperation(const Operation& operation) {
       return CheckReadKeys(operation.keys);
     case OperationKind::kScan:
       return CheckLimits(operation.scan);
+    case OperationKind::kDeleteRange:
+      if (operation.range->prefix.empty()) {
+        return Error(Errc::kInvalidArgument, "a delete by prefix needs a prefix that is not empty");
+      }
+      [[fallthrough]];
+    case OperationKind::kCount:
     case OperationKind::kScanRange:
       return CheckLimits(*operation.range);
     case OperationKind::kScanShards:
@@ -132,6 +138,8 @@ std::uint64_t Caller::Impl::Start(Operation operation, OperationCallback done) {
   op.deadline = executor.Now() + std::min(op.operation.timeout, kLongestTimeout);
   const Status limits = CheckOperation(op.operation);
   if (limits) op.once = TokenOf(op.operation);
+  op.reads_only = op.operation.kind == OperationKind::kBatch && !op.once &&
+                  std::ranges::none_of(op.operation.ops, Writes, &BatchOp::kind);
   const bool full = ops.size() > kMaxOperations || op_bytes > kMaxOperationBytes;
   if (closed) {
     Fail(op, Error(Errc::kCancelled, "the client is closing"));
@@ -238,9 +246,15 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   op_bytes -= op.bytes;
   watches -= op.IsWatch();
   const std::unique_ptr<CallerScan> scan = std::move(op.scan);
+  const std::unique_ptr<CallerDelete> deletion = std::move(op.deletion);
   ops.erase(op.id);
   if (scan) {
+    result.count = scan->keys.count();
     for (const std::uint64_t part : scan->parts) Cancel(part);
+  }
+  if (deletion) {
+    deletion->Report(result);
+    for (const std::uint64_t part : deletion->parts) Cancel(part);
   }
   if (opens_session) OnOpened(shard, result);
   PumpWaiting(shard);

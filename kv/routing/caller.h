@@ -52,9 +52,12 @@ enum class OperationKind : std::uint8_t {
   kWatch,
   kGetMany,
   kSkip,
-  kScanRange,  // of all shards
+  kScanRange,   // of all shards
   kScanShards,  // one request of such a scan
-  kShardCall    // see ShardCall
+  kShardCall,   // see ShardCall
+  // These two take any number of requests, and the timeout applies to each of them.
+  kCount,
+  kDeleteRange  // not atomic; kOutcomeUnknown if it fails after it may have deleted a key
 };
 
 struct Operation {
@@ -69,7 +72,7 @@ struct Operation {
   std::vector<BatchOp> ops;               // batch
   WatchRequest watch;                     // watch; it waits no longer than half of the time-out
   std::vector<std::string> keys;          // get many; all of the shard
-  std::shared_ptr<const KeyRange> range;  // scan range
+  std::shared_ptr<const KeyRange> range;  // scan range, count, delete range
   std::shared_ptr<const ScanShardsRequest> scan_shards;  // scan shards; `shard` is its first
   // put, delete, batch: whoever asks for the same under the same key within an hour gets the first
   // answer, and for something else kImpossible (kv/routing/idempotency.h). Empty: none.
@@ -99,6 +102,7 @@ struct OperationResult {
   ScanShardsResult scan_shards;  // scan shards
   WatchResult watch;             // watch
   ReadManyResult many;           // get many; perhaps not of all keys
+  std::uint64_t count = 0;       // keys counted or deleted, also after a failure
   std::optional<ShardId> shard;  // none: it ended before the shard was known
   ShardId last_shard;            // scan range: the highest one read; `shard` is the lowest
   Epoch epoch;                   // as the node knew it that answered or refused; 0: not known

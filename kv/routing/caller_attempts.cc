@@ -69,14 +69,17 @@ Error FinalRefusal(const CallerOp& op, RpcResponse response) {
 
 CommandView BuildCommand(const CallerOp& op) {
   CommandView command;
-  command.session.client = op.session->client;
   if (op.opens_session) {
+    command.session.client = op.session->client;
     command.kind = CommandKind::kOpenSession;
     return command;
   }
-  command.session.sequence = op.sequence;
-  command.session.opened = op.session->opened;
-  command.session.acked_below = op.session->sequences.oldest();
+  if (!op.reads_only) {
+    command.session = {.client = op.session->client,
+                       .sequence = op.sequence,
+                       .acked_below = op.session->sequences.oldest(),
+                       .opened = op.session->opened};
+  }
   command.kind = op.crosses_shards ? CommandKind::kCrossShardBatch : KindOf(op.operation);
   command.ops = ViewOf(op.operation.ops);
   command.key = op.operation.key;
@@ -116,10 +119,11 @@ bool DecodeBody(const CallerOp& op, const std::string& body, OperationResult* re
 
 void Caller::Impl::Advance(CallerOp& op) {
   if (!map) return NeedMap(op);
-  if (op.operation.kind == OperationKind::kScanRange) return StartScan(op);
+  const OperationKind kind = op.operation.kind;
+  if (kind == OperationKind::kScanRange || kind == OperationKind::kCount) return StartScan(op);
+  if (kind == OperationKind::kDeleteRange) return StartDelete(op);
   if (!Locate(op)) return;
-  const bool batch = op.operation.kind == OperationKind::kBatch;
-  if (batch && op.once && !op.claimed) return Claim(op);
+  if (kind == OperationKind::kBatch && op.once && !op.claimed) return Claim(op);
   if (op.IsWrite() && !op.session) {
     if (Enqueue(op, shards[op.operation.shard].leader) || !BindSession(op)) return;
   }
@@ -161,7 +165,7 @@ RpcRequest Caller::Impl::BuildRequest(const CallerOp& op) const {
   request.shard = op.operation.shard;
   const auto left = std::chrono::ceil<milliseconds>(op.deadline - executor.Now());
   request.timeout_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(1, left.count()));
-  if (op.IsWrite()) {
+  if (op.IsWrite() || op.reads_only) {
     request.method = Method::kWrite;
     request.body = Encode(BuildCommand(op));
   } else if (op.operation.kind == OperationKind::kShardCall) {
@@ -233,7 +237,7 @@ void Caller::Impl::OnRefusal(CallerOp& op, NodeId target, const RpcResponse& res
       if (op.NearsItsEnd(executor.Now())) return FailLate(op);
       return PauseOrEnd(op);
     case Verdict::kSessionLost:
-      return OnSessionLost(op);
+      return op.session ? OnSessionLost(op) : PauseOrEnd(op);
     default:
       ForgetLeader(op, target);
       return TryElsewhere(op);

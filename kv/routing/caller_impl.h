@@ -8,7 +8,7 @@
 // caller.cc holds start and end, caller_attempts.cc what answers and silence mean,
 // caller_routing.cc where an attempt goes, caller_sessions.cc the sessions, caller_claims.cc what a
 // batch with an idempotency key needs before its session, caller_queues.cc who waits for room,
-// caller_scans.cc scans of all shards.
+// caller_scans.cc scans and counts of all shards, caller_deletes.cc deletes of a range.
 #pragma once
 
 #include <algorithm>
@@ -107,13 +107,29 @@ struct CallerTicket {
 
 // A scan of all shards in progress.
 struct CallerScan {
-  CallerScan(KeyRange range, std::uint32_t shards) : keys(std::move(range), shards) {}
+  CallerScan(KeyRange range, std::uint32_t shards, bool count_only)
+      : keys(std::move(range), shards, count_only) {}
 
   KeyScan keys;
   std::vector<std::uint64_t> parts;  // its operations; some may have ended
   bool per_shard = false;            // uses Method::kScan
   bool refused = false;              // because a node refused Method::kScanShards
   OperationResult result;            // who has answered so far
+};
+
+// A delete of a range in progress.
+struct CallerDelete {
+  KeyRange range;                             // what is not scanned yet
+  bool scanned = false;                       // nothing is left of it
+  std::vector<std::vector<BatchOp>> waiting;  // the batches of the last page that are not sent yet
+  std::vector<std::uint64_t> parts;           // its operations; some may have ended
+  std::size_t batches_under_way = 0;
+  std::uint64_t deleted = 0;
+  bool unknown = false;          // a batch ended with kOutcomeUnknown
+  std::optional<Error> failure;  // the first one; nothing more is sent
+
+  // Completes the result of the whole, however it ended.
+  void Report(OperationResult& result) const;
 };
 
 enum class CallerPhase : std::uint8_t {
@@ -124,6 +140,7 @@ enum class CallerPhase : std::uint8_t {
   kSent,
   kPaused,
   kScanning,
+  kDeleting,
   kRefused
 };
 
@@ -144,7 +161,8 @@ struct CallerOp {
   Instant deadline;
   std::shared_ptr<CallerSession> session;  // writes, once they have a sequence
   std::uint64_t sequence = 0;
-  std::unique_ptr<CallerScan> scan;  // in phase kScanning
+  std::unique_ptr<CallerScan> scan;        // in phase kScanning
+  std::unique_ptr<CallerDelete> deletion;  // in phase kDeleting
 
   std::uint64_t attempt = 0;  // number of the latest one; only its answer steers what comes next
   NodeId target;              // of the latest attempt
@@ -161,6 +179,9 @@ struct CallerOp {
   Refuser refuser;                // who said so
   bool located = false;           // operation.shard is a shard of the map
   bool crosses_shards = false;    // a batch; operation.shard is its home
+  // A batch of gets and checks without an idempotency key. It is safe to repeat, so it needs no
+  // session, which a token with the role read could not open.
+  bool reads_only = false;
 
   // Who is busy so shortly before the end will still be then.
   bool NearsItsEnd(Instant now) const {
@@ -169,9 +190,10 @@ struct CallerOp {
   bool IsWatch() const { return operation.kind == OperationKind::kWatch && !opens_session; }
   bool IsScan() const {
     return operation.kind == OperationKind::kScan || operation.kind == OperationKind::kScanShards ||
-           operation.kind == OperationKind::kScanRange;
+           operation.kind == OperationKind::kScanRange || operation.kind == OperationKind::kCount;
   }
   bool IsWrite() const {
+    if (reads_only) return false;
     return opens_session ||
            (operation.kind != OperationKind::kGet && operation.kind != OperationKind::kGetMany &&
             operation.kind != OperationKind::kShardCall && !IsScan() && !IsWatch());
@@ -234,6 +256,12 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
                   OperationResult result);
   void NoteScanPages(CallerScan& scan, const ScanShardsRequest& request,
                      const OperationResult& result);
+
+  // ---- deletes of a range (caller_deletes.cc) ----
+  void StartDelete(CallerOp& op);
+  void ContinueDelete(CallerOp& op);
+  void StartDeletePart(CallerOp& op, Operation part);
+  void OnDeletePart(std::uint64_t id, OperationKind kind, OperationResult result);
 
   // ---- crowded nodes (caller_queues.cc) ----
   CallerQueue* QueueOf(const CallerOp& op, NodeId node);  // null: it never waits

@@ -1,6 +1,6 @@
 // A scan of all shards. KeyScan says what to request; each request is an operation of our own,
 // routed and retried by its first shard. The scan needs no alarm: its requests share its deadline,
-// and the one that fails knows the reason.
+// and the one that fails knows the reason. Those of a count each have the whole timeout.
 #include <algorithm>
 #include <utility>
 
@@ -12,6 +12,9 @@ namespace {
 
 // How long to scan shard by shard after meeting a node of release 0.1.0.
 constexpr Duration kPerShardScansFor = 60s;
+
+constexpr char kNoReverseScans[] =
+    "a node runs release 0.1.0, which cannot scan in reverse: upgrade all nodes";
 
 // Release 0.1.0 refuses the method as unknown, or as forbidden for a token with a prefix.
 bool MayBeUnknownMethod(Errc code) {
@@ -32,9 +35,21 @@ std::uint64_t VotersKey(const ShardEntry& entry) {
 void Caller::Impl::StartScan(CallerOp& op) {
   op.phase = CallerPhase::kScanning;
   alarms->Clear(op.id);
-  op.scan = std::make_unique<CallerScan>(*op.operation.range,
-                                         static_cast<std::uint32_t>(map->shards.size()));
-  op.scan->per_shard = executor.Now() < per_shard_scans_until;
+  const bool count_only = op.operation.kind == OperationKind::kCount;
+  KeyRange range = *op.operation.range;
+  if (count_only) {
+    range.limit = kMaxScanRows;
+    // Release 0.1.0 scans forward only, and the number is the same.
+    if (range.reverse) {
+      range.end = ScanOrder{true}.Later(range.end, range.after);
+      range.after.clear();
+    }
+    range.reverse = false;
+  }
+  const bool per_shard = !range.reverse && executor.Now() < per_shard_scans_until;
+  op.scan = std::make_unique<CallerScan>(
+      std::move(range), static_cast<std::uint32_t>(map->shards.size()), count_only);
+  op.scan->per_shard = per_shard;
   if (!op.scan->keys.finished()) return ContinueScan(op);
   executor.Post([weak = weak_from_this(), id = op.id] {  // no callback runs inside Start
     const auto self = weak.lock();
@@ -63,6 +78,7 @@ void Caller::Impl::ContinueScan(CallerOp& op) {
     part.shard = request->shards.front().shard;
     part.consistency = request->consistency;
     part.timeout = std::max<Duration>(op.deadline - executor.Now(), 1ms);
+    if (request->count_only) part.timeout = op.operation.timeout;
     part.retry = op.operation.retry;
     auto done = [weak = weak_from_this(), id = op.id, request,
                  kind = part.kind](OperationResult&& result) {
@@ -96,6 +112,7 @@ void Caller::Impl::OnScanPart(std::uint64_t id, OperationKind kind,
   if (kind == OperationKind::kScan) {
     // Only now is it certain that the method was refused, and not the range or the token.
     if (scan.refused) per_shard_scans_until = executor.Now() + kPerShardScansFor;
+    if (request.reverse) return Fail(*op, Error(Errc::kImpossible, kNoReverseScans));
     result.scan_shards = ToScanShardsResult(request, std::move(result.scan));
     result.scan_shards.pages.front().epoch = result.epoch;
   }

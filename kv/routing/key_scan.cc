@@ -17,10 +17,17 @@ constexpr std::size_t kCursorCheckBytes = 4;
 // After so many, a shard gets a request of its own, which is retried until it is read or fails.
 constexpr unsigned kMaxGroupFailures = 2;
 
-bool LowerKey(const ScanRow& a, const ScanRow& b) { return a.key < b.key; }
+auto ByKey(ScanOrder order) {
+  return [order](const ScanRow& a, const ScanRow& b) { return order.Less(a.key, b.key); };
+}
 
 // The least key above `key`.
 std::string KeyAbove(const std::string& key) { return key + '\0'; }
+
+std::string FirstPosition(const KeyRange& range) {
+  if (range.reverse) return ScanOrder{true}.Later(range.end, range.after);
+  return std::max(range.start, range.after.empty() ? "" : KeyAbove(range.after));
+}
 
 // Shards share the rows evenly, more or less; those that turn out to have more of the first ones
 // are asked again. A share is close to Poisson distributed, so two standard deviations cover most.
@@ -65,11 +72,15 @@ Status CheckLimits(const KeyRange& range) {
                                            std::to_string(range.limit));
 }
 
-KeyScan::KeyScan(KeyRange range, std::uint32_t shards)
+KeyScan::KeyScan(KeyRange range, std::uint32_t shards, bool count_only)
     : range_(std::move(range)),
-      start_(std::max(range_.start, range_.after.empty() ? "" : KeyAbove(range_.after))) {
-  if (!range_.end.empty()) cut_ = range_.end;
-  if (NamesOneShard(range_.prefix)) {
+      order_{range_.reverse},
+      count_only_(count_only),
+      start_(FirstPosition(range_)),
+      cut_(range_.reverse ? range_.start : range_.end) {
+  if (range_.shard) {
+    shards_.push_back({*range_.shard, {}});
+  } else if (NamesOneShard(range_.prefix)) {
     shards_.push_back({ShardOf(range_.prefix, shards), {}});
   } else {
     shards_.reserve(shards);
@@ -86,7 +97,7 @@ KeyScan::KeyScan(KeyRange range, std::uint32_t shards)
 void KeyScan::StartRoundIfIdle() {
   if (!waiting_.empty() || under_way_ > 0) return;
   for (const ShardId id : std::exchange(unfinished_, {})) {
-    if (Below(StartOf(Find(id)))) waiting_.push_back(id);
+    if (BeforeCut(StartOf(Find(id)))) waiting_.push_back(id);
   }
   round_shards_ = waiting_.size();
 }
@@ -124,14 +135,16 @@ std::optional<ScanShardsRequest> KeyScan::Next(const Route& route) {
     most_rows = std::max(most_rows, shard.expected_rows);
   }
   request.prefix = range_.prefix;
-  request.start = start_;
-  request.end = cut_.value_or("");
+  request.start = order_.reverse ? cut_ : start_;
+  request.end = order_.reverse ? start_ : cut_;
   request.max_rows = RowsToRequest(total_rows, range_.limit);
   request.max_rows_per_shard = RowsToRequest(most_rows, range_.limit);
   const std::size_t bytes = std::min(range_.max_bytes, kMaxScanBytes);
   request.max_bytes = std::max<std::size_t>(1, bytes * request.shards.size() / round_shards_);
   request.keys_only = range_.keys_only;
   request.consistency = range_.consistency;
+  request.reverse = order_.reverse;
+  request.count_only = count_only_;
   return request;
 }
 
@@ -143,6 +156,7 @@ Status KeyScan::Take(const ScanShardsRequest& request, ScanShardsResult result) 
     return Error(Errc::kCorruption, "the response to a scan of shard " + ToString(first) +
                                         " has the wrong number of pages");
   }
+  result.UnpackExpiries();
   bool progress = false;
   for (std::size_t i = 0; i < result.pages.size(); ++i) {
     ShardPage& page = result.pages[i];
@@ -153,7 +167,8 @@ Status KeyScan::Take(const ScanShardsRequest& request, ScanShardsResult result) 
       continue;
     }
     // The cut may have passed a shard while it waited for another try.
-    progress = progress || !page.next || *page.next > StartOf(shard) || !Below(*page.next);
+    progress = progress || !page.next ||
+               order_.Later(StartOf(shard), *page.next) != StartOf(shard) || !BeforeCut(*page.next);
     TakePage(shard, std::move(page));
   }
   if (!progress) {
@@ -166,9 +181,14 @@ Status KeyScan::Take(const ScanShardsRequest& request, ScanShardsResult result) 
 
 void KeyScan::TakePage(Shard& shard, ShardPage page) {
   for (ScanRow& row : page.rows) {
-    if (!Below(row.key)) break;
-    Keep(std::move(row));
+    if (!order_.KeyPrecedes(row.key, cut_)) break;
+    if (count_only_) {
+      ++count_;  // Method::kScan cannot count
+    } else {
+      Keep(std::move(row));
+    }
   }
+  count_ += page.count;
   if (!page.next) return;
   shard.start = *std::move(page.next);
   shard.expected_rows = 2.0 * RowsToRequest(shard.expected_rows, range_.limit);
@@ -186,28 +206,28 @@ void KeyScan::Keep(ScanRow row) {
   if (range_.keys_only) row.value.clear();
   bytes_ += ScanBytes(row);
   rows_.push_back(std::move(row));
-  std::push_heap(rows_.begin(), rows_.end(), LowerKey);
+  std::push_heap(rows_.begin(), rows_.end(), ByKey(order_));
   while (rows_.size() > range_.limit || (bytes_ > range_.max_bytes && rows_.size() > 1)) {
-    LetGoOfGreatest();
+    DropLast();
   }
 }
 
-void KeyScan::LetGoOfGreatest() {
-  std::pop_heap(rows_.begin(), rows_.end(), LowerKey);
+void KeyScan::DropLast() {
+  std::pop_heap(rows_.begin(), rows_.end(), ByKey(order_));
   bytes_ -= ScanBytes(rows_.back());
-  cut_ = std::move(rows_.back().key);
+  cut_ = order_.PositionOf(std::move(rows_.back().key));
   cut_short_ = true;
   rows_.pop_back();
 }
 
 ScanResult KeyScan::TakeResult() {
-  std::sort_heap(rows_.begin(), rows_.end(), LowerKey);
+  std::sort_heap(rows_.begin(), rows_.end(), ByKey(order_));
   return {std::move(rows_), !cut_short_};
 }
 
-Operation ToOperation(KeyRange range, Duration timeout) {
+Operation ToOperation(KeyRange range, Duration timeout, OperationKind kind) {
   Operation operation;
-  operation.kind = OperationKind::kScanRange;
+  operation.kind = kind;
   operation.consistency = range.consistency;
   operation.range = std::make_shared<const KeyRange>(std::move(range));
   operation.timeout = timeout;

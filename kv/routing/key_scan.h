@@ -7,6 +7,8 @@
 // one for all shards of a node, and those of a round share `max_bytes`. So the caller holds at most
 // twice `max_bytes` and one row per pending request, however many shards there are.
 //
+// A reverse scan is the mirror image (ScanOrder). A count keeps no rows, so its cut never moves.
+//
 // Each page of a shard is consistent in itself, pages are not with each other: a key written while
 // the scan runs may or may not be seen; one that was there before and stays is seen.
 //
@@ -40,6 +42,8 @@ struct KeyRange {
   std::size_t max_bytes = kMaxScanBytes;  // ends a page early, but never before its first row
   bool keys_only = false;
   Consistency consistency = Consistency::kLinearizable;
+  bool reverse = false;               // descending; `after` is then an upper bound
+  std::optional<ShardId> shard = {};  // only the keys of this shard
 };
 // kInvalidArgument or kTooLarge, naming the field.
 Status CheckLimits(const KeyRange& range);
@@ -47,7 +51,7 @@ Status CheckLimits(const KeyRange& range);
 class KeyScan {
  public:
   // A range that CheckLimits has passed; `shards` as in the shard map.
-  KeyScan(KeyRange range, std::uint32_t shards);
+  KeyScan(KeyRange range, std::uint32_t shards, bool count_only = false);
 
   // Shards with equal routes share a request; one without a route gets its own.
   using Route = std::function<std::optional<std::uint64_t>(ShardId)>;
@@ -60,7 +64,8 @@ class KeyScan {
   void Retry(const ScanShardsRequest& request);
   bool finished() const { return waiting_.empty() && under_way_ == 0; }
 
-  // Once finished: rows in key order; complete: nothing follows in the range.
+  std::uint64_t count() const { return count_; }  // so far, if it only counts
+  // Once finished: rows in the order of the scan; complete: nothing follows in the range.
   ScanResult TakeResult();
 
  private:
@@ -70,7 +75,7 @@ class KeyScan {
     double expected_rows = 0;  // of its next page
     unsigned failures = 0;     // requests in a row that did not read it
   };
-  bool Below(const std::string& key) const { return !cut_ || key < *cut_; }
+  bool BeforeCut(const std::string& position) const { return order_.Precedes(position, cut_); }
   Shard& Find(ShardId id) { return shards_.size() == 1 ? shards_[0] : shards_[id.value]; }
   const std::string& StartOf(const Shard& shard) const {
     return shard.start.empty() ? start_ : shard.start;
@@ -79,23 +84,27 @@ class KeyScan {
   void TakePage(Shard& shard, ShardPage page);
   void StartRoundIfIdle();
   void Keep(ScanRow row);
-  void LetGoOfGreatest();
+  void DropLast();
 
   const KeyRange range_;
-  const std::string start_;  // inclusive
+  const ScanOrder order_;
+  const bool count_only_;
+  const std::string start_;  // the position where it begins
   std::vector<Shard> shards_;
   std::deque<ShardId> waiting_;      // to be requested in this round
   std::vector<ShardId> unfinished_;  // for the next round, unless the cut falls below them
   std::size_t round_shards_ = 0;
   std::size_t under_way_ = 0;
-  std::optional<std::string> cut_;  // keys at it and above are of no interest
-  bool cut_short_ = false;          // rows of the range were left out
-  std::vector<ScanRow> rows_;       // a heap, the greatest key first; all that are below the cut
+  std::string cut_;            // keys beyond this position are of no interest; empty: none
+  bool cut_short_ = false;     // rows of the range were left out
+  std::vector<ScanRow> rows_;  // all before the cut: a heap with the last of them on top
   std::size_t bytes_ = 0;
+  std::uint64_t count_ = 0;
 };
 
-// The operation that runs the scan in a Caller.
-Operation ToOperation(KeyRange range, Duration timeout);
+// The operation that runs the scan in a Caller; or, with `kind`, counts or deletes the range.
+Operation ToOperation(KeyRange range, Duration timeout,
+                      OperationKind kind = OperationKind::kScanRange);
 
 // A request for one shard as Method::kScan, which release 0.1.0 serves, and its result.
 ScanRequest ToScanRequest(const ScanShardsRequest& request);

@@ -26,6 +26,29 @@ class RowKeyReader final : public txn::KeyReader {
   ShardTime time_;
 };
 
+bool IsLongScan(std::size_t rows, std::size_t bytes) {
+  return rows > kShortScanRows || bytes > kShortScanBytes;
+}
+
+// A cursor at the first row of the page, if there is one. `prefix` is that of the stored keys.
+std::unique_ptr<RowCursor> SeekPage(const RowView& view, const std::string& prefix,
+                                    const PageBounds& bounds, ReadMode mode) {
+  std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor(
+      {prefix, mode, /*fill_cache=*/bounds.max_rows <= kShortScanRows, bounds.reverse});
+  if (!bounds.reverse) {
+    cursor->Seek(DataKey(std::max(bounds.prefix, bounds.start)));
+  } else if (bounds.end.empty()) {
+    cursor->Seek(PrefixEnd(prefix));
+  } else {
+    cursor->Seek(std::min(PrefixEnd(prefix), DataKey(bounds.end)));
+  }
+  return cursor;
+}
+
+bool IsPastPage(std::string_view key, const PageBounds& bounds) {
+  return !ScanOrder{bounds.reverse}.KeyPrecedes(key, bounds.reverse ? bounds.start : bounds.end);
+}
+
 }  // namespace
 
 Result<txn::KeyState> ToKeyState(const StoredRow& row, const KeyAccess& access, WallMs now) {
@@ -75,36 +98,57 @@ Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>
   return result;
 }
 
-Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, WallMs now,
+Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, ShardTime time,
                            ReadMode mode) {
   const std::string prefix = DataKey(bounds.prefix);
-  const std::unique_ptr<RowCursor> cursor =
-      view.NewPrefixCursor({prefix, mode, /*fill_cache=*/bounds.max_rows <= kShortScanRows});
+  const std::unique_ptr<RowCursor> cursor = SeekPage(view, prefix, bounds, mode);
   ShardPage page;
   std::size_t kept_bytes = 0;
   std::size_t read_bytes = 0;
   std::size_t visited = 0;
-  cursor->Seek(DataKey(std::max(bounds.prefix, bounds.start)));
   for (; cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
     const std::string_view key = cursor->key().substr(1);
     const Result<DataRow> row = ParseDataValue(cursor->value());
     if (!row) return row.error();
-    const bool expired = HasExpired(row->expires_at_ms, now);
+    const bool expired = HasExpired(row->expires_at_ms, time.now);
     const std::string_view value = bounds.keys_only ? std::string_view() : row->value;
     const std::size_t reserved = bounds.may_exceed ? 0 : key.size() + value.size();
     const bool full = page.rows.size() == bounds.max_rows ||
                       kept_bytes + reserved > bounds.max_bytes || read_bytes > kMaxScanBytes;
-    if ((full && !expired) || (!bounds.end.empty() && key >= bounds.end)) {
-      page.next = key;
+    if ((full && !expired) || IsPastPage(key, bounds)) {
+      page.next = ScanOrder{bounds.reverse}.PositionOf(std::string(key));
       return page;
     }
-    const bool is_long =
-        ++visited > kShortScanRows || read_bytes + row->value.size() > kShortScanBytes;
+    const bool is_long = IsLongScan(++visited, read_bytes + row->value.size());
     if (is_long && mode == ReadMode::kNonBlocking) return Errc::kBusy;
     if (expired) continue;
     read_bytes += key.size() + row->value.size();
-    page.rows.push_back({std::string(key), std::string(value), row->version});
+    page.rows.push_back({std::string(key), std::string(value), row->version,
+                         ToWallTime(row->expires_at_ms, time.clock_offset_ms)});
     kept_bytes += ScanBytes(page.rows.back());
+  }
+  if (!cursor->status()) return cursor->status().error();
+  return page;
+}
+
+Result<ShardPage> CountPage(const RowView& view, const PageBounds& bounds, WallMs now,
+                            ReadMode mode) {
+  const std::string prefix = DataKey(bounds.prefix);
+  const std::unique_ptr<RowCursor> cursor = SeekPage(view, prefix, bounds, mode);
+  ShardPage page;
+  std::size_t read_bytes = 0;
+  std::size_t visited = 0;
+  for (; cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
+    const std::string_view key = cursor->key().substr(1);
+    if (visited == bounds.max_rows || read_bytes > bounds.max_bytes || IsPastPage(key, bounds)) {
+      page.next = ScanOrder{bounds.reverse}.PositionOf(std::string(key));
+      return page;
+    }
+    const Result<DataRow> row = ParseDataValue(cursor->value());
+    if (!row) return row.error();
+    read_bytes += key.size() + row->value.size();
+    if (IsLongScan(++visited, read_bytes) && mode == ReadMode::kNonBlocking) return Errc::kBusy;
+    if (!HasExpired(row->expires_at_ms, now)) ++page.count;
   }
   if (!cursor->status()) return cursor->status().error();
   return page;
@@ -116,7 +160,7 @@ Result<ScanResult> ScanPage(const RowView& view, const ScanRequest& request, Wal
   const PageBounds bounds{.prefix = request.prefix,
                           .start = start,
                           .max_rows = std::clamp<std::uint32_t>(request.limit, 1, kMaxScanRows)};
-  Result<ShardPage> page = ReadPage(view, bounds, now, mode);
+  Result<ShardPage> page = ReadPage(view, bounds, ShardTime{now}, mode);
   if (!page) return page.error();
   return ScanResult{std::move(page->rows), !page->next};
 }

@@ -38,13 +38,17 @@ struct PageBounds {
   std::size_t max_bytes = kMaxScanBytes;
   bool may_exceed = true;  // the row that exceeds max_bytes is the last; else it is the next
   bool keys_only = false;
+  bool reverse = false;  // from `end` down to `start`
 };
 
 // Reads one page. It also ends once kMaxScanBytes were read, omitted values included. A
 // non-blocking scan also fails with kBusy if the page is too long for a worker.
-Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, WallMs now,
+Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, ShardTime time,
                            ReadMode mode);
-// The same for Method::kScan.
+// Counts the rows of one page. Here the limits apply to what is read, expired rows included.
+Result<ShardPage> CountPage(const RowView& view, const PageBounds& bounds, WallMs now,
+                            ReadMode mode);
+// ReadPage for Method::kScan.
 Result<ScanResult> ScanPage(const RowView& view, const ScanRequest& request, WallMs now,
                             ReadMode mode);
 

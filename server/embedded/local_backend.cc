@@ -87,7 +87,7 @@ void LocalBackend::Start(std::uint64_t call, Operation operation,
   });
   if (calls_.empty()) return;
   if (closed_ || gate_->refusing()) return AnswerElsewhere(std::move(once));
-  const bool any_worker = operation.kind == OperationKind::kScanRange;
+  const bool any_worker = operation.range != nullptr;
   const std::size_t worker = any_worker ? call % calls_.size() : WorkerOf(operation);
   auto shared = std::make_shared<Operation>(std::move(operation));
   PostTo(worker,

@@ -131,5 +131,37 @@ TEST_F(CallerScansTest, SilentNodesFailItAtItsDeadline) {
   EXPECT_TRUE(result.detail.starts_with("no response from node")) << result.detail;
 }
 
+TEST_F(CallerScansTest, NodesWithoutTheMethodCountButDoNotScanInReverse) {
+  method_error_ = Errc::kInvalidArgument;
+  const KeyRange range{.start = "k1", .after = "k5", .reverse = true};
+  EXPECT_EQ(Do(ToOperation(range, 2s, OperationKind::kCount)).count, 4u);
+  const OperationResult refused = Scan(range);
+  EXPECT_EQ(refused.code, Errc::kImpossible);
+  EXPECT_NE(refused.detail.find("release 0.1.0"), std::string::npos) << refused.detail;
+  EXPECT_EQ(caller_->under_way(), 0u);
+  method_error_ = Errc::kOk;
+  EXPECT_EQ(Scan(range).code, Errc::kOk) << "as soon as the nodes are upgraded";
+}
+
+TEST_F(CallerScansTest, AForbiddenReverseScanIsNotBlamedOnTheRelease) {
+  method_error_ = scan_error_ = Errc::kUnauthorized;
+  EXPECT_EQ(Scan({.reverse = true}).code, Errc::kUnauthorized);
+}
+
+TEST_F(CallerScansTest, TheTimeoutOfACountAppliesToEachRequest) {
+  map_ = MapOf({1});
+  courier_.delay = 100ms;
+  courier_.on_call = [pages = std::make_shared<int>(0)](const SeenCall& call) {
+    ShardPage page{.count = 5};
+    if (++*pages < 9) page.next = std::to_string(*pages);
+    RpcResponse response = Serves(call);
+    response.body = Encode(ScanShardsResult{{page}});
+    return response;
+  };
+  const OperationResult result = Do(ToOperation({}, 300ms, OperationKind::kCount));
+  EXPECT_EQ(result.code, Errc::kOk) << result.detail;
+  EXPECT_EQ(result.count, 45u);
+}
+
 }  // namespace
 }  // namespace decree

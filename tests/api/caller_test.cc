@@ -94,15 +94,7 @@ TEST_F(CallerTest, ABatchIsOneCommandOfItsSessionAtTheShardOfItsKeys) {
   EXPECT_TRUE(sent[0].command().key.empty());
 }
 
-TEST_F(CallerTest, KeysOfSeveralShardsAreRefusedBeforeAnythingIsSent) {
-  map_ = MapOf({1, 2, 3}, 1, 16);
-  const OperationResult refused = Do(BatchOperation({"{t}a", "{t}b", "{u}c"}));
-  EXPECT_EQ(refused.code, Errc::kImpossible);
-  for (const ShardId shard : {ShardOf("t", 16), ShardOf("u", 16)}) {
-    EXPECT_NE(refused.detail.find("shard " + ToString(shard)), std::string::npos) << refused.detail;
-  }
-  EXPECT_NE(refused.detail.find("operation 2"), std::string::npos) << refused.detail;
-  EXPECT_TRUE(courier_.calls.empty());
+TEST_F(CallerTest, ABadBatchIsRefusedBeforeAnythingIsSent) {
   EXPECT_EQ(Do(BatchOperation({"a", "a"})).code, Errc::kInvalidArgument);
   EXPECT_EQ(Do(BatchOperation({})).code, Errc::kInvalidArgument);
   EXPECT_TRUE(courier_.calls.empty());

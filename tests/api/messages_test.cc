@@ -68,7 +68,7 @@ std::string RandomText(Random& random) {
 template <class T>
 void RandomizeItems(Random& random, T& value) {
   for (std::uint64_t left = random.Below(4); left > 0; --left) {
-    if constexpr (codec_detail::IsVector<T>::value) {
+    if constexpr (!codec_detail::IsMap<T>::value) {
       Randomize(random, value.emplace_back());
     } else {
       std::pair<typename T::key_type, typename T::mapped_type> item;
@@ -102,7 +102,7 @@ void Randomize(Random& random, T& value) {
   } else if constexpr (IsPair<T>::value) {
     Randomize(random, value.first);
     Randomize(random, value.second);
-  } else if constexpr (IsVector<T>::value || IsMap<T>::value) {
+  } else if constexpr (IsVector<T>::value || IsTrailing<T>::value || IsMap<T>::value) {
     RandomizeItems(random, value);
   } else if constexpr (IsVariant<T>::value) {
     RandomizeVariant(random, value, random.Below(std::variant_size_v<T>));
@@ -176,7 +176,12 @@ TYPED_TEST(MessagesTest, RoundTrips) {
 TYPED_TEST(MessagesTest, EveryTruncationIsRefused) {
   Random random(1);
   const std::string bytes = RandomBytesOf<TypeParam>(random);
+  std::size_t released_size = bytes.size();  // without a TrailingVector it is a whole message too
+  if constexpr (std::is_same_v<TypeParam, CommandResult>) {
+    released_size -= Encode(Decode<CommandResult>(bytes).value().values).size();
+  }
   for (std::size_t size = 0; size < bytes.size(); ++size) {
+    if (size == released_size) continue;
     ASSERT_FALSE(Decode<TypeParam>(std::string_view(bytes).substr(0, size))) << size;
   }
 }

@@ -113,11 +113,8 @@ TEST_F(ClientTest, ABatchThatMakesNoSenseIsNotSent) {
   EXPECT_EQ(code(WriteBatch().PutIfAbsent("a", "1", {.if_version = Version{1}})),
             Errc::kInvalidArgument);
   EXPECT_EQ(code(WriteBatch().Put("a", std::string(kMaxValueBytes + 1, 'v'))), Errc::kTooLarge);
-  WriteBatch apart;
-  for (int i = 0; i < 16; ++i) apart.Put("k" + std::to_string(i), "");
-  const auto refused = db.Batch(apart);
-  EXPECT_EQ(refused.error(), Errc::kImpossible);
-  EXPECT_NE(refused.error().detail().find("{tag}"), std::string::npos);
+  EXPECT_EQ(code(WriteBatch().Add("a", 1).Touch("a", 1s)), Errc::kInvalidArgument) << "a key twice";
+  EXPECT_EQ(code(WriteBatch().Touch("a", -1s)), Errc::kInvalidArgument);
 }
 
 TEST_F(ClientTest, RefusesBadArgumentsWithoutSendingThem) {

@@ -58,9 +58,6 @@ TEST_F(EmbeddedNodeTest, ABatchIsDoneOrNotAsAWhole) {
   const auto again = db.Batch(batch);
   EXPECT_EQ(again.error(), Errc::kPreconditionFailed);
   EXPECT_EQ(db.Get("{t}b")->version, done->at(1));
-  WriteBatch apart;
-  for (int i = 0; i < 16; ++i) apart.Put("k" + std::to_string(i), "v");
-  EXPECT_EQ(db.Batch(apart).error(), Errc::kImpossible);
 }
 
 TEST_F(EmbeddedNodeTest, AWriteSentAgainUnderItsKeyGetsTheFirstAnswer) {

@@ -67,6 +67,27 @@ TEST_P(EngineTest, LaterEntriesOfABatchWin) {
   EXPECT_EQ(Dump(*engine_->View()), "b=2");
 }
 
+TEST_P(EngineTest, AReverseCursorStartsBelowItsKeyAndSkipsDeletedRows) {
+  ASSERT_TRUE(
+      engine_->Write({{"a", ""}, {"b", ""}, {"b1", ""}, {"b2", ""}, {"b3", ""}, {"c", ""}}));
+  const auto before = engine_->View();
+  ASSERT_TRUE(engine_->Write({{"b2", std::nullopt}}));
+  const auto below = [](const RowView& view, std::string_view prefix, std::string_view key) {
+    const auto cursor = view.NewPrefixCursor({.prefix = prefix, .reverse = true});
+    std::string keys;
+    for (cursor->Seek(key); cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
+      keys.append(cursor->key()).append(" ");
+    }
+    EXPECT_TRUE(cursor->status());
+    return keys;
+  };
+  EXPECT_EQ(below(*before, "b", PrefixEnd("b")), "b3 b2 b1 b ");
+  EXPECT_EQ(below(*engine_->View(), "b", "b3"), "b1 b ");
+  EXPECT_EQ(below(*engine_->View(), "b", "b"), "");
+  EXPECT_EQ(below(*engine_->View(), "b", "a"), "");
+  EXPECT_EQ(below(*engine_->View(), "", "z"), "c b3 b1 b a ");
+}
+
 TEST_P(EngineTest, KeysAreOrderedBytewise) {
   const std::string low(1, '\0');
   const std::string high(1, '\xff');

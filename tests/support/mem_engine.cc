@@ -27,21 +27,23 @@ class Pinned {
 
 class MemCursor : public RowCursor {
  public:
-  explicit MemCursor(std::shared_ptr<const Pinned> pinned, std::function<bool()> misses = nullptr)
-      : pinned_(std::move(pinned)), misses_(std::move(misses)) {}
-  void Seek(std::string_view key) override {
-    Settle(pinned_->table().Find(key, false, pinned_->sequence(), &key_, &value_));
-  }
+  MemCursor(std::shared_ptr<const Pinned> pinned, bool reverse, std::function<bool()> misses)
+      : pinned_(std::move(pinned)), reverse_(reverse), misses_(std::move(misses)) {}
+  void Seek(std::string_view key) override { Settle(Find(key, false)); }
   bool Valid() const override { return valid_; }
   void Next() override {
     const std::string from = key_;
-    Settle(pinned_->table().Find(from, true, pinned_->sequence(), &key_, &value_));
+    Settle(Find(from, true));
   }
   std::string_view key() const override { return key_; }
   std::string_view value() const override { return *value_; }
   Status status() const override { return status_; }
 
  private:
+  bool Find(std::string_view key, bool after) {
+    if (reverse_) return pinned_->table().FindBelow(key, pinned_->sequence(), &key_, &value_);
+    return pinned_->table().Find(key, after, pinned_->sequence(), &key_, &value_);
+  }
   void Settle(bool found) {
     status_ = {};
     if (found && pinned_->table().Damaged(key_)) status_ = DamagedRow();
@@ -50,6 +52,7 @@ class MemCursor : public RowCursor {
   }
 
   const std::shared_ptr<const Pinned> pinned_;
+  const bool reverse_;
   const std::function<bool()> misses_;
   Status status_;
   bool valid_ = false;
@@ -70,12 +73,10 @@ class MemView : public RowView {
     if (pinned_->table().Damaged(key)) return DamagedRow();
     return Copy(pinned_->table().Get(key, pinned_->sequence()));
   }
-  std::unique_ptr<RowCursor> NewCursor() const override {
-    return std::make_unique<MemCursor>(pinned_);
-  }
+  std::unique_ptr<RowCursor> NewCursor() const override { return NewPrefixCursor({}); }
   std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& range) const override {
-    if (range.mode == ReadMode::kBlocking) return NewCursor();
-    return std::make_unique<MemCursor>(pinned_, misses_);
+    const bool blocking = range.mode == ReadMode::kBlocking;
+    return std::make_unique<MemCursor>(pinned_, range.reverse, blocking ? nullptr : misses_);
   }
 
  private:

@@ -32,6 +32,9 @@ class MemTable {
   // The first row >= key (> key if `after`) visible at the sequence.
   bool Find(std::string_view key, bool after, std::uint64_t sequence, std::string* found_key,
             MemValue* found_value);
+  // The last row < key visible at the sequence.
+  bool FindBelow(std::string_view key, std::uint64_t sequence, std::string* found_key,
+                 MemValue* found_value);
   std::uint64_t Pin();
   void Unpin(std::uint64_t sequence);
   // Copies the changes since the last flush into the core's image. kCancelled after Close.

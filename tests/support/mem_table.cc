@@ -84,6 +84,19 @@ bool MemTable::Find(std::string_view key, bool after, std::uint64_t sequence,
   return false;
 }
 
+bool MemTable::FindBelow(std::string_view key, std::uint64_t sequence, std::string* found_key,
+                         MemValue* found_value) {
+  const std::lock_guard lock(mutex_);
+  for (auto it = std::make_reverse_iterator(rows_.lower_bound(key)); it != rows_.rend(); ++it) {
+    const Cell* cell = Visible(it->second, sequence);
+    if (cell == nullptr || !cell->value) continue;
+    *found_key = it->first;
+    *found_value = cell->value;
+    return true;
+  }
+  return false;
+}
+
 void MemTable::Damage(std::string row) {
   const std::lock_guard lock(mutex_);
   damaged_ = std::move(row);

@@ -39,6 +39,7 @@
 #include "decree/multi_write.h"
 #include "decree/result.h"
 #include "decree/scan.h"
+#include "decree/transaction.h"
 #include "decree/types.h"
 #include "decree/watch.h"
 #include "decree/write_batch.h"
@@ -113,6 +114,27 @@ struct BatchCall {
   WriteBatch batch;
   BatchOptions options;
 };
+struct ExecuteCall {
+  WriteBatch batch;
+  BatchOptions options;
+};
+struct AddCall {
+  std::string key;
+  std::int64_t delta = 0;
+  WriteOptions options;
+};
+struct TouchCall {
+  std::string key;
+  std::chrono::milliseconds ttl{0};
+  WriteOptions options;
+};
+struct CountCall {
+  ScanOptions options;
+};
+struct DelPrefixCall {
+  std::string prefix;
+  DelPrefixOptions options;
+};
 struct ScanShardCall {
   std::uint32_t shard = 0;
   ScanOptions options;
@@ -145,6 +167,12 @@ void Launch(const StatePtr& state, std::uint64_t call, DelCall del, Done<bool> d
 void Launch(const StatePtr& state, std::uint64_t call, CasCall cas, Done<Version> done);
 void Launch(const StatePtr& state, std::uint64_t call, BatchCall batch,
             Done<std::vector<Version>> done);
+void Launch(const StatePtr& state, std::uint64_t call, ExecuteCall execute,
+            Done<std::vector<OpResult>> done);
+void Launch(const StatePtr& state, std::uint64_t call, AddCall add, Done<std::int64_t> done);
+void Launch(const StatePtr& state, std::uint64_t call, TouchCall touch, Done<Version> done);
+void Launch(const StatePtr& state, std::uint64_t call, CountCall count, Done<std::uint64_t> done);
+void Launch(const StatePtr& state, std::uint64_t call, DelPrefixCall del, Done<std::uint64_t> done);
 void Launch(const StatePtr& state, std::uint64_t call, ScanShardCall scan, Done<ScanPage> done);
 void Launch(const StatePtr& state, std::uint64_t call, ScanCall scan, Done<ScanPage> done);
 void Launch(const StatePtr& state, std::uint64_t call, WatchCall watch, Done<WatchStream> done);
@@ -208,12 +236,34 @@ class Client {
   // Replaces the value if it equals `expected`; else (also of an absent key) kPreconditionFailed.
   Result<Version> Cas(std::string_view key, std::string_view expected, std::string_view value,
                       WriteOptions options = {}) const;
+  // Adds to a counter and returns the sum. The value is a signed 64-bit decimal number, and an
+  // absent key counts as 0. The key keeps its expiry unless the options have a ttl. kImpossible:
+  // the value is not such a number, or the sum overflows. Conditions as in Put.
+  Result<std::int64_t> Add(std::string_view key, std::int64_t delta,
+                           WriteOptions options = {}) const;
+  // Keeps the value, sets the time to live (zero: never expires; options.ttl is not used) and
+  // returns the new version. kPreconditionFailed: no such key, or a false condition as in Put.
+  Result<Version> Touch(std::string_view key, std::chrono::milliseconds ttl,
+                        WriteOptions options = {}) const;
+  // Deletes the keys that start with the prefix, and returns how many it removed. Not atomic: a key
+  // that is written meanwhile may stay. kOutcomeUnknown: it stopped part-way, and is safe to
+  // repeat. kInvalidArgument: the prefix is empty.
+  Result<std::uint64_t> DelPrefix(std::string_view prefix, DelPrefixOptions options = {}) const;
 
   // All of the writes or none: the version of each operation, in their order; a check gives the one
   // that it found, a delete of nothing zero. kPreconditionFailed: the detail names the first
   // operation, counted from 0, whose condition is false, and the present version of its key.
-  // kImpossible: the keys are of several shards (decree/write_batch.h).
+  // The keys may be of any shards. kImpossible: an add failed, or the batch needs a newer format
+  // level than the cluster has; the detail says which.
   Result<std::vector<Version>> Batch(const WriteBatch& batch, BatchOptions options = {}) const;
+  // The same, with the whole result of each operation: the values of gets and adds too.
+  Result<std::vector<OpResult>> Execute(const WriteBatch& batch, BatchOptions options = {}) const;
+  // Runs the function on this thread, and commits its writes if nothing that it read has changed;
+  // otherwise runs it again (decree/transaction.h). If the function returns an error, nothing is
+  // written, and that error is returned once its reads are validated. An exception passes through
+  // and writes nothing. kConflict: every run until the timeout met a change. kOutcomeUnknown: the
+  // last run may have committed. It has no Async form, because the function's reads block.
+  Status Transact(const Transaction::Function& function, TransactOptions options = {}) const;
 
   // Many keys, also thousands: grouped by shard, and the shards asked in parallel. Each key has the
   // result that Get would give, at its own place. The timeout is that of the whole call; a key that
@@ -233,8 +283,11 @@ class Client {
   Result<ScanPage> Scan(ScanOptions options = {}) const;
   // The same rows without paging: for (auto& row : db.Rows({.prefix = "a/"})). See decree/scan.h.
   RowRange Rows(ScanOptions options = {}) const;
-  // The shards are numbered 0..count-1, and each can be scanned by itself, with prefix, after and
-  // limit. Scanning every shard visits every key.
+  // How many rows Rows would give, without transferring them; `limit` is not used. Not atomic, like
+  // a scan. The timeout is that of each request, so that any number of keys fits.
+  Result<std::uint64_t> Count(ScanOptions options = {}) const;
+  // The shards are numbered 0..count-1, and each can be scanned by itself, with prefix, after,
+  // limit and reverse. Scanning every shard visits every key.
   Result<std::uint32_t> ShardCount(ReadOptions options = {}) const;
   Result<ScanPage> ScanShard(std::uint32_t shard, ScanOptions options = {}) const;
 
@@ -312,6 +365,53 @@ class Client {
   template <class Token>
   auto AsyncBatch(WriteBatch batch, Token&& token) const {
     return AsyncBatch(std::move(batch), BatchOptions{}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncExecute(WriteBatch batch, BatchOptions options, Token&& token) const {
+    return detail::StartAsync<Result<std::vector<OpResult>>>(
+        state_, detail::ExecuteCall{std::move(batch), options}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncExecute(WriteBatch batch, Token&& token) const {
+    return AsyncExecute(std::move(batch), BatchOptions{}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncAdd(std::string_view key, std::int64_t delta, WriteOptions options,
+                Token&& token) const {
+    return detail::StartAsync<Result<std::int64_t>>(
+        state_, detail::AddCall{std::string(key), delta, options}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncAdd(std::string_view key, std::int64_t delta, Token&& token) const {
+    return AsyncAdd(key, delta, WriteOptions{}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncTouch(std::string_view key, std::chrono::milliseconds ttl, WriteOptions options,
+                  Token&& token) const {
+    return detail::StartAsync<Result<Version>>(
+        state_, detail::TouchCall{std::string(key), ttl, options}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncTouch(std::string_view key, std::chrono::milliseconds ttl, Token&& token) const {
+    return AsyncTouch(key, ttl, WriteOptions{}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncDelPrefix(std::string_view prefix, DelPrefixOptions options, Token&& token) const {
+    return detail::StartAsync<Result<std::uint64_t>>(
+        state_, detail::DelPrefixCall{std::string(prefix), options}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncDelPrefix(std::string_view prefix, Token&& token) const {
+    return AsyncDelPrefix(prefix, DelPrefixOptions{}, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncCount(ScanOptions options, Token&& token) const {
+    return detail::StartAsync<Result<std::uint64_t>>(state_, detail::CountCall{std::move(options)},
+                                                     std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncCount(Token&& token) const {
+    return AsyncCount(ScanOptions{}, std::forward<Token>(token));
   }
 
   // These two have the signatures void(std::vector<Result<Value>>) and

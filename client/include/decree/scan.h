@@ -6,6 +6,7 @@
 //   }
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -23,8 +24,10 @@ struct Row {          // what a scan finds
   std::string key;    // whole, with the prefix that was asked for
   std::string value;  // empty if only keys were asked for
   Version version;    // for if_version of a write
+  // Unset: never. Nodes of release 0.1.0 do not report it.
+  std::optional<std::chrono::system_clock::time_point> expires_at{};
 };
-// Rows in key order. The next page begins after the last of them.
+// Rows in the order of the scan. The next page begins after the last of them.
 struct ScanPage {
   std::vector<Row> rows;  // fewer than the limit do not mean that nothing follows
   bool complete = false;  // nothing follows
@@ -33,12 +36,21 @@ struct ScanOptions {     // which rows; all conditions hold together
   std::string prefix{};  // only keys that start with it
   std::string start{};   // only keys from it on; empty: from the first
   std::string end{};     // only keys below it; empty: to the last
-  std::string after{};   // only keys above it; empty: from the first
+  std::string after{};   // only keys that follow it in the order of the scan
   // Rows of a page, 1..10,000. A page ends earlier where its keys and values reach 4 MiB, but not
   // before its first row.
   std::uint32_t limit = 1000;
   bool keys_only = false;  // the values are left empty
   ReadOptions read{};      // its timeout is that of a whole page
+  // Descending key order. `start` is still the lowest key and `end` the exclusive upper bound.
+  // kImpossible while a node runs release 0.1.0.
+  bool reverse = false;
+};
+
+// Options of Client::DelPrefix. A timeout of zero means the client's default.
+struct DelPrefixOptions {
+  std::chrono::milliseconds timeout{0};  // of each request, so that any number of keys fits
+  RetryPolicy retry = {};                // of each request
 };
 
 namespace detail {

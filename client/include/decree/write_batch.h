@@ -1,18 +1,19 @@
-// Several writes that are done together or not at all: Client::Batch.
+// Operations on any keys that are done together or not at all: Client::Batch and Client::Execute.
 //
 //   decree::WriteBatch batch;
 //   batch.Put("{order 7}/state", "paid", {.if_version = seen}).Put("{order 7}/paid_at", now);
 //   batch.Check("{order 7}/owner", owner_version);
 //   auto versions = db.Batch(batch);
 //
-// All keys must be of one shard: give them one {tag}. Every condition is about the keys as they are
-// before the batch; if one is false, nothing is done. No key may be written twice. At most 512
-// operations of 2 MiB together.
+// Conditions and gets see the keys as they are before the batch; if a condition is false, nothing
+// is done. No key may be written twice. At most 512 operations of 2 MiB together, which read at
+// most 2 MiB of values. A batch costs least if its keys are in one shard: give them one {tag}.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -29,7 +30,7 @@ class WriteBatch {
   // The options are those of Client::Put, without timeout, idempotency_key and retry, which are
   // those of the whole batch.
   WriteBatch& Put(std::string_view key, std::string_view value, WriteOptions options = {}) {
-    return Add({Kind::kPut, std::string(key), std::string(value), options});
+    return Append({Kind::kPut, std::string(key), std::string(value), options});
   }
   WriteBatch& PutIfAbsent(std::string_view key, std::string_view value, WriteOptions options = {}) {
     options.if_absent = true;
@@ -37,36 +38,59 @@ class WriteBatch {
   }
   // With if_version, or of whatever there is, also of nothing.
   WriteBatch& Del(std::string_view key, WriteOptions options = {}) {
-    return Add({Kind::kDelete, std::string(key), {}, options});
+    return Append({Kind::kDelete, std::string(key), {}, options});
   }
   // Changes nothing: the key must have this version; zero: must not exist.
   WriteBatch& Check(std::string_view key, Version version) {
     WriteOptions options;
     options.if_absent = version == Version{};
     if (!options.if_absent) options.if_version = version;
-    return Add({Kind::kCheck, std::string(key), {}, options});
+    return Append({Kind::kCheck, std::string(key), {}, options});
+  }
+  // Reads the key; Client::Execute returns its value.
+  WriteBatch& Get(std::string_view key) { return Append({Kind::kGet, std::string(key), {}, {}}); }
+  // As Client::Add; Client::Execute returns the sum.
+  WriteBatch& Add(std::string_view key, std::int64_t delta, WriteOptions options = {}) {
+    return Append({Kind::kAdd, std::string(key), std::to_string(delta), options});
+  }
+  // As Client::Touch. An absent key is a false condition.
+  WriteBatch& Touch(std::string_view key, std::chrono::milliseconds ttl,
+                    WriteOptions options = {}) {
+    options.ttl = ttl;
+    return Append({Kind::kTouch, std::string(key), {}, options});
   }
 
   std::size_t size() const { return ops_.size(); }  // operations, checks too
   bool empty() const { return ops_.empty(); }       // then Client::Batch refuses it
   void Clear() { ops_.clear(); }                    // to be filled anew
 
-  enum class Kind : std::uint8_t { kPut, kDelete, kCheck };  // of an operation
-  struct Op {                                                // one operation, as it was given
-    Kind kind = Kind::kPut;                                  // what it does
-    std::string key;                                         // of which key
-    std::string value;                                       // of a put
-    WriteOptions options;                                    // its conditions and time to live
+  // Of an operation.
+  enum class Kind : std::uint8_t { kPut, kDelete, kCheck, kGet, kAdd, kTouch };
+  struct Op {                // one operation, as it was given
+    Kind kind = Kind::kPut;  // what it does
+    std::string key;         // of which key
+    std::string value;       // of a put; of an add, the delta in decimal
+    WriteOptions options;    // its conditions and time to live
   };
   const std::vector<Op>& ops() const { return ops_; }       // in the order of the answers
   std::vector<Op> TakeOps() && { return std::move(ops_); }  // leaves an empty batch
 
  private:
-  WriteBatch& Add(Op op) {
+  WriteBatch& Append(Op op) {
     ops_.push_back(std::move(op));
     return *this;
   }
   std::vector<Op> ops_;
+};
+
+// What one operation of a batch did: Client::Execute.
+struct OpResult {
+  // The new version, or the one that a get or check found. Zero: there was no such key.
+  Version version{};
+  std::optional<std::string> value{};  // of a get that found its key; of an add, the sum
+  bool created = false;                // a put or add made a new key, or a delete removed one
+  // Of the key that was read with a get, or written. Unset: never.
+  std::optional<std::chrono::system_clock::time_point> expires_at{};
 };
 
 // Options of one batch. A timeout of zero means the client's default.

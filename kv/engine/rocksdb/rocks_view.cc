@@ -36,14 +36,6 @@ StoredRow GetRow(const RocksDatabase& database, const rocksdb::ReadOptions& opti
   return std::optional<std::string>(std::move(value));
 }
 
-// The least key above all keys with the prefix; empty if there is none.
-std::string PrefixEnd(std::string_view prefix) {
-  std::string end(prefix);
-  while (end.ends_with('\xff')) end.pop_back();
-  if (!end.empty()) end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
-  return end;
-}
-
 // Pins one moment of the database for a view and its cursors.
 class PinnedMoment {
  public:
@@ -70,11 +62,15 @@ class RocksCursor : public RowCursor {
               std::size_t read_ahead)
       : moment_(std::move(moment)),
         mode_(range.mode),
+        reverse_(range.reverse),
+        start_(reverse_ ? range.prefix : std::string_view()),
         end_(PrefixEnd(range.prefix)),
+        start_slice_(start_),
         end_slice_(end_) {
     rocksdb::ReadOptions options = moment_->options();
     options.readahead_size = read_ahead;
     options.fill_cache = range.fill_cache;
+    if (!start_.empty()) options.iterate_lower_bound = &start_slice_;
     if (!end_.empty()) options.iterate_upper_bound = &end_slice_;
     if (non_blocking()) options.max_skippable_internal_keys = kMaxSkippedRows;
     const NonBlockingScope scope(non_blocking());  // an iterator opens the tables of level 0
@@ -84,14 +80,14 @@ class RocksCursor : public RowCursor {
   void Seek(std::string_view key) override {
     if (RefuseBesideOpening()) return;
     const NonBlockingScope scope(non_blocking());
-    iterator_->Seek(Slice(key));
+    reverse_ ? SeekBelow(key) : iterator_->Seek(Slice(key));
     refused_ = refused_ || scope.refused();
   }
   bool Valid() const override { return !refused_ && iterator_->Valid(); }
   void Next() override {
     if (RefuseBesideOpening()) return;
     const NonBlockingScope scope(non_blocking());
-    iterator_->Next();
+    reverse_ ? iterator_->Prev() : iterator_->Next();
     refused_ = refused_ || scope.refused();
   }
   std::string_view key() const override { return iterator_->key().ToStringView(); }
@@ -105,6 +101,10 @@ class RocksCursor : public RowCursor {
 
  private:
   bool non_blocking() const { return mode_ == ReadMode::kNonBlocking; }
+  void SeekBelow(std::string_view key) {
+    iterator_->SeekForPrev(Slice(key));
+    if (iterator_->Valid() && iterator_->key() == Slice(key)) iterator_->Prev();
+  }
   bool RefuseBesideOpening() {
     refused_ = refused_ || (non_blocking() && moment_->database().opens_blob_file());
     return refused_;
@@ -112,7 +112,10 @@ class RocksCursor : public RowCursor {
 
   const std::shared_ptr<const PinnedMoment> moment_;
   const ReadMode mode_;
+  const bool reverse_;
+  const std::string start_;
   const std::string end_;
+  const rocksdb::Slice start_slice_;
   const rocksdb::Slice end_slice_;
   std::unique_ptr<rocksdb::Iterator> iterator_;  // refers to the members above
   bool refused_ = false;  // a read would have blocked, so the position means nothing

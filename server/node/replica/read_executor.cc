@@ -20,10 +20,12 @@ Result<std::string> EncodeResult(const Result<T>& result) {
 }
 
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
-                             std::string_view end, WallMs now, store::ReadMode mode) {
+                             std::string_view cut, ShardTime time, store::ReadMode mode) {
   store::PageBounds bounds = scan.bounds;
-  bounds.end = end;
-  Result<ShardPage> page = store::ReadPage(view, bounds, now, mode);
+  bounds.end = *scan.end;
+  (bounds.reverse ? bounds.start : bounds.end) = cut;
+  Result<ShardPage> page = scan.count_only ? store::CountPage(view, bounds, time.now, mode)
+                                           : store::ReadPage(view, bounds, time, mode);
   if (!page) return page.error();
   *scan.page = *std::move(page);
   return std::string();
@@ -85,14 +87,14 @@ void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
 }
 
 void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
-  const WallMs now = kv_->facts().time_ms;
-  Body body = ReadPart(*engine_.View(), scan, *scan.end, now, store::ReadMode::kNonBlocking);
+  const ShardTime now = kv_->facts().time();
+  Body body = ReadPart(*engine_.View(), scan, *scan.cut, now, store::ReadMode::kNonBlocking);
   if (!store::WouldBlock(body)) return Answer(std::move(body), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
   engine_.ReadInBackground(
-      [done = std::move(done), scan, end = *scan.end, now](const store::RowView& view) {
-        done(ReadPart(view, scan, end, now, store::ReadMode::kBlocking));
+      [done = std::move(done), scan, cut = *scan.cut, now](const store::RowView& view) {
+        done(ReadPart(view, scan, cut, now, store::ReadMode::kBlocking));
       });
 }
 

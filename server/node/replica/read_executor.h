@@ -20,8 +20,13 @@ namespace decree::node {
 struct ShardScan {
   store::PageBounds bounds;           // without its end
   std::shared_ptr<const void> owner;  // of the strings in `bounds`
-  // May fall while the read waits for its barrier. Read on the replica's worker only.
+  // Locks are checked up to here and not only to the cut, since the page also tells where the next
+  // key is.
   std::shared_ptr<const std::string> end;
+  // Where the page stops: it replaces the end, or the start of a reverse scan. It may come closer
+  // while the read waits for its barrier. Read on the replica's worker only.
+  std::shared_ptr<const std::string> cut;
+  bool count_only = false;
   Consistency consistency = Consistency::kLinearizable;
   // The result, if the response is kOk. Otherwise a read thread may still write to it.
   std::shared_ptr<ShardPage> page;

@@ -13,6 +13,11 @@
 namespace decree::node {
 namespace {
 
+// What one request of a count reads, in all of its shards together. It must end well before the
+// caller gives up on the attempt.
+constexpr std::size_t kCountedRowsPerRequest = std::size_t{1} << 17;
+constexpr std::size_t kCountedBytesPerRequest = std::size_t{32} << 20;
+
 // Lives on the worker of the first shard; only ScanOnWorker runs elsewhere.
 class NodeScan : public std::enable_shared_from_this<NodeScan> {
  public:
@@ -26,7 +31,10 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
   void Start() {
     const std::size_t shards = request_.shards.size();
     store::PageBounds bounds = Bounds();
-    if (shards > 1) {
+    if (request_.count_only) {
+      bounds.max_rows = kCountedRowsPerRequest / shards;
+      bounds.max_bytes = kCountedBytesPerRequest / shards;
+    } else if (shards > 1) {
       bounds.max_bytes = 2 * bounds.max_bytes / shards;  // shares are uneven
       bounds.may_exceed = false;
     }
@@ -40,14 +48,18 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
     return {.prefix = request_.prefix,
             .max_rows = request_.max_rows_per_shard,
             .max_bytes = request_.max_bytes,
-            .keys_only = request_.keys_only};
+            .keys_only = request_.keys_only,
+            .reverse = request_.reverse};
   }
 
   void Scan(std::size_t index, store::PageBounds bounds) {
     const ShardPosition& position = request_.shards[index];
     const auto self = shared_from_this();
-    bounds.start = std::max(request_.start, position.start);
-    ShardScan scan{.bounds = bounds, .consistency = request_.consistency};
+    const ScanOrder order{request_.reverse};
+    bounds.start = order.reverse ? request_.start : order.Later(request_.start, position.start);
+    ShardScan scan{
+        .bounds = bounds, .count_only = request_.count_only, .consistency = request_.consistency};
+    scan.end = {self, order.reverse ? &order.Later(request_.end, position.start) : &request_.end};
     scan.page = std::make_shared<ShardPage>();
     scan.owner = self;
     RpcReply done = [self, index, page = scan.page](RpcResponse response) {
@@ -55,10 +67,10 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
     };
     Worker& worker = node_.WorkerOf(position.shard);
     if (&worker == &home_) {
-      scan.end = {self, &merge_.end()};
+      scan.cut = {self, &merge_.end()};
       return ScanOnWorker(worker, position.shard, std::move(scan), std::move(done));
     }
-    scan.end = std::make_shared<const std::string>(merge_.end());
+    scan.cut = std::make_shared<const std::string>(merge_.end());
     RpcReply post = [home = &home_.executor(), done = std::move(done)](RpcResponse response) {
       home->Post([done, response = std::move(response)] { done(response); });
     };
@@ -93,7 +105,7 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
   }
 
   void RereadOrRespond() {
-    if (const auto index = merge_.NextToReread()) {
+    if (const auto index = request_.count_only ? std::nullopt : merge_.NextToReread()) {
       SOMETIMES(scan_rereads_a_shard);
       pending_ = 1;
       // Posted, as this runs inside a replica's reply.

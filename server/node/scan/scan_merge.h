@@ -1,6 +1,6 @@
-// Merges the pages of one ScanShardsRequest as they arrive. It keeps only the lowest keys within
+// Merges the pages of one ScanShardsRequest as they arrive. It keeps only the first keys within
 // the request's limits, so its memory does not grow with the number of shards. Once it is full,
-// later shards stop at its greatest key, most of them without copying a row. Pure, single-threaded.
+// later shards stop at its last key, most of them without copying a row. Pure, single-threaded.
 #pragma once
 
 #include <cstddef>
@@ -16,24 +16,25 @@ class ScanMerge {
  public:
   explicit ScanMerge(const ScanShardsRequest& request);  // within its limits
 
-  // Keys from here on cannot be part of the result. Only falls; empty: unbounded.
+  // The position where the scan stops (ScanOrder). It only comes closer; empty: unbounded.
   const std::string& end() const { return end_; }
   // Sets the page of the shard at `index` of the request. It may replace a page without rows.
   void Add(std::size_t index, ShardPage page);
-  // Of the pages that have no row although their next key is below end(), the lowest.
+  // Of the pages that have no row although their next key comes before end(), the first.
   std::optional<std::size_t> NextToReread() const;
   ScanShardsResult TakeResult();
 
  private:
-  const ScanRow& Greatest() const { return pages_[heap_.front()].rows.back(); }
-  bool BelowEnd(const std::string& key) const { return end_.empty() || key < end_; }
-  void DropGreatest();
+  const ScanRow& Last() const { return pages_[heap_.front()].rows.back(); }
+  void DropLast();
 
+  const ScanOrder order_;
   const std::size_t max_rows_;
   const std::size_t max_bytes_;
   std::string end_;
   std::vector<ShardPage> pages_;
-  std::vector<std::size_t> heap_;  // of the pages that have rows, the greatest last key first
+  std::vector<std::size_t>
+      heap_;  // of the pages that have rows, the one that reaches furthest first
   std::size_t rows_ = 0;
   std::size_t bytes_ = 0;
 };

@@ -2,8 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <set>
 
+#include "kv/api/transaction.h"
+#include "kv/base/random.h"
 #include "kv/routing/key_scan.h"
 #include "tests/node/node_world.h"
 
@@ -100,6 +103,103 @@ TEST_F(NodeScanTest, PagesOfLargeValuesFollowEachOther) {
     EXPECT_EQ(page.complete, first == 37);
     range.after = page.rows.back().key;
   }
+}
+
+TEST_F(NodeScanTest, ReversePagesOfLargeValuesFollowEachOther) {
+  Fill(10'000);
+  KeyRange range{.max_bytes = 15'000, .reverse = true};  // a shard's share is less than a row
+  for (int last = 39; last >= 10; --last) {
+    const ScanResult page = world_.Do(node_, ToOperation(range, 2s)).scan;
+    ASSERT_EQ(page.rows.size(), 1u);
+    EXPECT_EQ(page.rows[0].key, "k" + std::to_string(last));
+    EXPECT_EQ(page.complete, last == 10);
+    range.after = page.rows.back().key;
+  }
+}
+
+std::string AnyScannedKey(Random& random) {
+  constexpr char kBytes[] = {'\0', 'a', 'b', '\xFF'};
+  std::string key(1 + random.Below(4), '\0');
+  for (char& byte : key) byte = kBytes[random.Below(sizeof(kBytes))];
+  return key;
+}
+
+std::vector<std::string> KeysInRange(const std::set<std::string>& keys, const KeyRange& range) {
+  std::vector<std::string> found;
+  for (const std::string& key : keys) {
+    const bool follows = range.reverse ? key < range.after : key > range.after;
+    const bool inside = key >= range.start && (range.end.empty() || key < range.end);
+    if (key.starts_with(range.prefix) && inside && (follows || range.after.empty())) {
+      found.push_back(key);
+    }
+  }
+  if (range.reverse) std::ranges::reverse(found);
+  return found;
+}
+
+TEST_F(NodeScanTest, ScansInBothDirectionsAndCountsAgreeWithOneSortedTable) {
+  Random random(3);
+  std::set<std::string> keys{std::string(kMaxKeyBytes, 'a'), std::string(kMaxKeyBytes, '\xFF')};
+  while (keys.size() < 100) keys.insert(AnyScannedKey(random));
+  for (const std::string& key : keys) ASSERT_EQ(world_.Put(node_, key, "v").code, Errc::kOk);
+  for (int round = 0; round < 200; ++round) {
+    KeyRange range{.limit = static_cast<std::uint32_t>(1 + random.Below(30))};
+    range.reverse = random.Chance(0.7);
+    if (random.Chance(0.3)) range.prefix = AnyScannedKey(random).substr(0, 2);
+    if (random.Chance(0.3)) range.max_bytes = 1 + random.Below(60);
+    for (std::string* bound : {&range.start, &range.end, &range.after}) {
+      if (random.Chance(0.3)) *bound = AnyScannedKey(random);
+    }
+    const std::vector<std::string> expected = KeysInRange(keys, range);
+    const OperationResult counted = world_.Do(node_, ToOperation(range, 2s, OperationKind::kCount));
+    ASSERT_EQ(counted.count, expected.size()) << "round " << round << ": " << counted.detail;
+    std::vector<std::string> seen;
+    for (bool complete = false; !complete && seen.size() <= keys.size();) {
+      const OperationResult page = world_.Do(node_, ToOperation(range, 2s));
+      ASSERT_EQ(page.code, Errc::kOk) << "round " << round << ": " << page.detail;
+      for (const ScanRow& row : page.scan.rows) seen.push_back(range.after = row.key);
+      complete = page.scan.complete;
+    }
+    ASSERT_EQ(seen, expected) << "round " << round;
+  }
+}
+
+// T6. The first shard fills the result, yet the second would still report that nothing follows.
+TEST_F(NodeScanTest, APreparedInsertAnywhereInTheRangeHoldsUpScansAndCounts) {
+  Fill(1);
+  const ShardId locked = ShardOf("z", 4);
+  const ShardId other{(locked.value + 1) % 4};
+  const txn::Attempt attempt{
+      .id = {1, 1}, .home = other, .deadline_ms = UINT64_MAX / 2, .lifetime_ms = 60'000};
+  const Command prepare =
+      txn::StepCommand(txn::Prepare{attempt, {0}, 1000}, {{BatchOpKind::kPut, "z", "v"}});
+  const RpcResponse prepared = world_.Ask(node_, Method::kWrite, locked, Encode(prepare));
+  ASSERT_EQ(prepared.code, Errc::kOk) << prepared.detail;
+  std::vector<ScanShardsRequest> requests(3, RequestOf({other, locked}));
+  requests[0].max_rows = requests[0].max_rows_per_shard = 1;
+  requests[1].reverse = true;
+  requests[2].count_only = true;
+  const auto code_of = [&](const ScanShardsRequest& request) {
+    return Decode<ScanShardsResult>(Ask(other, request).body).value().pages.at(1).code;
+  };
+  for (ScanShardsRequest& request : requests) {
+    EXPECT_EQ(code_of(request), Errc::kBusy);
+    request.end = "z";
+    EXPECT_EQ(code_of(request), Errc::kOk);
+  }
+}
+
+TEST_F(NodeScanTest, ACountTransfersNoKeys) {
+  Fill(1);
+  ScanShardsRequest request = RequestOf({ShardId{0}, ShardId{1}, ShardId{2}, ShardId{3}});
+  request.count_only = true;
+  const ScanShardsResult result = Decode<ScanShardsResult>(Ask(ShardId{0}, request).body).value();
+  std::uint64_t count = 0;
+  for (const ShardPage& page : result.pages) {
+    EXPECT_TRUE(page.rows.empty() && !page.next);
+    count += page.count;
+  }
+  EXPECT_EQ(count, 30u);
 }
 
 }  // namespace

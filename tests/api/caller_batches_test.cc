@@ -1,0 +1,43 @@
+// How batches across shards and batches that only read are sent.
+#include "tests/api/caller_fixture.h"
+
+namespace decree {
+namespace {
+
+class CallerBatchesTest : public CallerTest {
+ protected:
+  CallerBatchesTest() { map_ = MapOf({1, 2, 3}, 1, 16); }
+  static Operation BatchOn(BatchOpKind kind, const std::string& first, const std::string& second) {
+    return {.kind = OperationKind::kBatch, .ops = {{kind, first}, {kind, second}}};
+  }
+};
+
+TEST_F(CallerBatchesTest, KeysOfSeveralShardsGoToTheHighestAsOneCommand) {
+  ASSERT_NE(ShardOf("t", 16), ShardOf("u", 16));
+  EXPECT_EQ(Do(BatchOn(BatchOpKind::kPut, "t", "u")).code, Errc::kOk);
+  const auto sent = courier_.CallsOf(CommandKind::kCrossShardBatch);
+  ASSERT_EQ(sent.size(), 1u);
+  EXPECT_EQ(sent[0].request.shard, std::max(ShardOf("t", 16), ShardOf("u", 16)));
+  EXPECT_EQ(sent[0].command().ops.size(), 2u);
+  EXPECT_EQ(sent[0].command().session.sequence, 1u);
+}
+
+TEST_F(CallerBatchesTest, ANodeThatCannotDecodeItNamesTheUpgrade) {
+  courier_.on_call = [](const SeenCall&) { return Refuses(Errc::kInvalidArgument); };
+  const OperationResult refused = Do(BatchOn(BatchOpKind::kPut, "t", "u"));
+  EXPECT_EQ(refused.code, Errc::kImpossible);
+  EXPECT_NE(refused.detail.find("decree upgrade finalize"), std::string::npos) << refused.detail;
+}
+
+TEST_F(CallerBatchesTest, OneThatOnlyReadsHasNoSessionAndNoUnknownOutcome) {
+  EXPECT_EQ(Do(BatchOn(BatchOpKind::kGet, "t", "u")).code, Errc::kOk);
+  ASSERT_EQ(courier_.calls.size(), 1u);
+  EXPECT_EQ(courier_.calls[0].command().session.client, 0u);
+  courier_.on_call = nullptr;
+  EXPECT_EQ(Do(BatchOn(BatchOpKind::kGet, "t", "u")).code, Errc::kUnavailable);
+  courier_.on_call = [](const SeenCall&) { return Refuses(Errc::kSessionExpired); };
+  EXPECT_EQ(Do(BatchOn(BatchOpKind::kGet, "t", "u")).code, Errc::kUnavailable);
+}
+
+}  // namespace
+}  // namespace decree
