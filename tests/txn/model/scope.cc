@@ -1,0 +1,166 @@
+#include "tests/txn/model/scope.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace decree::txn::model {
+namespace {
+
+constexpr std::size_t kA = 0;
+constexpr std::size_t kB = 1;
+constexpr std::size_t kC = 2;
+
+BatchOp Set(std::size_t shard, std::string value, std::uint64_t ttl_ms = 0) {
+  return {BatchOpKind::kPut, KeyOf(shard), std::move(value), {}, ttl_ms};
+}
+BatchOp Erase(std::size_t shard) { return {BatchOpKind::kDelete, KeyOf(shard)}; }
+BatchOp Read(std::size_t shard) { return {BatchOpKind::kGet, KeyOf(shard)}; }
+BatchOp Touch(std::size_t shard) { return {BatchOpKind::kTouch, KeyOf(shard)}; }
+BatchOp Add(std::size_t shard, int delta) {
+  return {BatchOpKind::kAdd, KeyOf(shard), std::to_string(delta)};
+}
+BatchOp Require(std::size_t shard, ConditionKind kind) {
+  return {BatchOpKind::kCheck, KeyOf(shard), {}, {kind}};
+}
+BatchOp IfAbsent(BatchOp op) {
+  op.condition.kind = ConditionKind::kAbsent;
+  return op;
+}
+
+std::vector<Scope> SmallScopes() {
+  using enum ConditionKind;
+  return {
+      {.name = "retry",
+       .about = "one batch of adds over two shards, retried",
+       .batches = {{{Add(kA, 1), Add(kC, 1)}, 2}},
+       .faults = 2,
+       .ticks = 1},
+      {.name = "three-shards",
+       .about = "one attempt over three shards, and a reader",
+       .batches = {{{Add(kA, 1), Add(kB, 1), Add(kC, 1)}}},
+       .plain = {{Read(kC), Read(kA)}},
+       .faults = 1,
+       .ticks = 1},
+      {.name = "keyed",
+       .about = "a retry with an idempotency key must not fail on its own first write",
+       .batches = {{.ops = {IfAbsent(Set(kA, "1")), Add(kC, 1)}, .attempts = 2, .keyed = true}},
+       .plain = {{Erase(kA)}},
+       .faults = 1,
+       .ticks = 1},
+      {.name = "write-skew",
+       .about = "each of two batches writes the key that the other checks",
+       .batches = {{{Require(kA, kAbsent), Set(kB, "1")}}, {{Require(kB, kAbsent), Set(kA, "2")}}},
+       .faults = 1,
+       .ticks = 1},
+      {.name = "chain",
+       .about = "the home of one batch is a participant of the other, and a writer",
+       .batches = {{{Add(kA, 1), Add(kB, 1)}}, {{Add(kB, 10), Add(kC, 10)}}},
+       .plain = {{Set(kB, "text")}},
+       .faults = 1},
+      {.name = "read-only",
+       .about = "a read-only batch, which finally takes locks, and a transfer (T12)",
+       .initial = {Set(kA, "5"), Set(kC, "5")},
+       .batches = {{{Read(kA), Read(kC)}, 3}, {{Add(kA, -1), Add(kC, 1)}}},
+       .faults = 1},
+      {.name = "absent",
+       .about = "a read-only batch of keys that are written and deleted, never both absent (T12)",
+       .initial = {Set(kB, "0")},
+       .batches = {{{Read(kA), Read(kB)}, 3}},
+       .plain = {{Set(kA, "1"), Erase(kB), Set(kB, "2"), Erase(kA), Set(kA, "3"), Erase(kB)}}},
+      {.name = "expiry",
+       .about = "a key expires while a batch holds a shared lock on it (T9)",
+       .initial = {Set(kA, "1", 1)},
+       .batches = {{{Require(kA, kPresent), Set(kC, "1")}}},
+       .plain = {{Read(kA), Read(kC)}, {IfAbsent(Set(kA, "2"))}},
+       .faults = 1,
+       .ticks = 1},
+      {.name = "renewal",
+       .about = "a key expires while a batch touches it and another adds to it (T9)",
+       .initial = {Set(kA, "1", 1)},
+       .batches = {{{Touch(kA), Set(kC, "1")}}, {{Add(kA, 1), Add(kC, 1)}}},
+       .plain = {{Read(kA)}},
+       .ticks = 1},
+  };
+}
+
+std::vector<Scope> LargeScopes() {
+  using enum ConditionKind;
+  return {
+      {.name = "many-faults",
+       .about = "one batch over three shards, retried, with two faults",
+       .batches = {{{Add(kA, 1), Add(kB, 1), Add(kC, 1)}, 2}},
+       .faults = 2,
+       .ticks = 2},
+      {.name = "two-batches",
+       .about = "two batches over the same three shards, and a writer",
+       .batches = {{{Add(kA, 1), Add(kB, 1), Add(kC, 1)}},
+                   {.ops = {Add(kA, 10), Add(kB, 10), Add(kC, 10)}, .lifetime_ms = 1}},
+       .plain = {{Add(kA, 100)}},
+       .faults = 1,
+       .ticks = 2},
+      {.name = "two-retries",
+       .about = "two retried batches with different homes, a writer and a reader",
+       .batches = {{{Add(kA, 1), Add(kB, 1)}, 2}, {{Require(kA, kAbsent), Add(kC, 10)}, 2}},
+       .plain = {{Erase(kA)}, {Read(kC), Read(kA)}},
+       .faults = 1,
+       .ticks = 1},
+      {.name = "contention",
+       .about = "two batches over three shards that are aborted and retried, and a writer",
+       .batches = {{{Add(kA, 1), Add(kB, 1), Add(kC, 1)}, 2},
+                   {{Add(kA, 10), Read(kB), Add(kC, 10)}, 2}},
+       .plain = {{Add(kB, 100)}},
+       .ticks = 1},
+      {.name = "read-only-faults",
+       .about = "a read-only batch over three shards, a batch that inserts, and a deleter (T12)",
+       .batches = {{{Read(kA), Read(kB), Read(kC)}, 3}, {{Set(kA, "1"), Set(kC, "1")}}},
+       .plain = {{Erase(kA), Erase(kC)}},
+       .faults = 1,
+       .ticks = 1},
+  };
+}
+
+}  // namespace
+
+const ShardMap& Map() {
+  static const ShardMap map{.shards = std::vector<ShardEntry>(4)};
+  return map;
+}
+
+const std::string& KeyOf(std::size_t shard) {
+  static const std::array<std::string, kShards> keys = [] {
+    std::array<std::string, kShards> found;
+    for (std::size_t i = 0; i < kShards; ++i) {
+      for (int suffix = 0; found[i].empty() || Map().Locate(found[i]).value != i; ++suffix) {
+        found[i] = static_cast<char>('a' + i) + std::to_string(suffix);
+      }
+    }
+    return found;
+  }();
+  return keys.at(shard);
+}
+
+const std::vector<Scope>& Scopes() {
+  static const std::vector<Scope> scopes = [] {
+    std::vector<Scope> all = SmallScopes();
+    for (Scope& scope : all) scope.small = true;
+    for (Scope& scope : LargeScopes()) all.push_back(std::move(scope));
+    return all;
+  }();
+  return scopes;
+}
+
+const Scope* FindScope(std::string_view name) {
+  const auto found = std::ranges::find(Scopes(), name, &Scope::name);
+  return found == Scopes().end() ? nullptr : &*found;
+}
+
+const std::vector<PlantedCase>& PlantedCases() {
+  static const std::vector<PlantedCase> cases = {
+      {"READ_LOCK_NOT_TAKEN", "write-skew"}, {"DECIDE_OVERRULES_ABORT", "retry"},
+      {"LATE_PREPARE_COMMITTED", "retry"},   {"LOCKED_KEY_EXPIRES", "expiry"},
+      {"DECISION_WITHOUT_SESSION", "retry"}, {"READS_NOT_VALIDATED", "read-only"},
+  };
+  return cases;
+}
+
+}  // namespace decree::txn::model

@@ -1,0 +1,164 @@
+#include "tests/txn/model/shards.h"
+
+#include <memory>
+#include <utility>
+
+#include "kv/state/kv_reads.h"
+#include "kv/state/kv_rows.h"
+#include "kv/state/state_machine.h"
+#include "tests/support/mem_engine.h"
+
+namespace decree::txn::model {
+namespace {
+
+class OpenShard {
+ public:
+  // The next command is applied in `slot`.
+  explicit OpenShard(const store::MemRows& rows, Slot slot = Slot{1})
+      : engine_(std::make_shared<store::MemCore>(), {},
+                std::make_shared<store::MemTable>(rows, "")) {
+    store::MachineFacts facts = store::ReadFacts(engine_).value().value_or(store::MachineFacts{});
+    facts.applied = slot.Prev();
+    facts.config.epoch = Epoch{1};
+    engine_.Write({store::FactsRow(facts)}).value();
+    machine_ = store::KvMachine::Open(engine_, {}).value();
+    machine_->VerifyHeads();
+  }
+
+  std::vector<CommandResult> Apply(WallMs time_ms, std::vector<Command> commands) {
+    const consensus::Decree decree{.kind = consensus::DecreeKind::kCommandBatch,
+                                   .payload = std::make_shared<const std::string>(
+                                       EncodePayload({time_ms, std::move(commands)}))};
+    return machine_->Apply({{facts().applied.Next(), decree}}).value().front().results;
+  }
+
+  CommandResult Read(const ReadBatch& read) const {
+    const auto get = [this](std::string_view key) { return engine_.Get(key); };
+    return store::EvaluateReads(get, read, facts().time(), facts().last_version).value();
+  }
+
+  RowHead Head(const std::string& key) const {
+    return store::HeadOf(engine_.Get(store::DataKey(key))).value();
+  }
+
+  // Without the applied slot and the time at which each session was last used.
+  store::MemRows NormalRows() const {
+    store::MemRows rows;
+    const std::unique_ptr<store::RowView> view = engine_.View();
+    const std::unique_ptr<store::RowCursor> cursor = view->NewCursor();
+    for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+      std::string value(cursor->value());
+      if (cursor->key() == store::kFactsKey) {
+        store::MachineFacts normal = facts();
+        normal.applied = {};
+        value = store::FactsRow(normal).value.value();
+      } else if (cursor->key().starts_with('s')) {
+        auto header = Decode<store::SessionHeader>(value).value();
+        header.used = header.opened;
+        header.used_ms = Shards::kStartMs;
+        value = Encode(header);
+      }
+      rows.emplace(cursor->key(), std::make_shared<const std::string>(std::move(value)));
+    }
+    return rows;
+  }
+
+  const store::KvMachine& machine() const { return *machine_; }
+  const store::MachineFacts& facts() const { return machine_->facts(); }
+
+ private:
+  store::MemEngine engine_;
+  std::unique_ptr<store::KvMachine> machine_;
+};
+
+// What a machine has in memory about transactions.
+std::string RecordsOf(const store::KvMachine& machine) {
+  const ShardState& state = machine.transactions();
+  std::string records = Encode(state.locks().bytes());
+  for (const auto& [id, intent] : state.locks().intents()) records += Encode(intent);
+  return records + Encode(state.home.decisions());
+}
+
+Shard Inspect(std::size_t number, store::MemRows rows) {
+  const OpenShard open(rows);
+  const std::string& key = KeyOf(number);
+  const ShardState& state = open.machine().transactions();
+  const RowHead head = open.Head(key);
+  Shard shard{.number = number, .rows = std::move(rows), .now = open.facts().time_ms};
+  for (const auto& [id, intent] : state.locks().intents()) {
+    shard.intents.push_back(intent.attempt);
+    if (intent.found.at(0).head != head) shard.violation = "a locked row has changed";
+  }
+  for (const auto& [id, decision] : state.home.decisions()) shard.decisions.push_back(decision);
+  if (const Result<ReadResult> row = open.machine().Read({key})) {
+    shard.value = row->value;
+    shard.version = row->version;
+    shard.expires = row->expires_at_ms != 0;
+  }
+  shard.readable = state.locks().Blockers({.keys = {{key}}}, shard.now).empty();
+  if (open.facts().keys != (head.exists ? 1U : 0U)) shard.violation = "the key count is wrong";
+  return shard;
+}
+
+}  // namespace
+
+Id Shards::Initial(std::size_t number) {
+  std::vector<Command> commands;
+  for (std::size_t client = 0; client < scope_.batches.size(); ++client) {
+    commands.push_back({.kind = CommandKind::kOpenSession, .session = {client + 1}});
+  }
+  for (const BatchOp& op : scope_.initial) {
+    if (op.key == KeyOf(number)) commands.push_back({.kind = CommandKind::kBatch, .ops = {op}});
+  }
+  OpenShard open({});
+  open.Apply(kStartMs, std::move(commands));
+  return Intern(number, open.NormalRows());
+}
+
+const Shards::Applied& Shards::Apply(Id shard, Id message, Id slot) {
+  return applied_.Get(Pack(shard, message, slot),
+                      [&] { return Execute(shards_[shard], messages_[message], Slot{slot}); });
+}
+
+Shards::Applied Shards::Execute(const Shard& shard, const Message& message, Slot slot) {
+  OpenShard open(shard.rows, slot);
+  Id answer = 0;
+  if (message.kind != Message::Kind::kRead) {
+    const CommandResult result =
+        open.Apply(shard.now, {Decode<Command>(message.body).value()}).at(0);
+    if (result.code != Errc::kLocked) answer = messages_.AddAnswer(result);
+  } else if (shard.readable || scope_.flaw == Flaw::kReadIgnoresLocks) {
+    CommandResult result = open.Read(Decode<ReadBatch>(message.body).value());
+    if (scope_.flaw == Flaw::kHidesLastVersion) result.version = 0;
+    answer = messages_.AddAnswer(result);
+  }
+  const store::MemRows rows = open.NormalRows();
+  DECREE_CHECK_MSG(RecordsOf(open.machine()) == RecordsOf(OpenShard(rows).machine()),
+                   "the rows differ from the memory");
+  return {Intern(shard.number, rows), answer};
+}
+
+Id Shards::Tick(Id shard) {
+  return ticked_.Get(shard, [&] {
+    OpenShard open(shards_[shard].rows);
+    open.Apply(shards_[shard].now + 1, {});
+    return Intern(shards_[shard].number, open.NormalRows());
+  });
+}
+
+Id Shards::Intern(std::size_t number, store::MemRows rows) {
+  std::string key = Encode(number);
+  for (const auto& row : rows) AppendEncoded(key, row);
+  return shards_.Intern(std::move(key), [&] { return Inspect(number, std::move(rows)); });
+}
+
+std::string Describe(const Shard& shard) {
+  std::string text = KeyOf(shard.number) + "=" + shard.value.value_or("-");
+  for (const Attempt& intent : shard.intents) text += " (intent of " + Describe(intent.id) + ")";
+  for (const Decision& decision : shard.decisions) {
+    text += (decision.committed() ? " (committed " : " (aborted ") + Describe(decision.id) + ")";
+  }
+  return text;
+}
+
+}  // namespace decree::txn::model
