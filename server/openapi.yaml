@@ -9,9 +9,10 @@ info:
     GET route also supports HEAD. A request waits for a leader election or a move's cutover to
     finish, up to its timeout. GET responses under `/v1/admin/` carry an ETag; send it in
     If-None-Match to get 304 if nothing changed. A node configured with tokens or a CA returns 401
-    without credentials and 403 if the token lacks permission. GET requires the role `read`, key
-    writes require `write`, and other changes require `admin`. A token can be limited to a key
-    prefix. With a separate admin address (`decreed --admin-http`), `/v1/admin/...`, `/metrics` and
+    without credentials and 403 if the token lacks permission. GET and a batch of only gets and
+    checks require the role `read`, key writes require `write`, and other changes require `admin`.
+    A token can be limited to a key prefix.
+    With a separate admin address (`decreed --admin-http`), `/v1/admin/...`, `/metrics` and
     the dashboard are served only there, and keys only on the data address; the wrong address
     returns 404 with the code `no_such_route`. With `decreed --allowed-hosts`, a request for another
     host name returns 403. A `Warning` header says that part of a request was ignored.
@@ -95,7 +96,7 @@ paths:
     get:
       tags: [data]
       operationId: scan
-      summary: Scan keys and values in key order across all shards
+      summary: Scan or count keys in key order across all shards
       description: >-
         Within a page, the items of each shard come from one point in time. There is no snapshot
         across shards or pages. A page may hold fewer items than `limit`; only `complete` marks the
@@ -107,26 +108,51 @@ paths:
         - {name: limit, in: query, description: 'Page size, capped at 10000', schema: {type: integer, minimum: 1, default: 1000}}
         - {name: cursor, in: query, description: Cursor from the previous page; keep the other parameters the same, schema: {type: string}}
         - {name: keys_only, in: query, description: Omit the values, schema: {type: boolean, default: false}}
+        - {name: reverse, in: query, description: 'Descending key order. `start` stays the lower bound. A cursor is valid only in its own direction', schema: {type: boolean, default: false}}
+        - {name: count, in: query, description: 'Return only the number of keys in the range. Not with `limit` or `cursor`', schema: {type: boolean, default: false}}
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/maxStaleness'}
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: 'One page. If the prefix contains a complete `{tag}`, only one shard is read'
+          description: 'One page, or with `count=true` the count. If the prefix contains a complete `{tag}`, only one shard is read'
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/ScanPage'}}}
+        default: {$ref: '#/components/responses/Problem'}
+    delete:
+      tags: [data]
+      operationId: deletePrefix
+      summary: Delete all keys with a prefix
+      description: >-
+        The delete is not atomic, and is safe to repeat. Keys written meanwhile may remain. A prefix
+        that is wider than the token's is narrowed to it. If the request fails after some keys were
+        deleted, it returns 504 with their number in `deleted`. Conditions and Idempotency-Key are
+        not accepted. The timeout applies to each step, not to the whole request.
+      parameters:
+        - {name: prefix, in: query, required: true, description: Delete the keys with this prefix, schema: {type: string, minLength: 1}}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The keys were deleted
+          headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
+                    Decree-Node: {$ref: '#/components/headers/Node'}}
+          content:
+            application/json:
+              schema: {type: object, required: [deleted], properties: {deleted: {type: integer, minimum: 0, description: Number of deleted keys}}}
+        '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/batch:
     post:
       tags: [data]
       operationId: batch
-      summary: Apply several writes to one shard atomically
+      summary: Read and write keys of any shards atomically
       description: >-
-        Conditions are evaluated against the state before the batch. If any fails, nothing is
-        written. All keys must belong to one shard; give them the same `{tag}` to ensure this. A key
-        may be written only once. The operations are limited to 2 MiB in total and the request body
-        to 4 MiB.
+        Conditions and gets see the state before the batch. If any operation fails, nothing is
+        written. A key may be written only once. The operations are limited to 2 MiB in total, the
+        values read to 2 MiB, and the request body to 4 MiB. An add to a value that is not a number,
+        or that overflows, returns 422. Keys of several shards and the operations get, add and touch
+        need format level 2, and return 422 until `decree upgrade finalize` has run.
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/idempotencyKey'}
@@ -804,10 +830,14 @@ components:
         code: {type: string}
         retryable: {type: boolean}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
+        op: {type: integer, minimum: 0, description: 'For a batch, the zero-based index of the operation that caused a 413 or 422 when it ran'}
+        deleted: {type: integer, minimum: 0, description: 'For a delete by prefix, the number of keys known to be deleted before the failure'}
     ScanPage:
       type: object
-      required: [items, cursor, complete]
+      description: 'Has `items`, `cursor` and `complete`; with `count=true`, only `count`'
+      anyOf: [{required: [items, cursor, complete]}, {required: [count]}]
       properties:
+        count: {type: integer, minimum: 0}
         items:
           type: array
           items:
@@ -819,6 +849,7 @@ components:
               value: {type: string}
               value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
               version: {type: string}
+              expires_at: {type: integer, description: 'Expiry in Unix milliseconds, if the key has a TTL'}
         cursor: {type: [string, 'null']}
         complete: {type: boolean}
     WatchEvent:
@@ -836,17 +867,22 @@ components:
       properties: {ops: {type: array, minItems: 1, maxItems: 512, items: {$ref: '#/components/schemas/BatchOp'}}}
     BatchOp:
       type: object
-      description: A put requires a value and accepts a TTL. A check writes nothing and requires a condition
+      description: >-
+        A put requires a value and accepts a TTL. A check writes nothing and requires a condition. A
+        get accepts no condition. An add requires a delta, counts an absent key as 0, and keeps the
+        expiry unless it has a TTL. A touch requires a TTL and keeps the value; an absent key is a
+        failed condition
       required: [op]
       properties:
-        op: {type: string, enum: [put, delete, check], description: Case-insensitive}
+        op: {type: string, enum: [put, delete, check, get, add, touch], description: Case-insensitive}
         key: {type: string}
         key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
         value: {type: string}
         value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
         if_version: {type: [string, integer], description: Require this version; 0 requires that the key does not exist}
-        if_absent: {type: boolean, description: Require that the key does not exist; not allowed with delete, default: false}
-        ttl: {type: string, description: Time to live such as 30s or 7d}
+        if_absent: {type: boolean, description: Require that the key does not exist; not allowed with delete or touch, default: false}
+        ttl: {type: string, description: 'Time to live such as 30s or 7d. For a touch, `never` removes the expiry'}
+        delta: {type: [integer, string], description: 'What an add adds: a signed 64-bit integer, or the same as a decimal string'}
     BatchResults:
       type: object
       required: [results]
@@ -857,7 +893,9 @@ components:
             type: object
             required: [version]
             properties:
-              version: {type: [string, 'null'], description: 'The version after a write, or found by a check; null if the key does not exist'}
+              version: {type: [string, 'null'], description: 'The version after a write, or found by a check or get. If the key does not exist, "0" for a get and otherwise null'}
+              value: {type: string, description: 'The value that a get found, or the new value of an add'}
+              value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
               created: {type: boolean, description: True if a put created the key}
               expires_at: {type: integer, description: 'Expiry in Unix milliseconds, if the key has a TTL'}
     BatchProblem:
@@ -870,7 +908,7 @@ components:
         code: {type: string}
         retryable: {type: boolean}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
-        op: {type: integer, minimum: 0, description: Zero-based index of the first operation whose condition failed}
+        op: {type: integer, minimum: 0, description: Zero-based index of an operation whose condition failed}
         version: {type: [string, 'null'], description: Current version of that key; null if it does not exist}
     Cluster:
       type: object

@@ -153,6 +153,10 @@ json::value ShardValue(const std::string& name) {
   return json::value(std::stoul(name));
 }
 
+void AddExpiry(json::object& object, std::optional<std::chrono::system_clock::time_point> expiry) {
+  if (expiry) object["expires_at"] = expiry->time_since_epoch() / std::chrono::milliseconds(1);
+}
+
 const json::array& List(const json::value& object, std::string_view name) {
   static const json::array none;
   const json::array* list = At(object, name).if_array();

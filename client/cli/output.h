@@ -3,7 +3,9 @@
 #pragma once
 
 #include <boost/json.hpp>
+#include <chrono>
 #include <iosfwd>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +41,8 @@ double Number(const json::value& object, std::string_view name);
 // A shard as the command line and the interface name it: a number, or "placement".
 bool IsShardName(std::string_view text);
 json::value ShardValue(const std::string& name);
+// Sets "expires_at" in Unix milliseconds, if there is an expiry.
+void AddExpiry(json::object& object, std::optional<std::chrono::system_clock::time_point> expiry);
 // The elements of a field that is an array; none otherwise.
 const json::array& List(const json::value& object, std::string_view name);
 

@@ -13,7 +13,7 @@ constexpr std::pair<std::string_view, std::string_view> kCommandSynonyms[] = {
     {"ls", "list"},     {"ls", "scan"},     {"list", "scan"},   {"keys", "scan"},
     {"rm", "remove"},   {"rm", "del"},      {"remove", "del"},  {"delete", "remove"},
     {"txn", "batch"},   {"load", "import"}, {"dump", "export"}, {"health", "status"},
-    {"info", "status"}, {"member", "node"}};
+    {"info", "status"}, {"member", "node"}, {"incr", "add"},    {"expire", "touch"}};
 
 const CLI::App& InnermostCommand(const CLI::App& app) {
   const std::vector<CLI::App*> parsed = app.get_subcommands();

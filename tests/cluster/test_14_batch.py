@@ -40,8 +40,7 @@ def test_a_batch_is_done_or_not_as_a_whole(cluster):
     expect(first.call("GET", kv("{t}a")).body == b"3", "all of it was done")
 
     apart = batch(first, *[put(f"k{i}", "x") for i in range(20)])
-    expect(apart.status == 422 and apart.json()["outcome"] == "not_applied", f"{apart}")
-    expect("{tag}" in apart.json()["detail"], f"{apart}")
+    expect(apart.status == 200 and len(apart.json()["results"]) == 20, f"{apart}")
     wrong = batch(first, put("{t}a", "x"), {"op": "put", "key": "{t}b"})
     expect(wrong.status == 400 and "operation 1" in wrong.json()["detail"], f"{wrong}")
     expect(first.call("GET", "/v1/batch").status == 405, "a batch is a POST")
@@ -61,7 +60,7 @@ def test_the_command_line_does_batches_as_http_does(cluster):
     expect(cluster.nodes[0].call("GET", kv("{t}a")).body == b"1", "nothing of it was done")
     apart = cluster.cli("batch", "-", stdin="\n".join(
         json.dumps(put(f"k{i}", "x")) for i in range(20)).encode())
-    expect(apart.returncode == 1 and b"{tag}" in apart.stderr, f"{apart}")
+    expect(apart.returncode == 0 and len(apart.stdout.splitlines()) == 20, f"{apart}")
 
 
 def test_no_reader_sees_half_a_batch_while_a_node_is_killed(cluster):

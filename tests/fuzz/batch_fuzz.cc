@@ -17,7 +17,10 @@ void Run(std::string_view input) {
 std::vector<std::string> Seeds() {
   const std::string put = R"({"op":"put","key":"a","value_b64":"/w==","ttl":"1s"})";
   const std::string check = R"({"op":"check","key":"b","if_version":"7"})";
-  return {put + "\r\n" + check, "[" + put + "]", "\uFEFF{\"ops\":[" + put + ",\n" + check + "]}"};
+  const std::string others = R"({"op":"get","key":"c"} {"op":"add","key":"d","delta":-5})"
+                             R"({"op":"touch","key":"e","ttl":"never"})";
+  return {others, put + "\r\n" + check, "[" + put + "]",
+          "\uFEFF{\"ops\":[" + put + ",\n" + check + "]}"};
 }
 
 void CheckSeed(std::string_view seed) {

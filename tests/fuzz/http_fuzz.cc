@@ -215,6 +215,11 @@ std::vector<std::string> Seeds() {
       BatchOf(R"({"op":"put","key":"a","value":"1","ttl":"30s","if_absent":true})"),
       BatchOf(R"({"op":"put","key_b64":"AP8=","value_b64":"/w=="},{"op":"delete","key":"b"},)"
               R"({"op":"check","key":"c","if_absent":true})"),
+      BatchOf(R"({"op":"get","key":"a"},{"op":"add","key":"b","delta":-5},)"
+              R"({"op":"touch","key":"c","ttl":"never"})"),
+      "GET /v1/kv?prefix=a&count=true" + host + "\r\n",
+      "GET /v1/kv?reverse=true&limit=1&cursor=r" + ToCursor("a") + host + "\r\n",
+      "DELETE /v1/kv?prefix=a&timeout=1s" + host + "\r\n",
       "GET /v1/kv/a?consistency=stale&timeout=500ms" + host + "If-None-Match: \"3\"\r\n\r\n",
       "PUT /v1/kv/%7Bx%7Da?ttl=30s" + host + "If-Match: \"3\"\r\nContent-Length: 5\r\n\r\nvalue",
       "PUT /v1/kv/b" + host + "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n" +

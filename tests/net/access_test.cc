@@ -116,6 +116,32 @@ TEST_F(HttpAccessTest, APrefixIsAllThatIsSeen) {
   EXPECT_EQ(Code("limited", "POST", "/v1/batch", mixed), 403);
 }
 
+TEST_F(HttpAccessTest, ADeleteByPrefixRemovesNoForeignKey) {
+  for (const char* key : {"a/1", "a/2", "ab", "b/1"}) store.Put(key, "v");
+  EXPECT_EQ(Code("reader", "DELETE", "/v1/kv?prefix=a"), 403);
+  EXPECT_EQ(Code("limited", "DELETE", "/v1/kv?prefix=b"), 403);
+  EXPECT_EQ(Code("limited", "DELETE", "/v1/kv?prefix="), 400);
+  const std::string limited = "Authorization: Bearer limited\r\n";
+  EXPECT_EQ(Ask("GET", "/v1/kv?count=true", limited).body, R"({"count":2})");
+  EXPECT_EQ(Ask("DELETE", "/v1/kv?prefix=a", limited).body, R"({"deleted":2})");
+  EXPECT_EQ(Code("reader", "GET", "/v1/kv/ab"), 200);
+}
+
+TEST_F(HttpAccessTest, AReaderMaySendOnlyGetsAndChecks) {
+  const std::string reads =
+      R"({"ops":[{"op":"get","key":"a"},{"op":"check","key":"b","if_absent":true})";
+  for (const char* write :
+       {R"({"op":"put","key":"c","value":""})", R"({"op":"delete","key":"c"})",
+        R"({"op":"add","key":"c","delta":0})", R"({"op":"touch","key":"c","ttl":"1s"})"}) {
+    EXPECT_EQ(Code("reader", "POST", "/v1/batch", reads + "," + write + "]}"), 403) << write;
+  }
+  const std::string once = "Authorization: Bearer reader\r\nIdempotency-Key: k\r\n";
+  EXPECT_EQ(Ask("POST", "/v1/batch", once, reads + "]}").status, 403);
+  EXPECT_EQ(Code("limited", "POST", "/v1/batch", reads + "]}"), 403);
+  EXPECT_EQ(door.operations, 0U);
+  EXPECT_EQ(Code("reader", "POST", "/v1/batch", reads + "]}"), 200);
+}
+
 TEST_F(HttpAccessTest, UnknownTokensAreCountedAndKnownOnesAreNotHeldUp) {
   for (std::uint32_t i = 0; i < FailureLimit::kAllowed; ++i) {
     EXPECT_EQ(Code("guess", "GET", "/v1/kv/k"), 401);
@@ -250,6 +276,22 @@ TEST(NativeAccessTest, AnIdempotencyKeyIsOfItsTenantAsOverHttp) {
   EXPECT_NE(named("a/"), named("b/"));
   batch.tenant = "a/";
   EXPECT_EQ(named("a/"), TokenOf(ClaimOf(batch))->name_low);
+}
+
+TEST(NativeAccessTest, AReaderMaySendOnlyABatchThatStoresNothing) {
+  const Access reader{Role::kRead, "a/"};
+  const Command reads{.kind = CommandKind::kCrossShardBatch,
+                      .ops = {{BatchOpKind::kGet, "a/1"}, {BatchOpKind::kCheck, "a/2"}}};
+  EXPECT_TRUE(May(reader, Request(Method::kWrite, reads)));
+  EXPECT_FALSE(May({Role::kNone}, Request(Method::kWrite, reads)));
+  std::vector<Command> refused(5, reads);
+  refused[0].ops[1].kind = BatchOpKind::kTouch;
+  refused[1].ops[0].key = "b";
+  refused[2].session.client = 7;
+  refused[3].once = OnceToken{};
+  refused[4].kind = CommandKind::kTransactionStep;
+  for (const Command& command : refused)
+    EXPECT_FALSE(May(reader, Request(Method::kWrite, command)));
 }
 
 TEST(NativeAccessTest, APrefixIsAllThatIsSeen) {

@@ -66,6 +66,39 @@ TEST_F(HttpBatchTest, ConditionsAndBytesGetToTheLogAsTheyWereWritten) {
   EXPECT_EQ(sent.ops[3].ttl_ms, 500u);
 }
 
+TEST_F(HttpBatchTest, AGetHasTheValueOrVersionZero) {
+  store.Put("empty", "");
+  store.Put("bytes", "\xff");
+  const Answer answer = Batch(R"({"op":"get","key":"empty"},{"op":"get","key":"bytes"},
+      {"op":"get","key":"none"},{"op":"check","key":"bytes","if_version":2})");
+  EXPECT_EQ(Parsed(answer), json::parse(R"({"results":[{"version":"1","value":""},
+      {"version":"2","value_b64":"/w=="},{"version":"0"},{"version":"2"}]})"));
+}
+
+TEST_F(HttpBatchTest, DeltasAndTtlsReachTheLog) {
+  Batch(R"({"op":"add","key":"a","delta":-9223372036854775808},
+           {"op":"add","key":"b","delta":"9223372036854775807","ttl":"1s"},
+           {"op":"touch","key":"c","ttl":"2s"},{"op":"touch","key":"d","ttl":"never"})");
+  const std::vector<BatchOp> expected{{BatchOpKind::kAdd, "a", "-9223372036854775808"},
+                                      {BatchOpKind::kAdd, "b", "9223372036854775807", {}, 1000},
+                                      {BatchOpKind::kTouch, "c", "", {}, 2000},
+                                      {BatchOpKind::kTouch, "d"}};
+  EXPECT_EQ(Encode(store.last.ops), Encode(expected));
+}
+
+TEST_F(HttpBatchTest, OnlyTheFailureOfOneOperationHasAnIndex) {
+  door.on_operate = [](std::size_t, const Operation& operation, const OperationCallback& done) {
+    OperationResult result;
+    result.code = Errc::kImpossible;
+    result.detail = operation.ops.size() == 2 ? "operation 1: not a number" : "format level";
+    result.command.ops.resize(operation.ops.size() - 1);
+    done(std::move(result));
+  };
+  const std::string add = R"({"op":"add","key":"a","delta":1})";
+  EXPECT_EQ(Parsed(Batch(R"({"op":"get","key":"b"},)" + add)).at("op"), 1);
+  EXPECT_FALSE(Parsed(Batch(add)).as_object().contains("op"));
+}
+
 TEST_F(HttpBatchTest, AnIdempotencyKeyIsPassedOn) {
   const std::string body = R"({"ops":[{"op":"put","key":"a","value":"1"}]})";
   EXPECT_EQ(Ask("POST", "/v1/batch", "Idempotency-Key: k\r\n", body).status, 200);
@@ -113,18 +146,27 @@ TEST_F(HttpBatchTest, WhatIsWrongIsNamedByIndexAndField) {
   const std::string good = R"({"op":"put","key":"a","value":"1"},)";
   const std::pair<const char*, const char*> wrong[] = {
       {R"({"op":"put","key":"b"})", "a put needs a value"},
-      {R"({"op":"delete","key":"b","value":"x"})", "only a put accepts a value or a ttl"},
+      {R"({"op":"delete","key":"b","value":"x"})", "only a put accepts a value"},
       {R"({"op":"check","key":"b","if_absent":true,"ttl":"1s"})",
-       "only a put accepts a value or a ttl"},
+       "only put, add and touch accept a ttl"},
+      {R"({"op":"get","key":"b","if_version":"1"})", "a get does not accept a condition"},
+      {R"({"op":"add","key":"b"})", "an add needs a delta"},
+      {R"({"op":"add","key":"b","delta":1.5})", "'delta' must be a signed 64-bit integer"},
+      {R"({"op":"add","key":"b","delta":"1x"})", "'delta' must be a signed"},
+      {R"({"op":"add","key":"b","delta":9223372036854775808})", "'delta' must be a signed"},
+      {R"({"op":"add","key":"b","delta":1,"ttl":"never"})", "only a touch accepts the ttl"},
+      {R"({"op":"delete","key":"b","delta":1})", "only an add accepts a delta"},
+      {R"({"op":"touch","key":"b"})", "a touch needs a ttl"},
+      {R"({"op":"touch","key":"b","ttl":"1s","if_absent":true})", "a touch does not accept"},
       {R"({"op":"delete","key":"b","if_absent":true})",
        "a delete does not accept if_absent; use if_version"},
       {R"({"op":"check","key":"b"})", "a check needs if_version or if_absent"},
       {R"({"op":"check","key":"b","if_absent":false})", "a check needs if_version or if_absent"},
       {R"({"op":"put","key":"b","value":"x","if_absent":true,"if_version":"3"})",
        "if_version and if_absent are mutually exclusive"},
-      {R"({"op":"get","key":"b"})", "'op' must be put, delete or check"},
-      {R"({"key":"b","value":"x"})", "'op' must be put, delete or check"},
-      {R"({"op":7,"key":"b"})", "'op' must be put, delete or check"},
+      {R"({"op":"incr","key":"b"})", "'op' must be put, delete, check, get, add or touch"},
+      {R"({"key":"b","value":"x"})", "'op' must be put"},
+      {R"({"op":7,"key":"b"})", "'op' must be put"},
       {R"({"op":"put","value":"x"})", "the key is missing"},
       {R"({"op":"put","key":"","value":"x"})", "the key is empty"},
       {R"({"op":"put","key":7,"value":"x"})", "'key' must be a string"},

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <charconv>
 #include <map>
 #include <memory>
@@ -70,6 +71,13 @@ class SmallStore {
       Scan(*operation.range, &result);
       return result;
     }
+    if (operation.kind == OperationKind::kCount || operation.kind == OperationKind::kDeleteRange) {
+      const std::vector<ScanRow> rows = RowsIn(*operation.range);
+      result.count = rows.size();
+      if (operation.kind == OperationKind::kCount) return result;
+      for (const ScanRow& row : rows) rows_.erase(row.key);
+      return result;
+    }
     if (operation.kind == OperationKind::kBatch) {
       Batch(operation.ops, &result);
       return result;
@@ -104,14 +112,21 @@ class SmallStore {
     result->shard = one ? ShardOf(range.prefix, 8) : ShardId{0};
     result->last_shard = one ? *result->shard : ShardId{7};
     ScanResult& page = result->scan;
-    page.complete = true;
-    for (auto row = rows_.upper_bound(range.after); row != rows_.end(); ++row) {
-      if (!row->first.starts_with(range.prefix) || row->first < range.start) continue;
-      if (!range.end.empty() && row->first >= range.end) return;
-      page.complete = page.rows.size() < range.limit;
-      if (!page.complete) return;
-      page.rows.push_back({row->first, row->second.value, row->second.version});
+    page.rows = RowsIn(range);
+    page.complete = page.rows.size() <= range.limit;
+    if (!page.complete) page.rows.resize(range.limit);
+  }
+  std::vector<ScanRow> RowsIn(const KeyRange& range) const {
+    std::vector<ScanRow> rows;
+    for (const auto& [key, row] : rows_) {
+      if (!key.starts_with(range.prefix) || key < range.start) continue;
+      if (!range.end.empty() && key >= range.end) continue;
+      const bool seen = range.reverse ? key >= range.after : key <= range.after;
+      if (seen && !range.after.empty()) continue;
+      rows.push_back({key, row.value, row.version, row.expires_at_ms});
     }
+    if (range.reverse) std::ranges::reverse(rows);
+    return rows;
   }
   static bool Holds(const Condition& condition, std::uint64_t current) {
     return condition.kind == ConditionKind::kNone ||
@@ -130,9 +145,10 @@ class SmallStore {
         return;
       }
       command.ops.push_back({current, false, 0});
+      command.values.push_back(current == 0 ? "" : found->second.value);
     }
     for (std::size_t i = 0; i < ops.size(); ++i) {
-      if (ops[i].kind == BatchOpKind::kCheck) continue;
+      if (!Writes(ops[i].kind)) continue;
       Operation write;
       write.kind = ops[i].kind == BatchOpKind::kPut ? OperationKind::kPut : OperationKind::kDelete;
       write.key = ops[i].key;

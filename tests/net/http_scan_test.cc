@@ -1,4 +1,4 @@
-// GET /v1/kv over a real socket, eight shards behind it.
+// GET and DELETE /v1/kv over a real socket, eight shards behind it.
 #include <boost/json.hpp>
 #include <string>
 
@@ -96,15 +96,77 @@ TEST_F(HttpScanTest, KeysOnlyLeavesTheValuesOut) {
 TEST_F(HttpScanTest, WhatMakesNoSenseIs400) {
   for (const char* query : {"?limit=0", "?limit=x", "?limit=-1", "?cursor=made-up",
                             "?keys_only=maybe", "?consistency=eventual", "?max_staleness=soon",
-                            "?timeout=never", "?color=red", "?prefix=%zz"}) {
+                            "?timeout=never", "?color=red", "?reverse=maybe", "?count=maybe",
+                            "?count=true&limit=5", "?reverse=true&cursor=r", "?prefix=%zz"}) {
     const Answer answer = Ask("GET", "/v1/kv" + std::string(query));
     EXPECT_EQ(answer.status, 400) << query;
     EXPECT_EQ(answer.Field("Content-Type"), "application/problem+json") << query;
   }
   EXPECT_EQ(Ask("GET", "/v1/kv?prefix=" + std::string(kMaxKeyBytes + 1, 'k')).status, 400);
-  const Answer wrong = Ask("DELETE", "/v1/kv?prefix=k");
+  const Answer wrong = Ask("PUT", "/v1/kv?prefix=k");
   EXPECT_EQ(wrong.status, 405);
-  EXPECT_EQ(wrong.Field("Allow"), "GET, HEAD");
+  EXPECT_EQ(wrong.Field("Allow"), "GET, HEAD, DELETE");
+}
+
+TEST_F(HttpScanTest, ACursorIsValidOnlyInItsOwnDirection) {
+  PutTwenty();
+  const json::object first = Page("?reverse=true&limit=2");
+  EXPECT_EQ(Keys(first), "k29 k28 ");
+  const std::string down = "?cursor=" + std::string(first.at("cursor").as_string());
+  EXPECT_EQ(Keys(Page(down + "&limit=2&reverse=true")), "k27 k26 ");
+  const std::string up = "?cursor=" + std::string(Page("?limit=2").at("cursor").as_string());
+  for (const std::string& query : {down, up + "&reverse=true", up + "&count=true"}) {
+    EXPECT_EQ(Ask("GET", "/v1/kv" + query).status, 400) << query;
+  }
+}
+
+TEST_F(HttpScanTest, OnlyARowWithATtlHasAnExpiry) {
+  store.Put("a", "v");
+  ASSERT_EQ(Ask("PUT", "/v1/kv/b?ttl=30s", {}, "v").status, 201);
+  const json::value items = Page("").at("items");
+  EXPECT_FALSE(items.at(0).as_object().contains("expires_at"));
+  EXPECT_EQ(items.at(1).at("expires_at"), 1'030'000);
+}
+
+TEST_F(HttpScanTest, ACountIsOfTheWholeRange) {
+  PutTwenty();
+  EXPECT_EQ(Ask("GET", "/v1/kv?prefix=&limit=&cursor=&count=true").body, R"({"count":20})");
+  EXPECT_EQ(Page("?count=true&prefix=k2&end=k23").at("count"), 3);
+  EXPECT_TRUE(Page("?count=false").contains("items"));
+}
+
+TEST_F(HttpScanTest, DeleteRemovesTheKeysOfAPrefix) {
+  PutTwenty();
+  EXPECT_EQ(Ask("DELETE", "/v1/kv?prefix=k1&timeout=9s").body, R"({"deleted":10})");
+  EXPECT_EQ(store.last.timeout, 9s);
+  EXPECT_EQ(Ask("DELETE", "/v1/kv?prefix=k1").body, R"({"deleted":0})");
+  EXPECT_EQ(Keys(Page("?limit=1")), "k20 ");
+}
+
+TEST_F(HttpScanTest, DeleteRefusesWhatItWouldNotHonor) {
+  for (const char* query : {"", "?prefix", "?prefix=", "?prefix=a&prefix=b", "?prefix=a&limit=1",
+                            "?prefix=a&end=b", "?prefix=a&count=true", "?prefix=a&timeout=x"}) {
+    EXPECT_EQ(Ask("DELETE", "/v1/kv" + std::string(query)).status, 400) << query;
+  }
+  for (const char* field : {"If-Match: \"1\"\r\n", "Idempotency-Key: k\r\n"}) {
+    EXPECT_EQ(Ask("DELETE", "/v1/kv?prefix=a", field).status, 400) << field;
+  }
+  EXPECT_EQ(Ask("DELETE", "/v1/kv?prefix=a", "Origin: http://other.example\r\n").status, 403);
+  EXPECT_EQ(door.operations, 0U);
+}
+
+TEST_F(HttpScanTest, ADeleteThatFailsPartWayDoesNotClaimThatNothingWasApplied) {
+  door.on_operate = [](std::size_t, const Operation& operation, const OperationCallback& done) {
+    OperationResult result;
+    result.code = Errc::kUnavailable;
+    result.count = operation.range->prefix == "some" ? 7 : 0;
+    done(std::move(result));
+  };
+  EXPECT_EQ(Ask("DELETE", "/v1/kv?prefix=none").status, 503);
+  const Answer answer = Ask("DELETE", "/v1/kv?prefix=some");
+  EXPECT_EQ(answer.status, 504);
+  EXPECT_EQ(json::parse(answer.body).at("outcome"), "unknown");
+  EXPECT_EQ(json::parse(answer.body).at("deleted"), 7);
 }
 
 TEST_F(HttpScanTest, ConsistencyAndTimeoutReachTheShards) {

@@ -101,6 +101,9 @@ class HttpRequestMemoryTest : public HttpTest {
 TEST_F(HttpRequestMemoryTest, LargeRequestsWaitAndSmallOnesDoNot) {
   for (const std::string& request :
        {LargePut(), std::string("GET /v1/kv/large HTTP/1.1\r\nHost: t\r\n\r\n"),
+        std::string("DELETE /v1/kv?prefix=x HTTP/1.1\r\nHost: t\r\n\r\n"),
+        std::string("POST /v1/batch HTTP/1.1\r\nHost: t\r\nContent-Length: 32\r\n\r\n"
+                    R"({"ops":[{"op":"get","key":"a"}]})"),
         std::string("GET /v1/kv?limit=0 HTTP/1.1\r\nHost: t\r\n\r\n")}) {
     auto all = tuning.memory->Reserve(kBodyKind, 1, [] {});
     const std::uint64_t operations = door.operations;

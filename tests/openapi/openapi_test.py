@@ -52,6 +52,7 @@ def door_routes():
     yield "GET", "/v1/watch"
     yield "GET", "/v1/admin/events"
     yield "GET", "/v1/kv"
+    yield "DELETE", "/v1/kv"
     yield "POST", "/v1/batch"
     for method in ("GET", "PUT", "DELETE"):
         yield method, "/v1/kv/{key}"
@@ -121,7 +122,9 @@ class OpenApiTest(unittest.TestCase):
                 self.assertEqual(len(places), len(set(places)), "named twice")
                 for parameter in resolved:
                     self.assertIn("schema", parameter)
-                    self.assertEqual(parameter.get("required", False), parameter["in"] == "path")
+                    deletes_prefix = method == "delete" and parameter["name"] == "prefix"
+                    self.assertEqual(parameter.get("required", False),
+                                     parameter["in"] == "path" or deletes_prefix)
 
 
 if __name__ == "__main__":

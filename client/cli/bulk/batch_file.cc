@@ -1,10 +1,12 @@
 #include "client/cli/bulk/batch_file.h"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <utility>
 
 #include "client/cli/output.h"
+#include "kv/api/limits.h"
 #include "kv/base/base64.h"
 #include "kv/text/whole_text.h"
 
@@ -24,7 +26,9 @@ struct Draft {
   std::string op;
   std::optional<std::string> key;
   std::optional<std::string> value;
+  std::optional<std::int64_t> delta;
   WriteOptions options;
+  bool has_ttl = false;  // with options.ttl zero: "never"
 };
 
 Status SetBytes(std::string_view name, const json::value& value,
@@ -59,6 +63,7 @@ Status SetTtl(const json::value& value, WriteOptions* options) {
   if (!value.is_string()) {
     return Bad("\"ttl\" must be a string such as \"30s\", found " + JsonTypeName(value));
   }
+  if (TextOf(value) == "never") return options->ttl = {}, Status();
   const auto ttl = ParseDuration(TextOf(value));
   if (!ttl) {
     return Bad("\"ttl\" must be a duration such as \"30s\", found " +
@@ -68,12 +73,22 @@ Status SetTtl(const json::value& value, WriteOptions* options) {
   return {};
 }
 
+Status SetDelta(const json::value& value, Draft* draft) {
+  draft->delta = value.is_int64() ? value.get_int64() : ParseCounter(TextOf(value));
+  if (draft->delta) return {};
+  if (value.is_double()) {
+    return Bad("\"delta\" must be a signed 64-bit integer, without a decimal point or exponent");
+  }
+  return Bad("\"delta\" must be a signed 64-bit integer, found " + Excerpt(json::serialize(value)));
+}
+
 Status SetField(std::string_view name, const json::value& value, Draft* draft) {
   if (name == "op") return draft->op = std::string(TextOf(value)), Status();
   if (name == "key" || name == "key_b64") return SetBytes(name, value, &draft->key);
   if (name == "value" || name == "value_b64") return SetBytes(name, value, &draft->value);
   if (name == "if_version") return SetVersion(value, &draft->options);
-  if (name == "ttl") return SetTtl(value, &draft->options);
+  if (name == "ttl") return draft->has_ttl = true, SetTtl(value, &draft->options);
+  if (name == "delta") return SetDelta(value, draft);
   if (name != "if_absent") return Bad("unknown field " + Quoted(Excerpt(name)));
   if (!value.is_bool()) {
     return Bad("\"if_absent\" must be true or false, found " + JsonTypeName(value));
@@ -83,25 +98,51 @@ Status SetField(std::string_view name, const json::value& value, Draft* draft) {
 }
 
 // What belongs to which operation; the client checks the rest.
-Status Add(Draft draft, BatchFile* file) {
+Status CheckDraft(const Draft& draft) {
+  constexpr std::string_view kNames[] = {"put", "delete", "check", "get", "add", "touch"};
   if (!draft.key) return Bad("missing field \"key\"");
-  const bool put = draft.op == "put";
-  if (!put && draft.op != "delete" && draft.op != "check") {
-    return Bad("\"op\" must be put, delete or check, found " + Quoted(Excerpt(draft.op)));
+  if (std::ranges::find(kNames, draft.op) == std::end(kNames)) {
+    return Bad("\"op\" must be put, delete, check, get, add or touch, found " +
+               Quoted(Excerpt(draft.op)));
   }
+  const bool put = draft.op == "put";
+  const bool add = draft.op == "add";
+  const bool touch = draft.op == "touch";
   if (put != draft.value.has_value()) {
     return Bad(put ? "put requires a \"value\"" : "\"value\" is only valid for put");
   }
-  if (put) {
-    file->batch.Put(*draft.key, *draft.value, draft.options);
+  if (add != draft.delta.has_value()) {
+    return Bad(add ? "add requires a \"delta\"" : "\"delta\" is only valid for add");
+  }
+  const WriteOptions& options = draft.options;
+  if (draft.op == "check" && options.if_absent == options.if_version.has_value()) {
+    return Bad("check requires exactly one of \"if_version\" and \"if_absent\"");
+  }
+  if (draft.op == "get" && (options.if_absent || options.if_version)) {
+    return Bad("get does not accept a condition; add a check of the same key");
+  }
+  if (touch && options.if_absent) return Bad("touch does not accept \"if_absent\"");
+  if (touch) return draft.has_ttl ? Status() : Bad("touch requires a \"ttl\"");
+  if (!draft.has_ttl) return {};
+  if (!put && !add) return Bad("\"ttl\" is only valid for put, add and touch");
+  return options.ttl.count() != 0 ? Status() : Bad("the ttl \"never\" is only valid for touch");
+}
+
+Status Add(Draft draft, BatchFile* file) {
+  if (Status checked = CheckDraft(draft); !checked) return checked;
+  const std::string key = std::move(draft.key).value_or("");
+  if (draft.value) {
+    file->batch.Put(key, *draft.value, draft.options);
+  } else if (draft.delta) {
+    file->batch.Add(key, *draft.delta, draft.options);
   } else if (draft.op == "delete") {
-    file->batch.Del(*draft.key, draft.options);
+    file->batch.Del(key, draft.options);
+  } else if (draft.op == "get") {
+    file->batch.Get(key);
+  } else if (draft.op == "touch") {
+    file->batch.Touch(key, draft.options.ttl, draft.options);
   } else {
-    if (draft.options.if_absent == draft.options.if_version.has_value()) {
-      return Bad("check requires exactly one of \"if_version\" and \"if_absent\"");
-    }
-    if (draft.options.ttl.count() != 0) return Bad("\"ttl\" is only valid for put");
-    file->batch.Check(*draft.key, draft.options.if_version.value_or(Version{}));
+    file->batch.Check(key, draft.options.if_version.value_or(Version{}));
   }
   file->words.push_back(std::move(draft.op));
   return {};

@@ -1,6 +1,6 @@
 // A batch as a file carries it: the object that POST /v1/batch takes, {"ops":[{"op":"put",..},..]},
-// an array of operations, or JSON lines, an operation each. Fields: op (put, delete, check), key or
-// key_b64, value or value_b64, if_version, if_absent, ttl.
+// an array of operations, or JSON lines, an operation each. Fields: op (put, delete, check, get,
+// add, touch), key or key_b64, value or value_b64, delta, if_version, if_absent, ttl.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@ inline constexpr std::size_t kMaxBatchFileBytes = std::size_t{16} << 20;
 
 struct BatchFile {
   WriteBatch batch;
-  std::vector<std::string> words;  // what each operation is called: "put", "delete", "check"
+  std::vector<std::string> words;  // what each operation is called, such as "put"
 };
 
 // Takes UTF-8 or UTF-16. kInvalidArgument names the line with a syntax error, or the operation that

@@ -1,4 +1,4 @@
-// get put del cas scan
+// get put del cas add touch scan
 #include <algorithm>
 #include <chrono>
 #include <iostream>
@@ -7,6 +7,7 @@
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
 #include "client/cli/input/input_file.h"
+#include "kv/api/limits.h"
 
 namespace decree::cli {
 namespace {
@@ -58,15 +59,25 @@ int PrintVersion(Context& context, const Result<Version>& version) {
   return kExitOk;
 }
 
+// `name` is the JSON field, and the label on a terminal.
+int PrintKeyCount(Context& context, const char* name, const Result<std::uint64_t>& count) {
+  if (!count) return context.Fail(count.error());
+  if (context.json_wanted()) {
+    context.out << json::serialize(json::object{{name, *count}}) << '\n';
+  } else if (context.format() == Format::kTable) {
+    context.out << name << ' ' << *count << '\n';
+  } else {
+    context.out << *count << '\n';
+  }
+  return kExitOk;
+}
+
 // A pipe gets the exact bytes. A terminal gets escapes and a final newline.
 int PrintValue(Context& context, const std::string& key, const Value& value) {
   if (context.json_wanted()) {
     json::object answer = KeyValueJson(key, value.value, "_b64");
     answer["version"] = std::to_string(value.version.value);
-    if (value.expires_at) {
-      const auto since = value.expires_at->time_since_epoch();
-      answer["expires_at"] = std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
-    }
+    AddExpiry(answer, value.expires_at);
     context.out << JsonText(answer) << '\n';
     return kExitOk;
   }
@@ -103,6 +114,33 @@ int Put(Context& context, const WriteArgs& args) {
   return PrintVersion(context, context.db().Put(*key, *value, *options));
 }
 
+int AddToCounter(Context& context, const WriteArgs& args) {
+  const auto key = KeyOf(args.key);
+  if (!key) return context.Fail(key.error());
+  const auto options = OptionsOf(args);
+  if (!options) return context.Fail(options.error());
+  const bool plus = args.value.starts_with('+') && !args.value.starts_with("+-");
+  const auto delta = ParseCounter(std::string_view(args.value).substr(plus ? 1 : 0));
+  if (!delta) {
+    return context.Fail(Error(Errc::kInvalidArgument, "N must be a signed 64-bit integer, found '" +
+                                                          Excerpt(args.value) + "'"));
+  }
+  const auto sum = context.db().Add(*key, *delta, *options);
+  if (!sum) return context.Fail(sum.error());
+  const std::string value = std::to_string(*sum);
+  context.out << (context.json_wanted() ? JsonText(json::object{{"value", value}}) : value) << '\n';
+  return kExitOk;
+}
+
+int TouchKey(Context& context, WriteArgs args) {
+  const auto key = KeyOf(args.key);
+  if (!key) return context.Fail(key.error());
+  if (args.ttl == "never") args.ttl.reset();
+  const auto options = OptionsOf(args);
+  if (!options) return context.Fail(options.error());
+  return PrintVersion(context, context.db().Touch(*key, options->ttl, *options));
+}
+
 // ---- scan ----
 
 struct ScanArgs {
@@ -111,6 +149,8 @@ struct ScanArgs {
   std::string end;
   std::uint64_t limit = 0;
   bool keys_only = false;
+  bool reverse = false;
+  bool count = false;
   bool hex = false;
   bool stale = false;
 };
@@ -127,6 +167,7 @@ Result<ScanOptions> OptionsOf(const ScanArgs& args) {
     *bytes = *key;
   }
   options.keys_only = args.keys_only;
+  options.reverse = args.reverse && !args.count;
   if (args.stale) options.read.consistency = Consistency::kStale;
   return options;
 }
@@ -142,6 +183,7 @@ class RowPrinter {
       json::object item = KeyValueJson(row.key, row.value, "_b64");
       if (args_.keys_only) item.erase("value");
       item["version"] = std::to_string(row.version.value);
+      AddExpiry(item, row.expires_at);
       context_.out << (rows_ == 0 ? kBegin : ",") << JsonText(item);
     } else if (context_.format() == Format::kTable) {
       table_.rows.push_back(
@@ -179,6 +221,7 @@ class RowPrinter {
 int Scan(Context& context, const ScanArgs& args) {
   auto options = OptionsOf(args);
   if (!options) return context.Fail(options.error());
+  if (args.count) return PrintKeyCount(context, "count", context.db().Count(*options));
   RowPrinter printer(context, args);
   bool complete = false;
   while (!complete && (args.limit == 0 || printer.rows() < args.limit)) {
@@ -212,6 +255,13 @@ int Del(Context& context, const WriteArgs& args) {
     context.out << (*removed ? "removed" : absent) << '\n';
   }
   return kExitOk;
+}
+
+int DelByPrefix(Context& context, const KeyArgs& args) {
+  const auto prefix = KeyOf(args);
+  if (!prefix) return context.Fail(prefix.error());
+  if (prefix->empty()) return context.FailWith(kExitUsage, "--prefix must not be empty");
+  return PrintKeyCount(context, "deleted", context.db().DelPrefix(*prefix));
 }
 
 int Cas(Context& context, const WriteArgs& args) {
@@ -256,14 +306,63 @@ void AddDel(CLI::App& app, Context& context) {
   auto args = std::make_shared<WriteArgs>();
   auto* del =
       app.add_subcommand("del",
-                         "Delete a key.\n"
+                         "Delete a key, or all keys with a prefix.\n"
                          "Succeeds even if the key does not exist, unless --if-version is given. "
                          "Alias: delete.");
   del->alias("delete");
-  AddKey(del, args->key);
-  del->add_option("--if-version", args->if_version, "Delete only if the key has this version.")
+  auto* key = del->add_option("KEY", args->key.key, "The key.");
+  del->add_flag("--hex", args->key.hex, "Read KEY or PREFIX as hex digits.");
+  auto* version =
+      del->add_option("--if-version", args->if_version, "Delete only if the key has this version.")
+          ->check(WholeNumber());
+  auto* prefix = del->add_option("--prefix", args->key.key,
+                                 "Delete all keys with this prefix and print their number. This is "
+                                 "not atomic, and is safe to repeat.")
+                     ->type_name("PREFIX")
+                     ->excludes(key)
+                     ->excludes(version);
+  del->callback([&context, args, key, prefix] {
+    const bool by_prefix = prefix->count() > 0;
+    if (!by_prefix && key->count() == 0) throw CLI::RequiredError("KEY or --prefix");
+    context.run = [args, by_prefix](Context& c) {
+      return by_prefix ? DelByPrefix(c, args->key) : Del(c, *args);
+    };
+  });
+}
+
+void AddCounterCommand(CLI::App& app, Context& context) {
+  auto args = std::make_shared<WriteArgs>();
+  auto* add = app.add_subcommand("add",
+                                 "Add a number to a counter and print its new value.\n"
+                                 "A counter is a signed 64-bit decimal number. A key that does not "
+                                 "exist counts as 0.");
+  AddKey(add, args->key);
+  add->add_option("N", args->value, "The number to add; may be negative.")->required();
+  add->add_option("--ttl", args->ttl,
+                  "Expire the key after this time. By default its expiry stays.")
+      ->type_name("DURATION");
+  auto* version =
+      add->add_option("--if-version", args->if_version, "Add only if the key has this version.")
+          ->check(WholeNumber());
+  add->add_flag("--if-absent", args->if_absent, "Add only if the key does not exist.")
+      ->excludes(version);
+  add->callback(
+      [&context, args] { context.run = [args](Context& c) { return AddToCounter(c, *args); }; });
+}
+
+void AddTouchCommand(CLI::App& app, Context& context) {
+  auto args = std::make_shared<WriteArgs>();
+  auto* touch = app.add_subcommand("touch",
+                                   "Set a new TTL and print the key's new version.\n"
+                                   "The value stays. Exits with 4 if the key does not exist.");
+  AddKey(touch, args->key);
+  touch->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s, or never.")
+      ->type_name("DURATION")
+      ->required();
+  touch->add_option("--if-version", args->if_version, "Touch only if the key has this version.")
       ->check(WholeNumber());
-  del->callback([&context, args] { context.run = [args](Context& c) { return Del(c, *args); }; });
+  touch->callback(
+      [&context, args] { context.run = [args](Context& c) { return TouchKey(c, *args); }; });
 }
 
 void AddCas(CLI::App& app, Context& context) {
@@ -284,9 +383,13 @@ void AddScan(CLI::App& app, Context& context) {
       ->type_name("PREFIX");
   scan->add_option("--start", args->start, "Start at this key (inclusive).")->type_name("KEY");
   scan->add_option("--end", args->end, "Stop before this key (exclusive).")->type_name("KEY");
-  scan->add_option("--limit", args->limit, "Maximum number of keys; 0 means no limit.")
-      ->check(WholeNumber())
-      ->capture_default_str();
+  auto* limit =
+      scan->add_option("--limit", args->limit, "Maximum number of keys; 0 means no limit.")
+          ->check(WholeNumber())
+          ->capture_default_str();
+  scan->add_flag("--reverse", args->reverse,
+                 "List in descending order. --start stays the lower bound and --end the upper.");
+  scan->add_flag("--count", args->count, "Print only the number of keys.")->excludes(limit);
   scan->add_flag("--keys-only", args->keys_only, "Omit the values.");
   scan->add_flag("--hex", args->hex,
                  "Read and print keys as hex digits. JSON output is not affected.");
@@ -301,6 +404,8 @@ void AddDataCommands(CLI::App& app, Context& context) {
   AddPut(app, context);
   AddDel(app, context);
   AddCas(app, context);
+  AddCounterCommand(app, context);
+  AddTouchCommand(app, context);
   AddScan(app, context);
 }
 

@@ -40,6 +40,7 @@ Role NeededToAsk(std::string_view path) {
 
 Role Needed(const HttpRequest& request, std::string_view path) {
   if (request.safe()) return NeededToAsk(path);
+  if (request.verb == Verb::kPost && path == kBatchPath) return Role::kRead;  // see read_only
   return IsData(path) ? Role::kWrite : Role::kAdmin;
 }
 
@@ -111,6 +112,16 @@ std::string WhyNotWrite(std::string_view allowed, RpcRequest& request) {
   return inside ? std::string() : OutsideText(allowed);
 }
 
+// Sessions and idempotency keys are stored, so a batch that has one is a write.
+bool IsReadOnlyBatch(const RpcRequest& request) {
+  if (request.method != Method::kWrite) return false;
+  const auto command = Decode<CommandView>(request.body);
+  if (!command || command->session.client != 0 || command->once) return false;
+  const bool batch =
+      command->kind == CommandKind::kBatch || command->kind == CommandKind::kCrossShardBatch;
+  return batch && std::ranges::none_of(command->ops, Writes, &BatchOpView::kind);
+}
+
 Role Needed(const RpcRequest& request) {
   if (request.method == Method::kWrite) {
     CommandKind kind{};  // its first field
@@ -142,6 +153,13 @@ HttpResponse OutsideThePrefix(std::string_view allowed) {
   return ForbiddenResponse(OutsideText(allowed));
 }
 
+HttpResponse NotAReadOnlyBatch(const std::string& parse_error) {
+  return ForbiddenResponse(Forbidden(Role::kWrite) +
+                           "; the role read allows only a batch of gets and checks without an "
+                           "Idempotency-Key" +
+                           (parse_error.empty() ? "" : " (" + parse_error + ")"));
+}
+
 std::optional<HttpResponse> Refusal(Guard& guard, const Visitor& visitor, HttpRequest& request) {
   const auto target = ParseTarget(request.target);
   const std::string_view path = target ? target->path : std::string_view();
@@ -161,6 +179,7 @@ std::optional<HttpResponse> Refusal(Guard& guard, const Visitor& visitor, HttpRe
   if (access.role < needed) return ForbiddenResponse(Forbidden(needed));
   if (!access.prefix.empty() && !IsData(path)) return ForbiddenResponse(WholeStoreOnly());
   request.only_prefix = access.prefix;
+  request.read_only = access.role < Role::kWrite;
   return std::nullopt;
 }
 
@@ -182,7 +201,7 @@ std::string WhyNot(const Access& access, RpcRequest& request) {
     return "credentials required: send a token, or a client certificate signed by the cluster's CA";
   }
   const Role needed = Needed(request);
-  if (access.role < needed) return Forbidden(needed);
+  if (access.role < needed && !IsReadOnlyBatch(request)) return Forbidden(needed);
   if (access.prefix.empty()) return {};
   switch (request.method) {
     case Method::kGetMap:

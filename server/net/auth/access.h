@@ -26,6 +26,8 @@ bool Narrow(std::string_view allowed, std::string* prefix);
 // on (HttpRequest::only_prefix), and whoever knows its keys looks.
 std::optional<HttpResponse> Refusal(Guard& guard, const Visitor& visitor, HttpRequest& request);
 HttpResponse OutsideThePrefix(std::string_view allowed);
+// For a request with HttpRequest::read_only. `parse_error` is empty if the batch is well-formed.
+HttpResponse NotAReadOnlyBatch(const std::string& parse_error);
 
 // The same where nobody says who he is.
 std::optional<HttpResponse> RefusalToPage(const HttpRequest& request, std::string_view own_page);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/net/auth/access.h"
+#include "server/net/http/handlers/http_batch.h"
 #include "server/net/http/handlers/http_scan.h"
 #include "server/net/http/handlers/http_watch.h"
 #include "server/net/rpc/frame_link.h"
@@ -31,6 +32,16 @@ bool HasPathPrefix(const HttpRequest& request, std::string_view prefix) {
 
 bool ReadsKey(const HttpRequest& request) {
   return request.safe() && HasPathPrefix(request, kKvPrefix);
+}
+
+bool PostsBatch(const HttpRequest& request) {
+  return request.verb == Verb::kPost && HasPathPrefix(request, kBatchPath);
+}
+
+// A count and a delete by prefix read pages too.
+bool ReadsPages(const HttpRequest& request) {
+  return (request.safe() || request.verb == Verb::kDelete) && HasPathPrefix(request, kScanPath) &&
+         !HasPathPrefix(request, kKvPrefix);
 }
 
 }  // namespace
@@ -151,6 +162,7 @@ void HttpConnection::Dispatch() {
   Slot slot;
   slot.safe = request.safe();
   slot.reads_key = ReadsKey(request);
+  slot.is_batch = PostsBatch(request);
   slot.warnings = std::move(request.warnings);
   if (HasPathPrefix(request, kWatchPath)) slot.reconnect_cursor = ReconnectCursor(request);
   slot.reservation = std::move(reservation_);
@@ -202,6 +214,7 @@ void HttpConnection::Complete(std::uint64_t sequence, HttpResponse response) {
   if (phase_ == Phase::kClosed) return;
   Slot& slot = slots_[sequence - first_sequence_];
   if (slot.reads_key) all_held_.read_size.OnResponse(response.body.size());
+  if (slot.is_batch) all_held_.batch_size.OnResponse(response.body.size());
   if (Overloaded(slot, response)) {
     response =
         ErrorResponse(Errc::kBusy, "too many responses are buffered for slow clients; retry later");
@@ -255,7 +268,8 @@ bool HttpConnection::ReserveForBody() {
   if (!parser_ || parser_->request().body.size() < kSmallMessageBytes / 2) return true;
   const std::uint64_t bytes = parser_->MaxBodyBytes();
   if (bytes <= kSmallMessageBytes) return true;
-  if (!Reserve(RequestMemory::Kind::kBody, MemoryForBody(bytes))) return false;
+  const std::uint64_t results = MemoryForBatchResults(parser_->request());
+  if (!Reserve(RequestMemory::Kind::kBody, MemoryForBody(bytes) + results)) return false;
   parser_->request().body.reserve(bytes);
   return true;
 }
@@ -264,9 +278,14 @@ bool HttpConnection::ReserveForResponse() {
   if (reservation_) return reservation_->granted();
   using enum RequestMemory::Kind;
   const std::size_t body_bytes = held_->body.size();
-  if (body_bytes > kSmallMessageBytes) return Reserve(kBody, MemoryForBody(body_bytes));
+  const std::uint64_t results = MemoryForBatchResults(*held_);
+  if (body_bytes > kSmallMessageBytes) return Reserve(kBody, MemoryForBody(body_bytes) + results);
   if (ReadsKey(*held_)) return Reserve(kRead, all_held_.read_size.MemoryForRead());
-  return !held_->safe() || !HasPathPrefix(*held_, kScanPath) || Reserve(kScan, kMemoryForScanBytes);
+  return ReadsPages(*held_) ? Reserve(kScan, kMemoryForScanBytes) : Reserve(kRead, results);
+}
+
+std::uint64_t HttpConnection::MemoryForBatchResults(const HttpRequest& request) const {
+  return PostsBatch(request) ? all_held_.batch_size.MemoryForRead() : 0;
 }
 
 bool HttpConnection::Reserve(RequestMemory::Kind kind, std::uint64_t bytes) {

@@ -45,6 +45,7 @@ struct HttpTuning {
 struct HttpHeld {
   std::size_t bytes = 0;
   ReadSizeEstimate read_size;  // of their next response to the GET of a key
+  ReadSizeEstimate batch_size;  // the same of a batch, which may return values
 };
 
 class HttpConnection final : public std::enable_shared_from_this<HttpConnection> {
@@ -73,6 +74,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
     Framing framing;
     HttpResponse response;
     bool reads_key = false;
+    bool is_batch = false;
     std::string warnings;                    // see HttpRequest
     std::optional<WallMs> reconnect_cursor;  // see ReconnectCursor
     Reservation reservation;
@@ -96,7 +98,9 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   void Account();                         // tells all_held_ what this connection holds
   bool Overloaded(const Slot& slot, const HttpResponse& response) const;
   bool ReserveForBody();      // false: the request that is being read has to wait
-  bool ReserveForResponse();  // false: held_ has to wait
+  bool ReserveForResponse();
+  std::uint64_t MemoryForBatchResults(
+      const HttpRequest& request) const;  // false: held_ has to wait
   bool Reserve(RequestMemory::Kind kind, std::uint64_t bytes);
   bool WaitsForMemory() const { return reservation_ && !reservation_->granted(); }
   void OnMemoryGranted();

@@ -115,10 +115,10 @@ HttpResponse ToResponse(const Problem& problem) {
   return response;
 }
 
-HttpResponse ErrorResponse(Errc code, std::string detail) {
+HttpResponse ErrorResponse(Errc code, std::string detail, std::string more) {
   const bool unknown = code == Errc::kOutcomeUnknown;
   return ToResponse({StatusOf(code), ErrcName(code), std::move(detail), IsRetryable(code),
-                     unknown ? "unknown" : "not_applied"});
+                     unknown ? "unknown" : "not_applied", std::move(more)});
 }
 
 HttpResponse BadRequest(std::string detail) {

@@ -39,6 +39,7 @@ struct HttpRequest {
   bool too_large = false;   // the body was read and dropped
   bool keep_alive = true;
   bool http10 = false;
+  bool read_only = false;       // the credentials allow no write; the batch handler enforces it
   bool accepts_events = false;  // Accept names text/event-stream
   std::string warnings = {};    // Warning header lines for the response
   bool safe() const { return verb == Verb::kGet || verb == Verb::kHead; }
@@ -69,7 +70,8 @@ struct Problem {
   std::string more = {};  // further members, as JSON: "op":2,"version":null
 };
 HttpResponse ToResponse(const Problem& problem);
-HttpResponse ErrorResponse(Errc code, std::string detail);  // with the status that fits the code
+// With the status that fits the code; `more` as in Problem.
+HttpResponse ErrorResponse(Errc code, std::string detail, std::string more = {});
 HttpResponse BadRequest(std::string detail);
 HttpResponse MethodNotAllowed(std::string_view method, std::string_view allow);
 HttpResponse NotFoundRoute(std::string_view path);

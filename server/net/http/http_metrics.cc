@@ -152,6 +152,15 @@ void Add(Text& text, const node::HostTimes& times) {
   text.Family("decree_elections_won_total", "counter",
               "Elections won by replicas on this node, including leadership transfers.");
   text.Sample("decree_elections_won_total", std::to_string(times.elections_won));
+  text.Family("decree_transactions_total", "counter",
+              "Batches across shards that this node coordinated.");
+  text.Sample("decree_transactions_total", std::to_string(times.transactions));
+  text.Family("decree_transaction_retries_total", "counter",
+              "Attempts of batches across shards that were repeated.");
+  text.Sample("decree_transaction_retries_total", std::to_string(times.transaction_retries));
+  text.Family("decree_lock_waits_total", "counter",
+              "Times that a request waited for the lock of a transaction.");
+  text.Sample("decree_lock_waits_total", std::to_string(times.lock_waits));
   text.DurationFamily("decree_commit_duration_seconds",
                       "Time from proposing a batch of writes until it is committed.",
                       times.commits);

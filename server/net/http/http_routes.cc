@@ -1,5 +1,6 @@
 #include "server/net/http/http_routes.h"
 
+#include <algorithm>
 #include <boost/beast/core/string.hpp>
 #include <utility>
 
@@ -66,6 +67,16 @@ std::optional<HttpResponse> WrongType(const HttpRequest& request) {
 std::optional<HttpResponse> WrongCondition(const HttpRequest& request) {
   if (request.safe() || !(request.if_match || request.if_none_match)) return std::nullopt;
   return BadRequest("If-Match and If-None-Match are supported only for single keys");
+}
+
+std::optional<HttpResponse> WrongRangeRequest(const HttpRequest& request) {
+  if (request.safe()) return std::nullopt;
+  if (request.verb != Verb::kDelete) return MethodNotAllowed(request.method, kScanAllow);
+  if (request.idempotency_key) {
+    return BadRequest(
+        "a delete by prefix does not accept an Idempotency-Key; it is safe to repeat");
+  }
+  return WrongCondition(request);
 }
 
 bool IsAdministration(std::string_view path) {
@@ -179,19 +190,19 @@ void HttpRoutes::RunKey(std::size_t worker, KvRequest kv, HttpDone done) {
 
 void HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, const Target& target,
                       HttpDone done) {
-  if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
-  auto query = ParseScanQuery(target);
+  if (auto wrong = WrongRangeRequest(request)) return done(std::move(*wrong));
+  auto query = request.safe() ? ParseScanQuery(target) : ParseDeleteQuery(target);
   if (!query) {
     return done(ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
   }
   if (!Narrow(request.only_prefix, &query->range.prefix)) {
     return done(OutsideThePrefix(request.only_prefix));
   }
-  const bool keys_only = query->range.keys_only;
   done = Compressing(runtime_.executor(worker), request.accept_encoding, std::move(done));
-  door_.Operate(worker, ToOperation(std::move(query->range), query->timeout),
-                [keys_only, done = std::move(done)](OperationResult&& result) {
-                  done(ScanResponse(std::move(result), keys_only));
+  Operation operation = ToOperation(query->range, query->timeout, query->kind);
+  door_.Operate(worker, std::move(operation),
+                [query = std::move(*query), done = std::move(done)](const OperationResult& result) {
+                  done(ScanResponse(query, result));
                 });
 }
 
@@ -237,6 +248,11 @@ void HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& t
   if (auto wrong = WrongType(request)) return done(std::move(*wrong));
   if (auto wrong = WrongCondition(request)) return done(std::move(*wrong));
   auto batch = ParseBatch(target, request.body);
+  const bool writes = batch && std::ranges::any_of(batch->ops, Writes, &BatchOp::kind);
+  // An idempotency key is stored, so it is a write too.
+  if (request.read_only && (!batch || writes || request.idempotency_key)) {
+    return done(NotAReadOnlyBatch(batch ? std::string() : batch.error().detail()));
+  }
   if (!batch) return done(ErrorResponse(batch.error().code(), batch.error().detail()));
   if (const Status key = SetIdempotencyKey(request, &*batch); !key) {
     return done(BadRequest(key.error().detail()));
@@ -251,9 +267,10 @@ void HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& t
   Executor& executor = runtime_.executor(worker);
   const Instant begun = executor.Now();
   door_.Operate(worker, std::move(*batch),
-                [this, worker, begun, &executor, kinds = std::move(kinds),
+                [this, worker, begun, writes, &executor, kinds = std::move(kinds),
                  done = std::move(done)](const OperationResult& result) {
-                  metrics_.at(worker).writes.Record(executor.Now() - begun);
+                  HttpMetrics& metrics = metrics_.at(worker);
+                  (writes ? metrics.writes : metrics.reads).Record(executor.Now() - begun);
                   done(BatchResponse(kinds, result));
                 });
 }

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "kv/api/command.h"
 #include "kv/api/relay.h"
 #include "server/net/auth/access.h"
 #include "server/net/names.h"
@@ -27,7 +28,18 @@ constexpr std::size_t kSlowReaderBytes = std::size_t{8} << 20;  // unread answer
 // Lower than over HTTP, because one connection may have kMaxUnanswered requests in progress.
 constexpr std::size_t kSmallNativeWriteBytes = std::size_t{2} << 10;
 
-bool ReadsKeys(Method method) { return method == Method::kRead || method == Method::kReadMany; }
+// Whether the response may hold large values. Only a batch is decoded to find out.
+bool ReadsValues(const RpcRequest& request) {
+  if (request.method == Method::kRead || request.method == Method::kReadMany) return true;
+  if (request.method != Method::kWrite) return false;
+  CommandKind kind{};  // its first field
+  Reader reader(request.body);
+  Get(reader, kind);
+  if (kind != CommandKind::kBatch && kind != CommandKind::kCrossShardBatch) return false;
+  const auto batch = Decode<CommandView>(request.body);
+  const auto gets = [](const BatchOpView& op) { return op.kind == BatchOpKind::kGet; };
+  return batch && std::ranges::any_of(batch->ops, gets);
+}
 
 }  // namespace
 
@@ -205,21 +217,23 @@ void NativeSession::OnRequest(const Frame& frame) {
     return Refuse(id, Errc::kUnavailable, "this node is stopping");
   }
   if (!between_nodes) ++serving_;
-  auto reservation = Reserve(request);
-  PendingRequest pending{id, std::move(request), relay_to, std::move(reservation)};
+  const bool reads_values = !peer && ReadsValues(request);
+  auto reservation = Reserve(request, reads_values);
+  PendingRequest pending{id, std::move(request), relay_to, std::move(reservation), reads_values};
   if (!pending.reservation || pending.reservation->granted()) return Serve(std::move(pending));
   waiting_ = std::move(pending);
 }
 
 // A peer's link also carries consensus, so it never waits. The peer has reserved memory for the
 // requests that it forwards.
-std::shared_ptr<RequestMemory::Reservation> NativeSession::Reserve(const RpcRequest& request) {
+std::shared_ptr<RequestMemory::Reservation> NativeSession::Reserve(const RpcRequest& request,
+                                                                   bool reads_values) {
   if (!memory_ || IsPeer()) return nullptr;
   const Method method = request.method;
   std::uint64_t bytes = 0;
   if (request.body.size() > kSmallNativeWriteBytes) bytes = MemoryForBody(request.body.size());
   auto kind = RequestMemory::Kind::kBody;
-  if (ReadsKeys(method)) {
+  if (reads_values) {
     kind = RequestMemory::Kind::kRead;
     bytes += read_size_.MemoryForRead();
   } else if (method == Method::kScan || method == Method::kScanShards) {
@@ -244,9 +258,9 @@ void NativeSession::Serve(PendingRequest pending) {
   const Method method = pending.request.method;
   door_.OnRequest(IsPeer() ? hello_.node : NodeId{},
                   RelayedTo(pending.relay_to, std::move(pending.request)),
-                  [self = shared_from_this(), id = pending.id, method,
+                  [self = shared_from_this(), id = pending.id, method, reads = pending.reads_values,
                    memory = std::move(pending.reservation)](const RpcResponse& response) mutable {
-                    if (ReadsKeys(method)) self->read_size_.OnResponse(response.body.size());
+                    if (reads) self->read_size_.OnResponse(response.body.size());
                     self->Reply(id, response);
                     memory.reset();
                     if (!IsBetweenNodes(method)) --self->serving_;

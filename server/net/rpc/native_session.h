@@ -34,6 +34,7 @@ class NativeSession final : public FrameLink::Owner,
     RpcRequest request;
     NodeId relay_to;
     std::shared_ptr<RequestMemory::Reservation> reservation;  // null: it needs none
+    bool reads_values = false;
   };
 
   void OnFrame(const Frame& frame) override;
@@ -44,7 +45,7 @@ class NativeSession final : public FrameLink::Owner,
   void OnHello(const Frame& frame);
   void OnToken(const Frame& frame);
   void OnRequest(const Frame& frame);
-  std::shared_ptr<RequestMemory::Reservation> Reserve(const RpcRequest& request);
+  std::shared_ptr<RequestMemory::Reservation> Reserve(const RpcRequest& request, bool reads_values);
   void OnMemoryGranted();
   void Serve(PendingRequest pending);
   void OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay_to);

@@ -37,6 +37,20 @@ TEST(BatchFileTest, TakesTheObjectOfHttpAndAnObjectALine) {
   }
 }
 
+TEST(BatchFileTest, TakesGetAddAndTouch) {
+  const auto file = ParseBatchFile(R"([{"op":"get","key":"a"},{"op":"add","key":"b","delta":-5},
+      {"op":"add","key":"c","delta":"7"},{"op":"touch","key":"d","ttl":"30s"}])");
+  ASSERT_TRUE(file) << file.error().detail();
+  const auto& ops = file->batch.ops();
+  ASSERT_EQ(ops.size(), 4U);
+  EXPECT_EQ(ops[0].kind, WriteBatch::Kind::kGet);
+  EXPECT_EQ(ops[1].kind, WriteBatch::Kind::kAdd);
+  EXPECT_EQ(ops[1].value, "-5");
+  EXPECT_EQ(ops[2].value, "7");
+  EXPECT_EQ(ops[3].kind, WriteBatch::Kind::kTouch);
+  EXPECT_EQ(ops[3].options.ttl, std::chrono::seconds(30));
+}
+
 TEST(BatchFileTest, OneOperationIsALineLikeAnyOther) {
   EXPECT_EQ(ParseBatchFile(R"({"op":"put","key":"a","value":""})")->batch.size(), 1u);
 }
@@ -77,15 +91,25 @@ TEST(BatchFileTest, SaysWhichOperationIsWrongAndHow) {
   const std::pair<const char*, const char*> wrong[] = {
       {R"({"op":"put","key":"b"})", "operation 1: put requires a \"value\""},
       {R"({"op":"delete","key":"b","value":"x"})", "operation 1: \"value\" is only valid for put"},
-      {R"({"op":"get","key":"b"})",
-       "operation 1: \"op\" must be put, delete or check, found \"get\""},
+      {R"({"op":"get","key":"b","if_version":1})",
+       "operation 1: get does not accept a condition; add a check of the same key"},
+      {R"({"op":"add","key":"b"})", "operation 1: add requires a \"delta\""},
+      {R"({"op":"add","key":"b","delta":"1.5"})",
+       "operation 1: \"delta\" must be a signed 64-bit integer, found \"1.5\""},
+      {R"({"op":"get","key":"b","delta":1})", "operation 1: \"delta\" is only valid for add"},
+      {R"({"op":"add","key":"b","delta":5.0})",
+       "operation 1: \"delta\" must be a signed 64-bit integer, without a decimal point or "
+       "exponent"},
+      {R"({"op":"touch","key":"b"})", "operation 1: touch requires a \"ttl\""},
+      {R"({"op":"add","key":"b","delta":1,"ttl":"never"})",
+       "operation 1: the ttl \"never\" is only valid for touch"},
       {R"({"op":"PUT","key":"b","value":"x"})",
-       "operation 1: \"op\" must be put, delete or check, found \"PUT\""},
+       "operation 1: \"op\" must be put, delete, check, get, add or touch, found \"PUT\""},
       {R"({"op":"put","value":"b"})", "operation 1: missing field \"key\""},
       {R"({"op":"check","key":"b"})",
        "operation 1: check requires exactly one of \"if_version\" and \"if_absent\""},
       {R"({"op":"check","key":"b","if_absent":true,"ttl":"1s"})",
-       "operation 1: \"ttl\" is only valid for put"},
+       "operation 1: \"ttl\" is only valid for put, add and touch"},
       {R"({"op":"put","key":"b","key_b64":"YQ==","value":"x"})",
        "operation 1: \"key\" and \"key_b64\" cannot be combined"},
       {R"({"op":"put","key":"b","value_b64":"!"})",

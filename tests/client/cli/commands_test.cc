@@ -137,12 +137,25 @@ TEST_F(CommandsTest, ABatchThatCannotBeSaysWhichOperationStandsInItsWay) {
   EXPECT_FALSE(store_.rows.contains("{t}a"));
   EXPECT_EQ(Run({"batch", "-"}, "{\"op\":\"put\"}").exit, kExitUsage);
   EXPECT_EQ(Run({"batch", dir_->path() + "/none"}).exit, kExitError);
-  const Outcome apart = Run({"batch", "-"},
-                            "{\"op\":\"put\",\"key\":\"{t}\",\"value\":\"\"}\n"
-                            "{\"op\":\"put\",\"key\":\"{u}\",\"value\":\"\"}\n"
-                            "{\"op\":\"put\",\"key\":\"{v}\",\"value\":\"\"}\n");
-  EXPECT_EQ(apart.exit, kExitError);
-  EXPECT_NE(apart.err.find("{tag}"), std::string::npos) << apart.err;
+}
+
+TEST_F(CommandsTest, BadArgumentsOfAddTouchDelAndCountAre2) {
+  store_.rows["k"] = "1";
+  const std::vector<std::vector<std::string>> wrong{{"add", "k"},
+                                                    {"add", "k", "1.5"},
+                                                    {"add", "k", "+-1"},
+                                                    {"add", "k", "9223372036854775808"},
+                                                    {"touch", "k"},
+                                                    {"touch", "k", "--ttl", "0s"},
+                                                    {"del"},
+                                                    {"del", "--prefix", ""},
+                                                    {"del", "k", "--prefix", "k"},
+                                                    {"del", "--prefix", "k", "--if-version", "1"},
+                                                    {"scan", "--count", "--limit", "1"}};
+  for (const auto& arguments : wrong) {
+    EXPECT_EQ(Run(arguments).exit, kExitUsage) << testing::PrintToString(arguments);
+  }
+  EXPECT_EQ(store_.rows["k"], "1");
 }
 
 TEST_F(CommandsTest, NobodyThereIs5) {

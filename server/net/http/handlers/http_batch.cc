@@ -26,8 +26,11 @@ struct OpDraft {
   std::optional<std::string> value;
   std::optional<std::uint64_t> if_version;
   bool if_absent = false;
-  std::uint64_t ttl_ms = 0;
+  std::optional<std::uint64_t> ttl_ms;  // 0: "never"
+  std::optional<std::int64_t> delta;
 };
+
+constexpr char kOpNames[] = "put, delete, check, get, add or touch";
 
 std::string_view TextOf(const json::value& value) {
   const json::string& text = value.get_string();
@@ -47,7 +50,10 @@ Status SetKind(const json::value& value, OpDraft* draft) {
   if (boost::beast::iequals(word, "put")) draft->kind = BatchOpKind::kPut;
   if (boost::beast::iequals(word, "delete")) draft->kind = BatchOpKind::kDelete;
   if (boost::beast::iequals(word, "check")) draft->kind = BatchOpKind::kCheck;
-  if (!draft->kind) return Wrong("op", "put, delete or check");
+  if (boost::beast::iequals(word, "get")) draft->kind = BatchOpKind::kGet;
+  if (boost::beast::iequals(word, "add")) draft->kind = BatchOpKind::kAdd;
+  if (boost::beast::iequals(word, "touch")) draft->kind = BatchOpKind::kTouch;
+  if (!draft->kind) return Wrong("op", kOpNames);
   return {};
 }
 
@@ -83,9 +89,17 @@ Status SetVersion(const json::value& value, OpDraft* draft) {
 
 Status SetTtl(const json::value& value, OpDraft* draft) {
   if (!value.is_string()) return Wrong("ttl", "a string such as \"30s\"");
-  const auto ttl = ParseDuration(TextOf(value));
+  const auto ttl = TextOf(value) == "never" ? Duration{0} : ParseDuration(TextOf(value));
   if (!ttl) return Wrong("ttl", "a duration such as 500ms, 30s, 5m, 1h or 7d");
   draft->ttl_ms = static_cast<std::uint64_t>(*ttl / milliseconds(1));
+  return {};
+}
+
+// A string serves clients whose JSON numbers cannot hold 64 bits.
+Status SetDelta(const json::value& value, OpDraft* draft) {
+  draft->delta = value.is_string() ? ParseCounter(TextOf(value)) : std::nullopt;
+  if (value.is_int64()) draft->delta = value.get_int64();
+  if (!draft->delta) return Wrong("delta", "a signed 64-bit integer such as -5");
   return {};
 }
 
@@ -95,35 +109,62 @@ Status SetField(std::string_view name, const json::value& value, OpDraft* draft)
   if (name == "value" || name == "value_b64") return SetBytes(name, value, &draft->value);
   if (name == "if_version") return SetVersion(value, draft);
   if (name == "ttl") return SetTtl(value, draft);
+  if (name == "delta") return SetDelta(value, draft);
   if (name != "if_absent") return Invalid(Quoted(name) + " is an unknown field");
   if (!value.is_bool()) return Wrong(name, "true or false");
   draft->if_absent = value.get_bool();
   return {};
 }
 
+Status CheckOperands(BatchOpKind kind, const OpDraft& draft) {
+  const bool put = kind == BatchOpKind::kPut;
+  const bool add = kind == BatchOpKind::kAdd;
+  const bool touch = kind == BatchOpKind::kTouch;
+  if (put && !draft.value) return Invalid("a put needs a value");
+  if (add && !draft.delta) return Invalid("an add needs a delta");
+  if (touch && !draft.ttl_ms) return Invalid("a touch needs a ttl");
+  if (!put && draft.value) return Invalid("only a put accepts a value");
+  if (!add && draft.delta) return Invalid("only an add accepts a delta");
+  if (!put && !add && !touch && draft.ttl_ms) {
+    return Invalid("only put, add and touch accept a ttl");
+  }
+  if (!touch && draft.ttl_ms == std::uint64_t{0}) {
+    return Invalid("only a touch accepts the ttl \"never\"");
+  }
+  return {};
+}
+
+Status CheckConditions(BatchOpKind kind, const OpDraft& draft) {
+  const bool conditional = draft.if_version || draft.if_absent;
+  if (draft.if_version && draft.if_absent) {
+    return Invalid("if_version and if_absent are mutually exclusive");
+  }
+  if (kind == BatchOpKind::kDelete && draft.if_absent) {
+    return Invalid("a delete does not accept if_absent; use if_version");
+  }
+  if (kind == BatchOpKind::kTouch && draft.if_absent) {
+    return Invalid("a touch does not accept if_absent; use if_version");
+  }
+  if (kind == BatchOpKind::kCheck && !conditional) {
+    return Invalid("a check needs if_version or if_absent");
+  }
+  if (kind == BatchOpKind::kGet && conditional) {
+    return Invalid("a get does not accept a condition; add a check of the same key");
+  }
+  return {};
+}
+
 // Whether the fields belong together.
 Status CheckShape(const OpDraft& draft) {
-  if (!draft.kind) return Wrong("op", "put, delete or check");
+  if (!draft.kind) return Wrong("op", kOpNames);
   if (!draft.key) return Invalid("the key is missing");
   // 413 is for bodies, as at /v1/kv.
   if (draft.key->size() > kMaxKeyBytes) {
     return Invalid("the key has " + std::to_string(draft.key->size()) + " bytes, the limit is " +
                    std::to_string(kMaxKeyBytes));
   }
-  const bool put = *draft.kind == BatchOpKind::kPut;
-  if (put && !draft.value) return Invalid("a put needs a value");
-  if (!put && (draft.value || draft.ttl_ms != 0))
-    return Invalid("only a put accepts a value or a ttl");
-  if (draft.if_version && draft.if_absent) {
-    return Invalid("if_version and if_absent are mutually exclusive");
-  }
-  if (*draft.kind == BatchOpKind::kDelete && draft.if_absent) {
-    return Invalid("a delete does not accept if_absent; use if_version");
-  }
-  if (*draft.kind == BatchOpKind::kCheck && !draft.if_version && !draft.if_absent) {
-    return Invalid("a check needs if_version or if_absent");
-  }
-  return {};
+  const Status operands = CheckOperands(*draft.kind, draft);
+  return operands ? CheckConditions(*draft.kind, draft) : operands;
 }
 
 Result<BatchOp> ParseOp(const json::value& value) {
@@ -138,8 +179,8 @@ Result<BatchOp> ParseOp(const json::value& value) {
   BatchOp op;
   op.kind = *draft.kind;
   op.key = std::move(*draft.key);
-  op.value = std::move(draft.value).value_or("");
-  op.ttl_ms = draft.ttl_ms;
+  op.value = draft.delta ? std::to_string(*draft.delta) : std::move(draft.value).value_or("");
+  op.ttl_ms = draft.ttl_ms.value_or(0);
   if (draft.if_absent) op.condition.kind = ConditionKind::kAbsent;
   if (draft.if_version) op.condition = {ConditionKind::kVersionIs, *draft.if_version, {}};
   return op;
@@ -187,19 +228,30 @@ json::value ToJson(std::uint64_t version) {
   return version == 0 ? json::value(nullptr) : json::value(std::to_string(version));
 }
 
-json::object ToJson(BatchOpKind kind, const BatchOpResult& result) {
+// A get of an absent key has version "0", which can be passed on as if_version.
+json::object ToJson(BatchOpKind kind, const CommandResult& batch, std::size_t index) {
+  const BatchOpResult& result = batch.ops[index];
   json::object object{{"version", ToJson(result.version)}};
+  if (kind == BatchOpKind::kGet) object["version"] = std::to_string(result.version);
+  const bool has_value =
+      kind == BatchOpKind::kAdd || (kind == BatchOpKind::kGet && result.version != 0);
+  if (has_value && index < batch.values.size()) AddText(object, "value", batch.values[index]);
   if (kind == BatchOpKind::kPut) object["created"] = result.created;
   if (result.expires_at_ms != 0) object["expires_at"] = result.expires_at_ms;
   return object;
 }
 
 HttpResponse Failed(Errc code, const OperationResult& result) {
-  if (code != Errc::kPreconditionFailed) return ErrorResponse(code, DetailOf(code, result));
-  Problem problem{412, ErrcName(code), DetailOf(code, result)};
-  problem.more = "\"op\":" + std::to_string(result.command.ops.size()) +
-                 ",\"version\":" + json::serialize(ToJson(result.command.version));
-  return ToResponse(problem);
+  std::string detail = DetailOf(code, result);
+  const std::string index = std::to_string(result.command.ops.size());
+  std::string more;
+  if (code == Errc::kPreconditionFailed) {
+    more = "\"op\":" + index + ",\"version\":" + json::serialize(ToJson(result.command.version));
+  } else if (detail.starts_with("operation " + index + ": ")) {
+    // The same codes also refuse a batch as a whole, as for a reused idempotency key.
+    more = "\"op\":" + index;
+  }
+  return ErrorResponse(code, std::move(detail), std::move(more));
 }
 
 }  // namespace
@@ -228,7 +280,7 @@ HttpResponse BatchResponse(const std::vector<BatchOpKind>& kinds, const Operatio
   } else {
     json::array results;
     for (std::size_t i = 0; i < kinds.size() && i < result.command.ops.size(); ++i) {
-      results.push_back(ToJson(kinds[i], result.command.ops[i]));
+      results.push_back(ToJson(kinds[i], result.command, i));
     }
     response.content_type = "application/json";
     response.body = json::serialize(json::object{{"results", std::move(results)}});

@@ -1,4 +1,4 @@
-// POST /v1/batch: several writes of one shard, all of them or none. Pure but for the call to the
+// POST /v1/batch: a transaction over any keys (docs/transactions.md). Pure but for the call to the
 // node.
 #pragma once
 
@@ -20,7 +20,8 @@ inline constexpr std::uint64_t kBatchBodyBytes = std::uint64_t{4} << 20;
 // the operation that is wrong by its index, and its field.
 Result<Operation> ParseBatch(const Target& target, std::string_view body);
 
-// {"results":[{"version":..},..]}, or a problem; that of a condition names "op" and "version".
+// {"results":[{"version":..},..]}, or a problem. If one operation failed, the problem has its index
+// as "op", and for a false condition the key's "version".
 HttpResponse BatchResponse(const std::vector<BatchOpKind>& kinds, const OperationResult& result);
 
 }  // namespace decree::net

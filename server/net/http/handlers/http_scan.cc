@@ -35,83 +35,165 @@ Status SetLimit(const std::string& text, std::uint32_t* limit) {
   return {};
 }
 
-// An empty cursor is that of no page before: the first one.
-Status SetCursor(const std::string& text, std::string* after) {
-  if (text.empty()) return {};
-  auto key = FromCursor(text);
-  if (!key) return BadParameter("cursor", text, "the cursor of a previous page");
-  *after = std::move(*key);
+Status SetFlag(const std::string& name, const std::string& text, bool* flag) {
+  const auto parsed = ParseFlag(text);
+  if (!parsed) return BadParameter(name, text, "true or false");
+  *flag = *parsed;
   return {};
 }
 
-Status SetParameter(const std::string& name, const std::string& value, ScanQuery* query) {
-  KeyRange& range = query->range;
+Status SetTimeout(const std::string& text, ScanQuery* query) {
+  const auto timeout = ParseTimeout(text);
+  if (!timeout) return timeout.error();
+  query->timeout = *timeout;
+  return {};
+}
+
+Error UnsupportedParameter(const std::string& name) {
+  return {Errc::kInvalidArgument, "the parameter '" + name + "' is not supported for this request"};
+}
+
+// Marks the cursor of a reverse scan. Used in the other direction, it would repeat rows.
+constexpr char kReverseCursorMark = 'r';
+
+// An empty cursor is that of no page before: the first one.
+Status SetCursor(const std::string& text, KeyRange* range) {
+  if (text.empty()) return {};
+  const bool reverse = text.front() == kReverseCursorMark;
+  auto key = FromCursor(std::string_view(text).substr(reverse ? 1 : 0));
+  if (!key) return BadParameter("cursor", text, "the cursor of a previous page");
+  if (reverse != range->reverse) {
+    return Error(Errc::kInvalidArgument,
+                 reverse ? "the cursor belongs to a reverse scan; add reverse=true"
+                         : "the cursor belongs to a forward scan; remove reverse=true");
+  }
+  range->after = std::move(*key);
+  return {};
+}
+
+// The parameters of a GET. Some can be checked only when all are known.
+struct ScanDraft {
+  ScanQuery query;
+  std::string cursor;
+  bool has_limit = false;
+  bool count = false;
+};
+
+Status SetParameter(const std::string& name, const std::string& value, ScanDraft* draft) {
+  KeyRange& range = draft->query.range;
   if (name == "prefix") return range.prefix = value, Status();
   if (name == "start") return range.start = value, Status();
   if (name == "end") return range.end = value, Status();
-  if (name == "limit") return SetLimit(value, &range.limit);
-  if (name == "cursor") return SetCursor(value, &range.after);
-  if (name == "keys_only") {
-    const auto flag = ParseFlag(value);
-    if (!flag) return BadParameter(name, value, "true or false");
-    range.keys_only = *flag;
-    return {};
-  }
-  if (name == "timeout") {
-    const auto timeout = ParseTimeout(value);
-    if (!timeout) return timeout.error();
-    query->timeout = *timeout;
-    return {};
-  }
-  return Error(Errc::kInvalidArgument,
-               "the parameter '" + name + "' is not supported for this request");
+  if (name == "cursor") return draft->cursor = value, Status();
+  if (name == "keys_only") return SetFlag(name, value, &range.keys_only);
+  if (name == "reverse") return SetFlag(name, value, &range.reverse);
+  if (name == "count") return SetFlag(name, value, &draft->count);
+  if (name == "timeout") return SetTimeout(value, &draft->query);
+  if (name != "limit") return UnsupportedParameter(name);
+  draft->has_limit = draft->has_limit || !value.empty();
+  return SetLimit(value, &range.limit);
 }
 
-}  // namespace
-
-Result<ScanQuery> ParseScanQuery(const Target& target) {
-  ScanQuery query;
-  ReadBound bound;
-  for (const auto& [name, value] : target.query) {
-    const auto known = bound.Take(name, value);
-    if (!known) return known.error();
-    if (*known) continue;
-    const Status set = SetParameter(name, value, &query);
-    if (!set) return set.error();
-  }
-  query.range.consistency = bound.consistency();
-  if (const Status limits = CheckLimits(query.range); !limits) return limits.error();
-  return query;
-}
-
-std::string ToJson(ScanResult result, bool keys_only) {
+json::object PageJson(const KeyRange& range, const ScanResult& page) {
   json::array items;
-  items.reserve(result.rows.size());
-  for (const ScanRow& row : result.rows) {
+  items.reserve(page.rows.size());
+  for (const ScanRow& row : page.rows) {
     json::object item;
     AddText(item, "key", row.key);
-    if (!keys_only) AddText(item, "value", row.value);
+    if (!range.keys_only) AddText(item, "value", row.value);
     item["version"] = std::to_string(row.version);
+    if (row.expires_at_ms != 0) item["expires_at"] = row.expires_at_ms;
     items.push_back(std::move(item));
   }
   json::object answer;
   answer["items"] = std::move(items);
   answer["cursor"] = nullptr;
-  if (!result.complete) answer["cursor"] = ToCursor(result.rows.back().key);
-  answer["complete"] = result.complete;
-  return json::serialize(answer);
+  if (!page.complete) {
+    const std::string cursor = ToCursor(page.rows.back().key);
+    answer["cursor"] = range.reverse ? kReverseCursorMark + cursor : cursor;
+  }
+  answer["complete"] = page.complete;
+  return answer;
 }
 
-HttpResponse ScanResponse(OperationResult result, bool keys_only) {
+json::object RangeJson(const ScanQuery& query, const OperationResult& result) {
+  if (query.kind == OperationKind::kScanRange) return PageJson(query.range, result.scan);
+  json::object answer;
+  answer[query.kind == OperationKind::kCount ? "count" : "deleted"] = result.count;
+  return answer;
+}
+
+HttpResponse FailedRangeRead(const OperationResult& result) {
+  // A read changes nothing, so there is no outcome to be unsure of.
+  const Errc code = result.code == Errc::kOutcomeUnknown ? Errc::kUnavailable : result.code;
+  const std::string where = result.shard ? "shard " + ToString(*result.shard) + ": " : "";
+  return ErrorResponse(code, where + result.detail);
+}
+
+// Every other code would promise that nothing was applied.
+HttpResponse FailedRangeDelete(const OperationResult& result) {
+  const Errc code = result.count == 0 ? result.code : Errc::kOutcomeUnknown;
+  return ErrorResponse(code, DetailOf(result.code, result),
+                       "\"deleted\":" + std::to_string(result.count));
+}
+
+}  // namespace
+
+Result<ScanQuery> ParseScanQuery(const Target& target) {
+  ScanDraft draft;
+  ReadBound bound;
+  for (const auto& [name, value] : target.query) {
+    const auto known = bound.Take(name, value);
+    if (!known) return known.error();
+    if (*known) continue;
+    const Status set = SetParameter(name, value, &draft);
+    if (!set) return set.error();
+  }
+  KeyRange& range = draft.query.range;
+  if (draft.count) {
+    if (draft.has_limit || !draft.cursor.empty()) {
+      return Error(Errc::kInvalidArgument,
+                   "count=true counts the whole range and accepts no limit or cursor");
+    }
+    draft.query.kind = OperationKind::kCount;
+    range.reverse = false;
+  }
+  if (const Status cursor = SetCursor(draft.cursor, &range); !cursor) return cursor.error();
+  range.consistency = bound.consistency();
+  if (const Status limits = CheckLimits(range); !limits) return limits.error();
+  return std::move(draft.query);
+}
+
+Result<ScanQuery> ParseDeleteQuery(const Target& target) {
+  ScanQuery query;
+  query.kind = OperationKind::kDeleteRange;
+  int prefixes = 0;
+  for (const auto& [name, value] : target.query) {
+    if (name == "prefix") {
+      query.range.prefix = value;
+      ++prefixes;
+    } else if (name != "timeout") {
+      return UnsupportedParameter(name);
+    } else if (const Status set = SetTimeout(value, &query); !set) {
+      return set.error();
+    }
+  }
+  if (prefixes != 1 || query.range.prefix.empty()) {
+    return Error(Errc::kInvalidArgument, "DELETE /v1/kv needs exactly one non-empty ?prefix=");
+  }
+  if (const Status limits = CheckLimits(query.range); !limits) return limits.error();
+  return query;
+}
+
+HttpResponse ScanResponse(const ScanQuery& query, const OperationResult& result) {
   HttpResponse response;
   if (result.code == Errc::kOk) {
     response.content_type = "application/json";
-    response.body = ToJson(std::move(result.scan), keys_only);
+    response.body = json::serialize(RangeJson(query, result));
+  } else if (query.kind == OperationKind::kDeleteRange) {
+    response = FailedRangeDelete(result);
   } else {
-    // A read changes nothing, so there is no outcome to be unsure of.
-    const Errc code = result.code == Errc::kOutcomeUnknown ? Errc::kUnavailable : result.code;
-    const std::string where = result.shard ? "shard " + ToString(*result.shard) + ": " : "";
-    response = ErrorResponse(code, where + result.detail);
+    response = FailedRangeRead(result);
   }
   Places places;
   if (result.shard) {

@@ -1,4 +1,4 @@
-// GET /v1/kv: rows of all shards in key order.
+// /v1/kv, a range of keys: GET lists or counts them, and DELETE removes those with a prefix.
 #pragma once
 
 #include <string>
@@ -12,17 +12,18 @@
 namespace decree::net {
 
 inline constexpr std::string_view kScanPath = "/v1/kv";
+inline constexpr std::string_view kScanAllow = "GET, HEAD, DELETE";
 
 struct ScanQuery {
   KeyRange range;
   Duration timeout = 2s;
+  OperationKind kind = OperationKind::kScanRange;  // or kCount, kDeleteRange
 };
 // kInvalidArgument or kTooLarge names the parameter that is wrong.
 Result<ScanQuery> ParseScanQuery(const Target& target);
+Result<ScanQuery> ParseDeleteQuery(const Target& target);
 
-// {"items":[..],"cursor":..,"complete":..}
-std::string ToJson(ScanResult result, bool keys_only);
-
-HttpResponse ScanResponse(OperationResult result, bool keys_only);
+// {"items":[..],"cursor":..,"complete":..}, {"count":N}, {"deleted":N} or a problem.
+HttpResponse ScanResponse(const ScanQuery& query, const OperationResult& result);
 
 }  // namespace decree::net

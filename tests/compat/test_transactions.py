@@ -1,0 +1,68 @@
+"""Transactions wait for format level 2, and the released CLI keeps working beside them."""
+import concurrent.futures
+import json
+import threading
+
+import release
+from harness import expect, wait_until
+from release import run_cli
+from test_48_transactions import KEYS, batch, op, puts, results, scan
+
+
+def test_a_mixed_cluster_refuses_transactions(cluster):
+    release.start_nodes_with(cluster, release.DAEMON)
+    old, *upgraded = cluster.of(3, 8)
+    for node in upgraded:
+        expect(node.terminate() == 0, "the node did not stop cleanly")
+        node.program = cluster.program("decreed")
+        release.expect_running(node.start(), node.program)
+        cluster.wait_healthy()
+    for leader in (old, upgraded[1]):
+        def leads_all():
+            others = [shard["id"] for shard in cluster.shards() if shard["leader"] != leader.id]
+            for shard in others:
+                cluster.cli("shard", "transfer-leader", str(shard), "--to", str(leader.id))
+            return not others
+        old.set(rebalance="off")
+        wait_until(f"node {leader.number} leads every shard", leads_all, 60)
+        results(upgraded[0], puts("1", ["{t}a", "{t}b"]))
+        for ops in (puts("1"), [op("get", "{t}a")], [op("add", "{t}a", delta=1)],
+                    [op("touch", "{t}a", ttl="1h")]):
+            answer = batch(upgraded[0], ops)
+            expect(answer.status == 422 and "decree upgrade finalize" in answer.json()["detail"],
+                   f"leader {leader.number}, {ops}: {answer}")
+            run_cli(cluster, "batch", "-", stdin=json.dumps(ops).encode(), status=1)
+        expect(batch(old, puts("1")).status == 422, "the old node accepted several shards")
+        expect(scan(upgraded[0], "count=true") == {"count": 2}, "a refused batch wrote keys")
+        expect(run_cli(cluster, "del", "--prefix", "{t}") == b"2\n", "the delete by prefix")
+    cluster.expect_equal_replicas()
+
+
+def test_the_released_cli_works_on_keys_that_transactions_lock(cluster):
+    def old(*arguments, **options):
+        return run_cli(cluster, *arguments, program=release.CLI, **options)
+
+    node = cluster.of(3, 4)[0]
+    results(node, puts("0"))
+    stop = threading.Event()
+
+    def increment():
+        rounds = 0
+        while not stop.is_set():
+            results(node, [op("add", key, delta=1) for key in KEYS])
+            rounds += 1
+        return rounds
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        adder = pool.submit(increment)
+        try:
+            for key in KEYS[:6]:
+                old("put", key, "1000000")
+                expect(int(old("get", key)) >= 1000000, "a transaction overwrote a put")
+                old("batch", "-", stdin=json.dumps(puts("0", [key])[0]).encode())
+                expect(old("scan", "--keys-only").decode().split() == KEYS, "the scan")
+        finally:
+            stop.set()
+        rounds = adder.result()
+    expect(rounds > 0 and {int(old("get", key)) for key in KEYS[6:]} == {rounds}, "lost adds")
+    old("check")
