@@ -13,10 +13,14 @@ EXPORTED = {
     "decree::Client::" + name for name in
     ("Client", "~Client", "operator=", "Connect", "Get", "Put", "PutIfAbsent", "Del", "Cas",
      "Batch", "MultiGet", "MultiWrite", "Scan", "Rows", "ShardCount", "ScanShard", "Watch",
-     "Admin")
+     "Admin", "Execute", "Transact", "Add", "Touch", "Count", "DelPrefix")
+} | {
+    "decree::Lock::" + name for name in
+    ("Lock", "~Lock", "operator=", "TryAcquire", "Acquire", "held", "fencing_token", "Release")
 } | {
     "decree::" + name for name in
     ("ParseClientUri", "ParseDuration", "WatchStream::Next", "WatchStream::cursor",
+     "Transaction::Get", "Transaction::Put", "Transaction::Del",
      "RowRange::RowRange", "RowRange::begin", "RowRange::Advance",
      "ErrcName", "IsRetryable", "MaybeApplied", "DecreeCategory", "make_error_code",
      "make_error_condition", "Error::ToString", "operator<<", "throw_exception_from_error",
