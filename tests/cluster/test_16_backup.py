@@ -28,14 +28,15 @@ def _filled(cluster, records):
     expect(done.returncode == 0, f"import: {done.stderr!r}")
 
 
-def _start_backup(cluster, directory):
-    """In the background; returns once files arrive."""
+def _start_backup(cluster, directory, arrived="shard-*"):
+    """In the background; returns once files of these shards arrive, if any are named."""
     endpoints = ",".join(f"127.0.0.1:{n.rpc}" for n in cluster.live())
     process = subprocess.Popen(
         [cluster.program("decree"), "--endpoints", endpoints, "-o", "json", "backup", directory],
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
         preexec_fn=die_with_parent)
-    wait_until("files arrive", lambda: glob.glob(f"{directory}/shard-*/*.sst"), 30, every=0.02)
+    if arrived:
+        wait_until("files arrive", lambda: glob.glob(f"{directory}/{arrived}/*.sst"), 60, 0.02)
     return process
 
 

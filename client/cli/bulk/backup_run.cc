@@ -2,46 +2,45 @@
 
 #include <algorithm>
 #include <thread>
-#include <vector>
 
+#include "client/cli/bulk/backup_cut.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
 
 namespace decree::cli {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
 constexpr std::uint32_t kAtOnce = 4;  // shards; on different nodes, as a rule
-constexpr auto kPause = std::chrono::milliseconds(200);
-constexpr auto kRedraw = std::chrono::milliseconds(100);
-// An election takes a second, a move's switch less: a shard that gives nothing for so long is down.
-constexpr auto kShardTimeout = std::chrono::seconds(30);
-constexpr int kMostFailures = 10;  // of a shard, in the middle of its files
+constexpr std::chrono::milliseconds kRedraw{100};
+constexpr std::chrono::milliseconds kPause{200};  // before another try
+constexpr int kMostFailures = 10;                 // of copies, in the middle of their files
+constexpr int kMostFailedCuts = 5;                // in a row; each one pauses transactions
+constexpr std::chrono::seconds kPauseAfterFailedCut{1};
+
+// Long enough to be renewed in every shard through an election.
+std::chrono::milliseconds FenceDuration(std::uint32_t shards, int failed_cuts) {
+  const std::uint64_t first_ms = 4000 + std::uint64_t{4} * shards;
+  return std::chrono::milliseconds(std::min(first_ms << failed_cuts, txn::kMaxFenceMs));
+}
 
 }  // namespace
 
-struct BackupRun::Attempt {
-  NodeId failed;               // whose files could not be read to their end
-  Status status;               // of the last try
-  bool source_failed = false;  // not our own disk: another try may do
-  int failures = 0;            // of tries that had got files
-  Clock::time_point waits_since = Clock::now();
-};
+BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& backend,
+                     BackupWriter& writer, std::uint32_t shards)
+    : context_(context), calls_(calls), backend_(backend), writer_(writer), shards_(shards) {
+  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+    sources_.push_back({.wanted = NodeId{writer.NodeOfBase(shard)}});
+  }
+}
 
 Status BackupRun::Run() {
   Progress progress(context_.err, context_.err_is_terminal, "backup", shards_);
-  std::vector<std::thread> threads;
-  working_ = std::min(kAtOnce, shards_);
-  for (std::size_t i = working_; i > 0; --i) threads.emplace_back([this] { Work(); });
-  std::unique_lock lock(mutex_);
-  while (!ended_.wait_for(lock, kRedraw, [this] { return working_ == 0; })) {
-    progress.Update(done_, Note());
+  Status copied;
+  {
+    const PeriodicJob redraw(kRedraw, [&] { progress.Update(done_, Note()); });
+    copied = CopyAll();
   }
-  lock.unlock();
-  for (std::thread& thread : threads) thread.join();
-  if (failure_) return *failure_;
-  if (done_ < shards_) return Error(Errc::kCancelled, "interrupted");
+  if (!copied) return Interrupted() ? Status(GivenUp()) : copied;
   progress.Finish(done_, Note());
   return {};
 }
@@ -50,69 +49,112 @@ std::string BackupRun::Note() const {
   return FormatBytes(static_cast<double>(bytes_read_)) + " read";
 }
 
-void BackupRun::Work() {
-  Status status;
-  while (status && !stopping()) {
-    const std::uint32_t shard = next_++;
-    if (shard >= shards_) break;
-    status = CopyShard(shard);
-    if (status) ++done_;
-  }
-  End(status);
-}
-
 bool BackupRun::stopping() const { return failed_ || Interrupted(); }
 
-void BackupRun::End(const Status& status) {
-  const std::lock_guard lock(mutex_);
-  if (!status && !failure_) failure_ = status.error();
-  if (!status) failed_ = true;
-  if (--working_ == 0) ended_.notify_all();
+Status BackupRun::CopyAll() {
+  Result<FenceSupport> support = ProbeFences();
+  if (!support) return support.error();
+  if (*support == FenceSupport::kSupported) return CopyCuts();
+  Status copied = CopyShards([this](std::uint32_t shard) { return FreezeAndCopy(shard); });
+  if (!copied) return copied;
+  support = ProbeFences();  // the format level may have been raised meanwhile
+  if (!support) return support.error();
+  if (*support == FenceSupport::kSupported) return CopyCuts();
+  whole_transactions_ = *support == FenceSupport::kNoTransactions || !MayHaveTransactions();
+  return {};
 }
 
-Status BackupRun::CopyShard(std::uint32_t shard) {
-  Attempt attempt;
+Result<FenceSupport> BackupRun::ProbeFences() {
+  const auto deadline = std::chrono::steady_clock::now() + kShardOpenTimeout;
   while (true) {
-    Try(shard, attempt);
-    if (attempt.status) return {};
-    if (stopping()) return Error(Errc::kCancelled, "interrupted");
-    const bool over = !attempt.source_failed || attempt.failures >= kMostFailures ||
-                      Clock::now() - attempt.waits_since > kShardTimeout;
-    if (over) return attempt.status;
+    Result<FenceSupport> support = BackupFence::Probe(backend_);
+    if (support || Interrupted() || std::chrono::steady_clock::now() > deadline) return support;
     std::this_thread::sleep_for(kPause);
   }
 }
 
-void BackupRun::Try(std::uint32_t shard, Attempt& attempt) {
-  const auto frozen =
-      FrozenFiles::Open(calls_, ShardId{shard}, NodeId{writer_.NodeOfBase(shard)}, attempt.failed);
-  attempt.source_failed = !frozen && frozen.error() != Errc::kUnauthorized;
-  if (!frozen) {
-    attempt.status = frozen.error();
-    return;
-  }
-  attempt.status = Copy(shard, **frozen, attempt);
-  // Damaged bytes may be its disk's: another replica has others.
-  if (!attempt.status && attempt.status.error() == Errc::kCorruption) attempt.source_failed = true;
-  attempt.failed = (*frozen)->node();
-  attempt.failures += !attempt.status;
-  attempt.waits_since = Clock::now();
+// Release 0.1.0 reports no format level.
+bool BackupRun::MayHaveTransactions() {
+  auto db = context_.Connect(context_.timeout());
+  if (!db) return true;
+  const auto reply = db->Admin("GET", "/v1/admin/cluster", "");
+  if (!reply || reply->status != 200) return true;
+  boost::system::error_code malformed;
+  const json::value cluster = json::parse(reply->body, malformed);
+  return malformed || Number(cluster, "format_level") >= 2;
 }
 
-Status BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen, Attempt& attempt) {
+Status BackupRun::CopyCuts() {
+  int failed_cuts = 0;
+  int failed_copies = 0;
+  while (true) {
+    BackupCut cut(calls_, sources_);
+    Status frozen = cut.Freeze(backend_, FenceDuration(shards_, failed_cuts));
+    paused_ += cut.paused();
+    if (!frozen) {
+      // Before it set a fence, the cut has already waited long for a shard.
+      const bool fenced = cut.paused().count() > 0;
+      if (!fenced || Interrupted() || ++failed_cuts == kMostFailedCuts) return frozen;
+      std::this_thread::sleep_for(kPauseAfterFailedCut);
+      continue;
+    }
+    failed_cuts = 0;
+    std::atomic<bool> source_failed{false};
+    Status copied = CopyShards([&](std::uint32_t shard) {
+      const Outcome outcome = Copy(shard, *cut.Files(shard));
+      cut.Release(shard);
+      if (outcome.source_failed) source_failed = true;
+      return outcome.status;
+    });
+    if (copied || !source_failed || Interrupted() || ++failed_copies == kMostFailures) {
+      return copied;
+    }
+  }
+}
+
+Status BackupRun::CopyShards(const std::function<Status(std::uint32_t)>& copy) {
+  done_ = 0;
+  failed_ = false;
+  Status first;
+  const Status ended = ForEachShard(shards_, kAtOnce, [&](std::uint32_t shard) {
+    Status copied = Interrupted() ? Status(GivenUp()) : copy(shard);
+    if (copied) ++done_;
+    if (!copied && !failed_.exchange(true)) first = copied;  // the others end with kCancelled
+    return copied;
+  });
+  return ended ? ended : first;
+}
+
+Status BackupRun::FreezeAndCopy(std::uint32_t shard) {
+  for (int failures = 1;; ++failures) {
+    const auto frozen =
+        FrozenFiles::OpenWithin(calls_, ShardId{shard}, sources_[shard], kShardOpenTimeout);
+    if (!frozen) return frozen.error();
+    const Outcome outcome = Copy(shard, **frozen);
+    if (!outcome.source_failed || stopping() || failures == kMostFailures) return outcome.status;
+    std::this_thread::sleep_for(kPause);
+  }
+}
+
+BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen) {
+  Outcome outcome;
   BackupSource source;
   source.node = frozen.node().value;
   for (const FrozenFile& file : frozen.files()) {
     source.files.push_back({file.name, file.bytes, ToHex(file.checksum)});
   }
-  source.read = [this, &frozen, &attempt](const BackupFile& file, std::uint64_t offset) {
-    if (stopping()) return Result<std::string>(Error(Errc::kCancelled, "interrupted"));
+  source.read = [this, &frozen, &outcome](const BackupFile& file, std::uint64_t offset) {
+    if (stopping()) return Result<std::string>(GivenUp());
     Result<std::string> bytes = frozen.Read(file.name, offset);
-    attempt.source_failed = !bytes;
+    outcome.source_failed = !bytes;
     if (bytes) bytes_read_ += bytes->size();
     return bytes;
   };
-  return writer_.CopyShard(shard, source);
+  outcome.status = writer_.CopyShard(shard, source);
+  // Damaged bytes may be its disk's: another replica has others.
+  if (!outcome.status && outcome.status.error() == Errc::kCorruption) outcome.source_failed = true;
+  if (outcome.source_failed) sources_[shard].failed = frozen.node();
+  return outcome;
 }
 
 }  // namespace decree::cli

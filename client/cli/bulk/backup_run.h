@@ -1,13 +1,19 @@
-// Copies every shard of a live cluster into a backup, several at a time. A shard whose node dies or
-// gives its replica away is begun again on another one; what was read stays.
+// Copies every shard of a live cluster into a backup, several at a time.
+//
+// With transactions, the shards are those of one cut (backup_cut.h). If a node that serves one of
+// them dies, all shards are copied from a new cut. Without transactions, or without the right to
+// pause them, each shard is frozen when its turn comes, and only a shard that fails is begun again.
+// In both cases, files that were read are not read again.
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
+#include <chrono>
 #include <cstdint>
-#include <mutex>
-#include <optional>
+#include <functional>
+#include <string>
+#include <vector>
 
+#include "client/cli/bulk/backup_fence.h"
 #include "client/cli/bulk/frozen_files.h"
 #include "client/cli/context.h"
 #include "decree/backup.h"
@@ -16,36 +22,43 @@ namespace decree::cli {
 
 class BackupRun {
  public:
-  BackupRun(Context& context, client::NodeCalls& calls, BackupWriter& writer, std::uint32_t shards)
-      : context_(context), calls_(calls), writer_(writer), shards_(shards) {}
+  BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& backend,
+            BackupWriter& writer, std::uint32_t shards);
 
   // Draws a progress bar meanwhile. The first error ends it; kCancelled: interrupted.
   Status Run();
   std::uint64_t bytes_read() const { return bytes_read_; }  // from nodes
+  // False: the backup may hold a part of a transaction.
+  bool whole_transactions() const { return whole_transactions_; }
+  std::chrono::milliseconds paused() const { return paused_; }  // transactions, in total
 
  private:
-  struct Attempt;
+  struct Outcome {
+    Status status;
+    bool source_failed = false;  // not our own disk: another try may succeed
+  };
 
-  void Work();
-  Status CopyShard(std::uint32_t shard);
-  void Try(std::uint32_t shard, Attempt& attempt);
-  Status Copy(std::uint32_t shard, FrozenFiles& frozen, Attempt& attempt);
-  void End(const Status& status);
+  Status CopyAll();
+  Result<FenceSupport> ProbeFences();
+  bool MayHaveTransactions();
+  Status CopyCuts();
+  Status CopyShards(const std::function<Status(std::uint32_t)>& copy);
+  Status FreezeAndCopy(std::uint32_t shard);
+  Outcome Copy(std::uint32_t shard, FrozenFiles& frozen);
   bool stopping() const;
   std::string Note() const;
 
   Context& context_;
   client::NodeCalls& calls_;
+  ClientBackend& backend_;
   BackupWriter& writer_;
   const std::uint32_t shards_;
-  std::atomic<std::uint32_t> next_{0};
+  std::vector<SourceChoice> sources_;  // by shard
+  bool whole_transactions_ = true;
+  std::chrono::milliseconds paused_{0};
   std::atomic<std::uint32_t> done_{0};
   std::atomic<std::uint64_t> bytes_read_{0};
-  std::atomic<bool> failed_{false};  // the others have nothing to go on for
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  std::size_t working_ = 0;
-  std::optional<Error> failure_;  // the first
+  std::atomic<bool> failed_{false};  // a shard has failed, so the others stop
 };
 
 }  // namespace decree::cli

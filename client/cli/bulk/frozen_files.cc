@@ -15,6 +15,7 @@ constexpr std::uint64_t kSlotMs = 2000;
 constexpr std::uint64_t kOpenMs = 15'000;  // it flushes
 constexpr std::uint64_t kReadMs = 10'000;
 constexpr auto kFreezePause = std::chrono::milliseconds(50);
+constexpr auto kReopenPause = std::chrono::milliseconds(200);
 constexpr int kBusyTries = 20;  // of an opening, then another replica is asked
 constexpr int kReadTries = 3;   // of a piece that did not come, or not whole
 constexpr std::size_t kHashBytes = 8;
@@ -80,18 +81,32 @@ Result<std::string> Unpack(std::string body) {
 
 }  // namespace
 
-Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls, ShardId shard,
-                                                       NodeId wanted, NodeId failed) {
-  const auto map = calls.FetchMap(kMapTimeout);
-  if (!map) return map.error();
-  const ShardEntry* entry = (*map)->Find(shard);
+Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCalls& calls,
+                                                             ShardId shard, SourceChoice choice,
+                                                             std::chrono::seconds timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (true) {
+    const auto map = calls.FetchMap(kMapTimeout);
+    Result<std::unique_ptr<FrozenFiles>> frozen =
+        map ? Open(calls, **map, shard, choice) : map.error();
+    if (frozen || frozen.error() == Errc::kUnauthorized) return frozen;
+    if (Interrupted()) return GivenUp();
+    if (std::chrono::steady_clock::now() > deadline) return frozen;
+    std::this_thread::sleep_for(kReopenPause);
+  }
+}
+
+Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
+                                                       const ShardMap& map, ShardId shard,
+                                                       SourceChoice choice) {
+  const ShardEntry* entry = map.Find(shard);
   if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard));
   std::vector<NodeId> nodes = NodesOf(*entry);
   const auto barrier = AskLeader(calls, shard, nodes);
   if (!barrier) return barrier.error();
   const auto grade = [&](NodeId node) {
-    if (node == failed) return 3;
-    if (node == wanted) return 0;
+    if (node == choice.failed) return 3;
+    if (node == choice.wanted) return 0;
     return node == barrier->leader ? 2 : 1;
   };
   std::sort(nodes.begin(), nodes.end(),
@@ -113,6 +128,11 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
 FrozenFiles::~FrozenFiles() {
   calls_.Call(node_,
               RpcRequest{Method::kBackupClose, shard_, 1000, Encode(BackupClose{frozen_.id})});
+}
+
+void FrozenFiles::KeepAlive() {
+  calls_.Call(node_, RpcRequest{Method::kBackupRead, shard_, kSlotMs,
+                                Encode(BackupRead{frozen_.id, {}, 0})});
 }
 
 Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t offset) {

@@ -1,7 +1,8 @@
 // The files of a shard as of one slot, frozen on one of its replicas and read from there
-// (kv/api/backup.h). Blocking; one thread at a time.
+// (kv/api/backup.h). Blocking and thread-safe.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -10,12 +11,25 @@
 
 namespace decree::cli {
 
+// An election takes a second, a move's switch less: a shard that gives nothing for so long is down.
+inline constexpr std::chrono::seconds kShardOpenTimeout{30};
+
+// Where to freeze a shard: on `wanted` if it has a replica, else rather on a follower than on the
+// leader, and on `failed` only if nobody else will.
+struct SourceChoice {
+  NodeId wanted;
+  NodeId failed = {};
+};
+
 class FrozenFiles {
  public:
-  // On a replica that holds everything acknowledged before the call: on `wanted` if it has one,
-  // else rather on a follower than on the leader, and on `failed` only if nobody else will.
-  static Result<std::unique_ptr<FrozenFiles>> Open(client::NodeCalls& calls, ShardId shard,
-                                                   NodeId wanted, NodeId failed);
+  // On a replica that holds everything acknowledged before the call.
+  static Result<std::unique_ptr<FrozenFiles>> Open(client::NodeCalls& calls, const ShardMap& map,
+                                                   ShardId shard, SourceChoice choice);
+  // Repeats Open with the newest map until `timeout` has passed.
+  static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCalls& calls, ShardId shard,
+                                                         SourceChoice choice,
+                                                         std::chrono::seconds timeout);
   ~FrozenFiles();
 
   NodeId node() const { return node_; }
@@ -23,6 +37,8 @@ class FrozenFiles {
   // Some bytes from there on; none: the end of the file. Waits while the node has other things to
   // do.
   Result<std::string> Read(const std::string& file, std::uint64_t offset);
+  // Counts as a read, so that the node does not drop the files. Format level 2.
+  void KeepAlive();
 
  private:
   FrozenFiles(client::NodeCalls& calls, ShardId shard, NodeId node, FrozenShard frozen)

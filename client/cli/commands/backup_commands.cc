@@ -44,7 +44,8 @@ Sizes SizesOf(const BackupManifest& manifest) {
 }
 
 int Report(Context& context, const BackupOptions& options, const BackupManifest& manifest,
-           const std::string& base, std::uint64_t read) {
+           const std::string& base, const BackupRun& run) {
+  const std::uint64_t read = run.bytes_read();
   const Sizes sizes = SizesOf(manifest);
   const json::object answer{{"directory", options.directory},
                             {"shards", manifest.shards.size()},
@@ -52,7 +53,13 @@ int Report(Context& context, const BackupOptions& options, const BackupManifest&
                             {"bytes", sizes.bytes},
                             {"bytes_read", read},
                             {"base", base},
-                            {"begun", manifest.begun_ms}};
+                            {"begun", manifest.begun_ms},
+                            {"whole_transactions", run.whole_transactions()},
+                            {"transactions_paused_ms", run.paused().count()}};
+  if (!run.whole_transactions()) {
+    context.err << "decree: warning: this backup is consistent per shard only, and may hold a part "
+                   "of a transaction; to pause transactions, it needs the write role\n";
+  }
   Table table{{"backup", options.directory}, {}};
   table.rows = {{"shards", std::to_string(manifest.shards.size())},
                 {"records", FormatCount(static_cast<double>(sizes.records))},
@@ -77,12 +84,16 @@ int MakeBackup(Context& context, BackupOptions options) {
   };
   const auto writer = BackupWriter::Begin(options);
   if (!writer) return fail(writer.error());
+  const auto backend = client::ConnectRemote(*client);
+  if (!backend) return fail(backend.error());
   const InterruptGuard guard;
-  BackupRun run(context, calls, **writer, options.shards);
-  if (const Status copied = run.Run(); !copied) return fail(copied.error());
+  BackupRun run(context, calls, **backend, **writer, options.shards);
+  const Status copied = run.Run();
+  (*backend)->Close();
+  if (!copied) return fail(copied.error());
   const auto manifest = (*writer)->Finish();
   if (!manifest) return fail(manifest.error());
-  return Report(context, options, *manifest, (*writer)->base(), run.bytes_read());
+  return Report(context, options, *manifest, (*writer)->base(), run);
 }
 
 int Verify(Context& context, const std::string& directory) {
@@ -131,7 +142,7 @@ void AddBackupCommand(CLI::App& app, Context& context) {
   auto* backup = app.add_subcommand(
       "backup",
       "Back up a running cluster to a directory, or verify a backup.\n"
-      "The backup is consistent per shard, not across shards. It includes TTLs.");
+      "The backup holds each transaction whole or not at all. It includes TTLs.");
   backup->require_subcommand(0, 1);
   auto* directory =
       backup->add_option("DIR", args->options.directory,

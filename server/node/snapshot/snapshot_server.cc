@@ -1,5 +1,7 @@
 #include "server/node/snapshot/snapshot_server.h"
 
+#include <algorithm>
+
 #include "kv/base/frame.h"
 #include "kv/base/mark.h"
 
@@ -10,6 +12,7 @@ constexpr Duration kIdle = 60s;
 constexpr Duration kLongestWait = 1s;  // well below the time-out of a call
 constexpr std::uint32_t kMaxChunk = 4u << 20;
 constexpr std::size_t kMostLent = 8;  // at a time, of a worker: frozen files keep their disk full
+constexpr std::size_t kMostFencedFreezes = 64;  // in progress, of a worker
 
 RpcResponse Refuse(const Error& error) {
   RpcResponse response;
@@ -180,7 +183,19 @@ void SnapshotServer::ReadNow(const SnapshotRead& read, Executor& executor, RpcRe
 // ---- for backups ----
 
 // An opening flushes the rows: it takes the turn of a chunk, so that openings without end do no
-// more than moves may.
+// more than moves may. Behind a fence, which takes the right to write, transactions wait for the
+// openings of all shards: those are not throttled, and are limited for each replica.
+bool SnapshotServer::MayLend(ShardHost& host, HostEnv& env) {
+  const bool fenced = host.fenced();
+  const auto lent = static_cast<std::size_t>(std::ranges::count_if(open_, [&](const auto& item) {
+    return fenced ? item.second.key == host.key() : !item.second.fenced;
+  }));
+  if (fenced) return lent < kMostLent && lending_ < kMostFencedFreezes;
+  MoveGate& gate = env.move_gate(host.disk());
+  return lent + lending_ < kMostLent &&
+         gate.Take(env.executor().Now(), gate.ChunkBytes(Lane::kUsual), Lane::kUsual, kLongestWait);
+}
+
 void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env, RpcReply reply) {
   host.ApplyWaiting();
   if (host.facts().applied < open.at_least) {
@@ -190,9 +205,7 @@ void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env,
                                       "; retry later")));
   }
   Executor& executor = env.executor();
-  MoveGate& gate = env.move_gate(host.disk());
-  if (open_.size() + lending_ >= kMostLent ||
-      !gate.Take(executor.Now(), gate.ChunkBytes(Lane::kUsual), Lane::kUsual, kLongestWait)) {
+  if (!MayLend(host, env)) {
     return reply(
         Refuse(Error(Errc::kBusy, "too many backups and moves on this node; retry later")));
   }
@@ -201,7 +214,7 @@ void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env,
   if (last_id_ == 0) last_id_ = executor.RandomWord() >> 8;
   ++lending_;
   host.OpenSnapshot(ReplicaId{},
-                    [this, &env, key = host.key(), disk = &host.disk(),
+                    [this, &env, key = host.key(), disk = &host.disk(), fenced = host.fenced(),
                      reply = std::move(reply)](Result<ShardHost::SnapshotFiles> files) {
                       --lending_;
                       if (!files) return reply(Refuse(files.error()));
@@ -209,7 +222,7 @@ void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env,
                       for (const store::SnapshotFile& file : (*files)->files()) {
                         frozen.files.push_back({file.name, file.bytes, file.checksum});
                       }
-                      frozen.id = Hold({key, disk, *std::move(files), {}}, env.executor());
+                      frozen.id = Hold({key, disk, *std::move(files), {}, fenced}, env.executor());
                       RpcResponse response;
                       response.served_by = env.node();
                       response.body = Encode(frozen);
@@ -219,6 +232,10 @@ void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env,
 
 void SnapshotServer::ReadLent(const BackupRead& read, HostEnv& env, RpcReply reply) {
   const auto open = open_.find(read.id);
+  if (open != open_.end() && read.file.empty()) {
+    open->second.last_used = env.executor().Now();
+    return reply({});
+  }
   const std::uint32_t size =
       open == open_.end() ? 0 : env.move_gate(*open->second.disk).ChunkBytes(Lane::kUsual);
   Read({read.id, read.file, read.offset, size, Lane::kUsual}, env, std::move(reply));
@@ -226,6 +243,10 @@ void SnapshotServer::ReadLent(const BackupRead& read, HostEnv& env, RpcReply rep
 
 void SnapshotServer::DropReplica(ReplicaKey key) {
   std::erase_if(open_, [&](const auto& item) { return item.second.key == key; });
+}
+
+void SnapshotServer::DropDisk(const store::Disk& disk) {
+  std::erase_if(open_, [&](const auto& item) { return item.second.disk == &disk; });
 }
 
 }  // namespace decree::node

@@ -23,13 +23,16 @@ class SnapshotServer {
   void Read(const SnapshotRead& read, HostEnv& env, RpcReply reply);
   void Close(std::uint64_t id);
   void DropReplica(ReplicaKey key);
+  void DropDisk(const store::Disk& disk);
   void Clear() { open_.clear(); }
   std::size_t open() const { return open_.size(); }
 
   // ---- for backups: anyone may ask, so they get less ----
   // Freezes the rows of this very replica, a few at a time, and keeps no log. kBusy: ask again.
+  // A backup that has fenced the shards holds all of them at once.
   void Lend(ShardHost& host, const BackupOpen& open, HostEnv& env, RpcReply reply);
-  // As Read, in the lane and the chunks of a usual move.
+  // As Read, in the lane and the chunks of a usual move. Without a file name it only keeps the
+  // snapshot from being dropped.
   void ReadLent(const BackupRead& read, HostEnv& env, RpcReply reply);
 
  private:
@@ -38,7 +41,9 @@ class SnapshotServer {
     store::Disk* disk;
     std::shared_ptr<store::SnapshotSource> source;
     Instant last_used;
+    bool fenced = false;  // lent while its shard had a fence
   };
+  bool MayLend(ShardHost& host, HostEnv& env);
   void Refer(ShardHost& host, const FitSource& other, ReplicaId reader, HostEnv& env,
              const RpcReply& reply);
   void OnFrozen(OpenSnapshot snapshot, SnapshotInfo info, bool chunks, HostEnv& env,

@@ -120,6 +120,19 @@ TEST_F(LentFilesTest, OnlyAFewAreLentAtATime) {
   EXPECT_EQ(lent_.open(), 0u) << "whoever asked for them has died";
 }
 
+TEST_F(LentFilesTest, FilesThatAreKeptAliveStayWithoutUsingTheTransferRate) {
+  HostNode& source = Source();
+  const auto frozen = Decode<FrozenShard>(Lend(source).body);
+  ASSERT_TRUE(frozen && !frozen->files.empty());
+  const std::uint64_t taken = source.gate.taken();
+  for (int i = 0; i < 10; ++i) {
+    cluster_.executor().RunFor(15s);
+    ASSERT_EQ(Read(source, frozen->id, "", 0).code, Errc::kOk);
+  }
+  EXPECT_EQ(source.gate.taken(), taken);
+  EXPECT_EQ(Read(source, frozen->id, frozen->files[0].name, 0).code, Errc::kOk);
+}
+
 // A member that takes a snapshot needs the log above it; a client needs none.
 TEST_F(LentFilesTest, NoLogIsKeptForABackup) {
   HostNode& source = Source();

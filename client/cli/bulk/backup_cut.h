@@ -1,0 +1,46 @@
+// A cut: every shard frozen while no transaction is under way, so that together they hold each
+// transaction whole or not at all. The shards stay frozen until they are released or the cut ends.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <vector>
+
+#include "client/cli/bulk/backup_threads.h"
+#include "client/cli/bulk/frozen_files.h"
+#include "client/src/remote_backend.h"
+
+namespace decree::cli {
+
+class BackupCut {
+ public:
+  // `sources` has an entry for each shard. Freeze sets each `wanted` to the node that it used.
+  BackupCut(client::NodeCalls& calls, std::vector<SourceChoice>& sources);
+  ~BackupCut();
+
+  // Call once. After an error, a new cut may succeed.
+  Status Freeze(ClientBackend& backend, std::chrono::milliseconds fence_duration);
+  std::chrono::milliseconds paused() const { return paused_; }  // how long the fence was set
+  // From any thread. Null unless the shard is frozen.
+  std::shared_ptr<FrozenFiles> Files(std::uint32_t shard);
+  void Release(std::uint32_t shard) { Exchange(shard, nullptr); }
+
+ private:
+  std::uint32_t shards() const { return static_cast<std::uint32_t>(sources_.size()); }
+  Status OpenAll(bool keep);
+  Status FreezeBehindFence(ClientBackend& backend, std::chrono::milliseconds fence_duration);
+  Status KeepAlive(std::uint32_t shard);
+  std::shared_ptr<FrozenFiles> Exchange(std::uint32_t shard, std::shared_ptr<FrozenFiles> files);
+
+  client::NodeCalls& calls_;
+  std::vector<SourceChoice>& sources_;
+  std::chrono::milliseconds paused_{0};
+  std::mutex mutex_;
+  std::vector<std::shared_ptr<FrozenFiles>> frozen_;
+  std::optional<PeriodicJob> keep_alive_;
+};
+
+}  // namespace decree::cli

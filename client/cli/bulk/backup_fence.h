@@ -1,0 +1,49 @@
+// A fence in every shard, which pauses batches across shards while a backup freezes the shards (T11
+// in docs/transactions.md). Blocking.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "client/cli/bulk/backup_threads.h"
+#include "client/src/remote_backend.h"
+#include "kv/api/transaction.h"
+
+namespace decree::cli {
+
+enum class FenceSupport : std::uint8_t {
+  kSupported,
+  kNoTransactions,  // format level 1, or release 0.1.0
+  kForbidden        // the credentials do not allow writes
+};
+
+class BackupFence {
+ public:
+  // Pauses nothing.
+  static Result<FenceSupport> Probe(ClientBackend& backend);
+
+  // `duration` is how long the fence outlives a backup that is killed.
+  BackupFence(ClientBackend& backend, std::uint32_t shards, std::chrono::milliseconds duration);
+  ~BackupFence();  // lifts the fence; where that fails, it expires
+
+  // Sets the fence, keeps renewing it, and waits until no shard has an intent.
+  Status SetAndDrain();
+  // Succeeds if the fence has held in every shard since SetAndDrain.
+  Status Verify();
+
+ private:
+  using States = std::vector<Result<txn::FenceState>>;  // by shard
+  States SendToAll(std::chrono::milliseconds duration, std::chrono::milliseconds timeout);
+  Status CheckHeld(const States& states) const;
+
+  ClientBackend& backend_;
+  const std::uint32_t shards_;
+  const std::chrono::milliseconds duration_;
+  const std::uint64_t id_;
+  std::vector<Slot> since_;
+  std::optional<PeriodicJob> renewal_;
+};
+
+}  // namespace decree::cli
