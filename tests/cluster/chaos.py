@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Breaks one node after the other of a real cluster, in every way that a machine can break, while
-clients write and read and shards move. Ends with 0 if all they were told agrees.
+clients write, read and run transactions, and shards move. Ends with 0 if all they were told agrees.
 
     tests/cluster/chaos.py --build build --minutes 10     needs root: namespaces and a small tmpfs
 """
@@ -17,6 +17,8 @@ import threading
 import time
 import zlib
 
+from bank import Bank, Lists
+from bank_probe import expect_no_transaction_left
 from harness import Cluster, Failure, Node, expect, wait_until
 from judge import Clients
 from load import kv
@@ -41,7 +43,7 @@ class Chaos:
         self.struck = collections.Counter()  # by the stage that a move was last seen in
         self.filling = {}  # key -> checksum
         self.imported = []  # as lines of TSV
-        self.clients = None
+        self.clients = self.bank = self.lists = None
 
     # ---- the cluster ----
 
@@ -293,15 +295,23 @@ class Chaos:
         began = time.monotonic()
         stop = threading.Event()
         operator = threading.Thread(target=self.move_shards, args=(stop,))
-        with Clients([(n.host, n.http) for n in self.cluster.nodes]) as self.clients:
+        addresses = [(n.host, n.http) for n in self.cluster.nodes]
+        self.bank, self.lists = Bank(addresses).open(self.cluster.nodes[0]), Lists(addresses)
+        with Clients(addresses) as self.clients, self.bank, self.lists:
             operator.start()
             try:
-                while time.monotonic() < began + seconds and not self.clients.judge.complaints:
+                while time.monotonic() < began + seconds and not self.complaints():
                     self.break_one(self.rng.choice(kinds))
             finally:
                 stop.set()
                 operator.join()
-        return time.monotonic() - began
+        took = time.monotonic() - began
+        self.bank.close(self.cluster.nodes[0])
+        self.lists.close()
+        return took
+
+    def complaints(self):
+        return self.clients.judge.complaints + self.bank.complaints + self.lists.complaints
 
     def move_at(self, stages):
         answer = self.admin("GET", "moves?ended=0")
@@ -338,6 +348,8 @@ class Chaos:
         healthy = time.monotonic()
         wait_until("every key is served", lambda: self.clients.all_served_since(healthy),
                    HEALTHY_WITHIN)
+        transfers = self.bank.committed()
+        wait_until("transfers go on", lambda: self.bank.committed() > transfers, HEALTHY_WITHIN)
         self.resting.clear()
         self.survived[name] += 1
 
@@ -353,10 +365,12 @@ def report(chaos, took):
           f"{moves['done']} moves done and {moves['rolled_back']} rolled back, "
           f"{judge.operations} operations checked, "
           f"{judge.unknown} of unknown outcome, longest outage of a key {outage:.2f} s ({broken}), "
-          f"{len(judge.complaints)} violations")
+          f"{chaos.bank.committed()} transfers, {chaos.bank.audits} audits, "
+          f"{chaos.lists.checked} list transactions checked, "
+          f"{len(chaos.complaints())} violations")
     for broken, outage in chaos.clients.long_outages.items():
         print(f"  a key was out for {outage:.1f} s: {broken}")
-    for complaint in judge.complaints[:10]:
+    for complaint in chaos.complaints()[:10]:
         print("  " + complaint)
 
 
@@ -390,6 +404,7 @@ def main():
         try:
             chaos.start(options.keys)
             report(chaos, chaos.run(seconds, kinds))
+            expect_no_transaction_left(cluster, SHARDS, HEALTHY_WITHIN)
             chaos.expect_the_filling()
             cluster.expect_equal_replicas()
         except Failure as failure:
@@ -398,7 +413,7 @@ def main():
             return 1
         finally:
             chaos.end()
-    return 1 if chaos.clients.judge.complaints else 0
+    return 1 if chaos.complaints() else 0
 
 
 if __name__ == "__main__":

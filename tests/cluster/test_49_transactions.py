@@ -1,0 +1,182 @@
+"""Transactions while nodes come and go and backups are taken."""
+import json
+import os
+import random
+import signal
+
+from bank import Bank, Lists
+from bank_probe import expect_no_transaction_left, prepare
+from harness import expect, wait_until
+from load import keys_of_every_shard, kv
+from test_16_backup import MIB, _backup, _filled, _records, _restore, _start_backup
+from test_24_security import _with_tokens
+
+
+def _addresses(nodes):
+    return [(node.host, node.http) for node in nodes]
+
+
+def _keys_by_shard(node, shards):
+    return {int(node.call("GET", kv(key)).headers["Decree-Shard"]): key
+            for key in keys_of_every_shard(node, shards)}
+
+
+def _await_transfers(bank, more):
+    wanted = bank.committed() + more
+    wait_until(f"{more} more transfers", lambda: bank.complaints or bank.committed() >= wanted, 60)
+
+
+def _expect_restored_whole(cluster, bank, directory, least_transfers):
+    restored = _restore(cluster, directory, 2)
+    balances, counts = bank.read(restored)
+    restored.kill()
+    expect(sum(balances) == bank.total, f"{directory} holds {sum(balances)} of {bank.total}")
+    expect(sum(counts) >= least_transfers, f"{counts}: {least_transfers} were acknowledged before")
+
+
+def test_adding_and_draining_a_node_fails_no_transaction(cluster):
+    nodes = list(cluster.of(3, 8))
+    bank = Bank(_addresses(nodes), threads=3, timeout_s=10).open(nodes[0])
+    with bank, Lists(_addresses(nodes), threads=2, timeout_s=10) as lists:
+        _await_transfers(bank, 20)
+        added = cluster.join()
+
+        def replicas_on(node):
+            return sum(replica["node"] == node.id
+                       for shard in cluster.shards() for replica in shard["replicas"])
+        wait_until("the new node has its share", lambda: replicas_on(added) >= 5, 120)
+        drained = nodes[1].call("POST", f"/v1/admin/nodes/{nodes[0].id}:drain")
+        expect(drained.status == 202, f"{drained}")
+        wait_until("the first node is drained", lambda: replicas_on(nodes[0]) == 0, 120)
+        _await_transfers(bank, 20)
+    bank.close(added)
+    lists.close()
+    for clients in (bank, lists):
+        expect(not clients.failures, f"failed: {clients.failures}")
+        expect(not clients.complaints, f"wrong: {clients.complaints[:3]}")
+    expect(lists.checked > 0, "no list was read")
+    expect_no_transaction_left(cluster, 8)
+    cluster.expect_equal_replicas()
+
+
+def test_a_backup_during_transfers_restores_to_the_total(cluster):
+    """More shards than a node lends to a backup without a fence."""
+    node = cluster.first(shards=64)
+    bank = Bank(_addresses([node]), threads=4, accounts=64, timeout_s=20).open(node)
+    acknowledged = {}
+    with bank:
+        for name in ("first", "second", "third"):
+            _await_transfers(bank, 30)
+            directory = cluster.path(f"backups/{name}")
+            acknowledged[directory] = bank.committed()
+            told = _backup(cluster, directory)
+            expect(told["whole_transactions"] and told["transactions_paused_ms"] > 0, f"{told}")
+        _await_transfers(bank, 30)
+    bank.close(node)
+    expect(not bank.failures + bank.complaints, f"{bank.failures} {bank.complaints[:3]}")
+    for directory, transfers in acknowledged.items():
+        _expect_restored_whole(cluster, bank, directory, transfers)
+
+
+def test_a_backup_takes_a_new_cut_when_it_resumes_or_a_node_dies(cluster):
+    nodes = list(cluster.of(3, 8))
+    _filled(cluster, _records(400, 8 << 10))
+    nodes[0].set(rebalance="off", repair="off", move_rate_bytes_per_s=MIB // 4)
+    directory = cluster.path("backup")
+    with Bank(_addresses(nodes[1:]), threads=3).open(nodes[0]) as bank:
+        backup = _start_backup(cluster, directory)
+        backup.send_signal(signal.SIGINT)
+        _, error = backup.communicate(timeout=60)
+        expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
+        _await_transfers(bank, 20)
+        acknowledged = bank.committed()
+        backup = _start_backup(cluster, directory, arrived="shard-4")
+        nodes[0].kill()  # as the lowest node, it serves every shard that it does not lead
+        expect(backup.poll() is None, "the backup was still under way")
+        nodes[1].set(move_rate_bytes_per_s=64 * MIB)
+        out, error = backup.communicate(timeout=120)
+        expect(backup.returncode == 0, f"backup: {backup.returncode} {error!r}")
+    expect(json.loads(out)["whole_transactions"], f"{out!r}")
+    expect(not bank.complaints, f"{bank.complaints[:3]}")
+    _expect_restored_whole(cluster, bank, directory, acknowledged)
+
+
+def _backup_waiting_for_a_lock(cluster, lifetime_ms):
+    """The process, and a function that tries a transfer."""
+    node = cluster.first(shards=4)
+    keys = _keys_by_shard(node, 4)
+    prepare(cluster, 0, keys[0], home=3, lifetime_ms=lifetime_ms)
+    transfer = json.dumps({"ops": [{"op": "add", "key": keys[s], "delta": 1} for s in (1, 2)]})
+
+    def status_of_a_transfer():
+        return node.call("POST", "/v1/batch?timeout=1s", transfer.encode()).status
+    backup = _start_backup(cluster, cluster.path("backup"), arrived=None)
+    wait_until("transfers are paused", lambda: status_of_a_transfer() == 429, 30)
+    expect(node.call("PUT", kv(keys[1]), b"5").status in (200, 201), "plain writes go on")
+    return backup, status_of_a_transfer
+
+
+def test_the_fences_of_a_stalled_backup_expire(cluster):
+    backup, status_of_a_transfer = _backup_waiting_for_a_lock(cluster, 8000)
+    backup.send_signal(signal.SIGSTOP)
+    wait_until("transfers go on", lambda: status_of_a_transfer() == 200, 30)
+    backup.send_signal(signal.SIGCONT)
+    out, error = backup.communicate(timeout=120)
+    expect(backup.returncode == 0 and json.loads(out)["records"] == 2, f"{out!r} {error!r}")
+
+
+def test_an_interrupted_backup_lifts_its_fences(cluster):
+    backup, status_of_a_transfer = _backup_waiting_for_a_lock(cluster, 3_600_000)
+    backup.send_signal(signal.SIGINT)
+    _, error = backup.communicate(timeout=60)
+    expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
+    expect(status_of_a_transfer() == 200, "the fences are lifted before they expire")
+
+
+def _backup_as(cluster, role, name):
+    cluster.cli_flags = ["--token-file", cluster.path(role + ".token")]
+    done = cluster.cli("-o", "json", "backup", cluster.path(name))
+    expect(done.returncode == 0, f"{done}")
+    told = json.loads(done.stdout)
+    return told["whole_transactions"], told["transactions_paused_ms"] > 0, b"warning" in done.stderr
+
+
+def test_only_a_backup_that_may_split_a_transaction_warns(cluster):
+    cluster.outfit = lambda node: node.flags.extend(["--format-level", "1"])
+    _with_tokens(cluster)
+    for role in ("reader", "writer"):
+        told = _backup_as(cluster, role, f"level-1-{role}")
+        expect(told == (True, False, False), f"nothing to pause for the {role}: {told}")
+    cluster.cli_flags = ["--token-file", cluster.path("boss.token")]
+    expect(cluster.cli("upgrade", "finalize").returncode == 0, "the format level rises")
+    wait_until("the node is at level 2", lambda: cluster.cli("add", "n", "1").returncode == 0, 20)
+    told = _backup_as(cluster, "writer", "fenced")
+    expect(told == (True, True, False), f"a writer pauses transactions: {told}")
+    told = _backup_as(cluster, "reader", "unfenced")
+    expect(told == (False, False, True), f"a reader cannot, and is warned: {told}")
+
+
+def test_a_frozen_shard_outlives_the_move_of_its_replica(cluster):
+    """A second cut would hold the key that is written after the first."""
+    node = cluster.first(8, "--replicas", "1")
+    node.set(rebalance="off", move_rate_bytes_per_s=MIB // 4)
+    target = cluster.join()
+    keys = _keys_by_shard(node, 8)
+    for shard in range(4):  # these are copied first, and slowly
+        for part in range(3):
+            node.call("PUT", kv(f"{{{keys[shard]}}}{part}"), random.Random(part).randbytes(MIB))
+    node.call("PUT", kv(keys[7]), b"before")
+    directory = cluster.path("backup")
+    backup = _start_backup(cluster, directory)
+    backup.send_signal(signal.SIGSTOP)
+    node.set(move_rate_bytes_per_s=64 * MIB)
+    node.call("PUT", kv(keys[7]), b"after")
+    body = json.dumps({"shard": 7, "from": node.id, "to": target.id}).encode()
+    move = node.call("POST", "/v1/admin/moves", body).headers["Location"]
+    wait_until("the replica has moved", lambda: node.get_json(move)["stage"] == "done", 60)
+    expect(not os.path.exists(f"{directory}/shard-7"), "the shard was still to be copied")
+    backup.send_signal(signal.SIGCONT)
+    _, error = backup.communicate(timeout=120)
+    expect(backup.returncode == 0, f"backup: {backup.returncode} {error!r}")
+    restored = _restore(cluster, directory, 2).call("GET", kv(keys[7]))
+    expect(restored.body == b"before", f"{restored}")
