@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kv/engine/rocksdb/file_disk.h"
+#include "server/daemon/orphaned_locks.h"
 
 namespace decree {
 namespace {
@@ -109,6 +110,12 @@ Result<Recovery> RecoverAlone(const std::vector<std::string>& dirs, node::Loss l
     if (!found) return found.error();
     lone = *std::move(found);
     recovery.lone.insert(recovery.lone.end(), lone.begin(), lone.end());
+    const std::vector<node::HeldLocks> locks = node::FindHeldLocks(*disk, loss);
+    recovery.locks.insert(recovery.locks.end(), locks.begin(), locks.end());
+  }
+  if (write) {
+    if (Status saved = SaveOrphanedLocks(dirs.front(), recovery.locks); !saved)
+      return saved.error();
   }
   std::sort(recovery.lone.begin(), recovery.lone.end(),
             [](const auto& a, const auto& b) { return a.key < b.key; });

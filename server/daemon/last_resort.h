@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/node/control/last_resort.h"
+#include "server/node/control/last_resort_locks.h"
 
 namespace decree {
 
@@ -16,6 +16,7 @@ struct Recovery {
   ClusterId cluster;
   std::vector<node::LoneReplica> lone;  // by shard
   std::set<NodeId> unheard;             // whose surveys are missing: nothing was judged then
+  std::vector<node::HeldLocks> locks;
 };
 
 // What it would do after this loss; with `write` it does so. All of the node's directories are

@@ -15,6 +15,7 @@
 #include "kv/fs/file_limit.h"
 #include "server/daemon/config.h"
 #include "server/daemon/daemon_log.h"
+#include "server/daemon/orphaned_locks.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/service_notify.h"
 #include "server/embedded/server.h"
@@ -201,6 +202,10 @@ bool Daemon::OnReady() {
   const std::string who = "node " + ToString(server_->core().id()) + " of cluster " +
                           net::ClusterName(server_->core().cluster());
   Log(LogLevel::kInfo, who + " is serving");
+  for (const std::string& dir : config_.server.dirs) {
+    const Status begun = ReleaseOrphanedLocks(dir, *server_);
+    if (!begun) Log(LogLevel::kError, "cannot release orphaned locks: " + begun.error().ToString());
+  }
   if (!WritePortsFile()) return false;
   notify_.Ready(who);
   return true;

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <optional>
 #include <set>
 
@@ -17,6 +18,7 @@ namespace {
 constexpr char kWarning[] = R"(
 WARNING. Unsafe recovery is only for voters that are permanently lost.
   * Acknowledged writes that this node did not receive will be lost.
+  * Atomicity may be lost: a recent transaction may be applied in some shards and not in others.
   * The lost nodes must never run again with their old data: they would form a second, diverging
     cluster (split brain). Destroy that data first.
   * If a quorum can still be started, start it instead. That loses no data.
@@ -28,6 +30,9 @@ constexpr char kNext[] = R"(
 Done. Start this node as usual; it is now the only voter of these shards. 'decree log' lists the
 dropped voters. Then start new nodes with --join to restore each shard's replicas.
 )";
+
+constexpr char kNextWithoutShards[] =
+    "\nDone. Start this node as usual; it then releases the locks.\n";
 
 RecoverOutcome Fail(int exit_code, const std::string& why) {
   return {exit_code, "decreed: recover: " + why + "\n"};
@@ -94,6 +99,21 @@ std::string Describe(const node::LoneReplica& lone, NodeId self) {
   return line + "\n";
 }
 
+// A line for each key.
+std::string DescribeLocks(const std::vector<node::HeldLocks>& locks) {
+  if (locks.empty()) return {};
+  std::string text =
+      "\nUnfinished transactions lock these keys. After the start, each is committed if its home "
+      "shard\nstill has the decision, and aborted otherwise. Check their values.\n";
+  for (const node::HeldLocks& held : locks) {
+    for (const std::string& key : held.keys) {
+      text += "  " + key + " in " + NameOf(held.shard) + "; home: " + NameOf(held.home) +
+              (held.orphaned ? ", which has no surviving voter\n" : "\n");
+    }
+  }
+  return text;
+}
+
 std::string WhoIsMissing(const std::set<NodeId>& unheard) {
   std::string names;
   for (const NodeId node : unheard) names += (names.empty() ? "node " : ", node ") + ToString(node);
@@ -131,17 +151,21 @@ RecoverOutcome Recover(const DaemonConfig& config) {
       RecoverAlone(config.server.dirs, {*lost, *shards, *left}, config.surveys, config.accept_loss);
   if (!recovery) return Fail(1, recovery.error().ToString());
   if (!recovery->unheard.empty()) return Fail(1, WhoIsMissing(recovery->unheard));
-  if (recovery->lone.empty()) {
+  const bool orphans = std::ranges::any_of(recovery->locks, &node::HeldLocks::orphaned);
+  if (recovery->lone.empty() && !orphans) {
     return Fail(1,
                 "nothing to recover on this node: each selected shard still has a quorum, is "
-                "recovered by another surviving node, or has no voter here");
+                "recovered by another surviving node, or has no voter here" +
+                    (recovery->locks.empty() ? "" : "\n" + DescribeLocks(recovery->locks)));
   }
   std::string text = "node " + ToString(recovery->node) + " of cluster " +
                      net::ClusterName(recovery->cluster) + ":\n";
   for (const node::LoneReplica& lone : recovery->lone) text += Describe(lone, recovery->node);
+  text += DescribeLocks(recovery->locks);
   text += kWarning;
+  const char* const next = recovery->lone.empty() ? kNextWithoutShards : kNext;
   text += config.accept_loss
-              ? kNext
+              ? next
               : "\nNothing was changed. Add --accept-loss to perform the recovery.\n";
   return {0, std::move(text)};
 }

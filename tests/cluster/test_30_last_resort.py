@@ -6,7 +6,9 @@ import os
 import shutil
 import subprocess
 
+from bank_probe import expect_no_transaction_left, fence_state, prepare
 from harness import expect, wait_until
+from load import kv
 
 SHARDS = 8
 KEYS = 40
@@ -66,6 +68,58 @@ def test_what_is_left_of_a_cluster_goes_on_alone(cluster):
     for shard in cluster.shards():
         expect(len(shard["replicas"]) == 3, f"three copies again: {shard}")
     cluster.expect_equal_replicas()
+
+
+def _lock_a_key(cluster, shard, home, lifetime_ms):
+    node = cluster.live()[0]
+    key = next(key for key in (f"k{i}" for i in itertools.count())
+               if node.call("GET", kv(key) + "?timeout=9s").headers["Decree-Shard"] == str(shard))
+    expect(node.call("PUT", kv(key), b"before").status == 201, "a new key")
+    prepare(cluster, shard, key, home, lifetime_ms)
+    return key
+
+
+def _expect_released(cluster, node, shard, key):
+    node.start()
+    wait_until("the lock is released", lambda: fence_state(cluster, shard).intents == 0, 60)
+    expect(node.call("GET", kv(key)).body == b"before", "the transaction is aborted")
+
+
+def test_locks_are_listed_and_released_when_their_home_has_lost_its_majority(cluster):
+    left, first, second = cluster.of(3, 2)
+    first.terminate()  # so that the survivor takes part in the prepare
+    key = _lock_a_key(cluster, 0, home=1, lifetime_ms=5000)
+    second.kill()
+    left.kill()
+    done = _recover(left, "all", "--lost", f"{first.id},{second.id}", "--accept-loss")
+    expect(done.returncode == 0 and "Atomicity may be lost" in done.stdout, f"{done}")
+    expect(f"\n  {key} in shard 0; home: shard 1\n" in done.stdout, done.stdout)
+    _expect_released(cluster, left, 0, key)
+    expect_no_transaction_left(cluster, 2)
+
+
+def test_locks_are_released_when_their_home_has_lost_every_replica(cluster):
+    left = cluster.first(4, "--replicas", "1")
+    lost = cluster.join()
+
+    def shards_of(node):
+        return [shard["id"] for shard in cluster.shards()
+                if [replica["node"] for replica in shard["replicas"]] == [node.id]]
+    wait_until("the shards are spread", lambda: shards_of(lost), 60)
+    left.set(rebalance="off")
+    cluster.wait_healthy()
+    shard, home = shards_of(left)[0], shards_of(lost)[0]
+    key = _lock_a_key(cluster, shard, home, lifetime_ms=3_600_000)
+    expect(left.terminate() == 0, "it stops cleanly")
+    lost.kill()
+    record = os.path.join(left.folder, "ORPHANED_LOCKS")
+    for flags in ((), ("--accept-loss",)):
+        expect(not os.path.exists(record), "a report changes nothing")
+        done = _recover(left, "all", "--lost", str(lost.id), *flags)
+        expect(f"{key} in shard {shard}; home: shard {home}, which has no surviving" in done.stdout,
+               f"{done}")
+    _expect_released(cluster, left, shard, key)
+    wait_until("the record is removed", lambda: not os.path.exists(record), 10)
 
 
 def _pair_to_lose(cluster, shards):
