@@ -1,4 +1,4 @@
-// bench put|get|ycsb|rebalance|move|report
+// bench put|get|ycsb|txn|rebalance|move|report
 #include "bench/cluster/bench_move.h"
 #include "bench/cluster/bench_rebalance.h"
 #include "bench/cluster/bench_serve.h"
@@ -117,6 +117,21 @@ void AddServeBenches(CLI::App& app, CLI::App* bench, Context& context) {
       ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f"}));
 }
 
+void AddTransactionBench(CLI::App& app, CLI::App* bench, Context& context) {
+  auto args = std::make_shared<ServeBenchArgs>();
+  args->name = "txn";
+  args->workloads = {"put"};
+  args->in_flight = {1, 64};
+  args->accounts = 50'000;
+  CLI::App* command = AddServeBench(app, bench, context, args,
+                                    "Measure transfers between accounts of two shards, in turns "
+                                    "with puts, and verify the total.");
+  command->remove_option(command->get_option("--rate"));
+  command->add_option("--accounts", args->accounts, "Number of accounts. Fewer cause contention.")
+      ->check(CLI::Range(2, 10'000'000))
+      ->capture_default_str();
+}
+
 void AddLoadOptions(CLI::App* command, BenchArgs& args) {
   command->add_option("--keys", args.keys, "Number of keys.")
       ->check(CLI::PositiveNumber)
@@ -210,6 +225,7 @@ void AddBenchCommand(CLI::App& app, Context& context) {
   auto* bench = app.add_subcommand("bench", "Run benchmarks.");
   bench->require_subcommand(1);
   AddServeBenches(app, bench, context);
+  AddTransactionBench(app, bench, context);
   AddMoveBench(bench, context);
   AddRebalanceBench(app, bench, context);
   AddReportCommand(bench, context);

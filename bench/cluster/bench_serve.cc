@@ -41,9 +41,20 @@ int ServeBench::Run() {
   if (const Status saved = SaveReport(report, args_.json, args_.html); !saved) {
     return context_.Fail(saved.error());
   }
-  const std::vector<std::string> complaints = load_->complaints();
+  const std::vector<std::string> complaints = Complaints();
   for (const std::string& complaint : complaints) context_.err << "PROBLEM: " << complaint << '\n';
   return complaints.empty() ? kExitOk : kExitError;
+}
+
+std::vector<std::string> ServeBench::Complaints() const {
+  std::vector<std::string> all = load_->complaints();
+  if (!bank_) return all;
+  all.insert(all.end(), transfers_->complaints().begin(), transfers_->complaints().end());
+  if (bank_total_ != bank_->total()) {
+    all.push_back("the accounts hold " + std::to_string(bank_total_) + " instead of " +
+                  std::to_string(bank_->total()));
+  }
+  return all;
 }
 
 void ServeBench::Say(const std::string& text) {
@@ -57,6 +68,7 @@ Status ServeBench::Measure() {
   }
   if (auto ok = Connect(); !ok) return ok;
   if (auto ok = NoteCluster(); !ok) return ok;
+  if (auto ok = OpenBank(); !ok) return ok;
   records_.emplace(args_.keys);
   load_ = std::make_unique<RequestLoad>(*db_, *records_, args_.value_bytes);
   Say("fill: " + std::to_string(args_.keys) + " keys of " + FormatBytes(args_.value_bytes));
@@ -65,6 +77,7 @@ Status ServeBench::Measure() {
     const std::vector<std::size_t> at_a_rate{0};
     for (const std::size_t in_flight : args_.rate > 0 ? at_a_rate : args_.in_flight) {
       cases_.push_back({FindMix(workload), in_flight, {}});
+      if (bank_) cases_.push_back({nullptr, in_flight, {}});
     }
   }
   for (std::uint32_t run = 1; run <= args_.runs; ++run) {
@@ -72,6 +85,29 @@ Status ServeBench::Measure() {
       if (auto ok = MeasureCase(one, run); !ok) return ok;
     }
   }
+  return AuditBank();
+}
+
+Status ServeBench::OpenBank() {
+  if (args_.accounts == 0) return {};
+  bank_ =
+      std::make_unique<Bank>("bench/account/", args_.accounts, static_cast<std::uint32_t>(shards_));
+  if (!bank_->spans_shards()) {
+    return Error(
+        Errc::kInvalidArgument,
+        "all accounts are in one shard; use more --accounts or a cluster with more shards");
+  }
+  transfers_ = std::make_unique<TransferLoad>(*db_, *bank_);
+  Say("fill: " + std::to_string(args_.accounts) + " accounts");
+  return bank_->Open(*db_);
+}
+
+Status ServeBench::AuditBank() {
+  if (!bank_) return {};
+  const Result<std::int64_t> total = bank_->ReadTotal(*db_);
+  if (!total) return total.error();
+  bank_total_ = *total;
+  Say("total: " + std::to_string(*total) + ", expected " + std::to_string(bank_->total()));
   return {};
 }
 
@@ -127,11 +163,15 @@ std::vector<pid_t> ServeBench::Servers() const {
 Status ServeBench::MeasureCase(ServedCase& one, std::uint32_t run) {
   const std::string how = one.in_flight == 0 ? FormatCount(args_.rate) + " ops/s"
                                              : std::to_string(one.in_flight) + " in flight";
-  Say(std::string(one.mix->name) + ", " + how + ", run " + std::to_string(run));
-  Workload workload(*one.mix, *records_, run);
+  Say(one.name() + ", " + how + ", run " + std::to_string(run));
+  std::optional<Workload> workload;
   const auto from = Clock::now() + Length(args_.warm_up);
   const auto to = from + Length(args_.seconds);
-  load_->Start(workload, one.in_flight, args_.rate, from, to);
+  if (one.mix != nullptr) {
+    load_->Start(workload.emplace(*one.mix, *records_, run), one.in_flight, args_.rate, from, to);
+  } else {
+    transfers_->Start(one.in_flight, from, to);
+  }
   SleepUntil(from);
   const std::string directory = cluster_ ? cluster_->directory() : std::string();
   const double servers = CpuUsOf(Servers());
@@ -147,7 +187,8 @@ Status ServeBench::MeasureCase(ServedCase& one, std::uint32_t run) {
   figures.disk_bytes = BytesWrittenUnder(directory) - written;
   figures.retries = counts_->retries - retries;
   figures.redirects = counts_->redirects - redirects;
-  figures.requests = load_->Stop();
+  figures.requests = workload ? load_->Stop() : transfers_->Stop();
+  if (!workload) figures.least_served = transfers_->least_served();
   return whole ? Status() : Status(Error(Errc::kCancelled, "interrupted"));
 }
 

@@ -31,7 +31,7 @@ int Demo::Run() {
   if (Interrupted()) return kExitInterrupted;
   if (!read) return context_.FailWith(kExitError, read.error().ToString());
   const Status done = RunPhases();
-  if (load_) load_->Stop();
+  StopLoad();
   if (!done) report_.Problem(done.error().ToString());
   if (cluster_) {
     const std::string files = cluster_->directory();
@@ -58,9 +58,11 @@ Status Demo::RunPhases() {
   load.http_rate = args_.http_rate;
   load_ = std::make_unique<DemoLoad>(*db_, records_, load);
   load_->UseHttp(cluster_->HttpPorts());
+  bank_ = std::make_unique<DemoBank>(*db_, args_.shards);
+  if (auto ok = bank_->Start(); !ok) return ok;
   load_->Start();
   Title("running reads and writes: " + FormatCount(args_.rate) + "/s native and " +
-        FormatCount(args_.http_rate) + "/s over HTTP");
+        FormatCount(args_.http_rate) + "/s over HTTP, and bank transfers");
   if (auto ok = Serve(Phase::kBefore); !ok) return ok;
   load_->Enter(Phase::kDuring);
   if (auto ok = AddNodeAndWait(); !ok) return ok;
@@ -68,8 +70,15 @@ Status Demo::RunPhases() {
   Title(args_.kill ? "killing a node (kill -9) under the same load"
                    : "running the same load on four nodes");
   if (auto ok = args_.kill ? KillAndRestart() : Serve(Phase::kAfter); !ok) return ok;
-  load_->Stop();
+  StopLoad();
   return Verify();
+}
+
+void Demo::StopLoad() {
+  if (load_) load_->Stop();
+  if (!bank_) return;
+  bank_->Stop();
+  report_.bank = bank_->figures();
 }
 
 void Demo::Title(const std::string& what) {
@@ -135,8 +144,10 @@ std::string Demo::LoadLine() const {
     done += load_->native(phase).latency.count() + load_->http(phase).latency.count();
     failed += load_->native(phase).failed + load_->http(phase).failed;
   }
-  return FormatCount(static_cast<double>(done)) + " requests, " + std::to_string(failed) +
-         " failed";
+  const BankFigures bank = bank_->figures();
+  return FormatCount(static_cast<double>(done + bank.transfers)) + " requests, " +
+         std::to_string(failed + bank.failed) + " failed; bank total " +
+         FormatCount(static_cast<double>(bank.total));
 }
 
 Status Demo::Serve(Phase) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "bench/demo/demo_bank.h"
 #include "bench/demo/demo_cluster.h"
 #include "bench/demo/demo_load.h"
 #include "bench/demo/demo_moves.h"
@@ -45,6 +46,7 @@ struct DemoReport {
   Verdict over_http;
   Verdict digests;
   DemoLoad::Readback written;
+  BankFigures bank;
   std::vector<std::string> problems;  // empty: everything is right
 
   void Problem(const std::string& what) { problems.push_back(what); }
@@ -66,6 +68,8 @@ class Demo {
   Status Verify();
   void Summarize();
   void PrintLoad();
+  void PrintBank();
+  void StopLoad();
 
   void Title(const std::string& what);
   Progress Bar(const std::string& name, std::uint64_t total);
@@ -79,6 +83,7 @@ class Demo {
   std::optional<DemoCluster> cluster_;
   std::optional<Client> db_;
   std::unique_ptr<DemoLoad> load_;
+  std::unique_ptr<DemoBank> bank_;
   DemoReport report_;
 };
 

@@ -52,6 +52,17 @@ void Demo::PrintLoad() {
   for (const std::string& complaint : load_->complaints()) report_.Problem(complaint);
 }
 
+void Demo::PrintBank() {
+  const BankFigures& bank = report_.bank;
+  context_.out << "  bank      " << FormatCount(static_cast<double>(bank.transfers))
+               << " transfers between " << DemoBank::kAccounts << " accounts; total "
+               << FormatCount(static_cast<double>(bank.total)) << " in "
+               << FormatCount(static_cast<double>(bank.audits)) << " audits (" << bank.wrong
+               << " wrong), " << bank.failed << " failed\n";
+  for (const std::string& complaint : bank.complaints) report_.Problem(complaint);
+  if (bank.transfers == 0) report_.Problem("no transfer was made");
+}
+
 void Demo::Summarize() {
   std::ostream& out = context_.out;
   DemoReport& report = report_;
@@ -71,6 +82,7 @@ void Demo::Summarize() {
         << FormatSeconds(report.writes_resumed_seconds) << '\n';
   }
   if (load_) PrintLoad();
+  if (bank_) PrintBank();
   out << "  read back " << FormatCount(static_cast<double>(report.read_back.compared))
       << " records through the client (" << report.read_back.wrong << " wrong), "
       << FormatCount(static_cast<double>(report.over_http.compared)) << " over HTTP ("

@@ -1,4 +1,4 @@
-"""HTTP puts and linearizable gets, relative to etcd with the same keys."""
+"""HTTP puts, linearizable gets and transfers, relative to etcd with the same keys."""
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -11,7 +11,7 @@ _CONNECTIONS = 64
 
 
 class Comparison(NamedTuple):
-    kind: str  # put or get
+    kind: str  # put, get or transfer
     filled: bool
     minimum: float | None
 
@@ -45,3 +45,4 @@ class Comparison(NamedTuple):
 
 FILLED = (Comparison("get", True, 10), Comparison("put", True, 5))
 SMALL = (Comparison("get", False, None), Comparison("put", False, 7))
+TRANSFERS = (Comparison("transfer", False, 1),)

@@ -1,5 +1,5 @@
--- A load for wrk. Arguments: put, timed-put, get, mixed, scan, etcd-put, etcd-get or a fixed URL
--- path; the number of keys; the size of a value; a seed.
+-- A load for wrk. Arguments: put, timed-put, get, mixed, scan, transfer, etcd-put, etcd-get,
+-- etcd-transfer or a fixed URL path; the number of keys; the size of a value; a seed.
 local kind, keys
 local values = {}
 
@@ -43,7 +43,22 @@ function init(args)
   end
 end
 
+-- etcd cannot add, so its transaction only writes both accounts, without reading or comparing.
+local function transfer()
+  local from = math.random(0, keys - 1)
+  local to = (from + math.random(keys - 1)) % keys
+  if kind == "transfer" then
+    local add = '{"op":"add","key":"account%d","delta":%d}'
+    return wrk.format("POST", "/v1/batch", nil,
+      '{"ops":[' .. add:format(from, -1) .. "," .. add:format(to, 1) .. "]}")
+  end
+  local put = '{"request_put":{"key":"%s","value":"MTAwMA=="}}'
+  return wrk.format("POST", "/v3/kv/txn", nil, '{"success":[' ..
+    put:format(base64("account" .. from)) .. "," .. put:format(base64("account" .. to)) .. "]}")
+end
+
 function request()
+  if kind == "transfer" or kind == "etcd-transfer" then return transfer() end
   if kind:sub(1, 1) == "/" then return wrk.format("GET", kind) end
   local key = string.format("key%010d", math.random(0, keys - 1))
   if kind == "etcd-get" then

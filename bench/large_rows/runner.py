@@ -50,6 +50,7 @@ ROWS = {
                  first=(rebalance.FILLED.find_peak,)),
     "memory": Row((memory.measure,)),
     "http-small": Row(_beside_etcd(http_rates.SMALL), max_rounds=None),
+    "http-txn": Row(_beside_etcd(http_rates.TRANSFERS), max_rounds=None),
     "native-put": Row((PeerStep("valkey", native.valkey_put), native.put, native.single_put),
                       max_rounds=None),
     "native-get": Row((native.get,), max_rounds=None),

@@ -1,4 +1,4 @@
-"""What measures a cluster: decree bench put, get and ycsb."""
+"""What measures a cluster: decree bench put, get, ycsb and txn."""
 import json
 import subprocess
 
@@ -28,6 +28,29 @@ def test_a_running_cluster_is_measured(cluster):
     for one in report["results"]:
         asked = set(one["runs"][0]) & set().union(*kinds.values())
         expect(asked and asked <= kinds[one["workload"]], f"{one}")
+
+
+def test_transfers_are_measured_in_turns_with_puts(cluster):
+    cluster.first()
+    done = cluster.cli("-o", "json", "bench", "txn", *BRIEF, "--in-flight", "1,4", "--runs", "2",
+                       "--accounts", "300")
+    expect(done.returncode == 0, f"bench txn: {done}")
+    report = json.loads(done.stdout)
+    expect(report["bank"] == {"accounts": 300, "total": 300_000, "expected_total": 300_000},
+           f"{report['bank']}")
+    results = report["results"]
+    expect([(one["workload"], one["in_flight"]) for one in results] ==
+           [("put", 1), ("transfer", 1), ("put", 4), ("transfer", 4)], f"{results}")
+    for puts, transfers in (results[:2], results[2:]):
+        expect(transfers["failed"]["most"] == 0 < transfers["ops_per_s"]["most"], f"{transfers}")
+        for put, run in zip(puts["runs"], transfers["runs"]):
+            expect(abs(run["rate_to_puts"] * put["ops"] - run["ops"]) < 0.01 or not put["ops"],
+                   f"{put} {run}")
+            expect(run["least_served"] * transfers["in_flight"] <= run["ops"], f"{run}")
+    cluster.nodes[0].kill()
+    cluster.first(1)
+    refused = cluster.cli("bench", "txn", *BRIEF)
+    expect(refused.returncode == 2 and b"in one shard" in refused.stderr, f"{refused}")
 
 
 def test_shards_of_a_running_cluster_move_while_it_is_measured(cluster):

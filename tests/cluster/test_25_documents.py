@@ -17,6 +17,8 @@ def test_the_demo(cluster):
     said = shell.run("build/decree demo --input records.tsv --shards 8 --phase-seconds 1 "
                      "--rate 100 --http-rate 20 --kill")
     expect(re.search(r"\n  records +500 .*\nall checks passed", said, re.DOTALL), said)
+    expect(re.search(r"\n  bank +[1-9].* total 20,000 in [1-9].* \(0 wrong\), 0 failed", said),
+           said)
 
 
 def test_commands_for_developers(cluster):
