@@ -1,0 +1,208 @@
+// Transactions across shards (docs/transactions.md) with whole nodes.
+#include <algorithm>
+#include <numeric>
+#include <variant>
+
+#include "kv/routing/key_scan.h"
+#include "tests/sim/scenarios/scenario_fixture.h"
+
+namespace decree::sim {
+namespace {
+
+class TransactionScenarioTest : public ScenarioTest {
+ protected:
+  using Balances = std::vector<std::int64_t>;
+  using Pending = std::shared_ptr<std::optional<OperationResult>>;
+  static constexpr ShardId kParticipant{0};
+  static constexpr ShardId kHome{3};
+
+  // Account i is in shard i modulo 4.
+  void FormBank(MachineId machines, std::uint32_t accounts) {
+    Form(machines);
+    for (std::uint32_t i = 0; i < accounts; ++i) {
+      accounts_.push_back(cluster_->KeyOf(ShardId{i % 4}, "account" + std::to_string(i) + "-"));
+    }
+    expected_.assign(accounts, 0);
+  }
+
+  // The first account pays 1 to each of the others.
+  Operation Transfer(const std::vector<std::size_t>& accounts) const {
+    Operation batch = BatchOf({});
+    for (const std::size_t account : accounts) {
+      const std::string change =
+          batch.ops.empty() ? "-" + std::to_string(accounts.size() - 1) : "1";
+      batch.ops.push_back({.kind = BatchOpKind::kAdd, .key = accounts_[account], .value = change});
+    }
+    return batch;
+  }
+
+  Pending Begin(MachineId at, Operation operation) {
+    auto answer = std::make_shared<std::optional<OperationResult>>();
+    cluster_->Start(at, std::move(operation),
+                    [answer, life = cluster_->node(at).life()](const OperationResult& result) {
+                      if (life->alive) *answer = result;
+                    });
+    return answer;
+  }
+
+  Balances ReadBalances(MachineId at) {
+    const OperationResult read = cluster_->Do(at, BatchOfGets(accounts_));
+    EXPECT_EQ(read.code, Errc::kOk) << read.detail;
+    Balances balances;
+    for (const std::string& value : read.command.values) {
+      balances.push_back(value.empty() ? 0 : std::stoll(value));
+    }
+    return balances;
+  }
+
+  // The client's node is the coordinator, so nobody repeats the batch. Then another transfer must
+  // commit within 2 s.
+  template <class Step>
+  void KillTheCoordinatorAfter() {
+    FormBank(3, 4);
+    const MachineId coordinator = AwaitLeader(kHome.value);
+    const MachineId survivor = OthersThan(coordinator).front();
+    std::size_t applied = 0;
+    CoreChecker& checker = cluster_->network().core_checker();
+    checker.TellOfSteps([&](const LoggedCommand&, const txn::Step& step) {
+      if (std::holds_alternative<Step>(step)) ++applied;
+    });
+    const Pending lost = Begin(coordinator, Transfer({0, 1, 2, 3}));
+    const std::size_t steps = std::is_same_v<Step, txn::Prepare> ? 3 : 1;
+    const bool reached = world_.RunUntil([&] { return applied == steps; }, 1 * kSeconds);
+    checker.TellOfSteps(nullptr);
+    ASSERT_TRUE(reached);
+    cluster_->node(coordinator).Crash();
+    const Nanos killed = world_.now();
+    world_.RunFor(100 * kMillis);
+    ASSERT_FALSE(lost->has_value());
+    ASSERT_NE(checker.applied().intents().Leftovers().find("has 1 intents"), std::string::npos);
+
+    const OperationResult next = cluster_->Do(survivor, Transfer({3, 2, 1, 0}));
+    EXPECT_EQ(next.code, Errc::kOk) << next.detail;
+    EXPECT_LT(world_.now() - killed, 2 * kSeconds);
+    cluster_->BootAll();
+    ExpectAllIsWell();
+  }
+
+  void StartClients(std::size_t clients, Nanos max_pause) {
+    commits_.assign(clients, 0);
+    max_pause_ = max_pause;
+    running_ = clients;
+    for (std::size_t client = 0; client < clients; ++client) NextTransfer(client);
+  }
+
+  void NextTransfer(std::size_t client) {
+    if (stopping_) return static_cast<void>(--running_);
+    std::vector<std::size_t> accounts(accounts_.size());
+    std::iota(accounts.begin(), accounts.end(), 0);
+    for (std::size_t i = 0; i < 3; ++i) {
+      std::swap(accounts[i], accounts[i + world_.random().Below(accounts.size() - i)]);
+    }
+    accounts.resize(world_.random().Between(2, 3));
+    Operation transfer = Transfer(accounts);
+    transfer.timeout = 5s;
+    const auto done = [this, client, accounts](const OperationResult& result) {
+      EXPECT_EQ(result.code, Errc::kOk) << result.detail;
+      ++commits_[client];
+      for (const std::size_t account : accounts) ++expected_[account];
+      expected_[accounts.front()] -= static_cast<std::int64_t>(accounts.size());
+      world_.After(world_.Between(0, max_pause_), [this, client] { NextTransfer(client); });
+    };
+    cluster_->Start(1 + static_cast<MachineId>(client % cluster_->size()), transfer, done);
+  }
+
+  void StopClientsAndCheckBalances() {
+    stopping_ = true;
+    ASSERT_TRUE(world_.RunUntil([this] { return running_ == 0; }, 10 * kSeconds));
+    EXPECT_EQ(ReadBalances(1), expected_);
+    ExpectAllIsWell();
+  }
+
+  CommandResult RunStep(ShardId shard, const txn::Step& step, std::vector<BatchOp> ops = {}) {
+    const std::string body = Encode(txn::StepCommand(step, std::move(ops)));
+    const OperationResult result = cluster_->Do(1, ShardCall(shard, Method::kWrite, body, 2s));
+    EXPECT_EQ(result.code, Errc::kOk) << result.detail;
+    EXPECT_EQ(result.command.code, Errc::kOk) << result.command.detail;
+    return result.command;
+  }
+
+  std::vector<std::string> accounts_;
+  Balances expected_;
+  std::vector<std::size_t> commits_;  // by client
+  Nanos max_pause_ = 0;
+  std::size_t running_ = 0;
+  bool stopping_ = false;
+};
+
+TEST_F(TransactionScenarioTest, ACoordinatorKilledBeforeItDecidesAppliesNothing) {
+  ASSERT_NO_FATAL_FAILURE(KillTheCoordinatorAfter<txn::Prepare>());
+  EXPECT_EQ(ReadBalances(1), (Balances{1, 1, 1, -3}));
+}
+
+TEST_F(TransactionScenarioTest, ACoordinatorKilledBeforeItResolvesAppliesEverything) {
+  ASSERT_NO_FATAL_FAILURE(KillTheCoordinatorAfter<txn::Decide>());
+  EXPECT_EQ(ReadBalances(1), (Balances{-2, 2, 2, -2}));
+}
+
+TEST_F(TransactionScenarioTest, SixtyFourClientsOnTenAccountsAllMakeProgress) {
+  FormBank(3, 10);
+  StartClients(64, 0);
+  EXPECT_TRUE(world_.RunUntil([this] { return std::ranges::min(commits_) >= 3; }, 10 * kSeconds));
+  StopClientsAndCheckBalances();
+}
+
+TEST_F(TransactionScenarioTest, MovesOfAParticipantAndOfTheHomeFailNoTransfer) {
+  FormBank(4, 8);
+  StartClients(4, 40 * kMillis);
+  for (const ShardId shard : {kParticipant, kHome}) {
+    const std::vector<std::size_t> before = commits_;
+    const MachineId target = MachineWithout(shard.value);
+    const std::string move = StartMove(shard.value, AwaitLeader(shard.value), target);
+    EXPECT_TRUE(WaitUntil([&] { return StageOf(move) == "done"; }, 30 * kSeconds));
+    for (std::size_t i = 0; i < before.size(); ++i) EXPECT_GT(commits_[i], before[i]);
+  }
+  StopClientsAndCheckBalances();
+}
+
+// The test is the coordinator, and delays the Resolve of an insert that is committed.
+TEST_F(TransactionScenarioTest, AReadAndAScanWaitForALockAndAStaleReadDoesNot) {
+  FormBank(3, 4);
+  const std::uint64_t version = cluster_->Put(1, cluster_->KeyOf(kHome), "v").command.version;
+  const WallMs now = cluster_->network().core_checker().applied().TimeOf(kHome, version);
+  const txn::Attempt attempt{{1, 2}, kHome, now + 5'000, 5'000, {}};
+  CommandResult others =
+      RunStep(kParticipant, txn::Prepare{attempt, {0}, 0}, {{.key = accounts_[0], .value = "a"}});
+  const txn::LogPosition position = *Decode<txn::LogPosition>(others.detail);
+  others.ops.resize(2);
+  RunStep(kHome, txn::Decide{attempt, {{kParticipant, position}}, {1}, others},
+          {{.key = accounts_[3], .value = "b"}});
+  ASSERT_EQ(cluster_->Get(1, accounts_[3]).read.value, "b");
+
+  const Pending get = Begin(2, {.key = accounts_[0]});
+  const Pending scan = Begin(3, ToOperation(KeyRange{.prefix = "account"}, 2s));
+  const Pending stale = Begin(1, {.key = accounts_[0], .consistency = Consistency::kStale});
+  const Pending unlocked = Begin(1, {.key = cluster_->KeyOf(kParticipant)});
+  world_.RunFor(700 * kMillis);  // longer than a leader lets one request wait
+  EXPECT_FALSE(get->has_value());
+  EXPECT_FALSE(scan->has_value());
+  const OperationResult none{.code = Errc::kCancelled};
+  EXPECT_EQ(stale->value_or(none).code, Errc::kNotFound);
+  EXPECT_EQ(unlocked->value_or(none).code, Errc::kNotFound);
+
+  RunStep(kParticipant, txn::Resolve{attempt.id, position});
+  world_.RunFor(500 * kMillis);
+  EXPECT_EQ(get->value_or(none).read.value, "a");
+  EXPECT_EQ(scan->value_or(none).scan.rows.size(), 2u);
+  ExpectAllIsWell();
+}
+
+TEST_F(TransactionScenarioTest, APutAbortsAYoungerLockHolder) {
+  FormBank(3, 4);
+  ASSERT_EQ(cluster_->Do(1, Transfer({0, 3})).code, Errc::kOk);
+  EXPECT_TRUE(CheckYoungerHolderIsAborted(*cluster_));
+  ExpectAllIsWell();
+}
+
+}  // namespace
+}  // namespace decree::sim
