@@ -133,7 +133,7 @@ TEST_F(CallerScansTest, SilentNodesFailItAtItsDeadline) {
 
 TEST_F(CallerScansTest, NodesWithoutTheMethodCountButDoNotScanInReverse) {
   method_error_ = Errc::kInvalidArgument;
-  const KeyRange range{.start = "k1", .after = "k5", .reverse = true};
+  const KeyRange range{.after = "k4", .reverse = true};
   EXPECT_EQ(Do(ToOperation(range, 2s, OperationKind::kCount)).count, 4u);
   const OperationResult refused = Scan(range);
   EXPECT_EQ(refused.code, Errc::kImpossible);
