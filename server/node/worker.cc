@@ -176,7 +176,6 @@ void Worker::CloseReplica(ReplicaKey key) {
   const auto found = hosts_.find(key);
   if (found == hosts_.end()) return;
   snapshots_.DropReplica(key);
-  backups_.DropReplica(key);
   const std::shared_ptr<ShardHost> host = std::move(found->second);
   hosts_.erase(found);
   wakes_.erase({host->tick_at(), key});
@@ -197,6 +196,7 @@ void Worker::CloseAll() {
 
 void Worker::CloseDisk(const store::Disk& disk) {
   closed_disks_.insert(&disk);
+  backups_.DropDisk(disk);
   std::vector<ReplicaKey> gone;
   for (const auto& [key, host] : hosts_) {
     if (&host->disk() == &disk) gone.push_back(key);
@@ -429,6 +429,7 @@ void Worker::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   if (!Passes(check, reply.callback)) return;
   const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
   const Duration timeout = milliseconds(std::min(request.timeout_ms, kMaxWriteTimeoutMs));
+  reply.timeout = timeout;
   PendingWrite write{*std::move(command), std::move(reply)};
   if (crosses_shards) return coordinators_.Start(*host, timeout, std::move(write));
   admission_.Write(*host, timeout, std::move(write));

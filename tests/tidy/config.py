@@ -146,6 +146,8 @@ COVERED_BY = {
         ("tests/cluster/test_44_clocks.py", "a restore from a machine with a wrong clock"),
     "server/node/txn/coordinator_service.cc":
         ("tests/sim/scenarios/scenario_transaction_test.cc", "transactions of whole nodes"),
+    "server/node/control/last_resort_locks.cc":
+        ("tests/cluster/test_30_last_resort.py", "locks of a stopped node"),
     "server/node/replica/leader_clock.cc":
         ("tests/sim/scenarios/scenario_clock_test.cc", "restarts under wrong clocks"),
     # One suite runs against every kind of disk, so that files and memory keep the same contract.

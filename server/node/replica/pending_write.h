@@ -31,6 +31,7 @@ struct WriteReply {
   ShardId shard = {};
   std::size_t gate_bytes = 0;
   Instant gate_entered = {};
+  Duration timeout = kDefaultTimeout;  // how long its sender waits
 
   // Call exactly once.
   void Send(RpcResponse response) const {

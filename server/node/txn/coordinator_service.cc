@@ -135,13 +135,16 @@ void CoordinatorService::StartRound(Id id, std::vector<txn::Call> calls) {
 // `done` never runs inside this call.
 void CoordinatorService::Send(txn::Call call, Duration timeout,
                               std::function<void(txn::Answer)> done) {
-  if (call.kind == txn::Call::Kind::kDecide) return ProposeDecide(std::move(call), std::move(done));
+  if (call.kind == txn::Call::Kind::kDecide) {
+    return ProposeDecide(std::move(call), timeout, std::move(done));
+  }
   const Method method = call.kind == txn::Call::Kind::kRead ? Method::kReadBatch : Method::kWrite;
   worker_.CallShard(call.shard, method, std::move(call.body), timeout, std::move(done));
 }
 
 // Directly at the local replica, because a Caller could send it twice.
-void CoordinatorService::ProposeDecide(txn::Call call, std::function<void(txn::Answer)> done) {
+void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout,
+                                       std::function<void(txn::Answer)> done) {
   Executor& executor = worker_.executor();
   // In a later task, because a host that is answering takes no write.
   RpcReply reply = [&executor, done = std::move(done)](const RpcResponse& response) mutable {
@@ -152,7 +155,8 @@ void CoordinatorService::ProposeDecide(txn::Call call, std::function<void(txn::A
   const auto home = worker_.FindShard(call.shard);
   if (!home) return reply({.code = Errc::kNotLeader});
   admission_.Write(*home, kResolveTimeout,
-                   {*EncodedCommand::Parse(std::move(call.body)), {reply, executor.Now()}});
+                   {*EncodedCommand::Parse(std::move(call.body)),
+                    {.callback = reply, .arrived = executor.Now(), .timeout = timeout}});
 }
 
 void CoordinatorService::OnAnswer(Id id, std::size_t index, txn::Answer answer) {

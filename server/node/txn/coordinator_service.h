@@ -53,7 +53,7 @@ class CoordinatorService {
   void CarryOut(Id id, txn::Output output);
   void StartRound(Id id, std::vector<txn::Call> calls);
   void Send(txn::Call call, Duration timeout, std::function<void(txn::Answer)> done);
-  void ProposeDecide(txn::Call call, std::function<void(txn::Answer)> done);
+  void ProposeDecide(txn::Call call, Duration timeout, std::function<void(txn::Answer)> done);
   void OnAnswer(Id id, std::size_t index, txn::Answer answer);
   bool ScheduleRetry(Id id, const Error& reason);
   RpcResponse ResponseOf(ShardId home, const txn::Answer& answer) const;

@@ -7,6 +7,7 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
+#include "kv/base/frame.h"
 #include "kv/base/mark.h"
 #include "kv/txn/wait_order.h"
 
@@ -17,7 +18,16 @@ namespace {
 constexpr Duration kMaxLockWait = 500ms;
 // Most holders are about to commit. Waiting this long before wounding one spares it an abort.
 constexpr Duration kWoundAfter = 20ms;
+constexpr Duration kAgeKeptFor = 1s;
 constexpr std::size_t kMaxLockWaiters = 4096;
+
+std::uint64_t HashOf(const txn::AccessSet& access) {
+  std::string bytes;
+  Writer writer(bytes);
+  for (const txn::AccessSet::Key& key : access.keys) writer.Sized(key.key);
+  if (access.range) writer.Raw(access.range->prefix + access.range->start);
+  return Hash64(bytes);
+}
 
 std::optional<txn::Step> StepOf(const CommandView& command) {
   if (command.kind != CommandKind::kTransactionStep || command.ops.empty()) return std::nullopt;
@@ -46,11 +56,13 @@ void LockQueue::Write(PendingWrite&& write) {
 
 void LockQueue::Retry(PendingWrite&& write) {
   SOMETIMES(write_waits_for_a_lock);
-  Waiter waiter{.arrived = write.reply.arrived};
+  // In time for the sender to learn that nothing was applied.
+  const Duration max_wait = std::min(kMaxLockWait, write.reply.timeout / 4 * 3);
+  Waiter waiter{.arrived = write.reply.arrived, .expires = write.reply.arrived + max_wait};
   VisitKeys(*write.command, [&](const KeyAccess& access) {
     waiter.access.keys.push_back({std::string(access.key), access.writes});
   });
-  txn::Age age = AgeOf(waiter.arrived);
+  txn::Age age;
   const std::optional<txn::Step> step = StepOf(*write.command);
   if (const txn::Prepare* prepare = PrepareIn(step)) {
     age = prepare->attempt.age;
@@ -60,6 +72,8 @@ void LockQueue::Retry(PendingWrite&& write) {
     });
   } else if (const auto* decide = step ? std::get_if<txn::Decide>(&*step) : nullptr) {
     age = decide->attempt.age;
+  } else {
+    age = AgeOf(waiter);
   }
   waiter.write = std::move(write);
   Add(age, std::move(waiter));
@@ -74,17 +88,24 @@ void LockQueue::WaitToRead(txn::AccessSet access, std::function<void(RpcReply&&)
                            RpcReply&& reply) {
   SOMETIMES(read_waits_for_a_lock);
   const Instant now = context_.Now();
-  Add(AgeOf(now), {.access = std::move(access),
-                   .arrived = now,
-                   .read = std::move(read),
-                   .read_reply = std::move(reply)});
+  Waiter waiter{.access = std::move(access),
+                .arrived = now,
+                .expires = now + kMaxLockWait,
+                .read = std::move(read),
+                .read_reply = std::move(reply)};
+  const txn::Age age = AgeOf(waiter);
+  Add(age, std::move(waiter));
 }
 
-txn::Age LockQueue::AgeOf(Instant arrived) const {
-  HostEnv& env = context_.env();
+txn::Age LockQueue::AgeOf(const Waiter& waiter) {
   const Instant now = context_.Now();
+  if (!former_ages_.empty()) {
+    const auto former = former_ages_.extract(HashOf(waiter.access));
+    if (!former.empty() && now < former.mapped().until) return former.mapped().age;
+  }
+  HostEnv& env = context_.env();
   const std::int64_t wall_ms = env.cluster_clock().Read(now, env.executor().WallNow()).middle();
-  return {AddMs(0, wall_ms - (now - arrived) / 1ms), 0};
+  return {AddMs(0, wall_ms - (now - waiter.arrived) / 1ms), 0};
 }
 
 void LockQueue::Add(txn::Age age, Waiter waiter) {
@@ -120,6 +141,7 @@ void LockQueue::Pass() {
   const txn::LockTable& locks = kv_->transactions().locks();
   txn::WaitOrder order(locks, kv_->facts().time_ms);
   std::vector<Place> proceeding;
+  std::vector<Place> locking;
   std::vector<Place> expired;
   for (const auto& [place, waiter] : waiters_) {
     if (!waiter.waits()) {
@@ -131,23 +153,35 @@ void LockQueue::Pass() {
         repeats ? txn::WaitOrder::Verdict{true, {}}
                 : order.Next(waiter.access, place.first, waiter.prepare.has_value());
     if (verdict.proceeds) {
-      proceeding.push_back(place);
+      (waiter.prepare ? locking : proceeding).push_back(place);
       continue;
     }
-    if (now - waiter.arrived >= kMaxLockWait) expired.push_back(place);
+    if (now >= waiter.expires) expired.push_back(place);
     if (now - waiter.arrived < kWoundAfter) continue;
     for (const txn::Attempt& holder : verdict.wounded) {
       SOMETIMES(lock_holder_wounded);
       recovery_.Query(holder);
     }
   }
+  // What takes no locks goes first, because it delays no prepare.
   for (const Place& place : proceeding) Proceed(place);
-  for (const Place& place : expired) {
-    const auto entry = waiters_.extract(place);
-    if (entry.empty()) continue;
-    entry.mapped().Refuse(context_.Busy("a key is locked by a transaction; retry later"));
+  for (const Place& place : locking) Proceed(place);
+  if (!expired.empty()) {
+    std::erase_if(former_ages_, [now](const auto& entry) { return entry.second.until <= now; });
   }
+  for (const Place& place : expired) Expire(place);
   if (!context_.closed()) loop_.Pump();
+}
+
+void LockQueue::Expire(Place place) {
+  const auto entry = waiters_.extract(place);
+  if (entry.empty()) return;
+  const Waiter& waiter = entry.mapped();
+  if (!waiter.prepare && former_ages_.size() < kMaxLockWaiters) {
+    former_ages_.try_emplace(HashOf(waiter.access),
+                             FormerAge{place.first, context_.Now() + kAgeKeptFor});
+  }
+  waiter.Refuse(context_.Busy("a key is locked by a transaction; retry later"));
 }
 
 // Replies may call back into the host, so the waiter may be gone, or a read's keys locked again.

@@ -48,6 +48,7 @@ class LockQueue {
   struct Waiter {
     txn::AccessSet access;
     Instant arrived;
+    Instant expires;
     std::optional<txn::AttemptId> prepare;  // it takes locks for this attempt
     // Either a write, or a read and its reply. Neither: a prepare that is being replicated.
     std::optional<PendingWrite> write;
@@ -58,7 +59,8 @@ class LockQueue {
     void Refuse(const RpcResponse& answer) const;
   };
 
-  txn::Age AgeOf(Instant arrived) const;
+  txn::Age AgeOf(const Waiter& waiter);  // of one that is no part of a transaction
+  void Expire(Place place);
   void Add(txn::Age age, Waiter waiter);
   void SchedulePass();
   void Pass();
@@ -72,6 +74,13 @@ class LockQueue {
   TransactionRecovery& recovery_;
 
   std::map<Place, Waiter> waiters_;  // oldest first
+  // The ages of waiters that were refused lately, by a hash of their keys. A retry takes the age
+  // over, or it would never get ahead of transactions that wait longer than it may.
+  struct FormerAge {
+    txn::Age age;
+    Instant until;
+  };
+  std::map<std::uint64_t, FormerAge> former_ages_;
   std::uint64_t last_number_ = 0;
   bool pass_scheduled_ = false;
   Instant next_pass_;

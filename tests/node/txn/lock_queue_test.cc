@@ -99,6 +99,36 @@ TEST_F(LockQueueTest, ALongWaitIsRefusedAndNotApplied) {
   EXPECT_EQ(ValueOf(cluster_.Get("k")), "old");
 }
 
+TEST_F(LockQueueTest, AWriteGoesBeforeAnOlderPrepareWhenItsKeyIsReleased) {
+  const txn::Attempt holder = AttemptOf(1, 3000);
+  Lock(holder, IntendedPut("k"));
+  StartWrite(PrepareOf(AttemptOf(2, 2000), IntendedPut("k")));
+  const Pending put = StartWrite({.key = "k", .value = "plain"});
+  Resolve(holder, std::nullopt);
+  EXPECT_EQ(Verdict(put->value()).code, Errc::kOk);
+}
+
+TEST_F(LockQueueTest, ARetryKeepsTheAgeOfItsRefusedAttempt) {
+  const BatchOp get{BatchOpKind::kGet, "k", {}, {}, 0};
+  Lock(AttemptOf(1), get);
+  const Command put{.key = "k", .value = "plain"};
+  EXPECT_EQ(cluster_.Write(put).code, Errc::kBusy);
+  StartWrite(put);
+  const Pending between = StartWrite(PrepareOf(AttemptOf(2, 100), get));
+  Pass(100ms);
+  EXPECT_FALSE(between->has_value());
+}
+
+TEST_F(LockQueueTest, AWaitEndsBeforeItsSendersTimeout) {
+  Lock(AttemptOf(1), IntendedPut("k"));
+  const Pending put = NewPending();
+  Leader().Write(
+      {EncodedCommand(Command{.key = "k"}),
+       {.callback = ReplyTo(put), .arrived = cluster_.executor().Now(), .timeout = 100ms}});
+  Pass(99ms);
+  EXPECT_EQ(put->value().code, Errc::kBusy);
+}
+
 TEST_F(LockQueueTest, WaitersAreRedirectedAndTheNextLeaderHasTheLock) {
   Lock(AttemptOf(1), IntendedPut("k"));
   const Pending get = StartGet("k");
