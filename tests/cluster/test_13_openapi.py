@@ -79,6 +79,16 @@ def test_answers_about_keys_have_the_described_headers(cluster):
     one = b'{"ops":[{"op":"put","key":"a","value":"1","if_absent":true}]}'
     judge.data(node, "post", "/v1/batch", "/v1/batch", "200", one)
     judge.data(node, "post", "/v1/batch", "/v1/batch", "412", one)
+    mixed = (b'{"ops":[{"op":"get","key":"none"},{"op":"add","key":"n","delta":1},'
+             b'{"op":"get","key":"a"},{"op":"touch","key":"a","ttl":"1h"}]}')
+    judge.data(node, "post", "/v1/batch", "/v1/batch", "200", mixed)
+    judge.answer(node, "post", "/v1/batch", body=mixed)
+    overflow = mixed.replace(b":1}", b":9223372036854775807}")
+    judge.answer(node, "post", "/v1/batch", body=overflow, status="422")
+    for query in ("reverse=true", "count=true"):
+        judge.data(node, "get", "/v1/kv", "/v1/kv?" + query, "200")
+        judge.answer(node, "get", "/v1/kv", "/v1/kv?" + query)
+    judge.answer(node, "delete", "/v1/kv", "/v1/kv?prefix=n")
 
 
 def test_answers_are_as_described(cluster):
