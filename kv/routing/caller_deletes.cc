@@ -30,6 +30,10 @@ std::vector<std::vector<BatchOp>> ToDeleteBatches(std::vector<ScanRow> rows, con
 // Every error but kOutcomeUnknown promises that nothing was applied.
 void CallerDelete::Report(OperationResult& result) const {
   result.count = deleted;
+  result.shard = last_scan.shard;
+  result.last_shard = last_scan.last_shard;
+  result.epoch = last_scan.epoch;
+  result.node = last_scan.node;
   if (result.code == Errc::kOk || (deleted == 0 && !unknown && batches_under_way == 0)) return;
   result.detail = "the delete stopped after at least " + std::to_string(deleted) +
                   " keys and is safe to repeat: " + Error(result.code, result.detail).ToString();
@@ -89,6 +93,10 @@ void Caller::Impl::OnDeletePart(std::uint64_t id, OperationKind kind, OperationR
     for (const BatchOpResult& each : result.command.ops) deletion.deleted += each.created ? 1 : 0;
   } else {
     deletion.scanned = result.scan.complete;
+    deletion.last_scan = {.shard = result.shard,
+                          .last_shard = result.last_shard,
+                          .epoch = result.epoch,
+                          .node = result.node};
     if (!result.scan.rows.empty()) deletion.range.after = result.scan.rows.back().key;
     deletion.waiting = ToDeleteBatches(std::move(result.scan.rows), *map);
   }

@@ -127,6 +127,7 @@ struct CallerDelete {
   std::uint64_t deleted = 0;
   bool unknown = false;          // a batch ended with kOutcomeUnknown
   std::optional<Error> failure;  // the first one; nothing more is sent
+  OperationResult last_scan;     // only its shards, epoch and node
 
   // Completes the result of the whole, however it ended.
   void Report(OperationResult& result) const;

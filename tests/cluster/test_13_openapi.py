@@ -88,6 +88,7 @@ def test_answers_about_keys_have_the_described_headers(cluster):
     for query in ("reverse=true", "count=true"):
         judge.data(node, "get", "/v1/kv", "/v1/kv?" + query, "200")
         judge.answer(node, "get", "/v1/kv", "/v1/kv?" + query)
+    judge.data(node, "delete", "/v1/kv", "/v1/kv?prefix=a", "200")
     judge.answer(node, "delete", "/v1/kv", "/v1/kv?prefix=n")
 
 
