@@ -18,5 +18,15 @@ TEST(CallTest, AStaleReadWithABoundIsLinearizable) {
   EXPECT_EQ(MakeScan(ScanCall{{.read = options}})->consistency, Consistency::kLinearizable);
 }
 
+// As programs written against release 0.1.0 do.
+TEST(CallTest, ARowBindsToThreeNames) {
+  Row row{"k", "v", Version{7}};
+  auto& [key, value, version] = row;
+  value = "changed";
+  const auto [copied_key, copied_value, copied_version] = row;
+  EXPECT_EQ(key + copied_key + copied_value, "kkchanged");
+  EXPECT_EQ(version, copied_version);
+}
+
 }  // namespace
 }  // namespace decree::detail

@@ -7,12 +7,16 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "decree/result.h"
@@ -27,6 +31,15 @@ struct Row {          // what a scan finds
   // Unset: never. Nodes of release 0.1.0 do not report it.
   std::optional<std::chrono::system_clock::time_point> expires_at{};
 };
+// `auto& [key, value, version] = row;` binds these three members only.
+template <std::size_t kIndex, class RowType>
+requires std::same_as<std::remove_cvref_t<RowType>, Row>
+constexpr auto&& get(RowType&& row) {
+  if constexpr (kIndex == 0) return std::forward<RowType>(row).key;
+  if constexpr (kIndex == 1) return std::forward<RowType>(row).value;
+  if constexpr (kIndex == 2) return std::forward<RowType>(row).version;
+}
+
 // Rows in the order of the scan. The next page begins after the last of them.
 struct ScanPage {
   std::vector<Row> rows;  // fewer than the limit do not mean that nothing follows
@@ -98,3 +111,9 @@ class RowRange {
 };
 
 }  // namespace decree
+
+template <>
+struct std::tuple_size<decree::Row> : std::integral_constant<std::size_t, 3> {};  // see decree::get
+template <std::size_t kIndex>
+struct std::tuple_element<kIndex, decree::Row>  // so too
+    : std::tuple_element<kIndex, std::tuple<std::string, std::string, decree::Version>> {};
