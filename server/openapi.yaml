@@ -150,9 +150,10 @@ paths:
       description: >-
         Conditions and gets see the state before the batch. If any operation fails, nothing is
         written. A key may be written only once. The operations are limited to 2 MiB in total, the
-        values read to 2 MiB, and the request body to 4 MiB. An add to a value that is not a number,
-        or that overflows, returns 422. Keys of several shards and the operations get, add and touch
-        need format level 2, and return 422 until `decree upgrade finalize` has run.
+        values read to 2 MiB (64 KiB with an idempotency key), and the request body to 4 MiB.
+        An add to a value that is not a number, or that overflows, returns 422. Keys of several
+        shards and the operations get, add and touch need format level 2, and return 422 until
+        `decree upgrade finalize` has run.
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/idempotencyKey'}

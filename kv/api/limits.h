@@ -35,6 +35,8 @@ inline constexpr std::size_t kMaxBatchOps = 512;
 inline constexpr std::size_t kBatchOpOverhead = 40;  // as above, of one operation of a batch
 // The values that one batch may get. It also bounds what a batch gets and touches in one shard.
 inline constexpr std::size_t kMaxBatchReadBytes = 2 * kMaxValueBytes;
+// The same with an idempotency key, whose answer takes room in a shared table for an hour.
+inline constexpr std::size_t kMaxKeyedReadBytes = std::size_t{64} << 10;
 // An encoded txn::Step, which may carry the results of a whole batch.
 inline constexpr std::size_t kMaxStepBytes = kMaxBatchReadBytes + 256 * kMaxBatchOps;
 static_assert(3 * (kMaxCommandBytes + kMaxStepBytes) <= kMaxFramePayload,

@@ -83,7 +83,7 @@ struct ShardPage {
 struct ScanShardsResult {
   std::vector<ShardPage> pages;  // in the order of the request
   // ScanRow::expires_at_ms of all rows, page by page; zeros at the end are left out.
-  std::vector<WallMs> expiries = {};
+  std::vector<WallMs> expiries;
   DECREE_FIELDS(pages, expiries)
 
   void PackExpiries() {  // before it is encoded

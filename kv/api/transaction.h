@@ -108,8 +108,8 @@ struct Forget {
 
 using Step = std::variant<Prepare, Decide, Resolve, Query, Forget>;
 
-// Method::kReadBatch: evaluates gets and checks without the log (T12). On success, `version` is the
-// last one that the shard has assigned.
+// Method::kReadBatch: evaluates gets and checks without the log (T12). If they are part of a larger
+// batch, `version` is the last one that the shard has assigned. Otherwise `positions` is empty.
 struct ReadBatch {
   std::vector<BatchOp> ops;
   Positions positions;

@@ -213,7 +213,8 @@ void Caller::Impl::FailLate(CallerOp& op) {
       reason = Error(Errc::kUnavailable, "cannot open a session: " + shard.refusal);
     op.refuser = shard.refuser;
   }
-  if (op.attempt > 0 && op.unanswered > 0) {
+  // A read that was refused as busy before is most likely waiting for the same reason.
+  if (op.attempt > 0 && op.unanswered > 0 && (op.IsWrite() || reason != Errc::kBusy)) {
     SOMETIMES(caller_unanswered_to_the_end);
     reason = Error(Errc::kUnavailable, "no response from node " + ToString(op.target));
   }

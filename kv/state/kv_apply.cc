@@ -145,7 +145,9 @@ Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* appl
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
     return Mutate(command);
   }
-  if (command.kind == CommandKind::kBatch) return txn::RunBatch(command.ops, *this);
+  if (command.kind == CommandKind::kBatch) {
+    return txn::RunBatch(command.ops, *this, command.once.has_value());
+  }
   if (command.kind == CommandKind::kClaim) return CommandResult{};
   if (command.kind == CommandKind::kWatch) {
     history_.Watch(facts_.time_ms, facts_.last_version);

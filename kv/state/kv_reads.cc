@@ -68,7 +68,7 @@ Result<CommandResult> EvaluateReads(const std::function<StoredRow(std::string_vi
       txn::Evaluate(ViewOf(request.ops), request.positions, RowKeyReader(get, time));
   if (!evaluation) return evaluation.error();
   CommandResult& result = evaluation->result;
-  if (result.code == Errc::kOk) result.version = last_version;
+  if (result.code == Errc::kOk && !request.positions.empty()) result.version = last_version;
   if (!request.with_values) result.values.clear();
   return std::move(result);
 }

@@ -14,6 +14,8 @@ namespace {
 // and headers. Fixed numbers, so that every replica counts alike.
 constexpr std::uint64_t kSessionBytes = 64;
 constexpr std::uint64_t kResultBytes = 32;
+// Above every result of format level 1, which has no values.
+constexpr std::uint64_t kLargeResultBytes = std::uint64_t{64} << 10;
 
 }  // namespace
 
@@ -109,6 +111,8 @@ void SessionTable::Remember(const SessionRef& session, const CommandResult& resu
     // A client that never acknowledges: its oldest results go, and those sequences with them.
     DropResultsBelow(at, at->second.results.begin()->first + 1, rows);
   }
+  // A few results with large values must not evict the sessions of all other clients.
+  if (bytes > kLargeResultBytes && bytes_ > limits_.bytes) End(at, rows);
   EvictOverLimits(rows);
 }
 

@@ -11,9 +11,10 @@
 namespace decree::txn {
 namespace {
 
-Error TooManyValueBytes() {
+Error TooManyValueBytes(bool keyed) {
   return {Errc::kTooLarge, "the values that the batch reads exceed the limit of " +
-                               std::to_string(kMaxBatchReadBytes) + " bytes"};
+                               std::to_string(keyed ? kMaxKeyedReadBytes : kMaxBatchReadBytes) +
+                               (keyed ? " bytes with an idempotency key" : " bytes")};
 }
 
 CommandResult FailureAt(std::size_t position, const Error& error, std::uint64_t version) {
@@ -112,7 +113,7 @@ Result<Evaluation> Evaluate(const std::vector<BatchOpView>& ops,
     if (!current) return current.error();
     Status status = EvaluateOp(ops[i], *current);
     value_bytes += current->value.size();
-    if (status && value_bytes > kMaxBatchReadBytes) status = TooManyValueBytes();
+    if (status && value_bytes > kMaxBatchReadBytes) status = TooManyValueBytes(false);
     if (!status) {
       CommandResult failure =
           FailureAt(positions.empty() ? i : positions[i], status.error(), current->version());
@@ -136,14 +137,25 @@ void ExecuteWrites(const std::vector<BatchOpView>& ops, Evaluation& evaluation, 
   }
 }
 
-Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops, KeyStore& keys) {
+Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops, KeyStore& keys, bool keyed) {
   Result<Evaluation> evaluation = Evaluate(ops, {}, keys);
   if (!evaluation) return evaluation.error();
+  LimitValues(evaluation->result, keyed);
   if (evaluation->result.code == Errc::kOk || DECREE_BUG_BATCH_CHECKS_AS_IT_GOES) {
     SOMETIMES(batch_executed);
     ExecuteWrites(ops, *evaluation, keys);
   }
   return std::move(evaluation->result);
+}
+
+void LimitValues(CommandResult& result, bool keyed) {
+  std::size_t value_bytes = 0;
+  for (std::size_t i = 0; i < result.values.size(); ++i) {
+    value_bytes += result.values[i].size();
+    if (value_bytes <= (keyed ? kMaxKeyedReadBytes : kMaxBatchReadBytes)) continue;
+    result = FailureAt(i, TooManyValueBytes(keyed), 0);
+    return;
+  }
 }
 
 bool IsEvaluated(Errc code) {
@@ -164,13 +176,7 @@ void MergeResult(CommandResult& whole, CommandResult part,
     whole.ops.at(positions[i]) = part.ops[i];
     if (!part.values.empty()) whole.values[positions[i]] = std::move(part.values.at(i));
   }
-  std::size_t value_bytes = 0;
-  for (std::size_t i = 0; i < whole.values.size(); ++i) {
-    value_bytes += whole.values[i].size();
-    if (value_bytes <= kMaxBatchReadBytes) continue;
-    whole = FailureAt(i, TooManyValueBytes(), 0);
-    return;
-  }
+  LimitValues(whole, false);
 }
 
 }  // namespace decree::txn

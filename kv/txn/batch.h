@@ -63,7 +63,12 @@ Result<Evaluation> Evaluate(const std::vector<BatchOpView>& ops,
 // Executes the writes of a successful evaluation, and fills in their results.
 void ExecuteWrites(const std::vector<BatchOpView>& ops, Evaluation& evaluation, KeyStore& keys);
 // Evaluates and executes a batch whose keys are all in this shard (T1).
-Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops, KeyStore& keys);
+Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops, KeyStore& keys,
+                               bool keyed = false);
+
+// Turns a success into a failure if its values exceed the limit. `keyed`: the batch has an
+// idempotency key.
+void LimitValues(CommandResult& result, bool keyed);
 
 // Whether an evaluation can end in this code. Such an answer is final (T10).
 bool IsEvaluated(Errc code);

@@ -9,7 +9,8 @@
 namespace decree::txn {
 
 Result<CommandResult> Home::OnDecide(const Decide& decide, const std::vector<BatchOpView>& ops,
-                                     const LockTable& locks, const ShardContext& shard) {
+                                     const LockTable& locks, const ShardContext& shard,
+                                     bool keyed) {
   const Attempt& attempt = decide.attempt;
   if (DECREE_BUG_DECIDE_OVERRULES_ABORT) OnForget({{attempt.id}}, shard);
   // The first decision stands (T4). After the deadline, no record means abort (T7).
@@ -33,6 +34,7 @@ Result<CommandResult> Home::OnDecide(const Decide& decide, const std::vector<Bat
   if (!own) return own.error();
   CommandResult result = decide.others;
   MergeResult(result, own->result, decide.positions);
+  LimitValues(result, keyed);
   if (result.code != Errc::kOk) {
     Record(abort, shard);
     return result;

@@ -14,10 +14,11 @@ class Home {
  public:
   void Restore(Decision decision) { decisions_.emplace(decision.id, std::move(decision)); }
 
-  // `locks` are those that other transactions hold in this shard. Fails only if a row cannot be
-  // read.
+  // `locks` are those that other transactions hold in this shard. `keyed` is as in
+  // LimitValues. Fails only if a row cannot be read.
   Result<CommandResult> OnDecide(const Decide& decide, const std::vector<BatchOpView>& ops,
-                                 const LockTable& locks, const ShardContext& shard);
+                                 const LockTable& locks, const ShardContext& shard,
+                                 bool keyed = false);
   CommandResult OnQuery(const Query& query, const ShardContext& shard);
   CommandResult OnForget(const Forget& forget, const ShardContext& shard);
 

@@ -26,6 +26,9 @@ struct Intent {
   std::vector<BatchOp> ops;
   std::vector<KeyState> found;
   CommandResult answer;
+  bool IsOverdue(WallMs now) const {
+    return now > prepared_at_ms && now - prepared_at_ms > attempt.lifetime_ms;
+  }
   DECREE_FIELDS(attempt, position, prepared_at_ms, keep_ms, ops, found, answer)
 };
 

@@ -111,6 +111,11 @@ CommandResult Participant::OnFence(const Fence& fence, std::size_t decisions,
   return {.detail = Encode(FenceState{since, locks_.intents().size(), decisions})};
 }
 
+bool Participant::IsFenced(WallMs now) const {
+  return std::ranges::any_of(fences_,
+                             [now](const FenceRecord& fence) { return fence.until_ms > now; });
+}
+
 void Participant::DropExpiredFences(const ShardContext& shard) {
   const auto expired = [&](const FenceRecord& fence) { return fence.until_ms <= shard.now(); };
   if (std::erase_if(fences_, expired) != 0) shard.records.SetFences(fences_);

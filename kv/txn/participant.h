@@ -28,7 +28,7 @@ class Participant {
   CommandResult OnFence(const Fence& fence, std::size_t decisions, const ShardContext& shard);
 
   const LockTable& locks() const { return locks_; }
-  bool fenced() const { return !fences_.empty(); }  // the fence may have expired
+  bool IsFenced(WallMs now) const;
 
  private:
   void DropExpiredFences(const ShardContext& shard);

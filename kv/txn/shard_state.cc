@@ -45,7 +45,7 @@ Result<CommandResult> ShardState::Apply(const CommandView& command, const ShardC
     return participant.OnPrepare(*prepare, command.ops, shard);
   }
   if (const auto* decide = std::get_if<Decide>(&*step)) {
-    return home.OnDecide(*decide, command.ops, locks(), shard);
+    return home.OnDecide(*decide, command.ops, locks(), shard, command.once.has_value());
   }
   if (const auto* resolve = std::get_if<Resolve>(&*step)) {
     return participant.OnResolve(*resolve, shard);

@@ -10,12 +10,15 @@ WaitOrder::Verdict WaitOrder::Next(const AccessSet& access, Age age, bool takes_
   const std::vector<const Intent*> blockers = locks_.Blockers(access, now_);
   Verdict verdict;
   verdict.proceeds = blockers.empty() && !(takes_locks && IsReserved(access));
+  bool stuck = false;
   for (const Intent* holder : blockers) {
+    stuck = stuck || holder->IsOverdue(now_);
     // A holder of the same age is an earlier attempt of the same batch.
     const bool younger = holder->attempt.age >= age && !DECREE_BUG_HOLDER_NEVER_WOUNDED;
     if (younger) verdict.wounded.push_back(holder->attempt);
   }
-  if (!verdict.proceeds || takes_locks) Reserve(access);
+  // An overdue holder's home may be down for long. Its waiters must not stop work on other keys.
+  if (verdict.proceeds ? takes_locks : !stuck) Reserve(access);
   return verdict;
 }
 

@@ -24,7 +24,17 @@ constexpr Duration kWakeSpread = 1ms;
 // The first requests between two reports are timed, beyond those one of so many.
 constexpr std::uint64_t kAllTimed = 64;
 constexpr std::uint64_t kSampled = 16;
-constexpr std::uint64_t kMaxWriteTimeoutMs = std::uint64_t{1} << 40;  // fits into a Duration
+
+Duration TimeoutOf(const RpcRequest& request) {
+  constexpr std::uint64_t kMaxTimeoutMs = std::uint64_t{1} << 40;  // fits into a Duration
+  return milliseconds(std::min(request.timeout_ms, kMaxTimeoutMs));
+}
+
+// Whether the command is a batch that changes nothing, and whose answer need not be stored.
+bool NeedsNoLog(const CommandView& command) {
+  return command.kind == CommandKind::kBatch && command.session.client == 0 && !command.once &&
+         std::ranges::none_of(command.ops, Writes, &BatchOpView::kind);
+}
 
 RpcResponse Reject(Errc code, std::string detail = {}) {
   RpcResponse response;
@@ -428,7 +438,11 @@ void Worker::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   const Status check = CheckRequest(view, request.shard, caller_->map().get(), format_level());
   if (!Passes(check, reply.callback)) return;
   const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
-  const Duration timeout = milliseconds(std::min(request.timeout_ms, kMaxWriteTimeoutMs));
+  const Duration timeout = TimeoutOf(request);
+  if (NeedsNoLog(view)) {
+    txn::ReadBatch read{.ops = Decode<Command>(command->bytes())->ops};
+    return host->ReadBatch(std::move(read), std::move(reply.callback), timeout);
+  }
   reply.timeout = timeout;
   PendingWrite write{*std::move(command), std::move(reply)};
   if (crosses_shards) return coordinators_.Start(*host, timeout, std::move(write));
@@ -445,17 +459,17 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
     case Method::kRead:
       return With<ReadRequest>(request, reply, [&](ReadRequest&& read, RpcReply&& r) {
         if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
-        host->Read(std::move(read), std::move(r));
+        host->Read(std::move(read), std::move(r), TimeoutOf(request));
       });
     case Method::kReadMany:
       return With<ReadManyRequest>(request, reply, [&](ReadManyRequest&& read, RpcReply&& r) {
         if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
-        host->ReadMany(std::move(read), std::move(r));
+        host->ReadMany(std::move(read), std::move(r), TimeoutOf(request));
       });
     case Method::kReadBatch:
       return With<txn::ReadBatch>(request, reply, [&](txn::ReadBatch&& read, RpcReply&& r) {
         if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
-        host->ReadBatch(std::move(read), std::move(r));
+        host->ReadBatch(std::move(read), std::move(r), TimeoutOf(request));
       });
     case Method::kScan:
       return With<ScanRequest>(request, reply, [&](ScanRequest&& scan, RpcReply&& r) {

@@ -61,6 +61,31 @@ def test_a_batch_across_shards_reads_and_writes(cluster):
     cluster.expect_equal_replicas()
 
 
+def test_an_idempotency_key_limits_the_values_that_are_kept(cluster):
+    node = cluster.first(8)
+    results(node, puts("x" * 40_000, ["{t}1", "{t}2", *KEYS]))
+    for keys in (["{t}1", "{t}2"], KEYS):
+        ops = [op("add", "{t}n", delta=1), *(op("get", key) for key in keys)]
+        answer = batch(node, ops, {"Idempotency-Key": str(len(keys))})
+        expect(answer.status == 413 and answer.json()["op"] == 2, f"{answer}")
+    expect(results(node, ops)[0]["value"] == "1", "a refused batch has added")
+
+
+def test_a_batch_that_only_reads_writes_no_log_entry(cluster):
+    def applied():
+        shards = node.get_json("/v1/admin/shards")["shards"]
+        return sum(shard["replicas"][0]["applied"] for shard in shards)
+
+    node = cluster.first(8)
+    for _ in range(100):
+        results(node, [op("get", "absent")])
+        results(node, [op("get", key) for key in KEYS])
+    results(node, puts("1"))
+    wait_until("the puts are reported", lambda: len(KEYS) == sum(
+        shard["keys"] for shard in node.get_json("/v1/admin/shards")["shards"]), 20)
+    expect(applied() < 100, f"{applied()} slots were applied")
+
+
 def test_a_failed_batch_names_its_operation_and_changes_nothing(cluster):
     node = cluster.first(8)
     results(node, [*puts("1"), op("put", "text", value="x"), op("add", "max", delta=INT64_MAX)])

@@ -188,6 +188,15 @@ TEST_F(SessionTableTest, ByteLimitEvictsTheLeastRecentlyUsed) {
   EXPECT_TRUE(Admitted(3, 2));
 }
 
+TEST_F(SessionTableTest, AResultWithLargeValuesEvictsOnlyItsOwnSession) {
+  table_.Open(1, Now(), rows_);
+  table_.Open(2, Now(), rows_);
+  ASSERT_TRUE(Admitted(2, 1));
+  table_.Remember({2, 1, 0, 0}, {.values = {std::string(100'000, 'x')}}, rows_);
+  EXPECT_TRUE(Admitted(1, 1));
+  EXPECT_FALSE(Admitted(2, 2));
+}
+
 TEST_F(SessionTableTest, ExpiryIsBoundedButIdleSessionsAreUnknownAtOnce) {
   for (std::uint64_t client = 1; client <= 5; ++client) table_.Open(client, Now(), rows_);
   time_ms_ += kTenMinutes;

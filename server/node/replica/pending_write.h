@@ -2,6 +2,7 @@
 // here, so that no layer has to wrap its reply.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -11,6 +12,11 @@
 #include "kv/base/time.h"
 
 namespace decree::node {
+
+// How long a request may wait for others, so that its sender still learns why it was refused.
+inline Duration MaxWaitWithin(Duration timeout) {
+  return timeout - std::max(timeout / 4, std::min<Duration>(timeout / 2, 100ms));
+}
 
 struct WriteReply;
 

@@ -37,19 +37,20 @@ txn::AccessSet ReadSetOf(const ShardScan& scan) {
 }  // namespace
 
 template <class Request>
-void ReadQueue::ExecuteUnlocked(const Request& request, RpcReply&& reply) {
+void ReadQueue::ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout) {
   if (locks_.idle()) return executor_.Execute(request, std::move(reply));
   txn::AccessSet access = ReadSetOf(request);
   if (!locks_.BlocksRead(access)) return executor_.Execute(request, std::move(reply));
   auto read = [this, request](RpcReply&& to) { executor_.Execute(request, std::move(to)); };
-  locks_.WaitToRead(std::move(access), std::move(read), std::move(reply));
+  locks_.WaitToRead(std::move(access), timeout, std::move(read), std::move(reply));
 }
 
 template <class Request>
-void ReadQueue::Submit(Consistency consistency, Request request, RpcReply&& reply) {
+void ReadQueue::Submit(Consistency consistency, Request request, RpcReply&& reply,
+                       Duration timeout) {
   const bool linearizable = consistency == Consistency::kLinearizable || !replica_.config().epoch;
-  Query query = [this, linearizable, request = std::move(request)](RpcReply&& to) {
-    linearizable ? ExecuteUnlocked(request, std::move(to))
+  Query query = [this, linearizable, timeout, request = std::move(request)](RpcReply&& to) {
+    linearizable ? ExecuteUnlocked(request, std::move(to), timeout)
                  : executor_.Execute(request, std::move(to));
   };
   if (linearizable) return Enqueue(std::move(query), std::move(reply));
@@ -60,27 +61,27 @@ void ReadQueue::Submit(Consistency consistency, Request request, RpcReply&& repl
   context_.env().slow_log().NoteRead(context_.key().shard, {arrived, arrived, context_.Now()});
 }
 
-void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply) {
+void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply, Duration timeout) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   ++operations_;
   Consistency consistency = request.consistency;
   if (DECREE_BUG_REMOVED_MEMBER_SERVES_READS && !replica_.config().Find(context_.key().replica)) {
     consistency = Consistency::kStale;
   }
-  Submit(consistency, std::move(request), std::move(reply));
+  Submit(consistency, std::move(request), std::move(reply), timeout);
 }
 
-void ReadQueue::ReadMany(ReadManyRequest&& request, RpcReply&& reply) {
+void ReadQueue::ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   operations_ += request.keys.size();
   const Consistency consistency = request.consistency;
-  Submit(consistency, std::move(request), std::move(reply));
+  Submit(consistency, std::move(request), std::move(reply), timeout);
 }
 
-void ReadQueue::ReadBatch(txn::ReadBatch&& request, RpcReply&& reply) {
+void ReadQueue::ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   operations_ += request.ops.size();
-  Submit(Consistency::kLinearizable, std::move(request), std::move(reply));
+  Submit(Consistency::kLinearizable, std::move(request), std::move(reply), timeout);
 }
 
 void ReadQueue::Scan(ScanRequest&& request, RpcReply&& reply) {

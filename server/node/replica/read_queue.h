@@ -24,8 +24,7 @@ class ReadQueue {
  public:
   // `kv` is null in the placement group, which refuses these reads.
   ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-            const store::KvMachine* kv, Applier& applier, LockQueue& locks,
-            ReadExecutor& executor)
+            const store::KvMachine* kv, Applier& applier, LockQueue& locks, ReadExecutor& executor)
       : context_(context),
         loop_(loop),
         replica_(replica),
@@ -36,9 +35,10 @@ class ReadQueue {
   ReadQueue(const ReadQueue&) = delete;
   ReadQueue& operator=(const ReadQueue&) = delete;
 
-  void Read(ReadRequest&& request, RpcReply&& reply);
-  void ReadMany(ReadManyRequest&& request, RpcReply&& reply);
-  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply);
+  // `timeout` is the sender's.
+  void Read(ReadRequest&& request, RpcReply&& reply, Duration timeout);
+  void ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout);
+  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout);
   void Scan(ScanRequest&& request, RpcReply&& reply);
   void Scan(ShardScan&& scan, RpcReply&& reply);
   void ReadSlot(RpcReply&& reply);
@@ -62,9 +62,10 @@ class ReadQueue {
   };
 
   template <class Request>
-  void Submit(Consistency consistency, Request request, RpcReply&& reply);
+  void Submit(Consistency consistency, Request request, RpcReply&& reply,
+              Duration timeout = kDefaultTimeout);
   template <class Request>
-  void ExecuteUnlocked(const Request& request, RpcReply&& reply);
+  void ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout);
   void Enqueue(Query query, RpcReply&& reply);
   void StartRound();
   void Execute(bool allowed, const Query& query, RpcReply&& reply) const;

@@ -82,19 +82,19 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Write(const Command& command, RpcReply&& reply) {
     Write({EncodedCommand(command), {std::move(reply), Now()}});
   }
-  void Read(ReadRequest&& request, RpcReply&& reply) {
+  void Read(ReadRequest&& request, RpcReply&& reply, Duration timeout = kDefaultTimeout) {
     membership_.OnRequest(request.key);
-    reads_.Read(std::move(request), std::move(reply));
+    reads_.Read(std::move(request), std::move(reply), timeout);
   }
   void Scan(ScanRequest&& request, RpcReply&& reply) {
     reads_.Scan(std::move(request), std::move(reply));
   }
   void Scan(ShardScan&& scan, RpcReply&& reply) { reads_.Scan(std::move(scan), std::move(reply)); }
-  void ReadMany(ReadManyRequest&& request, RpcReply&& reply) {
-    reads_.ReadMany(std::move(request), std::move(reply));
+  void ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout = kDefaultTimeout) {
+    reads_.ReadMany(std::move(request), std::move(reply), timeout);
   }
-  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply) {
-    reads_.ReadBatch(std::move(request), std::move(reply));
+  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout = kDefaultTimeout) {
+    reads_.ReadBatch(std::move(request), std::move(reply), timeout);
   }
   void OnResolved(txn::AttemptId id) { recovery_.OnResolved(id); }
   // Reads an applied slot that covers every write acknowledged before the call.
@@ -130,7 +130,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   const store::MachineFacts& facts() const { return machine_->facts(); }
   store::StateMachine& machine() { return *machine_; }
   bool fetching() const { return receiver_.fetch() != nullptr; }  // it waits for a snapshot
-  bool fenced() const { return kv_ != nullptr && kv_->transactions().participant.fenced(); }
+  bool fenced() { return kv_ != nullptr && kv_->transactions().participant.IsFenced(Time()); }
   bool leading() const { return !closed() && replica_->ReadyLeader(); }
   WallMs Time() { return writes_.clock().Time(); }  // replicated; leading only
   void OnClusterClockMoved();

@@ -64,8 +64,7 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
       .replies = {std::move(write.reply.callback)},
       .bytes = bytes,
       .age = {AddMs(0, wall_ms), executor.RandomWord()},
-      // Early enough for the client to learn that nothing was applied.
-      .give_up_at = write.reply.arrived + std::min(timeout / 4 * 3, kMaxCoordination),
+      .give_up_at = write.reply.arrived + std::min(MaxWaitWithin(timeout), kMaxCoordination),
       .lifetime = kFirstLifetime};
   const Id id = ++last_id_;
   if (batch.session.client != 0) {

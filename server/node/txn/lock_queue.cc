@@ -56,8 +56,7 @@ void LockQueue::Write(PendingWrite&& write) {
 
 void LockQueue::Retry(PendingWrite&& write) {
   SOMETIMES(write_waits_for_a_lock);
-  // In time for the sender to learn that nothing was applied.
-  const Duration max_wait = std::min(kMaxLockWait, write.reply.timeout / 4 * 3);
+  const Duration max_wait = std::min(kMaxLockWait, MaxWaitWithin(write.reply.timeout));
   Waiter waiter{.arrived = write.reply.arrived, .expires = write.reply.arrived + max_wait};
   VisitKeys(*write.command, [&](const KeyAccess& access) {
     waiter.access.keys.push_back({std::string(access.key), access.writes});
@@ -84,13 +83,13 @@ bool LockQueue::BlocksRead(const txn::AccessSet& access) const {
   return !kv_->transactions().locks().Blockers(access, kv_->facts().time_ms).empty();
 }
 
-void LockQueue::WaitToRead(txn::AccessSet access, std::function<void(RpcReply&&)> read,
-                           RpcReply&& reply) {
+void LockQueue::WaitToRead(txn::AccessSet access, Duration timeout,
+                           std::function<void(RpcReply&&)> read, RpcReply&& reply) {
   SOMETIMES(read_waits_for_a_lock);
   const Instant now = context_.Now();
   Waiter waiter{.access = std::move(access),
                 .arrived = now,
-                .expires = now + kMaxLockWait,
+                .expires = now + std::min(kMaxLockWait, MaxWaitWithin(timeout)),
                 .read = std::move(read),
                 .read_reply = std::move(reply)};
   const txn::Age age = AgeOf(waiter);
@@ -139,7 +138,7 @@ void LockQueue::Pass() {
   pass_scheduled_ = false;
   const Instant now = context_.Now();
   const txn::LockTable& locks = kv_->transactions().locks();
-  txn::WaitOrder order(locks, kv_->facts().time_ms);
+  txn::WaitOrder order(locks, writes_.clock().Time());
   std::vector<Place> proceeding;
   std::vector<Place> locking;
   std::vector<Place> expired;

@@ -36,7 +36,8 @@ class LockQueue {
   void Retry(PendingWrite&& write);
   bool BlocksRead(const txn::AccessSet& access) const;
   // Calls `read` in a turn in which none of its keys is locked, or refuses it.
-  void WaitToRead(txn::AccessSet access, std::function<void(RpcReply&&)> read, RpcReply&& reply);
+  void WaitToRead(txn::AccessSet access, Duration timeout, std::function<void(RpcReply&&)> read,
+                  RpcReply&& reply);
 
   void OnApplied();
   void RunIfDue();

@@ -1,6 +1,5 @@
 #include "server/node/txn/transaction_recovery.h"
 
-#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -40,8 +39,7 @@ void TransactionRecovery::End(ShardId home, txn::AttemptId id) {
 void TransactionRecovery::QueryOverdueIntents(WallMs now) {
   std::vector<txn::Attempt> overdue;
   for (const auto& [id, intent] : kv_->transactions().locks().intents()) {
-    const WallMs held_ms = now - std::min(now, intent.prepared_at_ms);
-    if (held_ms > intent.attempt.lifetime_ms) overdue.push_back(intent.attempt);
+    if (intent.IsOverdue(now)) overdue.push_back(intent.attempt);
   }
   for (const txn::Attempt& attempt : overdue) {
     SOMETIMES(intent_overdue);

@@ -129,6 +129,31 @@ TEST_F(LockQueueTest, AWaitEndsBeforeItsSendersTimeout) {
   EXPECT_EQ(put->value().code, Errc::kBusy);
 }
 
+TEST_F(LockQueueTest, AReadsWaitEndsBeforeItsSendersTimeout) {
+  Lock(AttemptOf(1), IntendedPut("k"));
+  const Pending get = NewPending();
+  Leader().Read({.key = "k"}, ReplyTo(get), 100ms);
+  Pass(99ms);
+  EXPECT_EQ(get->value().code, Errc::kBusy);
+}
+
+TEST_F(LockQueueTest, AScanBehindAnOverdueLockDoesNotStopOtherPrepares) {
+  Lock(AttemptOf(1), IntendedPut("k"));
+  Pass(1100ms);
+  Leader().Scan(ScanRequest{}, ReplyTo(NewPending()));
+  Pass(5ms);
+  const Pending other = StartWrite(PrepareOf(AttemptOf(2, -1000), IntendedPut("other")));
+  Pass(5ms);
+  EXPECT_TRUE(other->has_value());
+}
+
+TEST_F(LockQueueTest, AFenceEndsWithoutAnotherWrite) {
+  Verdict(cluster_.Write(txn::FenceCommand({1, 1000})));
+  EXPECT_TRUE(Leader().fenced());
+  Pass(1100ms);
+  EXPECT_FALSE(Leader().fenced());
+}
+
 TEST_F(LockQueueTest, WaitersAreRedirectedAndTheNextLeaderHasTheLock) {
   Lock(AttemptOf(1), IntendedPut("k"));
   const Pending get = StartGet("k");
