@@ -45,7 +45,7 @@ std::string UniqueLockValue(const std::string& owner, std::random_device& random
 // is recognised by its value. Such a write is repeated, because its TTL began at an unknown time.
 Result<detail::LockWrite> WriteLockKey(const Client& client, std::string_view key,
                                        const std::string& value, const LockOptions& options) {
-  const Error taken(Errc::kConflict, "the lock has another holder");
+  Error taken(Errc::kConflict, "the lock has another holder");
   const Result<Value> current = client.Get(key);
   if (!current && current.error() != Errc::kNotFound) return current.error();
   if (current && current->value != value) return taken;

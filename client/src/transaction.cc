@@ -86,7 +86,7 @@ WriteBatch Transaction::ToBatch() const {
 // An error of the function is validated like a commit (T12), because reads of different moments
 // may have caused it.
 std::optional<Status> Transaction::RunOnce(const Function& function) {
-  const Status returned = function(*this);
+  Status returned = function(*this);
   if (!read_status_) return read_status_;
   if (!returned) writes_.clear();
   const WriteBatch batch = ToBatch();

@@ -13,7 +13,7 @@
 struct decree_iterator_t {
   decree::RowRange rows;
   bool keys_only = false;
-  std::optional<decree::c_api::OwnedRow> row{};  // handed out; the range still points to it
+  std::optional<decree::c_api::OwnedRow> row;  // handed out; the range still points to it
 };
 
 namespace decree::c_api {

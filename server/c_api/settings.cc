@@ -36,7 +36,7 @@ Expected ParseValue(std::string_view text, bool& field) {
 template <std::unsigned_integral Number>
 Expected ParseValue(std::string_view text, Number& field) {
   const char* const end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, field);
+  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), field);
   return parsed.ec == std::errc() && parsed.ptr == end ? "" : "an unsigned integer in range";
 }
 

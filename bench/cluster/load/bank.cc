@@ -71,7 +71,7 @@ Result<std::int64_t> Bank::ReadTotal(const Client& db) const {
     WriteBatch batch;
     const std::size_t end = std::min(first + kAccountsAtOnce, accounts_.size());
     for (std::size_t i = first; i < end; ++i) batch.Get(accounts_[i].key);
-    const Result<std::vector<OpResult>> read = db.Execute(std::move(batch), options);
+    const Result<std::vector<OpResult>> read = db.Execute(batch, options);
     if (!read) return read.error();
     for (const OpResult& account : *read) {
       const Result<std::int64_t> balance = BalanceOf(account);

@@ -34,10 +34,10 @@ struct LockOptions {  // the defaults suit most programs
   // Time between renewals. Zero: a third of the TTL less the margins.
   std::chrono::milliseconds renew_interval{0};
   // The start of the key's value, to show operators who holds the lock. A random ID follows it.
-  std::string owner{};
+  std::string owner{};  // NOLINT(readability-redundant-member-init): may be left out by callers
   // Called at most once, on the lock's own thread, if the lock is lost before it is released. It
   // must not throw. It may call Release.
-  std::function<void(const Error& reason)> on_lost{};
+  std::function<void(const Error& reason)> on_lost{};  // NOLINT: as above
 };
 
 namespace detail {

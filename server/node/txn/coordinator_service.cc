@@ -146,7 +146,7 @@ void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout,
                                        std::function<void(txn::Answer)> done) {
   Executor& executor = worker_.executor();
   // In a later task, because a host that is answering takes no write.
-  RpcReply reply = [&executor, done = std::move(done)](const RpcResponse& response) mutable {
+  const RpcReply reply = [&executor, done = std::move(done)](const RpcResponse& response) mutable {
     executor.Post([done = std::move(done), answer = DecideAnswer(response)]() mutable {
       done(std::move(answer));
     });
