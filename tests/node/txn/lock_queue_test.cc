@@ -122,9 +122,11 @@ TEST_F(LockQueueTest, ARetryKeepsTheAgeOfItsRefusedAttempt) {
 TEST_F(LockQueueTest, AWaitEndsBeforeItsSendersTimeout) {
   Lock(AttemptOf(1), IntendedPut("k"));
   const Pending put = NewPending();
-  Leader().Write(
-      {EncodedCommand(Command{.key = "k"}),
-       {.callback = ReplyTo(put), .arrived = cluster_.executor().Now(), .timeout = 100ms}});
+  PendingWrite write{EncodedCommand(Command{.key = "k"}), {}};
+  write.reply.callback = ReplyTo(put);
+  write.reply.arrived = cluster_.executor().Now();
+  write.reply.timeout = 100ms;
+  Leader().Write(std::move(write));
   Pass(99ms);
   EXPECT_EQ(put->value().code, Errc::kBusy);
 }

@@ -111,7 +111,7 @@ std::string Model::Describe(const State& state, Action action) const {
     if (action.kind == kRetry) return who + " begins another attempt";
     if (action.kind == kGiveUp) return who + " answers that nothing was applied";
     if (action.kind == kCrash) return who + " crashes";
-    const std::string call = who + ": " + messages_[coordination.calls[action.item]].text;
+    std::string call = who + ": " + messages_[coordination.calls[action.item]].text;
     if (action.kind == kDeliver) return call;
     if (action.kind == kTimeOut) return call + " times out, and may still arrive";
     return call + (action.kind == kRefuse ? " is refused" : " is duplicated");

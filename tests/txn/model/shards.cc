@@ -104,6 +104,7 @@ Shard Inspect(std::size_t number, store::MemRows rows) {
 
 Id Shards::Initial(std::size_t number) {
   std::vector<Command> commands;
+  commands.reserve(scope_.batches.size());
   for (std::size_t client = 0; client < scope_.batches.size(); ++client) {
     commands.push_back({.kind = CommandKind::kOpenSession, .session = {client + 1}});
   }
