@@ -35,7 +35,8 @@ def test_json_has_the_documented_fields(cluster):
                 "batch": [batch], "import": [records], "export": [cluster.path("out.jsonl")],
                 "check": [], "backup": [backup], "backup verify": [backup], "restore": [backup],
                 "del": ["k"], "token new": ["app"], "token add": ["app"], "compact": [],
-                "upgrade finalize": []}
+                "upgrade finalize": [], "add": ["n", "1"], "touch": ["n", "--ttl", "1h"],
+                "scan --count": [], "del --prefix": ["n"]}
     documented = _documented()
     expect(set(documented) == {*commands, "watch", "dev"}, f"{documented}")
     for command, arguments in commands.items():

@@ -79,7 +79,10 @@ inline Command DecideOf(std::uint64_t attempt, const std::vector<BatchOp>& ops) 
 }
 
 inline Intent IntentOf(std::uint64_t attempt, const std::vector<BatchOp>& ops) {
-  return {.attempt = AttemptOf(attempt), .ops = ops, .found = std::vector<KeyState>(ops.size())};
+  return {.attempt = AttemptOf(attempt),
+          .prepared_at_ms = kStart,
+          .ops = ops,
+          .found = std::vector<KeyState>(ops.size())};
 }
 inline AccessSet Reading(std::string key) { return {.keys = {{std::move(key), false}}}; }
 inline AccessSet Writing(std::string key) { return {.keys = {{std::move(key), true}}}; }

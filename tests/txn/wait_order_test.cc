@@ -26,6 +26,13 @@ TEST_F(WaitOrderTest, AnOlderRequestWoundsTheHolderAndWaits) {
   EXPECT_EQ(verdict.wounded[0].id, IdOf(5));
 }
 
+TEST_F(WaitOrderTest, ARequestBehindAnOverdueHolderReservesNothing) {
+  WaitOrder order(locks_, kStart + AttemptOf(5).lifetime_ms + 1);
+  const AccessSet scan{.range = ScanRange{}};
+  EXPECT_FALSE(order.Next(scan, Age{8}, false).proceeds);
+  EXPECT_TRUE(order.Next(write_free_, Age{9}, true).proceeds);
+}
+
 TEST_F(WaitOrderTest, AYoungerRequestOnlyWaits) {
   const WaitOrder::Verdict verdict = order_.Next(write_held_, Age{5, 1}, true);
   EXPECT_FALSE(verdict.proceeds);
