@@ -118,7 +118,7 @@ paths:
           description: 'One page, or with `count=true` the count. If the prefix contains a complete `{tag}`, only one shard is read'
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
-          content: {application/json: {schema: {$ref: '#/components/schemas/ScanPage'}}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/ScanAnswer'}}}
         default: {$ref: '#/components/responses/Problem'}
     delete:
       tags: [data]
@@ -833,12 +833,18 @@ components:
         outcome: {type: string, enum: [not_applied, applied, unknown]}
         op: {type: integer, minimum: 0, description: 'For a batch, the zero-based index of the operation that caused a 413 or 422 when it ran'}
         deleted: {type: integer, minimum: 0, description: 'For a delete by prefix, the number of keys known to be deleted before the failure'}
-    ScanPage:
+    ScanAnswer:
+      description: 'A page, or with `count=true` a count'
+      oneOf: [{$ref: '#/components/schemas/ScanPage'}, {$ref: '#/components/schemas/KeyCount'}]
+    KeyCount:
       type: object
-      description: 'Has `items`, `cursor` and `complete`; with `count=true`, only `count`'
-      anyOf: [{required: [items, cursor, complete]}, {required: [count]}]
+      required: [count]
       properties:
         count: {type: integer, minimum: 0}
+    ScanPage:
+      type: object
+      required: [items, cursor, complete]
+      properties:
         items:
           type: array
           items:

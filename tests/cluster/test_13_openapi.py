@@ -18,6 +18,11 @@ class Judge:
 
     def check(self, value, schema, where):
         schema = openapi.resolve(self.document, schema)
+        if "oneOf" in schema:  # of objects, which differ in their required fields
+            choices = [openapi.resolve(self.document, choice) for choice in schema["oneOf"]]
+            matching = [choice for choice in choices if set(choice["required"]) <= set(value)]
+            expect(len(matching) == 1, f"{where} matches {len(matching)} schemas: {value!r}")
+            schema = matching[0]
         kinds = schema.get("type", [])
         kinds = kinds if isinstance(kinds, list) else [kinds]
         fits = any(isinstance(value, TYPES[kind]) and
