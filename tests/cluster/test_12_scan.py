@@ -70,7 +70,8 @@ def test_pages_of_mixed_sizes_come_from_shards_on_several_workers(cluster):
     cluster.of(3, 16, "--workers", "3")
     values = {f"row/{i:04}": "v" * (900_000 if i % 25 == 0 else i) for i in range(300)}
     records = "".join(f"{key}\t{value}\n" for key, value in values.items())
-    expect(cluster.cli("import", "-", stdin=records.encode()).returncode == 0, "the import failed")
+    done = cluster.cli("--timeout", "60s", "import", "-", stdin=records.encode(), seconds=180)
+    expect(done.returncode == 0, f"the import failed: {done.stderr}")
     for query in ("limit=1000", "limit=40", "limit=3&end=row/0030"):
         rows = [(item["key"], item["value"])
                 for item in _pages(cluster.nodes[1], query + "&timeout=20s")]

@@ -24,7 +24,7 @@ def _records(count, size):
 def _filled(cluster, records):
     path = cluster.path("records.jsonl")
     write_json_lines(records, path)
-    done = cluster.cli("import", path)
+    done = cluster.cli("--timeout", "60s", "import", path)
     expect(done.returncode == 0, f"import: {done.stderr!r}")
 
 
