@@ -194,6 +194,7 @@ class Replica::Core {
   void RenewLease();
 
   // ---- sleep.cc ----
+  Duration SleepDelay() const;
   bool Quiet() const;
   bool NoReadsOpen() const;
   void NoteActivity();

@@ -77,10 +77,11 @@ struct Leading {
   bool lease_over = false;        // given up for the rest of this ballot (leader transfer)
   Instant active_at;              // somebody asked for something, or it woke up
   Instant woken_at;               // nobody can have been heard since before
+  bool slept_long = false;        // before woken_at
   std::uint64_t sleep_round = 0;  // from this one on all heartbeats allowed sleep; 0: not now
   DECREE_FIELDS(ballot, base, next, barrier, membership, announced, announce_at.ns, sealing,
                 holding, peers, next_heartbeat.ns, transfer, lease_rounds, lease_until.ns,
-                lease_over, active_at.ns, woken_at.ns, sleep_round)
+                lease_over, active_at.ns, woken_at.ns, slept_long, sleep_round)
 };
 
 // The pages of one acceptor's promise.

@@ -12,13 +12,19 @@ namespace decree::consensus {
 
 // ---- falling asleep: the leader ----
 
+// One burst of requests after a long sleep, such as a scan or a comparison of replicas, predicts no
+// further ones. If they do come, they end a short sleep, and the shard then waits the full time.
+Duration Replica::Core::SleepDelay() const {
+  const Duration burst = std::min(options_.sleep_after, options_.election_max);
+  const bool one_burst = lead_.slept_long && lead_.active_at - lead_.woken_at < burst;
+  return one_burst ? burst : options_.sleep_after;
+}
+
 // Nobody asked for anything for a while, everything is chosen and applied here, and all others are
 // there and hold it durably. A learner never votes, so there is no sleep with one: it is served
 // without pause.
 bool Replica::Core::Quiet() const {
-  if (options_.sleep_after <= Duration{} || now_ - lead_.active_at < options_.sleep_after) {
-    return false;
-  }
+  if (options_.sleep_after <= Duration{} || now_ - lead_.active_at < SleepDelay()) return false;
   if (!Ready() || Alone()) return false;
   if (lead_.sealing || lead_.holding || lead_.transfer || inflight() != 0) return false;
   if (applied_ != chosen_ || !in_flight_.empty() || !NoReadsOpen()) return false;
@@ -99,16 +105,18 @@ void Replica::Core::WakeFor(const Member& from, const Message& message) {
 
 // Something was asked of this leader.
 void Replica::Core::NoteActivity() {
-  lead_.active_at = now_;
   lead_.sleep_round = 0;
-  if (!asleep_) return;
-  SOMETIMES(consensus_sleeping_leader_woken_by_a_request);
-  WakeLeader();
+  if (asleep_) {
+    SOMETIMES(consensus_sleeping_leader_woken_by_a_request);
+    WakeLeader();
+  }
+  lead_.active_at = now_;
 }
 
 // One heartbeat wakes everybody, and asks for a lease again.
 void Replica::Core::WakeLeader() {
   asleep_ = false;
+  lead_.slept_long = (now_ - lead_.active_at) / 2 >= options_.sleep_after;
   lead_.active_at = lead_.woken_at = now_;
   BeatHeart();
 }

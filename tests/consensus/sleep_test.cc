@@ -79,6 +79,39 @@ TEST_F(SleepTest, ItSleepsAgainAfterEachUse) {
   }
 }
 
+class LongSleepTest : public SleepTest {
+ protected:
+  static constexpr Duration kLongDelay = 10s;
+  static Options WithLongDelay() {
+    Options options;
+    options.sleep_after = kLongDelay;
+    return options;
+  }
+  LongSleepTest() : SleepTest(WithLongDelay()) { c.Advance(2 * kLongDelay); }
+  // Writes, then lets twice the maximum election timeout pass.
+  std::string AsleepAfterPut() {
+    EXPECT_NE(c.Put(1, "b"), Slot{});
+    EXPECT_EQ(Asleep(), "");
+    c.Advance(2 * Options().election_max);
+    return Asleep();
+  }
+};
+
+TEST_F(LongSleepTest, OneRequestKeepsItAwakeBrieflyAndASecondOneForTheFullTime) {
+  EXPECT_EQ(AsleepAfterPut(), "1 2 3 ");
+  EXPECT_EQ(AsleepAfterPut(), "");
+  c.Advance(kLongDelay);
+  EXPECT_EQ(Asleep(), "1 2 3 ");
+}
+
+TEST_F(LongSleepTest, LastingUseKeepsItAwakeForTheFullTime) {
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_NE(c.Put(1, "b"), Slot{});
+    c.Advance(Options().election_max / 2);
+  }
+  EXPECT_EQ(AsleepAfterPut(), "");
+}
+
 TEST_F(SleepTest, WhoeverAsksKeepsItAwake) {
   for (int i = 0; i < 10; ++i) {
     c.Advance(kSleepAfter / 2);
