@@ -11,7 +11,7 @@
 namespace decree::store {
 namespace {
 
-constexpr std::size_t kUnsynced = 5;  // open files; of 32 MiB, mostly
+constexpr std::size_t kUnsynced = 5;  // open files; of 8 to 64 MiB
 
 class FileStaging : public Staging {
  public:

@@ -145,14 +145,16 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.level0_stop_writes_trigger = 1'000'000;
   options.soft_pending_compaction_bytes_limit = 0;  // none
   options.hard_pending_compaction_bytes_limit = 0;
-  options.target_file_size_base = std::uint64_t{32} << 20;
-  options.max_bytes_for_level_base = std::uint64_t{128} << 20;
+  // Each compaction of level 0, about 10 MiB, rewrites all of level 1, so that level is small.
+  options.max_bytes_for_level_base = std::uint64_t{32} << 20;
+  options.target_file_size_base = std::uint64_t{8} << 20;
+  options.target_file_size_multiplier = 2;
   options.allow_concurrent_memtable_write = false;  // one writer
   options.enable_write_thread_adaptive_yield = false;
   options.avoid_flush_during_shutdown = true;
   options.enable_blob_files = blob_files_;
   options.min_blob_size = kMinBlobBytes;
-  options.blob_file_size = options.target_file_size_base;
+  options.blob_file_size = std::uint64_t{32} << 20;
   options.blob_compression_type = rocksdb::kLZ4Compression;
   options.blob_cache = cache_;
   // RocksDB's own collection rewrites the oldest quarter of the files in every compaction, with or
