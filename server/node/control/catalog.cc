@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "kv/base/check.h"
+
 namespace decree::node {
 namespace {
 
@@ -76,6 +78,16 @@ Status Catalog::SaveShell(const ReplicaShell& shell) {
 Status Catalog::SaveShells(const std::vector<ReplicaShell>& shells) {
   store::Disk::MetaBatch batch;
   for (const ReplicaShell& shell : shells) batch.emplace_back(ShellKey(shell.key), Encode(shell));
+  return disk_->PutMetaBatch(batch);
+}
+
+Status Catalog::SaveShellAndTombstone(const ReplicaShell& shell) {
+  DECREE_CHECK(shell.removed);
+  const Result<ReplicaId> former = LoadTombstone(shell.key.shard);
+  store::Disk::MetaBatch batch = {{ShellKey(shell.key), Encode(shell)}};
+  if (former && *former < shell.key.replica) {  // SaveTombstone reports an unreadable one
+    batch.emplace_back(TombstoneKey(shell.key.shard), Encode(shell.key.replica));
+  }
   return disk_->PutMetaBatch(batch);
 }
 

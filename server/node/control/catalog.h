@@ -47,6 +47,7 @@ class Catalog {
   Result<std::optional<ReplicaShell>> LoadShell(ReplicaKey key);
   Status SaveShell(const ReplicaShell& shell);
   Status SaveShells(const std::vector<ReplicaShell>& shells);
+  Status SaveShellAndTombstone(const ReplicaShell& shell);  // of a removed replica, with one sync
   Status DropShell(ReplicaKey key);
 
   // The highest replica id of the shard that was removed from this node, as far as this disk knows.

@@ -1,6 +1,7 @@
 #include "server/node/control/catalogs.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
@@ -87,8 +88,9 @@ Result<Catalog*> Catalogs::Bury(ReplicaKey key) {
     if (!shell) return shell.error();
     if (!*shell) continue;
     home = catalog;
-    (*shell)->removed = true;
-    const Status marked = catalog->SaveShell(**shell);
+    if (std::exchange((*shell)->removed, true)) continue;  // a job may be dropping it right now
+    const Status marked = DECREE_BUG_TOMBSTONE_FORGOTTEN ? catalog->SaveShell(**shell)
+                                                         : catalog->SaveShellAndTombstone(**shell);
     if (!marked) return marked.error();
   }
   if (DECREE_BUG_TOMBSTONE_FORGOTTEN) return home;

@@ -83,9 +83,10 @@ void Control::EraseData(Catalog& catalog, const DestroyReplica& destroy, Opened 
   store::Disk& disk = catalog.disk();  // runs its jobs to the end, the node's parts are gone then
   disk.RunInBackground([this, &catalog, &disk, &control, destroy, done = std::move(done)] {
     const Status removed = Catalogs::RemoveData(disk, destroy.key, destroy.keep_rows);
-    control.Post([this, &catalog, destroy, removed, done] {
+    const Status dropped = removed ? Catalog(disk).DropShell(destroy.key) : removed;
+    control.Post([this, &catalog, destroy, removed, dropped, done] {
       if (!removed) EraseLater(catalog, destroy, removed.error());
-      done(removed ? catalog.DropShell(destroy.key) : removed);
+      done(dropped);
     });
   });
 }
