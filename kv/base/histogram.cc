@@ -48,7 +48,11 @@ void Histogram::Record(std::int64_t ns) {
 }
 
 void Histogram::Merge(const Histogram& other) {
-  for (std::size_t i = 0; i < kBuckets; ++i) buckets_[i] += other.buckets_[i];
+  if (other.count_ == 0) return;
+  const std::size_t last = BucketOf(static_cast<std::uint64_t>(other.max_));
+  for (std::size_t i = BucketOf(static_cast<std::uint64_t>(other.min_)); i <= last; ++i) {
+    buckets_[i] += other.buckets_[i];
+  }
   count_ += other.count_;
   sum_ = SaturatingSum(sum_, other.sum_);
   min_ = std::min(min_, other.min_);

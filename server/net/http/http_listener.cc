@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/period.h"
 #include "server/net/http/http_connection.h"
 
 namespace decree::net {
@@ -73,7 +74,7 @@ void HttpListener::Impl::Sweep(std::size_t worker) {
   const auto connections = floor.connections;  // a sweep may close some
   const Instant now = executor.Now();
   for (const auto& [key, connection] : connections) connection->Sweep(now);
-  executor.RunAt(now + tuning.sweep_every, [weak = weak_from_this(), worker] {
+  executor.RunAt(NextPeriod(now, tuning.sweep_every), [weak = weak_from_this(), worker] {
     if (const auto impl = weak.lock()) impl->Sweep(worker);
   });
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/period.h"
 #include "server/net/names.h"
 
 namespace decree::net {
@@ -318,7 +319,7 @@ void Peer::Sweep(Instant now) {
   if (now >= state_deadline_) CloseLink("timed out waiting for the handshake");
   if (state_ == State::kUp && now >= measure_at_) {
     round_trip_ = link_->RoundTrip();
-    measure_at_ = now + kMeasureEvery;
+    measure_at_ = NextPeriod(now + tuning_.sweep_after, kMeasureEvery) - tuning_.sweep_after;
   }
   Expire(now);
   std::lock_guard lock(mutex_);

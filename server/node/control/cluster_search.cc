@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/base/mark.h"
+#include "kv/base/period.h"
 #include "server/node/control/control.h"
 
 namespace decree::node {
@@ -48,7 +49,7 @@ void ClusterSearch::Tick(std::uint64_t generation) {
     if (!lost && !found.instead_of.empty() && !Reaches(node)) Ask(found.instead_of);
   }
   Executor& executor = node_->control_executor();
-  executor.RunAt(executor.Now() + kEvery, [this, generation] { Tick(generation); });
+  executor.RunAt(NextPeriod(executor.Now(), kEvery), [this, generation] { Tick(generation); });
 }
 
 RpcRequest ClusterSearch::Call() const {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/base/mark.h"
+#include "kv/base/period.h"
 #include "server/node/control/control.h"
 
 namespace decree::node {
@@ -25,7 +26,7 @@ void LogRelief::Tick(std::uint64_t generation) {
     if (Relieve(*disk)) pause = kBusyPause;
   }
   Executor& executor = node_->control_executor();
-  executor.RunAt(executor.Now() + pause, [this, generation] { Tick(generation); });
+  executor.RunAt(NextPeriod(executor.Now(), pause), [this, generation] { Tick(generation); });
 }
 
 // One replica after another would be too slow for a log budget of a few MiB.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/period.h"
 #include "server/node/control/boot.h"
 #include "server/node/control/control.h"
 
@@ -23,7 +24,9 @@ void Reporter::Tick(std::uint64_t generation) {
   if (generation != generation_ || node_->stopping) return;
   Collect(generation);
   Executor& executor = node_->control_executor();
-  executor.RunAt(executor.Now() + node_->config.report_every,
+  const Duration every = node_->config.report_every;
+  // Rates measured over much less than a period would be mostly noise.
+  executor.RunAt(NextPeriod(executor.Now() + every / 2, every),
                  [this, generation] { Tick(generation); });
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/period.h"
 #include "server/node/admin/admin_impl.h"
 #include "server/node/replica/digest_runner.h"
 
@@ -13,7 +14,6 @@ namespace {
 
 constexpr Duration kCheckTick = 1s;
 constexpr Duration kFirstPassAfter = 60s;
-// A compared shard stays awake for about as long, so an idle cluster has one awake at a time.
 constexpr Duration kBetweenShards = 10s;
 constexpr std::uint64_t kMeanCheckBytesPerS = std::uint64_t{4} << 20;
 constexpr Duration kCheckTimeout = 30s;  // plus the time that the shard takes at the mean rate
@@ -79,7 +79,7 @@ void BackgroundCheck::Tick(std::uint64_t generation) {
     const bool enabled = port_.config().compare_every > Duration::zero();
     if (enabled && !current_ && Now() >= resume_at_ && !state->Moving()) CompareNext();
   }
-  port_.executor().RunAt(Now() + kCheckTick, [this, generation] { Tick(generation); });
+  port_.executor().RunAt(NextPeriod(Now(), kCheckTick), [this, generation] { Tick(generation); });
 }
 
 // ---- results ----

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "kv/base/period.h"
+
 namespace decree::node {
 namespace {
 
@@ -31,7 +33,7 @@ void StaleReplacer::Tick(std::uint64_t generation) {
   }
   if (!busy) retries_.clear();
   Executor& executor = port_.executor();
-  executor.RunAt(executor.Now() + (busy ? kReplacerBusyTick : kReplacerIdleTick),
+  executor.RunAt(NextPeriod(executor.Now(), busy ? kReplacerBusyTick : kReplacerIdleTick),
                  [this, generation] { Tick(generation); });
 }
 
@@ -99,7 +101,7 @@ void StaleReplacer::Replace(ShardId shard, const ReplicaPlace& place) {
   });
 }
 
-// As PlacementLeader::RemoveOrphans, which sees only open replicas. A recovered placement group may
+// As MapReconciler::RemoveOrphans, which sees only open replicas. A recovered placement group may
 // not know the shard's real members, so it keeps the data as evidence.
 void StaleReplacer::Destroy(NodeId node, ReplicaKey key) {
   const DestroyReplica destroy{key, MoveId{}, port_.state()->recovered()};
