@@ -1,6 +1,6 @@
 // What a node does on its disks, while it does not run, when the majority of shards is lost for
 // good (consensus/alone.h). When it runs again, the placement leader finds shards in epochs that no
-// move has begun, and notes in the decree log who was given up (PlacementLeader::FollowLogs).
+// move has begun, and notes in the decree log who was given up (MapReconciler::FollowLogs).
 //
 // No node can decide by itself: its copy may be an old one, of members that the shard has long
 // left. So each one that is left surveys what it has, and all judge by the same surveys.

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "kv/base/mark.h"
+#include "kv/base/period.h"
 #include "rebalance/move/stall_watch.h"
 #include "rebalance/placement/display_text.h"
 #include "server/node/replica/transfer_answer.h"
@@ -18,6 +19,7 @@ constexpr Duration kMaxPollInterval = 500ms;
 constexpr int kPausePart = 8;  // of the time that the stage has taken so far
 constexpr int kLastPausePart = 64;  // the same, once a snapshot has mostly arrived
 constexpr Duration kMaxSlotWait = 2s;
+constexpr Duration kMaxStartDelay = 3s;  // a cancellation waits for it too
 constexpr Duration kDigestTimeout =
     5s;  // digests that do not come (a replica restarted): mark again
 // After a switch whose writes did not drain in time; doubled from one to the next.
@@ -128,13 +130,14 @@ void MoveDriver::Stop() {
   ++generation_;
   tasks_.clear();
   slots_.Clear();
+  spacing_ = {};
   drain_pauses_.clear();
 }
 
 void MoveDriver::Tick(std::uint64_t generation) {
   if (generation != generation_) return;
   Kick();
-  port_->executor().RunAt(port_->executor().Now() + kScanEvery,
+  port_->executor().RunAt(NextPeriod(port_->executor().Now(), kScanEvery),
                           [this, generation] { Tick(generation); });
 }
 
@@ -148,13 +151,30 @@ void MoveDriver::Kick() {
   std::erase_if(tasks_, [&](const auto& item) { return !Record(item.second); });
   for (const rebalance::MoveRecord* move : state->ActiveMoves()) {
     if (tasks_.count(move->id)) continue;
-    auto task = std::make_shared<Task>(port_->executor().Now());
+    const Instant start = StartTime(*move);
+    auto task = std::make_shared<Task>(start);
     task->id = move->id;
     task->generation = generation_;
     if (move->stage != rebalance::Stage::kIntent) SOMETIMES(move_taken_up_by_a_new_leader);
     tasks_[move->id] = task;
-    Poll(task);
+    if (start <= port_->executor().Now()) {
+      Poll(task);
+    } else {
+      SOMETIMES(move_start_spaced);
+      port_->executor().RunAt(start, [this, task] { Poll(task); });
+    }
   }
+}
+
+Instant MoveDriver::StartTime(const rebalance::MoveRecord& move) {
+  const Instant now = port_->executor().Now();
+  if (move.stage != rebalance::Stage::kIntent || move.cancelled || RestoresRedundancy(move)) {
+    return now;
+  }
+  const double requests =
+      port_->RequestsPerSecond(move.source.node) + port_->RequestsPerSecond(move.target.node);
+  if (requests < MoveSpacing::kMinRequestsPerSecond) return now;
+  return spacing_.Reserve(now, move.source.node, move.target.node, kMaxStartDelay);
 }
 
 std::optional<MoveProgress> MoveDriver::Progress(MoveId move) const {

@@ -17,6 +17,7 @@
 #include "rebalance/planner/planner.h"
 #include "server/node/node_rpc.h"
 #include "server/node/placement/move_slots.h"
+#include "server/node/placement/move_spacing.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {
@@ -59,6 +60,7 @@ class MoveDriver {
   void Tick(std::uint64_t generation);
   const rebalance::MoveRecord* Record(const TaskPtr& task) const;  // null: ended, or not ours
   std::string WhyGone(const ReplicaPlace& place) const;
+  Instant StartTime(const rebalance::MoveRecord& move);
   void Poll(const TaskPtr& task);
   void Ask(const TaskPtr& task, const ReplicaPlace& place);
   void OnStatus(const TaskPtr& task, const ReplicaPlace& place, const RpcResponse& response);
@@ -92,6 +94,7 @@ class MoveDriver {
   std::uint64_t generation_ = 0;
   std::map<MoveId, TaskPtr> tasks_;
   MoveSlots slots_;
+  MoveSpacing spacing_;
   std::map<std::pair<ShardId, NodeId>, Duration> drain_pauses_;  // until the replica's cutover
 };
 

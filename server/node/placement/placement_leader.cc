@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/base/mark.h"
+#include "kv/base/period.h"
 
 namespace decree::node {
 namespace {
@@ -78,7 +79,7 @@ void PlacementLeader::Start() {
   led_.clear();
   seen_.clear();
   proposing_state_.clear();
-  following_.clear();
+  reconciler_.Reset();
   proposing_moves_ = 0;
   planned_at_ = {};
   idle_since_.reset();
@@ -94,6 +95,7 @@ void PlacementLeader::Start() {
 void PlacementLeader::Stop() {
   running_ = false;
   ++generation_;
+  reconciler_.Reset();
   heard_.clear();
   placed_.clear();
 }
@@ -114,7 +116,7 @@ void PlacementLeader::Tick(std::uint64_t generation) {
     FinishDrains();
     StartMoves();
   }
-  port_->executor().RunAt(port_->executor().Now() + kTick,
+  port_->executor().RunAt(NextPeriod(port_->executor().Now(), kTick),
                           [this, generation] { Tick(generation); });
 }
 
@@ -125,18 +127,25 @@ void PlacementLeader::OnReport(NodeReport report) {
   if (!running_ || !port_->state()) return;
   CheckRegistration(report);
   if (!port_->state() || !port_->state()->Node(node)) return;
-  RemoveOrphans(report);
-  const Instant now = port_->executor().Now();
-  for (const ReplicaReport& replica : report.replicas) {
-    if (replica.leader) led_[replica.key.shard] = now;
-  }
   // Thousands of shards are looked up in it, for everybody who asks how they are.
   if (!std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key)) {
     std::ranges::sort(report.replicas, {}, &ReplicaReport::key);
   }
-  if (heard_[node].report.replicas != report.replicas) idle_since_.reset();
-  const NodeReport& told = (heard_[node] = {std::move(report), now}).report;
-  FollowLogs(told);
+  Heard& heard = heard_[node];
+  const bool changed = heard.report.replicas != report.replicas;
+  if (changed) {
+    idle_since_.reset();
+    RememberLeaders(heard);
+  }
+  heard = {std::move(report), port_->executor().Now()};
+  reconciler_.OnReport(heard.report, changed);
+}
+
+// Call before a report is dropped, or replaced by one with other replicas.
+void PlacementLeader::RememberLeaders(const Heard& heard) {
+  for (const ReplicaReport& replica : heard.report.replicas) {
+    if (replica.leader) led_[replica.key.shard] = std::max(led_[replica.key.shard], heard.at);
+  }
 }
 
 // A node that came back, perhaps with other addresses or a new disk, registers by its report.
@@ -149,99 +158,6 @@ void PlacementLeader::CheckRegistration(const NodeReport& report) {
   if (std::exchange(proposing_state_[node], true)) return;
   port_->Propose(rebalance::RegisterNode{report.node},
                  [this, node](CommandResult) { proposing_state_[node] = false; });
-}
-
-// A replica that the map does not place on that node, and that no move is about, was left behind by
-// a node that was away when its shard moved on, or when its move was rolled back. No quorum counts
-// it: the shard's log took it out before the move could end (Seal, steps 12 and 13). An id is given
-// out once, so the same id on another node is a stranger too. But of one that is in a later epoch
-// the map knows nothing: it may be all that is left of its shard (FollowLogs).
-void PlacementLeader::RemoveOrphans(const NodeReport& report) {
-  const rebalance::PlacementState& state = *port_->state();
-  for (const ReplicaReport& replica : report.replicas) {
-    const rebalance::ShardRecord* shard = state.Shard(replica.key.shard);
-    if (!shard || shard->active_move || replica.key.replica > shard->last_replica) continue;
-    const auto& places = shard->entry.replicas;
-    const bool known = std::any_of(places.begin(), places.end(), [&](const ReplicaPlace& place) {
-      return place.replica == replica.key.replica && place.node == report.node.id;
-    });
-    if (known || replica.epoch > shard->entry.epoch) continue;
-    SOMETIMES(orphan_replica_removed);
-    RpcRequest request{Method::kDestroyReplica, replica.key.shard, 3000,
-                       Encode(DestroyReplica{replica.key, MoveId{}})};
-    port_->CallNode(report.node.id, std::move(request), [](RpcResponse) {});
-  }
-}
-
-// Epochs come by moves, and the map has them before a move ends. One that it does not know was
-// begun after somebody had given lost nodes up (last_resort.h). Nothing moves until the map has
-// followed.
-void PlacementLeader::FollowLogs(const NodeReport& report) {
-  const rebalance::PlacementState& state = *port_->state();
-  for (const ReplicaReport& replica : report.replicas) {
-    const ShardId shard = replica.key.shard;
-    const rebalance::ShardRecord* known = replica.leader ? state.Shard(shard) : nullptr;
-    if (!known) continue;
-    const rebalance::MoveRecord* move = state.Move(known->active_move);
-    const Epoch expected = move ? move->epoch.Next() : known->entry.epoch;
-    if (replica.epoch <= expected || !following_.insert(shard).second) continue;
-    RpcRequest request{Method::kReplicaStatus, shard, 1000, Encode(StatusRequest{replica.key})};
-    port_->CallNode(report.node.id, std::move(request),
-                    [this, generation = generation_, shard](const RpcResponse& response) {
-                      if (generation == generation_) FollowLog(shard, response);
-                    });
-  }
-}
-
-// Which disk holds a replica, its node says; who has not reported yet is waited for, unless it
-// is dead: its replicas will be replaced, whichever disk had them.
-std::optional<ReplicaPlace> PlacementLeader::Reported(ReplicaKey key, NodeId node) const {
-  const auto heard = heard_.find(node);
-  const rebalance::PlacementState* state = port_->state();
-  if (heard != heard_.end()) {
-    for (const ReplicaReport& replica : heard->second.report.replicas) {
-      if (replica.key == key) return ReplicaPlace{key.replica, node, replica.disk, true};
-    }
-  } else if (const rebalance::NodeRecord* known = state ? state->Node(node) : nullptr) {
-    if (!known->dead()) return std::nullopt;
-    return ReplicaPlace{key.replica, node, known->disks.front().incarnation, true};
-  }
-  // A recovered group may never have known the member's node, or have given its id out again.
-  // A replica on no known disk counts as lost, so it gets as long to appear as a dead node does.
-  if (!state || !state->recovered()) return std::nullopt;
-  const Duration delay =
-      port_->config().suspect_after + std::chrono::seconds(state->settings().dead_node_delay_s);
-  if (port_->executor().Now() - started_ <= delay) return std::nullopt;
-  return ReplicaPlace{key.replica, node, Incarnation{}, true};
-}
-
-void PlacementLeader::FollowLog(ShardId shard, const RpcResponse& response) {
-  const auto status = Decode<rebalance::ReplicaStatus>(response.body);
-  ShardEntry members;
-  bool whole = response.code == Errc::kOk && status && status->leader;
-  if (whole) members.epoch = status->config.epoch;
-  const auto add = [&](const consensus::Member& member, bool voter) {
-    auto place = Reported({shard, member.id}, member.node);
-    whole = whole && place;
-    if (!place) return;
-    place->voter = voter;
-    members.replicas.push_back(*place);
-  };
-  if (whole) {
-    for (const consensus::Member& member : status->config.voters) add(member, true);
-    for (const consensus::Member& member : status->config.learners) add(member, false);
-  }
-  if (!whole) {
-    following_.erase(shard);
-    return;
-  }
-  port_->Log(LogLevel::kWarn,
-             "the membership of shard " + ToString(shard) +
-                 " changed outside a move; updating the shard map to match its log");
-  port_->Propose(rebalance::FollowLog{shard, std::move(members)},
-                 [this, generation = generation_, shard](const CommandResult&) {
-                   if (generation == generation_) following_.erase(shard);
-                 });
 }
 
 std::optional<Duration> PlacementLeader::SilenceOf(NodeId node) const {
@@ -262,7 +178,9 @@ void PlacementLeader::NoteNewNodes() {
 void PlacementLeader::ForgetRemovedNodes() {
   std::erase_if(heard_, [this](const auto& heard) {
     const rebalance::NodeRecord* node = port_->state()->Node(heard.first);
-    return !node || node->state == NodeState::kRemoved;
+    const bool removed = !node || node->state == NodeState::kRemoved;
+    if (removed) RememberLeaders(heard.second);
+    return removed;
   });
 }
 
@@ -273,7 +191,12 @@ bool PlacementLeader::Alive(NodeId node) const {
 
 bool PlacementLeader::LedLately(ShardId shard) const {
   const auto led = led_.find(shard);
-  const Instant last = led == led_.end() ? started_ : std::max(started_, led->second);
+  Instant last = led == led_.end() ? started_ : std::max(started_, led->second);
+  for (const auto& [id, heard] : heard_) {
+    const auto replicas = std::ranges::equal_range(
+        heard.report.replicas, shard, {}, [](const ReplicaReport& r) { return r.key.shard; });
+    if (std::ranges::any_of(replicas, &ReplicaReport::leader)) last = std::max(last, heard.at);
+  }
   return port_->executor().Now() - last <= kReportsOfASwitch * port_->config().report_every;
 }
 
@@ -464,14 +387,20 @@ rebalance::Plan PlacementLeader::Plan() const {
   return rebalance::PlanToShow(view, kShownMoves);
 }
 
-void PlacementLeader::FollowLoads(const rebalance::ClusterView& view) {
-  const Instant now = port_->executor().Now();
+void PlacementLeader::FollowLoads(const rebalance::ClusterView& view, Instant now) {
   const double idle_weight = std::min(1.0, Seconds(now - std::exchange(followed_at_, now)) / 30s);
   for (const auto& [shard, load] : view.loads) {
     const auto [known, fresh] = lasting_ops_.try_emplace(shard, load.ops_per_s);
     const double weight = load.ops_per_s > 0 ? 1.0 / 30 : idle_weight;  // under load: each second
     if (!fresh) known->second += (load.ops_per_s - known->second) * weight;
   }
+}
+
+PlacementLeader::Seen PlacementLeader::SeenNow() const {
+  const rebalance::PlacementState& state = *port_->state();
+  const auto drains = [](const auto& node) { return node.second.state == NodeState::kDraining; };
+  return {state.version(), state.ActiveMoves().size(),
+          std::ranges::count_if(state.nodes(), drains)};
 }
 
 rebalance::Turn PlacementLeader::TurnOf(MoveId move) {
@@ -487,7 +416,7 @@ rebalance::Turn PlacementLeader::TurnOf(MoveId move) {
 }
 
 void PlacementLeader::StartMoves() {
-  if (proposing_moves_ > 0 || !following_.empty() || !AllHeard()) return;
+  if (proposing_moves_ > 0 || reconciler_.updates_map() || !AllHeard()) return;
   const Instant now = port_->executor().Now();
   const Seen seen = SeenNow();
   const bool changed = planned_for_ != seen;
@@ -498,7 +427,7 @@ void PlacementLeader::StartMoves() {
   planned_at_ = now;
   planned_for_ = seen;
   const rebalance::ClusterView view = View();
-  if (now - followed_at_ >= kReplanEvery) FollowLoads(view);
+  if (now - followed_at_ >= kReplanEvery) FollowLoads(view, now);
   const rebalance::Plan plan = rebalance::MakePlan(view, kPlanLimit);
   plan_times_.Record(port_->executor().Now() - now);
   idle_since_.reset();

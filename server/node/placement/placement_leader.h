@@ -9,25 +9,23 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "rebalance/planner/planner.h"
 #include "server/node/node_rpc.h"
+#include "server/node/placement/map_reconciler.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {
 
 class PlacementLeader {
  public:
-  struct Heard {
-    NodeReport report;
-    Instant at;
-  };
+  using Heard = ReceivedReport;
 
-  explicit PlacementLeader(PlacementPort& port) : port_(&port) {}
+  explicit PlacementLeader(PlacementPort& port) : port_(&port), reconciler_(port, heard_) {}
 
   void Start();
   void Stop();
@@ -74,10 +72,7 @@ class PlacementLeader {
   void Tick(std::uint64_t generation);
   void CheckLiveness();
   void CheckRegistration(const NodeReport& report);
-  void RemoveOrphans(const NodeReport& report);
-  void FollowLogs(const NodeReport& report);
-  void FollowLog(ShardId shard, const RpcResponse& response);
-  std::optional<ReplicaPlace> Reported(ReplicaKey key, NodeId node) const;
+  void RememberLeaders(const Heard& heard);
   void StartMoves();
   void StartOne(const rebalance::PlannedMove& move);
   void HandLeadersOver(const rebalance::Plan& plan);
@@ -89,7 +84,7 @@ class PlacementLeader {
   void NoteNewNodes();
   void ForgetRemovedNodes();
   void AddLoads(rebalance::ClusterView& view) const;
-  void FollowLoads(const rebalance::ClusterView& view);
+  void FollowLoads(const rebalance::ClusterView& view, Instant now);
   // Since the last report, or since this leader knows the node.
   std::optional<Duration> SilenceOf(NodeId node) const;
   bool IsPlaced(ShardId shard) const;
@@ -100,11 +95,11 @@ class PlacementLeader {
   Instant started_;
   std::uint64_t generation_ = 0;
   std::map<NodeId, Heard> heard_;
-  std::map<ShardId, Instant> led_;          // when somebody last said that it leads the shard
+  MapReconciler reconciler_;
+  std::map<ShardId, Instant> led_;          // the last report of a leader that heard_ no longer has
   std::map<ShardId, Instant> placed_;       // when an operator chose who leads it
   std::map<NodeId, Instant> seen_;          // when this leader first knew of the node
   std::map<NodeId, bool> proposing_state_;  // a decree about the node is on its way
-  std::set<ShardId> following_;             // FollowLog is on its way
   std::size_t proposing_moves_ = 0;
   Instant planned_at_;
   // The last audit record at a plan that had nothing to do. None once a replica has changed.
@@ -113,8 +108,9 @@ class PlacementLeader {
   Instant load_transfers_at_;
   Instant load_transfers_wanted_since_ = kNever;  // by every plan since then
   std::optional<Instant> load_uneven_since_;           // so much that copies would move for it
-  using Seen = std::pair<std::uint64_t, std::size_t>;  // map version and active moves
-  Seen SeenNow() const { return {port_->state()->version(), port_->state()->ActiveMoves().size()}; }
+  // The map's version, and the numbers of active moves and draining nodes.
+  using Seen = std::tuple<std::uint64_t, std::size_t, std::ptrdiff_t>;
+  Seen SeenNow() const;
   Seen planned_for_;
   std::map<MoveId, rebalance::Turn> turns_;  // of those that wait
   Seen turns_for_;

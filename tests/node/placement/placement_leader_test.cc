@@ -205,6 +205,16 @@ TEST_F(PlacementLeaderTest, AKnownReplicaOnANodeWhereItDoesNotBelongIsRemoved) {
   EXPECT_TRUE(world_.calls.empty()) << "at home it stays";
 }
 
+TEST_F(PlacementLeaderTest, ADrainIsPlannedAtTheNextTick) {
+  Form(4);
+  const std::uint64_t plans = leader_.plan_times().count();
+  while (leader_.plan_times().count() == plans) Live(500ms);
+  const std::size_t moves = Moves();
+  Drain(world_.state()->Shard(ShardId{0})->entry.replicas.back().node.value);
+  world_.clock().RunFor(150ms);
+  EXPECT_GT(Moves(), moves);
+}
+
 TEST_F(PlacementLeaderTest, ADrainEndsWhenNothingIsLeft) {
   world_.Join(2);
   world_.Apply(rebalance::SetNodeState{NodeId{2}, NodeState::kDraining, ""});

@@ -1,0 +1,129 @@
+#include "server/node/placement/map_reconciler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+
+void MapReconciler::Reset() {
+  ++generation_;
+  started_ = port_.executor().Now();
+  updating_.clear();
+  agreed_with_.clear();
+}
+
+// An idle node repeats its report twice a second, and may have thousands of replicas.
+void MapReconciler::OnReport(const NodeReport& report, bool changed) {
+  const rebalance::PlacementState* state = port_.state();
+  DECREE_CHECK(state != nullptr && !state->decrees().empty());
+  const StateVersion version{state->version(), state->decrees().rbegin()->first,
+                             state->ActiveMoves().size()};
+  const auto agreed = agreed_with_.find(report.node.id);
+  if (!changed && agreed != agreed_with_.end() && agreed->second == version) return;
+  agreed_with_.erase(report.node.id);
+  const bool no_orphans = RemoveOrphans(report);
+  if (FollowLogs(report) && no_orphans) agreed_with_[report.node.id] = version;
+}
+
+// A replica that the map does not place on its node, and that no move concerns, was left behind
+// while the node was away. No quorum counts it, because the shard's log removed it before the move
+// could end (Seal steps 12 and 13). An id is given out once, so the same id on another node is an
+// orphan too. A replica in a later epoch than the map's may be all that is left of its shard.
+bool MapReconciler::RemoveOrphans(const NodeReport& report) {
+  const rebalance::PlacementState& state = *port_.state();
+  bool agrees = true;
+  for (const ReplicaReport& replica : report.replicas) {
+    const rebalance::ShardRecord* shard = state.Shard(replica.key.shard);
+    if (shard == nullptr || shard->active_move || replica.key.replica > shard->last_replica) {
+      continue;
+    }
+    const bool known = std::ranges::any_of(shard->entry.replicas, [&](const ReplicaPlace& place) {
+      return place.replica == replica.key.replica && place.node == report.node.id;
+    });
+    if (known || replica.epoch > shard->entry.epoch) continue;
+    SOMETIMES(orphan_replica_removed);
+    agrees = false;
+    RpcRequest request{Method::kDestroyReplica, replica.key.shard, 3000,
+                       Encode(DestroyReplica{replica.key, MoveId{}})};
+    port_.CallNode(report.node.id, std::move(request), [](const RpcResponse&) {});
+  }
+  return agrees;
+}
+
+// Moves create epochs, and the map has each one before its move ends. An epoch that the map lacks
+// comes from an unsafe recovery (last_resort.h).
+bool MapReconciler::FollowLogs(const NodeReport& report) {
+  const rebalance::PlacementState& state = *port_.state();
+  bool agrees = true;
+  for (const ReplicaReport& replica : report.replicas) {
+    const ShardId shard = replica.key.shard;
+    const rebalance::ShardRecord* known = replica.leader ? state.Shard(shard) : nullptr;
+    if (known == nullptr) continue;
+    const rebalance::MoveRecord* move = state.Move(known->active_move);
+    if (replica.epoch <= (move != nullptr ? move->epoch.Next() : known->entry.epoch)) continue;
+    agrees = false;
+    if (!updating_.insert(shard).second) continue;
+    RpcRequest request{Method::kReplicaStatus, shard, 1000, Encode(StatusRequest{replica.key})};
+    port_.CallNode(report.node.id, std::move(request),
+                   [this, generation = generation_, shard](const RpcResponse& response) {
+                     if (generation == generation_) FollowLog(shard, response);
+                   });
+  }
+  return agrees;
+}
+
+// Only its node knows which disk holds a replica. A node that has not reported is waited for,
+// unless it is dead: its replicas will be replaced, whichever disk had them.
+std::optional<ReplicaPlace> MapReconciler::FindPlace(ReplicaKey key, NodeId node) const {
+  const auto received = reports_.find(node);
+  const rebalance::PlacementState* state = port_.state();
+  if (received != reports_.end()) {
+    for (const ReplicaReport& replica : received->second.report.replicas) {
+      if (replica.key == key) return ReplicaPlace{key.replica, node, replica.disk, true};
+    }
+  } else if (const rebalance::NodeRecord* known = state != nullptr ? state->Node(node) : nullptr) {
+    if (!known->dead()) return std::nullopt;
+    return ReplicaPlace{key.replica, node, known->disks.front().incarnation, true};
+  }
+  // A recovered group may never have known the member's node, or have given its id out again.
+  // A replica on no known disk counts as lost, so it gets as long to appear as a dead node does.
+  if (state == nullptr || !state->recovered()) return std::nullopt;
+  const Duration delay =
+      port_.config().suspect_after + std::chrono::seconds(state->settings().dead_node_delay_s);
+  if (port_.executor().Now() - started_ <= delay) return std::nullopt;
+  return ReplicaPlace{key.replica, node, Incarnation{}, true};
+}
+
+void MapReconciler::FollowLog(ShardId shard, const RpcResponse& response) {
+  const auto status = Decode<rebalance::ReplicaStatus>(response.body);
+  ShardEntry members;
+  bool complete = response.code == Errc::kOk && status && status->leader;
+  const auto add = [&](const consensus::Member& member, bool voter) {
+    auto place = FindPlace({shard, member.id}, member.node);
+    complete = complete && place;
+    if (!place) return;
+    place->voter = voter;
+    members.replicas.push_back(*place);
+  };
+  if (complete) {
+    members.epoch = status->config.epoch;
+    for (const consensus::Member& member : status->config.voters) add(member, true);
+    for (const consensus::Member& member : status->config.learners) add(member, false);
+  }
+  if (!complete) {
+    updating_.erase(shard);
+    return;
+  }
+  port_.Log(LogLevel::kWarn,
+            "the membership of shard " + ToString(shard) +
+                " changed outside a move; updating the shard map to match its log");
+  port_.Propose(rebalance::FollowLog{shard, std::move(members)},
+                [this, generation = generation_, shard](const CommandResult&) {
+                  if (generation == generation_) updating_.erase(shard);
+                });
+}
+
+}  // namespace decree::node

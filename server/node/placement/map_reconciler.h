@@ -1,0 +1,51 @@
+// Compares the replicas that nodes report with the shard map, on the placement leader. It destroys
+// replicas that moves left behind, and updates the map after an unsafe recovery of a shard.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <tuple>
+
+#include "server/node/node_rpc.h"
+#include "server/node/placement/placement_port.h"
+
+namespace decree::node {
+
+struct ReceivedReport {
+  NodeReport report;
+  Instant at;
+};
+
+class MapReconciler {
+ public:
+  MapReconciler(PlacementPort& port, const std::map<NodeId, ReceivedReport>& reports)
+      : port_(port), reports_(reports) {}
+
+  // Call when a leadership begins or ends.
+  void Reset();
+  // `changed`: its replicas differ from those of the node's previous report.
+  void OnReport(const NodeReport& report, bool changed);
+  // No move may start meanwhile.
+  bool updates_map() const { return !updating_.empty(); }
+
+ private:
+  // The map's version, the last audit record and the number of active moves.
+  using StateVersion = std::tuple<std::uint64_t, rebalance::DecreeKey, std::size_t>;
+
+  // Both return whether the report agrees with the map.
+  bool RemoveOrphans(const NodeReport& report);
+  bool FollowLogs(const NodeReport& report);
+  void FollowLog(ShardId shard, const RpcResponse& response);
+  std::optional<ReplicaPlace> FindPlace(ReplicaKey key, NodeId node) const;
+
+  PlacementPort& port_;
+  const std::map<NodeId, ReceivedReport>& reports_;
+  Instant started_;
+  std::uint64_t generation_ = 0;
+  std::set<ShardId> updating_;
+  std::map<NodeId, StateVersion> agreed_with_;  // for the nodes whose last report agreed
+};
+
+}  // namespace decree::node
