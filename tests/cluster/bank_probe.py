@@ -64,7 +64,7 @@ def _write(cluster, shard, kind, value, puts=()):
 
 
 def fence_state(cluster, shard):
-    """By lifting a fence that nobody has set."""
+    """By lifting a fence that is not set."""
     return FenceState(*_fields(_write(cluster, shard, _FENCE, _numbers(1, 0)), "nnn"))
 
 

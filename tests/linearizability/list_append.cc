@@ -98,7 +98,7 @@ class ListAnalysis {
     std::set<std::uint64_t> seen;
     for (const std::uint64_t element : list) {
       const auto writer = writers.find(element);
-      if (writer == writers.end()) return report("element that nobody appended", element);
+      if (writer == writers.end()) return report("element that was never appended", element);
       if (!seen.insert(element).second) return report("duplicated append", element);
       if (history_[writer->second].outcome == Outcome::kAborted) {
         return report("aborted read", element);
@@ -140,7 +140,7 @@ class ListAnalysis {
       if (length > 0) Depend(order[length - 1], reader, "wr", name);
       if (length < order.size()) Depend(reader, order[length], "rw", name);
     }
-    // An append that nobody read follows all reads and all appends that were read.
+    // An unread append follows all reads and all appends that were read.
     for (const auto& [element, writer] : key.writers) {
       if (!committed_[writer] || std::ranges::find(order, writer) != order.end()) continue;
       if (!order.empty()) Depend(order.back(), writer, "ww", name);

@@ -107,9 +107,9 @@ TEST_F(ListAppendTest, FindsALostAppend) {
   ExpectAnomaly("lost append: 1 of T1 is not in x");
 }
 
-TEST_F(ListAppendTest, FindsAnElementThatNobodyAppended) {
+TEST_F(ListAppendTest, FindsAnElementThatWasNeverAppended) {
   Add({{"x", {9}}}, {});
-  ExpectAnomaly("nobody appended");
+  ExpectAnomaly("never appended");
 }
 
 TEST_F(ListAppendTest, FindsAReadOfItsOwnLaterAppend) {

@@ -1,4 +1,4 @@
-// Accounts that start at 0 and change only by transfers. Whoever reads all of them at one moment
+// Accounts that start at 0 and change only by transfers. A read of all of them at one moment
 // finds a total of 0. In the end each holds its committed transfers, none that was aborted, and
 // possibly some whose outcome is unknown.
 #pragma once

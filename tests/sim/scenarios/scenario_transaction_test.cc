@@ -55,7 +55,7 @@ class TransactionScenarioTest : public ScenarioTest {
     return balances;
   }
 
-  // The client's node is the coordinator, so nobody repeats the batch. Then another transfer must
+  // The client's node is the coordinator, so the batch is not retried. Then another transfer must
   // commit within 2 s.
   template <class Step>
   void KillTheCoordinatorAfter() {

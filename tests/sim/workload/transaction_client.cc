@@ -124,10 +124,10 @@ void TransactionClient::SendOnce(const Operation& operation, const Done& done) {
 // A request that came while its node was paused begins when the node goes on.
 void TransactionClient::Supervise(const std::shared_ptr<Life>& life,
                                   const std::shared_ptr<bool>& answered, const Done& finish) {
-  const Nanos patience = timeout_.count() + 2 * kSeconds;
-  world().At(world().now() + patience, EventKind::kClient, nullptr, 0, [=, this] {
+  const Nanos max_wait = timeout_.count() + 2 * kSeconds;
+  world().At(world().now() + max_wait, EventKind::kClient, nullptr, 0, [=, this] {
     if (*answered) return;
-    if (life->alive && life->paused_until + patience > world().now()) {
+    if (life->alive && life->paused_until + max_wait > world().now()) {
       return Supervise(life, answered, finish);
     }
     if (life->alive) world().Fail("a transaction was never answered");
