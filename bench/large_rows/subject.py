@@ -2,6 +2,7 @@
 import contextlib
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -114,10 +115,13 @@ class Subject:
             self.cluster.start_existing()
         else:
             self.cluster.add_node("--shards", str(self.sizes.shards))
-            self.cluster.grow_to_three()
+            # Copying the tables afterwards is much cheaper than replicating each record.
             seconds = self.fill(self.cluster, records.tsv(range(keys), value_bytes))
+            yield Figure("fill: records/s into one node", keys / seconds)
+            started = time.monotonic()
+            self.cluster.grow_to_three(timeout_s=3600)
             marker.touch()
-            yield Figure("fill: records/s", keys / seconds)
+            yield Figure("fill: s to replicate", time.monotonic() - started)
             yield Figure("fill: peak RSS, MiB", self.cluster.peak_rss_mib())
         self.cluster.wait_until_settled()
 
