@@ -21,6 +21,7 @@ struct DigestRunner::Job {
 };
 
 void DigestRunner::Start(Slot slot) {
+  if (slot <= skip_through_) return;
   running_.push_back(std::make_shared<Job>(slot, engine_.View()));
   ReadPiece(running_.back());
 }

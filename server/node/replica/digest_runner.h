@@ -23,6 +23,9 @@ class DigestRunner {
   DigestRunner(const DigestRunner&) = delete;
   DigestRunner& operator=(const DigestRunner&) = delete;
 
+  // Marks up to this slot were requested before the replica was opened. Digesting them again would
+  // read most of a node's data after each restart; a requester that still waits marks again.
+  void SkipThrough(Slot slot) { skip_through_ = slot; }
   // Takes a view of the rows. Call after `slot` is applied and before any later slot is.
   void Start(Slot slot);
   void Close();
@@ -44,6 +47,7 @@ class DigestRunner {
   std::vector<std::shared_ptr<Job>> running_;
   std::vector<rebalance::ReplicaDigest> finished_;
   std::uint64_t bytes_read_ = 0;
+  Slot skip_through_;
 };
 
 }  // namespace decree::node

@@ -62,6 +62,8 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
   recovered->applied = (*machine)->facts().applied;
   const Slot trimmed = recovered->trimmed;
   const Slot watermark = recovered->watermark;
+  Slot last_vote;
+  for (const consensus::Vote& vote : recovered->votes) last_vote = std::max(last_vote, vote.slot);
   consensus::Options options = env.config().consensus;
   // The placement group notices lost nodes, and wakes others for them.
   if (key.shard == kPlacementShard) options.sleep_after = {};
@@ -76,6 +78,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
   const Status whole = host->CheckRows(trimmed, watermark);
   if (!whole) return whole.error();
   host->truncator_.Open();
+  host->digests_.SkipThrough(std::max(last_vote, host->replica_->chosen()));
   if (env.config().watch) env.config().watch->Opened(key, *host->replica_);
   return host;
 }

@@ -171,6 +171,27 @@ TEST_F(SleepingHostTest, ALeaderThatTakesNoWritesWakesUpToGiveUpItsShard) {
   EXPECT_EQ(Verdict(cluster_.Put("k", "v")).code, Errc::kOk);
 }
 
+TEST(ShardHostTest, ARestartDoesNotDigestOldMarksAgain) {
+  HostCluster cluster(3);
+  cluster.OpenVoters(3);
+  const auto digests = [&cluster] {
+    cluster.executor().RunFor(2s);
+    std::size_t count = 0;
+    for (auto& [id, node] : cluster.nodes()) count += node->host->Describe().digests.size();
+    return count;
+  };
+  Command mark;
+  mark.kind = CommandKind::kMark;
+  Verdict(cluster.Write(mark));
+  ASSERT_EQ(digests(), 3u);
+  for (auto& [id, node] : cluster.nodes()) node->Crash();
+  cluster.OpenVoters(3);
+  Verdict(cluster.Put("replayed", "by now"));
+  EXPECT_EQ(digests(), 0u);
+  Verdict(cluster.Write(mark));
+  EXPECT_EQ(digests(), 3u);
+}
+
 class ReplacementTest : public testing::Test {
  protected:
   // Replica 4 on node 4 becomes a learner and catches up.
