@@ -109,7 +109,7 @@ void Overwrite(benchmark::State& state, const char* changes, std::size_t flush_f
                  static_cast<double>(database.Number(rocksdb::DB::Properties::kTotalSstFilesSize)));
   }
   const auto rows = static_cast<double>(batches * kTunedBatchRows);
-  state.counters["cpu_per_row"] = {rows, benchmark::Counter::kIsRate | benchmark::Counter::kInvert};
+  state.counters["rows_per_cpu_s"] = {rows, benchmark::Counter::kIsRate};
   state.counters["compacted_per_byte"] =
       (database.compacted_bytes() - compacted) / rows / kTunedValueBytes;
   state.counters["space_per_byte"] = peak_bytes / static_cast<double>(count * kTunedValueBytes);
