@@ -78,7 +78,10 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
   const Status whole = host->CheckRows(trimmed, watermark);
   if (!whole) return whole.error();
   host->truncator_.Open();
-  host->digests_.SkipThrough(std::max(last_vote, host->replica_->chosen()));
+  // The stored watermark is a slot behind the last vote of an idle shard. Later votes may never be
+  // chosen, and new marks may then take their slots.
+  const Slot chosen = host->replica_->chosen();
+  host->digests_.SkipThrough(std::clamp(last_vote, chosen, chosen.Next()));
   if (env.config().watch) env.config().watch->Opened(key, *host->replica_);
   return host;
 }

@@ -192,6 +192,26 @@ TEST(ShardHostTest, ARestartDoesNotDigestOldMarksAgain) {
   EXPECT_EQ(digests(), 3u);
 }
 
+TEST(ShardHostTest, VotesThatWereNeverChosenDoNotSuppressLaterDigests) {
+  HostCluster cluster(3);
+  cluster.OpenVoters(3);
+  Verdict(cluster.Put("k", "v"));
+  HostNode& node = cluster.NodeOf(*cluster.AwaitLeader());
+  consensus::Persist stale;
+  stale.votes.push_back({Slot{1000}, node.host->replica().promised(), {}});
+  node.disk->log().Append(node.host->key(), std::move(stale), [](const Status&) {});
+  cluster.executor().RunFor(1s);
+  const ReplicaKey key = node.host->key();
+  const consensus::Config config = node.host->replica().config();
+  node.Crash();
+  Verdict(cluster.Put("k", "under the next leader"));
+  node.OpenReplica(key.replica, config);
+  Command mark;
+  mark.kind = CommandKind::kMark;
+  Verdict(cluster.Write(mark));
+  EXPECT_TRUE(cluster.executor().RunUntil([&] { return !node.host->Describe().digests.empty(); }));
+}
+
 class ReplacementTest : public testing::Test {
  protected:
   // Replica 4 on node 4 becomes a learner and catches up.
