@@ -115,7 +115,18 @@ bool Liveness::KeepsMost(ShardId shard, const consensus::Config& config,
       lost += !IsWell({shard, member.id}, cluster_.network().MachineOf(member.node), broken);
     }
   }
-  return lost <= MostToLose(shard, config);
+  const std::size_t spare = MostToLose(shard, config);
+  return lost <= spare && (spare > 0 || !MovesOnto(shard, broken));
+}
+
+// The target of a move may become the shard's only voter, even if it is no learner yet.
+bool Liveness::MovesOnto(ShardId shard, const std::set<MachineId>& machines) {
+  const PlacementChecker& placement = cluster_.network().core_checker().placement();
+  return std::ranges::any_of(placement.active(), [&](const auto& entry) {
+    const rebalance::MoveRecord& move = entry.second;
+    return move.shard == shard && !move.sheds() &&
+           machines.contains(cluster_.network().MachineOf(move.target.node));
+  });
 }
 
 // Its rows are on a disk that works, of a machine that is not to be broken.
@@ -157,7 +168,9 @@ Links Liveness::SomeLinksOf(MachineId id) {
 // All of them: with one that works, the node would go on.
 void Liveness::BreakDisks(MachineId id) {
   Machine& machine = cluster_.node(id);
-  const bool full = disks_.Chance(0.5);
+  // A stalled node still accepts moves, so the balancer could give it a shard's only replica.
+  const bool one_replica = cluster_.network().core_checker().placement().replicas() == 1;
+  const bool full = disks_.Chance(0.5) || one_replica;
   how_ += full ? " has no space;" : " has disks that take nothing;";
   if (full) {
     full_.insert(id);

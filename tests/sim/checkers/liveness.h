@@ -32,6 +32,7 @@ class Liveness {
   bool KeepsQuorum(ShardId shard, const std::set<MachineId>& broken);
   bool KeepsMost(ShardId shard, const consensus::Config& config, const std::set<MachineId>& broken);
   std::size_t MostToLose(ShardId shard, const consensus::Config& config);
+  bool MovesOnto(ShardId shard, const std::set<MachineId>& machines);
   bool IsWell(ReplicaKey key, MachineId machine, const std::set<MachineId>& broken);
   void HealOthers();
   bool OthersStarted();
