@@ -103,18 +103,24 @@ TEST_F(MoveDriverTest, ThePauseIncludesTheHandOverThatBeganADrain) {
   EXPECT_EQ(world_.Move(id).switch_pause_ms, 3u);
 }
 
+// Without a source the moves are fill-ups.
+void MoveAllToNewNode(PlacementWorld& world, std::uint32_t shards, ReplicaId source,
+                      std::uint32_t node) {
+  const NodeId to = world.Join(node);
+  const auto cause = source ? rebalance::MoveCause::kBalance : rebalance::MoveCause::kFill;
+  for (std::uint32_t i = 0; i < shards; ++i) {
+    const Epoch epoch = world.state()->Shard(ShardId{i})->entry.epoch;
+    const rebalance::StartMove start{ShardId{i}, epoch, source, to, {}, cause};
+    EXPECT_EQ(world.Apply(start).code, Errc::kOk);
+  }
+}
+
 TEST(MoveDriverPaceTest, SmallMovesCopyAFewAtATimeButFillUpsDoNotWait) {
   constexpr std::uint32_t kShards = 16;
   PlacementWorld world(kShards);
   MoveDriver driver(world);
   const auto most_copies = [&](ReplicaId source, std::uint32_t node) {
-    const NodeId to = world.Join(node);
-    const auto cause = source ? rebalance::MoveCause::kBalance : rebalance::MoveCause::kFill;
-    for (std::uint32_t i = 0; i < kShards; ++i) {
-      const Epoch epoch = world.state()->Shard(ShardId{i})->entry.epoch;
-      const rebalance::StartMove start{ShardId{i}, epoch, source, to, {}, cause};
-      EXPECT_EQ(world.Apply(start).code, Errc::kOk);
-    }
+    MoveAllToNewNode(world, kShards, source, node);
     driver.Start();
     driver.Kick();
     std::size_t most = 0;
@@ -138,13 +144,7 @@ TEST(MoveDriverSpacingTest, OnlyOptionalMovesOnBusyNodesStartOneByOne) {
   MoveDriver driver(world);
   const auto started_at_once = [&](ReplicaId source, std::uint32_t node, double requests_per_s) {
     world.requests_per_s = requests_per_s;
-    const NodeId to = world.Join(node);
-    const auto cause = source ? rebalance::MoveCause::kBalance : rebalance::MoveCause::kFill;
-    for (std::uint32_t i = 0; i < kShards; ++i) {
-      const Epoch epoch = world.state()->Shard(ShardId{i})->entry.epoch;
-      const rebalance::StartMove start{ShardId{i}, epoch, source, to, {}, cause};
-      EXPECT_EQ(world.Apply(start).code, Errc::kOk);
-    }
+    MoveAllToNewNode(world, kShards, source, node);
     world.calls.clear();
     driver.Start();
     driver.Kick();
