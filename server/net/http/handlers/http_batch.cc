@@ -90,7 +90,7 @@ Status SetVersion(const json::value& value, OpDraft* draft) {
 Status SetTtl(const json::value& value, OpDraft* draft) {
   if (!value.is_string()) return Wrong("ttl", "a string such as \"30s\"");
   const auto ttl = TextOf(value) == "never" ? Duration{0} : ParseDuration(TextOf(value));
-  if (!ttl) return Wrong("ttl", "a duration such as 500ms, 30s, 5m, 1h or 7d");
+  if (!ttl) return Wrong("ttl", "a duration such as 500ms, 30s, 5m or 1h, up to 3660d");
   draft->ttl_ms = static_cast<std::uint64_t>(*ttl / milliseconds(1));
   return {};
 }

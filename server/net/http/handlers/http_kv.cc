@@ -23,7 +23,7 @@ Status SetParameters(const Target& target, Operation* operation) {
     } else if (name == "ttl" && operation->kind == OperationKind::kPut) {
       const auto duration = ParseDuration(value);
       if (!duration)
-        return BadParameter(name, value, "a duration such as 500ms, 30s, 5m, 1h or 7d");
+        return BadParameter(name, value, "a duration such as 500ms, 30s, 5m or 1h, up to 3660d");
       operation->ttl_ms = static_cast<std::uint64_t>(duration->count() / 1'000'000);
     } else {
       return Error(Errc::kInvalidArgument,
