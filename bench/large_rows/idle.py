@@ -32,10 +32,21 @@ def _flushed_cluster(subject: Subject, shards: int) -> Iterator[Cluster]:
         yield cluster
 
 
+def _await_closed_databases(cluster: Cluster, shards: int) -> None:
+    """Each writable database holds a descriptor. Release 0.1.0 never closes one."""
+    descriptors = math.inf
+    for _ in range(30):
+        before, descriptors = descriptors, cluster.metric("process_open_fds")
+        if before - descriptors < shards / 100:
+            return
+        time.sleep(4)
+
+
 def idle_cpu(subject: Subject) -> Iterator[Figure]:
     shards, seconds = subject.sizes.idle_shards, subject.sizes.idle_s
     with _flushed_cluster(subject, shards) as cluster:
         time.sleep(_SLEEP_AFTER_S + 2)
+        _await_closed_databases(cluster, shards)
         before = [node.cpu_seconds() for node in cluster.nodes]
         time.sleep(seconds)
         percent = [100 * (node.cpu_seconds() - start) / seconds

@@ -54,6 +54,8 @@
       "a new leader reads before its own barrier is chosen")                                      \
   BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/read_queue.cc",                  \
       "a removed replica answers reads of clients with a stale map")                              \
+  BUG(INTERRUPTED_READ_IS_ABSENT, "reads", "server/node/replica/read_executor.cc",                \
+      "a read that a move or a snapshot install interrupts finds no key (S1)")                    \
   BUG(SCAN_SKIPS_DROPPED_ROWS, "reads", "server/node/scan/scan_merge.cc",                         \
       "a shard's page continues after the rows that the merge dropped")                           \
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \
@@ -84,6 +86,8 @@
       "a damaged record reads as the end of the log (P9)")                                        \
   BUG(LOST_ROWS_ACCEPTED, "log", "server/node/replica/shard_host.cc",                             \
       "a replica whose rows were lost starts all the same (P9)")                                  \
+  BUG(IDLE_DATABASE_NOT_FLUSHED, "log", "kv/engine/rocksdb/lazy_database.cc",                     \
+      "an idle database is closed without a flush (S6)")                                          \
   BUG(SESSION_CHECK_AT_PROPOSE, "session", "kv/state/kv_apply.cc",                                \
       "apply runs a command again that its session has run")                                      \
   BUG(RETRY_ANSWERED_FRESH, "session", "kv/state/sessions.cc",                                    \

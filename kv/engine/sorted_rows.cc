@@ -9,42 +9,81 @@
 namespace decree::store {
 namespace {
 
-class SortedRowsCursor : public RowCursor {
+class MergingCursor : public RowCursor {
  public:
-  SortedRowsCursor(std::shared_ptr<const SortedRows> rows, bool reverse)
-      : rows_(std::move(rows)), reverse_(reverse), index_(rows_->size()) {}
+  MergingCursor(std::shared_ptr<const SortedRows> changes, std::unique_ptr<RowCursor> stored,
+                bool reverse)
+      : changes_(std::move(changes)),
+        stored_(std::move(stored)),
+        reverse_(reverse),
+        index_(changes_->size()) {}
   void Seek(std::string_view key) override {
-    index_ = rows_->LowerBound(key);
-    if (reverse_) StepBack();
+    index_ = changes_->LowerBound(key);
+    if (reverse_) StepChanges();
+    if (stored_) stored_->Seek(key);
+    SkipHiddenRows();
   }
-  bool Valid() const override { return index_ < rows_->size(); }
+  // After a failed read, the next change is not necessarily the next row.
+  bool Valid() const override { return HasStored() || (HasChange() && status()); }
   void Next() override {
-    if (reverse_) return StepBack();
-    ++index_;
+    at_change_ ? StepChanges() : stored_->Next();
+    SkipHiddenRows();
   }
-  std::string_view key() const override { return (*rows_)[index_].key; }
-  std::string_view value() const override { return (*rows_)[index_].value; }
-  Status status() const override { return {}; }
+  std::string_view key() const override { return at_change_ ? change().key : stored_->key(); }
+  std::string_view value() const override {
+    return at_change_ ? change().value.value() : stored_->value();
+  }
+  Status status() const override { return stored_ ? stored_->status() : Status(); }
 
  private:
-  void StepBack() { index_ = index_ == 0 ? rows_->size() : index_ - 1; }
+  bool HasChange() const { return index_ < changes_->size(); }
+  bool HasStored() const { return stored_ && stored_->Valid(); }
+  const SortedRows::Row& change() const { return (*changes_)[index_]; }
+  void StepChanges() {
+    if (reverse_) {
+      index_ = index_ == 0 ? changes_->size() : index_ - 1;
+    } else {
+      ++index_;
+    }
+  }
+  void SkipHiddenRows() {
+    for (; HasChange(); StepChanges()) {
+      if (HasStored() && stored_->key() == change().key) stored_->Next();
+      if (HasStored() && (stored_->key() < change().key) != reverse_) break;
+      at_change_ = true;
+      if (change().value) return;
+    }
+    at_change_ = false;
+  }
 
-  const std::shared_ptr<const SortedRows> rows_;
+  const std::shared_ptr<const SortedRows> changes_;
+  const std::unique_ptr<RowCursor> stored_;  // may be null
   const bool reverse_;
   std::size_t index_;
+  bool at_change_ = false;
 };
 
-class SortedRowsView : public RowView {
+class MergingView : public RowView {
  public:
-  explicit SortedRowsView(std::shared_ptr<const SortedRows> rows) : rows_(std::move(rows)) {}
-  StoredRow Get(std::string_view key) const override { return rows_->Get(key); }
+  MergingView(std::shared_ptr<const SortedRows> changes, std::unique_ptr<RowView> stored)
+      : changes_(std::move(changes)), stored_(std::move(stored)) {}
+  StoredRow Get(std::string_view key) const override {
+    if (const SortedRows::Row* changed = changes_->Find(key)) return changed->value;
+    return stored_ ? stored_->Get(key) : StoredRow(std::optional<std::string>());
+  }
   std::unique_ptr<RowCursor> NewCursor() const override { return NewPrefixCursor({}); }
+  std::unique_ptr<RowCursor> NewLongCursor() const override {
+    auto stored = stored_ ? stored_->NewLongCursor() : nullptr;
+    return std::make_unique<MergingCursor>(changes_, std::move(stored), false);
+  }
   std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& range) const override {
-    return std::make_unique<SortedRowsCursor>(rows_, range.reverse);
+    auto stored = stored_ ? stored_->NewPrefixCursor(range) : nullptr;
+    return std::make_unique<MergingCursor>(changes_, std::move(stored), range.reverse);
   }
 
  private:
-  const std::shared_ptr<const SortedRows> rows_;
+  const std::shared_ptr<const SortedRows> changes_;
+  const std::unique_ptr<RowView> stored_;  // may be null
 };
 
 }  // namespace
@@ -52,14 +91,14 @@ class SortedRowsView : public RowView {
 SortedRows SortedRows::With(RowBatch&& batch) const {
   std::map<std::string_view, RowWrite*> last_writes;
   for (RowWrite& write : batch) last_writes[write.key] = &write;
-  SortedRows next;
+  SortedRows next(deletes_);
   next.rows_.reserve(rows_.size() + batch.size());
   auto old = rows_.begin();
   for (const auto& [key, write] : last_writes) {
     for (; old != rows_.end() && (*old)->key < key; ++old) next.Append(*old);
     if (old != rows_.end() && (*old)->key == key) ++old;
-    if (!write->value) continue;
-    next.Append(std::make_shared<const Row>(Row{write->key, std::move(*write->value)}));
+    if (!write->value && deletes_ == Deletes::kDrop) continue;
+    next.Append(std::make_shared<const Row>(Row{write->key, std::move(write->value)}));
   }
   for (; old != rows_.end(); ++old) next.Append(*old);
   return next;
@@ -68,7 +107,7 @@ SortedRows SortedRows::With(RowBatch&& batch) const {
 void SortedRows::Append(std::shared_ptr<const Row> row) {
   constexpr std::uint64_t kSortedRowOverhead = 100;
   DECREE_CHECK(rows_.empty() || rows_.back()->key < row->key);
-  bytes_ += kSortedRowOverhead + row->key.size() + row->value.size();
+  bytes_ += kSortedRowOverhead + row->key.size() + (row->value ? row->value->size() : 0);
   rows_.push_back(std::move(row));
 }
 
@@ -77,10 +116,9 @@ std::size_t SortedRows::LowerBound(std::string_view key) const {
   return static_cast<std::size_t>(std::ranges::lower_bound(rows_, key, {}, key_of) - rows_.begin());
 }
 
-std::optional<std::string> SortedRows::Get(std::string_view key) const {
+const SortedRows::Row* SortedRows::Find(std::string_view key) const {
   const std::size_t index = LowerBound(key);
-  if (index == rows_.size() || rows_[index]->key != key) return std::nullopt;
-  return rows_[index]->value;
+  return index < rows_.size() && rows_[index]->key == key ? rows_[index].get() : nullptr;
 }
 
 RowBatch SortedRows::ToBatch() const {
@@ -90,8 +128,10 @@ RowBatch SortedRows::ToBatch() const {
   return batch;
 }
 
-std::unique_ptr<RowView> ViewOf(std::shared_ptr<const SortedRows> rows) {
-  return std::make_unique<SortedRowsView>(std::move(rows));
+std::unique_ptr<RowView> ViewOf(std::shared_ptr<const SortedRows> changes,
+                                std::unique_ptr<RowView> stored) {
+  if (stored && changes->size() == 0) return stored;
+  return std::make_unique<MergingView>(std::move(changes), std::move(stored));
 }
 
 }  // namespace decree::store

@@ -1,4 +1,4 @@
-// An immutable set of rows in memory. A change makes a new set that shares the unchanged rows.
+// An immutable set of changed rows in memory. A change makes a new set that shares the other rows.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +16,15 @@ class SortedRows {
  public:
   struct Row {
     std::string key;
-    std::string value;
+    std::optional<std::string> value;  // none: deleted
   };
+  // Deletes are kept only if they may have to hide a stored row.
+  enum class Deletes : std::uint8_t { kDrop, kKeep };
 
-  SortedRows With(RowBatch&& batch) const;  // linear in the number of rows
-  std::optional<std::string> Get(std::string_view key) const;
+  explicit SortedRows(Deletes deletes) : deletes_(deletes) {}
+
+  SortedRows With(RowBatch&& batch) const;      // linear in the number of rows
+  const Row* Find(std::string_view key) const;  // null: unchanged
   RowBatch ToBatch() const;
   std::uint64_t bytes() const { return bytes_; }
 
@@ -31,10 +35,13 @@ class SortedRows {
  private:
   void Append(std::shared_ptr<const Row> row);
 
+  Deletes deletes_;
   std::vector<std::shared_ptr<const Row>> rows_;
   std::uint64_t bytes_ = 0;
 };
 
-std::unique_ptr<RowView> ViewOf(std::shared_ptr<const SortedRows> rows);
+// The stored rows with the changes applied. `stored` is null if there are none.
+std::unique_ptr<RowView> ViewOf(std::shared_ptr<const SortedRows> changes,
+                                std::unique_ptr<RowView> stored);
 
 }  // namespace decree::store

@@ -7,6 +7,8 @@
 #include <system_error>
 #include <utility>
 
+#include "kv/base/check.h"
+
 namespace decree::store {
 namespace {
 
@@ -19,9 +21,15 @@ void RowsUse::EngineGone() {
   engine_alive_ = false;
 }
 
+void RowsUse::DatabaseOpened() {
+  const std::lock_guard lock(mutex_);
+  ++databases_;
+}
+
 void RowsUse::DatabaseClosed() {
   const std::lock_guard lock(mutex_);
-  database_open_ = false;
+  DECREE_CHECK(databases_ > 0);
+  --databases_;
   changed_.notify_all();
 }
 
@@ -43,14 +51,14 @@ bool RowsUse::engine_alive() const {
 
 bool RowsUse::busy() const {
   const std::lock_guard lock(mutex_);
-  return database_open_ && jobs_ > 0;
+  return databases_ > 0 && jobs_ > 0;
 }
 
 Status RowsUse::AwaitClosed() {
   std::unique_lock lock(mutex_);
   if (engine_alive_) return Error(Errc::kConflict, "the database is still open");
-  changed_.wait(lock, [this] { return !database_open_ || jobs_ == 0; });
-  if (database_open_) return Error(Errc::kConflict, "the database still has an open reader");
+  changed_.wait(lock, [this] { return databases_ == 0 || jobs_ == 0; });
+  if (databases_ > 0) return Error(Errc::kConflict, "the database still has an open reader");
   return {};
 }
 

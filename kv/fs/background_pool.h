@@ -22,6 +22,7 @@ namespace decree::store {
 class RowsUse {
  public:
   void EngineGone();
+  void DatabaseOpened();  // each is followed by one DatabaseClosed
   void DatabaseClosed();
   void JobQueued();
   void JobDone();
@@ -34,7 +35,7 @@ class RowsUse {
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   bool engine_alive_ = true;
-  bool database_open_ = true;
+  std::size_t databases_ = 0;
   std::size_t jobs_ = 0;
 };
 

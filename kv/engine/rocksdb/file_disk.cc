@@ -60,6 +60,7 @@ class FileDisk : public Disk {
   DiskSpace space() const override {
     const DiskSpace space = parts_.reserve->Measure(parts_.rows->Demand());
     parts_.log->SetBudget(parts_.reserve->log_budget_bytes());
+    parts_.rows->CloseIdleDatabases();
     // Not on the pool of flushes, whose threads may all be waiting for space.
     if (parts_.reserve->ClaimResize()) {
       parts_.pools.reads->Submit(nullptr, [reserve = parts_.reserve] { reserve->Resize(); });

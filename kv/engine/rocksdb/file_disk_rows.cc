@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "kv/base/bug.h"
-#include "kv/engine/rocksdb/deferred_engine.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 
 namespace decree::store {
@@ -15,6 +14,10 @@ namespace {
 constexpr std::string_view kNew = ".new";
 
 std::string NameOf(ReplicaKey key) { return ToString(key.shard) + "-" + ToString(key.replica); }
+
+bool IsDataFile(const std::string& name) {
+  return name.ends_with(".sst") || name.ends_with(".blob");
+}
 
 std::optional<ReplicaKey> KeyOf(const std::string& name) {
   ReplicaKey key;
@@ -52,7 +55,7 @@ Result<bool> FileDiskRows::NeverCreated(const std::string& path) const {
   const Result<std::vector<std::string>> names = files_->List(path);
   if (!names) return names.error();
   return std::none_of(names->begin(), names->end(), [](const std::string& name) {
-    return name == "CURRENT" || name.ends_with(".sst") || name.ends_with(".blob");
+    return name == "CURRENT" || IsDataFile(name);
   });
 }
 
@@ -106,7 +109,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::Open(ReplicaKey key) {
   if (Status closed = AwaitClosed(key); !closed) return closed.error();
   std::unique_lock lock(mutex_);
   if (Status unused = CheckUnused(key); !unused) return unused.error();
-  return OpenAndUnlock(key, std::move(lock));
+  return OpenAndUnlock(key, RocksAccess::kReadOnly, std::move(lock));
 }
 
 // One more replica: refused unless there is a descriptor for its manifest and one for a table.
@@ -127,7 +130,7 @@ Status FileDiskRows::MakeRoom(const std::string& path) {
 }
 
 // The entry in uses_ keeps others away from the directory, so databases open side by side.
-Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key,
+Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key, RocksAccess access,
                                                             std::unique_lock<std::mutex> lock) {
   const std::string path = RowPath(key);
   if (Status finished = FinishReplace(path); !finished) return finished.error();
@@ -139,27 +142,48 @@ Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key,
   }
   const auto use = uses_[key] = std::make_shared<RowsUse>();
   lock.unlock();
-  if (*create) {  // the pools stop before this object goes
-    return NewDeferredEngine([this, path, use] { return OpenDatabase(path, true, use); }, pools_,
-                             use);
-  }
-  Result<std::unique_ptr<Engine>> engine = OpenDatabase(path, false, use);
-  if (!engine) {
-    use->EngineGone();
-    use->DatabaseClosed();
-  }
-  return engine;
+  LazyDatabase::Options options{path, staging_, shared_, pools_, use};
+  auto database = *create ? std::make_shared<LazyDatabase>(std::move(options), nullptr, nullptr)
+                          : OpenExisting(std::move(options), access);
+  if (database) return NewLazyEngine(*std::move(database), databases_);
+  use->EngineGone();
+  return database.error();
 }
 
-Result<std::unique_ptr<Engine>> FileDiskRows::OpenDatabase(const std::string& path, bool create,
-                                                           std::shared_ptr<RowsUse> use) {
-  if (create) {
-    if (Status synced = SyncRows(); !synced) return synced.error();
+Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::Options options,
+                                                                 RocksAccess access) {
+  if (access == RocksAccess::kReadOnly) {
+    auto settled = OpenIfSettled(options);
+    if (!settled) return settled.error();
+    if (*settled) return std::make_shared<LazyDatabase>(std::move(options), nullptr, *settled);
   }
-  auto database = OpenRocksDatabase(path, create, shared_, std::move(use));
-  if (!database) return database.error();
-  return std::unique_ptr<Engine>(
-      std::make_unique<RocksEngine>(*std::move(database), pools_, staging_));
+  auto writable = OpenRocksDatabase(options.path, false, shared_, options.use);
+  if (!writable) return writable.error();
+  return std::make_shared<LazyDatabase>(std::move(options), *std::move(writable), nullptr);
+}
+
+// Opens the database read-only. Null if it has a compaction to run or leftover files to delete, or
+// does not open: opening it for writing tells damage from an I/O error.
+Result<std::shared_ptr<RocksDatabase>> FileDiskRows::OpenIfSettled(
+    const LazyDatabase::Options& options) {
+  auto database = OpenRocksDatabaseReadOnly(options.path, shared_, options.use);
+  if (!database) return std::shared_ptr<RocksDatabase>();
+  const Result<std::vector<std::string>> names = files_->List(options.path);
+  if (!names) return names.error();
+  const auto data_files = static_cast<std::size_t>(std::ranges::count_if(*names, IsDataFile));
+  if ((*database)->NeedsCompaction() || (*database)->CountDataFiles() != data_files) {
+    return std::shared_ptr<RocksDatabase>();
+  }
+  // The replica takes these rows for durable, but a killed process may not have synced their last
+  // change. Tables are synced before the manifest names them.
+  for (const std::string& name : *names) {
+    if (!name.starts_with("MANIFEST-")) continue;
+    const auto manifest = files_->Open(options.path + "/" + name, File::Mode::kReadWrite);
+    if (!manifest) return manifest.error();
+    if (Status synced = (*manifest)->Sync(); !synced) return synced.error();
+  }
+  if (Status synced = files_->SyncDirectory(options.path); !synced) return synced.error();
+  return database;
 }
 
 // Out of the way at once, its bytes freed afterwards. What is left is removed at the next start.
@@ -250,7 +274,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::Replace(ReplicaKey key, const std:
     return renamed.error();
   }
   if (Status synced = SyncRows(); !synced) return synced.error();
-  return OpenAndUnlock(key, std::move(lock));
+  return OpenAndUnlock(key, RocksAccess::kReadWrite, std::move(lock));
 }
 
 }  // namespace decree::store

@@ -11,6 +11,7 @@
 
 #include "kv/base/ids.h"
 #include "kv/engine/disk.h"
+#include "kv/engine/rocksdb/lazy_engine.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
 #include "kv/fs/files.h"
@@ -39,6 +40,7 @@ class FileDiskRows {
   Status CheckStaged(const std::string& staged, const FileChecksums& sums);
   void Count(DiskCounts& counts) const { shared_->Count(counts); }
   void AllowBlobFiles() { shared_->AllowBlobFiles(); }
+  void CloseIdleDatabases() { databases_->CloseIdle(shared_->Now()); }
   SpaceDemand Demand() const { return shared_->Demand(); }
   // Puts the synced and checked files of a staging directory in the place of the replica's rows,
   // and opens them.
@@ -49,9 +51,11 @@ class FileDiskRows {
   Status AwaitClosed(ReplicaKey key);
   Status CheckUnused(ReplicaKey key) const;
   Result<bool> NeverCreated(const std::string& path) const;
-  Result<std::unique_ptr<Engine>> OpenAndUnlock(ReplicaKey key, std::unique_lock<std::mutex> lock);
-  Result<std::unique_ptr<Engine>> OpenDatabase(const std::string& path, bool create,
-                                               std::shared_ptr<RowsUse> use);
+  Result<std::unique_ptr<Engine>> OpenAndUnlock(ReplicaKey key, RocksAccess access,
+                                                std::unique_lock<std::mutex> lock);
+  Result<std::shared_ptr<LazyDatabase>> OpenExisting(LazyDatabase::Options options,
+                                                     RocksAccess access);
+  Result<std::shared_ptr<RocksDatabase>> OpenIfSettled(const LazyDatabase::Options& options);
   Status MakeRoom(const std::string& path);
   Status MoveAside(const std::string& path);
   Status TakeOut(ReplicaKey key, Status (FileDiskRows::*aside)(const std::string& path));
@@ -65,6 +69,7 @@ class FileDiskRows {
   const std::shared_ptr<RocksShared> shared_;
   const EnginePools pools_;
   const std::shared_ptr<Files> files_;
+  const std::shared_ptr<LazyDatabases> databases_ = std::make_shared<LazyDatabases>();
   std::mutex mutex_;  // of uses_, and of the names in rows/
   std::map<ReplicaKey, std::shared_ptr<RowsUse>> uses_;
   const std::uint64_t open_files_;

@@ -1,6 +1,7 @@
 #include "kv/engine/rocksdb/rocks_engine.h"
 
 #include <rocksdb/db.h>
+#include <rocksdb/metadata.h>
 #include <rocksdb/write_batch.h>
 
 #include <cstdlib>
@@ -46,11 +47,25 @@ Error EngineClosed(const RocksDatabase& database) {
   return Error(Errc::kCancelled, database.path() + ": the database is closed");
 }
 
+Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
+                                                    const rocksdb::Options& options,
+                                                    RocksAccess access,
+                                                    std::shared_ptr<RocksShared> shared,
+                                                    std::shared_ptr<RowsUse> use) {
+  std::unique_ptr<rocksdb::DB> db;
+  if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
+    return RocksError(status, path);
+  }
+  if (const auto status = CheckBlobFiles(*db); !status.ok()) return RocksError(status, path);
+  return std::make_shared<RocksDatabase>(path, std::move(db), std::move(shared), std::move(use));
+}
+
 }  // namespace
 
 RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db,
                              std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use)
     : path_(std::move(path)), shared_(std::move(shared)), db_(std::move(db)), use_(std::move(use)) {
+  use_->DatabaseOpened();
   shared_->OnDatabaseOpened();
   shared_->counts().LookAt(*db_);
 }
@@ -58,6 +73,8 @@ RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db,
 RocksDatabase::~RocksDatabase() {
   const rocksdb::DB* const closed = db_.get();
   db_.reset();
+  pinned_files_.reset();
+  successor_.reset();
   shared_->counts().Forget(closed, path_);
   shared_->OnDatabaseClosed();
   use_->DatabaseClosed();
@@ -79,6 +96,31 @@ Status RocksDatabase::Flush() {
 }
 
 std::uint64_t RocksDatabase::bytes() const { return LiveFileBytes(*db_) + unflushed_bytes(); }
+
+// In this order, because a compaction counts as running before it stops being pending.
+bool RocksDatabase::NeedsCompaction() const {
+  using Properties = rocksdb::DB::Properties;
+  return Property(*db_, Properties::kCompactionPending) > 0 ||
+         Property(*db_, Properties::kNumRunningCompactions) > 0;
+}
+
+std::size_t RocksDatabase::CountDataFiles() const {
+  rocksdb::ColumnFamilyMetaData metadata;
+  db_->GetColumnFamilyMetaData(&metadata);
+  return metadata.file_count + metadata.blob_file_count;
+}
+
+std::uint64_t RocksDatabase::version() const {
+  return Property(*db_, rocksdb::DB::Properties::kCurrentSuperVersionNumber);
+}
+
+// RocksDB deletes no file that an iterator could read. A view would do too, but releasing its
+// snapshot starts a compaction.
+void RocksDatabase::PinFiles(std::shared_ptr<RocksDatabase> writable, RocksDatabase& reader) {
+  DECREE_CHECK(!reader.pinned_files_ && writable->path_ == reader.path_);
+  reader.pinned_files_.reset(writable->db_->NewIterator(IteratorOptions()));
+  reader.successor_ = std::move(writable);
+}
 
 Status RocksDatabase::Compact() {
   compaction_queued_ = false;
@@ -122,14 +164,6 @@ Status RocksDatabase::RewriteUpTo(std::uint64_t last_blob_file) {
 RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools,
                          std::string staging)
     : database_(std::move(database)), pools_(std::move(pools)), staging_(std::move(staging)) {}
-
-// Closing a database takes milliseconds, which a worker does not have.
-RocksEngine::~RocksEngine() {
-  const std::shared_ptr<RowsUse> use = database_->use();
-  use->EngineGone();
-  database_->CancelCompaction();
-  pools_.jobs->Submit(use, [database = std::move(database_)] {});
-}
 
 Status RocksEngine::Write(RowBatch&& batch) {
   rocksdb::WriteBatch writes(SizeOf(batch));
@@ -239,12 +273,13 @@ Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(const std::string& path
                                                          std::shared_ptr<RowsUse> use) {
   rocksdb::Options options = shared->RowOptions();
   options.create_if_missing = create;
-  std::unique_ptr<rocksdb::DB> db;
-  if (const auto status = OpenRocks(options, path, RocksAccess::kReadWrite, &db); !status.ok()) {
-    return RocksError(status, path);
-  }
-  if (const auto status = CheckBlobFiles(*db); !status.ok()) return RocksError(status, path);
-  return std::make_shared<RocksDatabase>(path, std::move(db), std::move(shared), std::move(use));
+  return OpenInstance(path, options, RocksAccess::kReadWrite, std::move(shared), std::move(use));
+}
+
+Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabaseReadOnly(
+    const std::string& path, std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use) {
+  const rocksdb::Options options = shared->ReadOnlyRowOptions();
+  return OpenInstance(path, options, RocksAccess::kReadOnly, std::move(shared), std::move(use));
 }
 
 }  // namespace decree::store

@@ -13,7 +13,8 @@
 
 namespace rocksdb {
 class DB;
-}
+class Iterator;
+}  // namespace rocksdb
 
 namespace decree::store {
 
@@ -37,6 +38,11 @@ class RocksDatabase {
   Status CollectBlobs();  // as Compact, but only if enough of the blob files is garbage
   bool disk_full() const { return shared_->disk_full(); }
   bool opens_blob_file() const { return shared_->blob_openings().AnyIn(path_); }
+  bool NeedsCompaction() const;  // or one is running
+  std::size_t CountDataFiles() const;
+  std::uint64_t version() const;  // changes with every flush and compaction
+  // Keeps this database and its present files until `reader`, a read-only instance, is closed.
+  static void PinFiles(std::shared_ptr<RocksDatabase> writable, RocksDatabase& reader);
   void CancelCompaction() { closing_ = true; }
   std::uint64_t bytes() const;  // of tables, blob files and unflushed rows
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by
@@ -58,6 +64,8 @@ class RocksDatabase {
   const std::shared_ptr<RocksShared> shared_;  // outlives db_: cache, write buffers, logger
   std::unique_ptr<rocksdb::DB> db_;
   const std::shared_ptr<RowsUse> use_;
+  std::shared_ptr<RocksDatabase> successor_;         // see PinFiles
+  std::unique_ptr<rocksdb::Iterator> pinned_files_;  // of successor_
   std::atomic<std::uint64_t> written_bytes_{0};
   std::atomic<std::uint64_t> flushed_bytes_{0};
   std::atomic<std::uint64_t> flushes_{0};
@@ -80,7 +88,6 @@ class RocksEngine : public Engine {
  public:
   // `staging` is a directory for checkpoints on the same file system.
   RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools, std::string staging);
-  ~RocksEngine() override;
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override;
@@ -97,11 +104,13 @@ class RocksEngine : public Engine {
   std::uint64_t ApproximateBytes() const override;
   std::uint64_t UnflushedBytes() const override;
 
+  const std::shared_ptr<RocksDatabase>& database() const { return database_; }
+
  private:
   void SubmitRead(Task read);
   void SubmitCompaction(Status (RocksDatabase::*compact)(), Done done);
 
-  std::shared_ptr<RocksDatabase> database_;
+  const std::shared_ptr<RocksDatabase> database_;
   const EnginePools pools_;
   const std::string staging_;
   mutable bool stalled_ = false;                        // as it was last seen
@@ -112,5 +121,8 @@ class RocksEngine : public Engine {
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(
     const std::string& path, bool create, std::shared_ptr<RocksShared> shared,
     std::shared_ptr<RowsUse> use = std::make_shared<RowsUse>());
+// Writes nothing, holds no descriptor of its own, and is not visited by RocksDB's timer.
+Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabaseReadOnly(
+    const std::string& path, std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use);
 
 }  // namespace decree::store

@@ -56,6 +56,22 @@ std::shared_ptr<rocksdb::Env> RowEnv(const std::shared_ptr<FileCache>& tables,
                 ReserveUse::kTables);
 }
 
+// On closing a read-only instance, some versions of RocksDB 11 delete the tables that it does not
+// know (facebook/rocksdb#14881). Those may belong to the writable instance that replaced it.
+class FilesWithoutDelete : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+  const char* Name() const override { return "DecreeFilesWithoutDelete"; }
+  rocksdb::IOStatus DeleteFile(const std::string& /*path*/, const rocksdb::IOOptions& /*options*/,
+                               rocksdb::IODebugContext* /*debug*/) override {
+    return rocksdb::IOStatus::OK();
+  }
+};
+
+std::shared_ptr<rocksdb::Env> WithoutDelete(const rocksdb::Env& env) {
+  return rocksdb::NewCompositeEnv(std::make_shared<FilesWithoutDelete>(env.GetFileSystem()));
+}
+
 // Snapshots, backups and data directories pass between builds with different RocksDB versions, so
 // every table must be readable by 7.8. Later versions default to formats that it rejects.
 rocksdb::BlockBasedTableOptions PortableTableOptions() {
@@ -87,6 +103,7 @@ RocksShared::RocksShared(const RocksSharedOptions& options)
       write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes)),
       logger_(std::make_shared<SinkLogger>(options.log)),
       row_env_(options.env ? options.env : RowEnv(tables_, blob_openings_, options)),
+      read_only_env_(options.env ? options.env : WithoutDelete(*row_env_)),
       env_(options.env ? options.env
                        : OwnEnv(rocksdb::FileSystem::Default(), options, ReserveUse::kEssential)) {
   env_->IncBackgroundThreadsIfNeeded(options.background_threads, rocksdb::Env::LOW);
@@ -149,6 +166,9 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.max_bytes_for_level_base = std::uint64_t{32} << 20;
   options.target_file_size_base = std::uint64_t{8} << 20;
   options.target_file_size_multiplier = 2;
+  // No compaction starts because of a table's age: opening an idle database must not delete tables
+  // before they are pinned for the readers of its read-only instance.
+  options.ttl = 0;
   options.allow_concurrent_memtable_write = false;  // one writer
   options.enable_write_thread_adaptive_yield = false;
   options.avoid_flush_during_shutdown = true;
@@ -160,6 +180,13 @@ rocksdb::Options RocksShared::RowOptions() const {
   // RocksDB's own collection rewrites the oldest quarter of the files in every compaction, with or
   // without garbage. RocksDatabase::CollectBlobs replaces it.
   options.enable_blob_garbage_collection = false;
+  return options;
+}
+
+rocksdb::Options RocksShared::ReadOnlyRowOptions() const {
+  rocksdb::Options options = RowOptions();
+  options.env = read_only_env_.get();
+  options.disable_auto_compactions = true;
   return options;
 }
 

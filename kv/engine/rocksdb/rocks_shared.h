@@ -9,6 +9,7 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -53,6 +54,8 @@ class RocksShared {
   // Rows of a replica: WAL off (the disk's log replays what a crash loses), so nothing is flushed
   // on closing either.
   rocksdb::Options RowOptions() const;
+  // The same for a read-only instance, which may still be open when a writable one takes over.
+  rocksdb::Options ReadOnlyRowOptions() const;
   // Databases that are opened from now on write blob files. Needs RocksDB's threads. Any thread.
   void AllowBlobFiles() { blob_files_ = true; }
   FileCache& tables() const { return *tables_; }  // the descriptors of all replicas' tables
@@ -60,6 +63,7 @@ class RocksShared {
   // The disk's facts: few, small, each write synced.
   rocksdb::Options FactOptions() const;
   const std::shared_ptr<Files>& files() const { return options_.files; }
+  std::chrono::nanoseconds Now() const { return std::chrono::nanoseconds(env_->NowNanos()); }
   void Count(DiskCounts& counts) const;
   SpaceDemand Demand() const;
   bool disk_full() const;
@@ -87,6 +91,7 @@ class RocksShared {
   const std::shared_ptr<FileCache> tables_ = std::make_shared<FileCache>(SIZE_MAX);
   const std::shared_ptr<BlobOpenings> blob_openings_ = std::make_shared<BlobOpenings>();
   const std::shared_ptr<rocksdb::Env> row_env_;
+  const std::shared_ptr<rocksdb::Env> read_only_env_;
   const std::shared_ptr<rocksdb::Env> env_;  // its threads serve every database of the process
   std::atomic<bool> blob_files_{false};
   std::mutex databases_mutex_;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "kv/state/kv_reads.h"
@@ -136,7 +137,9 @@ void ReadExecutor::Finish(std::uint64_t id, Body body) {
 void ReadExecutor::Close(const RpcResponse& answer) {
   DECREE_CHECK(context_.closed());
   if (!pending_.empty()) SOMETIMES(replica_closed_during_a_read);
-  for (const auto& [id, read] : std::exchange(pending_, {})) read.reply(answer);
+  RpcResponse response = answer;
+  if (DECREE_BUG_INTERRUPTED_READ_IS_ABSENT) response.code = Errc::kNotFound;
+  for (const auto& [id, read] : std::exchange(pending_, {})) read.reply(response);
 }
 
 }  // namespace decree::node

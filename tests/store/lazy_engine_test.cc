@@ -1,10 +1,11 @@
-// A replica gets its database only when it needs one. The conformance suite of Engine covers the
-// rest.
+// A replica's database is created, and opened for writing, only when that is needed. The
+// conformance suite of Engine covers the rest.
 #include <gtest/gtest.h>
 
 #include <filesystem>
 #include <fstream>
 #include <future>
+#include <set>
 
 #include "kv/engine/rocksdb/file_disk.h"
 #include "tests/store/temp_dir.h"
@@ -13,9 +14,9 @@
 namespace decree::store {
 namespace {
 
-class DeferredEngineTest : public testing::Test {
+class LazyEngineTest : public testing::Test {
  protected:
-  DeferredEngineTest() {
+  LazyEngineTest() {
     FileDiskOptions options;
     options.path = dir_.Sub("data");
     options.segment_bytes = 1 << 16;
@@ -33,12 +34,25 @@ class DeferredEngineTest : public testing::Test {
     return std::filesystem::exists(disk_->RowsPath(Key(1, 1)) + "/CURRENT");
   }
 
+  std::set<std::string> FileNames() {
+    AwaitBackgroundJobs();
+    std::set<std::string> names;
+    for (const auto& file : std::filesystem::directory_iterator(disk_->RowsPath(Key(1, 1)))) {
+      names.insert(file.path().filename());
+    }
+    return names;
+  }
+  void Reopen() {
+    engine_.reset();
+    engine_ = disk_->OpenRows(Key(1, 1)).value();
+  }
+
   TempDir dir_;
   std::unique_ptr<Disk> disk_;
   std::unique_ptr<Engine> engine_;
 };
 
-TEST_F(DeferredEngineTest, TheFirstFlushCreatesTheDatabase) {
+TEST_F(LazyEngineTest, TheFirstFlushCreatesTheDatabase) {
   ASSERT_TRUE(WriteRow(*engine_, "k", "1"));
   const auto earlier = engine_->View();
   EXPECT_FALSE(HasDatabase());
@@ -50,7 +64,7 @@ TEST_F(DeferredEngineTest, TheFirstFlushCreatesTheDatabase) {
   EXPECT_EQ(RowOr(disk_->OpenRows(Key(1, 1)).value()->Get("k")), "1");
 }
 
-TEST_F(DeferredEngineTest, NoWriteIsLostWhileManyRowsMoveIntoTheDatabase) {
+TEST_F(LazyEngineTest, NoWriteIsLostWhileManyRowsMoveIntoTheDatabase) {
   const std::string value(1000, 'v');
   for (int i = 0; i < 3000; ++i) {
     ASSERT_TRUE(WriteRow(*engine_, std::to_string(i), value));
@@ -60,7 +74,7 @@ TEST_F(DeferredEngineTest, NoWriteIsLostWhileManyRowsMoveIntoTheDatabase) {
   for (int i = 0; i < 3000; ++i) ASSERT_EQ(RowOr(engine_->Get(std::to_string(i))), value) << i;
 }
 
-TEST_F(DeferredEngineTest, AFailedCreationFailsTheFlushAndLaterWrites) {
+TEST_F(LazyEngineTest, AFailedCreationFailsTheFlushAndLaterWrites) {
   std::filesystem::remove(disk_->RowsPath(Key(1, 1)));
   std::ofstream(disk_->RowsPath(Key(1, 1))) << "not a directory";
   ASSERT_TRUE(WriteRow(*engine_, "k", "1"));
@@ -68,11 +82,38 @@ TEST_F(DeferredEngineTest, AFailedCreationFailsTheFlushAndLaterWrites) {
   EXPECT_FALSE(WriteRow(*engine_, "k", "2"));
 }
 
-TEST_F(DeferredEngineTest, ItCanBeRemovedWhileItsDatabaseIsBeingCreated) {
+TEST_F(LazyEngineTest, ItCanBeRemovedWhileItsDatabaseIsBeingCreated) {
   ASSERT_TRUE(WriteRow(*engine_, "k", std::string(1 << 20, 'v')));
   engine_.reset();
   ASSERT_TRUE(disk_->RemoveRows(Key(1, 1)));
   EXPECT_FALSE(HasDatabase());
+}
+
+TEST_F(LazyEngineTest, AnExistingDatabaseIsOpenedForWritingByTheFirstFlushOfAChange) {
+  ASSERT_TRUE(engine_->Write({{"kept", "1"}, {"replaced", "1"}, {"deleted", "1"}}));
+  ASSERT_TRUE(FlushAndWait(*engine_));
+  const std::set<std::string> before = FileNames();
+  Reopen();
+  ASSERT_TRUE(FlushAndWait(*engine_));
+  ASSERT_TRUE(engine_->Write({{"replaced", "2"}, {"deleted", std::nullopt}}));
+  const auto rows = [this] {
+    return RowOr(engine_->Get("kept")) + RowOr(engine_->View()->Get("replaced")) +
+           engine_->Get("deleted").value().value_or("-");
+  };
+  EXPECT_EQ(rows(), "12-");
+  EXPECT_EQ(FileNames(), before);
+  ASSERT_TRUE(FlushAndWait(*engine_));
+  Reopen();
+  EXPECT_EQ(rows(), "12-");
+}
+
+TEST_F(LazyEngineTest, ATableThatACrashLeftBehindIsDeletedAtOnce) {
+  ASSERT_TRUE(WriteRow(*engine_, "k", "1"));
+  ASSERT_TRUE(FlushAndWait(*engine_));
+  std::ofstream(disk_->RowsPath(Key(1, 1)) + "/000900.sst") << "unfinished";
+  Reopen();
+  EXPECT_FALSE(FileNames().contains("000900.sst"));
+  EXPECT_EQ(RowOr(engine_->Get("k")), "1");
 }
 
 }  // namespace

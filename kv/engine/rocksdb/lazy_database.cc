@@ -1,0 +1,176 @@
+#include "kv/engine/rocksdb/lazy_database.h"
+
+#include <utility>
+
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::store {
+
+// It counts as an open database, because a job may still be about to open one.
+LazyDatabase::LazyDatabase(Options options, std::shared_ptr<RocksDatabase> writable,
+                           std::shared_ptr<RocksDatabase> read_only)
+    : options_(std::move(options)) {
+  DECREE_CHECK(!writable || !read_only);
+  options_.use->DatabaseOpened();
+  layers_ = writable ? WritableLayers(std::move(writable)) : ReadOnlyLayers(std::move(read_only));
+}
+
+LazyDatabase::~LazyDatabase() {
+  layers_ = {};
+  options_.use->DatabaseClosed();
+}
+
+LazyDatabase::Layers LazyDatabase::ReadOnlyLayers(std::shared_ptr<RocksDatabase> database) const {
+  const auto deletes = database ? SortedRows::Deletes::kKeep : SortedRows::Deletes::kDrop;
+  return {nullptr, std::make_shared<const SortedRows>(deletes), std::move(database)};
+}
+
+LazyDatabase::Layers LazyDatabase::WritableLayers(std::shared_ptr<RocksDatabase> database) const {
+  return {std::make_shared<RocksEngine>(std::move(database), options_.pools, options_.staging),
+          nullptr, nullptr};
+}
+
+LazyDatabase::Layers LazyDatabase::layers() const {
+  const std::lock_guard lock(mutex_);
+  return layers_;
+}
+
+LazyDatabase::Layers LazyDatabase::LayersToChange() {
+  const std::lock_guard lock(mutex_);
+  ++changes_;
+  return layers_;
+}
+
+Status LazyDatabase::Write(RowBatch&& batch) {
+  std::unique_lock lock(mutex_);
+  ++changes_;
+  if (failure_) return *failure_;
+  if (const std::shared_ptr<RocksEngine> engine = layers_.writable) {
+    lock.unlock();
+    return engine->Write(std::move(batch));
+  }
+  layers_.changes = std::make_shared<const SortedRows>(layers_.changes->With(std::move(batch)));
+  if (layers_.changes->bytes() >= kOpenDatabaseAtBytes && !std::exchange(opening_, true)) {
+    lock.unlock();
+    OpenInBackground();
+  }
+  return {};
+}
+
+void LazyDatabase::OpenInBackground() {
+  options_.pools.jobs->Submit(options_.use, [self = shared_from_this()] {
+    [[maybe_unused]] const auto reported_by_write = self->OpenForWriting();
+    const std::lock_guard lock(self->mutex_);
+    self->opening_ = false;
+  });
+}
+
+Result<std::shared_ptr<RocksDatabase>> LazyDatabase::OpenWritable(RocksDatabase* read_only) const {
+  const bool create = read_only == nullptr;
+  if (create) {
+    const Status named = options_.shared->files()->SyncDirectory(DirectoryOf(options_.path));
+    if (!named) return named.error();
+  }
+  auto database = OpenRocksDatabase(options_.path, create, options_.shared, options_.use);
+  if (database && read_only != nullptr) {
+    SOMETIMES(read_only_database_opened_for_writing);
+    RocksDatabase::PinFiles(*database, *read_only);  // its views may outlive the next compaction
+  }
+  return database;
+}
+
+Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
+  const std::lock_guard transition(transition_mutex_);
+  Layers before;  // these two may close a database, so they are destroyed without mutex_
+  Layers after;
+  std::unique_lock lock(mutex_);
+  ++changes_;
+  if (!shut_down_ && !failure_ && !layers_.writable) {
+    before = layers_;
+    lock.unlock();
+    auto opened = OpenWritable(before.read_only.get());
+    if (!opened && opened.error() == Errc::kBusy) return opened.error();
+    if (opened) after = WritableLayers(*std::move(opened));
+    lock.lock();
+    if (!opened) {
+      failure_ = opened.error();
+    } else if (!shut_down_) {
+      const Status written = after.writable->Write(layers_.changes->ToBatch());
+      if (written) layers_ = after;
+      if (!written) failure_ = written.error();
+    }
+  }
+  if (shut_down_) return Error(Errc::kCancelled, options_.path + ": the database is closed");
+  if (failure_) return *failure_;
+  return layers_.writable;
+}
+
+// The job does not hold this object while it is queued, or removing the replica would wait for the
+// compactions of others.
+void LazyDatabase::CloseIfIdle(std::chrono::nanoseconds now) {
+  std::unique_lock lock(mutex_);
+  if (!layers_.writable || closing_) return;
+  if (std::exchange(changes_when_idle_, changes_) != changes_) idle_since_ = now;
+  const bool large_flush = layers_.writable->UnflushedBytes() >= kOpenDatabaseAtBytes / 4;
+  const std::chrono::seconds limit =
+      large_flush ? kFlushAndCloseDatabaseAfter : kCloseDatabaseAfter;
+  if (now - idle_since_ < limit || layers_.writable->DiskFull()) return;
+  closing_ = true;
+  const std::uint64_t changes = changes_;
+  lock.unlock();
+  options_.pools.compactions->Submit(
+      nullptr, [weak = weak_from_this(), use = options_.use, changes] {
+        use->JobQueued();
+        if (const auto self = weak.lock()) {
+          self->Close(changes);
+          const std::lock_guard done(self->mutex_);
+          self->closing_ = false;
+          ++self->changes_;  // if it is still open, the next attempt waits again
+        }
+        use->JobDone();
+      });
+}
+
+// Gives up if anything else uses the database. Two writable instances of one directory would delete
+// each other's files, so this one has to be gone before transition_mutex_ is released.
+void LazyDatabase::Close(std::uint64_t changes) {
+  const std::lock_guard transition(transition_mutex_);
+  std::shared_ptr<RocksDatabase> database;
+  const auto is_unused = [&] {
+    return !shut_down_ && changes_ == changes && layers_.writable.use_count() == 1 &&
+           database.use_count() == 2;
+  };
+  {
+    const std::lock_guard lock(mutex_);
+    if (layers_.writable) database = layers_.writable->database();
+    if (!is_unused()) return;
+  }
+  const bool flush = database->unflushed_bytes() > 0 && !DECREE_BUG_IDLE_DATABASE_NOT_FLUSHED;
+  if (flush && !database->Flush()) return;
+  const std::uint64_t version = database->version();
+  if (database->NeedsCompaction()) return;
+  auto read_only = OpenRocksDatabaseReadOnly(options_.path, options_.shared, options_.use);
+  if (!read_only) return;  // the writable instance goes on, and reports damage when it meets it
+  const std::lock_guard lock(mutex_);
+  if (!is_unused() || database->NeedsCompaction() || database->version() != version) return;
+  SOMETIMES(idle_database_closed);
+  layers_ = ReadOnlyLayers(*std::move(read_only));
+}
+
+// Closing a database takes milliseconds, which a worker does not have.
+void LazyDatabase::Shutdown() {
+  Layers layers;
+  {
+    const std::lock_guard lock(mutex_);
+    shut_down_ = true;
+    layers = std::exchange(layers_, {});
+  }
+  options_.use->EngineGone();
+  if (layers.writable) layers.writable->database()->CancelCompaction();
+  if (!layers.writable && !layers.read_only) return;
+  options_.pools.jobs->Submit(options_.use, [closed = std::move(layers)] {});
+}
+
+}  // namespace decree::store

@@ -1,0 +1,83 @@
+// A replica's database, which is open for writing only while it is in use (S6). Otherwise it is
+// open read-only or does not exist yet, and writes stay in memory until they are flushed or grow
+// large. Background threads open and close it, so no request waits for that.
+//
+// Nothing was durable before a flush anyway. The log's trim record says that a database must exist,
+// so a lost one is still detected (P9).
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/sorted_rows.h"
+
+namespace decree::store {
+
+// About what an empty database takes in memory. More changes than this open the database.
+inline constexpr std::uint64_t kOpenDatabaseAtBytes = std::uint64_t{128} << 10;
+// A database closes after this long without a write. The longer time applies if that takes a large
+// flush: otherwise a slow stream of writes would produce many small tables.
+inline constexpr std::chrono::seconds kCloseDatabaseAfter{10};
+inline constexpr std::chrono::minutes kFlushAndCloseDatabaseAfter{10};
+
+// Thread-safe.
+class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
+ public:
+  struct Options {
+    std::string path;
+    std::string staging;  // as for RocksEngine
+    std::shared_ptr<RocksShared> shared;
+    EnginePools pools;
+    std::shared_ptr<RowsUse> use;
+  };
+  // Where the rows are: in `writable`, or else in `changes` on top of `read_only`.
+  struct Layers {
+    std::shared_ptr<RocksEngine> writable;
+    std::shared_ptr<const SortedRows> changes;
+    std::shared_ptr<RocksDatabase> read_only;  // null: there is no database
+  };
+
+  // At most one of the two is set. A read-only database must be durable and need no compaction.
+  LazyDatabase(Options options, std::shared_ptr<RocksDatabase> writable,
+               std::shared_ptr<RocksDatabase> read_only);
+  ~LazyDatabase();
+  LazyDatabase(const LazyDatabase&) = delete;
+  LazyDatabase& operator=(const LazyDatabase&) = delete;
+
+  const Options& options() const { return options_; }
+  Layers layers() const;
+  // The same for a caller that may change the database, which postpones closing it.
+  Layers LayersToChange();
+  Status Write(RowBatch&& batch);
+  // Waits for the disk. After kBusy it may be called again; any other error fails all later writes.
+  Result<std::shared_ptr<RocksEngine>> OpenForWriting();
+  // Call it regularly. It starts a job that closes a database which has not changed for a while.
+  void CloseIfIdle(std::chrono::nanoseconds now);
+  void Shutdown();  // the engine is gone
+
+ private:
+  Layers ReadOnlyLayers(std::shared_ptr<RocksDatabase> database) const;
+  Layers WritableLayers(std::shared_ptr<RocksDatabase> database) const;
+  void OpenInBackground();
+  Result<std::shared_ptr<RocksDatabase>> OpenWritable(RocksDatabase* read_only) const;
+  void Close(std::uint64_t changes);
+
+  const Options options_;
+  std::mutex transition_mutex_;  // held while the database opens or closes
+  mutable std::mutex mutex_;     // of everything below; never held while waiting for the disk
+  Layers layers_;
+  std::optional<Error> failure_;
+  bool shut_down_ = false;
+  bool opening_ = false;       // a job is queued
+  bool closing_ = false;       // likewise
+  std::uint64_t changes_ = 1;  // counts the calls that may have changed the database
+  std::uint64_t changes_when_idle_ = 0;
+  std::chrono::nanoseconds idle_since_{};
+};
+
+}  // namespace decree::store

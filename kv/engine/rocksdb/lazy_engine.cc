@@ -1,0 +1,152 @@
+#include "kv/engine/rocksdb/lazy_engine.h"
+
+#include <optional>
+#include <utility>
+
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "kv/engine/rocksdb/rocks_view.h"
+
+namespace decree::store {
+namespace {
+
+constexpr std::uint64_t kStallAtBytes = std::uint64_t{16} << 20;
+constexpr std::chrono::seconds kIdlePassInterval{2};
+
+using Layers = LazyDatabase::Layers;
+
+StoredRow GetFrom(const Layers& layers, std::string_view key, ReadMode mode) {
+  if (layers.writable) return GetRocksRow(*layers.writable->database(), key, mode);
+  if (const SortedRows::Row* changed = layers.changes->Find(key)) return changed->value;
+  if (!layers.read_only) return std::optional<std::string>();
+  return GetRocksRow(*layers.read_only, key, mode);
+}
+
+std::unique_ptr<RowView> ViewOfLayers(const Layers& layers) {
+  if (layers.writable) return layers.writable->View();
+  return ViewOf(layers.changes, layers.read_only ? NewRocksView(layers.read_only) : nullptr);
+}
+
+class LazyEngine : public Engine {
+ public:
+  LazyEngine(std::shared_ptr<LazyDatabase> database, std::shared_ptr<LazyDatabases> all)
+      : database_(std::move(database)), all_(std::move(all)) {
+    all_->Add(*database_);
+  }
+  ~LazyEngine() override {
+    all_->Remove(*database_);
+    database_->Shutdown();
+  }
+
+  Status Write(RowBatch&& batch) override { return database_->Write(std::move(batch)); }
+  bool Stalled() const override {
+    const Layers layers = database_->layers();
+    return layers.writable ? layers.writable->Stalled() : layers.changes->bytes() >= kStallAtBytes;
+  }
+  bool DiskFull() const override { return options().shared->disk_full(); }
+  StoredRow Get(std::string_view key) const override {
+    return GetFrom(database_->layers(), key, ReadMode::kBlocking);
+  }
+  StoredRow TryGet(std::string_view key) const override {
+    return GetFrom(database_->layers(), key, ReadMode::kNonBlocking);
+  }
+  std::unique_ptr<RowView> View() const override { return ViewOfLayers(database_->layers()); }
+
+  void GetInBackground(std::string key, std::function<void(StoredRow)> done) override {
+    const Layers layers = database_->layers();
+    if (layers.writable) return layers.writable->GetInBackground(std::move(key), std::move(done));
+    SubmitRead(layers, [layers, key = std::move(key), done = std::move(done)] {
+      done(GetFrom(layers, key, ReadMode::kBlocking));
+    });
+  }
+  void ReadInBackground(std::function<void(const RowView&)> job) override {
+    const Layers layers = database_->layers();
+    if (layers.writable) return layers.writable->ReadInBackground(std::move(job));
+    SubmitRead(layers, [layers, job = std::move(job)] { job(*ViewOfLayers(layers)); });
+  }
+
+  void Flush(Done done) override {
+    const Layers layers = database_->LayersToChange();
+    if (layers.read_only && layers.changes->size() == 0) return SucceedLater(std::move(done));
+    OnWritable(layers, &Engine::Flush, std::move(done));
+  }
+  void Checkpoint(SnapshotDone done) override {
+    OnWritable(database_->LayersToChange(), &Engine::Checkpoint, std::move(done));
+  }
+  void Compact(Done done) override {
+    const Layers layers = database_->LayersToChange();
+    if (!layers.writable && !layers.read_only) return SucceedLater(std::move(done));
+    OnWritable(layers, &Engine::Compact, std::move(done));
+  }
+  void RunInBackground(std::function<void()> job) override {
+    options().pools.jobs->Submit(options().use, std::move(job));
+  }
+
+  std::uint64_t ApproximateBytes() const override {
+    const Layers layers = database_->layers();
+    if (layers.writable) return layers.writable->ApproximateBytes();
+    return layers.changes->bytes() + (layers.read_only ? layers.read_only->bytes() : 0);
+  }
+  std::uint64_t UnflushedBytes() const override {
+    const Layers layers = database_->layers();
+    return layers.writable ? layers.writable->UnflushedBytes() : layers.changes->bytes();
+  }
+
+ private:
+  const LazyDatabase::Options& options() const { return database_->options(); }
+
+  void SucceedLater(Done done) {
+    if (done) RunInBackground([done = std::move(done)] { done({}); });
+  }
+
+  // The job holds database_, so that the rows count as open until it has ended.
+  void SubmitRead(const Layers& layers, Task read) {
+    if (layers.read_only) layers.read_only->CountBackgroundRead();
+    options().pools.reads->Submit(options().use, [database = database_, read = std::move(read)] {
+      if (database->options().use->engine_alive()) read();
+    });
+  }
+
+  template <class Callback>
+  void OnWritable(const Layers& layers, void (Engine::*operation)(Callback), Callback done) {
+    if (layers.writable) return (*layers.writable.*operation)(std::move(done));
+    if (!layers.read_only) SOMETIMES(database_created_for_a_flush);
+    const bool queued =
+        options().pools.jobs->Submit(options().use, [database = database_, operation, done] {
+          const auto engine = database->OpenForWriting();
+          if (engine) return (**engine.*operation)(done);
+          if (done) done(engine.error());
+        });
+    if (!queued && done) done(Error(Errc::kCancelled, options().path + ": the database is closed"));
+  }
+
+  const std::shared_ptr<LazyDatabase> database_;
+  const std::shared_ptr<LazyDatabases> all_;
+};
+
+}  // namespace
+
+void LazyDatabases::Add(LazyDatabase& database) {
+  const std::lock_guard lock(mutex_);
+  const bool added = by_path_.emplace(database.options().path, &database).second;
+  DECREE_CHECK(added);
+}
+
+void LazyDatabases::Remove(const LazyDatabase& database) {
+  const std::lock_guard lock(mutex_);
+  by_path_.erase(database.options().path);
+}
+
+void LazyDatabases::CloseIdle(std::chrono::nanoseconds now) {
+  const std::lock_guard lock(mutex_);
+  if (now < next_pass_) return;
+  next_pass_ = now + kIdlePassInterval;
+  for (const auto& [path, database] : by_path_) database->CloseIfIdle(now);
+}
+
+std::unique_ptr<Engine> NewLazyEngine(std::shared_ptr<LazyDatabase> database,
+                                      std::shared_ptr<LazyDatabases> all) {
+  return std::make_unique<LazyEngine>(std::move(database), std::move(all));
+}
+
+}  // namespace decree::store

@@ -1,0 +1,133 @@
+// An idle database closes for writing, and opens again, without losing a row or a reader.
+#include "kv/engine/rocksdb/lazy_database.h"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <filesystem>
+#include <future>
+#include <thread>
+
+#include "kv/engine/rocksdb/lazy_engine.h"
+#include "tests/store/temp_dir.h"
+#include "tests/store/test_disk.h"
+
+namespace decree::store {
+namespace {
+
+class LazyDatabaseTest : public testing::Test {
+ protected:
+  LazyDatabaseTest() { std::filesystem::create_directories(dir_.Sub("rows")); }
+  ~LazyDatabaseTest() override {
+    engine_.reset();
+    database_.reset();
+    pools_.compactions->Stop();
+    pools_.jobs->Stop();
+  }
+
+  static void Await(BackgroundPool& pool) {
+    std::promise<void> done;
+    pool.Submit(nullptr, [&done] { done.set_value(); });
+    done.get_future().wait();
+  }
+  void StayIdle(std::chrono::seconds time) {
+    database_->CloseIfIdle(now_);
+    database_->CloseIfIdle(now_ += time);
+    Await(*pools_.compactions);
+  }
+  bool IsWritable() {
+    Await(*pools_.jobs);
+    return database_->layers().writable != nullptr;
+  }
+  void WriteAndFlush(const std::string& key, const std::string& value) {
+    ASSERT_TRUE(WriteRow(*engine_, key, value));
+    ASSERT_TRUE(FlushAndWait(*engine_));
+    Await(*pools_.jobs);  // the job holds the database until it has ended
+  }
+
+  TempDir dir_;
+  std::chrono::seconds now_{100};
+  std::shared_ptr<RocksShared> shared_ = std::make_shared<RocksShared>(RocksSharedOptions{});
+  EnginePools pools_{.jobs = std::make_shared<BackgroundPool>(1),
+                     .compactions = std::make_shared<BackgroundPool>(1)};
+  std::shared_ptr<LazyDatabase> database_ = std::make_shared<LazyDatabase>(
+      LazyDatabase::Options{dir_.Sub("rows"), dir_.Sub("staging"), shared_, pools_,
+                            std::make_shared<RowsUse>()},
+      nullptr, nullptr);
+  std::unique_ptr<Engine> engine_ = NewLazyEngine(database_, std::make_shared<LazyDatabases>());
+};
+
+TEST_F(LazyDatabaseTest, AnIdleDatabaseClosesWithItsUnflushedRows) {
+  WriteAndFlush("flushed", "1");
+  ASSERT_TRUE(WriteRow(*engine_, "unflushed", "2"));
+  StayIdle(kCloseDatabaseAfter / 2);
+  EXPECT_TRUE(IsWritable());
+  StayIdle(kCloseDatabaseAfter);
+  EXPECT_EQ(RowOr(engine_->Get("flushed")) + RowOr(engine_->Get("unflushed")), "12");
+  EXPECT_FALSE(IsWritable());
+  WriteAndFlush("later", "3");
+  EXPECT_TRUE(IsWritable());
+}
+
+TEST_F(LazyDatabaseTest, ManyUnflushedRowsPostponeTheClosing) {
+  const std::string value(kOpenDatabaseAtBytes, 'v');
+  ASSERT_TRUE(WriteRow(*engine_, "k", value));
+  ASSERT_TRUE(IsWritable());
+  StayIdle(kCloseDatabaseAfter);
+  EXPECT_TRUE(IsWritable());
+  StayIdle(kFlushAndCloseDatabaseAfter);
+  EXPECT_FALSE(IsWritable());
+  EXPECT_EQ(RowOr(engine_->Get("k")), value);
+}
+
+TEST_F(LazyDatabaseTest, AViewKeepsTheDatabaseOpen) {
+  WriteAndFlush("k", "1");
+  auto view = engine_->View();
+  StayIdle(kCloseDatabaseAfter);
+  EXPECT_TRUE(IsWritable());
+  view.reset();
+  StayIdle(kCloseDatabaseAfter);
+  EXPECT_FALSE(IsWritable());
+}
+
+TEST_F(LazyDatabaseTest, AViewOfTheClosedDatabaseOutlivesACompaction) {
+  shared_->tables().SetLimit(1);  // the view has to open its table again
+  WriteAndFlush("k", "old");
+  StayIdle(kCloseDatabaseAfter);
+  ASSERT_FALSE(IsWritable());
+  auto view = engine_->View();
+  WriteAndFlush("k", "new");
+  std::promise<Status> compacted;
+  engine_->Compact([&compacted](Status status) { compacted.set_value(std::move(status)); });
+  ASSERT_TRUE(compacted.get_future().get());
+  EXPECT_EQ(RowOr(view->Get("k")), "old");
+  view.reset();
+  EXPECT_EQ(RowOr(engine_->Get("k")), "new");
+}
+
+TEST_F(LazyDatabaseTest, NoWriteIsLostWhileTheDatabaseClosesAndOpens) {
+  constexpr int kRows = 120;
+  std::atomic<int> written{0};
+  std::thread reader([&] {
+    for (int count = 0; count < kRows; count = written) {
+      const std::string key = std::to_string(count - 1);
+      EXPECT_TRUE(count == 0 || RowOr(engine_->Get(key)) == key) << key;
+      std::this_thread::sleep_for(std::chrono::microseconds(300));
+    }
+  });
+  for (int i = 0; i < kRows; ++i) {
+    database_->CloseIfIdle(now_);
+    database_->CloseIfIdle(now_ += kCloseDatabaseAfter);
+    std::this_thread::sleep_for(std::chrono::microseconds(i * i % 5000));  // meets every step
+    EXPECT_TRUE(WriteRow(*engine_, std::to_string(i), std::to_string(i)));
+    ++written;
+    EXPECT_TRUE(i % 3 != 0 || FlushAndWait(*engine_));
+  }
+  reader.join();
+  for (int i = 0; i < kRows; ++i) {
+    EXPECT_EQ(RowOr(engine_->Get(std::to_string(i))), std::to_string(i));
+  }
+}
+
+}  // namespace
+}  // namespace decree::store
