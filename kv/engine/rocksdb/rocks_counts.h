@@ -12,6 +12,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
@@ -42,13 +43,13 @@ class RocksCounts : public rocksdb::EventListener {
     db.GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &tables.pending);
     tables.bytes = LiveFileBytes(db);
     std::lock_guard lock(mutex_);
-    tables_[&db] = tables;
+    pending_ += tables.pending - std::exchange(tables_[&db], tables).pending;
     FindLargest();
   }
   // The database was closed.
   void Forget(const rocksdb::DB* db, const std::string& path) {
     std::lock_guard lock(mutex_);
-    tables_.erase(db);
+    if (const auto known = tables_.extract(db)) pending_ -= known.mapped().pending;
     refused_flushes_.erase(path);
     FindLargest();
   }
@@ -59,12 +60,7 @@ class RocksCounts : public rocksdb::EventListener {
   std::uint64_t compacted_bytes() const { return compacted_; }
   std::uint64_t stalls() const { return stalls_; }
   std::uint64_t background_reads() const { return background_reads_; }
-  std::uint64_t pending_bytes() const {
-    std::lock_guard lock(mutex_);
-    std::uint64_t sum = 0;
-    for (const auto& [db, tables] : tables_) sum += tables.pending;
-    return sum;
-  }
+  std::uint64_t pending_bytes() const { return pending_; }
   std::uint64_t largest_database_bytes() const { return largest_; }
   bool flush_lacks_space() const {
     std::lock_guard lock(mutex_);
@@ -88,6 +84,7 @@ class RocksCounts : public rocksdb::EventListener {
   std::atomic<std::uint64_t> stalls_{0};
   std::atomic<std::uint64_t> background_reads_{0};
   std::atomic<std::uint64_t> largest_{0};
+  std::atomic<std::uint64_t> pending_{0};  // summed over tables_
   mutable std::mutex mutex_;
   std::map<const rocksdb::DB*, Tables> tables_;
   std::set<std::string> refused_flushes_;  // databases whose last flush found no space

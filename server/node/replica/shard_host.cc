@@ -18,6 +18,15 @@ std::uint64_t RowBufferBytes(HostEnv& env) {
          std::clamp<std::uint64_t>(env.flush_scheduler().replicas(), 4, 16);
 }
 
+// The placement group never sleeps: it notices lost nodes, and wakes others for them. Its
+// heartbeats are most of an idle node's work, so they go out half as often if the timeouts allow.
+consensus::Options OptionsOfShard(ShardId shard, consensus::Options options) {
+  if (shard != kPlacementShard) return options;
+  options.sleep_after = {};
+  if (5 * options.heartbeat <= options.election_min) options.heartbeat *= 2;
+  return options;
+}
+
 }  // namespace
 
 ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
@@ -64,9 +73,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
   const Slot watermark = recovered->watermark;
   Slot last_vote;
   for (const consensus::Vote& vote : recovered->votes) last_vote = std::max(last_vote, vote.slot);
-  consensus::Options options = env.config().consensus;
-  // The placement group notices lost nodes, and wakes others for them.
-  if (key.shard == kPlacementShard) options.sleep_after = {};
+  const consensus::Options options = OptionsOfShard(key.shard, env.config().consensus);
   auto replica =
       std::make_unique<consensus::Replica>(key.replica, std::move(*recovered), options,
                                            env.executor().RandomWord(), env.executor().Now());
