@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <future>
 #include <thread>
 
@@ -43,6 +44,13 @@ class LazyDatabaseTest : public testing::Test {
     ASSERT_TRUE(WriteRow(*engine_, key, value));
     ASSERT_TRUE(FlushAndWait(*engine_));
     Await(*pools_.jobs);  // the job holds the database until it has ended
+  }
+  Status CompactAndWait() {
+    std::promise<Status> compacted;
+    engine_->Compact([&compacted](Status status) { compacted.set_value(std::move(status)); });
+    Status status = compacted.get_future().get();
+    Await(*pools_.compactions);
+    return status;
   }
 
   TempDir dir_;
@@ -97,12 +105,21 @@ TEST_F(LazyDatabaseTest, AViewOfTheClosedDatabaseOutlivesACompaction) {
   ASSERT_FALSE(IsWritable());
   auto view = engine_->View();
   WriteAndFlush("k", "new");
-  std::promise<Status> compacted;
-  engine_->Compact([&compacted](Status status) { compacted.set_value(std::move(status)); });
-  ASSERT_TRUE(compacted.get_future().get());
+  ASSERT_TRUE(CompactAndWait());
   EXPECT_EQ(RowOr(view->Get("k")), "old");
   view.reset();
   EXPECT_EQ(RowOr(engine_->Get("k")), "new");
+}
+
+TEST_F(LazyDatabaseTest, AFailedCompactionIsNotForgottenByClosing) {
+  WriteAndFlush("k", "1");
+  for (const auto& file : std::filesystem::directory_iterator(dir_.Sub("rows"))) {
+    if (file.path().extension() != ".sst") continue;
+    std::fstream(file.path(), std::ios::in | std::ios::out) << "damage";
+  }
+  ASSERT_FALSE(CompactAndWait());
+  StayIdle(kCloseDatabaseAfter);
+  EXPECT_FALSE(WriteRow(*engine_, "k", "2"));
 }
 
 TEST_F(LazyDatabaseTest, NoWriteIsLostWhileTheDatabaseClosesAndOpens) {
@@ -112,15 +129,16 @@ TEST_F(LazyDatabaseTest, NoWriteIsLostWhileTheDatabaseClosesAndOpens) {
     for (int count = 0; count < kRows; count = written) {
       const std::string key = std::to_string(count - 1);
       EXPECT_TRUE(count == 0 || RowOr(engine_->Get(key)) == key) << key;
-      std::this_thread::sleep_for(std::chrono::microseconds(300));
+      written.wait(count);
     }
   });
   for (int i = 0; i < kRows; ++i) {
     database_->CloseIfIdle(now_);
     database_->CloseIfIdle(now_ += kCloseDatabaseAfter);
-    std::this_thread::sleep_for(std::chrono::microseconds(i * i % 5000));  // meets every step
+    if (i % 2 == 0) Await(*pools_.compactions);  // otherwise the write races with the closing
     EXPECT_TRUE(WriteRow(*engine_, std::to_string(i), std::to_string(i)));
     ++written;
+    written.notify_one();
     EXPECT_TRUE(i % 3 != 0 || FlushAndWait(*engine_));
   }
   reader.join();

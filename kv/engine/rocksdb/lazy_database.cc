@@ -5,8 +5,26 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/engine/rocksdb/file_disk_failure.h"
 
 namespace decree::store {
+namespace {
+
+// Opening writes a manifest and an options file, and would wait for that space.
+constexpr std::uint64_t kBytesToOpen = std::uint64_t{256} << 10;
+
+// Its last reader may be a worker, which must not wait while it closes. Not on the pool of jobs,
+// whose threads may all be waiting for that closing.
+std::shared_ptr<RocksDatabase> ClosingInBackground(std::shared_ptr<RocksDatabase> database,
+                                                   std::shared_ptr<BackgroundPool> reads) {
+  RocksDatabase* const pointer = database.get();
+  return {pointer, [database = std::move(database), reads = std::move(reads)](auto*) mutable {
+            const std::shared_ptr<RowsUse> use = database->use();
+            reads->Submit(use, [closed = std::move(database)] {});
+          }};
+}
+
+}  // namespace
 
 // It counts as an open database, because a job may still be about to open one.
 LazyDatabase::LazyDatabase(Options options, std::shared_ptr<RocksDatabase> writable,
@@ -23,8 +41,10 @@ LazyDatabase::~LazyDatabase() {
 }
 
 LazyDatabase::Layers LazyDatabase::ReadOnlyLayers(std::shared_ptr<RocksDatabase> database) const {
-  const auto deletes = database ? SortedRows::Deletes::kKeep : SortedRows::Deletes::kDrop;
-  return {nullptr, std::make_shared<const SortedRows>(deletes), std::move(database)};
+  using Deletes = SortedRows::Deletes;
+  if (!database) return {nullptr, std::make_shared<const SortedRows>(Deletes::kDrop), nullptr};
+  return {nullptr, std::make_shared<const SortedRows>(Deletes::kKeep),
+          ClosingInBackground(std::move(database), options_.pools.reads)};
 }
 
 LazyDatabase::Layers LazyDatabase::WritableLayers(std::shared_ptr<RocksDatabase> database) const {
@@ -68,6 +88,8 @@ void LazyDatabase::OpenInBackground() {
 }
 
 Result<std::shared_ptr<RocksDatabase>> LazyDatabase::OpenWritable(RocksDatabase* read_only) const {
+  const Status room = options_.shared->CheckRoom(kBytesToOpen, options_.path);
+  if (!room) return room.error();
   const bool create = read_only == nullptr;
   if (create) {
     const Status named = options_.shared->files()->SyncDirectory(DirectoryOf(options_.path));
@@ -92,6 +114,7 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
     lock.unlock();
     auto opened = OpenWritable(before.read_only.get());
     if (!opened && opened.error() == Errc::kBusy) return opened.error();
+    if (!opened && IsFailedSync(opened.error())) options_.shared->OnFailure(opened.error());  // P8
     if (opened) after = WritableLayers(*std::move(opened));
     lock.lock();
     if (!opened) {
@@ -149,12 +172,18 @@ void LazyDatabase::Close(std::uint64_t changes) {
   }
   const bool flush = database->unflushed_bytes() > 0 && !DECREE_BUG_IDLE_DATABASE_NOT_FLUSHED;
   if (flush && !database->Flush()) return;
+  if (database->QueueBlobCollection() && !database->CollectBlobs()) return;
   const std::uint64_t version = database->version();
-  if (database->NeedsCompaction()) return;
+  // Only this instance knows of a failed compaction, and its next write has to report it (P8).
+  const auto is_settled = [&] {
+    return !database->NeedsCompaction() && !database->HadBackgroundError() &&
+           database->version() == version;
+  };
+  if (!is_settled()) return;
   auto read_only = OpenRocksDatabaseReadOnly(options_.path, options_.shared, options_.use);
   if (!read_only) return;  // the writable instance goes on, and reports damage when it meets it
   const std::lock_guard lock(mutex_);
-  if (!is_unused() || database->NeedsCompaction() || database->version() != version) return;
+  if (!is_unused() || !is_settled()) return;
   SOMETIMES(idle_database_closed);
   layers_ = ReadOnlyLayers(*std::move(read_only));
 }
@@ -168,8 +197,8 @@ void LazyDatabase::Shutdown() {
     layers = std::exchange(layers_, {});
   }
   options_.use->EngineGone();
-  if (layers.writable) layers.writable->database()->CancelCompaction();
-  if (!layers.writable && !layers.read_only) return;
+  if (!layers.writable) return;
+  layers.writable->database()->CancelCompaction();
   options_.pools.jobs->Submit(options_.use, [closed = std::move(layers)] {});
 }
 

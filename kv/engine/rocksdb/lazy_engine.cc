@@ -41,7 +41,8 @@ class LazyEngine : public Engine {
   Status Write(RowBatch&& batch) override { return database_->Write(std::move(batch)); }
   bool Stalled() const override {
     const Layers layers = database_->layers();
-    return layers.writable ? layers.writable->Stalled() : layers.changes->bytes() >= kStallAtBytes;
+    if (layers.writable) return layers.writable->Stalled();
+    return layers.changes->bytes() >= kStallAtBytes && !DiskFull();  // then only deletes arrive
   }
   bool DiskFull() const override { return options().shared->disk_full(); }
   StoredRow Get(std::string_view key) const override {

@@ -47,11 +47,14 @@ class RocksCounts : public rocksdb::EventListener {
     FindLargest();
   }
   // The database was closed.
-  void Forget(const rocksdb::DB* db, const std::string& path) {
+  void Forget(const rocksdb::DB* db) {
     std::lock_guard lock(mutex_);
     if (const auto known = tables_.extract(db)) pending_ -= known.mapped().pending;
-    refused_flushes_.erase(path);
     FindLargest();
+  }
+  void ForgetRefusedFlush(const std::string& path) {
+    std::lock_guard lock(mutex_);
+    refused_flushes_.erase(path);
   }
   void CountStall() { ++stalls_; }
   void CountBackgroundRead() { ++background_reads_; }

@@ -57,14 +57,20 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
     return RocksError(status, path);
   }
   if (const auto status = CheckBlobFiles(*db); !status.ok()) return RocksError(status, path);
-  return std::make_shared<RocksDatabase>(path, std::move(db), std::move(shared), std::move(use));
+  return std::make_shared<RocksDatabase>(path, std::move(db), access, std::move(shared),
+                                         std::move(use));
 }
 
 }  // namespace
 
-RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db,
+RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, RocksAccess access,
                              std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use)
-    : path_(std::move(path)), shared_(std::move(shared)), db_(std::move(db)), use_(std::move(use)) {
+    : path_(std::move(path)),
+      access_(access),
+      shared_(std::move(shared)),
+      db_(std::move(db)),
+      use_(std::move(use)),
+      has_blobs_(Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0) {
   use_->DatabaseOpened();
   shared_->OnDatabaseOpened();
   shared_->counts().LookAt(*db_);
@@ -73,9 +79,10 @@ RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db,
 RocksDatabase::~RocksDatabase() {
   const rocksdb::DB* const closed = db_.get();
   db_.reset();
+  shared_->counts().Forget(closed);
+  if (access_ == RocksAccess::kReadWrite) shared_->counts().ForgetRefusedFlush(path_);
   pinned_files_.reset();
   successor_.reset();
-  shared_->counts().Forget(closed, path_);
   shared_->OnDatabaseClosed();
   use_->DatabaseClosed();
 }
@@ -102,6 +109,10 @@ bool RocksDatabase::NeedsCompaction() const {
   using Properties = rocksdb::DB::Properties;
   return Property(*db_, Properties::kCompactionPending) > 0 ||
          Property(*db_, Properties::kNumRunningCompactions) > 0;
+}
+
+bool RocksDatabase::HadBackgroundError() const {
+  return Property(*db_, rocksdb::DB::Properties::kBackgroundErrors) > 0;
 }
 
 std::size_t RocksDatabase::CountDataFiles() const {

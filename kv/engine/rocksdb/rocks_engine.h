@@ -20,7 +20,7 @@ namespace decree::store {
 
 class RocksDatabase {
  public:
-  RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db,
+  RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, RocksAccess access,
                 std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use);
   ~RocksDatabase();
   RocksDatabase(const RocksDatabase&) = delete;
@@ -39,6 +39,7 @@ class RocksDatabase {
   bool disk_full() const { return shared_->disk_full(); }
   bool opens_blob_file() const { return shared_->blob_openings().AnyIn(path_); }
   bool NeedsCompaction() const;  // or one is running
+  bool HadBackgroundError() const;
   std::size_t CountDataFiles() const;
   std::uint64_t version() const;  // changes with every flush and compaction
   // Keeps this database and its present files until `reader`, a read-only instance, is closed.
@@ -61,6 +62,7 @@ class RocksDatabase {
   Status RewriteUpTo(std::uint64_t last_blob_file);
 
   const std::string path_;
+  const RocksAccess access_;
   const std::shared_ptr<RocksShared> shared_;  // outlives db_: cache, write buffers, logger
   std::unique_ptr<rocksdb::DB> db_;
   const std::shared_ptr<RowsUse> use_;
@@ -71,7 +73,7 @@ class RocksDatabase {
   std::atomic<std::uint64_t> flushes_{0};
   std::atomic<bool> flush_refused_{false};  // the last one, for lack of descriptors or space
   std::atomic<bool> compaction_queued_{false};
-  std::atomic<bool> has_blobs_{false};  // as of the last flush
+  std::atomic<bool> has_blobs_{false};  // as of the opening or the last flush
   std::atomic<bool> collection_queued_{false};
   std::atomic<bool> closing_{false};
 };

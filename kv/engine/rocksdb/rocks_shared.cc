@@ -247,8 +247,12 @@ rocksdb::Status RocksShared::Flush(rocksdb::DB& db) const {
 
 Status RocksShared::Written(const rocksdb::Status& status, const std::string& path) const {
   Status written = ToStatus(status, path);
-  if (!written && options_.on_failure) options_.on_failure(written.error());
+  if (!written) OnFailure(written.error());
   return written;
+}
+
+void RocksShared::OnFailure(const Error& error) const {
+  if (options_.on_failure) options_.on_failure(error);
 }
 
 rocksdb::ReadOptions IteratorOptions() {

@@ -74,6 +74,7 @@ class RocksShared {
   rocksdb::Status Flush(rocksdb::DB& db) const;
   // The status of something that had to become durable, or to be ready for it.
   Status Written(const rocksdb::Status& status, const std::string& path) const;
+  void OnFailure(const Error& error) const;  // of a write or a sync
   // Any thread.
   void OnDatabaseOpened() { CountDatabases(1); }
   void OnDatabaseClosed() { CountDatabases(-1); }

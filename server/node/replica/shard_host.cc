@@ -6,6 +6,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "server/node/replica/shard_options.h"
 
 namespace decree::node {
 namespace {
@@ -16,15 +17,6 @@ namespace {
 std::uint64_t RowBufferBytes(HostEnv& env) {
   return env.config().flush_bytes /
          std::clamp<std::uint64_t>(env.flush_scheduler().replicas(), 4, 16);
-}
-
-// The placement group never sleeps: it notices lost nodes, and wakes others for them. Its
-// heartbeats are most of an idle node's work, so they go out half as often if the timeouts allow.
-consensus::Options OptionsOfShard(ShardId shard, consensus::Options options) {
-  if (shard != kPlacementShard) return options;
-  options.sleep_after = {};
-  if (5 * options.heartbeat <= options.election_min) options.heartbeat *= 2;
-  return options;
 }
 
 }  // namespace
