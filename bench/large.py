@@ -7,6 +7,7 @@ Needs wrk and the build of scripts/test.sh. Exits with 1 if a row fails to run o
 """
 import argparse
 import dataclasses
+import fcntl
 import os
 import shlex
 import shutil
@@ -107,6 +108,15 @@ def builds_of(args: argparse.Namespace) -> dict[str, Build]:
     return builds | {CURRENT: Build(args.build, workers + args.env, args.flags)}
 
 
+def lock_directory(directory: Path) -> None:
+    """Until this process ends. A second run would overwrite files that the first one uses."""
+    directory.mkdir(parents=True, exist_ok=True)
+    try:
+        fcntl.flock(os.open(directory, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        sys.exit(f"error: another run is using {directory}")
+
+
 def main() -> int:
     args = parse_arguments()
     builds = builds_of(args)
@@ -114,7 +124,7 @@ def main() -> int:
                 for name, build in builds.items()]
     if args.memory and not subjects[-1].has_memory_flag:
         sys.exit(f"error: {args.build / 'decreed'} has no --memory option")
-    args.directory.mkdir(parents=True, exist_ok=True)
+    lock_directory(args.directory)
     report = Report(list(builds))
     runner = Runner(subjects, report, with_peers=not args.no_peers)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
