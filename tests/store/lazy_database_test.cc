@@ -118,6 +118,8 @@ TEST_F(LazyDatabaseTest, AFailedCompactionIsNotForgottenByClosing) {
     std::fstream(file.path(), std::ios::in | std::ios::out) << "damage";
   }
   ASSERT_FALSE(CompactAndWait());
+  // RocksDB counts a failed compaction as running for a while longer.
+  while (database_->layers().writable->database()->NeedsCompaction()) std::this_thread::yield();
   StayIdle(kCloseDatabaseAfter);
   EXPECT_FALSE(WriteRow(*engine_, "k", "2"));
 }

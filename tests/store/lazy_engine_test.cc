@@ -110,6 +110,8 @@ TEST_F(LazyEngineTest, AnExistingDatabaseIsOpenedForWritingByTheFirstFlushOfACha
 TEST_F(LazyEngineTest, ATableThatACrashLeftBehindIsDeletedAtOnce) {
   ASSERT_TRUE(WriteRow(*engine_, "k", "1"));
   ASSERT_TRUE(FlushAndWait(*engine_));
+  engine_.reset();
+  AwaitBackgroundJobs();
   std::ofstream(disk_->RowsPath(Key(1, 1)) + "/000900.sst") << "unfinished";
   Reopen();
   EXPECT_FALSE(FileNames().contains("000900.sst"));
