@@ -115,7 +115,7 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
     auto opened = OpenWritable(before.read_only.get());
     if (!opened && opened.error() == Errc::kBusy) return opened.error();
     if (!opened && IsFailedSync(opened.error())) options_.shared->OnFailure(opened.error());  // P8
-    if (opened) after = WritableLayers(*std::move(opened));
+    if (opened) after = WritableLayers(*opened);
     lock.lock();
     if (!opened) {
       failure_ = opened.error();
