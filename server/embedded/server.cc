@@ -203,7 +203,8 @@ struct Server::Impl {
         request_memory(memory.total_bytes == 0
                            ? nullptr
                            : std::make_shared<RequestMemory>(memory.request_bytes)),
-        peers(runtime, options.log, guard.get(), memory.peer_queue_bytes) {}
+        peers(runtime, options.log, guard.get(),
+              {.consensus_queue_bytes = memory.peer_queue_bytes}) {}
   ~Impl() { Close(); }
 
   Status OpenDisks();

@@ -27,7 +27,8 @@ class LinkTest : public ::testing::Test {
     loop_->Stop();
   }
 
-  void Dial(const std::string& address, LinkOptions options = {}) {
+  // A loaded machine can pause the process for longer than the default timeout.
+  void Dial(const std::string& address, LinkOptions options = {.connect_timeout = 60s}) {
     link_ = std::make_shared<Link>(*loop_, shared_, address, options);
   }
   template <class Figure>
@@ -43,7 +44,7 @@ class LinkTest : public ::testing::Test {
     return Look([](const Link& link) { return link.open(); });
   }
 
-  std::future<RpcResponse> Start(std::uint64_t timeout_ms = 5000, std::string body = {},
+  std::future<RpcResponse> Start(std::uint64_t timeout_ms = 60000, std::string body = {},
                                  Method method = Method::kGetMap) {
     auto promise = std::make_shared<std::promise<RpcResponse>>();
     loop_->Post([this, promise, timeout_ms, body, method] {
@@ -55,7 +56,7 @@ class LinkTest : public ::testing::Test {
     });
     return promise->get_future();
   }
-  RpcResponse Call(std::uint64_t timeout_ms = 5000, std::string body = {}) {
+  RpcResponse Call(std::uint64_t timeout_ms = 60000, std::string body = {}) {
     return Start(timeout_ms, std::move(body)).get();
   }
 
@@ -77,9 +78,9 @@ TEST_F(LinkTest, AnswersAreMatchedToTheirCallsInAnyOrder) {
     for (auto it = waiting.rbegin(); it != waiting.rend(); ++it) (*it)({});
   });
   Dial(server.address());
-  auto a = Start(5000, "a");
-  auto b = Start(5000, "b");
-  auto c = Start(5000, "c");
+  auto a = Start(60000, "a");
+  auto b = Start(60000, "b");
+  auto c = Start(60000, "c");
   EXPECT_EQ(a.get().body, "a");
   EXPECT_EQ(b.get().body, "b");
   EXPECT_EQ(c.get().body, "c");
@@ -197,8 +198,7 @@ TEST_F(LinkTest, OneThatHangsUpAfterItsHelloIsDialledEverLessOften) {
   FakeServer* self = nullptr;
   FakeServer server([&](const RpcRequest&, const FakeServer::Respond&) { self->CutConnections(); });
   self = &server;
-  LinkOptions options;
-  options.backoff_first = 1ms;
+  const LinkOptions options{.connect_timeout = 60s, .backoff_first = 1ms};
   Dial(server.address(), options);
   while (server.connections() < 6) EXPECT_NE(Call().code, Errc::kOk);
   EXPECT_GE(Backoff(), 16 * options.backoff_first);

@@ -14,12 +14,18 @@
 
 namespace decree::net {
 
+// For the timeouts that a test is not about. A loaded machine can pause a process for longer than
+// the defaults, and these links do not retry.
+inline constexpr Duration kLongTimeout = 60s;
+
 class Net {
  public:
   explicit Net(std::uint64_t cluster, std::uint32_t node, std::uint16_t port = 0,
                std::size_t max_connections = 0, NativeTuning tuning = {}, Guard* guard = nullptr,
                Duration moment = 1s)
-      : runtime_({.workers = 2}), peers_(runtime_, log.sink(), guard) {
+      : runtime_({.workers = 2}),
+        peers_(runtime_, log.sink(), guard, {.connect_timeout = kLongTimeout}) {
+    if (tuning.hello_timeout == NativeTuning().hello_timeout) tuning.hello_timeout = kLongTimeout;
     auto acceptor = Acceptor::Bind(runtime_, "127.0.0.1:" + std::to_string(port), log.sink(),
                                    max_connections, guard, moment)
                         .value();

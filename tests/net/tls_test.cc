@@ -14,7 +14,7 @@ class TlsTest : public testing::Test {
  protected:
   // With the files of one node or client. Node 0: it says that it is none.
   struct Member {
-    Member(const TlsFiles& files, std::uint32_t node, Duration handshake = 10s,
+    Member(const TlsFiles& files, std::uint32_t node, Duration handshake = kLongTimeout,
            std::size_t connections = 0)
         : guard(Guard::Open(files).value()) {
       guard->handshake_timeout = handshake;
@@ -100,7 +100,7 @@ TEST_F(TlsTest, AHandshakeThatDoesNotComeIsNotWaitedFor) {
 }
 
 TEST_F(TlsTest, ACrowdWithoutHandshakesGivesWayToWhoeverComes) {
-  Member a(authority_.Issue("a"), 1), b(authority_.Issue("b"), 2, 10s, 8);
+  Member a(authority_.Issue("a"), 1), b(authority_.Issue("b"), 2, kLongTimeout, 8);
   std::vector<std::unique_ptr<RawSocket>> crowd;
   for (int i = 0; i < 8; ++i) crowd.push_back(std::make_unique<RawSocket>(b.net->port()));
   RpcResponse response;

@@ -18,19 +18,10 @@
 #include "server/net/auth/guard.h"
 #include "server/net/door.h"
 #include "server/net/rpc/frame_link.h"
+#include "server/net/rpc/peer_tuning.h"
 #include "server/node/node_figures.h"
 
 namespace decree::net {
-
-struct PeerTuning {
-  std::size_t outbox_bytes = std::size_t{64} << 20;
-  Duration connect_timeout = 2s;  // each: the lookup, an address, the handshakes
-  Duration backoff_first = 20ms;
-  Duration backoff_max = 500ms;
-  Duration sweep_after = 10ms;  // a deadline: one look for all that fall due meanwhile
-  // Compared with what is queued already, so that one large send still gets through.
-  std::size_t consensus_queue_bytes = SIZE_MAX;
-};
 
 class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<Peer> {
  public:

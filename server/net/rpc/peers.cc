@@ -38,8 +38,8 @@ void AppendEnvelopes(std::string& out, std::span<const Envelope* const> envelope
 struct Peers::Impl {
   using PeerKey = std::pair<NodeId, Channel>;
 
-  Impl(Runtime& r, LogSink l, const Guard* g, std::size_t queue_bytes)
-      : runtime(r), log(std::move(l)), guard(g), tuning{.consensus_queue_bytes = queue_bytes} {}
+  Impl(Runtime& r, LogSink l, const Guard* g, const PeerTuning& t)
+      : runtime(r), log(std::move(l)), guard(g), tuning(t) {}
 
   std::shared_ptr<Peer> Find(NodeId node, Channel channel);
   std::shared_ptr<Peer> FindAddress(const std::string& address);
@@ -119,8 +119,8 @@ void Peers::Impl::CallHere(Executor& on, RpcRequest request, RpcReply reply) {
       });
 }
 
-Peers::Peers(Runtime& runtime, LogSink log, const Guard* guard, std::size_t queue_bytes)
-    : impl_(std::make_shared<Impl>(runtime, std::move(log), guard, queue_bytes)) {}
+Peers::Peers(Runtime& runtime, LogSink log, const Guard* guard, const PeerTuning& tuning)
+    : impl_(std::make_shared<Impl>(runtime, std::move(log), guard, tuning)) {}
 
 Peers::~Peers() {
   std::lock_guard lock(impl_->mutex);

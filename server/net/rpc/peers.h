@@ -8,6 +8,7 @@
 
 #include "kv/base/log_sink.h"
 #include "server/net/door.h"
+#include "server/net/rpc/peer_tuning.h"
 #include "server/net/runtime.h"
 #include "server/node/transport.h"
 
@@ -18,9 +19,7 @@ class Guard;
 class Peers final : public node::Transport {
  public:
   // The runtime outlives the transport, and so does the guard, whose certificates it shows.
-  // Consensus messages to a peer are dropped while more than `queue_bytes` wait for it.
-  Peers(Runtime& runtime, LogSink log, const Guard* guard = nullptr,
-        std::size_t queue_bytes = SIZE_MAX);
+  Peers(Runtime& runtime, LogSink log, const Guard* guard = nullptr, const PeerTuning& tuning = {});
   ~Peers() override;  // after the runtime stopped
 
   // Where messages to this node itself go. Before anything is sent.
