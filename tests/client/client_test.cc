@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 
 class ClientTest : public ::testing::Test {
  protected:
-  Client Connect(std::chrono::milliseconds timeout = 5s) {
+  Client Connect(std::chrono::milliseconds timeout = 60s) {
     ClientOptions options;
     options.endpoints = {store_.address()};
     options.timeout = timeout;

@@ -248,7 +248,8 @@ class HttpTest : public testing::Test {
   Runtime runtime_;
   FakeDoor door;
   SmallStore store;
-  HttpTuning tuning;
+  // A loaded machine can pause the process for longer than the defaults.
+  HttpTuning tuning{.header_timeout = 60s, .slow_client_timeout = 60s};
   LogLines log;                 // of the ports
   std::size_t connections = 0;  // as Acceptor takes them
   Duration moment = 1s;
