@@ -1,5 +1,6 @@
 #include "kv/api/payload.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/unknown_format.h"
@@ -28,29 +29,26 @@ void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& head
   if (header) Writer(payload).Sized(Encode(*header));
 }
 
+Status CheckPayloadFormat(std::string_view payload) {
+  if (payload.empty() || HasKnownFormat(payload)) return {};
+  return UnknownFormat("a batch of commands in the log", static_cast<std::uint8_t>(payload.front()),
+                       kPayloadFormat);
+}
+
 template <class Batch>
 Result<std::optional<Batch>> DecodeBatch(std::string_view payload) {
+  if (const Status known = CheckPayloadFormat(payload); !known) return known.error();
   if (payload.empty()) return std::optional<Batch>();
-  if (!HasKnownFormat(payload)) {
-    return UnknownFormat("a batch of commands in the log",
-                         static_cast<std::uint8_t>(payload.front()), kPayloadFormat);
-  }
   Result<Batch> batch = Decode<Batch>(SplitPayload(payload).batch);
   return batch ? std::optional(std::move(*batch)) : std::nullopt;
 }
 
-// Returns the batch's time; nullopt if the payload is no batch, perhaps after some visits.
-template <class Visitor>
-std::optional<WallMs> VisitCommands(std::string_view payload, const Visitor& visit) {
-  if (!HasKnownFormat(payload)) return std::nullopt;
-  Reader reader(SplitPayload(payload).batch);
-  const WallMs time_ms = reader.Varint();
-  CommandView command;
-  for (std::size_t left = reader.Count(); left > 0 && reader.ok(); --left) {
-    Get(reader, command);
-    if (reader.ok()) visit(command);
-  }
-  return reader.done() ? std::optional(time_ms) : std::nullopt;
+// Unlike Decode, it keeps the capacity of the vectors in `into`.
+template <class T>
+bool DecodeInto(std::string_view bytes, T& into) {
+  Reader reader(bytes);
+  Get(reader, into);
+  return reader.done();
 }
 
 }  // namespace
@@ -107,20 +105,45 @@ Result<std::optional<CommandBatchView>> ViewPayload(std::string_view payload) {
   return DecodeBatch<CommandBatchView>(payload);
 }
 
-bool PayloadHolds(std::string_view payload, CommandKind kind) {
-  bool found = false;
-  const auto look = [&](const CommandView& command) { found |= command.kind == kind; };
-  return VisitCommands(payload, look) && found;
+struct DecodedPayload::Parts {
+  Blob payload;  // held, so that no other payload can have its address
+  std::optional<PayloadHeader> header;
+  CommandBatchView batch;
+  bool has_batch = false;
+};
+
+// Null while an instance uses it.
+std::unique_ptr<DecodedPayload::Parts>& DecodedPayload::Spare() {
+  thread_local std::unique_ptr<Parts> spare;
+  return spare;
 }
 
-WallMs VisitPayloadKeys(std::string_view payload,
-                        const std::function<void(std::string_view)>& visit,
-                        const std::function<void(const OnceToken&)>& visit_once) {
-  const auto visit_command = [&](const CommandView& command) {
-    VisitKeys(command, [&](const KeyAccess& access) { visit(access.key); });
-    if (command.once && visit_once) visit_once(*command.once);
-  };
-  return VisitCommands(payload, visit_command).value_or(0);
+DecodedPayload::DecodedPayload(const Blob& payload) : parts_(std::move(Spare())) {
+  if (!parts_) parts_ = std::make_unique<Parts>();
+  if (parts_->payload == payload) return;
+  parts_->payload = payload;
+  const bool known = HasKnownFormat(View(payload));
+  const PayloadParts split = known ? SplitPayload(*payload) : PayloadParts();
+  std::optional<PayloadHeader>& header = parts_->header;
+  if (!split.header || !DecodeInto(*split.header, header ? *header : header.emplace())) {
+    header.reset();
+  }
+  parts_->has_batch = known && DecodeInto(split.batch, parts_->batch);
+}
+
+DecodedPayload::~DecodedPayload() { Spare() = std::move(parts_); }
+
+Status DecodedPayload::CheckFormat() const { return CheckPayloadFormat(View(parts_->payload)); }
+
+const CommandBatchView* DecodedPayload::batch() const {
+  return parts_->has_batch ? &parts_->batch : nullptr;
+}
+
+const std::optional<PayloadHeader>& DecodedPayload::header() const { return parts_->header; }
+
+bool DecodedPayload::Holds(CommandKind kind) const {
+  const auto is_of_kind = [kind](const CommandView& command) { return command.kind == kind; };
+  return parts_->has_batch && std::ranges::any_of(parts_->batch.commands, is_of_kind);
 }
 
 }  // namespace decree

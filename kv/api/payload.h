@@ -7,7 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -79,12 +79,26 @@ std::string WithoutHints(std::string_view payload);
 Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload);
 // The same, pointing into `payload`.
 Result<std::optional<CommandBatchView>> ViewPayload(std::string_view payload);
-// Whether the payload holds a command of that kind; without copying keys and values.
-bool PayloadHolds(std::string_view payload, CommandKind kind);
-// Visits the keys that the payload's commands write or check, and their idempotency keys, without
-// copying. Returns the batch's time.
-WallMs VisitPayloadKeys(std::string_view payload,
-                        const std::function<void(std::string_view)>& visit,
-                        const std::function<void(const OnceToken&)>& visit_once = {});
+
+// A payload's header and commands, as views of its bytes. A replica looks at each slot several
+// times, so a thread keeps its last payload decoded and reuses the buffers for the next.
+class DecodedPayload {
+ public:
+  explicit DecodedPayload(const Blob& payload);
+  ~DecodedPayload();
+  DecodedPayload(const DecodedPayload&) = delete;
+  DecodedPayload& operator=(const DecodedPayload&) = delete;
+
+  Status CheckFormat() const;                          // fails as DecodePayload does
+  const CommandBatchView* batch() const;               // null: no batch, or an unknown format
+  const std::optional<PayloadHeader>& header() const;  // as DecodePayloadHeader returns it
+  bool Holds(CommandKind kind) const;
+
+ private:
+  struct Parts;
+  static std::unique_ptr<Parts>& Spare();
+
+  std::unique_ptr<Parts> parts_;
+};
 
 }  // namespace decree

@@ -18,11 +18,10 @@ Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) 
   AppliedSlot applied{chosen.slot, {}, false};
   slot_ = chosen.slot;
   if (chosen.decree.kind == consensus::DecreeKind::kCommandBatch) {
-    const std::string_view payload = View(chosen.decree.payload);
-    const auto batch = ViewPayload(payload);
-    if (!batch) return batch.error();
-    if (*batch) {
-      const Status done = ApplyCommands(**batch, DecodePayloadHeader(payload), &applied);
+    const DecodedPayload payload(chosen.decree.payload);
+    if (const Status known = payload.CheckFormat(); !known) return known.error();
+    if (payload.batch()) {
+      const Status done = ApplyCommands(*payload.batch(), payload.header(), &applied);
       if (!done) return done.error();
     }
   } else {

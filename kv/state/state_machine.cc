@@ -199,8 +199,9 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
 ColdRows KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
   ColdRows cold;
   if (chosen.decree.kind != consensus::DecreeKind::kCommandBatch) return cold;
-  const std::string_view payload = View(chosen.decree.payload);
-  const std::optional<PayloadHeader> header = DecodePayloadHeader(payload);
+  const DecodedPayload payload(chosen.decree.payload);
+  if (!payload.batch()) return cold;
+  const std::optional<PayloadHeader>& header = payload.header();
   const bool usable = header && impl_->heads.KnowsChangesAfter(header->heads_as_of);
   std::size_t index = 0;
   const auto visit = [&](std::string_view key) {
@@ -211,12 +212,14 @@ ColdRows KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
     if (!WouldBlock(row)) return OnPrefetched(chosen.slot, key, row);
     cold.keys.emplace_back(key);
   };
-  const auto visit_once = [&](const OnceToken& token) {
-    const std::string row_key = OnceKey(token);
+  for (const CommandView& command : payload.batch()->commands) {
+    VisitKeys(command, [&](const KeyAccess& access) { visit(access.key); });
+    if (!command.once) continue;
+    const std::string row_key = OnceKey(*command.once);
     if (WouldBlock(impl_->engine.TryGet(row_key))) cold.ranges.push_back({row_key, row_key, 0});
-  };
-  const WallMs time_ms = VisitPayloadKeys(payload, std::cref(visit), std::cref(visit_once));
-  impl_->FindColdRanges(std::max(time_ms, impl_->facts.time_ms), PurgeLimit(header), cold.ranges);
+  }
+  const WallMs time_ms = std::max(payload.batch()->time_ms, impl_->facts.time_ms);
+  impl_->FindColdRanges(time_ms, PurgeLimit(header), cold.ranges);
   return cold;
 }
 
@@ -294,7 +297,7 @@ Result<RowHead> HeadOf(const StoredRow& row) {
 
 bool HoldsMark(const consensus::Decree& decree) {
   return decree.kind == consensus::DecreeKind::kCommandBatch &&
-         PayloadHolds(View(decree.payload), CommandKind::kMark);
+         DecodedPayload(decree.payload).Holds(CommandKind::kMark);
 }
 
 Result<std::optional<MachineFacts>> ReadFacts(const RowView& view) {

@@ -39,12 +39,21 @@ TEST(PayloadTest, BeginsWithItsFormatAndComesBack) {
   EXPECT_EQ(Encode(**back), Encode(batch));
 }
 
+Blob Shared(std::string payload) { return std::make_shared<const std::string>(std::move(payload)); }
+
+bool PayloadHolds(std::string payload, CommandKind kind) {
+  return DecodedPayload(Shared(std::move(payload))).Holds(kind);
+}
+
 TEST(PayloadTest, WhatIsNoBatchIsNoneButAnotherFormatIsAnError) {
   const std::string payload = EncodePayload({5, {Full(), Batch()}});
   for (std::size_t size = 0; size < payload.size(); ++size) {
     const auto cut = DecodePayload(std::string_view(payload).substr(0, size));
     ASSERT_TRUE(cut) << size;
     EXPECT_FALSE(*cut) << size;
+    const DecodedPayload viewed(Shared(payload.substr(0, size)));
+    EXPECT_TRUE(viewed.CheckFormat()) << size;
+    EXPECT_EQ(viewed.batch(), nullptr) << size;
   }
   EXPECT_FALSE(*DecodePayload(payload + "x"));
   for (const int format : {0, kPayloadFormat + 1, 255}) {
@@ -54,6 +63,7 @@ TEST(PayloadTest, WhatIsNoBatchIsNoneButAnotherFormatIsAnError) {
     ASSERT_FALSE(refused) << format;
     EXPECT_EQ(refused.error(), Errc::kImpossible);
     EXPECT_FALSE(PayloadHolds(other, CommandKind::kPut));
+    EXPECT_EQ(DecodedPayload(Shared(other)).CheckFormat().error(), Errc::kImpossible);
   }
 }
 
@@ -74,8 +84,37 @@ TEST(PayloadTest, VisitsTheKeysOfWritesAndBatches) {
                      .ops = {{BatchOpKind::kCheck, "b"}, {BatchOpKind::kPut, "c", "2"}}},
                     {.kind = CommandKind::kDelete, .key = "d"}};
   std::string keys;
-  VisitPayloadKeys(EncodePayload(batch), [&](std::string_view key) { (keys += key) += ' '; });
+  const DecodedPayload payload(Shared(EncodePayload(batch)));
+  for (const CommandView& command : payload.batch()->commands) {
+    VisitKeys(command, [&](const KeyAccess& access) { (keys += access.key) += ' '; });
+  }
   EXPECT_EQ(keys, "a b c d ");
+}
+
+TEST(PayloadTest, ADecodedPayloadShowsNothingOfTheOneBefore) {
+  const PayloadHeader hints{7, Slot{3}, {RowHead{true, 1, 2, 3}, std::nullopt}, 9};
+  const std::string large = EncodePayload(hints, {5, {Full(), Batch(), Mark()}});
+  const std::vector<Blob> payloads = {
+      Shared(large),
+      Shared(EncodePayload(PayloadHeader(), {6, {Mark()}})),
+      Shared(EncodePayload({7, {Full()}})),
+      Shared(large.substr(0, 5)),
+      Shared(large.substr(0, large.size() - 1)),
+      nullptr,
+  };
+  const auto expect_right = [](const DecodedPayload& decoded, const Blob& payload) {
+    const auto batch = decoded.batch() ? std::optional(*decoded.batch()) : std::nullopt;
+    EXPECT_EQ(Encode(batch), Encode(*DecodePayload(View(payload))));
+    EXPECT_EQ(Encode(decoded.header()), Encode(DecodePayloadHeader(View(payload))));
+  };
+  for (const Blob& first : payloads) {
+    for (const Blob& second : payloads) {
+      expect_right(DecodedPayload(first), first);
+      const DecodedPayload outer(second);
+      expect_right(DecodedPayload(first), first);
+      expect_right(outer, second);
+    }
+  }
 }
 
 }  // namespace

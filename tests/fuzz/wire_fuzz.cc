@@ -35,7 +35,9 @@ void ReadsPayload(std::string_view bytes) {
   if (!payload || !*payload) return;
   bool mark = false;
   for (const Command& command : (*payload)->commands) mark |= command.kind == CommandKind::kMark;
-  DECREE_CHECK(PayloadHolds(bytes, CommandKind::kMark) == mark);
+  const DecodedPayload viewed(std::make_shared<const std::string>(bytes));
+  DECREE_CHECK(viewed.Holds(CommandKind::kMark) == mark);
+  DECREE_CHECK(Encode(viewed.header()) == Encode(DecodePayloadHeader(bytes)));
   const auto again = DecodePayload(EncodePayload(**payload));
   DECREE_CHECK(again && *again && Encode(**again) == Encode(**payload));
 }

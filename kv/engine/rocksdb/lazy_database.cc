@@ -63,6 +63,11 @@ LazyDatabase::Layers LazyDatabase::LayersToChange() {
   return layers_;
 }
 
+std::uint64_t LazyDatabase::UnflushedBytes() const {
+  const std::lock_guard lock(mutex_);
+  return layers_.writable ? layers_.writable->UnflushedBytes() : layers_.changes->bytes();
+}
+
 Status LazyDatabase::Write(RowBatch&& batch) {
   std::unique_lock lock(mutex_);
   ++changes_;

@@ -53,6 +53,7 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
   Layers layers() const;
   // The same for a caller that may change the database, which postpones closing it.
   Layers LayersToChange();
+  std::uint64_t UnflushedBytes() const;
   Status Write(RowBatch&& batch);
   // Waits for the disk. After kBusy it may be called again; any other error fails all later writes.
   Result<std::shared_ptr<RocksEngine>> OpenForWriting();

@@ -88,10 +88,7 @@ class LazyEngine : public Engine {
     if (layers.writable) return layers.writable->ApproximateBytes();
     return layers.changes->bytes() + (layers.read_only ? layers.read_only->bytes() : 0);
   }
-  std::uint64_t UnflushedBytes() const override {
-    const Layers layers = database_->layers();
-    return layers.writable ? layers.writable->UnflushedBytes() : layers.changes->bytes();
-  }
+  std::uint64_t UnflushedBytes() const override { return database_->UnflushedBytes(); }
 
  private:
   const LazyDatabase::Options& options() const { return database_->options(); }
