@@ -255,8 +255,6 @@ COVERED_BY = {
         ("tests/node/replica/shard_host_test.cc", "refusals, closed hosts"),
     "server/node/replica/watch_service.cc":
         ("tests/node/replica/shard_host_watch_test.cc", "WatchTest"),
-    "server/node/replica/write_pipeline.cc":
-        ("tests/node/replica/shard_host_test.cc", "writes, expiry, stalls"),
     "server/node/snapshot/snapshot_receiver.cc":
         ("tests/node/replica/shard_host_snapshots_test.cc", "ShardHostSnapshotsTest"),
     "server/node/snapshot/snapshot_sender.cc":

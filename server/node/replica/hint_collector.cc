@@ -17,9 +17,9 @@ constexpr std::size_t kMaxHintReads = 64;
 
 // It looks no further ahead than one batch: the older a hint, the more changes every replica has to
 // remember in order to use it.
-std::size_t HintCollector::Collect(const WriteQueue& queue) {
-  DECREE_CHECK(commands_.size() <= queue.waiting());
-  const std::size_t goal = std::min(queue.waiting(), WriteQueue::kMaxBatchCommands);
+std::size_t HintCollector::Collect(const WriteQueue& queue, std::size_t limit) {
+  DECREE_CHECK(commands_.size() <= queue.waiting() && limit <= WriteQueue::kMaxBatchCommands);
+  const std::size_t goal = std::min(queue.waiting(), limit);
   while (commands_.size() < goal && pending_reads_ < kMaxHintReads) {
     Add(*queue.At(commands_.size()));
   }

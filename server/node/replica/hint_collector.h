@@ -29,8 +29,9 @@ class HintCollector {
         watchdog_(watchdog),
         on_read_(std::move(on_read)) {}
 
-  // Starts the reads of further waiting commands. Returns how many at the front have all of theirs.
-  std::size_t Collect(const WriteQueue& queue);
+  // Starts the reads of the first `limit` waiting commands. Returns how many at the front have all
+  // of theirs.
+  std::size_t Collect(const WriteQueue& queue, std::size_t limit);
   // The hints of the first `commands`, which must be complete.
   PayloadHeader Header(std::size_t commands) const;
   void Pop(std::size_t commands);  // they have left the queue

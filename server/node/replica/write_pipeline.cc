@@ -19,6 +19,9 @@ constexpr Duration kExpiryPause = 50ms;
 // The clocks are read again after this long, however distant the next expiry is.
 constexpr Duration kLongestSleep = 60s;
 
+// Up to this many waiting writes always share a batch. Its own cost is small beside theirs.
+constexpr std::size_t kUnsplitBatchCommands = 128;
+
 std::size_t CountExpiringPuts(const CommandView& command) {
   std::size_t puts = command.ttl_ms != 0 ? 1 : 0;
   for (const BatchOpView& op : command.ops) puts += op.ttl_ms != 0 ? 1 : 0;
@@ -92,19 +95,35 @@ void WritePipeline::ScheduleProposals() {
   context_.OnWorker([this] { ProposeWaiting(); })();
 }
 
+// Messages leave at the end of a turn, so the next batch is prepared only after that.
+void WritePipeline::ScheduleProposalsAfterSending() {
+  if (std::exchange(proposals_scheduled_, true)) return;
+  context_.env().executor().PostLast(context_.OnWorker([this] { ProposeWaiting(); }));
+}
+
 void WritePipeline::ProposeWaiting() {
   DECREE_CHECK(proposals_scheduled_);
   proposals_scheduled_ = false;
-  while (queue_.HasWaiting() && ProposeOneBatch()) {
+  while (ProposeBacklog()) {
   }
   loop_.Pump();
+}
+
+// A burst is divided among the free slots of the pipeline, so that the followers work on one batch
+// while the leader prepares the next. As a single batch, it would keep one node busy at a time.
+std::size_t WritePipeline::BatchLimit() const {
+  const std::size_t depth = context_.config().max_open_batches;
+  const std::size_t free = depth - std::min<std::size_t>(replica_.inflight(), depth - 1);
+  return std::clamp((queue_.waiting() + free - 1) / free, kUnsplitBatchCommands,
+                    WriteQueue::kMaxBatchCommands);
 }
 
 // False: nothing was proposed; waiting writes go out when a slot is chosen or leadership settles.
 bool WritePipeline::ProposeOneBatch() {
   if (!replica_.ReadyLeader() || !clock_.Start()) return false;
   const bool with_header = hints_ && context_.env().format_level() >= kFormatLevel2;
-  const std::size_t ready = with_header ? hints_->Collect(queue_) : WriteQueue::kMaxBatchCommands;
+  const std::size_t limit = BatchLimit();
+  const std::size_t ready = with_header ? std::min(hints_->Collect(queue_, limit), limit) : limit;
   if (ready == 0 && queue_.HasWaiting()) return false;
   if (replica_.inflight() >= context_.config().max_open_batches) return false;
   if (kv_ && !HasMemoryForBatch()) return false;
@@ -123,6 +142,7 @@ bool WritePipeline::ProposeOneBatch() {
   if (with_header) hints_->Pop(commands);
   clock_.OnProposed(time_ms);
   queue_.Opened(commands, result.slot, std::move(payload), now);
+  if (commands == limit && queue_.HasWaiting()) ScheduleProposalsAfterSending();
   return true;
 }
 

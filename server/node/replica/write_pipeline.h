@@ -69,7 +69,9 @@ class WritePipeline {
  private:
   bool WaitsForElection() const;
   void ScheduleProposals();
+  void ScheduleProposalsAfterSending();
   void ProposeWaiting();
+  std::size_t BatchLimit() const;
   bool ProposeOneBatch();
   std::optional<PayloadHeader> HeaderOf(std::size_t commands, WallMs time_ms, bool with_hints);
   bool HasMemoryForBatch();
