@@ -25,6 +25,10 @@ constexpr Duration kWakeSpread = 1ms;
 constexpr std::uint64_t kAllTimed = 64;
 constexpr std::uint64_t kSampled = 16;
 
+// Per disk: one replica is read while the worker replays another. More would only delay the jobs of
+// those that are already open, which share the disk's threads.
+constexpr std::size_t kConcurrentLoads = 2;
+
 Duration TimeoutOf(const RpcRequest& request) {
   constexpr std::uint64_t kMaxTimeoutMs = std::uint64_t{1} << 40;  // fits into a Duration
   return milliseconds(std::min(request.timeout_ms, kMaxTimeoutMs));
@@ -152,21 +156,25 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
                          std::shared_ptr<store::Staging> received,
                          std::function<void(Status)> done) {
   if (hosts_.count(key)) return done({});
-  disk.RunInBackground([this, life = std::weak_ptr(life_), executor = executor_, disk = &disk, key,
-                        genesis, room = std::move(room), received = std::move(received),
-                        done = std::move(done)]() mutable {
+  Task load = [this, life = std::weak_ptr(life_), executor = executor_, disk = &disk, key, genesis,
+               room = std::move(room), received = std::move(received),
+               done = std::move(done)]() mutable {
     if (life.expired()) return;  // the node is gone, and only its disks still end
-    auto rows = std::make_shared<ShardHost::Rows>(
-        received ? ShardHost::Install(*disk, key, *received) : disk->OpenRows(key));
+    auto rows = received ? ShardHost::Install(*disk, key, *received) : disk->OpenRows(key);
     received.reset();
-    executor->Post([this, life, disk, key, genesis, room, done, rows] {
-      if (!life.expired()) done(OnRowsOpened(*disk, key, genesis, room, std::move(*rows)));
+    auto stored = std::make_shared<ShardHost::Stored>(ShardHost::Load(*disk, key, std::move(rows)));
+    executor->Post([this, life, disk, key, genesis, room, done, stored] {
+      if (life.expired()) return;
+      done(OnRowsOpened(*disk, key, genesis, room, std::move(*stored)));
+      loads_.at(disk).Finish();
     });
-  });
+  };
+  ConcurrencyLimit& loads = loads_.try_emplace(&disk, kConcurrentLoads).first->second;
+  loads.Start([&disk, load = std::move(load)]() mutable { disk.RunInBackground(std::move(load)); });
 }
 
 Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
-                            const std::shared_ptr<SpacePromise>& room, ShardHost::Rows rows) {
+                            const std::shared_ptr<SpacePromise>& room, ShardHost::Stored stored) {
   if (closed_) return Error(Errc::kShuttingDown, "this node is stopping");
   if (closed_disks_.contains(&disk)) {
     return Error(Errc::kUnavailable, "disk " + disk.path() + " is out of service");
@@ -174,7 +182,7 @@ Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::
   if (hosts_.count(key)) return {};
   const MachineFactory factory =
       key.shard == kPlacementShard ? MachineFactory(PlacementMachine::Open) : KvFactory(config());
-  auto host = ShardHost::Open(*this, disk, key, genesis, factory, std::move(rows));
+  auto host = ShardHost::Open(*this, disk, key, genesis, factory, std::move(stored));
   if (!host) return host.error();
   if (room) (*host)->TakeRoom(room);
   hosts_[key] = *host;

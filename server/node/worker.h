@@ -5,12 +5,14 @@
 #include <boost/container/flat_map.hpp>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "kv/routing/caller.h"
+#include "server/node/concurrency_limit.h"
 #include "server/node/replica/host_env.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/snapshot/snapshot_server.h"
@@ -34,9 +36,8 @@ class Worker : public HostEnv {
   void Dispatch(NodeId from, RpcRequest request, RpcReply reply);
 
   // ---- this worker ----
-  // Opening rows waits for the disk, and is done on one of its threads. A host that is open stays
-  // as it is. `room` may be null, and so may `received`: rows to take the place of those on the
-  // disk.
+  // One of the disk's threads opens the rows and reads the log. A host that is open stays as it is.
+  // `room` may be null, and so may `received`: rows to take the place of those on the disk.
   void OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
                    std::shared_ptr<SpacePromise> room, std::shared_ptr<store::Staging> received,
                    std::function<void(Status)> done);
@@ -85,7 +86,7 @@ class Worker : public HostEnv {
   class NodeCourier;
 
   Status OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
-                      const std::shared_ptr<SpacePromise>& room, ShardHost::Rows rows);
+                      const std::shared_ptr<SpacePromise>& room, ShardHost::Stored stored);
   void CallHere(RpcRequest request, RpcReply reply);
   void Receive(std::vector<consensus::Envelope>&& envelopes);
   bool CountRequest(Method method, Instant arrived);
@@ -111,6 +112,7 @@ class Worker : public HostEnv {
   bool flush_posted_ = false;
   bool closed_ = false;
   std::set<const store::Disk*> closed_disks_;
+  std::map<const store::Disk*, ConcurrencyLimit> loads_;  // of replicas that are being opened
   const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);  // of this object
   HostTimes times_;
   std::vector<ReplicaKey> changed_;

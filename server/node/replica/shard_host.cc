@@ -50,14 +50,19 @@ ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
 
 ShardHost::~ShardHost() = default;
 
+ShardHost::Stored ShardHost::Load(store::Disk& disk, ReplicaKey key, Rows rows) {
+  if (!rows) return {rows.error(), rows.error()};
+  return {std::move(rows), disk.log().Recover(key)};
+}
+
 Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
                                                    const consensus::Config& genesis,
-                                                   const MachineFactory& factory, Rows rows) {
-  if (!rows) return rows.error();
-  auto engine = std::make_unique<store::RowBuffer>(*std::move(rows), RowBufferBytes(env));
+                                                   const MachineFactory& factory, Stored stored) {
+  if (!stored.rows) return stored.rows.error();
+  auto engine = std::make_unique<store::RowBuffer>(*std::move(stored.rows), RowBufferBytes(env));
   auto machine = factory(*engine, genesis);
   if (!machine) return machine.error();
-  auto recovered = disk.log().Recover(key);
+  Result<consensus::Recovered>& recovered = stored.log;
   if (!recovered) return recovered.error();
   recovered->config = (*machine)->facts().config;
   recovered->applied = (*machine)->facts().applied;

@@ -50,12 +50,18 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
                         private Applier::Listener,
                         private SnapshotReceiver::Listener {
  public:
-  // Opens a replica over its rows, which the disk has opened (Disk::OpenRows), and its log.
-  // `genesis` is the configuration before slot 1, empty for a learner shell.
   using Rows = Result<std::unique_ptr<store::Engine>>;
+  struct Stored {
+    Rows rows;
+    Result<consensus::Recovered> log;
+  };
+  // On a background thread of the disk: reads the log of a replica whose rows the disk has opened
+  // (Disk::OpenRows). No other host can have the rows meanwhile, so none adds to the log.
+  static Stored Load(store::Disk& disk, ReplicaKey key, Rows rows);
+  // `genesis` is the configuration before slot 1, empty for a learner shell.
   static Result<std::shared_ptr<ShardHost>> Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
                                                  const consensus::Config& genesis,
-                                                 const MachineFactory& factory, Rows rows);
+                                                 const MachineFactory& factory, Stored stored);
   // On a background thread of the disk, with no host open: received rows take the place of the
   // replica's own.
   static Rows Install(store::Disk& disk, ReplicaKey key, store::Staging& received);

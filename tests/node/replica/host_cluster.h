@@ -369,8 +369,9 @@ inline void HostNode::OpenReplica(ReplicaId replica, const consensus::Config& ge
 
 inline void HostNode::Open(ReplicaId replica, const consensus::Config& genesis,
                            ShardHost::Rows rows) {
-  auto opened = ShardHost::Open(*this, *disk, {HostCluster::kShard, replica}, genesis, factory,
-                                std::move(rows));
+  const ReplicaKey key{HostCluster::kShard, replica};
+  auto opened = ShardHost::Open(*this, *disk, key, genesis, factory,
+                                ShardHost::Load(*disk, key, std::move(rows)));
   ASSERT_TRUE(opened) << opened.error().ToString();
   host = *opened;
   host->Start();
