@@ -87,7 +87,7 @@ class TunedDatabase {
 
 // An iteration writes the rows of one flush. The argument is the number of keys. A leader reads the
 // old rows, so a third of the batches do.
-void Overwrite(benchmark::State& state, const char* changes, std::size_t flush_factor) {
+void Overwrite(benchmark::State& state, const char* changes, double flush_factor) {
   const auto count = static_cast<std::uint64_t>(state.range(0));
   TunedDatabase database;
   if (!database.Open(changes).ok() || !database.Fill(count)) {
@@ -96,10 +96,11 @@ void Overwrite(benchmark::State& state, const char* changes, std::size_t flush_f
   Random random(2);
   const double compacted = database.compacted_bytes();
   std::vector<std::uint64_t> keys(kTunedBatchRows);
+  const auto per_flush = static_cast<std::size_t>(kTunedFlushBatches * flush_factor);
   std::size_t batches = 0;
   double peak_bytes = 0;
   for ([[maybe_unused]] auto iteration : state) {
-    for (std::size_t i = 0; i < kTunedFlushBatches * flush_factor; ++i) {
+    for (std::size_t i = 0; i < per_flush; ++i) {
       std::ranges::generate(keys, [&] { return random.Below(count); });
       if (!database.Write(keys, ++batches % 3 == 0)) return state.SkipWithError("a write failed");
     }
@@ -128,6 +129,8 @@ BENCHMARK_CAPTURE(Overwrite, level1_128MiB,
                   "target_file_size_multiplier=1",
                   1)
     ->Apply(BothShards);
+BENCHMARK_CAPTURE(Overwrite, quarter_flush, "", 0.25)->Apply(SmallShard);
+BENCHMARK_CAPTURE(Overwrite, half_flush, "", 0.5)->Apply(SmallShard);
 BENCHMARK_CAPTURE(Overwrite, double_flush, "", 2)->Apply(SmallShard);
 BENCHMARK_CAPTURE(Overwrite, level0_8_tables, "level0_file_num_compaction_trigger=8", 1)
     ->Apply(SmallShard);
