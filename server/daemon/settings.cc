@@ -96,7 +96,8 @@ const std::vector<Setting>& AllSettings() {
       {"leases", kText, "on", "on|off", "Consensus",
        "Serve reads under a leader lease. Turn off if the monotonic clock can pause."},
       {"heartbeat-ms", kNumber, "50", "MS", "Consensus",
-       "Interval between leader heartbeats. At most half of --election-min-ms."},
+       "Interval between leader heartbeats; the placement group may double it. At most half of "
+       "--election-min-ms."},
       {"election-min-ms", kNumber, "250", "MS", "Consensus", "Minimum election timeout."},
       {"election-max-ms", kNumber, "500", "MS", "Consensus", "Maximum election timeout."},
       {"lease-ms", kNumber, "200", "MS", "Consensus",
