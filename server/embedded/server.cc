@@ -407,9 +407,10 @@ Status Server::Impl::MakeCore() {
 
 void Server::Impl::MakeListeners() {
   if (rpc_acceptor) {
+    const NativeTuning tuning{.memory = request_memory,
+                              .on_peer = [this](NodeId node) { peers.OnConnectedFrom(node); }};
     native = std::make_unique<NativeListener>(runtime, std::move(rpc_acceptor), *core,
-                                              peers.identity(), options.log,
-                                              NativeTuning{.memory = request_memory});
+                                              peers.identity(), options.log, tuning);
   }
   if (!http_acceptor && !admin_acceptor) {
     metrics.emplace(runtime, *core);

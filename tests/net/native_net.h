@@ -22,9 +22,9 @@ class Net {
  public:
   explicit Net(std::uint64_t cluster, std::uint32_t node, std::uint16_t port = 0,
                std::size_t max_connections = 0, NativeTuning tuning = {}, Guard* guard = nullptr,
-               Duration moment = 1s)
-      : runtime_({.workers = 2}),
-        peers_(runtime_, log.sink(), guard, {.connect_timeout = kLongTimeout}) {
+               Duration moment = 1s, const PeerTuning& links = {.connect_timeout = kLongTimeout})
+      : runtime_({.workers = 2}), peers_(runtime_, log.sink(), guard, links) {
+    tuning.on_peer = [this](NodeId peer) { peers_.OnConnectedFrom(peer); };
     if (tuning.hello_timeout == NativeTuning().hello_timeout) tuning.hello_timeout = kLongTimeout;
     auto acceptor = Acceptor::Bind(runtime_, "127.0.0.1:" + std::to_string(port), log.sink(),
                                    max_connections, guard, moment)

@@ -133,8 +133,11 @@ TEST(TransportTest, ACallToAClosedPortIsUnavailable) {
 
 TEST(TransportTest, AnUnansweredCallHasAnUnknownOutcomeWhenItsTimeIsOver) {
   Net a(7, 1), b(7, 2);
-  b.door.on_request = [](NodeId, RpcRequest, RpcReply) {};
+  b.door.on_request = [](NodeId, const RpcRequest& request, const RpcReply& reply) {
+    if (request.body == "connect") reply({});
+  };
   a.Knows(2, b);
+  ASSERT_EQ(a.Call(2, Ask("connect")).code, Errc::kOk);  // the handshake may take longer than 50 ms
   EXPECT_EQ(a.Call(2, Ask("x", 50)).code, Errc::kOutcomeUnknown);
 }
 
@@ -169,6 +172,29 @@ TEST(TransportTest, ALinkComesBackAfterTheOtherNodeRestarts) {
   EXPECT_NE(a.Call(2, Ask("2", 300)).code, Errc::kOk);
   b = std::make_unique<Net>(7, 2, port);
   EXPECT_EQ(CallUntilAnswered(a, 2).code, Errc::kOk);
+}
+
+TEST(TransportTest, ARestartedNodeIsReachableAsSoonAsItHasConnected) {
+  constexpr Duration kEndless = std::chrono::hours(24 * 365);
+  Net a(7, 1, 0, 0, {}, nullptr, 1s,
+        {.connect_timeout = kLongTimeout, .backoff_first = kEndless, .backoff_max = kEndless});
+  auto b = std::make_unique<Net>(7, 2);
+  const std::uint16_t port = b->port();
+  a.Knows(2, *b);
+  b.reset();
+  for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
+    ASSERT_EQ(a.Call(2, Ask("x"), channel).code, Errc::kUnavailable);
+  }
+  b = std::make_unique<Net>(7, 2, port);
+  Net third(7, 3);
+  third.Knows(1, a);
+  ASSERT_EQ(third.Call(1, Ask("x")).code, Errc::kOk);
+  EXPECT_EQ(a.Call(2, Ask("x")).code, Errc::kUnavailable) << "another node has connected";
+  b->Knows(1, a);
+  ASSERT_EQ(b->Call(1, Ask("x")).code, Errc::kOk);
+  for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
+    EXPECT_EQ(a.Call(2, Ask("x"), channel).code, Errc::kOk);
+  }
 }
 
 TEST(TransportTest, ANodeThatMovedIsFoundAtItsNewAddress) {

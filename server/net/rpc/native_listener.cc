@@ -48,7 +48,7 @@ void NativeListener::Impl::OnAccept(Acceptor::Accepted accepted) {
                                           impl->sessions[worker].erase(ended);
                                       });
   sessions[worker].emplace(session.get(), session);
-  session->Start(tuning.hello_timeout, tuning.memory);
+  session->Start(tuning);
 }
 
 void NativeListener::Impl::Drain(std::size_t worker, std::function<void()> on_idle) {

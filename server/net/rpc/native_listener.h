@@ -14,6 +14,8 @@ class RequestMemory;
 struct NativeTuning {
   Duration hello_timeout = 5s;  // from the connection to the other side's first Hello
   std::shared_ptr<RequestMemory> memory = nullptr;  // null: no limit
+  // On any worker, when a node of the cluster has said Hello, before its first message is served.
+  std::function<void(NodeId)> on_peer = nullptr;
 };
 
 class NativeListener {

@@ -60,9 +60,10 @@ NativeSession::NativeSession(Acceptor::Accepted accepted, NodeDoor& door,
   if (guard_ != nullptr) access_ = guard_->Without(visitor_);
 }
 
-void NativeSession::Start(Duration hello_timeout, std::shared_ptr<RequestMemory> memory) {
-  memory_ = std::move(memory);
-  worker_.RunAt(worker_.Now() + hello_timeout, [weak = weak_from_this()] {
+void NativeSession::Start(const NativeTuning& tuning) {
+  memory_ = tuning.memory;
+  on_peer_ = tuning.on_peer;
+  worker_.RunAt(worker_.Now() + tuning.hello_timeout, [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (self && !self->greeted_) self->Close("timed out waiting for the Hello handshake");
   });
@@ -157,6 +158,7 @@ void NativeSession::OnHello(const Frame& frame) {
   hello_ = *hello;
   protocol_ = *protocol;
   greeted_ = true;
+  if (on_peer_ && IsPeer()) on_peer_(hello_.node);
   if (crowded_ && !IsPeer()) {
     Close("too many connections: the remaining slots are reserved for nodes of this cluster");
   }

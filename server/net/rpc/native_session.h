@@ -14,6 +14,7 @@
 #include "server/net/door.h"
 #include "server/net/request_memory.h"
 #include "server/net/rpc/frame_link.h"
+#include "server/net/rpc/native_listener.h"
 
 namespace decree::net {
 
@@ -23,7 +24,7 @@ class NativeSession final : public FrameLink::Owner,
   NativeSession(Acceptor::Accepted accepted, NodeDoor& door, const LinkIdentity& identity,
                 LogSink log, std::function<void(NativeSession*)> on_end);
 
-  void Start(Duration hello_timeout, std::shared_ptr<RequestMemory> memory);  // null: no limit
+  void Start(const NativeTuning& tuning);
   void Close(const std::string& reason);  // with a log line unless the reason is empty
   // Takes no more requests of clients. True while some are not answered yet. May be asked again.
   bool Drain();
@@ -87,6 +88,7 @@ class NativeSession final : public FrameLink::Owner,
   std::atomic<std::size_t> serving_{0};  // of these, the requests that any client may make
   std::atomic<std::size_t> watches_{0};  // not among them
   std::atomic<bool> paused_{false};
+  std::function<void(NodeId)> on_peer_;
   std::shared_ptr<RequestMemory> memory_;
   std::optional<PendingRequest> waiting_;  // for memory; nothing is read meanwhile
   ReadSizeEstimate read_size_;

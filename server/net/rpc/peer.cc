@@ -124,6 +124,10 @@ void Peer::IdentityChanged() {
   });
 }
 
+void Peer::EndBackoff() {
+  worker_.Post([self = shared_from_this()] { self->retry_at_ = Instant{}; });
+}
+
 void Peer::Shutdown() {
   worker_.Post([self = shared_from_this()] {
     self->told_ = true;

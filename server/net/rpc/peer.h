@@ -41,6 +41,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   void Call(Executor& on, const RpcRequest& request, RpcReply reply);
   void SetAddress(const std::string& address);
   void IdentityChanged();
+  void EndBackoff();
   void Shutdown();  // answers all calls; dials no more
   void Sever();     // only when no worker runs: lets go of the link
   // Adds what this link did; `shows`: it tells whether the node can be reached.

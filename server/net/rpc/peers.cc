@@ -131,6 +131,14 @@ void Peers::SetDoor(NodeDoor* door) { impl_->door = door; }
 
 const LinkIdentity& Peers::identity() const { return impl_->identity; }
 
+void Peers::OnConnectedFrom(NodeId node) {
+  const std::lock_guard lock(impl_->mutex);
+  for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
+    const auto known = impl_->peers.find({node, channel});
+    if (known != impl_->peers.end()) known->second->EndBackoff();
+  }
+}
+
 void Peers::Shutdown() {
   std::lock_guard lock(impl_->mutex);
   impl_->shut = true;

@@ -25,6 +25,8 @@ class Peers final : public node::Transport {
   // Where messages to this node itself go. Before anything is sent.
   void SetDoor(NodeDoor* door);
   const LinkIdentity& identity() const;
+  // The node has connected to this one, so it is running: the next message to it dials at once.
+  void OnConnectedFrom(NodeId node);
   // Ends all links; calls are answered kUnavailable or kOutcomeUnknown, later ones too.
   void Shutdown();
 
