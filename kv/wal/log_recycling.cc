@@ -66,7 +66,7 @@ bool FileLog::Recyclable(std::uint64_t sequence) const {
 // piece of one that has some.
 void FileLog::RecycleOldest() {
   constexpr std::uint64_t kFew = 4;
-  const std::unique_lock recycling(recycling_mutex_, std::try_to_lock);
+  std::unique_lock recycling(recycling_mutex_, std::try_to_lock);
   if (!recycling) return;  // somebody reads: at the next turn
   check_tail_ = false;
   Items items;
@@ -92,7 +92,9 @@ void FileLog::RecycleOldest() {
   }
   if (more && Tight() && !lacks_files) RequestTurn();
   if (items.empty()) return;
+  recycling_ = &recycling;
   Commit(items);
+  recycling_ = nullptr;
   if (failed_ || first == first_) return;
   SOMETIMES(log_segments_freed);
   Release(first);

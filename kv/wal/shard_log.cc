@@ -416,8 +416,13 @@ bool FileLog::WaitAfter(const Error& error) {
   if (!may_wait_ || (error != Errc::kBusy && !no_space)) return false;
   if (options_.later || in_spare_time_) return false;  // whoever could help waits for us
   if (no_space) segments_->SetSegmentBytes(SegmentBytesFor(0));
+  // Recover must not wait for space, because its threads also run the jobs that free some.
+  if (recycling_ != nullptr) recycling_->unlock();
   std::unique_lock lock(queue_mutex_);
-  return !wake_.wait_for(lock, kPause, [this] { return stopping_; });
+  const bool stopping = wake_.wait_for(lock, kPause, [this] { return stopping_; });
+  lock.unlock();
+  if (recycling_ != nullptr) recycling_->lock();
+  return !stopping;
 }
 
 // P8: a disk whose write or fdatasync failed once is out for good; nothing is retried.

@@ -60,7 +60,7 @@ class FileLog : public Log {
   // A budget below the goal replaces it: the log then uses smaller segments, keeps few spares, and
   // recycles without waiting for appends. Any thread.
   void SetBudget(std::uint64_t bytes);
-  // As Disk::StopWaiting. Recover can be blocked by a writer that waits.
+  // As Disk::StopWaiting.
   void StopWaiting() { may_wait_ = false; }
 
   std::size_t live_segments();
@@ -154,6 +154,8 @@ class FileLog : public Log {
   std::uint64_t written_ = 0;  // bytes, since the last upkeep
   bool marked_ = true;         // nothing was written since the last mark
   bool check_tail_ = true;     // an old segment may have become recyclable
+  // Holds recycling_mutex_ while RecycleOldest writes.
+  std::unique_lock<std::mutex>* recycling_ = nullptr;
   // The segment whose live votes are being written again, up to there.
   struct Collecting {
     SegmentBytes segment;

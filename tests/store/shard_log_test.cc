@@ -314,6 +314,33 @@ TEST_F(FileLogTest, StopWaitingFailsAnAppendThatWaitsForSpace) {
   EXPECT_EQ(result.get().error(), Errc::kNoSpace);
 }
 
+// Replicas are read on the threads whose other jobs free space.
+TEST_F(FileLogTest, AReplicaCanBeReadWhileRecyclingWaitsForSpace) {
+  std::atomic<bool> full{false};
+  std::atomic<int> attempts{0};
+  files_.options().waits_for_space = true;
+  files_.SetHook([&](FileOp op, const std::string&) {
+    if (op != FileOp::kWrite || !full) return 0;
+    ++attempts;
+    return ENOSPC;
+  });
+  auto log = files_.Open();
+  for (std::uint64_t slot = 1; slot <= 40; ++slot) Vote(*log, hot_, slot);
+  const std::size_t segments = log->live_segments();
+  // Queued by the writer, so that the trim shares a write with the record that fills the disk.
+  log->Append(cold_, PromiseRecord(1), [&](const Status&) {
+    log->Trim(hot_, Slot{40});
+    log->Append(cold_, VoteRecord(1, 1, "v"), [&](const Status&) { full = true; });
+  });
+  while (attempts == 0) std::this_thread::yield();
+  auto read = std::async(std::launch::async, [&] { return log->Recover(cold_); });
+  EXPECT_EQ(read.wait_for(std::chrono::seconds(30)), std::future_status::ready);
+  full = false;
+  EXPECT_EQ(read.get().value().votes.size(), 1U);
+  Vote(*log, cold_, 2);
+  EXPECT_LT(log->live_segments(), segments);
+}
+
 TEST_F(FileLogTest, ALogThatWaitsForOpenFilesCanBeClosed) {
   std::atomic<bool> none{false};
   files_.SetHook(
