@@ -35,14 +35,6 @@ Status CheckPayloadFormat(std::string_view payload) {
                        kPayloadFormat);
 }
 
-template <class Batch>
-Result<std::optional<Batch>> DecodeBatch(std::string_view payload) {
-  if (const Status known = CheckPayloadFormat(payload); !known) return known.error();
-  if (payload.empty()) return std::optional<Batch>();
-  Result<Batch> batch = Decode<Batch>(SplitPayload(payload).batch);
-  return batch ? std::optional(std::move(*batch)) : std::nullopt;
-}
-
 // Unlike Decode, it keeps the capacity of the vectors in `into`.
 template <class T>
 bool DecodeInto(std::string_view bytes, T& into) {
@@ -98,11 +90,10 @@ std::string WithoutHints(std::string_view payload) {
 }
 
 Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload) {
-  return DecodeBatch<CommandBatch>(payload);
-}
-
-Result<std::optional<CommandBatchView>> ViewPayload(std::string_view payload) {
-  return DecodeBatch<CommandBatchView>(payload);
+  if (const Status known = CheckPayloadFormat(payload); !known) return known.error();
+  if (payload.empty()) return std::optional<CommandBatch>();
+  Result<CommandBatch> batch = Decode<CommandBatch>(SplitPayload(payload).batch);
+  return batch ? std::optional(std::move(*batch)) : std::nullopt;
 }
 
 struct DecodedPayload::Parts {

@@ -77,8 +77,6 @@ std::string WithoutHints(std::string_view payload);
 // Nullopt: no batch at all, which does nothing, on every replica alike. kImpossible: a format that
 // this program does not know.
 Result<std::optional<CommandBatch>> DecodePayload(std::string_view payload);
-// The same, pointing into `payload`.
-Result<std::optional<CommandBatchView>> ViewPayload(std::string_view payload);
 
 // A payload's header and commands, as views of its bytes. A replica looks at each slot several
 // times, so a thread keeps its last payload decoded and reuses the buffers for the next.

@@ -28,8 +28,8 @@ const std::vector<consensus::Decree>* CarriedDecrees(const consensus::Message& m
 
 bool DecreeAddsData(const consensus::Decree& decree) {
   if (decree.kind != consensus::DecreeKind::kCommandBatch) return false;
-  const auto batch = ViewPayload(View(decree.payload));
-  return batch && *batch && std::ranges::any_of((*batch)->commands, AddsData);
+  const DecodedPayload payload(decree.payload);
+  return payload.batch() != nullptr && std::ranges::any_of(payload.batch()->commands, AddsData);
 }
 
 // Also true after a failed read, which applying the command then reports.

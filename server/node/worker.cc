@@ -162,7 +162,8 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
     if (life.expired()) return;  // the node is gone, and only its disks still end
     auto rows = received ? ShardHost::Install(*disk, key, *received) : disk->OpenRows(key);
     received.reset();
-    auto stored = std::make_shared<ShardHost::Stored>(ShardHost::Load(*disk, key, std::move(rows)));
+    auto stored =
+        std::make_shared<Result<ShardHost::Stored>>(ShardHost::Load(*disk, key, std::move(rows)));
     executor->Post([this, life, disk, key, genesis, room, done, stored] {
       if (life.expired()) return;
       done(OnRowsOpened(*disk, key, genesis, room, std::move(*stored)));
@@ -174,15 +175,17 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
 }
 
 Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
-                            const std::shared_ptr<SpacePromise>& room, ShardHost::Stored stored) {
+                            const std::shared_ptr<SpacePromise>& room,
+                            Result<ShardHost::Stored> stored) {
   if (closed_) return Error(Errc::kShuttingDown, "this node is stopping");
   if (closed_disks_.contains(&disk)) {
     return Error(Errc::kUnavailable, "disk " + disk.path() + " is out of service");
   }
   if (hosts_.count(key)) return {};
+  if (!stored) return stored.error();
   const MachineFactory factory =
       key.shard == kPlacementShard ? MachineFactory(PlacementMachine::Open) : KvFactory(config());
-  auto host = ShardHost::Open(*this, disk, key, genesis, factory, std::move(stored));
+  auto host = ShardHost::Open(*this, disk, key, genesis, factory, *std::move(stored));
   if (!host) return host.error();
   if (room) (*host)->TakeRoom(room);
   hosts_[key] = *host;

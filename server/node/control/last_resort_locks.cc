@@ -24,11 +24,9 @@ void AddHeldLocks(const txn::Attempt& attempt, const Ops& ops, LocksByAttempt& l
 
 void FollowSteps(const consensus::Decree& decree, LocksByAttempt& locks) {
   if (decree.kind != consensus::DecreeKind::kCommandBatch || !decree.payload) return;
-  const Result<std::optional<CommandBatchView>> viewed = ViewPayload(*decree.payload);
-  if (!viewed) return;
-  const std::optional<CommandBatchView>& batch = *viewed;
-  if (!batch) return;
-  for (const CommandView& command : batch->commands) {
+  const DecodedPayload payload(decree.payload);
+  if (payload.batch() == nullptr) return;
+  for (const CommandView& command : payload.batch()->commands) {
     if (command.kind != CommandKind::kTransactionStep) continue;
     const Result<txn::Step> step = Decode<txn::Step>(command.value);
     if (!step) continue;

@@ -50,29 +50,29 @@ ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
 
 ShardHost::~ShardHost() = default;
 
-ShardHost::Stored ShardHost::Load(store::Disk& disk, ReplicaKey key, Rows rows) {
-  if (!rows) return {rows.error(), rows.error()};
-  return {std::move(rows), disk.log().Recover(key)};
+Result<ShardHost::Stored> ShardHost::Load(store::Disk& disk, ReplicaKey key, Rows rows) {
+  if (!rows) return rows.error();
+  Result<consensus::Recovered> log = disk.log().Recover(key);
+  if (!log) return log.error();
+  return Stored{*std::move(rows), *std::move(log)};
 }
 
 Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
                                                    const consensus::Config& genesis,
                                                    const MachineFactory& factory, Stored stored) {
-  if (!stored.rows) return stored.rows.error();
-  auto engine = std::make_unique<store::RowBuffer>(*std::move(stored.rows), RowBufferBytes(env));
+  auto engine = std::make_unique<store::RowBuffer>(std::move(stored.rows), RowBufferBytes(env));
   auto machine = factory(*engine, genesis);
   if (!machine) return machine.error();
-  Result<consensus::Recovered>& recovered = stored.log;
-  if (!recovered) return recovered.error();
-  recovered->config = (*machine)->facts().config;
-  recovered->applied = (*machine)->facts().applied;
-  const Slot trimmed = recovered->trimmed;
-  const Slot watermark = recovered->watermark;
+  consensus::Recovered& recovered = stored.log;
+  recovered.config = (*machine)->facts().config;
+  recovered.applied = (*machine)->facts().applied;
+  const Slot trimmed = recovered.trimmed;
+  const Slot watermark = recovered.watermark;
   Slot last_vote;
-  for (const consensus::Vote& vote : recovered->votes) last_vote = std::max(last_vote, vote.slot);
+  for (const consensus::Vote& vote : recovered.votes) last_vote = std::max(last_vote, vote.slot);
   const consensus::Options options = OptionsOfShard(key.shard, env.config().consensus);
   auto replica =
-      std::make_unique<consensus::Replica>(key.replica, std::move(*recovered), options,
+      std::make_unique<consensus::Replica>(key.replica, std::move(recovered), options,
                                            env.executor().RandomWord(), env.executor().Now());
   std::shared_ptr<ShardHost> host(
       new ShardHost(env, disk, key, std::move(engine), std::move(*machine), std::move(replica)));

@@ -52,12 +52,12 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
  public:
   using Rows = Result<std::unique_ptr<store::Engine>>;
   struct Stored {
-    Rows rows;
-    Result<consensus::Recovered> log;
+    std::unique_ptr<store::Engine> rows;
+    consensus::Recovered log;
   };
   // On a background thread of the disk: reads the log of a replica whose rows the disk has opened
   // (Disk::OpenRows). No other host can have the rows meanwhile, so none adds to the log.
-  static Stored Load(store::Disk& disk, ReplicaKey key, Rows rows);
+  static Result<Stored> Load(store::Disk& disk, ReplicaKey key, Rows rows);
   // `genesis` is the configuration before slot 1, empty for a learner shell.
   static Result<std::shared_ptr<ShardHost>> Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
                                                  const consensus::Config& genesis,

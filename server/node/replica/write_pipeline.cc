@@ -19,7 +19,7 @@ constexpr Duration kExpiryPause = 50ms;
 // The clocks are read again after this long, however distant the next expiry is.
 constexpr Duration kLongestSleep = 60s;
 
-// Up to this many waiting writes always share a batch. Its own cost is small beside theirs.
+// A burst is not divided into smaller batches than this, whose own cost would begin to count.
 constexpr std::size_t kUnsplitBatchCommands = 128;
 
 std::size_t CountExpiringPuts(const CommandView& command) {

@@ -62,7 +62,6 @@ std::vector<PendingWrite> WriteQueue::Settle(Slot slot, const Blob& payload,
                                              const store::AppliedSlot& applied,
                                              const RpcResponse& frame) {
   std::vector<PendingWrite> conflicts;
-  std::optional<CommandBatchView> commands;  // the payload has the only copy of them
   while (!open_.empty() && open_.front().slot <= slot) {
     Open batch = std::move(open_.front());
     open_.pop_front();
@@ -72,8 +71,8 @@ std::vector<PendingWrite> WriteQueue::Settle(Slot slot, const Blob& payload,
     for (std::size_t i = 0; i < batch.replies.size(); ++i) {
       if (ours && applied.results[i].code == Errc::kLocked) {
         SOMETIMES(lock_conflict_at_apply);
-        if (!commands) commands = *ViewPayload(View(payload));
-        conflicts.push_back({*EncodedCommand::Parse(Encode(commands->commands.at(i))),
+        const DecodedPayload decoded(payload);  // it has the only copy of the command
+        conflicts.push_back({*EncodedCommand::Parse(Encode(decoded.batch()->commands.at(i))),
                              std::move(batch.replies[i])});
         continue;
       }

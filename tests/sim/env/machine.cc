@@ -27,12 +27,12 @@ void MachineWatch::Stepped(ReplicaKey key, const consensus::Replica& replica,
 namespace {
 
 bool NeedsLevel2(const consensus::Decree& decree) {
-  if (DecodePayloadHeader(View(decree.payload))) return true;
-  if (decree.kind != consensus::DecreeKind::kCommandBatch) return false;
-  const auto batch = ViewPayload(View(decree.payload));
-  return batch && *batch && std::ranges::any_of((*batch)->commands, [](const CommandView& command) {
-           return command.kind > CommandKind::kSkip || txn::NeedsFormatLevel2(command.ops);
-         });
+  const DecodedPayload payload(decree.payload);
+  if (payload.header()) return true;
+  if (decree.kind != consensus::DecreeKind::kCommandBatch || !payload.batch()) return false;
+  return std::ranges::any_of(payload.batch()->commands, [](const CommandView& command) {
+    return command.kind > CommandKind::kSkip || txn::NeedsFormatLevel2(command.ops);
+  });
 }
 
 }  // namespace
