@@ -149,6 +149,10 @@ void MoveDriver::Kick() {
     if (!move || move->cancelled) slots_.Release(port_->executor(), id);
   }
   std::erase_if(tasks_, [&](const auto& item) { return !Record(item.second); });
+  std::erase_if(drain_pauses_, [&](const auto& item) {
+    const rebalance::NodeRecord* node = state->Node(item.first.second);
+    return node == nullptr || node->state != rebalance::NodeState::kDraining;
+  });
   for (const rebalance::MoveRecord* move : state->ActiveMoves()) {
     if (tasks_.count(move->id)) continue;
     const Instant start = StartTime(*move);
@@ -446,7 +450,7 @@ void MoveDriver::Wait(const TaskPtr& task, const rebalance::MoveRecord& move) {
 void MoveDriver::OnDone(const TaskPtr& task, const RpcResponse& response) {
   const bool ok = response.code == Errc::kOk;
   if (!ok) SOMETIMES(move_action_refused);
-  if (ok && task->done == rebalance::ActionKind::kTransfer) {
+  if (task->done == rebalance::ActionKind::kTransfer) {
     task->hand_over_pause += HandOverPause(response);
   }
   if (response.code == Errc::kBusy && task->done == rebalance::ActionKind::kSeal) {

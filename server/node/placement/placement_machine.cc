@@ -14,7 +14,7 @@ constexpr std::string_view kRowPrefix = "p";
 Result<rebalance::PlacementState> LoadState(const store::Engine& engine) {
   std::vector<std::pair<std::string, std::string>> rows;
   const auto view = engine.View();
-  const auto cursor = view->NewCursor();
+  const auto cursor = view->NewPrefixCursor({kRowPrefix});
   for (cursor->Seek(kRowPrefix); cursor->Valid() && cursor->key().starts_with(kRowPrefix);
        cursor->Next()) {
     rows.emplace_back(cursor->key(), cursor->value());

@@ -129,9 +129,11 @@ MemberChange::Progress MemberChange::StepTransfer(consensus::Replica& replica, I
     transfer_asked_ = true;
     return Progress::kMoved;
   }
+  if (!given_up_ && !replica.HandingOver()) given_up_ = now;
   if (now < deadline_) return Progress::kWaiting;
   SOMETIMES(change_of_leader_not_taken);
-  return Finish(replica, Errc::kUnavailable, "the target did not take over in time");
+  return Finish(replica, Errc::kUnavailable, "the target did not take over in time",
+                PauseUntil(given_up_.value_or(now)));
 }
 
 // The first slot that the successor has chosen is its barrier; from then on it takes writes.
@@ -139,9 +141,12 @@ MemberChange::Progress MemberChange::AwaitSuccessor(consensus::Replica& replica,
   if (!std::exchange(stepped_down_, true)) deadline_ = now + election_wait_;
   const bool ready = replica.leader() && replica.chosen() > last_chosen_;
   if (!ready && now < deadline_) return Progress::kWaiting;
-  const auto pause = std::chrono::ceil<std::chrono::microseconds>(now - first_wait_.value_or(now));
-  return Finish(replica, Errc::kOk, {},
-                Encode(TransferAnswer{static_cast<std::uint64_t>(pause.count())}));
+  return Finish(replica, Errc::kOk, {}, PauseUntil(now));
+}
+
+std::string MemberChange::PauseUntil(Instant end) const {
+  const auto pause = std::chrono::ceil<std::chrono::microseconds>(end - first_wait_.value_or(end));
+  return Encode(TransferAnswer{static_cast<std::uint64_t>(pause.count())});
 }
 
 }  // namespace decree::node

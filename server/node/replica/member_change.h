@@ -27,7 +27,7 @@ class MemberChange {
   // The host closes or lost its leadership for another reason than this change.
   void Abandon(const RpcResponse& answer);
   void OnWriteWaits(Instant now) {
-    if (transfer_asked_ && !first_wait_) first_wait_ = now;
+    if (transfer_asked_ && !first_wait_ && !given_up_) first_wait_ = now;
   }
   bool holds_writes() const { return holding_; }
   // When to look again without an event; once proposed, only events end it.
@@ -39,6 +39,7 @@ class MemberChange {
   bool Satisfied(const consensus::Replica& replica) const;
   Progress StepTransfer(consensus::Replica& replica, Instant now);
   Progress AwaitSuccessor(consensus::Replica& replica, Instant now);
+  std::string PauseUntil(Instant end) const;
   Progress TryPropose(consensus::Replica& replica, Instant now);
   Progress OnRefused(consensus::Replica& replica, const consensus::ProposeResult& result,
                      Instant now);
@@ -53,6 +54,7 @@ class MemberChange {
   Slot last_chosen_;  // while this replica led
   bool stepped_down_ = false;
   std::optional<Instant> first_wait_;  // of a write, during the transfer
+  std::optional<Instant> given_up_;    // when this replica took writes again
 };
 
 // Measures a switch: from the first write that had to wait for it to the first moment writes flow

@@ -1,5 +1,5 @@
-// The body of a successful response to ChangeKind::kTransferLeader. Release 0.1.0 neither sends nor
-// reads one.
+// The body of the response to a ChangeKind::kTransferLeader that was attempted. Release 0.1.0
+// neither sends nor reads one.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 namespace decree::node {
 
 struct TransferAnswer {
-  // From the first write that waited until the successor was ready. 0: none waited.
+  // From the first write that waited until a leader took writes again. 0: none waited.
   std::uint64_t pause_us = 0;
   DECREE_FIELDS(pause_us)
 };

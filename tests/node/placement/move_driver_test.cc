@@ -103,6 +103,28 @@ TEST_F(MoveDriverTest, ThePauseIncludesTheHandOverThatBeganADrain) {
   EXPECT_EQ(world_.Move(id).switch_pause_ms, 3u);
 }
 
+TEST_F(MoveDriverTest, ThePauseIncludesAHandOverThatFailed) {
+  Grow();
+  world_.shard(kShard).leader = ReplicaId{2};
+  world_.hand_over_us = 5'000;
+  world_.refused = {ChangeKind::kTransferLeader};
+  const MoveId id = world_.Start(kShard, ReplicaId{2}, NodeId{4});
+  ASSERT_TRUE(world_.clock().RunUntil([&] { return world_.refusals == 1; }));
+  world_.refused.clear();
+  Run(id);
+  EXPECT_EQ(world_.Move(id).switch_pause_ms, 10u);
+}
+
+TEST_F(MoveDriverTest, TheHandOverOfACancelledDrainIsForgotten) {
+  Grow();
+  world_.Apply(rebalance::SetNodeState{NodeId{2}, rebalance::NodeState::kDraining, ""});
+  driver_.OnHandedOver(kShard, NodeId{2}, {.body = Encode(TransferAnswer{3'000})});
+  world_.Apply(rebalance::SetNodeState{NodeId{2}, rebalance::NodeState::kUp, ""});
+  const MoveId id = world_.Start(kShard, ReplicaId{2}, NodeId{4});
+  Run(id);
+  EXPECT_EQ(world_.Move(id).switch_pause_ms, 0u);
+}
+
 // Without a source the moves are fill-ups.
 void MoveAllToNewNode(PlacementWorld& world, std::uint32_t shards, ReplicaId source,
                       std::uint32_t node) {

@@ -337,7 +337,9 @@ class PlacementWorld : public PlacementPort {
     if (!Leads(node, shard)) return Say(Errc::kNotLeader);
     if (change.epoch != shard.config.epoch) return Say(Errc::kConflict);
     if (refused.contains(change.kind)) ++refusals;
-    if (refused.contains(change.kind)) return Say(Errc::kBusy);
+    if (refused.contains(change.kind)) {
+      return {.code = Errc::kBusy, .body = Encode(TransferAnswer{hand_over_us})};
+    }
     if (change.kind == ChangeKind::kTransferLeader) {
       EXPECT_TRUE(shard.config.IsVoter(change.member.id));
       shard.leader = change.member.id;

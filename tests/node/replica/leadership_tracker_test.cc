@@ -68,5 +68,29 @@ TEST_F(ElectionWaitTest, ClosingAnswersHeldRequests) {
   for (const RpcResponse& answer : answers_) EXPECT_EQ(answer.code, Errc::kUnavailable);
 }
 
+TEST(FailedTransferTest, TheAnswerTellsHowLongWritesWereHeld) {
+  HostCluster cluster(3);
+  cluster.OpenVoters(3);
+  Verdict(cluster.Put("k", "v"));
+  HostNode& target = cluster.Follower();
+  target.cut_off = true;
+  Verdict(cluster.Put("k", "missed"));
+  ChangeMembers transfer;
+  transfer.kind = ChangeKind::kTransferLeader;
+  transfer.member = {target.host->key().replica, target.node()};
+  std::optional<RpcResponse> answer;
+  ShardHost* leader = cluster.AwaitLeader();
+  leader->Change(std::move(transfer), [&](RpcResponse response) { answer = std::move(response); });
+  const Instant asked = cluster.executor().Now();
+  Verdict(cluster.Put("k", "held"));
+  const Duration held = cluster.executor().Now() - asked;
+  ASSERT_TRUE(cluster.executor().RunUntil([&] { return answer.has_value(); }));
+  const RpcResponse refusal = answer.value_or(RpcResponse{});
+  EXPECT_EQ(refusal.code, Errc::kUnavailable);
+  const Duration told = std::chrono::microseconds(Decode<TransferAnswer>(refusal.body)->pause_us);
+  EXPECT_GT(told, held - 20ms);
+  EXPECT_LE(told, held);
+}
+
 }  // namespace
 }  // namespace decree::node
