@@ -116,6 +116,8 @@
       "a leader's hint is used although the key may have changed since (S2)")                     \
   BUG(FAILED_PREFETCH_IS_ABSENT, "session", "kv/state/state_machine.cc",                          \
       "a key whose prefetch failed is treated as absent (P9)")                                    \
+  BUG(EXPIRY_SEARCH_MISSES_PUT, "session", "kv/state/earliest_expiry.cc",                         \
+      "a key written during a background search of the expiry index is purged late (S3)")         \
   BUG(READ_LOCK_NOT_TAKEN, "transaction", "kv/txn/lock_table.cc",                                 \
       "a prepare does not lock the keys that it only reads (T3)")                                 \
   BUG(DECIDE_OVERRULES_ABORT, "transaction", "kv/txn/home.cc",                                    \
@@ -170,6 +172,8 @@
       "a node joins although it does not support the format level (F3)")                          \
   BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/placement/format_upgrader.cc",       \
       "the format level rises although a node did not respond (F3)")                              \
+  BUG(HINTS_SENT_AT_LEVEL_1, "placement", "server/node/replica/write_pipeline.cc",                \
+      "a leader sends hints before the format level allows them (F2)")                            \
   BUG(STAMP_NOT_SAVED, "placement", "server/node/control/restore_guard.cc",                       \
       "peers hear of a disk's stamp that is not durable")                                         \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \

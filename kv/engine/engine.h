@@ -43,6 +43,8 @@ struct PrefixRange {
   bool fill_cache = false;  // a long scan must not evict what point reads use
   // The cursor moves backward: Seek goes to the last row below its key, and Next to the row before.
   bool reverse = false;
+  // If set, a forward cursor may already end below this key, which has the prefix.
+  std::string_view until = {};
 };
 
 // The least key above all keys with the prefix; empty if there is none.

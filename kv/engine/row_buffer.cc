@@ -4,39 +4,10 @@
 #include <utility>
 
 #include "kv/base/mark.h"
+#include "kv/engine/failed_view.h"
 
 namespace decree::store {
 namespace {
-
-// What was buffered could not be handed on: no view can be whole.
-class FailedCursor : public RowCursor {
- public:
-  explicit FailedCursor(Error why) : why_(std::move(why)) {}
-  void Seek(std::string_view /*key*/) override {}
-  bool Valid() const override { return false; }
-  void Next() override {}
-  std::string_view key() const override { return {}; }
-  std::string_view value() const override { return {}; }
-  Status status() const override { return why_; }
-
- private:
-  const Error why_;
-};
-
-class FailedView : public RowView {
- public:
-  explicit FailedView(Error why) : why_(std::move(why)) {}
-  Result<std::optional<std::string>> Get(std::string_view /*key*/) const override { return why_; }
-  std::unique_ptr<RowCursor> NewCursor() const override {
-    return std::make_unique<FailedCursor>(why_);
-  }
-  std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& /*range*/) const override {
-    return NewCursor();
-  }
-
- private:
-  const Error why_;
-};
 
 std::uint64_t BufferedBytes(std::string_view key, const std::optional<std::string>& value) {
   constexpr std::uint64_t kAround = 100;
@@ -119,8 +90,9 @@ void RowBuffer::GetInBackground(std::string key, std::function<void(StoredRow)> 
 void RowBuffer::ReadInBackground(std::function<void(const RowView&)> job) {
   const Status handed_on = HandOn();
   if (handed_on) return engine_->ReadInBackground(std::move(job));
-  engine_->ReadInBackground(
-      [why = handed_on.error(), job = std::move(job)](const RowView&) { job(FailedView(why)); });
+  engine_->ReadInBackground([why = handed_on.error(), job = std::move(job)](const RowView&) {
+    job(*NewFailedView(why));
+  });
 }
 
 // A batch that the engine refuses stays buffered, and a later call reports the error.
@@ -131,9 +103,7 @@ void RowBuffer::Compact(Done done) {
 }
 
 std::unique_ptr<RowView> RowBuffer::View() const {
-  if (Status handed_on = HandOn(); !handed_on) {
-    return std::make_unique<FailedView>(handed_on.error());
-  }
+  if (Status handed_on = HandOn(); !handed_on) return NewFailedView(handed_on.error());
   return engine_->View();
 }
 

@@ -35,18 +35,22 @@ const RowOverlay::Index& RowOverlay::UpdateIndex() const {
   return index_;
 }
 
-Status RowOverlay::Visit(std::string_view prefix, const Visitor& visit,
-                         std::string_view from) const {
+Status RowOverlay::Visit(std::string_view prefix, const Visitor& visit, std::string_view from,
+                         std::string_view until) const {
   from = std::max(prefix, from);
   const std::unique_ptr<RowView> view = engine_.View();
-  const std::unique_ptr<RowCursor> stored = view->NewPrefixCursor({prefix});
+  const std::unique_ptr<RowCursor> stored =
+      view->NewPrefixCursor({.prefix = prefix, .until = until});
+  const auto in_range = [&](std::string_view key) {
+    return key.starts_with(prefix) && (until.empty() || key < until);
+  };
   const Index& order = UpdateIndex();
   auto changed = order.lower_bound(from);
   for (stored->Seek(from);;) {
     // What cannot be read is not absent: another replica may read it, and decide otherwise.
     if (!stored->Valid() && !stored->status()) return stored->status();
-    const bool in_stored = stored->Valid() && stored->key().starts_with(prefix);
-    const bool in_changed = changed != order.end() && changed->first.starts_with(prefix);
+    const bool in_stored = stored->Valid() && in_range(stored->key());
+    const bool in_changed = changed != order.end() && in_range(changed->first);
     if (!in_stored && !in_changed) return {};
     // A change hides the stored row of the same key.
     const bool take_stored = in_stored && (!in_changed || stored->key() < changed->first);

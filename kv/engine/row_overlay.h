@@ -24,9 +24,11 @@ class RowOverlay {
   void Write(RowWrite&& write);
 
   // Visits the rows whose key begins with `prefix`, in key order, until the visitor answers false;
-  // only those at `from` and above. The visitor must not change the overlay.
+  // only those at `from` and above, and below `until` if that is set. The visitor must not change
+  // the overlay.
   using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
-  Status Visit(std::string_view prefix, const Visitor& visit, std::string_view from = {}) const;
+  Status Visit(std::string_view prefix, const Visitor& visit, std::string_view from = {},
+               std::string_view until = {}) const;
 
   RowBatch Take();  // every write, in order; the overlay is empty afterwards
 

@@ -171,7 +171,7 @@ Result<std::uint64_t> History::LastBefore(RowCursor& cursor, std::uint64_t low, 
 }
 
 Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_version, WallMs now,
-                                  const WatchRequest& request) const {
+                                  const WatchRequest& request, std::uint64_t* read_bytes) const {
   WatchResult result;
   result.after = last_version;
   result.time_ms = now;
@@ -182,7 +182,7 @@ Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_versio
     result.reset = true;
     return result;
   }
-  const std::unique_ptr<RowCursor> cursor = view.NewCursor();
+  const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({kHistoryPrefix});
   std::uint64_t after = request.position;
   if (by_time) {
     const auto found = LastBefore(*cursor, facts_.whole_after, last_version, request.position);
@@ -205,6 +205,7 @@ Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_versio
       return result;
     }
     looked += row->bytes;
+    if (read_bytes != nullptr) *read_bytes += row->bytes;
     after = row->version;
     if (!asked) continue;
     bytes += size;
@@ -218,7 +219,7 @@ Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_versio
 
 Status History::VisitKeys(const RowView& view, std::uint64_t after,
                           const std::function<void(std::string_view)>& visit) {
-  const std::unique_ptr<RowCursor> cursor = view.NewCursor();
+  const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({kHistoryPrefix});
   for (cursor->Seek(HistoryKey(after + 1)); AtEvent(*cursor); cursor->Next()) {
     const Result<Row> row = Parse(cursor->key(), cursor->value());
     if (!row) return row.error();

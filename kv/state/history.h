@@ -57,7 +57,7 @@ class History {
 
   // ---- reading; `last_version` and `now` are those of the view ----
   Result<WatchResult> Read(const RowView& view, std::uint64_t last_version, WallMs now,
-                           const WatchRequest& request) const;
+                           const WatchRequest& request, std::uint64_t* read_bytes = nullptr) const;
   // The keys of all events above a version.
   static Status VisitKeys(const RowView& view, std::uint64_t after,
                           const std::function<void(std::string_view)>& visit);

@@ -48,7 +48,13 @@ Status IdempotencyTable::Load(const RowView& view) {
   const Result<std::uint64_t> bytes = ParseSize(**size);
   if (!bytes) return bytes.error();
   bytes_ = written_bytes_ = *bytes;
-  first_expiry_ = 0;  // the next batch looks
+  // Found here, so that the first batch does not have to pass the rows that were purged before.
+  const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({"x"});
+  cursor->Seek("x");
+  if (!cursor->Valid() || !cursor->key().starts_with('x')) return cursor->status();
+  const Result<OnceExpiry> first = ParseOnceExpiryKey(cursor->key());
+  if (!first) return first.error();
+  first_expiry_ = first->expires_at_ms;
   return {};
 }
 

@@ -58,7 +58,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
 }
 
 Status KvApply::PurgeExpired(std::size_t limit) {
-  if (limit == 0 || key_expiry_ > facts_.time_ms) return {};
+  if (limit == 0 || key_expiry_.value() > facts_.time_ms) return {};
   struct Due {
     std::string row_key;
     std::string key;
@@ -67,29 +67,32 @@ Status KvApply::PurgeExpired(std::size_t limit) {
   std::vector<Due> due;
   std::optional<Error> error;
   // From where the first can be: what was purged may take long to pass over.
-  const std::string from = ExpiryKey(std::exchange(key_expiry_, kNoExpiry), {});
+  const std::string from = ExpiryKey(key_expiry_.value(), {});
+  const WallMs not_due = std::min(facts_.time_ms, kNoExpiry - 1) + 1;
+  WallMs first_left = kNoExpiry;
   const auto visit = [&](std::string_view key, std::string_view value) {
     const Result<ExpiryRow> row = ParseExpiryRow(key, value);
     if (!row) {
       error = row.error();
       return false;
     }
-    if (!HasExpired(row->expires_at_ms, facts_.time_ms) || due.size() == limit) {
-      key_expiry_ = std::min(key_expiry_, row->expires_at_ms);
+    if (due.size() == limit) {
+      first_left = std::min(first_left, row->expires_at_ms);
       return false;
     }
     // A locked key expires when it is released (T9).
     if (transactions_.locks().IsLocked(row->key) && !DECREE_BUG_LOCKED_KEY_EXPIRES) {
       SOMETIMES(locked_key_overdue);
-      key_expiry_ = std::min(key_expiry_, row->expires_at_ms);
+      first_left = std::min(first_left, row->expires_at_ms);
       return true;
     }
     due.push_back({std::string(key), std::string(row->key), row->value_bytes});
     return true;
   };
-  const Status visited = rows_.Visit("e", visit, from);
+  const Status visited = rows_.Visit("e", visit, from, ExpiryKey(not_due, {}));
   if (error) return *error;
   if (!visited) return visited;
+  first_left == kNoExpiry ? key_expiry_.SetEstimate(not_due) : key_expiry_.Set(first_left);
   for (Due& row : due) {
     SOMETIMES(expired_key_purged);
     --facts_.keys;
@@ -212,7 +215,7 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
   result.created = !current.live;
   result.expires_at_ms = expires_at_ms;
   if (expires_at_ms != 0) {
-    key_expiry_ = std::min(key_expiry_, result.expires_at_ms);
+    key_expiry_.OnAdded(expires_at_ms);
     rows_.Put(ExpiryKey(result.expires_at_ms, key), ExpiryValue(value.size()));
   }
   rows_.Write({DataKey(key), DataValue({result.version, result.expires_at_ms, value}),

@@ -13,6 +13,7 @@
 #include "consensus/decree.h"
 #include "kv/api/command.h"
 #include "kv/engine/row_overlay.h"
+#include "kv/state/earliest_expiry.h"
 #include "kv/state/history.h"
 #include "kv/state/idempotency.h"
 #include "kv/state/kv_rows.h"
@@ -30,10 +31,9 @@ inline std::size_t PurgeLimit(const std::optional<PayloadHeader>& header) {
 
 class KvApply final : private txn::KeyStore {
  public:
-  // `key_expiry` is at or below the earliest expiry row; kNoExpiry: there is none.
   KvApply(const Engine& engine, const MachineFacts& facts, SessionTable& sessions,
           IdempotencyTable& answers, History& history, txn::ShardState& transactions,
-          RowHeads& heads, WallMs key_expiry)
+          RowHeads& heads, EarliestExpiry& key_expiry)
       : rows_(engine),
         heads_(heads),
         facts_(facts),
@@ -48,7 +48,6 @@ class KvApply final : private txn::KeyStore {
   RowBatch TakeBatch();  // with the facts row
 
   const MachineFacts& facts() const { return facts_; }
-  WallMs key_expiry() const { return key_expiry_; }
   const Removals& removals() const { return removals_; }
 
  private:
@@ -80,7 +79,7 @@ class KvApply final : private txn::KeyStore {
   IdempotencyTable& answers_;
   History& history_;
   txn::ShardState& transactions_;
-  WallMs key_expiry_;
+  EarliestExpiry& key_expiry_;
   Slot slot_;
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
   Removals removals_;

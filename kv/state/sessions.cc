@@ -21,7 +21,7 @@ constexpr std::uint64_t kLargeResultBytes = std::uint64_t{64} << 10;
 
 Status SessionTable::Load(const RowView& view) {
   *this = SessionTable(limits_);
-  const std::unique_ptr<RowCursor> cursor = view.NewCursor();
+  const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({"s"});
   for (cursor->Seek("s"); cursor->Valid() && cursor->key().starts_with('s'); cursor->Next()) {
     const Result<std::uint64_t> client = ParseSessionKey(cursor->key());
     if (!client) return client.error();
@@ -36,7 +36,7 @@ Status SessionTable::Load(const RowView& view) {
 }
 
 Status SessionTable::LoadResults(const RowView& view) {
-  const std::unique_ptr<RowCursor> cursor = view.NewCursor();
+  const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({"r"});
   for (cursor->Seek("r"); cursor->Valid() && cursor->key().starts_with('r'); cursor->Next()) {
     const auto id = ParseResultKey(cursor->key());
     if (!id) return id.error();

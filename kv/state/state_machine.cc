@@ -8,6 +8,7 @@
 #include "kv/api/payload.h"
 #include "kv/base/bug.h"
 #include "kv/base/unknown_format.h"
+#include "kv/state/earliest_expiry.h"
 #include "kv/state/kv_apply.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
@@ -40,17 +41,6 @@ Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
   return std::optional(std::move(*facts));
 }
 
-// The earliest expiry row, kNoExpiry if there is none.
-Result<WallMs> FirstExpiry(const RowView& view) {
-  const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({"e"});
-  cursor->Seek("e");
-  if (!cursor->status()) return cursor->status().error();
-  if (!cursor->Valid() || !cursor->key().starts_with('e')) return kNoExpiry;
-  const Result<ExpiryRow> row = ParseExpiryRow(cursor->key(), cursor->value());
-  if (!row) return row.error();
-  return row->expires_at_ms;
-}
-
 }  // namespace
 
 struct KvMachine::Impl {
@@ -61,7 +51,7 @@ struct KvMachine::Impl {
   IdempotencyTable answers;
   History history;
   RowHeads heads;
-  WallMs key_expiry = kNoExpiry;
+  EarliestExpiry key_expiry;
   bool behind = false;  // a batch could not be written: what is in memory ran ahead of the rows
   Removals removals{};
   // For reads on other threads: facts.time_ms, and a number that is odd while rows and time change.
@@ -85,7 +75,7 @@ Status KvMachine::Impl::Load() {
   const std::unique_ptr<RowView> view = engine.View();
   Result<std::optional<MachineFacts>> stored = ReadFacts(*view);
   if (!stored) return stored.error();
-  const Result<WallMs> expiry = FirstExpiry(*view);
+  const Result<WallMs> expiry = FindExpiry(*view, 0, ReadMode::kBlocking);
   if (!expiry) return expiry.error();
   if (const Status loaded = sessions.Load(*view); !loaded) return loaded;
   if (const Status loaded = answers.Load(*view); !loaded) return loaded;
@@ -98,7 +88,7 @@ Status KvMachine::Impl::Load() {
   facts.config = genesis;
   if (*stored) facts = std::move(**stored);
   heads.Reset(facts.applied);
-  key_expiry = *expiry;
+  key_expiry.Set(*expiry);
   read_time_ms = facts.time_ms;
   read_offset_ms = facts.clock_offset_ms;
   behind = false;
@@ -107,7 +97,7 @@ Status KvMachine::Impl::Load() {
 }
 
 void KvMachine::Impl::UpdateNextExpiry() {
-  WallMs next = key_expiry;
+  WallMs next = key_expiry.value();
   for (const WallMs due : {sessions.NextExpiry(), history.NextExpiry()}) {
     if (due != 0) next = std::min(next, due);
   }
@@ -118,8 +108,8 @@ void KvMachine::Impl::UpdateNextExpiry() {
 void KvMachine::Impl::FindColdRanges(WallMs now, std::size_t purge_limit,
                                      std::vector<RowRange>& cold) {
   std::optional<RowRange> expired;
-  if (purge_limit > 0 && key_expiry <= now) {
-    expired = {ExpiryKey(key_expiry, {}), ExpiryKey(now + 1, {}), purge_limit};
+  if (purge_limit > 0 && key_expiry.value() <= now) {
+    expired = {ExpiryKey(key_expiry.value(), {}), ExpiryKey(now + 1, {}), purge_limit};
   }
   const std::array ranges = {std::move(expired), answers.PurgeRange(now), history.TrimRange(now)};
   std::string first_keys;
@@ -153,7 +143,7 @@ Result<std::unique_ptr<KvMachine>> KvMachine::OpenWith(const SessionLimits& sess
                                       IdempotencyTable(sessions.idempotency),
                                       History(history),
                                       {},
-                                      kNoExpiry,
+                                      {},
                                       false});
   if (const Status loaded = impl->Load(); !loaded) return loaded.error();
   return std::unique_ptr<KvMachine>(new KvMachine(std::move(impl)));
@@ -187,7 +177,9 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   ++impl_->turn;
   if (!written) return written.error();
   impl_->facts = apply.facts();
-  impl_->key_expiry = apply.key_expiry();
+  if (const std::optional<WallMs> from = BeginExpirySearch()) {
+    impl_->key_expiry.EndSearch(FindExpiry(*impl_->engine.View(), *from, ReadMode::kNonBlocking));
+  }
   impl_->heads.ReleasePrefetched(impl_->facts.applied);
   impl_->removals.keys += apply.removals().keys;
   impl_->removals.bytes += apply.removals().bytes;
@@ -271,9 +263,10 @@ Result<ScanResult> KvMachine::Scan(const ScanRequest& request, ReadMode mode) co
   return ScanPage(*impl_->engine.View(), request, impl_->facts.time_ms, mode);
 }
 
-Result<WatchResult> KvMachine::Watch(const WatchRequest& request) const {
+Result<WatchResult> KvMachine::Watch(const WatchRequest& request, std::uint64_t* read_bytes) const {
   const MachineFacts& facts = impl_->facts;
-  return impl_->history.Read(*impl_->engine.View(), facts.last_version, facts.time_ms, request);
+  return impl_->history.Read(*impl_->engine.View(), facts.last_version, facts.time_ms, request,
+                             read_bytes);
 }
 
 Status KvMachine::VisitEventKeys(std::uint64_t after,
@@ -285,7 +278,14 @@ const HistoryFacts& KvMachine::history() const { return impl_->history.facts(); 
 
 WallMs KvMachine::NextExpiry() const { return impl_->next_expiry; }
 
-bool KvMachine::HasExpiredKeys(WallMs now) const { return impl_->key_expiry <= now; }
+bool KvMachine::HasExpiredKeys(WallMs now) const { return impl_->key_expiry.value() <= now; }
+
+std::optional<WallMs> KvMachine::BeginExpirySearch() { return impl_->key_expiry.BeginSearch(); }
+
+void KvMachine::EndExpirySearch(const Result<WallMs>& found) {
+  impl_->key_expiry.EndSearch(found);
+  impl_->UpdateNextExpiry();
+}
 
 Result<RowHead> HeadOf(const StoredRow& row) {
   if (!row) return row.error();

@@ -116,8 +116,8 @@ class KvMachine : public StateMachine {
   std::optional<Result<ReadResult>> ReadBeside(std::string_view key) const;
   Result<ScanResult> Scan(const ScanRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // For those who watch the shard. What it answers is whole only while history() says that the
-  // shard is watched.
-  Result<WatchResult> Watch(const WatchRequest& request) const;
+  // shard is watched. Adds the size of the events that it passed to `read_bytes`.
+  Result<WatchResult> Watch(const WatchRequest& request, std::uint64_t* read_bytes = nullptr) const;
   Status VisitEventKeys(std::uint64_t after,
                         const std::function<void(std::string_view)>& visit) const;
   const HistoryFacts& history() const;
@@ -126,6 +126,9 @@ class KvMachine : public StateMachine {
   // batch is applied.
   WallMs NextExpiry() const;
   bool HasExpiredKeys(WallMs now) const;  // that are not purged yet; it may err towards true
+  // As in EarliestExpiry. Apply leaves a search to the caller if it would block.
+  std::optional<WallMs> BeginExpirySearch();
+  void EndExpirySearch(const Result<WallMs>& found);
 
  private:
   struct Impl;

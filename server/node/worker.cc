@@ -93,15 +93,17 @@ bool ServeOpenFiles(const RpcRequest& request, RpcReply& reply, SnapshotServer& 
   }
 }
 
-MachineFactory KvFactory(const NodeConfig& config) {
-  return
-      [&config](store::Engine& engine,
-                const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
-        auto machine = store::KvMachine::OpenWith(config.sessions, engine, genesis, config.history);
-        if (!machine) return machine.error();
-        if (config.verify_heads) (*machine)->VerifyHeads();
-        return std::unique_ptr<store::StateMachine>(std::move(*machine));
-      };
+// It copies what it needs of the config, because a disk's jobs can outlive the node.
+MachineFactory FactoryOf(ShardId shard, const NodeConfig& config) {
+  if (shard == kPlacementShard) return PlacementMachine::Open;
+  return [sessions = config.sessions, history = config.history, verify = config.verify_heads](
+             store::Engine& engine,
+             const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
+    auto machine = store::KvMachine::OpenWith(sessions, engine, genesis, history);
+    if (!machine) return machine.error();
+    if (verify) (*machine)->VerifyHeads();
+    return std::unique_ptr<store::StateMachine>(std::move(*machine));
+  };
 }
 
 }  // namespace
@@ -157,16 +159,16 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
                          std::function<void(Status)> done) {
   if (hosts_.count(key)) return done({});
   Task load = [this, life = std::weak_ptr(life_), executor = executor_, disk = &disk, key, genesis,
-               room = std::move(room), received = std::move(received),
-               done = std::move(done)]() mutable {
+               factory = FactoryOf(key.shard, config()), room = std::move(room),
+               received = std::move(received), done = std::move(done)]() mutable {
     if (life.expired()) return;  // the node is gone, and only its disks still end
     auto rows = received ? ShardHost::Install(*disk, key, *received) : disk->OpenRows(key);
     received.reset();
-    auto stored =
-        std::make_shared<Result<ShardHost::Stored>>(ShardHost::Load(*disk, key, std::move(rows)));
-    executor->Post([this, life, disk, key, genesis, room, done, stored] {
+    auto stored = std::make_shared<Result<ShardHost::Stored>>(
+        ShardHost::Load(*disk, key, genesis, factory, std::move(rows)));
+    executor->Post([this, life, disk, key, room, done, stored] {
       if (life.expired()) return;
-      done(OnRowsOpened(*disk, key, genesis, room, std::move(*stored)));
+      done(OnRowsOpened(*disk, key, room, std::move(*stored)));
       loads_.at(disk).Finish();
     });
   };
@@ -174,7 +176,7 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
   loads.Start([&disk, load = std::move(load)]() mutable { disk.RunInBackground(std::move(load)); });
 }
 
-Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
+Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key,
                             const std::shared_ptr<SpacePromise>& room,
                             Result<ShardHost::Stored> stored) {
   if (closed_) return Error(Errc::kShuttingDown, "this node is stopping");
@@ -183,9 +185,7 @@ Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::
   }
   if (hosts_.count(key)) return {};
   if (!stored) return stored.error();
-  const MachineFactory factory =
-      key.shard == kPlacementShard ? MachineFactory(PlacementMachine::Open) : KvFactory(config());
-  auto host = ShardHost::Open(*this, disk, key, genesis, factory, *std::move(stored));
+  auto host = ShardHost::Open(*this, disk, key, *std::move(stored));
   if (!host) return host.error();
   if (room) (*host)->TakeRoom(room);
   hosts_[key] = *host;

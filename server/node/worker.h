@@ -85,8 +85,8 @@ class Worker : public HostEnv {
  private:
   class NodeCourier;
 
-  Status OnRowsOpened(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
-                      const std::shared_ptr<SpacePromise>& room, Result<ShardHost::Stored> stored);
+  Status OnRowsOpened(store::Disk& disk, ReplicaKey key, const std::shared_ptr<SpacePromise>& room,
+                      Result<ShardHost::Stored> stored);
   void CallHere(RpcRequest request, RpcReply reply);
   void Receive(std::vector<consensus::Envelope>&& envelopes);
   bool CountRequest(Method method, Instant arrived);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/engine/failed_view.h"
 #include "tests/support/mem_snapshot.h"
 
 namespace decree::store {
@@ -84,6 +85,8 @@ class MemView : public RowView {
   const std::function<bool()> misses_;
 };
 
+Error InjectedReadError() { return {Errc::kBusy, "injected: too many open files"}; }
+
 bool Dead(MemCore& core) {
   const std::lock_guard lock(core.mutex);
   return core.dead;
@@ -158,7 +161,7 @@ void MemEngine::GetInBackground(std::string key, std::function<void(StoredRow)> 
   core_->reads.run([core = core_, table = table_, key = std::move(key), done = std::move(done)] {
     if (Dead(*core) || table->closed()) return;
     StoredRow row = MemView(table, nullptr).Get(key);
-    if (core->reads.fails()) row = Error(Errc::kBusy, "injected: too many open files");
+    if (core->reads.fails()) row = InjectedReadError();
     core->reads.run([core, done, row = std::move(row)] {
       if (!Dead(*core)) done(row);
     });
@@ -166,7 +169,8 @@ void MemEngine::GetInBackground(std::string key, std::function<void(StoredRow)> 
 }
 
 void MemEngine::ReadInBackground(std::function<void(const RowView&)> job) {
-  const std::shared_ptr<const RowView> view = View();
+  const std::shared_ptr<const RowView> view =
+      core_->reads.fails() ? NewFailedView(InjectedReadError()) : View();
   core_->reads.run([core = core_, table = table_, view, job = std::move(job)] {
     if (!Dead(*core) && !table->closed()) job(*view);
   });

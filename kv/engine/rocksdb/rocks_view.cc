@@ -64,7 +64,7 @@ class RocksCursor : public RowCursor {
         mode_(range.mode),
         reverse_(range.reverse),
         start_(reverse_ ? range.prefix : std::string_view()),
-        end_(PrefixEnd(range.prefix)),
+        end_(range.until.empty() ? PrefixEnd(range.prefix) : std::string(range.until)),
         start_slice_(start_),
         end_slice_(end_) {
     rocksdb::ReadOptions options = moment_->options();

@@ -6,12 +6,16 @@
 #include "consensus/slot_log.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/state/earliest_expiry.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::node {
 namespace {
 
-constexpr std::size_t kMaxRun = 256;  // slots in one row batch
+// The limits of one row batch. Even a small slot can purge hundreds of expired keys.
+constexpr std::size_t kMaxRun = 32;
+constexpr std::size_t kMaxRunBytes = std::size_t{256} << 10;
+constexpr std::size_t kPrefetchSlots = 256;
 // A follower defers applying for at most this long, and for at most this many slots.
 constexpr Duration kApplyLater = 40ms;
 constexpr std::size_t kAppliedTogether = 32;
@@ -62,19 +66,33 @@ void Applier::ApplyReady() {
   while (!unapplied_.empty()) {
     Prefetch();
     // A disk that cannot keep up must slow the replica down, or the backlog would fill the memory.
-    if (!IsReady(0) && unapplied_bytes_ > 2 * context_.config().flush_bytes) {
+    const Slot next = unapplied_.front().chosen.slot;
+    if ((!IsReady(0) || yielding_) && unapplied_bytes_ > 2 * context_.config().flush_bytes) {
       SOMETIMES(apply_backlog_blocks);
-      blocking_through_ = unapplied_.front().chosen.slot;
+      blocking_through_ = std::max(blocking_through_, next);
     }
-    if (!IsReady(0)) break;
-    ApplyRun(TakeRun());
+    if (!IsReady(0) || (yielding_ && next > blocking_through_)) break;
+    const std::size_t bytes_before = unapplied_bytes_;
+    const std::vector<consensus::ChosenDecree> run = TakeRun();
+    const bool full = run.size() == kMaxRun || bytes_before - unapplied_bytes_ >= kMaxRunBytes;
+    ApplyRun(run);
+    if (full && IsReady(0) && run.back().slot >= recovered_through_) Yield();
   }
   apply_at_ = unapplied_.empty() ? kNever : context_.Now();
   applying_ = false;
 }
 
+void Applier::Yield() {
+  if (std::exchange(yielding_, true)) return;
+  SOMETIMES(apply_yields);
+  context_.env().executor().Post(context_.Guard([this] {
+    yielding_ = false;
+    loop_.Pump();
+  }));
+}
+
 void Applier::Prefetch() {
-  const std::size_t window = std::min(unapplied_.size(), kMaxRun);
+  const std::size_t window = std::min(unapplied_.size(), kPrefetchSlots);
   while (prefetched_ < window && pending_reads_ < kMaxPrefetchReads) {
     Waiting& waiting = unapplied_[prefetched_++];
     if (waiting.chosen.slot > blocking_through_) StartReads(waiting);
@@ -129,7 +147,9 @@ bool Applier::IsReady(std::size_t index) const {
 std::vector<consensus::ChosenDecree> Applier::TakeRun() {
   std::vector<consensus::ChosenDecree> run;
   run.reserve(std::min(unapplied_.size(), kMaxRun));
+  const std::size_t bytes_before = unapplied_bytes_;
   for (bool mark = false; !mark && run.size() < kMaxRun && IsReady(0);) {
+    if (bytes_before - unapplied_bytes_ >= kMaxRunBytes) break;
     mark = unapplied_.front().mark;
     run.push_back(std::move(unapplied_.front().chosen));
     unapplied_.pop_front();
@@ -146,6 +166,7 @@ void Applier::ApplyRun(const std::vector<consensus::ChosenDecree>& run) {
   const Result<std::vector<store::AppliedSlot>> results = machine_.Apply(run);
   if (!results) return loop_.Fail(results.error());
   DECREE_CHECK(results->size() == run.size() && machine_.facts().applied == run.back().slot);
+  if (kv_) SearchExpiry();
   const AppliedRun applied{run, *results, machine_, engine_};
   if (HostWatch* watch = context_.config().watch) watch->Applied(context_.key(), applied);
   const Instant ended = context_.Now();
@@ -153,6 +174,20 @@ void Applier::ApplyRun(const std::vector<consensus::ChosenDecree>& run) {
   listener_.OnRunApplied(applied, started, ended);
   replica_.Applied(context_.Now(), run.back().slot);
   listener_.OnAppliedSlotAdvanced();
+}
+
+// No slot waits for this. Until it ends, the leader may propose empty batches in vain.
+void Applier::SearchExpiry() {
+  const std::optional<WallMs> from = kv_->BeginExpirySearch();
+  if (!from) return;
+  SOMETIMES(expiry_searched_in_background);
+  auto done = context_.OnWorker([this](const Result<WallMs>& found) {
+    kv_->EndExpirySearch(found);
+    loop_.Pump();
+  });
+  engine_.ReadInBackground([from = *from, done](const store::RowView& view) mutable {
+    done(store::FindExpiry(view, from, store::ReadMode::kBlocking));
+  });
 }
 
 void Applier::Close() {

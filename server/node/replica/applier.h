@@ -2,7 +2,8 @@
 // clients are waiting. A follower collects slots briefly and applies them in one row batch.
 //
 // Applying a write needs the old row's metadata, which the leader usually sends along. Whatever a
-// slot still needs from disk, the read threads fetch, and only this shard's apply waits.
+// slot still needs from disk, the read threads fetch, and only this shard's apply waits. A backlog
+// is applied one row batch at a time, with the worker's other tasks in between.
 #pragma once
 
 #include <cstddef>
@@ -41,11 +42,12 @@ class Applier {
         engine_(engine),
         machine_(machine),
         kv_(dynamic_cast<store::KvMachine*>(&machine)),
-        watchdog_(watchdog) {}
+        watchdog_(watchdog),
+        recovered_through_(replica.chosen()) {}
 
   // These four close the host if the state machine fails.
   void OnChosen(std::vector<consensus::ChosenDecree>&& chosen);
-  // Applies the waiting slots up to the first one that needs a disk read.
+  // Applies the waiting slots up to the first one that needs a disk read, or until it yields.
   void ApplyReady();
   // Applies all waiting slots, and blocks on the disk if it has to.
   void ApplyWaiting();
@@ -68,6 +70,8 @@ class Applier {
   bool IsReady(std::size_t index) const;
   std::vector<consensus::ChosenDecree> TakeRun();
   void ApplyRun(const std::vector<consensus::ChosenDecree>& run);
+  void Yield();
+  void SearchExpiry();
 
   const ReplicaContext& context_;
   HostLoop& loop_;
@@ -77,6 +81,8 @@ class Applier {
   store::StateMachine& machine_;
   store::KvMachine* const kv_;  // null in the placement group, which always applies at once
   ReadWatchdog& watchdog_;
+  // These slots are replayed without yielding, so that stale reads do not go back after a restart.
+  const Slot recovered_through_;
 
   std::deque<Waiting> unapplied_;  // consecutive slots
   std::size_t unapplied_bytes_ = 0;
@@ -85,6 +91,7 @@ class Applier {
   Slot blocking_through_;          // slots up to here do not wait for their reads
   Instant apply_at_ = kNever;      // set only while decrees wait
   bool applying_ = false;
+  bool yielding_ = false;
 };
 
 }  // namespace decree::node

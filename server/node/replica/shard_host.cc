@@ -50,22 +50,24 @@ ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
 
 ShardHost::~ShardHost() = default;
 
-Result<ShardHost::Stored> ShardHost::Load(store::Disk& disk, ReplicaKey key, Rows rows) {
+Result<ShardHost::Stored> ShardHost::Load(store::Disk& disk, ReplicaKey key,
+                                          const consensus::Config& genesis,
+                                          const MachineFactory& factory, Rows rows) {
   if (!rows) return rows.error();
+  auto buffer = std::make_unique<store::RowBuffer>(*std::move(rows), 0);  // Open sets the limit
+  auto machine = factory(*buffer, genesis);
+  if (!machine) return machine.error();
   Result<consensus::Recovered> log = disk.log().Recover(key);
   if (!log) return log.error();
-  return Stored{*std::move(rows), *std::move(log)};
+  return Stored{std::move(buffer), *std::move(machine), *std::move(log)};
 }
 
 Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
-                                                   const consensus::Config& genesis,
-                                                   const MachineFactory& factory, Stored stored) {
-  auto engine = std::make_unique<store::RowBuffer>(std::move(stored.rows), RowBufferBytes(env));
-  auto machine = factory(*engine, genesis);
-  if (!machine) return machine.error();
+                                                   Stored stored) {
+  stored.rows->SetLimit(RowBufferBytes(env));
   consensus::Recovered& recovered = stored.log;
-  recovered.config = (*machine)->facts().config;
-  recovered.applied = (*machine)->facts().applied;
+  recovered.config = stored.machine->facts().config;
+  recovered.applied = stored.machine->facts().applied;
   const Slot trimmed = recovered.trimmed;
   const Slot watermark = recovered.watermark;
   Slot last_vote;
@@ -74,8 +76,8 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
   auto replica =
       std::make_unique<consensus::Replica>(key.replica, std::move(recovered), options,
                                            env.executor().RandomWord(), env.executor().Now());
-  std::shared_ptr<ShardHost> host(
-      new ShardHost(env, disk, key, std::move(engine), std::move(*machine), std::move(replica)));
+  std::shared_ptr<ShardHost> host(new ShardHost(env, disk, key, std::move(stored.rows),
+                                                std::move(stored.machine), std::move(replica)));
   host->context_.SetOwner(host);
   LogBatcher::Listener* const listener = host.get();
   host->as_log_listener_ = std::shared_ptr<LogBatcher::Listener>(host, listener);

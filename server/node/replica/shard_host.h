@@ -52,16 +52,17 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
  public:
   using Rows = Result<std::unique_ptr<store::Engine>>;
   struct Stored {
-    std::unique_ptr<store::Engine> rows;
+    std::unique_ptr<store::RowBuffer> rows;
+    std::unique_ptr<store::StateMachine> machine;
     consensus::Recovered log;
   };
-  // On a background thread of the disk: reads the log of a replica whose rows the disk has opened
-  // (Disk::OpenRows). No other host can have the rows meanwhile, so none adds to the log.
-  static Result<Stored> Load(store::Disk& disk, ReplicaKey key, Rows rows);
-  // `genesis` is the configuration before slot 1, empty for a learner shell.
+  // On a background thread of the disk: reads the state machine and the log of a replica whose rows
+  // the disk has opened (Disk::OpenRows). No other host can have the rows meanwhile, so none adds
+  // to the log. `genesis` is the configuration before slot 1, empty for a learner shell.
+  static Result<Stored> Load(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
+                             const MachineFactory& factory, Rows rows);
   static Result<std::shared_ptr<ShardHost>> Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
-                                                 const consensus::Config& genesis,
-                                                 const MachineFactory& factory, Stored stored);
+                                                 Stored stored);
   // On a background thread of the disk, with no host open: received rows take the place of the
   // replica's own.
   static Rows Install(store::Disk& disk, ReplicaKey key, store::Staging& received);

@@ -62,6 +62,10 @@ void WatchDesk::Serve(const store::KvMachine& machine, bool watched, const RpcRe
   if (watched) {
     // An answer may bring the next question at once.
     for (Poll& poll : std::exchange(due_, {})) {
+      if (paused()) {
+        due_.push_back(std::move(poll));
+        continue;
+      }
       poll.concerned = false;
       if (Answer(machine, frame, now, poll)) continue;
       next_end_ = std::min(next_end_, poll.end);
@@ -91,7 +95,9 @@ void WatchDesk::GiveUpOnHistory(const RpcResponse& frame, Instant now) {
 bool WatchDesk::Answer(const store::KvMachine& machine, const RpcResponse& frame, Instant now,
                        Poll& poll) {
   RpcResponse response = frame;
-  const Result<WatchResult> result = machine.Watch(poll.request);
+  constexpr std::uint64_t kSeekBytes = 4096;  // a seek costs about as much as reading these
+  read_bytes_ += kSeekBytes;
+  const Result<WatchResult> result = machine.Watch(poll.request, &read_bytes_);
   if (!result) {
     response.code = result.error().code();
     response.detail = result.error().detail();

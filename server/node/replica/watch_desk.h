@@ -18,10 +18,15 @@ class WatchDesk {
   // Looks at what was applied since the last time. `watched`: the machine keeps a history, and will
   // for long enough; else nobody is answered. `frame` is what answers are made from.
   void Serve(const store::KvMachine& machine, bool watched, const RpcResponse& frame, Instant now);
+  // True once Serve has read so much that it answers nobody until Resume.
+  bool paused() const { return read_bytes_ >= kMaxReadBytes; }
+  void Resume() { read_bytes_ = 0; }
   void Refuse(const RpcResponse& answer);        // everybody
   Instant NextEnd() const { return next_end_; }  // when somebody has waited enough
 
  private:
+  static constexpr std::uint64_t kMaxReadBytes = std::uint64_t{4} << 20;
+
   struct Poll {
     WatchRequest request;
     RpcReply reply;
@@ -32,13 +37,13 @@ class WatchDesk {
   void MakeDue(Instant now);
   void GiveUpOnHistory(const RpcResponse& frame, Instant now);
   // False: there is nothing to say yet, and the request goes on from here.
-  static bool Answer(const store::KvMachine& machine, const RpcResponse& frame, Instant now,
-                     Poll& poll);
+  bool Answer(const store::KvMachine& machine, const RpcResponse& frame, Instant now, Poll& poll);
 
   std::vector<Poll> due_;      // to be looked after, as soon as there is a history
   std::vector<Poll> waiting_;  // know everything up to `seen_`
   std::uint64_t seen_ = 0;     // version
   Instant next_end_ = kNever;
+  std::uint64_t read_bytes_ = 0;  // since Resume
 };
 
 }  // namespace decree::node

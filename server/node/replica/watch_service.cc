@@ -19,6 +19,14 @@ void WatchService::Serve() {
   DECREE_CHECK(kv_ != nullptr);
   RenewHistory();
   watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now());
+  // One large value can be due to hundreds of watchers. The worker's other tasks run in between.
+  if (!watchers_.paused() || std::exchange(resuming_, true)) return;
+  context_.env().executor().Post(context_.Guard([this] {
+    resuming_ = false;
+    watchers_.Resume();
+    Serve();
+    loop_.Pump();
+  }));
 }
 
 // History is recorded for one retention period after the last request. The next batch carries this

@@ -38,6 +38,7 @@ class WatchService {
   WritePipeline& writes_;
 
   WatchDesk watchers_;
+  bool resuming_ = false;  // a task is posted that resumes the watchers
   bool renewing_ = false;  // a command that extends the history is in flight
 };
 

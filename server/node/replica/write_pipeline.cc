@@ -121,7 +121,8 @@ std::size_t WritePipeline::BatchLimit() const {
 // False: nothing was proposed; waiting writes go out when a slot is chosen or leadership settles.
 bool WritePipeline::ProposeOneBatch() {
   if (!replica_.ReadyLeader() || !clock_.Start()) return false;
-  const bool with_header = hints_ && context_.env().format_level() >= kFormatLevel2;
+  const bool with_header = hints_ && (context_.env().format_level() >= kFormatLevel2 ||
+                                      DECREE_BUG_HINTS_SENT_AT_LEVEL_1);
   const std::size_t limit = BatchLimit();
   const std::size_t ready = with_header ? std::min(hints_->Collect(queue_, limit), limit) : limit;
   if (ready == 0 && queue_.HasWaiting()) return false;

@@ -15,10 +15,10 @@ constexpr ReplicaKey kKey{HostCluster::kShard, ReplicaId{1}};
 
 Result<std::shared_ptr<ShardHost>> TryOpen(HostCluster& cluster, store::Disk& disk,
                                            ReplicaKey key = kKey) {
-  auto stored = ShardHost::Load(disk, key, disk.OpenRows(key));
+  auto stored = ShardHost::Load(disk, key, cluster.Genesis(1),
+                                MachineFactory(store::KvMachine::Open), disk.OpenRows(key));
   if (!stored) return stored.error();
-  return ShardHost::Open(cluster.node(1), disk, key, cluster.Genesis(1),
-                         MachineFactory(store::KvMachine::Open), *std::move(stored));
+  return ShardHost::Open(cluster.node(1), disk, key, *std::move(stored));
 }
 
 void ExpectRefused(const Result<std::shared_ptr<ShardHost>>& opened, const std::string& directory) {

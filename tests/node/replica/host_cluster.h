@@ -370,9 +370,9 @@ inline void HostNode::OpenReplica(ReplicaId replica, const consensus::Config& ge
 inline void HostNode::Open(ReplicaId replica, const consensus::Config& genesis,
                            ShardHost::Rows rows) {
   const ReplicaKey key{HostCluster::kShard, replica};
-  auto stored = ShardHost::Load(*disk, key, std::move(rows));
+  auto stored = ShardHost::Load(*disk, key, genesis, factory, std::move(rows));
   ASSERT_TRUE(stored) << stored.error().ToString();
-  auto opened = ShardHost::Open(*this, *disk, key, genesis, factory, *std::move(stored));
+  auto opened = ShardHost::Open(*this, *disk, key, *std::move(stored));
   ASSERT_TRUE(opened) << opened.error().ToString();
   host = *opened;
   host->Start();

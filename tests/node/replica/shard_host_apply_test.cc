@@ -53,5 +53,40 @@ TEST_F(FollowerApplyTest, AStaleReadSeesAllThatIsKnownToBeChosen) {
   EXPECT_EQ(value, "1");
 }
 
+TEST_F(FollowerApplyTest, ABacklogIsAppliedInSeveralTasks) {
+  HostNode& node = cluster.Follower();
+  const std::pair<int, std::size_t> backlogs[] = {{200, 1}, {20, 100'000}};
+  for (const auto& [slots, value_bytes] : backlogs) {
+    node.cut_off = true;
+    for (int i = 0; i < slots; ++i) Verdict(cluster.Put("a", std::string(value_bytes, 'v')));
+    node.cut_off = false;
+    const Slot last = cluster.AwaitLeader()->facts().applied;
+    Slot applied = node.host->facts().applied;
+    std::uint64_t most_at_once = 0;
+    ASSERT_TRUE(cluster.executor().RunUntil([&] {
+      const Slot before = std::exchange(applied, node.host->facts().applied);
+      most_at_once = std::max(most_at_once, applied.value - before.value);
+      return applied >= last;
+    }));
+    EXPECT_EQ(most_at_once, value_bytes == 1 ? 32u : 3u);
+  }
+}
+
+TEST_F(FollowerApplyTest, TheNextExpiryIsFoundInTheBackground) {
+  for (std::uint32_t id = 1; id <= 3; ++id) cluster.node(id).cold = true;
+  ShardHost* leader = cluster.AwaitLeader();
+  for (const std::uint64_t ttl_ms : {1'000, 10'000}) {
+    const Command put{CommandKind::kPut, {}, std::to_string(ttl_ms), "v", {}, ttl_ms};
+    leader->Write(put, [](const RpcResponse&) {});
+  }
+  cluster.executor().RunFor(2s);
+  EXPECT_EQ(follower->facts().keys, 2u);
+  const Slot applied = leader->facts().applied;
+  cluster.executor().RunFor(7s);
+  EXPECT_EQ(leader->facts().applied, applied) << "nothing is due, so nothing is proposed";
+  cluster.executor().RunFor(2s);
+  EXPECT_EQ(follower->facts().keys, 1u);
+}
+
 }  // namespace
 }  // namespace decree::node

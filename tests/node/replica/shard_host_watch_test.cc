@@ -67,6 +67,24 @@ TEST_F(WatchTest, IsToldWhatIsWrittenToItsKeys) {
   EXPECT_EQ(others->result().after, version);
 }
 
+TEST_F(WatchTest, ALargeValueReachesManyWatchersInSeveralTasks) {
+  cluster_.OpenVoters(3);
+  const std::uint64_t start = Begin();
+  std::vector<AskedPtr> polls;
+  for (int i = 0; i < 40; ++i) polls.push_back(Ask(*cluster_.Leader(), After(start, 5000)));
+  const Command put{CommandKind::kPut, {}, "k", std::string(kPlenty / 2, 'v'), {}, 0};
+  cluster_.Leader()->Write(put, [](const RpcResponse&) {});
+  std::ptrdiff_t answered = 0;
+  ASSERT_TRUE(cluster_.executor().RunUntil(
+      [&] {
+        const auto before = std::exchange(answered, std::ranges::count_if(polls, &Asked::ok));
+        EXPECT_LE(answered - before, 8);
+        return answered == std::ssize(polls);
+      },
+      100ms));
+  for (const AskedPtr& poll : polls) EXPECT_EQ(poll->result().events.size(), 1u);
+}
+
 TEST_F(WatchTest, WhatWasWrittenBeforeItAsksAgainIsThere) {
   cluster_.OpenVoters(3);
   const std::uint64_t start = Begin();

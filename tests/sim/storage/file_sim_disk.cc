@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "consensus/output.h"
+#include "kv/engine/failed_view.h"
 #include "tests/sim/env/libc_ban.h"
 #include "tests/sim/storage/rocks_disk.h"
 #include "tests/sim/storage/sim_disk.h"
@@ -153,6 +154,9 @@ class WatchedEngine : public store::Engine {
     engine_->GetInBackground(std::move(key), std::move(done));
   }
   void ReadInBackground(std::function<void(const store::RowView&)> job) override {
+    if (watch_.reads.fails()) {
+      job = [job](const auto&) { job(*store::NewFailedView({Errc::kBusy, "injected"})); };
+    }
     engine_->ReadInBackground([job = std::move(job)](const store::RowView& view) {
       const LibcBanLifted lifted;  // as in WatchedCursor
       job(view);
