@@ -9,7 +9,9 @@ namespace decree::store {
 bool LoadRange(const RowView& view, const RowRange& range, ReadMode mode) {
   constexpr std::size_t kMaxBytes = std::size_t{2} << 20;
   DECREE_CHECK(!range.from.empty());
-  const auto cursor = view.NewPrefixCursor({std::string_view(range.from).substr(0, 1), mode, true});
+  PrefixRange bounds{std::string_view(range.from).substr(0, 1), mode, true};
+  if (!range.with_next) bounds.until = range.until;
+  const auto cursor = view.NewPrefixCursor(bounds);
   std::size_t bytes = 0;
   cursor->Seek(range.from);
   for (std::size_t rows = 0; rows < range.max_rows && bytes < kMaxBytes; ++rows) {

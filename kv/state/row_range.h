@@ -13,10 +13,11 @@ struct RowRange {
   std::string from;  // its first byte is the kind of all rows in the range
   std::string until;
   std::size_t max_rows = 0;
+  bool with_next = true;  // the slot also reads the row after the range
 };
 
-// Reads the range and the row after it, but no more than 2 MiB. False if that failed, or in
-// non-blocking mode would have to wait.
+// Reads the rows, but no more than 2 MiB. False if that failed, or in non-blocking mode would have
+// to wait.
 bool LoadRange(const RowView& view, const RowRange& range, ReadMode mode);
 
 }  // namespace decree::store

@@ -109,7 +109,7 @@ void KvMachine::Impl::FindColdRanges(WallMs now, std::size_t purge_limit,
                                      std::vector<RowRange>& cold) {
   std::optional<RowRange> expired;
   if (purge_limit > 0 && key_expiry.value() <= now) {
-    expired = {ExpiryKey(key_expiry.value(), {}), ExpiryKey(now + 1, {}), purge_limit};
+    expired = {ExpiryKey(key_expiry.value(), {}), ExpiryKey(now + 1, {}), purge_limit, false};
   }
   const std::array ranges = {std::move(expired), answers.PurgeRange(now), history.TrimRange(now)};
   std::string first_keys;

@@ -55,6 +55,8 @@ TEST_F(SkippedTombstonesTest, APurgeLeavesRenewedTtlsToASearchElsewhere) {
   for (const std::uint64_t ttl_ms : {1000, 9000}) {
     for (int i = 0; i < kDeleted; ++i) Apply(kStart, {PutCommand(std::to_string(i), "v", ttl_ms)});
   }
+  const Slot next = machine_->facts().applied.Next();
+  EXPECT_TRUE(machine_->Prefetch(BatchDecree(next, kStart + 100, {})).ranges.empty());
   EXPECT_LT(SkippedBy([&] { Apply(kStart + 100); }), kFewSkipped);
   EXPECT_EQ(machine_->facts().keys, kDeleted);
   const WallMs from = machine_->BeginExpirySearch().value_or(0);

@@ -59,6 +59,12 @@ void Applier::ApplyWaiting() {
   ApplyReady();
 }
 
+void Applier::ApplyReadyWithoutYielding() {
+  if (unapplied_.empty()) return;
+  no_yield_through_ = std::max(no_yield_through_, unapplied_.back().chosen.slot);
+  ApplyReady();
+}
+
 void Applier::ApplyReady() {
   // A reply may call back into the host. The loop below picks up whatever that adds.
   if (std::exchange(applying_, true)) return;
@@ -71,12 +77,12 @@ void Applier::ApplyReady() {
       SOMETIMES(apply_backlog_blocks);
       blocking_through_ = std::max(blocking_through_, next);
     }
-    if (!IsReady(0) || (yielding_ && next > blocking_through_)) break;
+    if (!IsReady(0) || (yielding_ && next > std::max(blocking_through_, no_yield_through_))) break;
     const std::size_t bytes_before = unapplied_bytes_;
     const std::vector<consensus::ChosenDecree> run = TakeRun();
     const bool full = run.size() == kMaxRun || bytes_before - unapplied_bytes_ >= kMaxRunBytes;
     ApplyRun(run);
-    if (full && IsReady(0) && run.back().slot >= recovered_through_) Yield();
+    if (full && IsReady(0) && run.back().slot >= no_yield_through_) Yield();
   }
   apply_at_ = unapplied_.empty() ? kNever : context_.Now();
   applying_ = false;
@@ -85,10 +91,10 @@ void Applier::ApplyReady() {
 void Applier::Yield() {
   if (std::exchange(yielding_, true)) return;
   SOMETIMES(apply_yields);
-  context_.env().executor().Post(context_.Guard([this] {
+  context_.InNextTurn([this] {
     yielding_ = false;
     loop_.Pump();
-  }));
+  });
 }
 
 void Applier::Prefetch() {
@@ -182,6 +188,7 @@ void Applier::SearchExpiry() {
   if (!from) return;
   SOMETIMES(expiry_searched_in_background);
   auto done = context_.OnWorker([this](const Result<WallMs>& found) {
+    if (!found && !store::WouldBlock(found)) return loop_.Fail(found.error());
     kv_->EndExpirySearch(found);
     loop_.Pump();
   });

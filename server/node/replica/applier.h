@@ -43,12 +43,13 @@ class Applier {
         machine_(machine),
         kv_(dynamic_cast<store::KvMachine*>(&machine)),
         watchdog_(watchdog),
-        recovered_through_(replica.chosen()) {}
+        no_yield_through_(replica.chosen()) {}
 
-  // These four close the host if the state machine fails.
+  // These five close the host if the state machine fails.
   void OnChosen(std::vector<consensus::ChosenDecree>&& chosen);
   // Applies the waiting slots up to the first one that needs a disk read, or until it yields.
   void ApplyReady();
+  void ApplyReadyWithoutYielding();
   // Applies all waiting slots, and blocks on the disk if it has to.
   void ApplyWaiting();
   void ApplyIfDue();
@@ -81,8 +82,8 @@ class Applier {
   store::StateMachine& machine_;
   store::KvMachine* const kv_;  // null in the placement group, which always applies at once
   ReadWatchdog& watchdog_;
-  // These slots are replayed without yielding, so that stale reads do not go back after a restart.
-  const Slot recovered_through_;
+  // At first the recovered slots, so that stale reads do not go back after a restart.
+  Slot no_yield_through_;
 
   std::deque<Waiting> unapplied_;  // consecutive slots
   std::size_t unapplied_bytes_ = 0;

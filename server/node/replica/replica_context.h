@@ -53,6 +53,13 @@ class ReplicaContext {
     };
   }
 
+  // Runs a guarded `step` after the worker has sent its messages and served its sockets and timers.
+  // A plain post would run before those.
+  template <class Step>
+  void InNextTurn(Step step) const {
+    env_.executor().PostLast(OnWorker(std::move(step)));
+  }
+
  private:
   HostEnv& env_;
   const ReplicaKey key_;

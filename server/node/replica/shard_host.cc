@@ -168,9 +168,9 @@ bool ShardHost::CarryOut(consensus::Output&& output) {
   if (!output.chosen.empty()) applier_.OnChosen(std::move(output.chosen));
   if (output.leadership_changed) {
     // A new leader starts from the applied state. One that steps down must not wait for its disk,
-    // which may be the reason why it does.
+    // which may be the reason why it does, but it answers all the chosen writes that it can.
     const bool elected = replica_->role() == consensus::Role::kLeader && !leadership_.leads();
-    elected ? applier_.ApplyWaiting() : applier_.ApplyReady();
+    elected ? applier_.ApplyWaiting() : applier_.ApplyReadyWithoutYielding();
   }
   if (closed()) return false;
   if (output.leadership_changed || wait_ended) OnLeadershipChange();

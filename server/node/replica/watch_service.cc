@@ -21,12 +21,12 @@ void WatchService::Serve() {
   watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now());
   // One large value can be due to hundreds of watchers. The worker's other tasks run in between.
   if (!watchers_.paused() || std::exchange(resuming_, true)) return;
-  context_.env().executor().Post(context_.Guard([this] {
+  context_.InNextTurn([this] {
     resuming_ = false;
     watchers_.Resume();
     Serve();
     loop_.Pump();
-  }));
+  });
 }
 
 // History is recorded for one retention period after the last request. The next batch carries this

@@ -88,5 +88,38 @@ TEST_F(FollowerApplyTest, TheNextExpiryIsFoundInTheBackground) {
   EXPECT_EQ(follower->facts().keys, 1u);
 }
 
+TEST_F(FollowerApplyTest, ADamagedExpiryRowFailsTheReplicaBeforeItIsDue) {
+  HostNode& node = cluster.NodeOf(*follower);
+  ASSERT_TRUE(const_cast<store::Engine&>(follower->engine()).Write({{"e\x7f", "damaged"}}));
+  Verdict(cluster.Write({CommandKind::kPut, {}, "k", "v", {}, 100}));
+  ASSERT_TRUE(cluster.executor().RunUntil([&] { return node.failure.has_value(); }, 5s));
+  EXPECT_EQ(*node.failure, Errc::kCorruption);
+}
+
+TEST_F(FollowerApplyTest, ADeposedLeaderAnswersTheChosenWritesOfItsBacklog) {
+  ShardHost* leader = cluster.AwaitLeader();
+  std::vector<consensus::Envelope> acceptances;
+  cluster.NodeOf(*leader).deaf = true;
+  cluster.on_send = [&](const consensus::Envelope& envelope) {
+    if (std::holds_alternative<consensus::Accepted>(envelope.message)) {
+      acceptances.insert(acceptances.begin(), envelope);
+    }
+  };
+  std::vector<Errc> codes;
+  for (int i = 0; i < 3; ++i) {
+    leader->Write({CommandKind::kPut, {}, "k", std::string(300'000, 'v'), {}, 0},
+                  [&](const RpcResponse& response) { codes.push_back(response.code); });
+    cluster.executor().RunFor(10ms);
+  }
+  cluster.on_send = nullptr;
+  for (consensus::Envelope envelope : acceptances) leader->Receive(std::move(envelope));
+  ASSERT_EQ(codes.size(), 1u) << "the first is applied, and then the leader yields";
+  consensus::Envelope deposing = acceptances.front();
+  deposing.message = consensus::Heartbeat{{Epoch{1}, 99, deposing.from.id}};
+  leader->Receive(std::move(deposing));
+  ASSERT_FALSE(leader->leading());
+  EXPECT_EQ(codes, std::vector(3, Errc::kOk));
+}
+
 }  // namespace
 }  // namespace decree::node
