@@ -294,20 +294,27 @@ TEST_F(FileLogTest, TooManyOpenFilesHoldTheLogUpAndDoNotEndIt) {
   EXPECT_EQ(files_.Open()->Recover(hot_)->votes.back().slot, Slot{60});
 }
 
-TEST_F(FileLogTest, StopWaitingFailsAnAppendThatWaitsForSpace) {
-  std::atomic<bool> full{false};
-  std::atomic<int> attempts{0};
-  files_.options().waits_for_space = true;
-  files_.SetHook([&](FileOp op, const std::string&) {
-    if (op != FileOp::kWrite || !full) return 0;
-    ++attempts;
-    return ENOSPC;
-  });
+class FullDiskLogTest : public FileLogTest {
+ protected:
+  FullDiskLogTest() {
+    files_.options().waits_for_space = true;
+    files_.SetHook([this](FileOp op, const std::string&) {
+      if (op != FileOp::kWrite || !full_) return 0;
+      ++attempts_;
+      return ENOSPC;
+    });
+  }
+
+  std::atomic<bool> full_{false};
+  std::atomic<int> attempts_{0};
+};
+
+TEST_F(FullDiskLogTest, StopWaitingFailsAnAppendThatWaitsForSpace) {
   std::promise<Status> appended;
   auto log = files_.Open();
-  full = true;
+  full_ = true;
   log->Append(hot_, VoteRecord(1, 1, "v"), [&](Status status) { appended.set_value(status); });
-  while (attempts < 3) std::this_thread::yield();
+  while (attempts_ < 3) std::this_thread::yield();
   log->StopWaiting();
   auto result = appended.get_future();
   ASSERT_EQ(result.wait_for(std::chrono::seconds(30)), std::future_status::ready);
@@ -315,27 +322,19 @@ TEST_F(FileLogTest, StopWaitingFailsAnAppendThatWaitsForSpace) {
 }
 
 // Replicas are read on the threads whose other jobs free space.
-TEST_F(FileLogTest, AReplicaCanBeReadWhileRecyclingWaitsForSpace) {
-  std::atomic<bool> full{false};
-  std::atomic<int> attempts{0};
-  files_.options().waits_for_space = true;
-  files_.SetHook([&](FileOp op, const std::string&) {
-    if (op != FileOp::kWrite || !full) return 0;
-    ++attempts;
-    return ENOSPC;
-  });
+TEST_F(FullDiskLogTest, AReplicaCanBeReadWhileRecyclingWaitsForSpace) {
   auto log = files_.Open();
   for (std::uint64_t slot = 1; slot <= 40; ++slot) Vote(*log, hot_, slot);
   const std::size_t segments = log->live_segments();
   // Queued by the writer, so that the trim shares a write with the record that fills the disk.
   log->Append(cold_, PromiseRecord(1), [&](const Status&) {
     log->Trim(hot_, Slot{40});
-    log->Append(cold_, VoteRecord(1, 1, "v"), [&](const Status&) { full = true; });
+    log->Append(cold_, VoteRecord(1, 1, "v"), [&](const Status&) { full_ = true; });
   });
-  while (attempts == 0) std::this_thread::yield();
+  while (attempts_ == 0) std::this_thread::yield();
   auto read = std::async(std::launch::async, [&] { return log->Recover(cold_); });
   EXPECT_EQ(read.wait_for(std::chrono::seconds(30)), std::future_status::ready);
-  full = false;
+  full_ = false;
   EXPECT_EQ(read.get().value().votes.size(), 1U);
   Vote(*log, cold_, 2);
   EXPECT_LT(log->live_segments(), segments);

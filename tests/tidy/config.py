@@ -22,8 +22,7 @@ LAYERS = [
     ("client", ["client/*"]),
     ("main", ["server/*"]),
     ("bench", ["bench/*"]),
-    # Two keep RocksDB from compacting; the others are its file system, its environment and its
-    # disk in the simulator.
+    # They control RocksDB's compactions, read its counters, or stand in for its environment.
     ("rocks_test", ["tests/store/rocks_*", "tests/sim/storage/rocks_*"]),
     ("tests", ["tests/*"]),
 ]
@@ -155,6 +154,7 @@ COVERED_BY = {
     "tests/support/mem_engine.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "tests/support/mem_table.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "tests/support/mem_snapshot.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
+    "kv/engine/failed_view.cc": ("tests/store/row_buffer_test.cc", "reads after a failed write"),
     "kv/engine/rocksdb/nonblocking_files.cc":
         ("tests/store/rocks_view_test.cc", "non-blocking reads of a database"),
     "kv/engine/rocksdb/replica_files.cc":

@@ -18,7 +18,7 @@ class WatchDesk {
   // Looks at what was applied since the last time. `watched`: the machine keeps a history, and will
   // for long enough; else nobody is answered. `frame` is what answers are made from.
   void Serve(const store::KvMachine& machine, bool watched, const RpcResponse& frame, Instant now);
-  // True once Serve has read so much that it answers nobody until Resume.
+  // True once the read limit is reached. Serve then answers no poll until Resume.
   bool paused() const { return read_bytes_ >= kMaxReadBytes; }
   void Resume() { read_bytes_ = 0; }
   void Refuse(const RpcResponse& answer);        // everybody
