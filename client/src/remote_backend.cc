@@ -5,6 +5,7 @@
 #include <mutex>
 #include <set>
 
+#include "client/src/operation_queue.h"
 #include "client/src/transport/remote_courier.h"
 #include "decree/detail/answer_once.h"
 #include "kv/base/own_thread.h"
@@ -14,7 +15,6 @@ namespace decree::client {
 namespace {
 
 using detail::AnswerOnce;
-using Calls = detail::CallTable<OperationResult>;
 
 constexpr Duration kAdminPause = 50ms;  // between tries of an administrative call
 constexpr char kClosing[] = "the client is closing";
@@ -87,10 +87,10 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
 
   const std::shared_ptr<IoLoop> loop_;
   const std::shared_ptr<LinkShared> shared_;
+  const std::shared_ptr<OperationQueue> queue_ = std::make_shared<OperationQueue>();
   // On the loop's thread only:
   MapFailureCourier courier_;
   std::unique_ptr<Caller> caller_;  // null once closed
-  const std::shared_ptr<Calls> calls_ = std::make_shared<Calls>();
   std::set<std::shared_ptr<AdminTry>> admin_;  // under way
 
   std::once_flag closed_;
@@ -98,24 +98,18 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
 
 void RemoteBackend::Start(std::uint64_t call, Operation operation,
                           std::function<void(OperationResult&&)> done) {
-  auto once = std::make_shared<AnswerOnce<OperationResult>>(std::move(done), [] {
-    OperationResult closing;
-    closing.code = Errc::kCancelled;
-    closing.detail = kClosing;
-    return closing;
-  });
-  Later([call, once = std::move(once),
-         given = std::make_unique<Operation>(std::move(operation))](RemoteBackend& self) {
-    self.calls_->Start(call, once, [&self, &given](OperationCallback answer) {
-      return self.caller_->Start(std::move(*given), std::move(answer));
-    });
-  });
+  if (!queue_->Push(call, std::move(operation), std::move(done))) return;
+  // If the task never runs, the batch is still answered.
+  auto batch = std::make_shared<AnswerOnce<Caller*>>(
+      [queue = queue_](Caller* caller) {
+        caller ? queue->StartQueued(*caller) : queue->RefuseQueued({Errc::kCancelled, kClosing});
+      },
+      []() -> Caller* { return nullptr; });
+  Later([batch = std::move(batch)](RemoteBackend& self) { batch->Answer(self.caller_.get()); });
 }
 
 void RemoteBackend::Cancel(std::uint64_t call) {
-  Later([call](RemoteBackend& self) {
-    if (const std::uint64_t id = self.calls_->Find(call)) self.caller_->Cancel(id);
-  });
+  Later([call](RemoteBackend& self) { self.queue_->Cancel(*self.caller_, call); });
 }
 
 void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
@@ -206,6 +200,7 @@ void RemoteBackend::CloseOnLoop() {
   const auto admin = std::move(admin_);
   admin_.clear();
   for (const auto& one : admin) one->done(Error(Errc::kCancelled, kClosing));
+  queue_->RefuseQueued({Errc::kCancelled, kClosing});
   courier_.Close();
 }
 
