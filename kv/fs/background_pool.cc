@@ -14,6 +14,13 @@ namespace {
 
 thread_local const BackgroundPool* running_here = nullptr;  // whose thread this is
 
+// A job must not preempt the worker that submits it. Unlike a lower priority, this policy keeps the
+// thread's share of the CPU, so it cannot starve while it holds a lock. It may be refused.
+void UseBatchPolicy(std::thread& thread) {
+  const sched_param none{};
+  pthread_setschedparam(thread.native_handle(), SCHED_BATCH, &none);
+}
+
 }  // namespace
 
 void RowsUse::EngineGone() {
@@ -68,22 +75,25 @@ BackgroundPool::BackgroundPool(std::function<void(Task)> later)
 BackgroundPool::BackgroundPool(std::size_t threads) {
   for (std::size_t i = 0; i < std::max<std::size_t>(1, threads); ++i) {
     threads_.emplace_back([this] { Run(); });
-    // A job must not preempt the worker that submits it. Unlike a lower priority, this policy keeps
-    // the thread's share of the CPU, so it cannot starve while it holds a lock. It may be refused.
-    const sched_param none{};
-    pthread_setschedparam(threads_.back().native_handle(), SCHED_BATCH, &none);
+    UseBatchPolicy(threads_.back());
   }
 }
 
 bool BackgroundPool::Submit(std::shared_ptr<RowsUse> use, Task job) {
+  std::condition_variable* wake = nullptr;
   {
     const std::lock_guard lock(mutex_);
     if (stopping_) return false;
     if (use) use->JobQueued();
     jobs_.push_back({std::move(use), std::move(job)});
-    if (jobs_.size() > idle_ && threads_.size() < on_demand_.max_threads) AddThread();
+    if (!idle_.empty()) {
+      wake = idle_.back();
+      idle_.pop_back();
+    } else if (threads_.size() < on_demand_.max_threads) {
+      AddThread();
+    }
   }
-  wake_.notify_one();
+  if (wake != nullptr) wake->notify_one();
   if (later_) {
     later_([weak = std::weak_ptr<BackgroundPool*>(self_)] {
       if (const auto self = weak.lock()) (*self)->RunFirst();
@@ -100,6 +110,7 @@ void BackgroundPool::AddThread() {
     return;  // at the process's thread limit: the job waits, and the next one tries again
   }
   pthread_setname_np(threads_.back().native_handle(), on_demand_.thread_name);
+  UseBatchPolicy(threads_.back());
 }
 
 void BackgroundPool::Help(const RowsUse& use) {
@@ -110,8 +121,8 @@ void BackgroundPool::Stop() {
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
+    for (std::condition_variable* wake : std::exchange(idle_, {})) wake->notify_one();
   }
-  wake_.notify_all();
   for (std::thread& thread : threads_) thread.join();
   threads_.clear();
   while (RunFirst()) continue;
@@ -138,11 +149,13 @@ bool BackgroundPool::RunFirst() {
 void BackgroundPool::Run() {
   running_here = this;
   std::unique_lock lock(mutex_);
+  std::condition_variable& wake = wakes_.emplace_back();
   for (;;) {
-    ++idle_;
-    wake_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });
-    --idle_;
-    if (jobs_.empty()) return;
+    while (jobs_.empty()) {
+      if (stopping_) return;
+      idle_.push_back(&wake);
+      wake.wait(lock, [&] { return std::ranges::find(idle_, &wake) == idle_.end(); });
+    }
     Job job = std::move(jobs_.front());
     jobs_.pop_front();
     lock.unlock();

@@ -73,8 +73,9 @@ class BackgroundPool {
   const std::shared_ptr<BackgroundPool*> self_;  // for tasks that may come after the end
   const OnDemand on_demand_{0};
   std::mutex mutex_;
-  std::condition_variable wake_;
-  std::size_t idle_ = 0;  // threads that wait for a job
+  std::deque<std::condition_variable> wakes_;  // one per thread
+  // The thread that became idle last is woken first, because its caches are still warm.
+  std::vector<std::condition_variable*> idle_;
   std::deque<Job> jobs_;
   bool stopping_ = false;
   std::vector<std::thread> threads_;

@@ -175,7 +175,6 @@ COVERED_BY = {
         ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "kv/engine/rocksdb/rocks_snapshot.cc":
         ("tests/store/engine_test.cc", "conformance suite of Engine"),
-    "kv/fs/background_pool.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "kv/fs/staged_file.cc": ("tests/store/disk_test.cc", "conformance suite of Disk"),
     # Parts of the file disk and of the file log are tested through them, with injected failures.
     "kv/engine/rocksdb/file_disk_facts.cc": ("tests/store/file_disk_test.cc", "part of the disk"),
