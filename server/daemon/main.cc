@@ -71,6 +71,14 @@ void TuneAllocator([[maybe_unused]] std::uint64_t memory_bytes) {
 #ifdef DECREE_MIMALLOC
   constexpr std::uint64_t kMinMemoryForLargePages = std::uint64_t{3} << 30;
   mi_option_set_default(mi_option_large_os_pages, memory_bytes >= kMinMemoryForLargePages ? 1 : 0);
+  // Only the thread that freed memory returns it after the delay, so an idle read thread keeps it.
+  constexpr std::uint64_t kMinMemoryForDelayedRelease = std::uint64_t{512} << 20;
+  if (memory_bytes >= kMinMemoryForDelayedRelease) return;
+#if MI_MALLOC_VERSION >= 212
+  mi_option_set_default(mi_option_purge_delay, 0);
+#elif MI_MALLOC_VERSION >= 209
+  mi_option_set_default(mi_option_decommit_delay, 0);
+#endif
 #endif
 }
 
