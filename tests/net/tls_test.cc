@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <fstream>
+#include <future>
 
 #include "tests/net/certificates.h"
 #include "tests/net/native_net.h"
@@ -102,7 +103,15 @@ TEST_F(TlsTest, AHandshakeThatDoesNotComeIsNotWaitedFor) {
 TEST_F(TlsTest, ACrowdWithoutHandshakesGivesWayToWhoeverComes) {
   Member a(authority_.Issue("a"), 1), b(authority_.Issue("b"), 2, kLongTimeout, 8);
   std::vector<std::unique_ptr<RawSocket>> crowd;
-  for (int i = 0; i < 8; ++i) crowd.push_back(std::make_unique<RawSocket>(b.net->port()));
+  crowd.push_back(std::make_unique<RawSocket>(b.net->port()));
+  // A connection is idle from the moment its worker takes it, and two workers do that in any
+  // order. An answer on a later connection shows that the first one is queued for worker 0.
+  Member early(authority_.Issue("early"), 3);
+  ASSERT_EQ(Ask(early, b).code, Errc::kOk);
+  std::promise<void> taken;
+  b.net->runtime().executor(0).Post([&taken] { taken.set_value(); });
+  taken.get_future().wait();
+  for (int i = 1; i < 8; ++i) crowd.push_back(std::make_unique<RawSocket>(b.net->port()));
   RpcResponse response;
   do {  // until the workers know of the crowd, nobody is idle
     response = Ask(a, b);
