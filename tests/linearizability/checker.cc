@@ -43,11 +43,15 @@ bool Contains(const Bits& whole, const Bits& part) {
 // Open operations would make it long: each may come anywhere. So they are tried after the answered
 // ones, and where an order of the same answered ones led to the same state and nowhere, one that
 // used up the same open operations, or more of them, leads nowhere either. Nor does one that used
-// up an open operation for nothing.
+// up an open operation for nothing. Equivalent open writes are used in the order of their calls:
+// only their number matters, and an earlier one is available whenever a later one is.
 class Search {
  public:
   Search(const std::vector<Operation>& history, std::uint64_t step_limit)
-      : history_(history), model_(history), step_limit_(step_limit) {
+      : history_(history),
+        model_(history),
+        predecessors_(model_.EquivalentPredecessors()),
+        step_limit_(step_limit) {
     for (const Operation& operation : history) answered_left_ += operation.answered.has_value();
     done_.resize((history.size() + 63) / 64);
     used_ = done_;
@@ -126,6 +130,7 @@ class Search {
 
   bool Take(std::size_t i, State* state) {
     if (IsVersioned(i) && writes_[next_write_] != i) return false;
+    if (predecessors_[i] && !Done(*predecessors_[i])) return false;
     const std::optional<State> after = model_.Step(*state, i);
     // An open operation without effect here is better left for later.
     if (!after || (!history_[i].answered && (*after == *state || HidesOpen(i, *after))))
@@ -190,6 +195,7 @@ class Search {
 
   const std::vector<Operation>& history_;
   Model model_;
+  std::vector<std::optional<std::size_t>> predecessors_;
   std::uint64_t step_limit_;
   std::uint64_t steps_ = 0;
   std::size_t answered_left_ = 0;

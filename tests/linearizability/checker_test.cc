@@ -178,6 +178,34 @@ TEST(CheckerTest, ManyOpenWritesDoNotMakeTheSearchLong) {
   EXPECT_EQ(lost.verdict, Verdict::kViolation) << lost.detail;
 }
 
+// After an outage, three deletes that were called during it take effect one by one. Each also fits
+// earlier, if any of the open puts then creates the key again.
+TEST(CheckerTest, SlowDeletesAmongManyOpenWritesDoNotMakeTheSearchLong) {
+  std::vector<Operation> history = {At(Put("first", 1, false), 1, 2)};
+  for (std::uint64_t i = 0; i < 40; ++i) {
+    history.push_back(At(Put("open" + std::to_string(i), 0, false), 10 + i, std::nullopt));
+  }
+  std::uint64_t now = 100;
+  for (std::uint64_t round = 0; round < 3; ++round) {
+    for (int i = 0; i < 10; ++i, now += 2) {
+      history.push_back(At(Put("v" + std::to_string(now), now, round == 0 || i > 0), now, now + 1));
+    }
+    history.push_back(At(Delete(true), 3 + round, now++));
+  }
+  const Answer fits = CheckKey(history, 10'000);
+  EXPECT_EQ(fits.verdict, Verdict::kLinearizable) << fits.detail;
+  history.push_back(At(Get("first", 1), now, now + 1));
+  const Answer stale = CheckKey(history, 10'000);
+  EXPECT_EQ(stale.verdict, Verdict::kViolation) << stale.detail;
+}
+
+TEST(CheckerTest, OpenWritesWithDifferentConditionsAreNotEquivalent) {
+  // Only the second open write can have replaced "b".
+  EXPECT_TRUE(Fits({At(Put("a", 1, false), 1, 2), At(Put("b", 2, true), 3, 4),
+                    At(Cas("a", "x", 0), 5, std::nullopt), At(Cas("b", "y", 0), 6, std::nullopt),
+                    At(Failed(Cas("b", "z", 0), 3), 7, 8)}));
+}
+
 TEST(CheckerTest, ManyWritesAtOnceDoNotMakeTheSearchLong) {
   std::vector<Operation> history;
   for (std::uint64_t i = 0; i < 24; ++i) {
@@ -304,6 +332,46 @@ TEST(CheckerTest, AgreesWithTryingEveryOrder) {
     fit += fits;
   }
   EXPECT_GT(fit, 500);
+}
+
+// Open writes, many of them alike, and answers that need some of them to have taken effect.
+std::vector<Operation> DrawHistoryWithOpenWrites(Random& random) {
+  std::vector<Operation> history;
+  for (std::uint64_t i = 0; i < 8; ++i) {
+    const std::uint64_t other = random.Below(8);
+    const std::string other_value = "v" + std::to_string(other);
+    const bool open = random.Chance(i < 4 ? 0.9 : 0.2);
+    const bool existed = random.Chance(0.7);
+    Operation operation = Put("v" + std::to_string(i), 100 + i, existed);
+    if (random.Chance(open ? 0.2 : 0.6)) operation = Delete(existed);
+    if (open && random.Chance(0.4)) {
+      operation.condition = static_cast<If>(1 + random.Below(3));
+      operation.if_value = other_value;
+      operation.if_version = 100 + other;
+    }
+    if (!open && random.Chance(0.25)) operation = Get(other_value, 100 + other);
+    const std::uint64_t answered = 10 * i + 1 + random.Below(25);
+    history.push_back(At(operation, 10 * i, open ? std::nullopt : std::optional(answered)));
+  }
+  return history;
+}
+
+TEST(CheckerTest, AgreesWithTryingEveryOrderOfEquivalentOpenWrites) {
+  int fit = 0;
+  int with_equivalents = 0;
+  Random random(5);
+  for (int i = 0; i < 20'000; ++i) {
+    const std::vector<Operation> history = DrawHistoryWithOpenWrites(random);
+    const Model model(history);
+    const bool fits = model.contradiction().empty() && FitsSomeOrder(history, model, {}, 0);
+    ASSERT_EQ(Fits(history), fits) << "history " << i;
+    fit += fits;
+    with_equivalents += std::ranges::any_of(model.EquivalentPredecessors(),
+                                            [](const auto& one) { return one.has_value(); });
+  }
+  EXPECT_GT(fit, 5'000);
+  EXPECT_LT(fit, 15'000);
+  EXPECT_GT(with_equivalents, 5'000);
 }
 
 }  // namespace

@@ -1,5 +1,9 @@
 #include "tests/linearizability/model.h"
 
+#include <set>
+#include <tuple>
+#include <utility>
+
 namespace decree::linearizability {
 
 Model::Model(const std::vector<Operation>& history) : history_(history) {
@@ -57,6 +61,23 @@ Model::Compiled Model::Compile(const Operation& operation) {
 
 std::uint64_t Model::VersionWritten(std::size_t operation) const {
   return history_[operation].condition_failed ? 0 : compiled_[operation].version;
+}
+
+std::vector<std::optional<std::size_t>> Model::EquivalentPredecessors() const {
+  std::set<std::uint32_t> observed;
+  for (const auto& [value, version] : version_of_value_) observed.insert(value);
+  for (const Compiled& compiled : compiled_) observed.insert(compiled.if_value);
+
+  std::vector<std::optional<std::size_t>> predecessors(history_.size());
+  std::map<std::tuple<Kind, If, std::uint32_t>, std::optional<std::size_t>> latest;
+  for (std::size_t i = 0; i < history_.size(); ++i) {
+    const Operation& write = history_[i];
+    if (write.answered || write.kind == Kind::kGet) continue;
+    if (write.kind == Kind::kPut && observed.contains(compiled_[i].value)) continue;
+    auto& last = latest[{write.kind, write.condition, compiled_[i].if_value}];
+    predecessors[i] = std::exchange(last, i);
+  }
+  return predecessors;
 }
 
 bool Model::Holds(const State& state, std::size_t operation) const {

@@ -29,6 +29,10 @@ class Model {
   std::optional<State> Step(const State& state, std::size_t operation) const;
   // The version that `operation` certainly wrote; 0: it wrote nothing, or nobody saw what.
   std::uint64_t VersionWritten(std::size_t operation) const;
+  // For each operation, the nearest earlier one that no answer can tell from it. Two open writes
+  // are such a pair if they have the same kind and condition, and nothing reads or names a value
+  // that they write.
+  std::vector<std::optional<std::size_t>> EquivalentPredecessors() const;
 
  private:
   struct Compiled {

@@ -93,6 +93,7 @@ constexpr FormerFailure kFormerFailures[] = {
     {3'125'497'934, "a drain was answered after the operator had taken back all others"},
     {2'211'888'738, "the last reader of a table removed it, and RocksDB read a clock to note when"},
     {1'226'201'390, "the liveness check stalled the node to which a shard's only replica moved"},
+    {1'227'902'705, "the linearizability search tried every subset of equivalent open writes"},
 };
 
 TEST(SeedsTest, SeedsThatFailedOnceKeepEveryRule) {
