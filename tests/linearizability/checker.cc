@@ -37,6 +37,19 @@ bool Contains(const Bits& whole, const Bits& part) {
   return true;
 }
 
+// Its answer shows that it changed nothing.
+bool IsRead(const Operation& operation) {
+  if (!operation.answered) return false;
+  return operation.kind == Kind::kGet || operation.condition_failed ||
+         (operation.kind == Kind::kDelete && operation.existed == false);
+}
+
+// Its answer shows that it removed a value, whichever that was.
+bool IsPlainDelete(const Operation& operation) {
+  return operation.answered && operation.kind == Kind::kDelete && !operation.condition_failed &&
+         operation.condition == If::kAlways && operation.existed == true;
+}
+
 // Depth first over the orders that respect real time. Operations are sorted by their call; a step
 // may take any operation called before the earliest answer among those not taken yet.
 //
@@ -115,14 +128,35 @@ class Search {
 
   bool TakeFrom(std::size_t from, State* state) {
     const std::uint64_t deadline = Deadline();
+    // An order that has this read later is also valid with it here, so nothing else is tried.
+    if (const auto read = FittingRead(*state, deadline)) return from == 0 && Take(*read, state);
+    const std::optional<std::size_t> next_delete = FirstAnsweredDelete(deadline);
     for (const bool answered : {true, false}) {
       for (std::size_t i = first_open_; i < history_.size(); ++i) {
         if (history_[i].called > deadline) break;
         if (history_[i].answered.has_value() != answered || Rank(i) < from) continue;
+        if (IsPlainDelete(history_[i]) && i != next_delete) continue;
         if (!Done(i) && Take(i, state)) return true;
       }
     }
     return false;
+  }
+
+  std::optional<std::size_t> FittingRead(const State& state, std::uint64_t deadline) const {
+    for (std::size_t i = first_open_; i < history_.size() && history_[i].called <= deadline; ++i) {
+      if (!Done(i) && IsRead(history_[i]) && model_.Step(state, i)) return i;
+    }
+    return std::nullopt;
+  }
+
+  // Plain deletes differ only in how long they can wait, so the most urgent one stands for all.
+  std::optional<std::size_t> FirstAnsweredDelete(std::uint64_t deadline) const {
+    std::optional<std::size_t> first;
+    for (std::size_t i = first_open_; i < history_.size() && history_[i].called <= deadline; ++i) {
+      if (Done(i) || !IsPlainDelete(history_[i])) continue;
+      if (!first || history_[i].answered < history_[*first].answered) first = i;
+    }
+    return first;
   }
 
   // A write whose version is known.

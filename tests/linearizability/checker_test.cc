@@ -178,25 +178,38 @@ TEST(CheckerTest, ManyOpenWritesDoNotMakeTheSearchLong) {
   EXPECT_EQ(lost.verdict, Verdict::kViolation) << lost.detail;
 }
 
-// After an outage, three deletes that were called during it take effect one by one. Each also fits
+// After an outage, the deletes that were called during it take effect one by one. Each also fits
 // earlier, if any of the open puts then creates the key again.
 TEST(CheckerTest, SlowDeletesAmongManyOpenWritesDoNotMakeTheSearchLong) {
   std::vector<Operation> history = {At(Put("first", 1, false), 1, 2)};
   for (std::uint64_t i = 0; i < 40; ++i) {
-    history.push_back(At(Put("open" + std::to_string(i), 0, false), 10 + i, std::nullopt));
+    history.push_back(At(Put("open" + std::to_string(i), 0, false), 50 + i, std::nullopt));
   }
   std::uint64_t now = 100;
-  for (std::uint64_t round = 0; round < 3; ++round) {
+  for (std::uint64_t round = 0; round < 20; ++round) {
     for (int i = 0; i < 10; ++i, now += 2) {
       history.push_back(At(Put("v" + std::to_string(now), now, round == 0 || i > 0), now, now + 1));
     }
     history.push_back(At(Delete(true), 3 + round, now++));
   }
-  const Answer fits = CheckKey(history, 10'000);
+  const Answer fits = CheckKey(history, 100'000);
   EXPECT_EQ(fits.verdict, Verdict::kLinearizable) << fits.detail;
   history.push_back(At(Get("first", 1), now, now + 1));
-  const Answer stale = CheckKey(history, 10'000);
+  const Answer stale = CheckKey(history, 100'000);
   EXPECT_EQ(stale.verdict, Verdict::kViolation) << stale.detail;
+}
+
+TEST(CheckerTest, ManySlowReadsDoNotMakeTheSearchLong) {
+  std::vector<Operation> history;
+  for (std::uint64_t i = 0; i < 20; ++i) {
+    history.push_back(At(Get(std::nullopt), i, 100 + i));
+    history.push_back(At(Failed(Cas("a", "b" + std::to_string(i), 0), 0), 20 + i, 120 + i));
+    history.push_back(At(Delete(false), 40 + i, 140 + i));
+  }
+  history.push_back(At(Put("a", 1, false), 70, 71));
+  EXPECT_EQ(CheckKey(history, 1'000).verdict, Verdict::kLinearizable);
+  history.push_back(At(Get(std::nullopt), 200, 201));
+  EXPECT_EQ(CheckKey(history, 1'000).verdict, Verdict::kViolation);
 }
 
 TEST(CheckerTest, OpenWritesWithDifferentConditionsAreNotEquivalent) {
@@ -372,6 +385,48 @@ TEST(CheckerTest, AgreesWithTryingEveryOrderOfEquivalentOpenWrites) {
   EXPECT_GT(fit, 5'000);
   EXPECT_LT(fit, 15'000);
   EXPECT_GT(with_equivalents, 5'000);
+}
+
+// What a sequential store answers, half of it long after the call and long before the answer. One
+// answer is then changed, which may or may not leave an order that fits.
+std::vector<Operation> DrawHistoryWithSlowAnswers(Random& random) {
+  std::vector<Operation> history;
+  std::uint64_t version = 0;  // 0: absent
+  for (std::uint64_t i = 1; i <= 9; ++i) {
+    const std::string current = "v" + std::to_string(version);
+    const std::uint64_t kind = random.Below(10);
+    Operation operation = version == 0 ? Get(std::nullopt) : Get(current, version);
+    if (kind < 4) {
+      operation = Put("v" + std::to_string(i), i, version != 0);
+      version = i;
+    } else if (kind < 8) {
+      operation = Delete(version != 0);
+      if (version != 0 && random.Chance(0.3)) operation.condition = If::kValueIs;
+      operation.if_value = current;
+      version = 0;
+    } else if (kind == 8) {
+      operation = Failed(Cas("other", "unwritten", 0), version);
+    }
+    const std::uint64_t effect = 100 + 10 * i;
+    const std::uint64_t spread = random.Chance(0.5) ? 70 : 5;
+    history.push_back(At(operation, effect - random.Below(spread), effect + random.Below(spread)));
+  }
+  Operation& changed = history[random.Below(history.size())];
+  if (changed.existed) changed.existed = !*changed.existed;
+  return history;
+}
+
+TEST(CheckerTest, AgreesWithTryingEveryOrderOfSlowAnswers) {
+  int fit = 0;
+  Random random(6);
+  for (int i = 0; i < 10'000; ++i) {
+    const std::vector<Operation> history = DrawHistoryWithSlowAnswers(random);
+    const bool fits = FitsSomeOrder(history, Model(history), {}, 0);
+    ASSERT_EQ(Fits(history), fits) << "history " << i;
+    fit += fits;
+  }
+  EXPECT_GT(fit, 2'500);
+  EXPECT_LT(fit, 7'500);
 }
 
 }  // namespace
