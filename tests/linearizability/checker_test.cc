@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "kv/base/random.h"
+#include "tests/base/scale.h"
 #include "tests/linearizability/model.h"
 
 namespace decree::linearizability {
@@ -373,7 +374,8 @@ TEST(CheckerTest, AgreesWithTryingEveryOrderOfEquivalentOpenWrites) {
   int fit = 0;
   int with_equivalents = 0;
   Random random(5);
-  for (int i = 0; i < 20'000; ++i) {
+  const auto count = static_cast<int>(test::Scaled(20'000));
+  for (int i = 0; i < count; ++i) {
     const std::vector<Operation> history = DrawHistoryWithOpenWrites(random);
     const Model model(history);
     const bool fits = model.contradiction().empty() && FitsSomeOrder(history, model, {}, 0);
@@ -382,9 +384,9 @@ TEST(CheckerTest, AgreesWithTryingEveryOrderOfEquivalentOpenWrites) {
     with_equivalents += std::ranges::any_of(model.EquivalentPredecessors(),
                                             [](const auto& one) { return one.has_value(); });
   }
-  EXPECT_GT(fit, 5'000);
-  EXPECT_LT(fit, 15'000);
-  EXPECT_GT(with_equivalents, 5'000);
+  EXPECT_GT(fit, count / 4);
+  EXPECT_LT(fit, count * 3 / 4);
+  EXPECT_GT(with_equivalents, count / 4);
 }
 
 // What a sequential store answers, half of it long after the call and long before the answer. One
@@ -419,14 +421,15 @@ std::vector<Operation> DrawHistoryWithSlowAnswers(Random& random) {
 TEST(CheckerTest, AgreesWithTryingEveryOrderOfSlowAnswers) {
   int fit = 0;
   Random random(6);
-  for (int i = 0; i < 10'000; ++i) {
+  const auto count = static_cast<int>(test::Scaled(10'000));
+  for (int i = 0; i < count; ++i) {
     const std::vector<Operation> history = DrawHistoryWithSlowAnswers(random);
     const bool fits = FitsSomeOrder(history, Model(history), {}, 0);
     ASSERT_EQ(Fits(history), fits) << "history " << i;
     fit += fits;
   }
-  EXPECT_GT(fit, 2'500);
-  EXPECT_LT(fit, 7'500);
+  EXPECT_GT(fit, count / 4);
+  EXPECT_LT(fit, count * 3 / 4);
 }
 
 }  // namespace
