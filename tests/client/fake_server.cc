@@ -71,8 +71,7 @@ FakeServer::FakeServer(Handler handler, ClusterId cluster, Hello protocols)
     : handler_(std::move(handler)),
       cluster_(cluster),
       protocols_(protocols),
-      acceptor_(io_, tcp::endpoint(asio::ip::make_address("127.0.0.1"), 0)),
-      port_(acceptor_.local_endpoint().port()) {
+      acceptor_(io_, tcp::endpoint(asio::ip::make_address("127.0.0.1"), port_->number())) {
   Accept();
   thread_ = std::thread([this] { io_.run(); });
 }

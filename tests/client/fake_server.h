@@ -13,6 +13,7 @@
 #include "kv/api/hello.h"
 #include "kv/api/rpc.h"
 #include "kv/api/shard_map.h"
+#include "tests/support/reserved_port.h"
 
 namespace decree::test {
 
@@ -26,7 +27,8 @@ class FakeServer {
   explicit FakeServer(Handler handler, ClusterId cluster = ClusterId{77}, Hello protocols = {});
   ~FakeServer();
 
-  std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
+  std::string address() const { return port_->address(); }
+  std::shared_ptr<const ReservedPort> port() const { return port_; }
   int connections() const { return connections_; }
   void CutConnections();
 
@@ -42,8 +44,8 @@ class FakeServer {
   const ClusterId cluster_;
   const Hello protocols_;
   boost::asio::io_context io_;
+  const std::shared_ptr<const ReservedPort> port_ = std::make_shared<ReservedPort>();
   boost::asio::ip::tcp::acceptor acceptor_;
-  std::uint16_t port_;
   std::atomic<int> connections_{0};
   std::vector<std::weak_ptr<Session>> sessions_;
   std::thread thread_;

@@ -19,7 +19,10 @@ class FakeStore {
 
   std::string address() const { return server_->address(); }
   // Nobody listens there any more.
-  void Leave() { server_.reset(); }
+  void Leave() {
+    closed_port_ = server_->port();
+    server_.reset();
+  }
 
   // Waits until so many calls were swallowed.
   void AwaitSwallowed(int count = 1);
@@ -57,6 +60,7 @@ class FakeStore {
   bool Swallow(bool wanted);
 
   std::atomic<int> swallowed_{0};
+  std::shared_ptr<const ReservedPort> closed_port_;
   std::unique_ptr<FakeServer> server_;
 };
 

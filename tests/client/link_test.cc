@@ -7,6 +7,7 @@
 
 #include "kv/base/frame.h"
 #include "tests/client/fake_server.h"
+#include "tests/support/reserved_port.h"
 
 namespace decree::client {
 namespace {
@@ -102,8 +103,8 @@ TEST_F(LinkTest, ARequestThatNoFrameHoldsIsRefusedAndTheNextOneGoesThrough) {
 }
 
 TEST_F(LinkTest, NobodyListeningIsUnavailableAndCertainlyNotSent) {
-  std::string address;
-  { address = FakeServer(Echo).address(); }
+  const test::ReservedPort closed;
+  const std::string address = closed.address();
   Dial(address);
   const RpcResponse response = Call();
   EXPECT_EQ(response.code, Errc::kUnavailable);

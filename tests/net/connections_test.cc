@@ -2,6 +2,8 @@
 // is in seats_test.cc.
 #include <gtest/gtest.h>
 
+#include <optional>
+
 #include "tests/net/native_net.h"
 #include "tests/net/raw_socket.h"
 
@@ -29,17 +31,27 @@ TEST(ConnectionsTest, AConnectionWithoutAHelloIsClosed) {
 
 TEST(ConnectionsTest, OneThatSaidHelloMayStaySilent) {
   Net b(7, 2, 0, 0, {.hello_timeout = 10ms});
-  RawSocket greeted(b.port());
-  greeted.Send(Greeting(0, 0));
-  RawSocket silent(b.port());
-  silent.ReadToEnd();  // its time was over later
-  std::string bytes;
-  std::string payload;
-  Writer(payload).Varint(1);
-  AppendEncoded(payload, Ask("still here"));
-  AppendFrame(bytes, static_cast<std::uint16_t>(FrameType::kRequest), payload);
-  greeted.Send(bytes);
-  EXPECT_TRUE(b.door.monitor.Wait([&] { return b.door.requests.size() == 1; }));
+  std::optional<RawSocket> greeted;
+  const auto echoes = [&greeted](const std::string& before, const std::string& body) {
+    std::string bytes = before;
+    std::string payload;
+    Writer(payload).Varint(1);
+    AppendEncoded(payload, Ask(body));
+    AppendFrame(bytes, static_cast<std::uint16_t>(FrameType::kRequest), payload);
+    greeted->Send(bytes);
+    const auto echoed = [&body](const std::string& held) {
+      return held.find("echo:" + body) != std::string::npos;
+    };
+    return echoed(greeted->ReadUntil(echoed));
+  };
+  do {  // On a loaded machine the Hello can take longer than its timeout.
+    greeted.emplace(b.port());
+  } while (!echoes(Greeting(0, 0), "in time"));
+  // Workers take connections in turn, so one of these has its timer behind that of `greeted`.
+  RawSocket silent(b.port()), other(b.port());
+  silent.ReadToEnd();
+  other.ReadToEnd();
+  EXPECT_TRUE(echoes("", "still here"));
 }
 
 TEST(ConnectionsTest, AFullPortClosesMoreAndServesThoseItHas) {

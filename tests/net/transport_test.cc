@@ -5,6 +5,7 @@
 #include "server/net/rpc/peer.h"
 #include "tests/net/native_net.h"
 #include "tests/net/raw_socket.h"
+#include "tests/support/reserved_port.h"
 
 namespace decree::net {
 namespace {
@@ -123,12 +124,8 @@ TEST(TransportTest, ACallToAnUnknownNodeIsUnavailable) {
 
 TEST(TransportTest, ACallToAClosedPortIsUnavailable) {
   Net a(7, 1);
-  std::string address;
-  {
-    Net b(7, 2);
-    address = b.address();
-  }
-  EXPECT_EQ(a.CallAddress(address, Ask("x")).code, Errc::kUnavailable);
+  const test::ReservedPort closed;
+  EXPECT_EQ(a.CallAddress(closed.address(), Ask("x")).code, Errc::kUnavailable);
 }
 
 TEST(TransportTest, AnUnansweredCallHasAnUnknownOutcomeWhenItsTimeIsOver) {
@@ -164,13 +161,13 @@ TEST(TransportTest, CallsInFlightHaveAnUnknownOutcomeWhenTheLinkBreaks) {
 
 TEST(TransportTest, ALinkComesBackAfterTheOtherNodeRestarts) {
   Net a(7, 1);
-  auto b = std::make_unique<Net>(7, 2);
-  const std::uint16_t port = b->port();
+  const test::ReservedPort port;
+  auto b = std::make_unique<Net>(7, 2, port.number());
   a.Knows(2, *b);
   EXPECT_EQ(a.Call(2, Ask("1")).code, Errc::kOk);
   b.reset();
   EXPECT_NE(a.Call(2, Ask("2", 300)).code, Errc::kOk);
-  b = std::make_unique<Net>(7, 2, port);
+  b = std::make_unique<Net>(7, 2, port.number());
   EXPECT_EQ(CallUntilAnswered(a, 2).code, Errc::kOk);
 }
 
@@ -178,14 +175,14 @@ TEST(TransportTest, ARestartedNodeIsReachableAsSoonAsItHasConnected) {
   constexpr Duration kEndless = std::chrono::hours(24 * 365);
   Net a(7, 1, 0, 0, {}, nullptr, 1s,
         {.connect_timeout = kLongTimeout, .backoff_first = kEndless, .backoff_max = kEndless});
-  auto b = std::make_unique<Net>(7, 2);
-  const std::uint16_t port = b->port();
+  const test::ReservedPort port;
+  auto b = std::make_unique<Net>(7, 2, port.number());
   a.Knows(2, *b);
   b.reset();
   for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
     ASSERT_EQ(a.Call(2, Ask("x"), channel).code, Errc::kUnavailable);
   }
-  b = std::make_unique<Net>(7, 2, port);
+  b = std::make_unique<Net>(7, 2, port.number());
   Net third(7, 3);
   third.Knows(1, a);
   ASSERT_EQ(third.Call(1, Ask("x")).code, Errc::kOk);
@@ -199,7 +196,8 @@ TEST(TransportTest, ARestartedNodeIsReachableAsSoonAsItHasConnected) {
 
 TEST(TransportTest, ANodeThatMovedIsFoundAtItsNewAddress) {
   Net a(7, 1);
-  auto b = std::make_unique<Net>(7, 2);
+  const test::ReservedPort port;
+  auto b = std::make_unique<Net>(7, 2, port.number());
   a.Knows(2, *b);
   EXPECT_EQ(a.Call(2, Ask("1")).code, Errc::kOk);
   b.reset();
