@@ -72,11 +72,14 @@ void SnapshotReceiver::ExpireHold() {
 }
 
 // An unresponsive source is abandoned as soon as another member offers to serve. Waiting for the
-// calls to time out would take much longer.
+// calls to time out would take much longer. For the same reason a voter, without which the shard
+// may have no quorum, repeats an unanswered open. It does so once, as the source may just be slow.
 bool SnapshotReceiver::FetchIsStuck(const consensus::SnapshotNeed& need) const {
   const Duration timeout = 3 * context_.config().consensus.election_max;
   const std::optional<Instant> asked = fetch_->asked_at();
-  return fetch_->asked_first() != need.from.id && asked && context_.Now() - *asked > timeout;
+  if (!asked || context_.Now() - *asked <= timeout) return false;
+  if (fetch_->asked_first() != need.from.id) return true;
+  return fetch_->unanswered() && !in_chunks_ && replica_.config().IsVoter(context_.key().replica);
 }
 
 // The received files and their reservation are kept for the next fetch; a timer frees them if none

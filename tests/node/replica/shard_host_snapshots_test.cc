@@ -21,14 +21,19 @@ class ShardHostSnapshotsTest : public testing::Test {
       ASSERT_EQ(cluster_.Put("key" + std::to_string(i), std::string(100, 'x')).code, Errc::kOk);
     }
   }
-  // Cuts a voter off until it needs a snapshot, and returns when the leader has frozen one for it.
-  HostNode& VoterTakesASnapshot() {
+  // Cuts a voter off until it needs a snapshot.
+  HostNode& VoterFallsBehind() {
     HostNode& lagging = cluster_.Follower();
     lagging.cut_off = true;
     Put(1200);
     cluster_.executor().RunFor(1s);
     EXPECT_GT(cluster_.Leader()->replica().trimmed(), lagging.host->facts().applied);
     lagging.cut_off = false;
+    return lagging;
+  }
+  // Returns when the leader has frozen a snapshot for such a voter.
+  HostNode& VoterTakesASnapshot() {
+    HostNode& lagging = VoterFallsBehind();
     AwaitFrozen();
     return lagging;
   }
@@ -141,6 +146,51 @@ TEST_F(ShardHostSnapshotsTest, TheLogIsKeptUntilTheMemberReports) {
   cluster_.executor().RunFor(3s);  // its last slow write
   Put(1000);
   EXPECT_GT(cluster_.Leader()->replica().trimmed(), frozen) << "and no longer";
+}
+
+TEST_F(ShardHostSnapshotsTest, AVoterSoonRepeatsALostRequestForASnapshot) {
+  Open(0);
+  HostNode& source = Source();
+  source.config_.snapshots_from_followers = false;
+  HostNode& lagging = VoterFallsBehind();
+  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return lagging.host->fetching(); }));
+  source.deaf = true;
+  cluster_.executor().RunFor(10ms);
+  source.deaf = false;
+  ASSERT_EQ(source.snapshots_opened, 0);
+  EXPECT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(lagging.node().value); },
+                                           4 * source.config_.consensus.election_max));
+}
+
+TEST_F(ShardHostSnapshotsTest, AVoterRepeatsItsRequestToASlowSourceOnlyOnce) {
+  Open(0);
+  HostNode& source = Source();
+  source.config_.snapshots_from_followers = false;
+  HostNode& lagging = VoterFallsBehind();
+  source.background_delay = 4 * source.config_.consensus.election_max;
+  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return source.snapshots_read > 0; }));
+  source.background_delay = 1ms;
+  ASSERT_TRUE(
+      cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(lagging.node().value); }));
+  EXPECT_EQ(source.snapshots_opened, 2);
+  cluster_.executor().RunFor(1s);
+  EXPECT_EQ(source.snapshots_open(), 0u) << "the abandoned one is closed too";
+}
+
+TEST_F(ShardHostSnapshotsTest, ALearnerWaitsForASlowSource) {
+  Open(0);
+  Put(300);
+  HostNode& source = Source();
+  source.config_.snapshots_from_followers = false;
+  source.refuses_snapshots = true;  // until the log is idle, so that only the checkpoint is slow
+  cluster_.AddLearner(4);
+  cluster_.executor().RunFor(1s);
+  source.refuses_snapshots = false;
+  source.background_delay = 4 * source.config_.consensus.election_max;
+  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return source.snapshots_opened == 1; }));
+  source.background_delay = 1ms;
+  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }));
+  EXPECT_EQ(source.snapshots_opened, 1);
 }
 
 TEST_F(ShardHostSnapshotsTest, ASnapshotThatNobodyReadsIsDropped) {

@@ -75,6 +75,7 @@ constexpr FormerFailure kFormerFailures[] = {
     {750'532'888,
      "a leader whose rows took no writes kept its shard when they were asked for only now and "
      "then"},
+    {1'228'104'581, "a voter that the quorum needed waited 5 s for a lost snapshot request"},
     // Faults of the simulator and its checkers:
     {1'196'368'109'555, "the liveness mode broke a machine, and left another to a wipe"},
     {1'196'368'109'672, "the same"},
