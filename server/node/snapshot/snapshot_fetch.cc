@@ -158,9 +158,8 @@ void SnapshotFetch::SetPace(FetchPace pace) {
 Slot SnapshotFetch::at_least() const { return pull_->info.at_least; }
 std::uint64_t SnapshotFetch::bytes_total() const { return pull_->total; }
 std::uint64_t SnapshotFetch::bytes_done() const { return pull_->received; }
-bool SnapshotFetch::unanswered() const {
-  return pull_->unanswered || (pull_->info.files.empty() && pull_->asked_at);
-}
+bool SnapshotFetch::opening() const { return pull_->info.files.empty() && pull_->asked_at; }
+bool SnapshotFetch::unanswered() const { return pull_->unanswered || opening(); }
 ReplicaId SnapshotFetch::asked_first() const {
   return pull_->referrer ? pull_->referrer->member.id : pull_->from.id;
 }

@@ -48,6 +48,7 @@ class SnapshotFetch {
   std::uint64_t bytes_done() const;
   // Whether nobody answered its first question, so far or in time.
   bool unanswered() const;
+  bool opening() const;  // a request to open the snapshot awaits its answer
   ReplicaId source() const;
   ReplicaId asked_first() const;  // who named the source, or is it
   // Since when an answer of the source is awaited; none: it is not the source that is waited for.

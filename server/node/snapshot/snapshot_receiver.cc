@@ -79,7 +79,7 @@ bool SnapshotReceiver::FetchIsStuck(const consensus::SnapshotNeed& need) const {
   const std::optional<Instant> asked = fetch_->asked_at();
   if (!asked || context_.Now() - *asked <= timeout) return false;
   if (fetch_->asked_first() != need.from.id) return true;
-  return fetch_->unanswered() && !in_chunks_ && replica_.config().IsVoter(context_.key().replica);
+  return fetch_->opening() && !in_chunks_ && replica_.config().IsVoter(context_.key().replica);
 }
 
 // The received files and their reservation are kept for the next fetch; a timer frees them if none

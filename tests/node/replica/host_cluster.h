@@ -128,6 +128,7 @@ class HostNode : public HostEnv {
   int snapshots_opened = 0;
   int snapshots_read = 0;  // chunks
   bool refuses_snapshots = false;
+  Errc snapshot_refusal = Errc::kUnavailable;
   bool refuses_chunks = false;
   void ForgetSnapshots() { snapshots_.Clear(); }
   std::size_t snapshots_open() const { return snapshots_.open(); }
@@ -322,7 +323,7 @@ inline void HostNode::Call(NodeId to, Channel, RpcRequest request, RpcReply repl
 
 inline void HostNode::Handle(const RpcRequest& request, RpcReply reply) {
   if (request.method == Method::kSnapshotOpen && refuses_snapshots) {
-    reply({Errc::kUnavailable, "told to refuse", {}, {}, {}, 0, {}});
+    reply({snapshot_refusal, "told to refuse", {}, {}, {}, 0, {}});
   } else if (request.method == Method::kSnapshotOpen) {
     ++snapshots_opened;
     snapshots_.Open(*host, *Decode<SnapshotOpen>(request.body), *this, std::move(reply));

@@ -151,7 +151,6 @@ TEST_F(ShardHostSnapshotsTest, TheLogIsKeptUntilTheMemberReports) {
 TEST_F(ShardHostSnapshotsTest, AVoterSoonRepeatsALostRequestForASnapshot) {
   Open(0);
   HostNode& source = Source();
-  source.config_.snapshots_from_followers = false;
   HostNode& lagging = VoterFallsBehind();
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return lagging.host->fetching(); }));
   source.deaf = true;
@@ -165,7 +164,6 @@ TEST_F(ShardHostSnapshotsTest, AVoterSoonRepeatsALostRequestForASnapshot) {
 TEST_F(ShardHostSnapshotsTest, AVoterRepeatsItsRequestToASlowSourceOnlyOnce) {
   Open(0);
   HostNode& source = Source();
-  source.config_.snapshots_from_followers = false;
   HostNode& lagging = VoterFallsBehind();
   source.background_delay = 4 * source.config_.consensus.election_max;
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return source.snapshots_read > 0; }));
@@ -177,11 +175,31 @@ TEST_F(ShardHostSnapshotsTest, AVoterRepeatsItsRequestToASlowSourceOnlyOnce) {
   EXPECT_EQ(source.snapshots_open(), 0u) << "the abandoned one is closed too";
 }
 
+TEST_F(ShardHostSnapshotsTest, AVoterWaitsForSlowChunksAfterALinkToAFollowerBroke) {
+  Open(0);
+  HostNode& source = Source();
+  source.config_.inline_snapshot_bytes = 0;
+  source.config_.snapshots_from_followers = true;
+  for (auto& [id, node] : cluster_.nodes()) {
+    node->refuses_snapshots = node.get() != &source;
+    node->snapshot_refusal = Errc::kOutcomeUnknown;
+  }
+  HostNode& lagging = VoterFallsBehind();
+  // The first request is referred to the follower, and the leader serves the second.
+  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return source.snapshots_opened == 2; }));
+  source.background_delay = 3 * source.config_.consensus.election_max + 300ms;
+  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return source.snapshots_read > 0; }));
+  cluster_.executor().RunFor(10ms);
+  source.background_delay = 1ms;
+  ASSERT_TRUE(
+      cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(lagging.node().value); }));
+  EXPECT_EQ(source.snapshots_opened, 2);
+}
+
 TEST_F(ShardHostSnapshotsTest, ALearnerWaitsForASlowSource) {
   Open(0);
   Put(300);
   HostNode& source = Source();
-  source.config_.snapshots_from_followers = false;
   source.refuses_snapshots = true;  // until the log is idle, so that only the checkpoint is slow
   cluster_.AddLearner(4);
   cluster_.executor().RunFor(1s);
