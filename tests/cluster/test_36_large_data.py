@@ -49,6 +49,8 @@ def test_a_hanging_table_read_delays_no_other_shard(cluster):
     other = next(key for key in map(str, range(100))
                  if _call(node, "PUT", key, b"").headers["Decree-Shard"] != cold)
     _fill(node, [f"{{a}}0{i}" for i in range(6)])
+    # A stop abandons a running flush. The restarted node would then answer from memory at first.
+    expect(cluster.cli("--timeout", "60s", "compact").returncode == 0, "the compaction failed")
     expect(node.terminate() == 0, "the stop failed")
     node.start()
     cluster.wait_healthy()
