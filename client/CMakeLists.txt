@@ -7,14 +7,13 @@ target_include_directories(decree_client PUBLIC
 add_library(decree::client ALIAS decree_client)
 
 # The same objects once more as a shared library, for programs of others; Decree's own link the
-# static one. What it shows is in exports.map. Before 1.0 each minor version has an interface of its
-# own, as the CMake package says, too.
+# static one. What it shows is in exports.map. The interface only grows, so the soname stays the
+# one that release 0.2.0 had.
 add_library(decree_client_shared SHARED $<TARGET_OBJECTS:decree_base> $<TARGET_OBJECTS:decree_api>
   $<TARGET_OBJECTS:decree_trust> $<TARGET_OBJECTS:decree_client>)
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 set_target_properties(decree_client_shared PROPERTIES OUTPUT_NAME decree_client
-  VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
-  LINK_DEPENDS ${exports})
+  VERSION ${PROJECT_VERSION} SOVERSION 0.1 LINK_DEPENDS ${exports})
 if(NOT DECREE_INSTALL)
   set_target_properties(decree_client_shared PROPERTIES EXCLUDE_FROM_ALL TRUE)
 endif()

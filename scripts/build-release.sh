@@ -1,12 +1,20 @@
 #!/usr/bin/env bash
-# Builds decreed and decree of release 0.1.0 once, and prints the directory that holds them. Its
+# Builds decreed and decree of a release once, and prints the directory that holds them. Its
 # parent holds the release's sources. Compatibility tests and benchmark baselines use this build.
-# DECREE_RELEASE_DIR sets that parent (default: ~/.cache/decree/COMMIT).
+#   scripts/build-release.sh [0.1.0 | 0.2.0]   default: 0.1.0
+# The parent is ~/.cache/decree/COMMIT. For 0.1.0, DECREE_RELEASE_DIR overrides it.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
-directory=${DECREE_RELEASE_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/decree/$release_commit}
+release=${1:-0.1.0}
+release_commit=${release_commits[$release]:-}
+if [[ -z $release_commit ]]; then
+  echo "error: unknown release $release; choose one of: ${releases[*]}" >&2
+  exit 2
+fi
+directory=$cache_directory/$release_commit
+[[ $release != 0.1.0 ]] || directory=${DECREE_RELEASE_DIR:-$directory}
 mkdir -p "$directory"
 directory=$(realpath "$directory")
 # Several checkouts may share the cache.
@@ -14,15 +22,17 @@ exec 9<"$directory"
 flock 9
 
 if [[ ! -e $directory/build/complete ]]; then
-  require_release_commit
+  require_commit "$release_commit"
   if [[ ! -e $directory/.release && -n $(ls -A "$directory") ]]; then
-    echo "error: $directory is not empty; set DECREE_RELEASE_DIR to a new directory" >&2
+    echo "error: $directory is not empty and holds no release; move it away" >&2
     exit 1
   fi
   touch "$directory/.release"
   git archive "$release_commit" | tar -x -C "$directory"
   cd "$directory"
-  if ! configure_and_build release build -DDECREE_TESTS=OFF -DDECREE_BENCH=OFF decreed decree >&2
+  targets=(decreed decree)
+  [[ $release == 0.1.0 ]] || targets+=(decree_client_shared decree_c)
+  if ! configure_and_build release build -DDECREE_TESTS=OFF -DDECREE_BENCH=OFF "${targets[@]}" >&2
   then
     echo "error: cannot build $release_commit; it needs Debian 12's RocksDB 7.8" >&2
     exit 1

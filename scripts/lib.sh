@@ -1,8 +1,14 @@
 # Shared by the scripts of this folder: numbered phases with expected and real time.
 # shellcheck shell=bash
 
-# The oldest release that this tree must stay compatible with (0.1.0).
-release_commit=ae61a56
+# The releases that this tree must stay compatible with, oldest first, and their commits.
+# shellcheck disable=SC2034
+releases=(0.1.0 0.2.0)
+# shellcheck disable=SC2034
+declare -A release_commits=([0.1.0]=ae61a56 [0.2.0]=01cc902)
+# Shared by all checkouts: builds of the releases, and results of the linters.
+# shellcheck disable=SC2034
+cache_directory=${XDG_CACHE_HOME:-$HOME/.cache}/decree
 
 phase_number=0
 phase_started=0
@@ -51,11 +57,11 @@ configure_and_build() {
     ninja -C "$directory" -j "$(build_jobs)" "$@"
 }
 
-require_release_commit() {
-  git cat-file -e "$release_commit^{commit}" 2>/dev/null && return
+require_commit() {
+  git cat-file -e "$1^{commit}" 2>/dev/null && return
   if [[ $(git rev-parse --is-shallow-repository 2>/dev/null) == true ]]; then
     git fetch --quiet --unshallow && return
   fi
-  echo "error: commit $release_commit is not in this checkout; use a full git clone" >&2
+  echo "error: commit $1 is not in this checkout; use a full git clone" >&2
   return 1
 }

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Installs packages, builds Decree and runs its tests.
 #   scripts/test.sh               unit tests, simulator seeds and real-process tests, in build/
-#   scripts/test.sh --compat      upgrades, stored data and programs of release 0.1.0
+#   scripts/test.sh --compat      upgrades, stored data and programs of the releases
 #   scripts/test.sh --packaging   installation, Debian packages, FetchContent, public headers
 #   scripts/test.sh --sanitizers  the fuzzers, and a share of the tests under the sanitizers
+#                                 (--asan-share and --tsan-share are its two halves)
 #   scripts/test.sh --release     every test of the release build at full length, and 300 seeds
 #   scripts/test.sh --asan        the fuzzers and every test under ASan and UBSan
 #   scripts/test.sh --tsan        every test under the thread sanitizer
@@ -15,21 +16,26 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
-declare -A phases=([quick]=4 [compat]=4 [packaging]=3 [sanitizers]=6 [release]=4 [asan]=4 [tsan]=3
-  [clang]=3 [long]=12)
+declare -A phases=([quick]=4 [compat]=6 [packaging]=3 [sanitizers]=6 [asan-share]=4 [tsan-share]=3
+  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=14)
 mode=quick
 case "${1:-}" in
-  -h | --help) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
-  --compat | --packaging | --sanitizers | --release | --asan | --tsan | --clang | --long)
+  -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  --compat | --packaging | --sanitizers | --asan-share | --tsan-share | --release | --asan | \
+    --tsan | --clang | --long)
     mode=${1#--}; shift ;;
 esac
 
 # step TITLE EXPECTED_TIME COMMAND...
 step() {
   phase "${phases[$mode]}" "$1" "$2"
+  running_step=$1
   "${@:3}"
+  running_step=
   phase_done
 }
+running_step=
+trap '[[ -z $running_step ]] || echo "FAILED: $running_step"' EXIT
 
 # run_tests DIRECTORY PERCENT [CTEST ARGUMENT...]
 # Randomized tests run PERCENT of their iterations (tests/base/scale.h).
@@ -62,9 +68,27 @@ packages() { step "packages" "2 min the first time" scripts/install-deps.sh "$@"
 build() { step "$1 build" "5-15 min the first time, on 2 cores" configure_and_build "$@"; }
 
 stage_compat() {
-  step "build of release 0.1.0" "6 min the first time" scripts/build-release.sh
-  DECREE_RELEASE_BUILD=$(scripts/build-release.sh) step "compatibility tests" "1 min" \
-    python3 -B tests/cluster/run.py --build build --directory tests/compat "$@"
+  local release
+  for release in "${releases[@]}"; do
+    step "build of release $release" "6 min the first time" scripts/build-release.sh "$release"
+    DECREE_RELEASE=$release DECREE_RELEASE_BUILD=$(scripts/build-release.sh "$release") \
+      step "compatibility with $release" "2 min" \
+      python3 -B tests/cluster/run.py --build build --directory tests/compat "$@"
+  done
+}
+
+# The shares leave out what only repeats the release build's tests; --asan and --tsan run it.
+stage_asan-share() {
+  build asan build-asan asan_share
+  step "fuzzers, 3 s each" "30 s" tests/fuzz/run.sh build-asan 3
+  step "a share of the tests under ASan and UBSan" "3 min" run_tests build-asan 5 \
+    -E '^((cluster|cluster_alone|demo|model|model_bugs)_test|sim_command_line)$' "$@"
+}
+
+stage_tsan-share() {
+  build tsan build-tsan with_threads
+  step "threaded tests under the thread sanitizer" "4 min" \
+    run_tests build-tsan 5 -L '^threads$' -E '^cluster_test$' "$@"
 }
 
 stage_asan() {
@@ -75,7 +99,8 @@ stage_asan() {
 
 stage_tsan() {
   build tsan build-tsan
-  step "tests under the thread sanitizer" "20 min or more" run_tests build-tsan 15 "$@"
+  step "tests under the thread sanitizer" "20 min or more" \
+    run_tests build-tsan 15 -E '^cluster_share_test$' "$@"
 }
 
 case $mode in
@@ -89,20 +114,19 @@ case $mode in
     ;;
   compat)
     packages --release
-    build release build decreed decree
+    build release build decreed decree decree_client_shared decree_c
     stage_compat "$@"
     ;;
   packaging)
     packages --packaging
     build release build
-    step "packaging tests" "2-4 min" run_tests build 100 -L '^packaging$' "$@"
+    [[ " $* " == *" -L "* ]] || set -- -L '^packaging$' "$@"
+    step "packaging tests" "2-4 min" run_tests build 100 "$@"
     ;;
   sanitizers)  # Real processes run under TSan only. --asan adds the model checker.
     packages --quick --sanitizers
-    stage_asan -E '^((cluster|cluster_alone|demo|model|model_bugs)_test|sim_command_line)$' "$@"
-    build tsan build-tsan with_threads
-    step "threaded tests under the thread sanitizer" "8 min" \
-      run_tests build-tsan 5 -L '^threads$' "$@"
+    stage_asan-share "$@"
+    stage_tsan-share "$@"
     ;;
   release)  # debian_test needs the network and root.
     packages --quick --packaging
@@ -110,7 +134,7 @@ case $mode in
     step "300 fresh simulator seeds" "1 min" run_seeds 300
     step "tests" "12 min" run_tests build 100 -E '^debian_test$' "$@"
     ;;
-  asan | tsan)
+  asan | tsan | asan-share | tsan-share)
     packages --quick --sanitizers
     "stage_$mode" "$@"
     ;;

@@ -11,8 +11,11 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(DECREE_CCACHE ccache)
   if(DECREE_CCACHE)
     # With a base directory, checkouts in different places share the cache.
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-      CCACHE_BASEDIR=${DECREE_SOURCE_DIR} ${DECREE_CCACHE})
+    set(ccache_settings CCACHE_BASEDIR=${DECREE_SOURCE_DIR})
+    if(DECREE_SANITIZE)  # With line tables, ccache would otherwise hash the build directory.
+      list(APPEND ccache_settings CCACHE_NOHASHDIR=1)
+    endif()
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${ccache_settings} ${DECREE_CCACHE})
   endif()
   find_program(DECREE_MOLD mold)
   if(DECREE_MOLD)

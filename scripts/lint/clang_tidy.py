@@ -1,17 +1,20 @@
 #!/usr/bin/env python3
 """Runs clang-tidy on the given files, and reports findings in them only.
 
-Usage: clang_tidy.py BUILD_DIRECTORY JOBS FILE...
+Usage: clang_tidy.py BUILD_DIRECTORY CACHE_DIRECTORY JOBS FILE...
 
 Most of clang-tidy's time goes into system headers, so the files that the build compiles in one
-bundle are checked together. A bundle is skipped if it passed before with the same inputs.
+bundle are checked together. A bundle is skipped if it passed before, in any checkout, with the same
+sources, included files, flags, configuration and version of clang-tidy.
 """
+import functools
 import hashlib
 import json
 import re
 import shlex
 import subprocess
 import sys
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
@@ -46,31 +49,45 @@ def default_flags() -> list[str]:
     return ["-std=c++20", *(f"-I{ROOT / folder}" for folder in folders)]
 
 
+def bundle_text(unit: Unit) -> str:
+    return "".join(f'#include "{path}"  // NOLINT\n' for path in unit.sources)
+
+
 def dependencies(unit: Unit) -> set[Path]:
-    rules = subprocess.check_output(
-        ["clang++-19", *unit.flags, "-x", "c++", "-MM", "-MG", *unit.sources], text=True)
+    rules = subprocess.check_output(["clang++-19", *unit.flags, "-x", "c++", "-M", "-MG", "-"],
+                                    input=bundle_text(unit), text=True)
     words = shlex.split(rules.replace("\\\n", " "))
     return {Path(word).resolve() for word in words if not word.endswith(":")}
 
 
-def check(unit: Unit, inputs: set[Path], files: set[Path], work: Path) -> bool:
+@functools.cache
+def content_hash(path: Path) -> str:
+    return hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else "missing"
+
+
+def cache_key(unit: Unit, inputs: set[Path], reported: list[Path]) -> str:
+    """Leaves out the checkout's location, so that checkouts share results."""
+    version = subprocess.check_output(["clang-tidy-19", "--version"], text=True)
+    contents = sorted((str(path).replace(str(ROOT), ""), content_hash(path))
+                      for path in inputs | {ROOT / ".clang-tidy", Path(__file__).resolve()})
+    text = repr((version, unit, reported, contents)).replace(str(ROOT), "")
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+def check(unit: Unit, inputs: set[Path], files: set[Path], cache: Path) -> bool:
     reported = sorted(inputs & files)
-    digest = hashlib.sha256(subprocess.check_output(["clang-tidy-19", "--version"]))
-    digest.update(repr((unit, reported)).encode())
-    for path in sorted(inputs | {ROOT / ".clang-tidy", Path(__file__)}):
-        digest.update(path.read_bytes())
-    passed = work / f"{digest.hexdigest()}.passed"
+    passed = cache / f"{cache_key(unit, inputs, reported)}.passed"
     if passed.exists():
         return True
-    # Clang's analyzer looks into included sources only if the main file has this name.
-    main_file = work / f"UnifiedSource-{digest.hexdigest()}.cc"
-    main_file.write_text("".join(f'#include "{path}"  // NOLINT\n' for path in unit.sources))
     line_filter = json.dumps([{"name": str(path.relative_to(ROOT))} for path in reported])
-    result = subprocess.run(
-        ["clang-tidy-19", "--quiet", "--warnings-as-errors=*", "--header-filter=.*",
-         f"--config-file={ROOT / '.clang-tidy'}", f"--line-filter={line_filter}", main_file,
-         "--", *unit.flags], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    main_file.unlink()
+    with tempfile.TemporaryDirectory() as folder:
+        # Clang's analyzer looks into included sources only if the main file has this name.
+        main_file = Path(folder) / "UnifiedSource.cc"
+        main_file.write_text(bundle_text(unit))
+        result = subprocess.run(
+            ["clang-tidy-19", "--quiet", "--warnings-as-errors=*", "--header-filter=.*",
+             f"--config-file={ROOT / '.clang-tidy'}", f"--line-filter={line_filter}", main_file,
+             "--", *unit.flags], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     print(re.sub(r"(?m)^\d+ warnings? generated\.\n", "", result.stdout), end="", flush=True)
     if result.returncode == 0:
         passed.touch()
@@ -78,10 +95,9 @@ def check(unit: Unit, inputs: set[Path], files: set[Path], work: Path) -> bool:
 
 
 def main() -> int:
-    build, jobs = Path(sys.argv[1]).resolve(), int(sys.argv[2])
-    files = {Path(name).resolve() for name in sys.argv[3:]}
-    work = build / "clang-tidy"
-    work.mkdir(exist_ok=True)
+    build, cache, jobs = Path(sys.argv[1]).resolve(), Path(sys.argv[2]), int(sys.argv[3])
+    files = {Path(name).resolve() for name in sys.argv[4:]}
+    cache.mkdir(parents=True, exist_ok=True)
     with ThreadPoolExecutor(jobs) as pool:
         units = compiled_units(build, files)
         inputs = list(pool.map(dependencies, units))
@@ -89,7 +105,7 @@ def main() -> int:
         for path in sorted(files.difference(*inputs)):
             units.append(Unit([path], default_flags()))
             inputs.append(dependencies(units[-1]))
-        results = list(pool.map(lambda unit, used: check(unit, used, files, work), units, inputs))
+        results = list(pool.map(lambda unit, used: check(unit, used, files, cache), units, inputs))
     return 0 if all(results) else 1
 
 

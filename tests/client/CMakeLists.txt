@@ -1,7 +1,9 @@
+decree_alone(pause_free_clock.cc)
+set(fixtures fake_server.cc fake_store.cc pause_free_clock.cc)
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
-decree_test(client_test SOURCES ${sources} fake_server.cc fake_store.cc DEPS decree_client)
+decree_test(client_test SOURCES ${sources} ${fixtures} DEPS decree_client)
 
 # Commands in the test's own process.
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*_test.cc)
-decree_test(cli_test SOURCES ${cli_sources} fake_server.cc fake_store.cc DEPS decree_cli)
+decree_test(cli_test SOURCES ${cli_sources} ${fixtures} DEPS decree_cli)
 decree_threads(client_test cli_test)

@@ -18,6 +18,12 @@ if(TARGET decreed AND TARGET decree)
     decree_cluster_test(demo_test run.py -k documents.the_demo)
     decree_label(slow cluster_alone_test)
   endif()
+  # The modules in which most threads meet: moves, watches, backups, compactions, transactions.
+  if(DECREE_SANITIZE STREQUAL "thread")
+    set(modules 1_single 2_grow 3_kill 5_disk 10_moves 12_scan 16_backup 23_watch 26_upkeep
+      36_large_data 37_memory_and_compaction 47_blobs 48_transactions)
+    decree_cluster_test(cluster_share_test run.py --group plain -j 2 --modules ${modules})
+  endif()
   if(NOT DECREE_SANITIZE)  # a preloaded library and a sanitizer want the same functions
     add_library(decree_faults MODULE faults.cc)
     target_link_libraries(decree_faults PRIVATE decree_flags decree_warnings ${CMAKE_DL_LIBS})

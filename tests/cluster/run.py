@@ -89,11 +89,16 @@ def main():
     parser.add_argument("-j", type=int, default=2, help="tests at a time (default: 2)")
     parser.add_argument("--group", choices=("plain", "hurt", "alone"),
                         help="only tests of this kind")
+    parser.add_argument("--modules", nargs="+", help="only these files, such as 10_moves")
     parser.add_argument("--directory", default=HERE, help="where the test_*.py files are")
     parser.add_argument("--list", action="store_true")
     options = parser.parse_args()
     tests = [(name, test) for name, test in discover(os.path.abspath(options.directory))
              if options.k in name and options.group in (None, group_of(test))]
+    if options.modules:
+        tests = [(name, test) for name, test in tests if name.split(".")[0] in options.modules]
+        if unknown := set(options.modules) - {name.split(".")[0] for name, _ in tests}:
+            parser.error(f"no selected test in {sorted(unknown)}")
     if options.list:
         print("\n".join(name for name, _ in tests))
         return 0

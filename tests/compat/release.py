@@ -1,4 +1,7 @@
-"""The released build that scripts/build-release.sh makes, and data to check against it."""
+"""A released build that scripts/build-release.sh makes, and data to check against it.
+
+scripts/test.sh --compat runs these tests once for each release.
+"""
 import os
 import random
 from pathlib import Path
@@ -6,6 +9,9 @@ from pathlib import Path
 from harness import expect
 from load import kv
 
+VERSION = os.environ.get("DECREE_RELEASE", "0.1.0")
+LEVEL = {"0.1.0": 1, "0.2.0": 2}[VERSION]  # the newest format level of the release
+CURRENT_LEVEL = 3
 BUILD = Path(os.environ["DECREE_RELEASE_BUILD"])
 SOURCE = BUILD.parent
 DAEMON = str(BUILD / "decreed")

@@ -1,8 +1,8 @@
-"""The format level keeps release 0.1.0 in until the upgrade is finalized, and out afterwards."""
+"""The format level keeps a release in until the upgrade is finalized, and out afterwards."""
 import release
 from harness import expect, wait_until
 from load import Load
-from release import run_cli
+from release import CURRENT_LEVEL, run_cli
 
 
 def _restart_with(node, program):
@@ -27,36 +27,49 @@ def test_finalizing_under_load_shuts_the_release_out(cluster):
     current = cluster.program("decreed")
     with Load(cluster, threads=2) as load:
         for node in (first, second, third):
-            run_cli(cluster, "upgrade", "finalize", status=1)
+            # A placement leader of 0.2.0 knows no level above its own, and reports success.
+            done = cluster.cli("--timeout", "20s", "upgrade", "finalize")
+            expect(done.returncode == 1 or (release.LEVEL == 2 and b"already 2" in done.stdout),
+                   f"finalized with a node of the release: {done}")
+            expect(release.LEVEL == 1 or _level(first) == release.LEVEL, "the level rose early")
             _restart_with(node, current)
             cluster.wait_healthy()
         wait_until("the status says that finalizing is due",
                    lambda: b"decree upgrade finalize" in run_cli(cluster, "status"), 30)
-        expect(b"from 1 to 2" in run_cli(cluster, "upgrade", "finalize"), "the level did not rise")
-        expect(b"already 2" in run_cli(cluster, "upgrade", "finalize"), "a repeat changed it")
+        for words in (f"from {release.LEVEL} to {CURRENT_LEVEL}", f"already {CURRENT_LEVEL}"):
+            said = run_cli(cluster, "upgrade", "finalize").decode()
+            expect(words in said, f"expected '{words}': {said}")
+        # Rows that the release wrote move, and are verified as the new level does it.
+        first.set(rebalance="off")
+        release.start_nodes_with(cluster, current)
+        target = cluster.join()
+        for shard in cluster.shards():
+            run_cli(cluster, "move", "start", shard["id"], "--from", second.id, "--to", target.id,
+                    "--watch")
+        release.start_nodes_with(cluster, release.DAEMON)
         acknowledged = load.acknowledged
         wait_until("writes go on", lambda: load.acknowledged > acknowledged + 200, 30)
     load.expect_all_read_back()
     cluster.expect_equal_replicas()
     third.kill()
     third.program = release.DAEMON
-    _expect_refused(third, "has format 2")
+    _expect_refused(third, f"has format {CURRENT_LEVEL}")
     third.program = current
     sample.expect_unchanged(third.start())
     _expect_refused(cluster.new_node("--join", f"127.0.0.1:{first.rpc}"), "upgrade this node")
     expect(run_cli(cluster, "get", "once", program=release.CLI).strip() == b"1", "old CLI failed")
 
 
-def test_the_release_joins_and_reopens_a_cluster_founded_at_level_1(cluster):
-    first = cluster.first(4, "--format-level", "1")
+def test_the_release_joins_and_reopens_a_cluster_founded_at_its_level(cluster):
+    first = cluster.first(4, "--format-level", str(release.LEVEL))
     sample = release.Sample(first)
     release.start_nodes_with(cluster, release.DAEMON)
     release.expect_running(cluster.join(), release.DAEMON)
     release.start_nodes_with(cluster, cluster.program("decreed"))
     cluster.join()
     cluster.wait_healthy()
-    expect(_level(first) == 1, "the cluster is not at level 1")
-    first.flags = []  # The release has no --format-level.
+    expect(_level(first) == release.LEVEL, "the cluster is not at the level of the release")
+    first.flags = []  # Release 0.1.0 has no --format-level.
     sample.expect_unchanged(_restart_with(first, release.DAEMON))
     cluster.wait_healthy()
     cluster.expect_equal_replicas()

@@ -1,17 +1,19 @@
 """Programs and scripts written against the release keep working with this build."""
 import json
+import os
 import re
 import subprocess
 import tomllib
 from pathlib import Path
 
 import release
-from harness import expect
+from harness import Skipped, expect
 from release import run_cli
 
 
-def _run(*command):
-    done = subprocess.run(command, capture_output=True, text=True, timeout=900, check=False)
+def _run(*command, **environment):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=900, check=False,
+                          env={**os.environ, **environment})
     expect(done.returncode == 0, f"{command}: {done.stdout[-2000:]} {done.stderr[-2000:]}")
     return done.stdout
 
@@ -76,11 +78,37 @@ def test_the_released_examples_against_new_headers(cluster):
     _run(examples / "http.sh", f"http://127.0.0.1:{node.http}")
 
 
+def test_programs_linked_to_the_released_libraries_run_with_the_new_ones(cluster):
+    if release.VERSION == "0.1.0":
+        raise Skipped("release 0.1.0 has no shared library")
+    includes = [f"-I{release.SOURCE / part}/include" for part in ("kv", "client", "server")]
+    uri = f"decree://127.0.0.1:{cluster.first(4).rpc}/?timeout=30s"
+    for compiler, example, library in (
+            (["c++", "-std=c++20"], "use_client.cc", "client/libdecree_client.so.0.1"),
+            (["cc"], "c/accounts.c", "server/c_api/libdecree.so.1")):
+        old, new = release.BUILD / library, Path(cluster.build) / library
+        symbols = [set(_run("nm", "-Dj", "--defined-only", path).split()) for path in (old, new)]
+        expect(symbols[0] <= symbols[1], f"{library} lost {symbols[0] - symbols[1]}")
+        program = cluster.path(Path(example).stem)
+        _run(*compiler, *includes, release.SOURCE / "client/examples" / example, old, "-o", program)
+        loaded = _run("ldd", program, LD_LIBRARY_PATH=str(new.parent))
+        expect(str(new) in loaded, f"{example} does not load {new}: {loaded}")
+        _run(program, uri, LD_LIBRARY_PATH=str(new.parent))
+
+
+def _commands(help_text):
+    if release.VERSION == "0.1.0":
+        return re.findall(r"(?m)^  (\w[\w-]*)", help_text.partition("Subcommands:")[2])
+    return re.findall(r"(?m)^  ([a-z][\w-]*)  +[A-Z]", help_text)
+
+
 def _expect_flags_kept(old, new, *command):
     before, after = (_run(program, *command, "--help") for program in (old, new))
     flags = [set(re.findall(r"(?m)^ +(?:-\w, ?)?(--[\w-]+)", text)) for text in (before, after)]
     expect(flags[0] and flags[0] <= flags[1], f"{command} lost {flags[0] - flags[1]}")
-    for name in re.findall(r"(?m)^  (\w[\w-]*)", before.partition("Subcommands:")[2]):
+    names = _commands(before)
+    expect(names or command or old == release.DAEMON, f"no command found in {before}")
+    for name in names:
         expect(re.search(rf"(?m)^ +{name}\b", after), f"{command} lost the command {name}")
         _expect_flags_kept(old, new, *command, name)
 

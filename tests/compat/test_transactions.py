@@ -9,7 +9,29 @@ from release import run_cli
 from test_48_transactions import KEYS, batch, op, puts, results, scan
 
 
-def test_a_mixed_cluster_refuses_transactions(cluster):
+def _expect_refused(cluster, old, new, leader):
+    results(new, puts("1", ["{t}a", "{t}b"]))
+    for ops in (puts("1"), [op("get", "{t}a")], [op("add", "{t}a", delta=1)],
+                [op("touch", "{t}a", ttl="1h")]):
+        answer = batch(new, ops)
+        expect(answer.status == 422 and "decree upgrade finalize" in answer.json()["detail"],
+               f"leader {leader.number}, {ops}: {answer}")
+        run_cli(cluster, "batch", "-", stdin=json.dumps(ops).encode(), status=1)
+    expect(batch(old, puts("1")).status == 422, "the old node accepted several shards")
+    expect(scan(new, "count=true") == {"count": 2}, "a refused batch wrote keys")
+    expect(run_cli(cluster, "del", "--prefix", "{t}") == b"2\n", "the delete by prefix")
+
+
+def _expect_executed(cluster):
+    results(cluster.nodes[0], puts("0"))
+    for node in cluster.nodes:
+        results(node, [op("add", key, delta=1) for key in KEYS])
+    for node in cluster.nodes:
+        values = [item["value"] for item in scan(node)["items"]]
+        expect(values == ["3"] * len(KEYS), f"node {node.number} returned {values}")
+
+
+def test_a_mixed_cluster_runs_transactions_only_from_level_2_on(cluster):
     release.start_nodes_with(cluster, release.DAEMON)
     old, *upgraded = cluster.of(3, 8)
     for node in upgraded:
@@ -25,16 +47,10 @@ def test_a_mixed_cluster_refuses_transactions(cluster):
             return not others
         old.set(rebalance="off")
         wait_until(f"node {leader.number} leads every shard", leads_all, 60)
-        results(upgraded[0], puts("1", ["{t}a", "{t}b"]))
-        for ops in (puts("1"), [op("get", "{t}a")], [op("add", "{t}a", delta=1)],
-                    [op("touch", "{t}a", ttl="1h")]):
-            answer = batch(upgraded[0], ops)
-            expect(answer.status == 422 and "decree upgrade finalize" in answer.json()["detail"],
-                   f"leader {leader.number}, {ops}: {answer}")
-            run_cli(cluster, "batch", "-", stdin=json.dumps(ops).encode(), status=1)
-        expect(batch(old, puts("1")).status == 422, "the old node accepted several shards")
-        expect(scan(upgraded[0], "count=true") == {"count": 2}, "a refused batch wrote keys")
-        expect(run_cli(cluster, "del", "--prefix", "{t}") == b"2\n", "the delete by prefix")
+        if release.LEVEL == 1:
+            _expect_refused(cluster, old, upgraded[0], leader)
+        else:
+            _expect_executed(cluster)
     cluster.expect_equal_replicas()
 
 

@@ -1,4 +1,4 @@
-// Whole directories as the first release left them: a node's disk, killed while its log held more
+// Whole directories as each release left them: a node's disk, killed while its log held more
 // than its rows, and a backup. Of the log's files the zeros at the end are not recorded.
 #include <filesystem>
 #include <fstream>
@@ -157,6 +157,47 @@ TEST(GoldenDiskTest, BackupsOfTheFirstReleaseAreRead) {
       0, [&](const BackupRecord& record) { records.emplace(record.key, record.value); }));
   const std::map<std::string, std::string, std::less<>> expected{
       {"deleted later", "3"}, {"for a century", "2"}, {"in the rows", "1"}};
+  EXPECT_EQ(records, expected) << kAdvice;
+}
+
+// Recorded from the programs of 0.2.0, at format level 2. The keys a and b are in different shards
+// and start at 50. One transaction moved 10 before the backup, and one moved 5 after it.
+TEST(GoldenDiskTest, ANodeOfTodayGoesOnWithTheDiskOfTheSecondRelease) {
+  const store::TempDir dir;
+  Restore(std::string(kSecondRelease) + "/node", dir.Sub("node"));
+  NodeOptions options = OptionsFor(dir.Sub("node"));
+  options.shards = 2;
+  auto node = Node::Open(options);
+  ASSERT_TRUE(node) << node.error().ToString() << kAdvice;
+  Client db = (*node)->client();
+  std::map<std::string, std::string> rows;
+  for (const Result<Row>& row : db.Rows({.read = {.timeout = std::chrono::minutes(1)}})) {
+    ASSERT_TRUE(row) << row.error().ToString() << kAdvice;
+    rows.emplace(row->key, row->value);
+  }
+  const std::map<std::string, std::string> expected{
+      {"a", "35"}, {"b", "65"}, {"in a blob file", std::string(9000, 'b')}, {"in the log", "4"}};
+  EXPECT_EQ(rows, expected) << kAdvice;
+  const auto moved =
+      db.Execute(WriteBatch().Add("a", -1).Add("b", 1), {.timeout = std::chrono::minutes(1)});
+  ASSERT_TRUE(moved) << moved.error().ToString() << kAdvice;
+  EXPECT_EQ(moved->at(0).value, "34") << kAdvice;
+}
+
+TEST(GoldenDiskTest, BackupsOfTheSecondReleaseAreRead) {
+  const store::TempDir dir;
+  fs::copy(std::string(kSecondRelease) + "/backup", dir.Sub("backup"), fs::copy_options::recursive);
+  const auto backup = Backup::Open(dir.Sub("backup"));
+  ASSERT_TRUE(backup) << backup.error().ToString() << kAdvice;
+  std::map<std::string, std::string> records;
+  for (const std::uint32_t shard : {0u, 1u}) {
+    const Status whole = backup->Verify(shard);
+    EXPECT_TRUE(whole) << whole.error().ToString() << kAdvice;
+    EXPECT_TRUE(backup->ForEach(
+        shard, [&](const BackupRecord& record) { records.emplace(record.key, record.value); }));
+  }
+  const std::map<std::string, std::string> expected{
+      {"a", "40"}, {"b", "60"}, {"deleted later", "3"}, {"in a blob file", std::string(9000, 'b')}};
   EXPECT_EQ(records, expected) << kAdvice;
 }
 

@@ -37,13 +37,14 @@ std::string Unescape(std::string_view text) {
 
 }  // namespace
 
-bool Rewriting() {
+bool Rewriting(const std::string& folder) {
   return std::getenv("DECREE_REWRITE_GOLDEN") != nullptr &&
-         !std::filesystem::exists(std::string(kFirstRelease) + "/RELEASED");
+         !std::filesystem::exists(folder + "/RELEASED");
 }
 
-GoldenFile::GoldenFile(const std::string& name) : path_(std::string(kFirstRelease) + "/" + name) {
-  if (Rewriting()) return;
+GoldenFile::GoldenFile(const std::string& name, const std::string& folder)
+    : folder_(folder), path_(folder + "/" + name) {
+  if (Rewriting(folder_)) return;
   std::ifstream in(path_, std::ios::binary);
   EXPECT_TRUE(in) << path_ << ": missing" << kAdvice;
   for (std::string line; std::getline(in, line);) {
@@ -53,8 +54,8 @@ GoldenFile::GoldenFile(const std::string& name) : path_(std::string(kFirstReleas
 }
 
 GoldenFile::~GoldenFile() {
-  if (Rewriting()) {
-    std::filesystem::create_directories(kFirstRelease);
+  if (Rewriting(folder_)) {
+    std::filesystem::create_directories(folder_);
     std::ofstream out(path_, std::ios::binary);
     for (const auto& [name, bytes] : lines_) out << Escape(name) << ' ' << Escape(bytes) << '\n';
     return;
@@ -66,7 +67,7 @@ GoldenFile::~GoldenFile() {
 
 std::string GoldenFile::Bytes(const std::string& name, const std::string& now) {
   EXPECT_TRUE(asked_.insert(name).second) << name << " stands for two records";
-  if (Rewriting()) lines_.emplace_back(name, now);
+  if (Rewriting(folder_)) lines_.emplace_back(name, now);
   for (const auto& line : lines_) {
     if (line.first == name) return line.second;
   }
@@ -75,7 +76,7 @@ std::string GoldenFile::Bytes(const std::string& name, const std::string& now) {
 }
 
 GoldenFile::Lines GoldenFile::All(const Lines& now) {
-  if (Rewriting()) lines_ = now;
+  if (Rewriting(folder_)) lines_ = now;
   for (const auto& line : lines_) asked_.insert(line.first);
   return lines_;
 }

@@ -21,6 +21,7 @@
 namespace decree::formats {
 
 inline constexpr char kFirstRelease[] = DECREE_TESTDATA "/formats/v1";
+inline constexpr char kSecondRelease[] = DECREE_TESTDATA "/formats/v2";
 inline constexpr char kAdvice[] =
     "\nDisks hold these bytes, and nodes and clients of that release send them. Do not record them"
     "\nanew to make this pass: give the changed format a new version, keep a reader of the old one,"
@@ -32,7 +33,7 @@ inline constexpr char kUpgradeAdvice[] =
     "\nby the digest of their rows when one moves. What the same commands write must stay the same,"
     "\nwords included, until no node of the earlier release is left.\n";
 
-bool Rewriting();
+bool Rewriting(const std::string& folder = kFirstRelease);
 
 // Whether no two fields of a struct say the same, so that none can take the place of another
 // unnoticed. Flags are left out: they have but two values.
@@ -65,7 +66,7 @@ class GoldenFile {
  public:
   using Lines = std::vector<std::pair<std::string, std::string>>;
 
-  explicit GoldenFile(const std::string& name);
+  explicit GoldenFile(const std::string& name, const std::string& folder = kFirstRelease);
   ~GoldenFile();  // every line must have been asked for
   GoldenFile(const GoldenFile&) = delete;
   GoldenFile& operator=(const GoldenFile&) = delete;
@@ -84,6 +85,7 @@ class GoldenFile {
   }
 
  private:
+  const std::string folder_;
   const std::string path_;
   Lines lines_;
   std::set<std::string> asked_;

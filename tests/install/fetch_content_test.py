@@ -23,7 +23,8 @@ CLIENT_LIBRARIES = {"libdecree_base.a", "libdecree_api.a", "libdecree_trust.a",
 
 
 def run(*command):
-    subprocess.run(command, check=True)
+    # With a base directory, checkouts in different places share ccache's results.
+    subprocess.run(command, check=True, env={**os.environ, "CCACHE_BASEDIR": str(WORK)})
 
 
 def without(*packages):

@@ -22,7 +22,9 @@ target_link_libraries(with_node PRIVATE decree::node)
 """
 SHARED = """cmake_minimum_required(VERSION 3.25)
 project(shared LANGUAGES CXX)
-find_package(decree REQUIRED COMPONENTS client_shared)
+foreach(version 0.1 0.2 0.3)
+  find_package(decree ${{version}} REQUIRED COMPONENTS client_shared)
+endforeach()
 add_executable(app app.cc)
 target_link_libraries(app PRIVATE decree::client_shared)
 """
@@ -159,6 +161,9 @@ def main():
     parser.add_argument("--source", required=True)
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="decree-install.") as work:
+        # ccache compiles each example once, instead of once per project and run.
+        os.environ.update(CMAKE_CXX_COMPILER_LAUNCHER=shutil.which("ccache") or "",
+                          CCACHE_BASEDIR=work)
         tree = Install(args.build, args.source, work)
         tree.install("decree_client")
         clients = [os.path.join(tree.build_examples("client-only", "-DDECREE_EXAMPLES_NODE=OFF",

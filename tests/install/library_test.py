@@ -7,8 +7,7 @@ import unittest
 
 LIBRARY = os.path.join(os.environ["DECREE_BUILD"], "client", "libdecree_client.so")
 
-# Programs are bound to these: one that goes, or changes its arguments, needs a new soname (in 0.x a
-# new minor version).
+# Programs are bound to these: one that goes, or changes its arguments, needs a new soname.
 EXPORTED = {
     "decree::Client::" + name for name in
     ("Client", "~Client", "operator=", "Connect", "Get", "Put", "PutIfAbsent", "Del", "Cas",
@@ -51,7 +50,7 @@ class LibraryTest(unittest.TestCase):
 
     def test_is_named_after_its_interface(self):
         [soname] = re.findall(r"\(SONAME\).*\[(.*)\]", told("readelf", "--dynamic"))
-        self.assertRegex(soname, r"^libdecree_client\.so\.0\.\d+$")
+        self.assertEqual(soname, "libdecree_client.so.0.1")
         self.assertTrue(os.path.exists(os.path.join(os.path.dirname(LIBRARY), soname)))
 
 

@@ -1,5 +1,6 @@
-"""Which files the linters see, and which packages install-deps.sh asks for."""
+"""Which files the linters see and skip, what CI reports, and which packages are installed."""
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -51,6 +52,66 @@ class NewFilesTest(InDirectory):
         self.output("git", "mv", "added", "moved")
         self.commit()
         self.assertEqual(self.new_files(), ["moved"])
+
+
+def write_program(path, body):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(f"#!/bin/sh\n{body}\n")
+    path.chmod(0o755)
+
+
+class LintCacheTest(InDirectory):
+    def lint(self, checkout, header="1", configuration="1", version="1", status=0):
+        """Lints a.cc, which includes a.h, with mock tools. Returns whether clang-tidy ran."""
+        root = self.root.resolve() / checkout
+        shutil.copytree(SCRIPTS / "lint", root / "scripts/lint", dirs_exist_ok=True)
+        for name, text in {"a.cc": "", "a.h": header, ".clang-tidy": configuration,
+                           "compile_commands.json": "[]"}.items():
+            (root / name).write_text(text)
+        write_program(root / "clang++-19", f"echo a.o: {root}/a.cc {root}/a.h")
+        write_program(root / "clang-tidy-19",
+                      f'[ "$1" != --version ] || exec echo {version}; echo ran; exit {status}')
+        done = subprocess.run(
+            [sys.executable, "scripts/lint/clang_tidy.py", ".", self.root / "cache", "1", "a.cc"],
+            cwd=root, text=True, capture_output=True, check=False,
+            env={**os.environ, "PATH": f"{root}:{os.environ['PATH']}"})
+        self.assertEqual(done.returncode, status, done.stderr)
+        return "ran" in done.stdout
+
+    def test_checkouts_share_a_result_until_an_input_changes(self):
+        self.assertTrue(self.lint("first"))
+        self.assertFalse(self.lint("second"))
+        for changed in ("header", "configuration", "version"):
+            self.assertTrue(self.lint("second", **{changed: "2"}), changed)
+
+    def test_a_finding_is_reported_again(self):
+        for _ in range(2):
+            self.assertTrue(self.lint("first", status=1))
+
+
+class CiTest(InDirectory):
+    def run_ci(self, test_script):
+        (self.root / ".ci").mkdir()
+        shutil.copy(SCRIPTS.parent / ".ci/run", self.root / ".ci")
+        write_program(self.root / "scripts/test.sh", test_script)
+        write_program(self.root / "scripts/lint.sh", "true")
+        return subprocess.run([self.root / ".ci/run"], text=True, capture_output=True, check=False)
+
+    def test_the_last_lines_name_each_failed_stage_and_test(self):
+        done = self.run_ci("""case $1 in
+            "") echo '[  FAILED  ] LogTest.Syncs (3 ms)'; echo '[  FAILED  ] LogTest.Syncs'
+                echo '[  FAILED  ] 1 test, listed below:'
+                printf '\\t  4 - store_test (Failed)\\n'; exit 8 ;;
+            --tsan-share) echo '[FAILED] 10_moves.drain (2.0 s): too late'; seq 99; exit 1 ;;
+            esac""")
+        self.assertEqual(done.returncode, 1)
+        self.assertEqual(done.stdout.splitlines()[-5:], [
+            "FAILED stage: tests", "  LogTest.Syncs", "  store_test (Failed)",
+            "FAILED stage: tsan", "  10_moves.drain (2.0 s): too late"])
+
+    def test_it_passes_if_every_stage_does(self):
+        done = self.run_ci("true")
+        self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (0, "CI passed"))
 
 
 class InstallDepsTest(InDirectory):

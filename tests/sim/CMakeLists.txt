@@ -26,7 +26,7 @@ else()
   set_property(TEST sim_test APPEND PROPERTY ENVIRONMENT GTEST_FILTER=-${exhaustive})
   add_test(NAME sim_exhaustive_test COMMAND sim_test --gtest_brief=1 --gtest_filter=${exhaustive})
   set_tests_properties(sim_exhaustive_test PROPERTIES
-    LABELS "unit;seeds;slow" COST 500 ENVIRONMENT DECREE_TEST_PERCENT=100)
+    LABELS "unit;seeds;slow;exhaustive" COST 500 ENVIRONMENT DECREE_TEST_PERCENT=100)
 endif()
 add_test(NAME sim_command_line COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
   ${DECREE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/runner/command_line_test.py

@@ -121,6 +121,7 @@ TEST_ANTIPATTERNS = [
 EXCEPTIONS = [
     ("tests/cluster/faults.cc", "honest-tests",
      "it is the slow disk of the chaos run, and no test waits in it"),
+    ("tests/client/pause_free_clock.cc", "honest-tests", "it is a clock, and no test waits in it"),
     ("tests/cluster/slow_reads.cc", "honest-tests", "it is a slow disk, and no test waits in it"),
     ("tests/cluster/mock_host.cc", "honest-tests", "it is a slow name server, not a test"),
     ("server/embedded/server.cc", "include-edges",
