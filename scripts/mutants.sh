@@ -47,6 +47,7 @@ trap 'rm -rf "$results"' EXIT
 # The words of the first failure of a seed tell which checker spoke.
 caught_by() {
   case $1 in
+    *"a damaged move"*) echo "damaged moves" ;;
     *INV-*) grep -o 'INV-[0-9]*' <<<"$1" | head -1 ;;
     *"breaks rule T"*) grep -o 'rule T[0-9]*' <<<"$1" | head -1 ;;
     *"not strictly serializable"*) echo "serializability" ;;

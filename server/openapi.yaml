@@ -1195,3 +1195,4 @@ components:
         dead_node_delay_s: {type: integer, minimum: 1}
         switch_wait_ms: {type: integer, minimum: 1, maximum: 10000}
         move_stall_s: {type: integer, minimum: 1}
+        move_verify: {type: string, enum: [checksums, full], description: 'How a move verifies its new replica; full reads every row again. Below format level 3 it is absent, setting it returns 422, and verification is full'}

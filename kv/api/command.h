@@ -35,6 +35,9 @@ enum class CommandKind : std::uint8_t {
   kMax = kFence
 };
 
+// Format level 3: the `value` of a kMark that asks for the apply hash, so that no row is read.
+inline constexpr std::string_view kHashMark = "hash";
+
 enum class ConditionKind : std::uint8_t {
   kNone = 0,
   kAbsent = 1,     // If-None-Match: *

@@ -8,8 +8,12 @@
 namespace decree {
 namespace {
 
+bool HasHeader(std::string_view payload) {
+  return payload.starts_with(kPayloadFormat) || payload.starts_with(kHashedPayloadFormat);
+}
+
 bool HasKnownFormat(std::string_view payload) {
-  return payload.starts_with(kPayloadFormat) || payload.starts_with(kPlainPayloadFormat);
+  return HasHeader(payload) || payload.starts_with(kPlainPayloadFormat);
 }
 
 struct PayloadParts {
@@ -18,21 +22,22 @@ struct PayloadParts {
 };
 
 PayloadParts SplitPayload(std::string_view payload) {
-  if (!payload.starts_with(kPayloadFormat)) return {std::nullopt, payload.substr(1)};
+  if (!HasHeader(payload)) return {std::nullopt, payload.substr(1)};
   Reader reader(payload.substr(1));
   const std::string_view header = reader.Sized();
   return {header, reader.Raw(reader.left())};
 }
 
 void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& header) {
-  payload.push_back(static_cast<char>(header ? kPayloadFormat : kPlainPayloadFormat));
-  if (header) Writer(payload).Sized(Encode(*header));
+  if (!header) return payload.push_back(static_cast<char>(kPlainPayloadFormat));
+  payload.push_back(static_cast<char>(header->hashed ? kHashedPayloadFormat : kPayloadFormat));
+  Writer(payload).Sized(Encode(*header));
 }
 
 Status CheckPayloadFormat(std::string_view payload) {
   if (payload.empty() || HasKnownFormat(payload)) return {};
   return UnknownFormat("a batch of commands in the log", static_cast<std::uint8_t>(payload.front()),
-                       kPayloadFormat);
+                       kHashedPayloadFormat);
 }
 
 // Unlike Decode, it keeps the capacity of the vectors in `into`.
@@ -75,9 +80,11 @@ std::string EncodePayload(const PayloadHeader& header, const CommandBatch& batch
 }
 
 std::optional<PayloadHeader> DecodePayloadHeader(std::string_view payload) {
-  if (!payload.starts_with(kPayloadFormat)) return std::nullopt;
+  if (!HasHeader(payload)) return std::nullopt;
   Result<PayloadHeader> header = Decode<PayloadHeader>(*SplitPayload(payload).header);
-  return header ? std::optional(std::move(*header)) : std::nullopt;
+  if (!header) return std::nullopt;
+  header->hashed = payload.starts_with(kHashedPayloadFormat);
+  return std::move(*header);
 }
 
 std::string WithoutHints(std::string_view payload) {
@@ -119,6 +126,7 @@ DecodedPayload::DecodedPayload(const Blob& payload) : parts_(std::move(Spare()))
   if (!split.header || !DecodeInto(*split.header, header ? *header : header.emplace())) {
     header.reset();
   }
+  if (header) header->hashed = payload->starts_with(kHashedPayloadFormat);
   parts_->has_batch = known && DecodeInto(split.batch, parts_->batch);
 }
 

@@ -21,6 +21,7 @@ namespace decree {
 
 inline constexpr std::uint8_t kPlainPayloadFormat = 3;  // format level 1: only the batch
 inline constexpr std::uint8_t kPayloadFormat = 4;       // a PayloadHeader, then the batch
+inline constexpr std::uint8_t kHashedPayloadFormat = 5;  // level 3: as 4, with `hashed` set
 
 // What applying a write needs to know of the row under its key.
 struct RowHead {
@@ -39,6 +40,8 @@ struct PayloadHeader {
   Slot heads_as_of;
   std::vector<std::optional<RowHead>> heads;
   std::optional<std::int64_t> clock_offset_ms = {};  // MachineFacts has it from this slot on
+  // The shard keeps an apply hash from this slot on. Encoded as the payload's format.
+  bool hashed = false;
   DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms)
 };
 

@@ -159,6 +159,18 @@
       "the clock offset is applied in memory only, and lost in a restart or a move")              \
   BUG(DIGESTS_NOT_COMPARED, "move", "rebalance/move/move.cc",                                     \
       "a move goes to its switch without comparing digests (step 5)")                             \
+  BUG(FILE_CHECKSUMS_NOT_COMPARED, "move", "kv/engine/rocksdb/rocks_snapshot.cc",                 \
+      "a table that was damaged on the sender's disk is installed")                               \
+  BUG(CHUNK_CHECKSUM_IGNORED, "move", "server/node/snapshot/snapshot_fetch.cc",                   \
+      "a chunk that was damaged in transit is written")                                           \
+  BUG(MISSING_FILE_IGNORED, "move", "kv/engine/rocksdb/rocks_snapshot.cc",                        \
+      "a snapshot that lacks a table is installed")                                               \
+  BUG(HASH_OMITS_VALUES, "move", "kv/state/apply_hash.cc",                                        \
+      "a slot that was applied with a wrong value leaves the apply hash right")                   \
+  BUG(SENDER_TRUSTED, "move", "rebalance/move/move.cc",                                           \
+      "a target that equals its sender passes although most voters differ")                       \
+  BUG(HASH_BEGUN_AT_LEVEL_2, "placement", "server/node/replica/write_pipeline.cc",                \
+      "a leader begins the apply hash before the format level allows it (F2)")                    \
   BUG(SOURCE_DESTROYED_EARLY, "move", "rebalance/move/move.cc",                                   \
       "the old replica is destroyed before EpochStart is chosen (step 10)")                       \
   BUG(ROLLBACK_DESTROYS_FIRST, "move", "rebalance/move/move.cc",                                  \

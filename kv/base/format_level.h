@@ -11,6 +11,8 @@ using FormatLevel = std::uint32_t;
 inline constexpr FormatLevel kFirstFormatLevel = 1;  // what release 0.1.0 writes
 // Command batches carry a PayloadHeader, and node reports name only the replicas that changed.
 inline constexpr FormatLevel kFormatLevel2 = 2;
-inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel2;
+// Replicas keep a hash of what they apply, and moves compare that instead of all rows.
+inline constexpr FormatLevel kFormatLevel3 = 3;
+inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel3;
 
 }  // namespace decree

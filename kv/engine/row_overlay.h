@@ -30,6 +30,7 @@ class RowOverlay {
   Status Visit(std::string_view prefix, const Visitor& visit, std::string_view from = {},
                std::string_view until = {}) const;
 
+  const RowBatch& writes() const { return writes_; }
   RowBatch Take();  // every write, in order; the overlay is empty afterwards
 
  private:

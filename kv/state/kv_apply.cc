@@ -8,6 +8,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/state/apply_hash.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/transaction_rows.h"
 
@@ -37,6 +38,10 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
   heads_.BeginSlot(slot_, header ? header->heads_as_of : slot_.Prev());
   hints_ = header && heads_.KnowsChangesAfter(header->heads_as_of) ? Hints(header->heads) : Hints();
   facts_.time_ms = std::max(facts_.time_ms, batch.time_ms);
+  if (header && header->hashed && !facts_.apply_hash) {
+    facts_.apply_hash = slot_.value;
+    unhashed_writes_ = rows_.writes().size();
+  }
   if (header && header->clock_offset_ms) {
     SOMETIMES(clock_offset_stored);
     facts_.clock_offset_ms = *header->clock_offset_ms;
@@ -258,6 +263,12 @@ void KvApply::Expired(std::string_view key) {
 }
 
 RowBatch KvApply::TakeBatch() {
+  // The rows below are written once for all slots of a call, and replicas group slots differently.
+  if (facts_.apply_hash) {
+    const auto hashed = std::span(rows_.writes()).subspan(unhashed_writes_);
+    facts_.apply_hash = ExtendApplyHash(*facts_.apply_hash, hashed);
+    rows_.Put(std::string(kApplyHashKey), Encode(*facts_.apply_hash));
+  }
   sessions_.WriteHeaders(rows_);
   answers_.WriteSize(rows_);
   history_.WriteFacts(rows_);

@@ -83,6 +83,7 @@ class KvApply final : private txn::KeyStore {
   Slot slot_;
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
   Removals removals_;
+  std::size_t unhashed_writes_ = 0;  // of the slots before the apply hash began
   bool verify_heads_ = false;
 };
 

@@ -3,6 +3,7 @@
 // order.
 //
 //   "mclock"                   MachineFacts::clock_offset_ms, unless it is 0
+//   "mhash"                    MachineFacts::apply_hash, once it has begun
 //   "mfacts"                   format, MachineFacts
 //   "d" key                    format, version, expires_at_ms (0: never), value bytes to the end
 //   "e" expires_at_ms key      size of the value: which data rows expire, earliest first
@@ -33,6 +34,7 @@ namespace decree::store {
 inline constexpr char kRowFormat = 1;
 inline constexpr std::string_view kFactsKey = "mfacts";
 inline constexpr std::string_view kClockOffsetKey = "mclock";
+inline constexpr std::string_view kApplyHashKey = "mhash";
 inline constexpr std::string_view kOnceBytesKey = "monce";
 inline constexpr WallMs kNoExpiry = UINT64_MAX;
 

@@ -38,6 +38,13 @@ Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
     if (!offset) return offset.error();
     facts->clock_offset_ms = *offset;
   }
+  const Result<std::optional<std::string>> hash_row = rows.Get(kApplyHashKey);
+  if (!hash_row) return hash_row.error();
+  if (*hash_row) {
+    const Result<std::uint64_t> hash = Decode<std::uint64_t>(**hash_row);
+    if (!hash) return hash.error();
+    facts->apply_hash = *hash;
+  }
   return std::optional(std::move(*facts));
 }
 

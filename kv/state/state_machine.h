@@ -53,6 +53,8 @@ struct MachineFacts {
   std::uint64_t sessions = 0;
   // Replicated time minus wall-clock time. It has a row of its own, absent for 0 (format level 2).
   std::int64_t clock_offset_ms = 0;
+  // See apply_hash.h. It has a row of its own, from the shard's first slot at format level 3 on.
+  std::optional<std::uint64_t> apply_hash = {};
   ShardTime time() const { return {time_ms, clock_offset_ms}; }
   DECREE_FIELDS(applied, config, time_ms, last_version, keys, data_bytes, session_bytes, sessions)
 };

@@ -76,7 +76,9 @@ class Situation {
   Action AwaitCatchUp() const;
   Action Verify() const;
   Action AfterDigests(const std::string& digest) const;
-  Action Differ(const std::string& ours, const std::string& theirs, bool source) const;
+  std::optional<Action> Outvoted(const std::string& ours) const;
+  Action Differ(const std::string& ours, const std::string& theirs, const char* where) const;
+  std::optional<ReplicaStatus> StatusOf(ReplicaId voter) const;
   std::pair<std::size_t, std::size_t> VotersWith(const std::string& digest) const;
   Action Seal() const;
   std::optional<Action> NotArrived() const;
@@ -264,17 +266,45 @@ Action Situation::Verify() const {
   const std::string* leader = DigestAt(view_.leader, view_.mark);
   if (!source && !leader) return Wait("no digest to compare with yet");
   for (const std::string* theirs : {source, leader}) {
-    if (theirs && *theirs != *ours) return Differ(*ours, *theirs, theirs == source);
+    if (!theirs || *theirs == *ours) continue;
+    return Differ(*ours, *theirs, theirs == source ? "the source" : "the leader");
   }
+  if (std::optional<Action> hindrance = Outvoted(*ours)) return *hindrance;
   return AfterDigests(*ours);
+}
+
+// Source and leader may be the very replica that sent the snapshot, and then they prove nothing.
+// Only voters that respond and are about to report are waited for.
+std::optional<Action> Situation::Outvoted(const std::string& ours) const {
+  if (DECREE_BUG_SENDER_TRUSTED) return std::nullopt;
+  const std::size_t most = view_.leader->config.QuorumSize();
+  std::size_t differing = 0;
+  std::size_t pending = 0;
+  for (const consensus::Member& voter : view_.leader->config.voters) {
+    const std::optional<ReplicaStatus> status = StatusOf(voter.id);
+    if (!status || !status->exists) continue;
+    if (const std::string* theirs = DigestAt(status, view_.mark)) {
+      if (*theirs != ours && ++differing == most) return Differ(ours, *theirs, "another voter");
+    } else if (status->applied < view_.mark || std::ranges::count(status->comparing, view_.mark)) {
+      ++pending;
+    }
+  }
+  if (differing + pending < most) return std::nullopt;
+  return Wait("most voters have no digest yet");
+}
+
+std::optional<ReplicaStatus> Situation::StatusOf(ReplicaId voter) const {
+  if (voter == move_.source.replica) return view_.source;
+  const auto other = view_.others.find(voter);
+  return other == view_.others.end() ? std::nullopt : std::optional(other->second);
 }
 
 // What most voters hold is the shard. Where the target has that, another copy went astray: it must
 // not keep the rest from moving, and least of all itself from being replaced.
-Action Situation::Differ(const std::string& ours, const std::string& theirs, bool source) const {
+Action Situation::Differ(const std::string& ours, const std::string& theirs,
+                         const char* where) const {
   const std::string what = "the digests differ at slot " + ToString(view_.mark) + ": " + ours +
-                           " at the target, " + theirs +
-                           (source ? " at the source" : " at the leader");
+                           " at the target, " + theirs + " at " + where;
   const std::size_t most = view_.leader->config.QuorumSize();
   const auto [agree, silent] = VotersWith(ours);
   if (agree < most && agree + silent >= most) return Wait("which copy is astray is not known yet");
@@ -290,11 +320,8 @@ std::pair<std::size_t, std::size_t> Situation::VotersWith(const std::string& dig
   std::size_t agree = 0;
   std::size_t silent = 0;
   for (const consensus::Member& voter : view_.leader->config.voters) {
-    const auto other = view_.others.find(voter.id);
-    const bool known = other != view_.others.end();
-    const std::optional<ReplicaStatus> status = known ? std::optional(other->second) : std::nullopt;
-    const std::string* theirs =
-        DigestAt(voter.id == move_.source.replica ? view_.source : status, view_.mark);
+    const std::optional<ReplicaStatus> status = StatusOf(voter.id);
+    const std::string* theirs = DigestAt(status, view_.mark);
     agree += theirs && *theirs == digest;
     silent += !theirs && !view_.others_gone.contains(voter.id);
   }

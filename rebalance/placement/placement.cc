@@ -77,6 +77,11 @@ void Describe(const ChangeSettings& change, DecreeRecord& record) {
   record.kind = "settings";
   record.reason = SettingsAsked(change);
 }
+void Describe(const ChangeLevel3Settings& change, DecreeRecord& record) {
+  Describe(change.others, record);
+  if (!record.reason.empty()) record.reason += ", ";
+  record.reason += "move_verify " + std::string(MoveVerifyName(change.move_verify));
+}
 void Describe(const Maintain& change, DecreeRecord& record) {
   record.kind = "node_maintain";
   record.reason = "node " + ToString(change.node) + " for " + std::to_string(change.for_ms) + " ms";
@@ -169,6 +174,17 @@ std::string_view StageName(Stage stage) {
   return kNames[static_cast<std::size_t>(stage)];
 }
 
+std::string_view MoveVerifyName(MoveVerify verify) {
+  return verify == MoveVerify::kFull ? "full" : "checksums";
+}
+
+// The placement group keeps no apply hash. Replicas that are known to differ may do so in a way
+// that the hash cannot show, and a move must not spread that.
+MoveVerify PlacementState::VerificationOf(ShardId shard) const {
+  const bool full = shard == kPlacementShard || differences_.contains(shard);
+  return full ? MoveVerify::kFull : settings_.move_verify;
+}
+
 // A dead node may come back, and counts until somebody drains it.
 std::uint32_t PlacementState::WantedCopies(ShardId shard, NodeId leaving) const {
   if (shard != kPlacementShard) return settings_.replicas;
@@ -233,6 +249,12 @@ CommandResult PlacementState::On(const ChangeSettings& change, const Moment&) {
   settings_ = wanted;
   TouchHead();
   return Accept();
+}
+
+CommandResult PlacementState::On(const ChangeLevel3Settings& change, const Moment& now) {
+  CommandResult result = On(change.others, now);
+  if (result.code == Errc::kOk) SetMoveVerify(change.move_verify);
+  return result;
 }
 
 CommandResult PlacementState::On(const NoteTransfer& change, const Moment&) {

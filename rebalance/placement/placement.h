@@ -136,6 +136,10 @@ struct DecreeRecord {
   DECREE_FIELDS(slot, time_ms, kind, shard, move, proposer, reason, outcome)
 };
 
+// How a move compares its target with the other replicas (docs/backup-and-recovery.md).
+enum class MoveVerify : std::uint8_t { kFull, kChecksums, kMax = kChecksums };
+std::string_view MoveVerifyName(MoveVerify verify);  // "checksums"
+
 struct Settings {
   bool rebalance = true;
   bool repair = true;
@@ -147,6 +151,8 @@ struct Settings {
   std::uint64_t dead_node_delay_s = 300;
   std::uint64_t switch_wait_ms = 200;
   std::uint64_t move_stall_s = 60;  // a move without progress for so long is given up
+  // It has a row of its own. Reaching format level 3 changes it to kChecksums.
+  MoveVerify move_verify = MoveVerify::kFull;
   bool operator==(const Settings&) const = default;
   DECREE_FIELDS(rebalance, repair, drain, replicas, threshold_percent, move_rate_bytes_per_s,
                 moves_per_disk, dead_node_delay_s, switch_wait_ms, move_stall_s)
@@ -315,11 +321,17 @@ struct NoteComparison {
   std::string difference;  // empty: none
   DECREE_FIELDS(shard, difference)
 };
+// ChangeSettings, together with a setting that format level 3 adds.
+struct ChangeLevel3Settings {
+  ChangeSettings others;
+  MoveVerify move_verify = MoveVerify::kChecksums;
+  DECREE_FIELDS(others, move_verify)
+};
 using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
-                 NoteComparison>;
+                 NoteComparison, ChangeLevel3Settings>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;
@@ -390,6 +402,7 @@ class PlacementState {
   const std::map<std::string, TokenEntry>& tokens() const { return tokens_; }  // by their names
   // The shards whose replicas differed at their last comparison.
   const std::map<ShardId, std::string>& differences() const { return differences_; }
+  MoveVerify VerificationOf(ShardId shard) const;  // for its next move
   TokensVersion tokens_version() const { return {placement_.entry.epoch, tokens_slot_}; }
   // Null: none of that name, or it is older than an hour.
   const RememberAnswer* Answer(const std::string& name, WallMs now) const;
@@ -444,6 +457,7 @@ class PlacementState {
   CommandResult On(const JoinAtLevel& change, const Moment& now);
   CommandResult On(const RaiseFormatLevel& change, const Moment& now);
   CommandResult On(const NoteComparison& change, const Moment& now);
+  CommandResult On(const ChangeLevel3Settings& change, const Moment& now);
   CommandResult Register(const RegisterNode& change, const Moment& now);
   CommandResult Start(const StartMove& change, ShardRecord& shard, bool approved,
                       const Moment& now);
@@ -470,6 +484,7 @@ class PlacementState {
   ShardRecord* MutableShard(ShardId id);
   void TouchHead();
   void SetFormatLevel(FormatLevel level);
+  void SetMoveVerify(MoveVerify verify);
   void TouchNode(NodeId id);
   void TouchShard(ShardId id);
   void TouchMove(MoveId id);

@@ -9,6 +9,7 @@
 //   pi + name             RememberAnswer
 //   pt                    slot of the last change of a token
 //   pt + name             TokenEntry
+//   pv                    the setting move_verify; from level 3 on
 //   px + shard (4 bytes)  how its replicas differ; from level 2 on
 //   pd + slot (8 bytes), position (4 bytes)   DecreeRecord
 #include "rebalance/placement/refusal.h"
@@ -18,6 +19,7 @@ namespace {
 
 constexpr char kTokensRow[] = "pt";
 constexpr char kFormatLevelRow[] = "pf";
+constexpr char kMoveVerifyRow[] = "pv";
 
 struct Head {
   ClusterId cluster;
@@ -69,8 +71,14 @@ std::string RowKey(const DecreeKey& key) {
 void PlacementState::TouchHead() { changed_.insert(HeadRowKey()); }
 void PlacementState::SetFormatLevel(FormatLevel level) {
   if (level <= format_level_) return;
+  const bool gains_hash = format_level_ < kFormatLevel3 && level >= kFormatLevel3;
+  if (gains_hash) SetMoveVerify(MoveVerify::kChecksums);
   format_level_ = level;
   changed_.insert(kFormatLevelRow);
+}
+void PlacementState::SetMoveVerify(MoveVerify verify) {
+  settings_.move_verify = verify;
+  changed_.insert(kMoveVerifyRow);
 }
 void PlacementState::TouchNode(NodeId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchShard(ShardId id) { changed_.insert(RowKey(id)); }
@@ -96,6 +104,8 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(Head{cluster_, version_, settings_, last_move_});
     case 'f':
       return Encode(format_level_);
+    case 'v':
+      return Encode(settings_.move_verify);
     case 'n':
       return EncodeFound(nodes_, NodeId{static_cast<std::uint32_t>(FromBigEndian(id))});
     case 's': {
@@ -138,6 +148,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   }
   if (key == kTokensRow) return DecodeInto(tokens_slot_, value);
   if (key == kFormatLevelRow) return DecodeInto(format_level_, value);
+  if (key == kMoveVerifyRow) return DecodeInto(settings_.move_verify, value);
   if (key.size() < 3 || key[0] != 'p') return false;
   const std::string_view id = std::string_view(key).substr(2);
   if (key[1] == 't') return DecodeInto(tokens_[std::string(id)], value);

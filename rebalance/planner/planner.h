@@ -106,7 +106,8 @@ struct Turn {
       gives_way;  // why it is to end, since its shard must be repaired first; empty: no need
 };
 std::map<MoveId, Turn> WaitingTurns(const ClusterView& view);  // of all that bring no rows yet
-// What a move of so many bytes takes at the rate of the settings: to copy, and to compare.
+// What a move of so many bytes takes at the rate of the settings: to copy, and to read them
+// again if verification is full.
 double SecondsFor(std::uint64_t bytes, const Settings& settings);
 // The whole plan as it is shown: at most `most` moves of it, and how many follow; what waits stands
 // among the rejected, too, with what it waits for.

@@ -286,7 +286,8 @@ Startable StartableNow(const ClusterView& view, const Plan& plan) {
 std::map<MoveId, Turn> WaitingTurns(const ClusterView& view) { return Limits(view).AdmitAsked(); }
 
 double SecondsFor(std::uint64_t bytes, const Settings& settings) {
-  return 2 * static_cast<double>(bytes) / static_cast<double>(settings.move_rate_bytes_per_s);
+  const double passes = settings.move_verify == MoveVerify::kFull ? 2 : 1;
+  return passes * static_cast<double>(bytes) / static_cast<double>(settings.move_rate_bytes_per_s);
 }
 
 Plan PlanToShow(const ClusterView& view, std::size_t most) {

@@ -22,7 +22,7 @@
 
 namespace decree::node {
 
-// A body of release 0.1.0, followed by a format level. That release rejects the longer form.
+// A body of an earlier release, followed by a format level. That release rejects the longer form.
 template <class Body>
 struct WithLevel {
   Body body;
@@ -109,7 +109,8 @@ struct NodeReport {
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 // kReportChanges -> ReportAnswer; in place of kReport from format level 2 on. Refused (kConflict)
-// if the receiver has neither the list `base` nor the list `id`.
+// if the receiver has neither the list `base` nor the list `id`. From level 3 on, the level that
+// the sender uses follows, as in WithLevel.
 struct ReportChanges {
   std::uint64_t id = 0;    // of the sender's list of replicas after these changes
   std::uint64_t base = 0;  // of the list before them; 0: the empty one

@@ -14,7 +14,10 @@ const DESCRIPTIONS = {
   dead_node_delay_s: 'Delay before the replicas of a dead node are replaced, in seconds',
   switch_wait_ms: 'Longest time that writes wait for a cutover to begin, in milliseconds',
   move_stall_s: 'Time without progress before a move is cancelled, in seconds',
+  move_verify: 'Verify each move by reading all data again',
 };
+// The values of a checked and of an unchecked box.
+const choicesOf = (name) => name === 'move_verify' ? ['full', 'checksums'] : ['on', 'off'];
 const form = find('#settings');
 let settings = {};
 
@@ -22,18 +25,19 @@ function fieldOf([name, description]) {
   const value = settings[name];
   const input = typeof value === 'number' ?
     make('input', {name, type: 'number', min: 1, value, required: ''}) :
-    make('input', {name, type: 'checkbox', checked: value === 'on' && ''});
+    make('input', {name, type: 'checkbox', checked: value === choicesOf(name)[0] && ''});
   return make('label', {}, make('span', {}, description, make('small', {}, name)), input);
 }
 
 function fill(current) {
   settings = current;
-  find('#settings-fields').replaceChildren(...Object.entries(DESCRIPTIONS).map(fieldOf));
+  const offered = Object.entries(DESCRIPTIONS).filter(([name]) => name in settings);
+  find('#settings-fields').replaceChildren(...offered.map(fieldOf));
 }
 
 function valueOf(input) {
   if (input.type === 'number') return input.valueAsNumber;
-  return input.checked ? 'on' : 'off';
+  return choicesOf(input.name)[input.checked ? 0 : 1];
 }
 
 form.addEventListener('submit', async (event) => {

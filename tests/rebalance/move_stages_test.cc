@@ -89,6 +89,22 @@ TEST_F(MoveStagesTest, DifferentDigestsCancelWithBothNamed) {
                                            ::testing::HasSubstr("slot 900")));
 }
 
+TEST_F(MoveStagesTest, ASenderThatIsSourceAndLeaderCannotVouchForItsOwnCopy) {
+  AddLearner();
+  view_.mark = Slot{1001};
+  Digest(view_.target, "abc");
+  Digest(view_.source, "abc");
+  view_.leader = view_.source;
+  view_.leader_member = kSource;
+  EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kWait) << "both followers are about to report";
+  view_.others[kSecond.id].digests = {{view_.mark, "xyz"}};
+  EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kWait);
+  view_.others[kThird.id].digests = {{view_.mark, "xyz"}};
+  EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kCancel);
+  view_.others.erase(kThird.id);
+  ExpectAdvance(Stage::kVerify, Stage::kSeal);  // a voter that does not respond blocks nothing
+}
+
 // Else the one bad copy of three could never be replaced, nor anything move off its node.
 TEST_F(MoveStagesTest, ACopyThatWentAstrayKeepsNobodyFromMoving) {
   AddLearner();

@@ -129,10 +129,10 @@ TEST_F(FileDiskTest, WhatANewerDecreeWroteIsNamedAsThatAndLeftAlone) {
     Write(Path(file), good);
     EXPECT_TRUE(TryOpen());
   };
-  std::string identity = "decree data directory\nformat 3\nincarnation and much more than that\n";
+  std::string identity = "decree data directory\nformat 4\nincarnation and much more than that\n";
   char check[17];
   std::snprintf(check, sizeof check, "%016llx", static_cast<unsigned long long>(Hash64(identity)));
-  refused("IDENTITY", identity + "check " + check + "\n", '3');
+  refused("IDENTITY", identity + "check " + check + "\n", '4');
   std::string header = EncodeSegmentHeader({.sequence = 1, .salt = 7, .bytes = 1 << 16});
   header.replace(0, 7, "DCRLOG2");
   const std::uint64_t sum = Hash64(std::string_view(header).substr(0, kSegmentHeaderBytes - 8));
@@ -250,6 +250,33 @@ TEST_F(FileDiskTest, ADamagedTableIsNeverInstalled) {
       ASSERT_TRUE(staging->Append(name, 0, arrived));
     }
     ASSERT_EQ(staging->Prepare().error(), Errc::kCorruption) << "byte " << at;
+  }
+}
+
+// RocksDB takes a cut or a damaged length at the end of a manifest for a torn write.
+TEST_F(FileDiskTest, ASnapshotWithADamagedManifestOrAMissingTableIsNeverInstalled) {
+  auto disk = Open();
+  PutRow(*disk, "some row");
+  auto engine = *disk->OpenRows(key_);
+  const auto source = *CheckpointAndWait(*engine);
+  std::map<std::string, std::string> files;
+  for (const SnapshotFile& file : source->files()) {
+    files[file.name] = *source->Read(file.name, 0, file.bytes);
+  }
+  const auto accepts = [&](const std::map<std::string, std::string>& arrived) {
+    auto staging = *disk->Stage(Key(5, 3));
+    for (const auto& [name, bytes] : arrived) EXPECT_TRUE(staging->Append(name, 0, bytes));
+    return staging->Prepare().has_value();
+  };
+  ASSERT_TRUE(accepts(files));
+  for (const auto& [name, bytes] : files) {
+    auto arrived = files;
+    if (name.starts_with("MANIFEST")) {
+      arrived[name].resize(bytes.rfind("decree.xxh3-64"));  // within the record of the last table
+    } else if (name.ends_with(".sst")) {
+      arrived.erase(name);
+    }
+    EXPECT_EQ(accepts(arrived), arrived == files) << name;
   }
 }
 

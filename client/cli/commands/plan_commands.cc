@@ -1,5 +1,6 @@
 // plan, rebalance on|off|status|--dry-run
 #include <iostream>
+#include <utility>
 
 #include "client/cli/commands/await_moves.h"
 #include "client/cli/commands/move_view.h"
@@ -133,17 +134,27 @@ std::string ConvertSettingValue(const std::string& name, std::string& value) {
 void AddSet(CLI::App* group, Context& context) {
   auto name = std::make_shared<std::string>();
   auto value = std::make_shared<std::uint64_t>(0);
-  auto* command = group->add_subcommand("set", "Change a numeric cluster setting.");
+  auto word = std::make_shared<std::string>();
+  auto* command = group->add_subcommand("set", "Change a cluster setting.");
   command->add_option("SETTING", *name, "Setting name, as shown by `decree rebalance status`.")
       ->required();
   command
       ->add_option("VALUE", *value,
-                   "New value: a number, a size such as 10MB, or a duration such as 10m.")
+                   "New value: a number, a size such as 10MB, or a duration such as 10m. "
+                   "For move_verify: checksums or full.")
       ->required()
       ->transform(CLI::Validator(
-          [name](std::string& text) { return ConvertSettingValue(*name, text); }, ""));
-  command->callback([&context, name, value] {
-    context.run = [name, value](Context& c) {
+          [name, word](std::string& text) {
+            if (*name == "move_verify") *word = std::exchange(text, "0");
+            return ConvertSettingValue(*name, text);
+          },
+          ""));
+  command->callback([&context, name, value, word] {
+    context.run = [name, value, word](Context& c) {
+      if (!word->empty()) {
+        return c.AdminDo("PATCH", "/v1/admin/settings", json::object{{*name, *word}},
+                         *name + " is " + *word);
+      }
       return c.AdminDo("PATCH", "/v1/admin/settings", json::object{{*name, *value}},
                        *name + " is " + std::to_string(*value));
     };

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/bug.h"
 #include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
 
@@ -83,10 +84,26 @@ Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::
 
 namespace {
 
+// RocksDB takes a damaged length in the last records of a manifest for a torn write, and opens an
+// earlier state. It also verifies no table for which it has no checksum.
+rocksdb::Status CheckTablesAreListed(rocksdb::DB& db, const std::string& path,
+                                     const FileChecksums& listed) {
+  std::vector<std::string> names;
+  if (rocksdb::Status read = db.GetEnv()->GetChildren(path, &names); !read.ok()) return read;
+  for (const std::string& name : names) {
+    if (name.ends_with(".sst") && !listed.contains(name)) {
+      return rocksdb::Status::Corruption(name + " has no checksum in the manifest");
+    }
+  }
+  return rocksdb::Status::OK();
+}
+
 rocksdb::Status CompareTables(rocksdb::DB& db, const std::string& path,
                               const FileChecksums& arrived) {
   const Result<FileChecksums> wanted = ChecksumsOf(db, path);
   if (!wanted) return rocksdb::Status::Corruption(wanted.error().detail());
+  if (rocksdb::Status all = CheckTablesAreListed(db, path, *wanted); !all.ok()) return all;
+  if (DECREE_BUG_FILE_CHECKSUMS_NOT_COMPARED) return rocksdb::Status::OK();
   for (const auto& [name, sum] : *wanted) {
     const auto found = arrived.find(name);
     if (found == arrived.end()) return db.VerifyFileChecksums(rocksdb::ReadOptions());
@@ -103,6 +120,7 @@ Status CheckRocksFiles(const std::string& path, const RocksShared& shared,
                        const FileChecksums& sums) {
   std::unique_ptr<rocksdb::DB> db;
   rocksdb::Status status = OpenRocks(shared.RowOptions(), path, RocksAccess::kReadOnly, &db);
+  if (!status.ok() && DECREE_BUG_MISSING_FILE_IGNORED) return {};
   // Opening reads no row. What was damaged at its source must not be met for the first time when it
   // is in use here: then it would be this disk that is damaged.
   if (status.ok()) status = CheckBlobFiles(*db);

@@ -223,8 +223,8 @@ void Peers::SetIdentity(ClusterId cluster, NodeId node) {
 
 // Existing links stay: every member has a release that supports the level.
 void Peers::RequireFormatLevel(FormatLevel level) {
-  constexpr std::uint64_t kProtocolOfLevel2 = 2;
-  if (level >= kFormatLevel2) impl_->identity.oldest_peer_protocol = kProtocolOfLevel2;
+  static_assert(kNewestProtocol == kNewestFormatLevel, "level N came with protocol N");
+  impl_->identity.oldest_peer_protocol = level;
 }
 
 }  // namespace decree::net

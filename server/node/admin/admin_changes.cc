@@ -312,11 +312,12 @@ void Impl::ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_m
 void Impl::PatchSettings(AdminCall&& call) {
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
-  const Result<rebalance::ChangeSettings> change = ReadSettings(*fields);
+  if (!port.state()) return call.Fail({Errc::kUnavailable, "the placement group has no leader"});
+  const auto change = ReadSettings(*fields, port.state()->format_level());
   if (!change) return call.Fail(change.error());
   const auto answer = [this](const CommandResult&) {
     const rebalance::PlacementState* state = port.state();
-    return AdminOk(state ? SettingsJson(state->settings()) : json::object());
+    return AdminOk(state ? SettingsJson(*state) : json::object());
   };
   Propose(std::move(call), *change, answer, true);
 }

@@ -41,9 +41,10 @@ boost::json::object MovesJson(const AdminView& view, std::size_t ended);
 boost::json::object MoveJson(const AdminView& view, const rebalance::MoveRecord& move);
 boost::json::object DecreesJson(const rebalance::PlacementState& state, std::uint64_t from,
                                 std::size_t limit, std::int64_t clock_offset_ms = 0);
-boost::json::object SettingsJson(const rebalance::Settings& settings);
+boost::json::object SettingsJson(const rebalance::PlacementState& state);
 // The change that a PATCH body asks for; the reason if a field is unknown or malformed.
-Result<rebalance::ChangeSettings> ReadSettings(const boost::json::object& patch);
+Result<rebalance::PlacementChange> ReadSettings(const boost::json::object& patch,
+                                                FormatLevel level);
 boost::json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::Plan& plan);
 
 // As AdminProblem(code, detail) of admin_service.h, for what no Errc stands for.

@@ -201,7 +201,7 @@ void Impl::GetPlacement(AdminCall&& call) {
   call.done(AdminOk(ShardJson(View(), kPlacementShard)));
 }
 void Impl::GetSettings(AdminCall&& call) {
-  call.done(AdminOk(SettingsJson(port.state()->settings())));
+  call.done(AdminOk(SettingsJson(*port.state())));
 }
 
 // 0: nobody.

@@ -68,6 +68,19 @@ Status ReadNumber(const std::string& name, const json::value& value, T low, T hi
   return {};
 }
 
+Result<rebalance::MoveVerify> ReadMoveVerify(const json::value& value, FormatLevel level) {
+  if (value != "checksums" && value != "full") {
+    return Error(Errc::kInvalidArgument,
+                 "move_verify must be \"checksums\" or \"full\", found " + JsonExcerpt(value));
+  }
+  if (level < kFormatLevel3) {
+    return Error(Errc::kImpossible,
+                 "move_verify needs format level 3, and verification is always full below it: "
+                 "upgrade all nodes, then run `decree upgrade finalize`");
+  }
+  return value == "full" ? rebalance::MoveVerify::kFull : rebalance::MoveVerify::kChecksums;
+}
+
 constexpr std::uint64_t kMaxRate = std::uint64_t{1} << 40;
 constexpr std::uint64_t kMaxDelay = 365ull * 24 * 3600;
 
@@ -101,26 +114,36 @@ Status PatchOne(const std::string& name, const json::value& value, rebalance::Ch
 
 }  // namespace
 
-json::object SettingsJson(const rebalance::Settings& settings) {
-  return {{"rebalance", Switch(settings.rebalance)},
-          {"repair", Switch(settings.repair)},
-          {"drain", Switch(settings.drain)},
-          {"replicas", settings.replicas},
-          {"threshold_percent", settings.threshold_percent},
-          {"move_rate_bytes_per_s", settings.move_rate_bytes_per_s},
-          {"moves_per_disk", settings.moves_per_disk},
-          {"dead_node_delay_s", settings.dead_node_delay_s},
-          {"switch_wait_ms", settings.switch_wait_ms},
-          {"move_stall_s", settings.move_stall_s}};
+json::object SettingsJson(const rebalance::PlacementState& state) {
+  const rebalance::Settings& settings = state.settings();
+  json::object all{{"rebalance", Switch(settings.rebalance)},
+                   {"repair", Switch(settings.repair)},
+                   {"drain", Switch(settings.drain)},
+                   {"replicas", settings.replicas},
+                   {"threshold_percent", settings.threshold_percent},
+                   {"move_rate_bytes_per_s", settings.move_rate_bytes_per_s},
+                   {"moves_per_disk", settings.moves_per_disk},
+                   {"dead_node_delay_s", settings.dead_node_delay_s},
+                   {"switch_wait_ms", settings.switch_wait_ms},
+                   {"move_stall_s", settings.move_stall_s}};
+  if (state.format_level() >= kFormatLevel3) {
+    all["move_verify"] = rebalance::MoveVerifyName(settings.move_verify);
+  }
+  return all;
 }
 
-Result<rebalance::ChangeSettings> ReadSettings(const json::object& patch) {
+Result<rebalance::PlacementChange> ReadSettings(const json::object& patch, FormatLevel level) {
   rebalance::ChangeSettings change;
   for (const auto& [name, value] : patch) {
+    if (name == "move_verify") continue;
     const Status read = PatchOne(std::string(name), value, &change);
     if (!read) return read.error();
   }
-  return change;
+  const json::value* asked = patch.if_contains("move_verify");
+  if (asked == nullptr) return rebalance::PlacementChange(change);
+  const Result<rebalance::MoveVerify> verify = ReadMoveVerify(*asked, level);
+  if (!verify) return verify.error();
+  return rebalance::PlacementChange(rebalance::ChangeLevel3Settings{change, *verify});
 }
 
 AdminResponse AdminProblem(const Problem& problem, std::string_view detail) {

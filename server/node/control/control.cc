@@ -539,9 +539,9 @@ void Control::HandleReport(RpcRequest&& request, RpcReply&& reply) {
     SOMETIMES(control_report_to_no_leader);
     return reply(PlacementRefusal());
   }
-  Result<NodeReport> report = desk_.DecodeReport(request);
+  FormatLevel used = kFirstFormatLevel;
+  Result<NodeReport> report = desk_.DecodeReport(request, &used);
   if (!report) return reply(Refuse(report.error().code(), report.error().detail()));
-  const FormatLevel used = request.method == Method::kReport ? kFirstFormatLevel : kFormatLevel2;
   const rebalance::NodeRecord* known = state->Node(report->node.id);
   const std::string claimed = report->node.rpc;
   const bool moved = known && !known->rpc.empty() && known->rpc != claimed;

@@ -109,7 +109,10 @@ void Reporter::Submit(std::uint64_t generation, NodeReport&& report) {
 }
 
 void Reporter::SendChanges(const ReportChanges& changes) {
-  Send(Method::kReportChanges, Encode(changes),
+  std::string body = Encode(changes);
+  const FormatLevel level = node_->format_level;
+  if (level >= kFormatLevel3) AppendEncoded(body, level);
+  Send(Method::kReportChanges, std::move(body),
        [this, whole = changes.base == 0](const RpcResponse& response) {
          const bool missed = response.code == Errc::kConflict && !whole && !node_->stopping;
          missed ? SendChanges(encoder_->Whole()) : OnAnswer(response);

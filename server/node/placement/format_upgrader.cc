@@ -55,9 +55,10 @@ void FormatUpgrader::OnReport(NodeId node, FormatLevel used) {
 
 bool FormatUpgrader::UpgradeIsDue() const {
   const rebalance::PlacementState& state = *port_.state();
-  return std::ranges::all_of(state.Members(), [&](NodeId node) {
+  const FormatLevel newest = port_.config().newest_format_level;
+  return newest > state.format_level() && std::ranges::all_of(state.Members(), [&](NodeId node) {
     const auto known = support_.find(node);
-    return known != support_.end() && known->second.newest > state.format_level();
+    return known != support_.end() && known->second.newest >= newest;
   });
 }
 

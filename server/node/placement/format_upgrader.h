@@ -20,7 +20,7 @@ class FormatUpgrader {
 
   // A node reported in the form of level `used`. Tells it of a higher level of the cluster.
   void OnReport(NodeId node, FormatLevel used);
-  // True if every member was last seen to support a level above the cluster's.
+  // True if Finalize would raise the level, by what each member was last seen to support.
   bool UpgradeIsDue() const;
   // Raises the cluster to this node's newest level. kConflict: a member supports less, or the
   // members changed. kUnavailable: a member did not respond. Safe to repeat.

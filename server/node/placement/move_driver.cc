@@ -295,10 +295,12 @@ void MoveDriver::NoteProgress(const TaskPtr& task) {
   progress.seconds_left = SecondsLeft(task);
 }
 
-// What is left to copy at the present speed, and the comparison, which reads all once.
+// What is left to copy at the present speed, and a full comparison, which reads all once.
 std::optional<double> MoveDriver::SecondsLeft(const TaskPtr& task) const {
-  const double compare =
-      rebalance::SecondsFor(LargestReplica(task), port_->state()->settings()) / 2;
+  const rebalance::PlacementState& state = *port_->state();
+  const bool full = state.VerificationOf(Record(task)->shard) == rebalance::MoveVerify::kFull;
+  const auto rate = static_cast<double>(state.settings().move_rate_bytes_per_s);
+  const double compare = full ? static_cast<double>(LargestReplica(task)) / rate : 0;
   const MoveProgress& progress = task->progress;
   if (task->stage > rebalance::Stage::kVerify) return std::nullopt;
   if (task->stage == rebalance::Stage::kVerify) {
@@ -509,6 +511,11 @@ void MoveDriver::Mark(const TaskPtr& task, const rebalance::MoveRecord& move) {
   if (!task->view.leader_member) return PollSoon(task, false);
   Command command;
   command.kind = CommandKind::kMark;
+  if (port_->state()->VerificationOf(move.shard) == rebalance::MoveVerify::kChecksums) {
+    command.value = kHashMark;
+  } else if (move.shard != kPlacementShard) {
+    SOMETIMES(move_verified_in_full);
+  }
   RpcRequest request{Method::kWrite, move.shard, kActionTimeoutMs, Encode(command)};
   port_->CallNode(
       task->view.leader_member->node, std::move(request), [this, task](RpcResponse response) {

@@ -1,5 +1,6 @@
 #include "server/node/placement/placement_desk.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/api/limits.h"
@@ -51,11 +52,13 @@ void PlacementDesk::Stop() {
   reports_ = {};
 }
 
-Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request) {
+Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request, FormatLevel* used) {
   if (request.method == Method::kReport) {
+    *used = kFirstFormatLevel;
     if (auto report = Decode<NodeReport>(request.body)) return report;
-  } else if (auto changes = Decode<ReportChanges>(request.body)) {
-    return reports_.Expand(*std::move(changes));
+  } else if (auto changes = DecodeWithLevel<ReportChanges>(request.body)) {
+    *used = std::max(changes->level, kFormatLevel2);
+    return reports_.Expand(std::move(changes->body));
   }
   return Error(Errc::kInvalidArgument, "malformed request body");
 }

@@ -33,7 +33,8 @@ class PlacementDesk : public PlacementPort {
 
   // A placement replica of this node changed: leadership, applied state, or it closed.
   void OnHost();
-  Result<NodeReport> DecodeReport(const RpcRequest& request);  // kReport or kReportChanges
+  // kReport or kReportChanges. Sets `used` to the format level of its sender.
+  Result<NodeReport> DecodeReport(const RpcRequest& request, FormatLevel* used);
   void OnReport(NodeReport report, FormatLevel used);
   PlacementLeader::PartInMoves PartInMovesOf(NodeId node) const;
   std::vector<NodeId> Suspects() const;  // that should be up and have not reported for a while

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/base/mark.h"
 #include "kv/engine/row_digest.h"
+#include "kv/state/apply_hash.h"
 
 namespace decree::node {
 namespace {
@@ -20,7 +22,18 @@ struct DigestRunner::Job {
   store::RowDigest rows;
 };
 
-void DigestRunner::Start(Slot slot) {
+void DigestRunner::Finish(Slot slot, std::string digest) {
+  if (finished_.size() == kKeptDigests) finished_.erase(finished_.begin());
+  finished_.push_back({slot, std::move(digest)});
+}
+
+void DigestRunner::Start(const consensus::ChosenDecree& marked, const store::MachineFacts& facts) {
+  const Slot slot = marked.slot;
+  DECREE_CHECK(facts.applied == slot);
+  if (std::optional<std::string> hash = store::HashForMark(marked.decree, facts)) {
+    SOMETIMES(mark_answered_by_hash);
+    return Finish(slot, *std::move(hash));
+  }
   if (slot <= skip_through_) return;
   running_.push_back(std::make_shared<Job>(slot, engine_.View()));
   ReadPiece(running_.back());
@@ -42,8 +55,7 @@ void DigestRunner::OnPieceRead(const std::shared_ptr<Job>& job, const Result<boo
   if (!more || !*more) {
     std::string text =
         more ? job->rows.Hex() : std::string(kUnreadableDigest) + more.error().ToString();
-    if (finished_.size() == kKeptDigests) finished_.erase(finished_.begin());
-    finished_.push_back({job->slot, std::move(text)});
+    Finish(job->slot, std::move(text));
     const std::size_t erased = std::erase(running_, job);
     DECREE_CHECK(erased == 1 && finished_.size() <= kKeptDigests);
     return;

@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "kv/engine/disk.h"
+#include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
 #include "server/node/replica/replica_context.h"
 
@@ -26,8 +28,9 @@ class DigestRunner {
   // Marks up to this slot were requested before the replica was opened. Digesting them again would
   // read most of a node's data after each restart; a requester that still waits marks again.
   void SkipThrough(Slot slot) { skip_through_ = slot; }
-  // Takes a view of the rows. Call after `slot` is applied and before any later slot is.
-  void Start(Slot slot);
+  // Reports the apply hash at once if the mark allows it, and else takes a view of the rows. Call
+  // after the marked slot is applied and before any later slot is.
+  void Start(const consensus::ChosenDecree& marked, const store::MachineFacts& facts);
   void Close();
 
   std::vector<Slot> RunningSlots() const;
@@ -37,6 +40,7 @@ class DigestRunner {
 
  private:
   struct Job;
+  void Finish(Slot slot, std::string digest);
   void ReadPiece(const std::shared_ptr<Job>& job);
   void OnPieceRead(const std::shared_ptr<Job>& job, const Result<bool>& more);
 

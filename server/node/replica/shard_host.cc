@@ -219,7 +219,7 @@ void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant end
   }
   locks_.OnApplied();
   const consensus::ChosenDecree& last = run.decrees.back();
-  if (store::HoldsMark(last.decree)) digests_.Start(last.slot);
+  if (store::HoldsMark(last.decree)) digests_.Start(last, machine_->facts());
 }
 
 void ShardHost::OnAppliedSlotAdvanced() {

@@ -153,6 +153,8 @@ std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallM
   if (!with_hints && !offset) return std::nullopt;
   PayloadHeader header = with_hints ? hints_->Header(commands) : PayloadHeader();
   header.clock_offset_ms = offset;
+  header.hashed =
+      kv_ && (context_.env().format_level() >= kFormatLevel3 || DECREE_BUG_HASH_BEGUN_AT_LEVEL_2);
   if (kv_ && kv_->HasExpiredKeys(time_ms)) {
     std::size_t expiring = 0;
     for (std::size_t i = 0; i < commands; ++i) expiring += CountExpiringPuts(*queue_.At(i));

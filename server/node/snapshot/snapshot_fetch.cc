@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/frame.h"
 #include "kv/base/mark.h"
 #include "server/node/snapshot/chunk_window.h"
@@ -37,7 +38,8 @@ std::uint64_t LoadLittleEndian(std::string_view bytes) {
 Status CheckChunk(const ChunkWindow::Chunk& chunk) {
   const std::string_view body(chunk.answer);
   if (body.size() == kChecksumBytes + chunk.size &&
-      Hash64(body.substr(kChecksumBytes)) == LoadLittleEndian(body)) {
+      (Hash64(body.substr(kChecksumBytes)) == LoadLittleEndian(body) ||
+       DECREE_BUG_CHUNK_CHECKSUM_IGNORED)) {
     return {};
   }
   return Error(Errc::kCorruption, "a snapshot chunk arrived damaged");

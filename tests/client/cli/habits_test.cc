@@ -75,6 +75,7 @@ TEST_F(HabitsTest, SettingsAcceptSizesAndDurations) {
       {"move_rate_bytes_per_s", "1MiB/s", "1048576"},
       {"move_rate_bytes_per_s", "2048", "2048"},
       {"dead_node_delay_s", "7d", "604800"},
+      {"move_verify", "full", "\"full\""},
       {"switch_wait_ms", "1.5s", "1500"}};
   for (const auto& one : cases) {
     Say({"rebalance", "set", one[0], one[1]});

@@ -1,6 +1,7 @@
 // How whole nodes start at a format level, and raise it (F1 to F3).
 #include <gmock/gmock.h>
 
+#include "rebalance/planner/planner.h"
 #include "tests/node/node_world.h"
 
 namespace decree::node {
@@ -41,13 +42,15 @@ class FormatLevelTest : public ::testing::Test {
 
 TEST_F(FormatLevelTest, ANewClusterStartsAtTheNewestLevelAndRefusesAnOldNode) {
   founding_level_ = kNewestFormatLevel;
-  EXPECT_EQ(Start(2).disk(0).format_level(), 2u);
-  EXPECT_EQ(Start(2).disk(0).format_level(), 2u);
-  EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":2,"upgrade_due":false)"));
-  EXPECT_EQ(Finalize().body, R"({"format_level":2,"previous_format_level":2})");
-  WorldNode& old = Start(1);
-  ASSERT_FALSE(*old.started);
-  EXPECT_THAT(old.started->error().detail(), HasSubstr("format level 2"));
+  EXPECT_EQ(Start(3).disk(0).format_level(), 3u);
+  EXPECT_EQ(Start(3).disk(0).format_level(), 3u);
+  EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":3,"upgrade_due":false)"));
+  EXPECT_EQ(Finalize().body, R"({"format_level":3,"previous_format_level":3})");
+  for (const FormatLevel release : {1u, 2u}) {
+    WorldNode& old = Start(release);
+    ASSERT_FALSE(*old.started);
+    EXPECT_THAT(old.started->error().detail(), HasSubstr("format level 3"));
+  }
   EXPECT_THAT(ClusterStatus(), HasSubstr(R"("nodes_total":2)"));
 }
 
@@ -102,6 +105,45 @@ TEST_F(FormatLevelTest, FinalizingRaisesEveryDirectoryAndSurvivesRestarts) {
   EXPECT_EQ(world_.Get(first, "k").read.value, "before");
 }
 
+TEST_F(FormatLevelTest, FinalizingIsNotDueUntilEveryNodeSupportsTheNewestLevel) {
+  Start(3);
+  WorldNode& second = Start(2);
+  EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":1,"upgrade_due":false)"));
+  EXPECT_THAT(Finalize().body, HasSubstr("node 2 supports only format level 2"));
+  Upgrade(second);
+  EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":1,"upgrade_due":true)"));
+  EXPECT_EQ(Finalize().body, R"({"format_level":3,"previous_format_level":1})");
+}
+
+TEST_F(FormatLevelTest, MoveVerifyIsASettingFromLevel3On) {
+  founding_level_ = kFormatLevel2;
+  WorldNode& node = Start(3);
+  const auto patch = [&](const char* body) {
+    return world_.Admin(node, "PATCH", "settings", body);
+  };
+  const auto settings = [&] { return world_.Admin(node, "GET", "settings").body; };
+  EXPECT_THAT(settings(), testing::Not(HasSubstr("move_verify")));
+  EXPECT_EQ(patch(R"({"move_verify":"full"})").status, 422u);
+  EXPECT_EQ(Finalize().body, R"({"format_level":3,"previous_format_level":2})");
+  EXPECT_THAT(settings(), HasSubstr(R"("move_verify":"checksums")"));
+  EXPECT_EQ(patch(R"({"move_verify":"none"})").status, 400u);
+  EXPECT_EQ(patch(R"({"move_verify":"full","repair":"off"})").status, 200u);
+  EXPECT_EQ(patch(R"({"drain":"off"})").status, 200u);
+  node.Restart();
+  ASSERT_TRUE(world_.RunUntilReady());
+  EXPECT_THAT(settings(), HasSubstr(R"("move_verify":"full")"));
+  EXPECT_THAT(settings(), HasSubstr(R"("repair":"off")"));
+}
+
+TEST_F(FormatLevelTest, ANodeThatUsesLevel3IsNotToldOfItAgain) {
+  founding_level_ = kFormatLevel3;
+  Start(3);
+  WorldNode& second = Start(3);
+  second.asked.clear();
+  world_.clock().RunFor(5s);
+  EXPECT_EQ(std::ranges::count(second.asked, Method::kRaiseFormat), 0);
+}
+
 // Without the stored offset, a restart would count the step as time that has passed.
 TEST_F(FormatLevelTest, FinalizingMakesIdleShardsStoreTheirClockOffset) {
   WorldNode& node = Start(kNewestFormatLevel);
@@ -147,6 +189,18 @@ TEST_F(PlacementFormatTest, AJoinBeforeTheRaiseStopsItWithoutATrace) {
   EXPECT_EQ(Apply(rebalance::RaiseFormatLevel{2, {NodeId{1}}}), Errc::kConflict);
   EXPECT_EQ(state_.format_level(), 1u);
   EXPECT_TRUE(state_.TakeChangedRows().empty()) << "an old replica would not have these rows";
+}
+
+TEST_F(PlacementFormatTest, ChecksumsVerifyOnlyShardsThatAreNotKnownToDiffer) {
+  using enum rebalance::MoveVerify;
+  EXPECT_EQ(state_.VerificationOf(ShardId{0}), kFull);
+  const double with_digest = rebalance::SecondsFor(1 << 30, state_.settings());
+  ASSERT_EQ(Apply(rebalance::RaiseFormatLevel{3, {NodeId{1}}}), Errc::kOk);
+  EXPECT_EQ(state_.VerificationOf(ShardId{0}), kChecksums);
+  EXPECT_EQ(rebalance::SecondsFor(1 << 30, state_.settings()), with_digest / 2);
+  EXPECT_EQ(state_.VerificationOf(kPlacementShard), kFull);
+  ASSERT_EQ(Apply(rebalance::NoteComparison{ShardId{0}, "they differ"}), Errc::kOk);
+  EXPECT_EQ(state_.VerificationOf(ShardId{0}), kFull);
 }
 
 TEST_F(PlacementFormatTest, AJoinAfterTheRaiseMustHaveBeenCheckedAgainstIt) {

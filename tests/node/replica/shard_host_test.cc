@@ -244,6 +244,19 @@ TEST_F(ReplacementTest, LearnerInstallsASnapshotAndFollows) {
   EXPECT_EQ(digest(*cluster_.node(4).host), digest(*cluster_.Leader()));
 }
 
+TEST_F(ReplacementTest, TheApplyHashArrivesWithTheSnapshotAndAMarkForItReadsNoRow) {
+  AddLearner();
+  Command mark;
+  mark.kind = CommandKind::kMark;
+  mark.value = kHashMark;
+  Verdict(cluster_.Write(mark));
+  ShardHost& learner = *cluster_.node(4).host;
+  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return !learner.Describe().digests.empty(); }));
+  const std::string answer = learner.Describe().digests.back().digest;
+  EXPECT_EQ(answer, cluster_.Leader()->Describe().digests.at(0).digest);
+  EXPECT_EQ(std::stoull(answer.substr(0, 16), nullptr, 16), learner.facts().apply_hash);
+}
+
 TEST_F(ReplacementTest, SealMovesTheShardAndKeepsEveryWrite) {
   AddLearner();
   const NodeId removed = Seal();

@@ -66,7 +66,7 @@ TEST_P(WritePipelineTest, NoBatchExceedsTheLimit) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, WritePipelineTest,
-                         testing::Values(kFirstFormatLevel, kFormatLevel2));
+                         testing::Values(kFirstFormatLevel, kFormatLevel2, kFormatLevel3));
 
 }  // namespace
 }  // namespace decree::node

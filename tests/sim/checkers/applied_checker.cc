@@ -98,7 +98,8 @@ void AppliedChecker::CompareSlot(ReplicaKey key, const consensus::ChosenDecree& 
 
 void AppliedChecker::CompareMachine(ReplicaKey key, const node::AppliedRun& run) {
   const store::MachineFacts& facts = run.machine.facts();
-  const std::uint64_t hash = Hash64(Encode(facts) + Encode(facts.clock_offset_ms)) | 1;
+  const std::uint64_t hash =
+      Hash64(Encode(facts) + Encode(facts.clock_offset_ms) + Encode(facts.apply_hash)) | 1;
   std::uint64_t& known = slots_[{key.shard, run.decrees.back().slot}].machine;
   if (known == 0) known = hash;
   if (known != hash) Fail(key, run.decrees.back().slot, "its machine's facts are not a peer's");

@@ -26,13 +26,15 @@ void MachineWatch::Stepped(ReplicaKey key, const consensus::Replica& replica,
 
 namespace {
 
-bool NeedsLevel2(const consensus::Decree& decree) {
+FormatLevel LevelNeededBy(const consensus::Decree& decree) {
   const DecodedPayload payload(decree.payload);
-  if (payload.header()) return true;
-  if (decree.kind != consensus::DecreeKind::kCommandBatch || !payload.batch()) return false;
-  return std::ranges::any_of(payload.batch()->commands, [](const CommandView& command) {
+  if (payload.header()) return payload.header()->hashed ? kFormatLevel3 : kFormatLevel2;
+  const auto of_level_2 = [](const CommandView& command) {
     return command.kind > CommandKind::kSkip || txn::NeedsFormatLevel2(command.ops);
-  });
+  };
+  const bool newer = decree.kind == consensus::DecreeKind::kCommandBatch && payload.batch() &&
+                     std::ranges::any_of(payload.batch()->commands, of_level_2);
+  return newer ? kFormatLevel2 : kFirstFormatLevel;
 }
 
 }  // namespace
@@ -40,14 +42,15 @@ bool NeedsLevel2(const consensus::Decree& decree) {
 // F2: a node never meets what its release could not read.
 void MachineWatch::Applied(ReplicaKey key, const node::AppliedRun& run) {
   checker_.Applied(key, run);
-  if (supported_ >= kFormatLevel2) return;
+  if (supported_ == kNewestFormatLevel) return;
   const auto* placement = dynamic_cast<const node::PlacementMachine*>(&run.machine);
-  const bool newer = std::ranges::any_of(run.decrees, [](const consensus::ChosenDecree& chosen) {
-    return NeedsLevel2(chosen.decree);
-  });
-  if (newer || (placement != nullptr && placement->state().format_level() > supported_)) {
-    world_.Fail("replica " + ToString(key) + " of an old release met format level 2");
+  FormatLevel met = placement != nullptr ? placement->state().format_level() : kFirstFormatLevel;
+  for (const consensus::ChosenDecree& chosen : run.decrees) {
+    met = std::max(met, LevelNeededBy(chosen.decree));
   }
+  if (met <= supported_) return;
+  world_.Fail("replica " + ToString(key) + " of an old release met format level " +
+              std::to_string(met));
 }
 
 Machine::Machine(World& world, Network& network, MachineOptions options)
@@ -139,13 +142,14 @@ std::vector<store::Disk*> Machine::OpenDisks(const std::shared_ptr<Life>& life,
 // An operator may upgrade or downgrade at each start. The old release refuses a raised directory.
 // A machine that has lost one would be refused by the handshake, which is not simulated.
 FormatLevel Machine::DrawRelease(const std::vector<store::Disk*>& disks) {
-  const auto raised = [](const store::Disk* disk) { return disk->format_level() >= kFormatLevel2; };
+  const FormatLevel founded = options_.config.format_level;
+  const auto raised = [founded](const store::Disk* disk) { return disk->format_level() > founded; };
   const auto replaced = [](const Slot& slot) { return slot.replaced > 1; };
   const bool may_be_old = options_.old_release > 0 && disks.size() == slots_.size() &&
                           std::ranges::none_of(disks, raised) &&
                           std::ranges::none_of(slots_, replaced);
   const bool old = may_be_old && world_.random().Chance(options_.old_release);
-  return old ? kFirstFormatLevel : kNewestFormatLevel;
+  return old ? founded : kNewestFormatLevel;
 }
 
 std::unique_ptr<Machine::Running> Machine::MakeRunning() {

@@ -38,7 +38,7 @@ struct MachineOptions {
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;
   Atlas* atlas = nullptr;     // is told of the members of shards
   bool mixed_leases = false;  // whether leases are on is drawn for each life
-  double old_release = 0;     // chance that a life runs release 0.1.0, if its disks allow that
+  double old_release = 0;     // chance that a life runs the release of config.format_level
   node::NodeConfig config;    // advertise_rpc, log and on_disks_lost are filled in
 };
 

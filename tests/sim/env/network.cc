@@ -69,6 +69,7 @@ Nanos Network::Delay() {
 }
 
 void Network::Send(MachineId to, Frame frame) {
+  if (on_send) on_send(to, frame);
   world_.Trace("send", frame.from, Summary(frame),
                (std::uint64_t{to} << 8) | static_cast<std::uint64_t>(frame.kind));
   const bool local = to == frame.from;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -86,6 +87,7 @@ class Network {
   std::vector<MachineId> Outsiders() const;  // that are attached
 
   void Send(MachineId to, Frame frame);
+  std::function<void(MachineId to, Frame&)> on_send;  // may change the frame
   // How long word of a refused or reset connection takes to get around.
   Nanos Delay();
   std::uint64_t Summary(const Frame& frame) const;  // for the trace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "tests/sim/checkers/damaged_move.h"
 #include "tests/sim/checkers/final_checks.h"
 #include "tests/sim/checkers/liveness.h"
 #include "tests/sim/env/cluster.h"
@@ -232,12 +233,12 @@ ClusterOptions WithMixedLeases(ClusterOptions options, std::uint64_t seed) {
   return options;
 }
 
-// Some clusters start at the first format level, with nodes of both releases.
+// Some clusters start at an earlier format level, with nodes of its release and of the newest.
 ClusterOptions WithUpgrade(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x75706772616465);
   if (random.Chance(0.5)) return options;
-  options.format_level = kFirstFormatLevel;
   options.old_release = random.Chance(0.5) ? 0.15 : 0.4;
+  options.format_level = random.Chance(0.5) ? kFirstFormatLevel : kFormatLevel2;
   return options;
 }
 
@@ -373,6 +374,7 @@ class Run {
     watchers_.Start();
     faults_.Start(plan_);
     if (cluster_.options().format_level < kNewestFormatLevel) TryToFinalize(begin + length_);
+    if (Random(seed_ ^ 0x766572696679).Chance(0.4)) SwitchVerification(true, begin + length_);
     world_.RunFor(length_);
     loaded_ = world_.now() - begin;
     if (lively_) {
@@ -400,6 +402,18 @@ class Run {
                             [](const AdminResponse&) {});
       }
       TryToFinalize(until);
+    });
+  }
+
+  // Also in the middle of moves. It is refused below format level 3.
+  void SwitchVerification(bool full, Nanos until) {
+    if (const auto door = cluster_.AnyUp()) {
+      const char* body = full ? R"({"move_verify":"full"})" : R"({"move_verify":"checksums"})";
+      cluster_.StartAdmin(*door, {"PATCH", "/v1/admin/settings", body},
+                          [](const AdminResponse&) {});
+    }
+    world_.After(world_.Between(0, 20 * kSeconds), [this, full, until] {
+      if (world_.now() < until) SwitchVerification(!full, until);
     });
   }
 
@@ -497,7 +511,17 @@ std::string SeedReport::Shortfall() const {
   return text;
 }
 
-SeedReport RunSeed(const RunOptions& options) { return Run(options).Go(); }
+// Every eighth seed also tries a damaged move, with each kind of damage in turn.
+SeedReport RunSeed(const RunOptions& options) {
+  constexpr std::uint64_t kDamagedMoveEvery = 8;
+  SeedReport report = Run(options).Go();
+  if (options.seed % kDamagedMoveEvery != 0) return report;
+  const auto damage = static_cast<MoveDamage>(options.seed / kDamagedMoveEvery % kMoveDamages);
+  std::string problem = CheckDamagedMove(options.seed, damage, rebalance::MoveVerify::kChecksums);
+  if (!problem.empty()) report.failures.push_back(std::move(problem));
+  ++report.compared["damaged moves"];
+  return report;
+}
 
 FaultPlan PlanOf(const RunOptions& options) { return Run(options).plan(); }
 

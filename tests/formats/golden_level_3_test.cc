@@ -1,0 +1,50 @@
+// What format level 3 adds to logs, calls and rows, byte for byte.
+#include <gtest/gtest.h>
+
+#include "kv/api/payload.h"
+#include "kv/state/apply_hash.h"
+#include "rebalance/placement/placement.h"
+#include "server/node/node_rpc.h"
+#include "tests/formats/golden_file.h"
+#include "tests/store/machine_fixture.h"
+
+namespace decree::formats {
+namespace {
+
+void ExpectRecorded(GoldenFile& file, const std::string& name, const std::string& now) {
+  EXPECT_EQ(file.Bytes(name, now), now) << name << kAdvice;
+}
+
+TEST(GoldenLevel3Test, TheSameCommandsGiveTheSameApplyHash) {
+  GoldenFile file("../v3/apply_hash.txt");
+  Command mark = store::MarkCommand();
+  mark.value = kHashMark;
+  const CommandBatch batch{
+      3, {store::PutCommand("k", "v"), store::DeleteCommand("k"), std::move(mark)}};
+  const std::string payload = EncodePayload({.purge_limit = 9, .hashed = true}, batch);
+  ExpectRecorded(file, "payload", payload);
+  consensus::ChosenDecree chosen = store::BatchDecree(Slot{1}, 0, {});
+  chosen.decree.payload = std::make_shared<const std::string>(payload);
+  store::MachineOnDisk replica;
+  ASSERT_TRUE(replica.machine().Apply({chosen}));
+  ExpectRecorded(file, "mhash", replica.engine().Get("mhash").value().value_or(""));
+  ExpectRecorded(file, "answer", store::HashForMark(chosen.decree, replica.facts()).value_or(""));
+}
+
+TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {
+  GoldenFile file("../v3/placement.txt");
+  const rebalance::ChangeLevel3Settings change{{.replicas = 5}, rebalance::MoveVerify::kFull};
+  ExpectRecorded(file, "ChangeLevel3Settings", Encode(rebalance::PlacementChange(change)));
+  rebalance::NodeRecord first;
+  first.disks = {{Incarnation{1}, "/disk"}};
+  rebalance::PlacementState state;
+  state.Apply(Slot{1}, 2, {NodeId{1}, rebalance::BootstrapAtLevel{{ClusterId{5}, 1, 3, first}, 3}});
+  for (const auto& [key, value] : state.TakeChangedRows()) {
+    if (key == "pf" || key == "pv") ExpectRecorded(file, key, value.value_or(""));
+  }
+  const node::ReportChanges report{.id = 8, .base = 7};
+  EXPECT_EQ(Encode(node::WithLevel<node::ReportChanges>{report, 3}), Encode(report) + "\x03");
+}
+
+}  // namespace
+}  // namespace decree::formats
