@@ -73,7 +73,11 @@ class Disk {
   virtual void OnTakenOut(const Error& /*error*/) {}
 
   // ---- small durable facts (identity, replica shells, tombstones, last known members) ----
-  // Durable when PutMeta returns; rare. Any thread, but one at a time for each key.
+  // Runs jobs one at a time, in order, on a thread that does nothing else. A serving node writes
+  // facts only from such jobs. What is queued when the disk closes runs first. Any thread.
+  virtual void RunMetadataJob(Task job) = 0;
+  // Durable when PutMeta returns; rare. Any thread, but one at a time for each key. A read does not
+  // wait for a write, and sees only what is durable.
   virtual Result<std::optional<std::string>> GetMeta(std::string_view key) = 0;
   virtual Status PutMeta(std::string_view key, std::string_view value) = 0;
   // The same for several, with one sync. After a failure or a crash any of them may be missing.

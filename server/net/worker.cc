@@ -2,10 +2,13 @@
 
 #include <pthread.h>
 #include <signal.h>
+#include <sys/eventfd.h>
 #include <time.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <random>
+#include <system_error>
 #include <utility>
 
 #include "kv/base/own_thread.h"
@@ -44,7 +47,15 @@ void Worker::Post(Task task) {
     mailbox_.push_back(std::move(task));
     if (!std::exchange(asleep_, false)) return;
   }
-  asio::post(io_, [] {});
+  ::eventfd_write(wake_up_->native_handle(), 1);
+}
+
+void Worker::AwaitWakeUp() {
+  wake_up_->async_read_some(asio::buffer(&wake_up_count_, sizeof wake_up_count_),
+                            [this](const boost::system::error_code& error, std::size_t) {
+                              if (error) throw std::system_error(error, "reading an eventfd");
+                              AwaitWakeUp();
+                            });
 }
 
 void Worker::PostLast(Task task) {
@@ -143,6 +154,10 @@ void Worker::Loop() {
   running_here = this;
   spare_time = &spare_;
   try {
+    const int descriptor = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (descriptor < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
+    wake_up_.emplace(io_, descriptor);
+    AwaitWakeUp();
     while (!stopping()) {
       const bool more = RunPosts();
       RunDue();

@@ -4,7 +4,10 @@
 #pragma once
 
 #include <atomic>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <cstdint>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <vector>
 
@@ -47,6 +50,7 @@ class Worker final : public Executor {
     return a.when != b.when ? a.when > b.when : a.order > b.order;
   }
   void Loop();
+  void AwaitWakeUp();
   bool RunPosts();
   bool RunMailbox();
   void RunBatch();
@@ -59,6 +63,10 @@ class Worker final : public Executor {
   const std::function<void(const std::string&)> fail_;
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> work_;
+  // An eventfd, opened before the loop first sleeps. asio::post would wake the loop while holding
+  // Asio's lock: the loop often preempts the poster, and then waits until the poster runs again.
+  std::optional<asio::posix::stream_descriptor> wake_up_;
+  std::uint64_t wake_up_count_ = 0;  // only a buffer to read into
   std::vector<Timed> timed_;  // a heap, earliest first
   std::uint64_t next_order_ = 0;
   Random random_;

@@ -424,6 +424,31 @@ TEST_F(FileDiskTest, OpeningWaitsForJobsWithoutHinderingOthers) {
   EXPECT_TRUE(reopened.get());
 }
 
+TEST_F(FileDiskTest, MetadataJobsRunInOrderBesideOtherJobsAndBeforeTheDiskCloses) {
+  FileDiskOptions options = Options();
+  options.background_threads = 1;
+  auto disk = *OpenFileDisk(options);
+  std::promise<void> release;
+  disk->RunInBackground([gate = release.get_future().share()] { gate.wait(); });
+  disk->RunMetadataJob([&release] { release.set_value(); });
+  for (int i = 0; i < 10; ++i) {
+    disk->RunMetadataJob([&store = *disk, i] {
+      const std::string before = store.GetMeta("order")->value_or("");
+      EXPECT_TRUE(store.PutMeta("order", before + std::to_string(i)));
+    });
+  }
+  disk.reset();
+  EXPECT_EQ(*(*OpenFileDisk(options))->GetMeta("order"), "0123456789");
+}
+
+TEST_F(FileDiskTest, StagingTouchesTheDiskOnlyWhenItIsFilled) {
+  const auto disk = *OpenFileDisk(Options());
+  const auto staging = *disk->Stage(key_);
+  EXPECT_TRUE(fs::is_empty(Path("staging")));
+  ASSERT_TRUE(staging->Append("table", 0, "rows"));
+  EXPECT_FALSE(fs::is_empty(Path("staging")));
+}
+
 TEST_F(FileDiskTest, SnapshotsRemoveTheirLinks) {
   auto disk = Open();
   auto engine = *disk->OpenRows(key_);

@@ -1,6 +1,7 @@
 #include "tests/support/mem_disk.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <utility>
 
@@ -12,10 +13,43 @@
 #include "tests/support/mem_snapshot.h"
 
 namespace decree::store {
+
+// Guarded by the core.
+struct MetadataJobs {
+  std::deque<Task> waiting;
+  bool scheduled = false;  // the first one has its background task
+  bool held = false;
+};
+
 namespace {
 
 // Which replicas have an engine, to refuse a second one as the real disk does. Guarded by the core.
 using OpenTables = std::map<ReplicaKey, std::weak_ptr<MemTable>>;
+
+thread_local bool in_metadata_job = false;
+
+// Background tasks may overtake each other, so there is only one at a time.
+void ScheduleMetadataJob(const std::shared_ptr<MemCore>& core,
+                         const std::shared_ptr<MetadataJobs>& jobs) {
+  {
+    const std::lock_guard lock(core->mutex);
+    if (jobs->waiting.empty() || jobs->held || std::exchange(jobs->scheduled, true)) return;
+  }
+  core->background([core, jobs] {
+    std::unique_lock lock(core->mutex);
+    if (core->dead) return;
+    const Task job = std::move(jobs->waiting.front());
+    jobs->waiting.pop_front();
+    lock.unlock();
+    in_metadata_job = true;
+    job();
+    in_metadata_job = false;
+    lock.lock();
+    jobs->scheduled = false;
+    lock.unlock();
+    ScheduleMetadataJob(core, jobs);
+  });
+}
 
 }  // namespace
 
@@ -42,7 +76,12 @@ struct MemDisk::Impl {
     return tables;
   }
 
+  void NoteMetadataWrite() const {
+    if (!in_metadata_job && options.on_direct_metadata_write) options.on_direct_metadata_write();
+  }
+
   const MemDiskOptions options;
+  const std::shared_ptr<MetadataJobs> metadata_jobs = std::make_shared<MetadataJobs>();
   const std::shared_ptr<MemCore> core;
   std::unique_ptr<MemLog> log;
   const std::shared_ptr<OpenTables> open = std::make_shared<OpenTables>();
@@ -162,6 +201,22 @@ void MemDisk::RunInBackground(Task job) {
   });
 }
 
+void MemDisk::RunMetadataJob(Task job) {
+  {
+    const std::lock_guard lock(impl_->core->mutex);
+    impl_->metadata_jobs->waiting.push_back(std::move(job));
+  }
+  ScheduleMetadataJob(impl_->core, impl_->metadata_jobs);
+}
+
+void MemDisk::HoldMetadataJobs(bool hold) {
+  {
+    const std::lock_guard lock(impl_->core->mutex);
+    impl_->metadata_jobs->held = hold;
+  }
+  ScheduleMetadataJob(impl_->core, impl_->metadata_jobs);
+}
+
 Result<std::optional<std::string>> MemDisk::GetMeta(std::string_view key) {
   const std::lock_guard lock(impl_->core->mutex);
   const auto it = impl_->core->image.meta.find(key);
@@ -170,6 +225,7 @@ Result<std::optional<std::string>> MemDisk::GetMeta(std::string_view key) {
 }
 
 Status MemDisk::PutMeta(std::string_view key, std::string_view value) {
+  impl_->NoteMetadataWrite();
   const std::lock_guard lock(impl_->core->mutex);
   if (impl_->core->full) return Error(Errc::kNoSpace, "injected: the disk is full");
   impl_->core->image.meta.insert_or_assign(std::string(key), std::string(value));
@@ -189,6 +245,7 @@ FormatLevel MemDisk::format_level() const {
 }
 
 Status MemDisk::RaiseFormatLevel(FormatLevel level) {
+  impl_->NoteMetadataWrite();
   const std::lock_guard lock(impl_->core->mutex);
   if (level <= impl_->core->image.format_level) return {};
   if (impl_->core->full) return Error(Errc::kNoSpace, "injected: the disk is full");
@@ -197,6 +254,7 @@ Status MemDisk::RaiseFormatLevel(FormatLevel level) {
 }
 
 Status MemDisk::DeleteMeta(std::string_view key) {
+  impl_->NoteMetadataWrite();
   const std::lock_guard lock(impl_->core->mutex);
   if (impl_->core->full) return Error(Errc::kNoSpace, "injected: the disk is full");
   impl_->core->image.meta.erase(std::string(key));

@@ -24,6 +24,8 @@ struct MemDiskOptions {
   std::function<void(Task)> flush_end;
   // Called when rows are opened or could not be, by whoever asked for them.
   std::function<void()> opens;
+  // Called when metadata is written other than from a metadata job.
+  std::function<void()> on_direct_metadata_write;
   // Sees each log record when it is durable, before its append reports. For checkers.
   std::function<void(ReplicaKey, const consensus::Persist&)> on_durable;
   std::uint64_t capacity_bytes = std::uint64_t{1} << 40;
@@ -44,6 +46,7 @@ class MemDisk : public Disk {
   Log& log() override;
   DiskSpace space() const override;
   void RunInBackground(Task job) override;
+  void RunMetadataJob(Task job) override;
   Result<std::optional<std::string>> GetMeta(std::string_view key) override;
   Status PutMeta(std::string_view key, std::string_view value) override;
   Status PutMetaBatch(const MetaBatch& batch) override;
@@ -87,6 +90,7 @@ class MemDisk : public Disk {
   void SetPressure(SpacePressure pressure);  // only reported: every write still succeeds
   void SetBusy(bool busy);        // rows answer kBusy
   void SetStalled(bool stalled);  // engines say so, and write all the same
+  void HoldMetadataJobs(bool hold);  // they wait, as behind a sync that hangs
 
  private:
   struct Impl;

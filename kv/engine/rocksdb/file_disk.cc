@@ -27,6 +27,7 @@ struct Parts {
   EnginePools pools;
   std::unique_ptr<FileDiskRows> rows;
   std::unique_ptr<FileDiskFacts> facts;
+  std::unique_ptr<BackgroundPool> metadata_jobs;
   std::unique_ptr<FileLog> log;
 };
 
@@ -36,6 +37,7 @@ class FileDisk : public Disk {
   // Background jobs end before what they use goes away.
   ~FileDisk() override {
     parts_.reserve->AllowWaiting(false);
+    parts_.metadata_jobs->Stop();
     parts_.pools.reads->Stop();
     parts_.pools.compactions->Stop();
     parts_.pools.jobs->Stop();
@@ -82,6 +84,7 @@ class FileDisk : public Disk {
   void OnTakenOut(const Error& error) override {
     if (IsFailedSync(error)) parts_.failure->Leave(error);
   }
+  void RunMetadataJob(Task job) override { parts_.metadata_jobs->Submit(nullptr, std::move(job)); }
   Result<std::optional<std::string>> GetMeta(std::string_view key) override {
     return parts_.facts->Get(key);
   }
@@ -99,9 +102,7 @@ class FileDisk : public Disk {
     return parts_.rows->Open(key);
   }
   Result<std::unique_ptr<Staging>> Stage(ReplicaKey key) override {
-    Result<std::string> directory = parts_.rows->MakeStaging();
-    if (!directory) return directory.error();
-    return MakeFileStaging(*parts_.rows, parts_.staging_files, key, *std::move(directory));
+    return MakeFileStaging(*parts_.rows, parts_.staging_files, key, parts_.rows->FreshName());
   }
   Status RemoveRows(ReplicaKey key) override { return parts_.rows->Remove(key); }
   Status KeepRowsAside(ReplicaKey key) override { return parts_.rows->KeepAside(key); }
@@ -171,6 +172,9 @@ Status OpenParts(const FileDiskOptions& options, Parts* parts) {
   auto facts = FileDiskFacts::Open(options.path + "/meta", create, shared);
   if (!facts) return facts.error();
   parts->facts = *std::move(facts);
+  parts->metadata_jobs =
+      options.later ? std::make_unique<BackgroundPool>(options.later)
+                    : std::make_unique<BackgroundPool>(BackgroundPool::OnDemand{1, "decree-meta"});
   if (!create) return {};
   if (Status named = options.files->SyncNameOf(options.path); !named) return named;
   if (Status synced = options.files->SyncDirectory(options.path); !synced) return synced;

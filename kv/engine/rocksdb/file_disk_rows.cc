@@ -238,12 +238,6 @@ Result<std::vector<ReplicaKey>> FileDiskRows::List() {
   return keys;
 }
 
-Result<std::string> FileDiskRows::MakeStaging() {
-  std::string path = FreshName();
-  if (Status made = files_->MakeDirectory(path); !made) return made.error();
-  return path;
-}
-
 // Once rows/S-R.new exists, the new rows are complete and decided, and everybody who meets it goes
 // on from there: old rows aside, new ones into their place. A power loss may take the last rename
 // back; then the start makes it again.

@@ -33,8 +33,8 @@ class FileDiskRows {
   Status KeepAside(ReplicaKey key);  // under evidence/, alone there
   Result<std::vector<ReplicaKey>> List();
   std::string RowPath(ReplicaKey key) const;
-  // A fresh directory under staging/.
-  Result<std::string> MakeStaging();
+  // An unused path under staging/.
+  std::string FreshName();
   // Opens the files of a staging directory as a database and closes them again. Those whose
   // checksums are given are not read.
   Status CheckStaged(const std::string& staged, const FileChecksums& sums);
@@ -47,7 +47,6 @@ class FileDiskRows {
   Result<std::unique_ptr<Engine>> Replace(ReplicaKey key, const std::string& staged);
 
  private:
-  std::string FreshName();
   Status AwaitClosed(ReplicaKey key);
   Status CheckUnused(ReplicaKey key) const;
   Result<bool> NeverCreated(const std::string& path) const;
@@ -76,7 +75,7 @@ class FileDiskRows {
   std::atomic<std::uint64_t> fresh_{0};
 };
 
-// Gathers received files in a directory under staging/.
+// Gathers received files in a directory under staging/, which it makes when it first needs it.
 std::unique_ptr<Staging> MakeFileStaging(FileDiskRows& rows, std::shared_ptr<Files> files,
                                          ReplicaKey key, std::string directory);
 

@@ -34,6 +34,7 @@ class FileStaging : public Staging {
       return Error(Errc::kInvalidArgument, file + ": cannot append to a hard-linked snapshot file");
     }
     prepared_ = false;
+    if (Status made = MakeDirectoryOnce(); !made) return made;
     if (Status opened = Use(file); !opened) return opened;
     OpenFile& open = unsynced_.back();
     Received& received = received_[file];
@@ -54,6 +55,7 @@ class FileStaging : public Staging {
     if (committed_) return AlreadyCommitted();
     if (Status fits = CheckStagedAppend(file, 0, 0); !fits) return fits;
     prepared_ = false;
+    if (Status made = MakeDirectoryOnce(); !made) return made;
     if (Status linked = files_->Link(path, Place(file)); !linked) return linked;
     received_[file].linked = true;
     const Result<std::uint64_t> size = SizeOf(Place(file));
@@ -88,6 +90,7 @@ class FileStaging : public Staging {
 
   Status Prepare() override {
     if (committed_) return AlreadyCommitted();
+    if (Status made = MakeDirectoryOnce(); !made) return made;
     if (Status synced = SyncAll(); !synced) return synced;
     FileChecksums sums;
     for (const auto& [name, received] : received_) {
@@ -138,6 +141,14 @@ class FileStaging : public Staging {
   }
 
   std::string Place(const std::string& file) const { return directory_ + "/" + file; }
+
+  // Not in the constructor, which runs on a worker: mkdir can wait for the file system's journal.
+  Status MakeDirectoryOnce() {
+    if (has_directory_) return {};
+    Status made = files_->MakeDirectory(directory_);
+    has_directory_ = made.has_value();
+    return made;
+  }
 
   Result<std::uint64_t> SizeOf(const std::string& path) {
     const auto file = files_->Open(path, File::Mode::kRead);
@@ -201,6 +212,7 @@ class FileStaging : public Staging {
   Status synced_;                 // all that came before them
   bool prepared_ = false;
   bool committed_ = false;
+  bool has_directory_ = false;
 };
 
 }  // namespace

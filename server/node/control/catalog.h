@@ -1,5 +1,6 @@
 // The small durable facts of a node on one disk: who it is, which replicas live here, which must
 // never come back. Consensus messages never create replicas; only a shell written here does.
+// Saving waits for a sync, so a serving node does it through Catalogs::Write.
 #pragma once
 
 #include <optional>
@@ -63,7 +64,7 @@ class Catalog {
   Result<std::optional<rebalance::TokenList>> LoadTokens();
   Status SaveTokens(const rebalance::TokenList& tokens);
 
-  // Empty if none was saved. Saving may run on a background thread of the disk.
+  // Empty if none was saved.
   Result<DiskHistory> LoadHistory();
   Status SaveHistory(const DiskHistory& history);
 

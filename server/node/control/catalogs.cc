@@ -1,9 +1,11 @@
 #include "server/node/control/catalogs.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "kv/base/bug.h"
+#include "kv/base/check.h"
 #include "kv/base/mark.h"
 
 namespace decree::node {
@@ -14,9 +16,23 @@ Error Removed(ReplicaKey key) {
   return {Errc::kImpossible, "replica " + ToString(key) + " was removed from this node"};
 }
 
+Error OutOfService(const store::Disk& disk) {
+  return {Errc::kUnavailable, "disk " + disk.path() + " is out of service"};
+}
+
+// A shell that is marked already is not written again, because it may be dropped at any moment.
+Status MarkRemoved(Catalog& catalog, ReplicaKey key) {
+  Result<std::optional<ReplicaShell>> shell = catalog.LoadShell(key);
+  if (!shell) return shell.error();
+  if (!*shell || std::exchange((*shell)->removed, true)) return {};
+  return DECREE_BUG_TOMBSTONE_FORGOTTEN ? catalog.SaveShell(**shell)
+                                        : catalog.SaveShellAndTombstone(**shell);
+}
+
 }  // namespace
 
-Catalogs::Catalogs(const std::vector<store::Disk*>& disks) {
+Catalogs::Catalogs(const std::vector<store::Disk*>& disks, std::function<void(Task)> post)
+    : post_(std::move(post)) {
   for (store::Disk* disk : disks) all_.emplace_back(*disk);
 }
 
@@ -28,6 +44,32 @@ std::vector<Catalog*> Catalogs::Working() {
     if (!Failed(catalog.disk())) working.push_back(&catalog);
   }
   return working;
+}
+
+// ---- writing ----
+
+void Catalogs::Write(Catalog& catalog, Job job, std::function<void(const Status&)> done) {
+  store::Disk& disk = catalog.disk();
+  if (Failed(disk)) return done(OutOfService(disk));
+  disk.RunMetadataJob(
+      [this, &disk, post = post_, job = std::move(job), done = std::move(done)]() mutable {
+        Catalog own(disk);
+        post([this, &disk, status = job(own), done = std::move(done)] {
+          done(Failed(disk) ? OutOfService(disk) : status);  // P8: its syncs prove nothing
+        });
+      });
+}
+
+void Catalogs::WriteAll(const std::vector<Catalog*>& catalogs, const Job& job,
+                        std::function<void(const Outcomes&)> done) {
+  if (catalogs.empty()) return done({});
+  const auto outcomes = std::make_shared<Outcomes>();
+  for (Catalog* catalog : catalogs) {
+    Write(*catalog, job, [outcomes, catalog, all = catalogs.size(), done](const Status& status) {
+      outcomes->push_back({catalog, status});
+      if (outcomes->size() == all) done(*outcomes);
+    });
+  }
 }
 
 // ---- replicas ----
@@ -58,51 +100,81 @@ Result<std::vector<Resident>> Catalogs::Load(Catalog& catalog) {
   return residents;
 }
 
-Result<Resident> Catalogs::Create(const ReplicaShell& shell, Incarnation disk, const Admit& admit) {
+// The shell, if the replica lives there already.
+Result<std::optional<ReplicaShell>> Catalogs::CheckCreate(Catalog& catalog, ReplicaKey key,
+                                                          const Admit& admit) {
+  Result<std::optional<ReplicaShell>> known = catalog.LoadShell(key);
+  if (!known) return known.error();
+  if (*known && !(*known)->removed) SOMETIMES(create_of_a_living_replica);
+  if (*known && !(*known)->removed) return known;
+  if (*known || key.replica <= Tombstone(key.shard)) return Removed(key);
+  if (Status admitted = admit(catalog.disk()); !admitted) {
+    SOMETIMES(create_without_room);
+    return Error(Errc::kImpossible, admitted.error().detail());
+  }
+  return known;
+}
+
+void Catalogs::Create(const ReplicaShell& shell, Incarnation disk, const Admit& admit,
+                      std::function<void(const Result<Resident>&)> done) {
+  DECREE_CHECK(!Changing(shell.key));
   const std::vector<Catalog*> working = Working();
   const auto place = std::find_if(working.begin(), working.end(), [&](Catalog* catalog) {
     return catalog->disk().incarnation() == disk;
   });
   if (place == working.end()) {
-    return Error(Errc::kImpossible, "this node has no working disk with that identity");
+    return done(Error(Errc::kImpossible, "this node has no working disk with that identity"));
   }
-  Result<std::optional<ReplicaShell>> known = (*place)->LoadShell(shell.key);
-  if (!known) return known.error();
-  if (*known && !(*known)->removed) SOMETIMES(create_of_a_living_replica);
-  if (*known && !(*known)->removed) return Resident{*place, std::move(**known)};
-  if (*known || shell.key.replica <= Tombstone(shell.key.shard)) return Removed(shell.key);
-  if (Status admitted = admit((*place)->disk()); !admitted) {
-    SOMETIMES(create_without_room);
-    return Error(Errc::kImpossible, admitted.error().detail());
-  }
-  const Status saved = (*place)->SaveShell(shell);
-  if (!saved) return saved.error();
-  return Resident{*place, shell};
+  const Result<std::optional<ReplicaShell>> living = CheckCreate(**place, shell.key, admit);
+  if (!living) return done(living.error());
+  if (*living) return done(Resident{*place, **living});
+  changing_.insert(shell.key);
+  Write(
+      **place, [shell](Catalog& catalog) { return catalog.SaveShell(shell); },
+      [this, resident = Resident{*place, shell}, done = std::move(done)](const Status& saved) {
+        changing_.erase(resident.shell.key);
+        saved ? done(resident) : done(saved.error());
+      });
 }
 
-Result<Catalog*> Catalogs::Bury(ReplicaKey key) {
-  Catalog* home = nullptr;
-  const std::vector<Catalog*> working = Working();
-  for (Catalog* catalog : working) {
-    Result<std::optional<ReplicaShell>> shell = catalog->LoadShell(key);
-    if (!shell) return shell.error();
-    if (!*shell) continue;
-    home = catalog;
-    if (std::exchange((*shell)->removed, true)) continue;  // a job may be dropping it right now
-    const Status marked = DECREE_BUG_TOMBSTONE_FORGOTTEN ? catalog->SaveShell(**shell)
-                                                         : catalog->SaveShellAndTombstone(**shell);
-    if (!marked) return marked.error();
+// The shell goes first: a tombstone on another disk would report a replica as destroyed that the
+// next start opens again.
+void Catalogs::Bury(ReplicaKey key, Buried done) {
+  DECREE_CHECK(!Changing(key));
+  std::vector<Catalog*> homes;
+  for (Catalog* catalog : Working()) {
+    const Result<std::optional<ReplicaShell>> shell = catalog->LoadShell(key);
+    if (!shell) return done(shell.error());
+    if (*shell) homes.push_back(catalog);
   }
-  if (DECREE_BUG_TOMBSTONE_FORGOTTEN) return home;
-  // On every disk: a request to create the replica that was long on its way names one of them, and
-  // any other may be taken out before it comes.
-  Status noted = Error(Errc::kIo, "this node has no working disk");
-  for (Catalog* catalog : working) {
-    const Status saved = catalog->SaveTombstone(key.shard, key.replica);
-    if (saved || !noted) noted = saved;
-  }
-  if (!noted) return noted.error();
-  return home;
+  changing_.insert(key);
+  const Buried finish = [this, key, done = std::move(done)](const Result<Catalog*>& home) {
+    changing_.erase(key);
+    done(home);
+  };
+  const auto marked = [this, key, finish](const Outcomes& outcomes) {
+    Catalog* home = nullptr;
+    for (const Outcome& outcome : outcomes) {
+      if (!outcome.status) return finish(outcome.status.error());
+      home = outcome.catalog;
+    }
+    DECREE_BUG_TOMBSTONE_FORGOTTEN ? finish(home) : SaveTombstones(key, home, finish);
+  };
+  WriteAll(homes, [key](Catalog& catalog) { return MarkRemoved(catalog, key); }, marked);
+}
+
+// On every disk: a request to create the replica that was long on its way names one of them, and
+// any other may be taken out before it comes. The home has it already, which costs no sync.
+void Catalogs::SaveTombstones(ReplicaKey key, Catalog* home, Buried done) {
+  WriteAll(
+      Working(), [key](Catalog& catalog) { return catalog.SaveTombstone(key.shard, key.replica); },
+      [home, done = std::move(done)](const Outcomes& outcomes) {
+        Status noted = Error(Errc::kIo, "this node has no working disk");
+        for (const Outcome& outcome : outcomes) {
+          if (!noted) noted = outcome.status;
+        }
+        noted ? done(home) : done(noted.error());
+      });
 }
 
 Status Catalogs::RemoveData(store::Disk& disk, ReplicaKey key, bool keep_rows) {

@@ -67,11 +67,13 @@ std::string EncodeShortage(const std::vector<FullDisk>& full_disks,
 
 Control::Control(ControlContext& node)
     : node_(&node),
-      catalogs_(node.disks),
+      catalogs_(node.disks,
+                [&control = node.control_executor()](Task task) { control.Post(std::move(task)); }),
       tokens_(node, catalogs_),
       format_(node, catalogs_),
       duplicates_(node),
       restores_(node, catalogs_),
+      map_saver_(node, catalogs_, [this] { ServeIfReady(); }),
       relay_(node),
       link_(node),
       reporter_(node),
@@ -241,8 +243,9 @@ void Control::OpenReplica(const Resident& resident, std::shared_ptr<SpacePromise
   });
 }
 
+// The next start takes a saved map for the proof that this node has served (boot.cc).
 void Control::ServeIfReady() {
-  if (!opened_ || !map_ || !ready_ || node_->stopping) return;
+  if (!opened_ || !map_saver_.saved() || !ready_ || node_->stopping) return;
   node_->serving = true;
   reporter_.Start();
   relief_.Start();
@@ -275,8 +278,6 @@ void Control::OfferMap(ShardMap map) {
   if (map_ && map.version == map_->version) return;
   if (map_ && map.version < map_->version && !DECREE_BUG_MAP_VERSION_BACKWARDS) return;
   if (map.cluster != identity_.cluster) return;
-  const bool only_shards =
-      map_ && map.nodes == map_->nodes && Encode(map.placement) == Encode(map_->placement);
   map_ = std::make_shared<const ShardMap>(std::move(map));
   node_->map_version = map_->version;
   node_->read_doors.Make(static_cast<std::uint32_t>(map_->shards.size()));
@@ -291,26 +292,7 @@ void Control::OfferMap(ShardMap map) {
     worker->executor().Post(
         [worker = worker.get(), map = map_] { worker->caller().OfferMap(map); });
   }
-  only_shards ? SaveMapLater() : SaveMap();
-  ServeIfReady();
-}
-
-void Control::SaveMap() {
-  for (Catalog* catalog : catalogs_.Working()) {
-    const Status saved = catalog->SaveMap(*map_);
-    if (!saved && saved.error() != Errc::kBusy) OnDiskFailed(catalog->disk(), saved.error());
-  }
-}
-
-// Saving blocks worker 0 for a sync, and moves change the map many times a second. A restart needs
-// only the addresses and the placement group; the shards' entries are hints.
-void Control::SaveMapLater() {
-  if (std::exchange(map_save_due_, true)) return;
-  Executor& control = node_->control_executor();
-  control.RunAt(control.Now() + 1s, [this] {
-    map_save_due_ = false;
-    if (!node_->stopping) SaveMap();
-  });
+  map_saver_.Offer(map_);
 }
 
 NodeFigures Control::Figures() {
@@ -381,8 +363,10 @@ void Control::Handle(NodeId from, RpcRequest&& request, RpcReply&& reply) {
     case Method::kReadClock:
       return reply(clocks_.Answer(from));
     case Method::kRaiseFormat:
-      reply(format_.Handle(request));
-      return clocks_.Announce();  // idle shards may be able to store their clock offset now
+      return format_.Handle(request, [this, reply = std::move(reply)](RpcResponse response) {
+        reply(std::move(response));
+        clocks_.Announce();  // idle shards may be able to store their clock offset now
+      });
     case Method::kCreateReplica: {
       Result<CreateReplica> create = Decode<CreateReplica>(request.body);
       if (!create) return reply(Refuse(Errc::kInvalidArgument, "malformed request body"));

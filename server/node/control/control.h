@@ -20,6 +20,7 @@
 #include "server/node/control/duplicate_check.h"
 #include "server/node/control/format_keeper.h"
 #include "server/node/control/log_relief.h"
+#include "server/node/control/map_saver.h"
 #include "server/node/control/relay.h"
 #include "server/node/control/reporter.h"
 #include "server/node/control/restore_guard.h"
@@ -74,8 +75,10 @@ class Control {
  private:
   using Opened = std::function<void(Status)>;
 
-  // It will be there in a moment, and is not gone meanwhile.
-  bool Opening(ReplicaKey key) const { return !admitted_ || opening_.contains(key); }
+  // It is being created, opened or buried. Whoever asks about it has to ask again.
+  bool Changing(ReplicaKey key) const {
+    return !admitted_ || opening_.contains(key) || catalogs_.Changing(key);
+  }
   void OnBooted(Result<BootResult> boot);
   void Admit();
   void NameMissingDisks() const;
@@ -86,8 +89,6 @@ class Control {
                    std::shared_ptr<store::Staging> received, Opened done);
   void OnUnopened(store::Disk& disk, const Error& error);
   void ServeIfReady();
-  void SaveMap();
-  void SaveMapLater();
   void FinishStart(Status status);
   void ProposeBootstrap();
   void HandleMap(NodeId from, const RpcRequest& request, const RpcReply& reply);
@@ -98,7 +99,9 @@ class Control {
   void HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply);
   void RegisterJoiner(const WithLevel<JoinRequest>& join, RpcReply&& reply);
   void HandleCreate(const CreateReplica& create, RpcReply&& reply);
+  void OnCreated(const Resident& resident, std::shared_ptr<SpacePromise> room, RpcReply reply);
   void HandleDestroy(const DestroyReplica& destroy, RpcReply&& reply);
+  void OnBuried(const DestroyReplica& destroy, Catalog* home, RpcReply reply);
   void HandleReport(RpcRequest&& request, RpcReply&& reply);
   void AcceptReport(NodeReport report, FormatLevel used, const RpcReply& reply);
   void RemoveReplica(Catalog& catalog, const DestroyReplica& destroy, Opened done);
@@ -122,7 +125,7 @@ class Control {
   std::function<void(Status)> ready_;
   Identity identity_;
   std::shared_ptr<const ShardMap> map_;
-  bool map_save_due_ = false;
+  MapSaver map_saver_;
   Relay relay_;
   PlacementLink link_;
   Reporter reporter_;

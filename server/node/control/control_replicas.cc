@@ -11,7 +11,7 @@ namespace {
 constexpr Duration kStopPoll = 10ms;
 constexpr Duration kReopenPause = 500ms;
 
-Error BeingOpened() { return Error(Errc::kBusy, "the replica is being opened"); }
+Error BeingChanged() { return Error(Errc::kBusy, "the replica is being opened or removed"); }
 
 void Answer(const RpcReply& reply, const Status& status) {
   RpcResponse response;
@@ -27,20 +27,26 @@ void Answer(const RpcReply& reply, const Status& status) {
 // Seal, step 2: a shell that cannot vote, on the named directory only, never at or below the
 // tombstone. Asked again, it answers that all is well only if the replica's host is open.
 void Control::HandleCreate(const CreateReplica& create, RpcReply&& reply) {
-  if (Opening(create.key)) return Answer(reply, BeingOpened());
-  std::shared_ptr<SpacePromise> room;
+  if (Changing(create.key)) return Answer(reply, BeingChanged());
+  const auto room = std::make_shared<std::shared_ptr<SpacePromise>>();
   const auto admit = [&](const store::Disk& disk) -> Status {
-    room = std::make_shared<SpacePromise>(node_->space_ledgers.at(&disk));
-    if (Status promised = room->Set(create.bytes, disk); !promised) return promised;
+    *room = std::make_shared<SpacePromise>(node_->space_ledgers.at(&disk));
+    if (Status promised = (*room)->Set(create.bytes, disk); !promised) return promised;
     if (disk.space().pressure < store::SpacePressure::kFull) return {};
     return Error(Errc::kNoSpace, "disk " + disk.path() + " is full");
   };
-  const Result<Resident> resident =
-      catalogs_.Create(ReplicaShell{create.key, {}, create.move}, create.disk, admit);
-  if (!resident) return Answer(reply, resident.error());
+  catalogs_.Create(ReplicaShell{create.key, {}, create.move}, create.disk, admit,
+                   [this, room, reply = std::move(reply)](const Result<Resident>& resident) {
+                     if (!resident) return Answer(reply, resident.error());
+                     OnCreated(*resident, std::move(*room), reply);
+                   });
+}
+
+void Control::OnCreated(const Resident& resident, std::shared_ptr<SpacePromise> room,
+                        RpcReply reply) {
   OpenReplica(
-      *resident, std::move(room), nullptr,
-      [this, disk = &resident->catalog->disk(), reply = std::move(reply)](const Status& opened) {
+      resident, std::move(room), nullptr,
+      [this, disk = &resident.catalog->disk(), reply = std::move(reply)](const Status& opened) {
         const bool damaged = !opened && opened.error() == Errc::kCorruption;
         if (damaged && !node_->stopping) OnDiskFailed(*disk, opened.error());
         Answer(reply, opened);
@@ -50,24 +56,29 @@ void Control::HandleCreate(const CreateReplica& create, RpcReply&& reply) {
 // Seal, step 12: first what makes it final, durably; then the replica stops and its data goes.
 // One that is being opened would be opened after its burial: whoever destroys asks again.
 void Control::HandleDestroy(const DestroyReplica& destroy, RpcReply&& reply) {
-  if (Opening(destroy.key)) {
+  if (Changing(destroy.key)) {
     SOMETIMES(destroy_of_a_replica_being_opened);
-    return Answer(reply, BeingOpened());
+    return Answer(reply, BeingChanged());
   }
-  const Result<Catalog*> home = catalogs_.Bury(destroy.key);
-  if (!home) return Answer(reply, home.error());
+  catalogs_.Bury(destroy.key,
+                 [this, destroy, reply = std::move(reply)](const Result<Catalog*>& home) {
+                   home ? OnBuried(destroy, *home, reply) : Answer(reply, home.error());
+                 });
+}
+
+void Control::OnBuried(const DestroyReplica& destroy, Catalog* home, RpcReply reply) {
   // A replica on a directory that is out counts as gone (docs/rebalancing.md, clean_up). Should a
   // restart bring the directory back, the replica comes with it, sealed out, until it is reported
   // and destroyed.
-  HostWatch* watch = *home || catalogs_.AllWork() ? node_->config.watch : nullptr;
+  HostWatch* watch = home || catalogs_.AllWork() ? node_->config.watch : nullptr;
   if (watch) watch->Buried(destroy.key);
   auto done = [watch, key = destroy.key, reply = std::move(reply)](const Status& status) {
     if (watch && status) watch->Destroyed(key);
     Answer(reply, status);
   };
-  if (!*home) SOMETIMES(destroy_of_a_replica_that_is_gone);
-  if (!*home) return done({});
-  RemoveReplica(**home, destroy, std::move(done));
+  if (!home) SOMETIMES(destroy_of_a_replica_that_is_gone);
+  if (!home) return done({});
+  RemoveReplica(*home, destroy, std::move(done));
 }
 
 void Control::RemoveReplica(Catalog& catalog, const DestroyReplica& destroy, Opened done) {
@@ -83,10 +94,11 @@ void Control::EraseData(Catalog& catalog, const DestroyReplica& destroy, Opened 
   store::Disk& disk = catalog.disk();  // runs its jobs to the end, the node's parts are gone then
   disk.RunInBackground([this, &catalog, &disk, &control, destroy, done = std::move(done)] {
     const Status removed = Catalogs::RemoveData(disk, destroy.key, destroy.keep_rows);
-    const Status dropped = removed ? Catalog(disk).DropShell(destroy.key) : removed;
-    control.Post([this, &catalog, destroy, removed, dropped, done] {
-      if (!removed) EraseLater(catalog, destroy, removed.error());
-      done(dropped);
+    control.Post([this, &catalog, destroy, removed, done] {
+      const auto drop = [key = destroy.key](Catalog& home) { return home.DropShell(key); };
+      if (removed) return catalogs_.Write(catalog, drop, done);
+      EraseLater(catalog, destroy, removed.error());
+      done(removed);
     });
   });
 }
@@ -105,7 +117,7 @@ void Control::EraseLater(Catalog& catalog, const DestroyReplica& destroy, const 
 }
 
 void Control::AnswerStatus(ReplicaKey key, rebalance::ReplicaStatus status, const RpcReply& reply) {
-  if (!status.exists && Opening(key)) return Answer(reply, BeingOpened());
+  if (!status.exists && Changing(key)) return Answer(reply, BeingChanged());
   if (const auto why = resting_.find(key); why != resting_.end() && !status.exists) {
     status.exists = true;
     status.problem = why->second.ToString();
@@ -178,6 +190,8 @@ void Control::Reopen(store::Disk& disk, ReplicaKey key, std::shared_ptr<store::S
   const Result<std::optional<ReplicaShell>> shell = (*home)->LoadShell(key);
   if (!shell) return OnDiskFailed(disk, shell.error());
   if (!*shell || (*shell)->removed) return;
+  // It must not open after its burial, but the burial may still fail.
+  if (catalogs_.Changing(key)) return OnReplicaBusy(disk, key, BeingChanged());
   Worker& worker = node_->WorkerOf(key.shard);
   worker.executor().Post([&worker, key] { worker.CloseReplica(key); });
   auto done = [this, &disk, key](const Status& opened) {

@@ -2,6 +2,8 @@
 // transport which level the cluster has reached. Control executor only.
 #pragma once
 
+#include <functional>
+
 #include "server/node/control/catalogs.h"
 #include "server/node/control/control_context.h"
 #include "server/node/node_rpc.h"
@@ -14,11 +16,11 @@ class FormatKeeper {
 
   // The cluster has reached `level`, and the disks have recorded it.
   void Use(FormatLevel level);
-  // Answers Method::kRaiseFormat.
-  RpcResponse Handle(const RpcRequest& request);
+  // Answers Method::kRaiseFormat, when the disks have recorded what it asks for.
+  void Handle(const RpcRequest& request, RpcReply reply);
 
  private:
-  Status Raise(const RaiseFormat& raise);
+  void Raise(const RaiseFormat& raise, std::function<void(const Status&)> done);
 
   ControlContext& node_;
   Catalogs& catalogs_;

@@ -313,8 +313,8 @@ bool RestoreGuard::IsStale(NodeId node, ReplicaKey key) const {
          std::ranges::binary_search(report->second.stale, key, {}, &StaleReplica::key);
 }
 
-// In the background, because this executor also runs replicas. A write that lacked space or a file
-// descriptor is repeated at the next tick; any other failure takes the disk out (P8).
+// A write that lacked space or a file descriptor is repeated at the next tick; any other failure
+// takes the disk out (P8).
 void RestoreGuard::Save(DiskState& disk) {
   store::Disk& store = disk.catalog->disk();
   if (!Stores() || !disk.dirty || disk.saving || catalogs_.Failed(store)) return;
@@ -324,21 +324,20 @@ void RestoreGuard::Save(DiskState& disk) {
   disk.history.witnessed = witnessed_;
   disk.dirty = false;
   disk.saving = true;
-  Executor& control = node_.control_executor();
-  store.RunInBackground([this, &store, &control, &disk, history = disk.history] {
-    const Status saved =
-        DECREE_BUG_STAMP_NOT_SAVED ? Status() : Catalog(store).SaveHistory(history);
-    control.Post([this, &disk, saved, runs = history.runs] {
-      disk.saving = false;
-      disk.dirty |= !saved;
-      if (node_.stopping) return;
-      if (!saved && saved.error() != Errc::kNoSpace && saved.error() != Errc::kBusy) {
-        return node_.control->OnDiskFailed(disk.catalog->disk(), saved.error());
-      }
-      if (!saved || std::exchange(disk.durable, runs) == runs) return;
-      ++version_;
-      TellPeers();
-    });
+  const auto save = [history = disk.history](Catalog& catalog) {
+    return DECREE_BUG_STAMP_NOT_SAVED ? Status() : catalog.SaveHistory(history);
+  };
+  const DiskRuns& runs = disk.history.runs;
+  catalogs_.Write(*disk.catalog, save, [this, &disk, runs](const Status& saved) {
+    disk.saving = false;
+    disk.dirty |= !saved;
+    if (node_.stopping) return;
+    if (!saved && saved.error() != Errc::kNoSpace && saved.error() != Errc::kBusy) {
+      return node_.control->OnDiskFailed(disk.catalog->disk(), saved.error());
+    }
+    if (!saved || std::exchange(disk.durable, runs) == runs) return;
+    ++version_;
+    TellPeers();
   });
 }
 

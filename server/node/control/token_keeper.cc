@@ -15,6 +15,7 @@ void TokenKeeper::Start(rebalance::TokenList told) {
       known_ = *std::move(*kept);
     }
   }
+  saved_version_ = known_.version;
   TellDoors();
   if (!known_.tokens.empty()) Save();  // a disk may be new
   Offer(std::move(told));
@@ -25,17 +26,24 @@ void TokenKeeper::Offer(rebalance::TokenList told) {
   if (told.version <= known_.version) return;
   const bool news = told.tokens != known_.tokens;
   known_ = std::move(told);
+  if (!news && unfinished_saves_ == 0) saved_version_ = known_.version;
   if (!news) return;
   TellDoors();
   Save();
 }
 
 void TokenKeeper::Save() {
-  for (Catalog* catalog : catalogs_->Working()) {
-    const Status saved = catalog->SaveTokens(known_);
-    if (saved || saved.error() == Errc::kBusy) continue;  // a restart fetches the newer list
-    node_->control->OnDiskFailed(catalog->disk(), saved.error());
-  }
+  ++unfinished_saves_;
+  catalogs_->WriteAll(
+      catalogs_->Working(), [list = known_](Catalog& catalog) { return catalog.SaveTokens(list); },
+      [this](const Catalogs::Outcomes& outcomes) {
+        if (--unfinished_saves_ == 0) saved_version_ = known_.version;
+        if (node_->stopping) return;
+        for (const auto& [catalog, saved] : outcomes) {
+          if (saved || saved.error() == Errc::kBusy) continue;  // a restart fetches the newer list
+          node_->control->OnDiskFailed(catalog->disk(), saved.error());
+        }
+      });
 }
 
 void TokenKeeper::TellDoors() const {

@@ -14,7 +14,8 @@ class TokenKeeper {
   // Tells the doors what the disks have, or what this node was told when it joined.
   void Start(rebalance::TokenList told);
   void Offer(rebalance::TokenList told);  // taken if it is newer
-  const rebalance::TokensVersion& version() const { return known_.version; }
+  // Advances only after the disks have the list: a revoked token must not return with a restart.
+  const rebalance::TokensVersion& version() const { return saved_version_; }
 
  private:
   void Save();
@@ -23,6 +24,8 @@ class TokenKeeper {
   ControlContext* node_;
   Catalogs* catalogs_;
   rebalance::TokenList known_;
+  rebalance::TokensVersion saved_version_;
+  std::size_t unfinished_saves_ = 0;
 };
 
 }  // namespace decree::node

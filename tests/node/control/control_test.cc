@@ -125,6 +125,41 @@ TEST_F(ControlTest, AReplicaThatIsBeingOpenedIsDestroyedAfterwards) {
   EXPECT_FALSE(StatusOf(node, target).exists);
 }
 
+TEST_F(ControlTest, ACreateWaitsForItsSyncAndDelaysNothingElse) {
+  WorldNode& node = Founder(2);
+  const ReplicaKey target{ShardId{0}, ReplicaId{2}};
+  node.disk(1).HoldMetadataJobs(true);
+  std::optional<Errc> created;
+  const CreateReplica create{target, node.disk(1).incarnation(), MoveId{7}};
+  node.core().OnRequest(NodeId{99}, {Method::kCreateReplica, target.shard, 2000, Encode(create)},
+                        [&](const RpcResponse& answer) { created = answer.code; });
+  PutSome(node);
+  EXPECT_EQ(Destroy(node, target).code, Errc::kBusy);
+  EXPECT_EQ(Create(node, {ShardId{1}, ReplicaId{2}}, 0).code, Errc::kOk) << "on the other disk";
+  EXPECT_FALSE(created);
+  node.disk(1).HoldMetadataJobs(false);
+  ASSERT_TRUE(world_.clock().RunUntil([&] { return created.has_value(); }));
+  EXPECT_EQ(*created, Errc::kOk);
+}
+
+TEST_F(ControlTest, ACreateDoesNotOvertakeTheTombstoneOfItsReplica) {
+  WorldNode& node = Founder(1);
+  const ReplicaKey target{ShardId{0}, ReplicaId{2}};
+  node.disk(0).HoldMetadataJobs(true);
+  std::optional<Errc> destroyed;
+  node.core().OnRequest(
+      NodeId{99},
+      {Method::kDestroyReplica, target.shard, 2000, Encode(DestroyReplica{target, MoveId{7}})},
+      [&](const RpcResponse& answer) { destroyed = answer.code; });
+  EXPECT_EQ(Create(node, target, 0).code, Errc::kBusy);
+  world_.clock().RunFor(1s);
+  EXPECT_FALSE(destroyed);
+  node.disk(0).HoldMetadataJobs(false);
+  ASSERT_TRUE(world_.clock().RunUntil([&] { return destroyed.has_value(); }));
+  EXPECT_EQ(*destroyed, Errc::kOk);
+  EXPECT_EQ(Create(node, target, 0).code, Errc::kImpossible);
+}
+
 TEST_F(ControlTest, Scenario39_ARemovedReplicaIsNeverCreatedAgain) {
   WorldNode& node = Founder(2);
   const ReplicaKey target{ShardId{0}, ReplicaId{2}};
@@ -241,7 +276,9 @@ TEST_F(ControlTest, ARemovalCutOffByACrashIsFinishedAtTheNextStart) {
                         RpcRequest{Method::kDestroyReplica, target.shard, 2000,
                                    Encode(DestroyReplica{target, MoveId{7}})},
                         [](RpcResponse) { FAIL() << "the power went before"; });
-  for (int turn = 0; turn < 2; ++turn) ASSERT_TRUE(world_.clock().RunOne());
+  while (*Catalog(node.disk(1)).LoadTombstone(target.shard) != target.replica) {
+    ASSERT_TRUE(world_.clock().RunOne());
+  }
   ASSERT_THAT(*node.disk(1).ListRows(), ::testing::Contains(target)) << "the test is too late";
   node.Restart();
   ASSERT_TRUE(world_.RunUntilReady());

@@ -61,6 +61,15 @@ TEST_F(TokenKeeperTest, ANodeThatComesBackAloneTakesWhatItKnew) {
   EXPECT_EQ(told_["b:1"], std::vector<Names>{{"app1"}});
 }
 
+TEST_F(TokenKeeperTest, AChangeIsConfirmedOnlyWhenEveryDiskHasIt) {
+  WorldNode& node = Start("a:1");
+  Put(node, "app1");
+  node.disk(1).HoldMetadataJobs(true);
+  const AdminResponse answer = world_.Admin(node, "DELETE", "tokens/app1");
+  EXPECT_EQ(told_["a:1"].back(), Names{}) << "the listeners do not wait for the disk";
+  EXPECT_NE(answer.body.find("may not yet have reached"), std::string::npos) << answer.body;
+}
+
 TEST_F(TokenKeeperTest, OnlyNewerTokensAreTakenAndOnlyNewsAreTold) {
   WorldNode& node = Start("a:1");
   Put(node, "app1");

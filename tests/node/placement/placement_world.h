@@ -40,7 +40,7 @@ struct ModelNode {
   Catalogs Open() const {
     std::vector<store::Disk*> all;
     for (const auto& [incarnation, disk] : disks) all.push_back(disk.get());
-    return Catalogs(all);
+    return Catalogs(all, [](const Task& task) { task(); });  // so every call ends at once
   }
 };
 
@@ -296,10 +296,12 @@ class PlacementWorld : public PlacementPort {
   }
   RpcResponse Create(NodeId node, ModelShard& shard, const CreateReplica& create) {
     created = create;
-    const auto created =
-        Home(node).Open().Create({create.key, {}, create.move}, create.disk,
-                                 [](const store::Disk&) -> decree::Status { return {}; });
-    if (!created) return Say(created.error().code());
+    Result<Resident> resident = Errc::kOutcomeUnknown;
+    Home(node).Open().Create(
+        {create.key, {}, create.move}, create.disk,
+        [](const store::Disk&) -> decree::Status { return {}; },
+        [&](const Result<Resident>& result) { resident = result; });
+    if (!resident) return Say(resident.error().code());
     shard.alive[create.key.replica] = node;
     return Say(Errc::kOk);
   }
@@ -309,7 +311,8 @@ class PlacementWorld : public PlacementPort {
     EXPECT_FALSE(shard.config.Find(key.replica)) << "a member is never destroyed";
     EXPECT_GE(shard.started, shard.config.epoch);
     Catalogs catalogs = Home(node).Open();
-    const auto home = catalogs.Bury(key);
+    Result<Catalog*> home = Errc::kOutcomeUnknown;
+    catalogs.Bury(key, [&](const Result<Catalog*>& result) { home = result; });
     EXPECT_TRUE(home);
     if (*home) {
       EXPECT_TRUE((*home)->DropShell(key));

@@ -74,6 +74,10 @@ DiskLife Machine::LifeOfDisks(std::shared_ptr<Life> life) {
     const Nanos longest = options_.hops.max_opening;
     if (longest > 0) world_.Spend(world_.Between(0, longest));
   };
+  options.on_direct_metadata_write = [this] {
+    if (!started()) return;
+    world_.Fail("serving node " + std::to_string(options_.id) + " wrote metadata on a worker");
+  };
   options.flush_end = [this, life](Task task) {
     const Nanos longest = options_.disk_times.max_flush;
     if (longest == 0) return task();

@@ -30,6 +30,7 @@ class MemSimDisk : public SimDisk {
     reborn.background = std::move(life.background);
     reborn.flush_end = std::move(life.flush_end);
     reborn.opens = std::move(life.opens);
+    reborn.on_direct_metadata_write = std::move(life.on_direct_metadata_write);
     reborn.on_durable = std::move(life.on_durable);
     reborn.reads = std::move(life.reads);
     disk_ = disk_->Crash(std::move(reborn));
