@@ -6,7 +6,8 @@ decree_program(decree-bench-micro SOURCES ${micro_sources}
   DEPS decree_node decree_rocks decree_plan_script benchmark::benchmark_main)
 # The load generator of large.py.
 decree_program(decree-bench-load
-  SOURCES load/main.cc load/valkey_client.cc cluster/load/load_loop.cc DEPS decree_client)
+  SOURCES load/main.cc load/http_pool.cc load/valkey_client.cc cluster/load/load_loop.cc
+  DEPS decree_client)
 if(DECREE_TESTS)
   # Proves that each benchmark runs; its figures mean nothing here.
   add_test(NAME bench_test COMMAND decree-bench-micro --benchmark_min_time=0.001)

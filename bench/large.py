@@ -25,6 +25,7 @@ ROOT = Path(__file__).resolve().parents[1]
 SIZE_OPTIONS = {"keys": "keys in the filled cluster", "value_bytes": "size of their values",
                 "rounds": "rounds of the rows that measure rates", "seconds": "duration of a load",
                 "control_s": "seconds of each control interval of a rebalance",
+                "sustained_s": "seconds of saturated puts in the row sustained",
                 "rate": "requests/s during a rebalance"}
 PEERS = {"etcd": (["etcd", "curl"], "run `apt-get install etcd-server curl`"),
          "valkey": (["valkey-server", "valkey-cli", "valkey-benchmark"],
@@ -47,7 +48,7 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--workers", type=int, default=1, metavar="N",
                         help="worker threads of every node (default: 1)")
     parser.add_argument("--rows", type=lambda text: text.split(","), default=DEFAULT_ROWS,
-                        metavar="A,B", help=f"any of {', '.join(ROWS)} (default: all but scale)")
+                        metavar="A,B", help=f"any of {', '.join(ROWS)} (default: all but scale and sustained)")
     parser.add_argument("--no-peers", action="store_true", help="leave out etcd and Valkey")
     parser.add_argument("--valkey", type=Path, metavar="DIR",
                         help="directory of valkey-server, if it is not on PATH")

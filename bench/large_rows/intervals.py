@@ -14,6 +14,7 @@ class Interval(NamedTuple):
     failed: int
     p50_ms: float
     p99_ms: float
+    put_p99_ms: float = 0  # not measured by wrk
 
 
 class Load(Protocol):
@@ -27,8 +28,8 @@ class Load(Protocol):
 
 
 class Workload(NamedTuple):
-    system: str  # decree or valkey
-    port: int
+    system: str  # decree, http or valkey
+    port: int | str  # for http, several with commas
     keys: int
     value_bytes: int
     put_percent: int

@@ -33,7 +33,7 @@ def outcome(moves: list[dict[str, Any]], started_ms: float) -> Outcome:
                    [move["switch_pause_ms"] for move in own if move["switch_pause_ms"] is not None])
 
 
-def _step(cluster: Cluster, action: Callable[[], None]) -> Outcome:
+def run_step(cluster: Cluster, action: Callable[[], None]) -> Outcome:
     started_ms = int(time.time() * 1000)
     cluster.set_balancer(True)
     action()
@@ -45,7 +45,7 @@ def _step(cluster: Cluster, action: Callable[[], None]) -> Outcome:
     return outcome(cluster.entry.admin("moves")["moves"], started_ms)
 
 
-def _run(subject: Subject, load: intervals.Load,
+def run_steps(subject: Subject, load: intervals.Load,
          steps: Sequence[Callable[[], Outcome]]) -> tuple[list[intervals.Interval], list[Outcome]]:
     """The intervals are: warm-up, control, add, control, drain, control."""
     outcomes = []
@@ -88,9 +88,9 @@ def _grow_and_shrink(subject: Subject, name: str, cluster: Cluster,
                      start_load: Callable[[], intervals.Load]) -> Iterator[Figure]:
     """Leaves three nodes, so that the cluster can be used again."""
     cluster.set_balancer(False)
-    measured, outcomes = _run(subject, start_load(), [
-        lambda: _step(cluster, cluster.add_and_fill),
-        lambda: _step(cluster, lambda: cluster.drain(cluster.nodes[-1]))])
+    measured, outcomes = run_steps(subject, start_load(), [
+        lambda: run_step(cluster, cluster.add_and_fill),
+        lambda: run_step(cluster, lambda: cluster.drain(cluster.nodes[-1]))])
     yield from figures(name, measured, outcomes)
     yield Figure(f"{name}: peak RSS, MiB", cluster.peak_rss_mib(), rss_target(subject.memory))
     cluster.remove_drained(cluster.nodes[-1])
@@ -138,7 +138,7 @@ def measure_http(subject: Subject) -> Iterator[Figure]:
         lambda: wrk.Load(cluster.entry.http, "mixed", _HTTP_CONNECTIONS, wrk.UNTIL_STOPPED, *data)))
 
 
-def _timed(action: Callable[[], None]) -> Outcome:
+def timed(action: Callable[[], None]) -> Outcome:
     started = time.monotonic()
     action()
     return Outcome(time.monotonic() - started)
@@ -149,6 +149,6 @@ def measure_valkey(subject: Subject) -> Iterator[Figure]:
     servers = subject.keep("valkey", lambda: valkey.cluster(subject.row_directory(), *data))
     workload = intervals.Workload("valkey", servers.primaries[0], *data, _PUT_PERCENT)
     load = intervals.NativeLoad(subject.tools.load, workload, rate=SMALL.rate(subject))
-    measured, outcomes = _run(subject, load, [lambda: _timed(servers.fill_spare),
-                                              lambda: _timed(servers.drain_spare)])
+    measured, outcomes = run_steps(subject, load, [lambda: timed(servers.fill_spare),
+                                              lambda: timed(servers.drain_spare)])
     yield from figures("Valkey rebalance", measured, outcomes, judged=False)

@@ -9,9 +9,10 @@ class Target(NamedTuple):
     limit: float
     is_minimum: bool
     of_release: bool = False  # the limit applies to the ratio of the current build to the release
+    of_other: bool = False  # likewise, to the build of --against
 
     def __str__(self) -> str:
-        unit = " x release" if self.of_release else ""
+        unit = " x release" if self.of_release else " x other" if self.of_other else ""
         return f"{'>=' if self.is_minimum else '<='} {number(self.limit)}{unit}"
 
     def is_met(self, values: list[float]) -> bool:
@@ -72,7 +73,10 @@ class Report:
             return ""
         if target.of_release and RELEASE not in self._builds:
             return "needs --baseline"
-        values = self._ratios(name) if target.of_release else self._values[name].get(CURRENT)
+        if target.of_other and OTHER not in self._builds:
+            return "needs --against"
+        relative = target.of_release or target.of_other
+        values = self._ratios(name) if relative else self._values[name].get(CURRENT)
         if not values:
             return "not measured"
         return "met" if target.is_met(values) else "MISSED"

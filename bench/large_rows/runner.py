@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from . import (embedded, expiry, http_rates, idle, memory, move, native, overload, rates, rebalance,
-               restart, space, tombstones)
+               restart, space, tail, tombstones)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -48,6 +48,13 @@ ROWS = {
     "restart": Row((restart.measure,), filled=True, max_rounds=2),
     "scale": Row((rebalance.FILLED.measure,), filled=True, max_rounds=None,
                  first=(rebalance.FILLED.find_peak,)),
+    "tail": Row((tail.FILLED.measure,), filled=True, max_rounds=None),
+    "tail-half": Row((tail.HALF_PEAK.measure,), filled=True, max_rounds=None,
+                     first=(tail.HALF_PEAK.find_peak,)),
+    "tail-idle": Row((tail.move_without_load,), filled=True, max_rounds=None),
+    "tail-backup": Row((tail.backup,), filled=True, max_rounds=None),
+    "tail-compact": Row((tail.compact,), filled=True, max_rounds=None),
+    "sustained": Row((tail.sustained_puts,), filled=True, max_rounds=None),
     "memory": Row((memory.measure,)),
     "http-small": Row(_beside_etcd(http_rates.SMALL), max_rounds=None),
     "http-txn": Row(_beside_etcd(http_rates.TRANSFERS), max_rounds=None),
@@ -61,6 +68,7 @@ ROWS = {
     "rebalance": Row((rebalance.SMALL.measure, PeerStep("valkey", rebalance.measure_valkey)),
                      max_rounds=None, first=(rebalance.SMALL.find_peak,)),
     "rebalance-http": Row((rebalance.measure_http,), max_rounds=None),
+    "tail-small": Row((tail.SMALL.measure,), max_rounds=None),
     "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
     "expiry": Row((expiry.in_one_shard, expiry.in_all_shards)),
@@ -69,7 +77,7 @@ ROWS = {
     "idle": Row((idle.idle_cpu,)),
     "shards": Row((idle.many_shards,)),
 }
-DEFAULT_ROWS = [name for name in ROWS if name != "scale"]
+DEFAULT_ROWS = [name for name in ROWS if name not in ("scale", "sustained")]
 
 
 def _start_and_warm_up(subject: Subject) -> Iterator[Figure]:

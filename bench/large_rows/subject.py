@@ -25,6 +25,7 @@ class Sizes:
     warm_up_s: float = 1
     control_s: int = 3  # of each control interval of a rebalance
     rate: int | None = None  # offered during a rebalance; by default half of the peak
+    sustained_s: int = 600
     rebalance_keys: int = 60_000
     native_keys: int = 50_000
     shard_counts: tuple[int, int, int, int] = (1, 16, 64, 256)
@@ -46,7 +47,8 @@ class Sizes:
 TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000, memory_phase_s=1,
              large_values=16, removed_keys=2000, space_keys=20_000, space_shards=1, space_wait_s=2,
              shards=8, idle_shards=128, idle_s=1, many_shards=128, warm_up_s=0.2, control_s=1,
-             rebalance_keys=2000, native_keys=500, shard_counts=(1, 2, 4, 8), move_mib=4)
+             rebalance_keys=2000, native_keys=500, shard_counts=(1, 2, 4, 8), move_mib=4,
+             sustained_s=2)
 
 
 class Build(NamedTuple):

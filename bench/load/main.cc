@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "bench/cluster/load/load_loop.h"
+#include "bench/load/http_pool.h"
 #include "bench/load/valkey_client.h"
 #include "decree/client.h"
 #include "kv/base/histogram.h"
@@ -29,11 +30,12 @@ using Sender = std::function<void(std::string_view key, std::optional<std::strin
 
 constexpr std::size_t kNoiseBytes = std::size_t{4} << 20;  // so that values do not compress
 constexpr std::string_view kUsage =
-    "Usage: decree-bench-load decree|valkey PORT KEYS VALUE_BYTES PUT_PERCENT rate|in-flight N\n";
+    "Usage: decree-bench-load decree|http|valkey PORT KEYS VALUE_BYTES PUT_PERCENT rate|in-flight N\n"
+    "With http, PORT may be a list such as 4780,4781.\n";
 
 struct Options {
-  bool valkey = false;
-  int port = 0;  // on loopback
+  std::string_view system;
+  std::vector<int> ports;  // on loopback
   std::uint64_t keys = 0;
   std::size_t value_bytes = 0;
   std::uint64_t put_percent = 0;
@@ -47,16 +49,26 @@ bool ParseNumber(std::string_view text, Number& number) {
   return error == std::errc() && end == text.end();
 }
 
+bool ParsePorts(std::string_view text, std::vector<int>& ports) {
+  for (;;) {
+    const std::size_t comma = text.find(',');
+    int& port = ports.emplace_back();
+    if (!ParseNumber(text.substr(0, comma), port) || port <= 0 || port >= 65536) return false;
+    if (comma == std::string_view::npos) return true;
+    text.remove_prefix(comma + 1);
+  }
+}
+
 std::optional<Options> ParseOptions(const std::vector<std::string_view>& words) {
   if (words.size() != 7) return std::nullopt;
   Options options;
-  options.valkey = words[0] == "valkey";
+  options.system = words[0];
   options.open_loop = words[5] == "rate";
   const bool valid =
-      (options.valkey || words[0] == "decree") && (options.open_loop || words[5] == "in-flight") &&
-      ParseNumber(words[1], options.port) && ParseNumber(words[2], options.keys) &&
+      (words[0] == "valkey" || words[0] == "decree" || words[0] == "http") && (options.open_loop || words[5] == "in-flight") &&
+      ParsePorts(words[1], options.ports) && ParseNumber(words[2], options.keys) &&
       ParseNumber(words[3], options.value_bytes) && ParseNumber(words[4], options.put_percent) &&
-      ParseNumber(words[6], options.amount) && options.port > 0 && options.port < 65536 &&
+      ParseNumber(words[6], options.amount) &&
       options.keys > 0 && options.keys <= 10'000'000'000 && options.put_percent <= 100 &&
       options.amount > 0;
   return valid ? std::optional(options) : std::nullopt;
@@ -94,6 +106,7 @@ class Load {
   struct Interval {
     Clock::time_point began;
     Histogram latency;
+    Histogram put_latency;
     std::uint64_t failed = 0;
   };
 
@@ -110,18 +123,19 @@ class Load {
       value = std::string_view(noise_).substr(random.Below(kNoiseBytes), options_.value_bytes);
     }
     send_(std::string("key").append(10 - digits.size(), '0').append(digits), value,
-          [this, due](std::string_view error) {
-            Record(due, error);
+          [this, due, put = value.has_value()](std::string_view error) {
+            Record(due, put, error);
             loop_.Answered();
           });
   }
 
-  void Record(Clock::time_point due, std::string_view error) {
+  void Record(Clock::time_point due, bool put, std::string_view error) {
     const auto latency = Clock::now() - due;
     const std::lock_guard lock(mutex_);
     auto interval = intervals_.rbegin();
     while (interval->began > due) ++interval;
     interval->latency.Record(latency);
+    if (put) interval->put_latency.Record(latency);
     if (!error.empty() && interval->failed++ == 0) std::cerr << "failed: " << error << std::endl;
   }
 
@@ -131,7 +145,8 @@ class Load {
     std::cout << R"({"rate":)" << static_cast<double>(latency.count() - interval.failed) / seconds
               << R"(,"failed":)" << interval.failed << R"(,"p50_ms":)"
               << static_cast<double>(latency.Percentile(50)) / 1e6 << R"(,"p99_ms":)"
-              << static_cast<double>(latency.Percentile(99)) / 1e6 << "}\n";
+              << static_cast<double>(latency.Percentile(99)) / 1e6 << R"(,"put_p99_ms":)"
+              << static_cast<double>(interval.put_latency.Percentile(99)) / 1e6 << "}\n";
   }
 
   const Options options_;
@@ -145,17 +160,18 @@ class Load {
 };
 
 // In both functions, the client's threads end before the load that they call is destroyed.
-int LoadValkey(const Options& options) {
+template <class OwnClient, class Ports>
+int LoadWith(const Options& options, const Ports& ports) {
   std::optional<Load> load;
-  ValkeyClient client(options.port);
-  load.emplace(options, std::bind_front(&ValkeyClient::Send, &client));
+  OwnClient client(ports);
+  load.emplace(options, std::bind_front(&OwnClient::Send, &client));
   load->Run();
   return 0;
 }
 
 int LoadDecree(const Options& options) {
   std::optional<Load> load;
-  auto db = Client::Connect("decree://127.0.0.1:" + std::to_string(options.port) + "/?timeout=10s");
+  auto db = Client::Connect("decree://127.0.0.1:" + std::to_string(options.ports.front()) + "/?timeout=10s");
   if (!db) {
     std::cerr << "error: " << db.error().ToString() << std::endl;
     return 1;
@@ -172,6 +188,12 @@ int LoadDecree(const Options& options) {
   return 0;
 }
 
+int Run(const Options& options) {
+  if (options.system == "valkey") return LoadWith<ValkeyClient>(options, options.ports.front());
+  if (options.system == "http") return LoadWith<HttpPool>(options, options.ports);
+  return LoadDecree(options);
+}
+
 }  // namespace
 }  // namespace decree::bench
 
@@ -181,6 +203,5 @@ int main(int argc, char** argv) {
     std::cerr << decree::bench::kUsage;
     return 2;
   }
-  return options->valkey ? decree::bench::LoadValkey(*options)
-                         : decree::bench::LoadDecree(*options);
+  return decree::bench::Run(*options);
 }

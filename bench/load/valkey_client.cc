@@ -1,28 +1,17 @@
 #include "bench/load/valkey_client.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <array>
 #include <boost/crc.hpp>
-#include <cstdlib>
-#include <iostream>
 #include <utility>
+
+#include "bench/load/loopback.h"
 
 namespace decree::bench {
 namespace {
 
 constexpr std::size_t kSlots = 16384;
-
-[[noreturn]] void Abort(std::string_view problem) {
-  std::cerr << "error: " << problem << std::endl;
-  std::_Exit(1);
-}
-
-void Require(bool condition, std::string_view problem) {
-  if (!condition) Abort(problem);
-}
 
 std::size_t SlotOf(std::string_view key) {
   boost::crc_optimal<16, 0x1021> xmodem;
@@ -79,17 +68,7 @@ void ValkeyClient::Route(Request request, std::optional<int> moved_to) {
 ValkeyClient::Connection& ValkeyClient::Connect(int port) {
   Connection& connection = connections_[port];
   if (connection.stream != nullptr) return connection;
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(static_cast<std::uint16_t>(port));
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  const int descriptor = socket(AF_INET, SOCK_STREAM, 0);
-  const int on = 1;
-  if (descriptor < 0) Abort("failed to create a socket");
-  Require(setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0 &&
-              connect(descriptor, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0,
-          "failed to connect to Valkey at port " + std::to_string(port));
-  connection.stream = fdopen(descriptor, "r");
+  connection.stream = fdopen(ConnectToLoopback(port), "r");
   Require(connection.stream != nullptr, "failed to allocate a stream");
   connection.reader = std::thread([this, &connection] { ReadReplies(connection); });
   return connection;

@@ -16,6 +16,7 @@
 #include "kv/engine/engine.h"
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/files.h"
+#include "kv/fs/io_pace.h"
 #include "kv/wal/log.h"
 
 namespace decree::store {
@@ -65,6 +66,10 @@ class Disk {
   // Runs a job that waits for the disk on one of its background threads (in the simulator: as a
   // task of its own). What is queued when the disk closes runs first. Any thread.
   virtual void RunInBackground(Task job) = 0;
+  // The same for a job that moves much data. It yields to requests, and repairs yield less.
+  virtual void RunPaced(IoPriority /*priority*/, Task job) { RunInBackground(std::move(job)); }
+  // A worker that serves requests ran a due task this much too late. Any thread.
+  virtual void OnWorkerDelay(Duration /*delay*/) {}
   // For a shutdown: from now on a write fails instead of waiting for space or a file descriptor,
   // and so does one that is waiting. Any thread.
   virtual void StopWaiting() {}

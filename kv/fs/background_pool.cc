@@ -2,8 +2,10 @@
 
 #include <pthread.h>
 #include <sched.h>
+#include <sys/prctl.h>
 
 #include <algorithm>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -148,6 +150,9 @@ bool BackgroundPool::RunFirst() {
 
 void BackgroundPool::Run() {
   running_here = this;
+  // Pauses are short, and the creating thread may have allowed its timers to be very late.
+  constexpr unsigned long kTimerSlackNs = 50'000;
+  ::prctl(PR_SET_TIMERSLACK, kTimerSlackNs);
   std::unique_lock lock(mutex_);
   std::condition_variable& wake = wakes_.emplace_back();
   for (;;) {
@@ -159,7 +164,10 @@ void BackgroundPool::Run() {
     Job job = std::move(jobs_.front());
     jobs_.pop_front();
     lock.unlock();
+    std::optional<PacedScope> paced;
+    if (on_demand_.scheduler) paced.emplace(*on_demand_.scheduler, on_demand_.priority);
     Finish(std::move(job));
+    paced.reset();
     lock.lock();
   }
 }

@@ -14,6 +14,7 @@
 
 #include "decree/result.h"
 #include "kv/base/executor.h"
+#include "kv/fs/io_scheduler.h"
 
 namespace decree::store {
 
@@ -46,8 +47,10 @@ class BackgroundPool {
   struct OnDemand {
     std::size_t max_threads = 1;
     const char* thread_name = "";
+    std::shared_ptr<IoScheduler> scheduler = {};  // if set, it paces the jobs
+    std::function<IoPriority()> priority = {};
   };
-  explicit BackgroundPool(OnDemand on_demand) : on_demand_(on_demand) {}
+  explicit BackgroundPool(OnDemand on_demand) : on_demand_(std::move(on_demand)) {}
   // Without threads: `later` runs a task later, on the caller's thread.
   explicit BackgroundPool(std::function<void(Task)> later);
   ~BackgroundPool() { Stop(); }

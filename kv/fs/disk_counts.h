@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "kv/base/histogram.h"
+#include "kv/base/time.h"
 
 namespace decree::store {
 
@@ -17,6 +18,9 @@ struct DiskCounts {
   std::uint64_t pending_bytes = 0;    // that RocksDB is yet to merge, as of its last flush or merge
   std::uint64_t stalls = 0;           // how often a replica's rows could take no more for a while
   std::uint64_t background_reads = 0;
+  double background_share = 1;  // see IoPace, now
+  Duration background_running{};
+  Duration background_paused{};
 };
 
 }  // namespace decree::store

@@ -5,6 +5,8 @@
 #include <cstring>
 #include <utility>
 
+#include "kv/fs/io_scheduler.h"
+
 namespace decree::store {
 
 Error SystemError(const std::string& what, const std::string& path, int error_number) {
@@ -50,6 +52,18 @@ Status ReplaceFile(Files& files, const std::string& path, std::string_view bytes
   if (Status synced = (*file)->Sync(); !synced) return synced;
   if (Status renamed = files.Rename(temporary, path); !renamed) return renamed;
   return files.SyncDirectory(DirectoryOf(path));
+}
+
+Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const std::string_view piece = bytes.substr(0, kWritePieceBytes);
+    if (Status written = file.WriteAt(offset, piece); !written) return written;
+    offset += piece.size();
+    bytes.remove_prefix(piece.size());
+    if (Status written = file.WriteOutAwaited(offset); !written) return written;
+    YieldToRequests();
+  }
+  return {};
 }
 
 Result<std::string> ReadWholeFile(Files& files, const std::string& path) {

@@ -43,6 +43,9 @@ class File {
   virtual Status Resize(std::uint64_t size) = 0;
   // Begins to write out what was written there, so that a later Sync has less to wait for.
   virtual void WriteOut(std::uint64_t /*offset*/, std::uint64_t /*size*/) {}
+  // The same for everything before `end`, after waiting for what is already being written. A
+  // failure counts as that of a Sync, which will not report it again.
+  virtual Status WriteOutAwaited(std::uint64_t /*end*/) { return {}; }
   virtual Status Sync() = 0;  // fdatasync
   virtual const std::string& path() const = 0;
 };
@@ -92,6 +95,10 @@ std::string DirectoryOf(const std::string& path);
 Status MakeDirectories(Files& files, const std::string& path);
 // Writes, syncs and renames into place: after a crash the old file or the new one.
 Status ReplaceFile(Files& files, const std::string& path, std::string_view bytes);
+// Background work writes to the device in pieces of this size, one at a time for each file, so
+// that a sync of the log never queues behind much.
+inline constexpr std::size_t kWritePieceBytes = std::size_t{128} << 10;
+Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes);
 Result<std::string> ReadWholeFile(Files& files, const std::string& path);
 
 }  // namespace decree::store

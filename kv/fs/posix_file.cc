@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/fs/io_scheduler.h"
 
 namespace decree::store {
 namespace {
@@ -114,6 +115,14 @@ class PosixFile : public File {
                       SYNC_FILE_RANGE_WRITE);
   }
 
+  Status WriteOutAwaited(std::uint64_t end) override {
+    constexpr unsigned kFlags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
+    if (::sync_file_range(fd_, 0, static_cast<off_t>(end), kFlags) == 0) return {};
+    const bool unsupported = errno == ENOSYS || errno == EINVAL || errno == EOPNOTSUPP ||
+                             errno == EPERM;  // from a system call filter
+    return unsupported ? Status() : SystemError("sync_file_range", path_, errno);
+  }
+
   Status Sync() override {
     if (::fdatasync(fd_) != 0) return SystemError("fdatasync", path_, errno);
     return {};
@@ -189,6 +198,13 @@ class PosixFiles : public Files {
 
   Status RemoveTree(const std::string& path) override {
     std::error_code error;
+    // One file at a time, because freeing its blocks occupies the device.
+    if (fs::is_directory(fs::symlink_status(path, error))) {
+      for (fs::directory_iterator it(path, error), end; !error && it != end; it.increment(error)) {
+        ::unlink(it->path().c_str());
+        YieldToRequests();
+      }
+    }
     fs::remove_all(path, error);
     if (error) return SystemError("remove", path, error.value());
     return {};

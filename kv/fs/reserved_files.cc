@@ -43,6 +43,9 @@ class ReservedFile : public File {
   void WriteOut(std::uint64_t offset, std::uint64_t size) override {
     file_->WriteOut(offset, size);
   }
+  Status WriteOutAwaited(std::uint64_t end) override {
+    return AsSyncResult(file_->WriteOutAwaited(end));
+  }
   const std::string& path() const override { return file_->path(); }
 
  private:

@@ -30,6 +30,14 @@ std::size_t RoughBytes(const consensus::Persist& record) {
   return bytes;
 }
 
+bool HasClientWrites(ReplicaKey key, const consensus::Persist& record) {
+  const auto is_batch = [](const auto& entry) {
+    return entry.decree.kind == consensus::DecreeKind::kCommandBatch;
+  };
+  return key.shard != kPlacementShard && (std::ranges::any_of(record.votes, is_batch) ||
+                                          std::ranges::any_of(record.chosen, is_batch));
+}
+
 }  // namespace
 
 Result<std::unique_ptr<FileLog>> FileLog::Open(FileLogOptions options) {
@@ -301,13 +309,19 @@ void FileLog::Turn(Items items) {
   written_ = 0;
 }
 
-Status FileLog::Sync() {
+Status FileLog::Sync(const Items& items) {
   if (options_.later) return appender_.Sync();
   const auto begun = std::chrono::steady_clock::now();
   Status synced = appender_.Sync();
   const auto ended = std::chrono::steady_clock::now();
   usual_sync_ += (ended - begun - usual_sync_) / kUsualOf;
   if (ended - begun > kStall) stalled_at_ = ended;
+  const auto of_clients = [](const Item& item) {
+    return !item.forwarded && HasClientWrites(item.key, item.record);
+  };
+  if (options_.on_client_sync && std::ranges::any_of(items, of_clients)) {
+    options_.on_client_sync(ended - begun);
+  }
   const std::lock_guard lock(state_mutex_);
   syncs_.Record(ended - begun);
   return synced;
@@ -348,7 +362,7 @@ void FileLog::Commit(Items& items) {
     written_ += place->bytes;
   }
   if (!failed_) {
-    const Status synced = Sync();
+    const Status synced = Sync(items);
     const bool no_space = !synced && synced.error() == Errc::kNoSpace && options_.waits_for_space;
     if (no_space && in_spare_time_) return Requeue(items);
     if (!synced) Fail(synced.error());

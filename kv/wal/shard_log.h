@@ -33,6 +33,7 @@ struct FileLogOptions {
   std::uint64_t segment_bytes = std::uint64_t{16} << 20;
   std::uint64_t goal_bytes = std::uint64_t{256} << 20;
   std::function<void(const Error&)> on_failure;  // once, on whose thread writes, before any report
+  std::function<void(Duration)> on_client_sync;  // how long a sync of client writes took
   std::shared_ptr<Files> files = SystemFiles();
   // Whoever appends may write and sync by himself in his spare time (kv/base/spare_time.h), while
   // the disk is quick. One that hangs holds him up, so not where he has other disks to see to.
@@ -96,7 +97,7 @@ class FileLog : public Log {
   void Mark();
   void TurnLater();
   void Commit(Items& items);
-  Status Sync();
+  Status Sync(const Items& items);
   Result<LogPlace> Write(const Item& item);
   void Publish(const Item* items, const Places& places);
   void Note(const Item& item, const LogPlace& place);

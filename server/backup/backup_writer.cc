@@ -162,8 +162,8 @@ Result<BackupFile> BackupWriter::Impl::Fetch(const std::string& path, const Back
     const Result<std::string> bytes = source.read(file, got.bytes);
     if (!bytes) return bytes.error();
     if (bytes->empty()) break;
-    if (Status written = (*out)->WriteAt(got.bytes, *bytes); !written) return written.error();
-    (*out)->WriteOut(got.bytes, bytes->size());
+    const Status written = store::WriteInPieces(**out, got.bytes, *bytes);
+    if (!written) return written.error();
     sum.Add(*bytes);
     got.bytes += bytes->size();
   }

@@ -61,7 +61,7 @@ struct NodeFigures {
   std::vector<PeerFigures> peers;
   HostTimes times;
   MoveCounts ended_moves;  // while this node led the placement group
-  double move_share = 1;   // of the rate of moves: what the requests here bear
+  double move_share = 1;   // the lowest background share of a disk, at most 1
   // Only the placement leader knows.
   struct Placement {
     ClusterCounts cluster;

@@ -102,7 +102,7 @@ struct NodeReport {
   std::vector<DiskReport> disks;
   std::vector<ReplicaReport> replicas;
   std::uint64_t map_version = 0;    // what this node has
-  double move_share = 1;            // of the rate of moves: what its requests bear (move_pace.h)
+  double move_share = 1;            // only releases before 0.3.0 change or read it
   std::string admin_http;           // host:port of its administration, if that has its own
   rebalance::TokensVersion tokens;  // what this node has
   bool guarded = false;             // its doors ask who comes
@@ -122,7 +122,7 @@ struct ReportAnswer {
   std::optional<ShardMap> map;  // set if newer than the reporter's
   std::vector<NodeId> silent;   // have not reported for suspect_after: whom they lead may sleep
   std::uint64_t move_rate_bytes_per_s = 0;  // the setting; 0: no limit
-  // PlacementLeader::PartInMoves of the reporter.
+  // Only releases before 0.3.0 set or read these two.
   bool moving = false;
   double move_share = 1;
   bool removed = false;                        // the reporter was removed from the cluster

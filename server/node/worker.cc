@@ -413,8 +413,22 @@ bool Worker::CountRequest(Method method, Instant arrived) {
                      method == Method::kReadBatch;
   if (!reads && method != Method::kWrite) return false;
   purge_budget_.OnClientRequest(arrived);
+  SampleDelay(arrived);
   std::uint64_t& asked = reads ? times_.reads_asked : times_.writes_asked;
   return ++asked <= kAllTimed || asked % kSampled == 0;
+}
+
+// A timer is late by as much as a request would have waited for this thread.
+void Worker::SampleDelay(Instant now) {
+  constexpr Duration kInterval = 20ms;
+  if (std::exchange(sampling_delay_, true)) return;
+  executor_->RunAt(now + kInterval, [this, due = now + kInterval] {
+    sampling_delay_ = false;
+    const Duration delay = executor_->Now() - due;
+    times_.worker_delays.Record(delay);
+    if (closed_) return;
+    for (store::Disk* disk : node_->disks) disk->OnWorkerDelay(delay);
+  });
 }
 
 // Refusals are not counted: they are quick, whatever the load.

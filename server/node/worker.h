@@ -90,6 +90,7 @@ class Worker : public HostEnv {
   void CallHere(RpcRequest request, RpcReply reply);
   void Receive(std::vector<consensus::Envelope>&& envelopes);
   bool CountRequest(Method method, Instant arrived);
+  void SampleDelay(Instant now);
   void HandleWrite(RpcRequest&& request, WriteReply&& reply);
   void Handle(RpcRequest&& request, RpcReply&& reply);
   void TimeRead(Instant arrived, RpcReply& reply);
@@ -110,6 +111,7 @@ class Worker : public HostEnv {
   Instant timer_ = kNever;
   std::vector<consensus::Envelope> outbox_;
   bool flush_posted_ = false;
+  bool sampling_delay_ = false;
   bool closed_ = false;
   std::set<const store::Disk*> closed_disks_;
   std::map<const store::Disk*, ConcurrencyLimit> loads_;  // of replicas that are being opened

@@ -67,7 +67,7 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
 EDGE_FILES = ["kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
-              "kv/fs/background_pool*", "kv/engine/row_buffer*",
+              "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
               "server/node/replica/read_door*"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).

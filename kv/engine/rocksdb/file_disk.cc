@@ -1,5 +1,6 @@
 #include "kv/engine/rocksdb/file_disk.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/check.h"
@@ -24,6 +25,7 @@ struct Parts {
   std::shared_ptr<Files> staging_files;  // a snapshot must not use up the reserve
   DiskIdentity identity;
   std::shared_ptr<FailureMark> failure;
+  std::shared_ptr<IoScheduler> scheduler = std::make_shared<IoScheduler>();
   EnginePools pools;
   std::unique_ptr<FileDiskRows> rows;
   std::unique_ptr<FileDiskFacts> facts;
@@ -40,6 +42,8 @@ class FileDisk : public Disk {
     parts_.metadata_jobs->Stop();
     parts_.pools.reads->Stop();
     parts_.pools.compactions->Stop();
+    parts_.pools.repairs->Stop();
+    parts_.pools.paced->Stop();
     parts_.pools.jobs->Stop();
   }
 
@@ -77,6 +81,11 @@ class FileDisk : public Disk {
   }
 
   void RunInBackground(Task job) override { parts_.pools.jobs->Submit(nullptr, std::move(job)); }
+  void RunPaced(IoPriority priority, Task job) override {
+    const auto& pool = priority == IoPriority::kNormal ? parts_.pools.paced : parts_.pools.repairs;
+    pool->Submit(nullptr, std::move(job));
+  }
+  void OnWorkerDelay(Duration delay) override { parts_.scheduler->OnWorkerDelay(delay); }
   void StopWaiting() override {
     parts_.reserve->AllowWaiting(false);
     parts_.log->StopWaiting();
@@ -117,6 +126,7 @@ class FileDisk : public Disk {
 std::shared_ptr<RocksShared> MakeShared(const FileDiskOptions& options, const Parts& parts) {
   RocksSharedOptions shared;
   shared.reserve = parts.reserve;
+  shared.scheduler = parts.scheduler;
   shared.on_failure = [failure = parts.failure](const Error& error) { failure->Leave(error); };
   shared.block_cache_bytes = options.block_cache_bytes;
   shared.write_buffer_bytes = options.write_buffer_bytes;
@@ -138,6 +148,9 @@ Status OpenLog(const FileDiskOptions& options, bool create, Parts* parts) {
   log_options.on_failure = [failure = parts->failure](const Error& error) {
     failure->Leave(error);
   };
+  log_options.on_client_sync = [scheduler = parts->scheduler](Duration took) {
+    scheduler->OnSync(took);
+  };
   log_options.files = options.files;
   log_options.in_spare_time = options.only_disk;
   log_options.waits_for_space = true;
@@ -148,18 +161,25 @@ Status OpenLog(const FileDiskOptions& options, bool create, Parts* parts) {
   return {};
 }
 
-EnginePools MakePools(const FileDiskOptions& options) {
+EnginePools MakePools(const FileDiskOptions& options,
+                      const std::shared_ptr<IoScheduler>& scheduler) {
   using OnDemand = BackgroundPool::OnDemand;
   if (options.later) return {std::make_shared<BackgroundPool>(options.later)};
-  return {std::make_shared<BackgroundPool>(static_cast<std::size_t>(options.background_threads)),
+  const auto threads = static_cast<std::size_t>(std::max(1, options.background_threads));
+  const auto paced = [&](const char* name, IoPriority priority) {
+    return std::make_shared<BackgroundPool>(
+        OnDemand{threads, name, scheduler, [priority] { return priority; }});
+  };
+  return {std::make_shared<BackgroundPool>(threads),
           std::make_shared<BackgroundPool>(OnDemand{kMaxReadThreads, "decree-read"}),
-          std::make_shared<BackgroundPool>(OnDemand{1, "decree-compact"})};
+          std::make_shared<BackgroundPool>(OnDemand{1, "decree-compact"}),
+          paced("decree-paced", IoPriority::kNormal), paced("decree-repair", IoPriority::kHigh)};
 }
 
 Status OpenParts(const FileDiskOptions& options, Parts* parts) {
   const bool create = parts->identity.fresh;
   const auto shared = MakeShared(options, *parts);
-  parts->pools = MakePools(options);
+  parts->pools = MakePools(options, parts->scheduler);
   const std::uint64_t open_files =
       options.open_files != 0 ? options.open_files : OpenFileLimit() / 2;
   parts->rows =

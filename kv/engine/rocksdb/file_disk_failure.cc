@@ -8,7 +8,8 @@ bool IsFailedSync(const Error& error) {
     return error.detail().starts_with(call + " ") ||
            error.detail().find("IO error: While " + call) != std::string::npos;
   };
-  return error == Errc::kIo && (names("fsync") || names("fdatasync"));
+  return error == Errc::kIo && (names("fsync") || names("fdatasync") ||
+                                names("sync_file_range"));
 }
 
 Status FailureMark::Check() const {

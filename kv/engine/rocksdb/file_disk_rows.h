@@ -39,6 +39,7 @@ class FileDiskRows {
   // checksums are given are not read.
   Status CheckStaged(const std::string& staged, const FileChecksums& sums);
   void Count(DiskCounts& counts) const { shared_->Count(counts); }
+  const EnginePools& pools() const { return pools_; }
   void AllowBlobFiles() { shared_->AllowBlobFiles(); }
   void CloseIdleDatabases() { databases_->CloseIdle(shared_->Now()); }
   SpaceDemand Demand() const { return shared_->Demand(); }

@@ -4,6 +4,8 @@
 #include <mutex>
 #include <utility>
 
+#include "kv/base/own_thread.h"
+#include "kv/engine/rocksdb/file_disk_failure.h"
 #include "kv/engine/rocksdb/file_disk_rows.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/fs/staged_file.h"
@@ -17,12 +19,19 @@ class FileStaging : public Staging {
  public:
   FileStaging(FileDiskRows& rows, std::shared_ptr<Files> files, ReplicaKey key,
               std::string directory)
-      : rows_(rows), files_(std::move(files)), key_(key), directory_(std::move(directory)) {}
+      : rows_(rows),
+        files_(std::move(files)),
+        removals_(rows.pools().paced),
+        key_(key),
+        directory_(std::move(directory)) {}
 
   // Committed: the directory has moved away; else: dropped. An answer that is still awaited may
   // hold it for longer than its disk lives.
   ~FileStaging() override {
-    [[maybe_unused]] const Status best_effort = files_->RemoveTree(directory_);
+    const auto remove = [files = files_, directory = directory_] {
+      [[maybe_unused]] const Status best_effort = files->RemoveTree(directory);
+    };
+    if (!on_own_thread || !removals_->Submit(nullptr, remove)) remove();
   }
 
   Status Append(const std::string& file, std::uint64_t offset, std::string_view bytes) override {
@@ -40,13 +49,11 @@ class FileStaging : public Staging {
     Received& received = received_[file];
     open.writing = true;
     lock.unlock();
-    Status written = open.file->WriteAt(offset, bytes);
-    if (written) {
-      open.file->WriteOut(offset, bytes.size());
-      received.Add(offset, bytes);
-    }
+    Status written = WriteInPieces(*open.file, offset, bytes);
+    if (written) received.Add(offset, bytes);
     lock.lock();
     open.writing = false;
+    if (!written && IsFailedSync(written.error())) synced_ = written;
     return written;
   }
 
@@ -204,6 +211,7 @@ class FileStaging : public Staging {
 
   FileDiskRows& rows_;
   const std::shared_ptr<Files> files_;
+  const std::shared_ptr<BackgroundPool> removals_;  // for a worker, which must not wait
   const ReplicaKey key_;
   const std::string directory_;
   std::mutex mutex_;  // between Appends

@@ -80,7 +80,7 @@ class LazyEngine : public Engine {
     OnWritable(layers, &Engine::Compact, std::move(done));
   }
   void RunInBackground(std::function<void()> job) override {
-    options().pools.jobs->Submit(options().use, std::move(job));
+    options().pools.paced->Submit(options().use, std::move(job));
   }
 
   std::uint64_t ApproximateBytes() const override {
@@ -94,7 +94,7 @@ class LazyEngine : public Engine {
   const LazyDatabase::Options& options() const { return database_->options(); }
 
   void SucceedLater(Done done) {
-    if (done) RunInBackground([done = std::move(done)] { done({}); });
+    if (done) options().pools.jobs->Submit(options().use, [done = std::move(done)] { done({}); });
   }
 
   // The job holds database_, so that the rows count as open until it has ended.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/fs/io_scheduler.h"
 
 namespace decree::store {
 namespace {
@@ -45,6 +46,9 @@ class TableFile : public rocksdb::FSRandomAccessFile {
     std::optional<BlobOpenings::Scope> opening;
     const int reads_left = opening_reads_ > 0 ? opening_reads_.fetch_sub(1) : 0;
     if (reads_left > 0) opening.emplace(*openings_, file_->path());
+    // RocksDB holds a lock while it opens a table, and does not read the first block for that.
+    if (reads_left <= 0 && offset == 0) opened_ = true;
+    if (opened_) YieldToRequests();
     int open_error = 0;
     const auto fd = file_->Open(&open_error);
     if (!fd) return TableError("cannot open " + file_->path(), open_error);
@@ -94,6 +98,7 @@ class TableFile : public rocksdb::FSRandomAccessFile {
   const std::unique_ptr<CachedFile> file_;
   const std::shared_ptr<BlobOpenings> openings_;
   mutable std::atomic<int> opening_reads_{2};  // a blob file's header and footer
+  mutable std::atomic<bool> opened_{false};
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <cstdlib>
 #include <map>
 #include <mutex>
 #include <set>
@@ -42,6 +43,9 @@ class RocksCounts : public rocksdb::EventListener {
     Tables tables;
     db.GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &tables.pending);
     tables.bytes = LiveFileBytes(db);
+    std::string level0;
+    db.GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &level0);
+    tables.level0 = std::strtoull(level0.c_str(), nullptr, 10);
     std::lock_guard lock(mutex_);
     pending_ += tables.pending - std::exchange(tables_[&db], tables).pending;
     FindLargest();
@@ -65,6 +69,7 @@ class RocksCounts : public rocksdb::EventListener {
   std::uint64_t background_reads() const { return background_reads_; }
   std::uint64_t pending_bytes() const { return pending_; }
   std::uint64_t largest_database_bytes() const { return largest_; }
+  std::uint64_t most_level0_tables() const { return most_level0_; }  // of any one database
   bool flush_lacks_space() const {
     std::lock_guard lock(mutex_);
     return !refused_flushes_.empty();
@@ -74,12 +79,18 @@ class RocksCounts : public rocksdb::EventListener {
   struct Tables {
     std::uint64_t bytes = 0;
     std::uint64_t pending = 0;  // bytes that are yet to be compacted
+    std::uint64_t level0 = 0;
   };
 
   void FindLargest() {
     std::uint64_t largest = 0;
-    for (const auto& [db, tables] : tables_) largest = std::max(largest, tables.bytes);
+    std::uint64_t most_level0 = 0;
+    for (const auto& [db, tables] : tables_) {
+      largest = std::max(largest, tables.bytes);
+      most_level0 = std::max(most_level0, tables.level0);
+    }
     largest_ = largest;
+    most_level0_ = most_level0;
   }
 
   std::atomic<std::uint64_t> flushed_{0};
@@ -87,6 +98,7 @@ class RocksCounts : public rocksdb::EventListener {
   std::atomic<std::uint64_t> stalls_{0};
   std::atomic<std::uint64_t> background_reads_{0};
   std::atomic<std::uint64_t> largest_{0};
+  std::atomic<std::uint64_t> most_level0_{0};
   std::atomic<std::uint64_t> pending_{0};  // summed over tables_
   mutable std::mutex mutex_;
   std::map<const rocksdb::DB*, Tables> tables_;

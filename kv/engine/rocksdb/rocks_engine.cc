@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "kv/engine/rocksdb/rocks_blobs.h"
+#include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_view.h"
@@ -260,7 +261,8 @@ void RocksEngine::Flush(Done done) {
 
 void RocksEngine::Checkpoint(SnapshotDone done) {
   static std::atomic<std::uint64_t> number{0};
-  const std::string directory = staging_ + "/frozen-" + std::to_string(++number);
+  const std::string directory =
+      staging_ + "/" + std::string(kCheckpointPrefix) + std::to_string(++number);
   const auto shared_done = std::make_shared<SnapshotDone>(std::move(done));
   const bool queued =
       pools_.jobs->Submit(database_->use(), [database = database_, shared_done, directory] {
@@ -272,7 +274,7 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
 }
 
 void RocksEngine::RunInBackground(std::function<void()> job) {
-  pools_.jobs->Submit(database_->use(), std::move(job));
+  pools_.paced->Submit(database_->use(), std::move(job));
 }
 
 std::uint64_t RocksEngine::ApproximateBytes() const { return database_->bytes(); }

@@ -84,6 +84,9 @@ struct EnginePools {
   std::shared_ptr<BackgroundPool> jobs;
   std::shared_ptr<BackgroundPool> reads = jobs;
   std::shared_ptr<BackgroundPool> compactions = jobs;
+  // For long work, which the disk's IoScheduler paces with IoPriority::kNormal and kHigh.
+  std::shared_ptr<BackgroundPool> paced = jobs;
+  std::shared_ptr<BackgroundPool> repairs = jobs;
 };
 
 class RocksEngine : public Engine {

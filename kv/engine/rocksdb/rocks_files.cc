@@ -17,6 +17,14 @@ bool IsOptions(const std::string& path) {
   return path.compare(name, 8, "OPTIONS-") == 0;
 }
 
+bool IsCheckpoint(std::string_view directory) {
+  return directory.substr(directory.rfind('/') + 1).starts_with(kCheckpointPrefix);
+}
+
+bool NeedsNoSync(const std::string& path) {
+  return IsOptions(path) || IsCheckpoint(std::string_view(path).substr(0, path.rfind('/')));
+}
+
 class UnsyncedFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
@@ -30,14 +38,18 @@ class UnsyncedFile : public rocksdb::FSWritableFileOwnerWrapper {
 
 class Directory : public rocksdb::FSDirectoryWrapper {
  public:
-  using FSDirectoryWrapper::FSDirectoryWrapper;
+  Directory(std::unique_ptr<rocksdb::FSDirectory> directory, bool checkpoint)
+      : FSDirectoryWrapper(std::move(directory)), checkpoint_(checkpoint) {}
   rocksdb::IOStatus FsyncWithDirOptions(const rocksdb::IOOptions& options,
                                         rocksdb::IODebugContext* debug,
                                         const rocksdb::DirFsyncOptions& why) override {
     const bool renamed = why.reason == rocksdb::DirFsyncOptions::kFileRenamed;
-    if (renamed && IsOptions(why.renamed_new_name)) return rocksdb::IOStatus::OK();
+    if (checkpoint_ || (renamed && IsOptions(why.renamed_new_name))) return rocksdb::IOStatus::OK();
     return FSDirectoryWrapper::FsyncWithDirOptions(options, debug, why);
   }
+
+ private:
+  const bool checkpoint_;
 };
 
 }  // namespace
@@ -67,7 +79,7 @@ rocksdb::IOStatus RocksFiles::NewWritableFile(const std::string& path,
                                               std::unique_ptr<rocksdb::FSWritableFile>* file,
                                               rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus opened = Retryable(target()->NewWritableFile(path, options, file, debug));
-  if (opened.ok() && IsOptions(path)) *file = std::make_unique<UnsyncedFile>(std::move(*file));
+  if (opened.ok() && NeedsNoSync(path)) *file = std::make_unique<UnsyncedFile>(std::move(*file));
   return opened;
 }
 
@@ -76,7 +88,7 @@ rocksdb::IOStatus RocksFiles::NewDirectory(const std::string& path,
                                            std::unique_ptr<rocksdb::FSDirectory>* directory,
                                            rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus opened = Retryable(target()->NewDirectory(path, options, directory, debug));
-  if (opened.ok()) *directory = std::make_unique<Directory>(std::move(*directory));
+  if (opened.ok()) *directory = std::make_unique<Directory>(std::move(*directory), IsCheckpoint(path));
   return opened;
 }
 

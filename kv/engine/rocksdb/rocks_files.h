@@ -8,9 +8,14 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace decree::store {
+
+// Begins the name of a checkpoint's directory. Nothing in it is synced: it is deleted at the next
+// start, and a replica that takes its files syncs them itself.
+inline constexpr std::string_view kCheckpointPrefix = "frozen-";
 
 class RocksFiles : public rocksdb::FileSystemWrapper {
  public:

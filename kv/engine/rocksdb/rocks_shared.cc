@@ -43,17 +43,19 @@ class SinkLogger : public rocksdb::Logger {
 };
 
 std::shared_ptr<rocksdb::Env> OwnEnv(std::shared_ptr<rocksdb::FileSystem> files,
-                                     const RocksSharedOptions& options, ReserveUse tables) {
+                                     const RocksSharedOptions& options, ReserveUse tables,
+                                     std::shared_ptr<RocksThreads> threads) {
   if (options.reserve) files = RocksFilesWithReserve(files, options.reserve, tables);
-  return rocksdb::NewCompositeEnv(std::make_shared<RocksFiles>(files));
+  return NewScheduledEnv(std::make_shared<RocksFiles>(files), std::move(threads));
 }
 
 std::shared_ptr<rocksdb::Env> RowEnv(const std::shared_ptr<FileCache>& tables,
                                      const std::shared_ptr<BlobOpenings>& openings,
-                                     const RocksSharedOptions& options) {
+                                     const RocksSharedOptions& options,
+                                     std::shared_ptr<RocksThreads> threads) {
   const auto files = std::make_shared<ReplicaFiles>();
   return OwnEnv(std::make_shared<NonBlockingFiles>(files, tables, openings), options,
-                ReserveUse::kTables);
+                ReserveUse::kTables, std::move(threads));
 }
 
 // On closing a read-only instance, some versions of RocksDB 11 delete the tables that it does not
@@ -68,8 +70,10 @@ class FilesWithoutDelete : public rocksdb::FileSystemWrapper {
   }
 };
 
-std::shared_ptr<rocksdb::Env> WithoutDelete(const rocksdb::Env& env) {
-  return rocksdb::NewCompositeEnv(std::make_shared<FilesWithoutDelete>(env.GetFileSystem()));
+std::shared_ptr<rocksdb::Env> WithoutDelete(const rocksdb::Env& env,
+                                            std::shared_ptr<RocksThreads> threads) {
+  return NewScheduledEnv(std::make_shared<FilesWithoutDelete>(env.GetFileSystem()),
+                         std::move(threads));
 }
 
 // Snapshots, backups and data directories pass between builds with different RocksDB versions, so
@@ -91,23 +95,62 @@ std::shared_ptr<rocksdb::TableFactory> RowTableFactory(std::shared_ptr<rocksdb::
   table.cache_usage_options.options_overrides[rocksdb::CacheEntryRole::kBlockBasedTableReader]
       .charged = rocksdb::CacheEntryRoleOptions::Decision::kEnabled;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  // A get that misses the cache reads one partition. A whole filter can have megabytes.
+  table.partition_filters = true;
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.metadata_block_size = 16 << 10;
   return std::shared_ptr<rocksdb::TableFactory>(rocksdb::NewBlockBasedTableFactory(table));
+}
+
+// The cache drops an entry that is larger than its shard, and tables that earlier releases wrote
+// have whole filters. A shard keeps at least 4 MiB when open databases shrink the cache.
+std::shared_ptr<rocksdb::Cache> NewBlockCache(std::uint64_t bytes) {
+  constexpr std::uint64_t kMinShardBytes = std::uint64_t{16} << 20;
+  constexpr int kMaxShardBits = 6;
+  int shard_bits = 0;
+  while (shard_bits < kMaxShardBits && bytes >> (shard_bits + 1) >= kMinShardBytes) ++shard_bits;
+  return rocksdb::NewLRUCache(bytes, shard_bits);
 }
 
 }  // namespace
 
 RocksShared::RocksShared(const RocksSharedOptions& options)
     : options_(options),
-      cache_(rocksdb::NewLRUCache(options.block_cache_bytes)),
+      cache_(NewBlockCache(options.block_cache_bytes)),
       row_tables_(RowTableFactory(cache_)),
       write_buffers_(std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes)),
       logger_(std::make_shared<SinkLogger>(options.log)),
-      row_env_(options.env ? options.env : RowEnv(tables_, blob_openings_, options)),
-      read_only_env_(options.env ? options.env : WithoutDelete(*row_env_)),
+      threads_(options.env ? nullptr : MakeThreads()),
+      row_env_(options.env ? options.env : RowEnv(tables_, blob_openings_, options, threads_)),
+      read_only_env_(options.env ? options.env : WithoutDelete(*row_env_, threads_)),
       env_(options.env ? options.env
-                       : OwnEnv(rocksdb::FileSystem::Default(), options, ReserveUse::kEssential)) {
-  env_->IncBackgroundThreadsIfNeeded(options.background_threads, rocksdb::Env::LOW);
-  env_->IncBackgroundThreadsIfNeeded(1, rocksdb::Env::HIGH);
+                       : OwnEnv(rocksdb::FileSystem::Default(), options, ReserveUse::kEssential,
+                                threads_)) {}
+
+// The threads end before the members that the priorities read.
+std::shared_ptr<RocksThreads> RocksShared::MakeThreads() {
+  return NewRocksThreads({options_.scheduler,
+                          static_cast<std::size_t>(std::max(1, options_.background_threads)),
+                          [this] { return FlushPriority(); },
+                          [this] { return CompactionPriority(); }});
+}
+
+IoPriority RocksShared::FlushPriority() const {
+  // The node delays writes when the rows that wait for a flush reach a third of its limit. That
+  // limit counts each row twice, because it is also in the log.
+  const std::size_t all = write_buffers_->memory_usage();
+  const std::size_t waiting = all - std::min(all, write_buffers_->mutable_memtable_memory_usage());
+  return waiting > all / 8 || disk_full() ? IoPriority::kUrgent : IoPriority::kHigh;
+}
+
+// Level 0 is compacted from 4 tables on, and writes stall at 20. RocksDB compacts the level that is
+// furthest over its size first, so debt at any level shows here.
+IoPriority RocksShared::CompactionPriority() const {
+  constexpr std::uint64_t kBehind = 7;
+  constexpr std::uint64_t kFarBehind = 10;
+  const std::uint64_t tables = counts_->most_level0_tables();
+  if (tables >= kFarBehind || disk_full()) return IoPriority::kUrgent;
+  return tables >= kBehind ? IoPriority::kHigh : IoPriority::kNormal;
 }
 
 rocksdb::Options RocksShared::CommonOptions() const {
@@ -172,6 +215,8 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.allow_concurrent_memtable_write = false;  // one writer
   options.enable_write_thread_adaptive_yield = false;
   options.avoid_flush_during_shutdown = true;
+  // The last reader of a replaced table may be a worker, which must not wait for its deletion.
+  options.avoid_unnecessary_blocking_io = threads_ != nullptr;
   options.enable_blob_files = blob_files_;
   options.min_blob_size = kMinBlobBytes;
   options.blob_file_size = std::uint64_t{32} << 20;
@@ -217,6 +262,7 @@ void RocksShared::Count(DiskCounts& counts) const {
   counts.pending_bytes = counts_->pending_bytes();
   counts.stalls = counts_->stalls();
   counts.background_reads = counts_->background_reads();
+  options_.scheduler->Count(counts);
 }
 
 SpaceDemand RocksShared::Demand() const {

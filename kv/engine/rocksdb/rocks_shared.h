@@ -21,6 +21,7 @@
 #include "kv/base/log_sink.h"
 #include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/rocks_counts.h"
+#include "kv/engine/rocksdb/rocks_scheduling.h"
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/file_cache.h"
 #include "kv/fs/file_reserve.h"
@@ -46,6 +47,7 @@ struct RocksSharedOptions {
   // Each open database reduces the block cache by this much, down to a quarter of its size.
   std::uint64_t cache_charge_bytes = 0;
   std::shared_ptr<FileReserve> reserve;  // none: lack of space stops a database
+  std::shared_ptr<IoScheduler> scheduler = std::make_shared<IoScheduler>();
 };
 
 class RocksShared {
@@ -69,6 +71,8 @@ class RocksShared {
   bool disk_full() const;
   // kBusy if a write of that size to the facts would have to wait for space.
   Status CheckRoom(std::uint64_t bytes, const std::string& path) const;
+  IoPriority FlushPriority() const;
+  IoPriority CompactionPriority() const;
   RocksCounts& counts() const { return *counts_; }
   // Of the rows. Returns when they are durable.
   rocksdb::Status Flush(rocksdb::DB& db) const;
@@ -82,6 +86,7 @@ class RocksShared {
  private:
   rocksdb::Options CommonOptions() const;
   void CountDatabases(int change);
+  std::shared_ptr<RocksThreads> MakeThreads();
 
   const RocksSharedOptions options_;
   const std::shared_ptr<rocksdb::Cache> cache_;
@@ -91,9 +96,10 @@ class RocksShared {
   const std::shared_ptr<rocksdb::Logger> logger_;
   const std::shared_ptr<FileCache> tables_ = std::make_shared<FileCache>(SIZE_MAX);
   const std::shared_ptr<BlobOpenings> blob_openings_ = std::make_shared<BlobOpenings>();
+  const std::shared_ptr<RocksThreads> threads_;  // null with options_.env
   const std::shared_ptr<rocksdb::Env> row_env_;
   const std::shared_ptr<rocksdb::Env> read_only_env_;
-  const std::shared_ptr<rocksdb::Env> env_;  // its threads serve every database of the process
+  const std::shared_ptr<rocksdb::Env> env_;
   std::atomic<bool> blob_files_{false};
   std::mutex databases_mutex_;
   int databases_ = 0;

@@ -167,6 +167,9 @@ void Add(Text& text, const node::HostTimes& times) {
   text.DurationFamily("decree_apply_duration_seconds",
                       "Time to apply one batch of committed slots to the state machine.",
                       times.applies);
+  text.DurationFamily("decree_worker_delay_seconds",
+                      "How late a worker ran a due task, sampled while requests arrive.",
+                      times.worker_delays);
 }
 
 void AddPeers(Text& text, const std::vector<node::PeerFigures>& peers) {
@@ -199,6 +202,27 @@ void AddPeers(Text& text, const std::vector<node::PeerFigures>& peers) {
     text.Sample(std::string(round_trip) + "{peer=\"" + ToString(peer.node) + "\"}",
                 Seconds(std::chrono::duration<double>(peer.round_trip).count()));
   }
+}
+
+void AddBackgroundWork(Text& text, const std::vector<node::DiskFigures>& disks) {
+  const auto of_disks = [&](const char* name, const char* type, const char* help, auto value) {
+    text.Family(name, type, help);
+    for (const node::DiskFigures& disk : disks) {
+      text.Sample(std::string(name) + "{disk=\"" + Escaped(disk.path) + "\"}",
+                  Seconds(value(disk.counts)));
+    }
+  };
+  using store::DiskCounts;
+  using InSeconds = std::chrono::duration<double>;
+  of_disks("decree_disk_background_share", "gauge",
+           "Seconds per second that background work may run: 0.125 to 4, which is full speed.",
+           [](const DiskCounts& counts) { return counts.background_share; });
+  of_disks("decree_disk_background_running_seconds_total", "counter",
+           "Time that flushes, compactions, snapshots, digests and deletions have run.",
+           [](const DiskCounts& counts) { return InSeconds(counts.background_running).count(); });
+  of_disks("decree_disk_background_paused_seconds_total", "counter",
+           "Time that background work has paused for requests.",
+           [](const DiskCounts& counts) { return InSeconds(counts.background_paused).count(); });
 }
 
 // Each move counts at one node, which goes on to tell of it when another one leads.
@@ -253,9 +277,8 @@ void Add(Text& text, const node::NodeFigures& figures) {
              figures.behind);
   text.Gauge("decree_data_bytes", "Size of the keys and values in all replicas on this node.",
              figures.bytes);
-  text.Family(
-      "decree_move_share", "gauge",
-      "Fraction of the configured move rate allowed after throttling for requests on this node.");
+  text.Family("decree_move_share", "gauge",
+              "Fraction of the time that moves may run on the most throttled disk of this node.");
   text.Sample("decree_move_share", Seconds(figures.move_share));
   text.Family("decree_clock_skew_seconds", "gauge",
               "How far this node's wall clock is ahead of the majority's; negative if behind.");
@@ -310,6 +333,7 @@ void Add(Text& text, const node::NodeFigures& figures) {
     text.Durations("decree_disk_sync_duration_seconds", "disk=\"" + Escaped(disk.path) + "\"",
                    disk.counts.syncs);
   }
+  AddBackgroundWork(text, figures.disks);
   AddPeers(text, figures.peers);
   Add(text, figures.times);
   Add(text, figures.ended_moves);

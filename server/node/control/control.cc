@@ -552,9 +552,6 @@ void Control::AcceptReport(NodeReport report, FormatLevel used, const RpcReply& 
   if (map_ && map_->version > report.map_version) answer.map = *map_;
   if (state->tokens_version() > report.tokens) answer.tokens = state->Tokens();
   desk_.OnReport(std::move(report), used);
-  const PlacementLeader::PartInMoves part = desk_.PartInMovesOf(reporter);
-  answer.moving = part.moving;
-  answer.move_share = part.share;
   answer.silent = desk_.Suspects();
   const rebalance::NodeRecord* known = state->Node(reporter);
   answer.removed = known && known->state == rebalance::NodeState::kRemoved;

@@ -51,9 +51,7 @@ void Reporter::Collect(std::uint64_t generation) {
         collection->times.Merge(*times);
         if (--collection->missing > 0) return;
         collection->report.replicas = replicas_;
-        Pace(collection->times);
         times_.Merge(collection->times);
-        collection->report.move_share = pace_.share();
         figures_ = Sum(collection->report);
         Submit(generation, std::move(collection->report));
       });
@@ -63,7 +61,6 @@ void Reporter::Collect(std::uint64_t generation) {
 
 NodeFigures Reporter::Sum(const NodeReport& report) const {
   NodeFigures sum;
-  sum.move_share = report.move_share;
   for (const ReplicaReport& replica : report.replicas) {
     ++sum.replicas;
     sum.leaders += replica.leader;
@@ -77,21 +74,11 @@ NodeFigures Reporter::Sum(const NodeReport& report) const {
     sum.disks.push_back({known->path(), space.capacity_bytes, space.used_bytes,
                          node_->move_gates.at(known).taken(), disk.failed, known->counts(),
                          space.pressure >= store::SpacePressure::kFull});
+    sum.move_share = std::min(sum.move_share, sum.disks.back().counts.background_share);
   }
   sum.times = times_;
   sum.peers = node_->transport->Figures();
   return sum;
-}
-
-void Reporter::Pace(const HostTimes& times) {
-  Histogram latencies = times.reads;
-  latencies.Merge(times.writes);
-  std::uint64_t moved = 0;
-  for (const auto& [disk, gate] : node_->move_gates) moved += gate.taken();
-  const Duration p99(latencies.Percentile(99));
-  const bool moving = moved > std::exchange(moved_bytes_, moved) || moving_;
-  const double share = std::min(pace_.Observe({latencies.count(), p99, moving}), others_share_);
-  for (auto& [disk, gate] : node_->move_gates) gate.SetShare(move_rate_, share);
 }
 
 void Reporter::Submit(std::uint64_t generation, NodeReport&& report) {
@@ -134,9 +121,7 @@ void Reporter::OnAnswer(const RpcResponse& response) {
   if (answer->removed) return node_->control->OnRemoved(!heard_);
   if (answer->tokens) node_->control->tokens().Offer(std::move(*answer->tokens));
   heard_ = true;
-  move_rate_ = answer->move_rate_bytes_per_s;
-  moving_ = answer->moving;
-  others_share_ = answer->move_share;
+  for (auto& [disk, gate] : node_->move_gates) gate.SetRate(answer->move_rate_bytes_per_s);
   for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
   const Result<SpaceShortage> shortage = Decode<SpaceShortage>(response.detail);
   const ClusterSpace space{shortage ? *shortage : SpaceShortage{}, answer->silent};

@@ -18,8 +18,6 @@ constexpr Duration kMinPollInterval = 10ms;
 constexpr Duration kMaxPollInterval = 500ms;
 constexpr int kPausePart = 8;  // of the time that the stage has taken so far
 constexpr int kLastPausePart = 64;  // the same, once a snapshot has mostly arrived
-constexpr Duration kMaxSlotWait = 2s;
-constexpr Duration kMaxStartDelay = 3s;  // a cancellation waits for it too
 constexpr Duration kDigestTimeout =
     5s;  // digests that do not come (a replica restarted): mark again
 // After a switch whose writes did not drain in time; doubled from one to the next.
@@ -57,35 +55,6 @@ FetchPace PaceOf(const rebalance::MoveRecord& move) {
   return RestoresRedundancy(move) ? FetchPace::kUrgent : FetchPace::kUsual;
 }
 
-// The slot that an action needs, if any.
-std::optional<MoveSlots::Key> SlotFor(const rebalance::MoveRecord& move,
-                                      const rebalance::MoveView& view,
-                                      rebalance::ActionKind action) {
-  if (RestoresRedundancy(move) || move.cancelled) return std::nullopt;
-  switch (action) {
-    case rebalance::ActionKind::kCreateTarget:
-      return MoveSlots::Key{move.target.node, MoveStep::kCreate};
-    case rebalance::ActionKind::kAddLearner:
-      return MoveSlots::Key{move.target.node, MoveStep::kCopy};
-    case rebalance::ActionKind::kMark:
-      return MoveSlots::Key{move.target.node, MoveStep::kDigest};
-    case rebalance::ActionKind::kTransfer:
-    case rebalance::ActionKind::kSeal:
-      if (!view.leader_member) return std::nullopt;
-      return MoveSlots::Key{view.leader_member->node, MoveStep::kCutover};
-    case rebalance::ActionKind::kDestroySource:
-      return MoveSlots::Key{move.source.node, MoveStep::kCleanUp};
-    default:
-      return std::nullopt;
-  }
-}
-
-// Copies and digests go on after the action that started them.
-bool StepContinues(MoveStep step, rebalance::Stage stage) {
-  return (step == MoveStep::kCopy && stage <= rebalance::Stage::kSnapshot) ||
-         (step == MoveStep::kDigest && stage == rebalance::Stage::kVerify);
-}
-
 Duration HandOverPause(const RpcResponse& response) {
   const auto answer = Decode<TransferAnswer>(response.body);
   constexpr std::uint64_t kMaxPauseUs = 3'600'000'000;  // keeps sums from overflowing
@@ -114,7 +83,6 @@ struct MoveDriver::Task {
   Duration switch_pause{};  // after the last switch that was given up
   Instant next_switch;
   Duration hand_over_pause{};  // of the transfers that this move asked for
-  MoveStep step = MoveStep::kCreate;  // of the slot that it asked for last
   std::uint64_t counted_bytes = 0;
   Instant counted_at;
 };
@@ -129,8 +97,6 @@ void MoveDriver::Stop() {
   running_ = false;
   ++generation_;
   tasks_.clear();
-  slots_.Clear();
-  spacing_ = {};
   drain_pauses_.clear();
 }
 
@@ -144,10 +110,6 @@ void MoveDriver::Tick(std::uint64_t generation) {
 void MoveDriver::Kick() {
   const rebalance::PlacementState* state = port_->state();
   if (!running_ || !state) return;
-  for (const auto& [id, task] : tasks_) {
-    const rebalance::MoveRecord* move = Record(task);
-    if (!move || move->cancelled) slots_.Release(port_->executor(), id);
-  }
   std::erase_if(tasks_, [&](const auto& item) { return !Record(item.second); });
   std::erase_if(drain_pauses_, [&](const auto& item) {
     const rebalance::NodeRecord* node = state->Node(item.first.second);
@@ -155,30 +117,13 @@ void MoveDriver::Kick() {
   });
   for (const rebalance::MoveRecord* move : state->ActiveMoves()) {
     if (tasks_.count(move->id)) continue;
-    const Instant start = StartTime(*move);
-    auto task = std::make_shared<Task>(start);
+    auto task = std::make_shared<Task>(port_->executor().Now());
     task->id = move->id;
     task->generation = generation_;
     if (move->stage != rebalance::Stage::kIntent) SOMETIMES(move_taken_up_by_a_new_leader);
     tasks_[move->id] = task;
-    if (start <= port_->executor().Now()) {
-      Poll(task);
-    } else {
-      SOMETIMES(move_start_spaced);
-      port_->executor().RunAt(start, [this, task] { Poll(task); });
-    }
+    Poll(task);
   }
-}
-
-Instant MoveDriver::StartTime(const rebalance::MoveRecord& move) {
-  const Instant now = port_->executor().Now();
-  if (move.stage != rebalance::Stage::kIntent || move.cancelled || RestoresRedundancy(move)) {
-    return now;
-  }
-  const double requests =
-      port_->RequestsPerSecond(move.source.node) + port_->RequestsPerSecond(move.target.node);
-  if (requests < MoveSpacing::kMinRequestsPerSecond) return now;
-  return spacing_.Reserve(now, move.source.node, move.target.node, kMaxStartDelay);
 }
 
 std::optional<MoveProgress> MoveDriver::Progress(MoveId move) const {
@@ -374,7 +319,6 @@ void MoveDriver::Decide(const TaskPtr& task) {
   NoteComparison(task);
   CheckStall(task, *move);
   const rebalance::Action action = rebalance::NextAction(*move, task->view);
-  if (!TakeSlot(task, *move, action.kind)) return;
   if (action.kind == rebalance::ActionKind::kWait) {
     task->refusal.clear();
   } else {
@@ -388,24 +332,6 @@ void MoveDriver::Decide(const TaskPtr& task) {
                                      rebalance::DisplayText(action.why));
   }
   Execute(task, *move, action);
-}
-
-// False: the move waits, and is polled again when it has the slot. The wait must not look like a
-// stall.
-bool MoveDriver::TakeSlot(const TaskPtr& task, const rebalance::MoveRecord& move,
-                          rebalance::ActionKind action) {
-  Executor& executor = port_->executor();
-  const std::optional<MoveSlots::Key> key = SlotFor(move, task->view, action);
-  if (!key) {
-    if (!StepContinues(task->step, move.stage)) slots_.Release(executor, move.id);
-    return true;
-  }
-  task->step = key->second;
-  const Duration stall = std::chrono::seconds(port_->state()->settings().move_stall_s);
-  return slots_.Acquire(executor, move.id, *key, std::min(kMaxSlotWait, stall / 4), [this, task] {
-    task->stage_began = port_->executor().Now();  // or the wait would lengthen the poll interval
-    Poll(task);
-  });
 }
 
 // ---- doing ----

@@ -16,8 +16,6 @@
 #include "rebalance/move/move.h"
 #include "rebalance/planner/planner.h"
 #include "server/node/node_rpc.h"
-#include "server/node/placement/move_slots.h"
-#include "server/node/placement/move_spacing.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {
@@ -60,7 +58,6 @@ class MoveDriver {
   void Tick(std::uint64_t generation);
   const rebalance::MoveRecord* Record(const TaskPtr& task) const;  // null: ended, or not ours
   std::string WhyGone(const ReplicaPlace& place) const;
-  Instant StartTime(const rebalance::MoveRecord& move);
   void Poll(const TaskPtr& task);
   void Ask(const TaskPtr& task, const ReplicaPlace& place);
   void OnStatus(const TaskPtr& task, const ReplicaPlace& place, const RpcResponse& response);
@@ -70,8 +67,6 @@ class MoveDriver {
   static std::uint64_t LargestReplica(const TaskPtr& task);
   void NoteComparison(const TaskPtr& task);
   std::optional<double> SecondsLeft(const TaskPtr& task) const;
-  bool TakeSlot(const TaskPtr& task, const rebalance::MoveRecord& move,
-                rebalance::ActionKind action);
   void Execute(const TaskPtr& task, const rebalance::MoveRecord& move,
                const rebalance::Action& action);
   void Wait(const TaskPtr& task, const rebalance::MoveRecord& move);
@@ -93,8 +88,6 @@ class MoveDriver {
   bool running_ = false;
   std::uint64_t generation_ = 0;
   std::map<MoveId, TaskPtr> tasks_;
-  MoveSlots slots_;
-  MoveSpacing spacing_;
   std::map<std::pair<ShardId, NodeId>, Duration> drain_pauses_;  // until the replica's cutover
 };
 

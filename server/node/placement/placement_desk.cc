@@ -69,10 +69,6 @@ void PlacementDesk::OnReport(NodeReport report, FormatLevel used) {
   leader_.OnReport(std::move(report));
 }
 
-PlacementLeader::PartInMoves PlacementDesk::PartInMovesOf(NodeId node) const {
-  return leading_ ? leader_.PartInMovesOf(node) : PlacementLeader::PartInMoves();
-}
-
 std::vector<NodeId> PlacementDesk::Suspects() const {
   return leading_ ? leader_.Suspects() : std::vector<NodeId>();
 }
@@ -87,15 +83,6 @@ std::optional<NodeFigures::Placement> PlacementDesk::Figures() {
 
 bool PlacementDesk::IsStale(ShardId shard, const ReplicaPlace& place) {
   return node_->control->restores().IsStale(place.node, {shard, place.replica});
-}
-
-double PlacementDesk::RequestsPerSecond(NodeId node) {
-  if (!leader_.Alive(node)) return 0;
-  double requests = 0;
-  for (const ReplicaReport& replica : leader_.heard().at(node).report.replicas) {
-    if (replica.key.shard != kPlacementShard) requests += replica.ops_per_s;
-  }
-  return requests;
 }
 
 ReplicaFindings PlacementDesk::Findings() {

@@ -36,7 +36,6 @@ class PlacementDesk : public PlacementPort {
   // kReport or kReportChanges. Sets `used` to the format level of its sender.
   Result<NodeReport> DecodeReport(const RpcRequest& request, FormatLevel* used);
   void OnReport(NodeReport report, FormatLevel used);
-  PlacementLeader::PartInMoves PartInMovesOf(NodeId node) const;
   std::vector<NodeId> Suspects() const;  // that should be up and have not reported for a while
   std::vector<FullDisk> FullDisks() const { return FindFullDisks(leader_); }
   // None if this node does not lead the placement group.
@@ -61,7 +60,6 @@ class PlacementDesk : public PlacementPort {
   void OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer) override {
     mover_.OnHandedOver(shard, from, answer);
   }
-  double RequestsPerSecond(NodeId node) override;
   ReplicaFindings Findings() override;
 
  private:

@@ -264,27 +264,6 @@ void PlacementLeader::FinishDrains() {
   }
 }
 
-PlacementLeader::PartInMoves PlacementLeader::PartInMovesOf(NodeId node) const {
-  using rebalance::Stage;
-  PartInMoves part;
-  if (!port_->state()) return part;
-  for (const rebalance::MoveRecord* move : port_->state()->ActiveMoves()) {
-    const bool on_the_way = move->stage >= Stage::kAddLearner && move->stage <= Stage::kVerify;
-    if (!on_the_way || move->paused || move->cancelled) continue;
-    std::vector<NodeId> concerned = {move->target.node};
-    for (const ReplicaPlace& place : port_->state()->Shard(move->shard)->entry.replicas) {
-      concerned.push_back(place.node);
-    }
-    if (std::find(concerned.begin(), concerned.end(), node) == concerned.end()) continue;
-    part.moving = true;
-    for (const NodeId other : concerned) {
-      const auto heard = heard_.find(other);
-      if (Alive(other)) part.share = std::min(part.share, heard->second.report.move_share);
-    }
-  }
-  return part;
-}
-
 // ---- what to move ----
 
 // Whether so much time has gone by since the moment that a decree noted: by what this leader saw

@@ -33,13 +33,6 @@ class PlacementLeader {
 
   bool running() const { return running_; }
   const std::map<NodeId, Heard>& heard() const { return heard_; }
-  // Of a node, in the moves whose rows are on their way: as their target, or as one that holds a
-  // copy, of which one leads and another gives the rows.
-  struct PartInMoves {
-    bool moving = false;
-    double share = 1;  // of their rate: the least that any node with a part in them bears
-  };
-  PartInMoves PartInMovesOf(NodeId node) const;
   bool Alive(NodeId node) const;  // reported within suspect_after
   // Silent for so long that it is called dead; moves do not wait for it.
   bool Silent(NodeId node) const;

@@ -13,6 +13,7 @@ struct HostTimes {
   Histogram writes;
   Histogram commits;  // from the proposal of a batch until it is chosen
   Histogram applies;  // of what was chosen, to the rows
+  Histogram worker_delays;  // how late a timer ran, sampled while requests arrive
   // All that arrived.
   std::uint64_t reads_asked = 0;
   std::uint64_t writes_asked = 0;
@@ -26,6 +27,7 @@ struct HostTimes {
     writes.Merge(others.writes);
     commits.Merge(others.commits);
     applies.Merge(others.applies);
+    worker_delays.Merge(others.worker_delays);
     reads_asked += others.reads_asked;
     writes_asked += others.writes_asked;
     elections_won += others.elections_won;

@@ -6,7 +6,7 @@ namespace decree::node {
 namespace {
 
 constexpr std::uint64_t kSmallestChunk = std::uint64_t{4} << 10;
-constexpr std::uint64_t kLargestChunk = std::uint64_t{1} << 20;
+const std::uint64_t kLargestChunk = std::getenv("T_CHUNK") ? std::atol(std::getenv("T_CHUNK")) << 10 : std::uint64_t{1} << 20;
 // At a high rate the turns of several chunks are microseconds apart, and a timer is not that fine.
 constexpr Duration kNoWait = 2ms;
 // A reader that comes late reads on at once: no timer is as fine as a piece of a fast comparison.
@@ -20,24 +20,15 @@ Duration TimeFor(std::uint64_t bytes, std::uint64_t rate) {
 
 }  // namespace
 
-void MoveGate::SetRates(std::uint64_t usual, std::uint64_t urgent) {
-  const std::uint64_t before = usual_.exchange(usual);
+void MoveGate::SetRate(std::uint64_t rate) {
+  const std::uint64_t before = rate_.exchange(rate);
   // Whoever was told to wait for minutes by a low rate need not, once it is raised.
-  if (before != 0 && (usual == 0 || usual >= 2 * before)) moves_free_at_ = 0;
-  urgent_ = usual == 0 ? 0 : std::max(usual, urgent);
-}
-
-void MoveGate::SetShare(std::uint64_t rate, double share) {
-  if (rate == 0) return SetRates(0, 0);
-  const auto of_rate = [rate](double part) {
-    return std::max<std::uint64_t>(1, static_cast<std::uint64_t>(static_cast<double>(rate) * part));
-  };
-  SetRates(of_rate(share), of_rate(std::max(share, 0.5)));
+  if (before != 0 && (rate == 0 || rate >= 2 * before)) moves_free_at_ = 0;
 }
 
 std::uint64_t MoveGate::Rate(Lane lane) const {
-  if (lane == Lane::kUsual || urgent_ == 0) return usual_;
-  return lane == Lane::kUrgent ? urgent_.load() : std::max<std::uint64_t>(urgent_, kFirstRate);
+  const std::uint64_t rate = rate_;
+  return lane == Lane::kVoter && rate != 0 ? std::max(rate, kFirstRate) : rate;
 }
 
 std::optional<Duration> MoveGate::Take(Instant now, std::uint64_t bytes, Lane lane,
@@ -57,7 +48,7 @@ std::optional<Duration> MoveGate::Take(Instant now, std::uint64_t bytes, Lane la
 
 Instant MoveGate::NextReading(Instant now, std::uint64_t bytes) {
   taken_ += bytes;
-  const std::uint64_t rate = urgent_;
+  const std::uint64_t rate = rate_;
   if (rate == 0) return now;
   const std::int64_t cost = TimeFor(bytes, std::max(rate, kSlowestReading)).count();
   std::int64_t free_at = readers_free_at_;

@@ -1,6 +1,7 @@
 // How fast the rows of snapshots may leave or reach one disk: a token bucket without a clock of its
 // own. Each chunk takes its turn behind those before it; a disk that was idle gives the first one
 // at once. Both ways share one gate. Voters that lag are no moves: they take turns of their own.
+// This is the configured upper limit; the disk's IoScheduler yields to requests below it.
 // Any thread.
 #pragma once
 
@@ -9,6 +10,7 @@
 #include <optional>
 
 #include "kv/base/time.h"
+#include "kv/fs/io_pace.h"
 
 namespace decree::node {
 
@@ -20,18 +22,20 @@ enum class Lane : std::uint8_t {
   kMax = kVoter
 };
 
+inline store::IoPriority PriorityOf(Lane lane) {
+  return lane == Lane::kUsual ? store::IoPriority::kNormal : store::IoPriority::kHigh;
+}
+
 class MoveGate {
  public:
-  // Bytes a second; 0: no limit. Urgent is what repairs lost copies, and never slower. Voters get
-  // as much again, and not less than the rate that a new cluster has.
-  void SetRates(std::uint64_t usual, std::uint64_t urgent);
-  // That share of a rate, and at least half of it for what is urgent. A limit stays one.
-  void SetShare(std::uint64_t rate, double share);
+  // Bytes a second; 0: no limit. Voters get as much again, and not less than the rate that a new
+  // cluster has.
+  void SetRate(std::uint64_t rate);
   // Takes the turn of a chunk and says how long it is to wait for it; none: its turn would come
   // after `patience`, and nothing was taken.
   std::optional<Duration> Take(Instant now, std::uint64_t bytes, Lane lane, Duration patience);
   // So many bytes of rows were read to be compared: when the next ones may be. All comparisons on
-  // the disk share the rate of repairs, since some are of one, and at least 16 MiB/s.
+  // the disk share as much again as the rate of moves, and at least 16 MiB/s.
   Instant NextReading(Instant now, std::uint64_t bytes);
   // A quarter of a second's worth, so that a slow rate is slow in small steps: 4 KiB to 1 MiB.
   std::uint32_t ChunkBytes(Lane lane) const;
@@ -41,8 +45,7 @@ class MoveGate {
   static constexpr std::uint64_t kFirstRate = std::uint64_t{64} << 20;
   std::uint64_t Rate(Lane lane) const;
 
-  std::atomic<std::uint64_t> usual_{kFirstRate};
-  std::atomic<std::uint64_t> urgent_{kFirstRate};
+  std::atomic<std::uint64_t> rate_{kFirstRate};
   std::atomic<std::int64_t> moves_free_at_{0};  // Instant::ns of the next turn
   std::atomic<std::int64_t> voters_free_at_{0};
   std::atomic<std::int64_t> readers_free_at_{0};

@@ -318,8 +318,8 @@ void SnapshotFetch::Pull::StartChunks() {
 void SnapshotFetch::Pull::InBackground(std::function<Status(store::Staging&)> work,
                                        std::function<void(Pull&, Status)> then) {
   ++writing;
-  disk->RunInBackground([pull = shared_from_this(), executor = &env->executor(),
-                         work = std::move(work), then = std::move(then)] {
+  disk->RunPaced(PriorityOf(lane()), [pull = shared_from_this(), executor = &env->executor(),
+                                      work = std::move(work), then = std::move(then)] {
     const Status status = work(*pull->staging);
     executor->Post([pull, status, then] {
       --pull->writing;

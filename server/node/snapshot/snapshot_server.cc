@@ -102,8 +102,8 @@ void SnapshotServer::OnFrozen(OpenSnapshot snapshot, SnapshotInfo info, bool chu
   }
   SOMETIMES(snapshot_went_with_the_answer);
   store::Disk* disk = snapshot.disk;
-  disk->RunInBackground([source = std::move(snapshot.source), executor = &env.executor(),
-                         info = std::move(info), reply = std::move(reply)]() mutable {
+  disk->RunPaced(PriorityOf(lane), [source = std::move(snapshot.source), executor = &env.executor(),
+                                    info = std::move(info), reply = std::move(reply)]() mutable {
     auto response = std::make_shared<RpcResponse>(ReadAll(*source, std::move(info)));
     source.reset();
     executor->Post([response, reply = std::move(reply)] { reply(std::move(*response)); });
@@ -127,8 +127,8 @@ std::uint64_t SnapshotServer::Hold(OpenSnapshot snapshot, Executor& executor) {
 
 // Aside: the last of its files to go may free much of the disk, which takes time.
 void SnapshotServer::Release(OpenSnapshot& snapshot) {
-  snapshot.disk->RunInBackground(
-      [source = std::move(snapshot.source)]() mutable { source.reset(); });
+  snapshot.disk->RunPaced(store::IoPriority::kNormal,
+                          [source = std::move(snapshot.source)]() mutable { source.reset(); });
 }
 
 void SnapshotServer::Close(std::uint64_t id) {
@@ -173,8 +173,8 @@ void SnapshotServer::Read(const SnapshotRead& read, HostEnv& env, RpcReply reply
 void SnapshotServer::ReadNow(const SnapshotRead& read, Executor& executor, RpcReply reply) {
   const auto open = open_.find(read.id);
   if (open == open_.end()) return reply(Refuse(Error(Errc::kNotFound, "the snapshot is gone")));
-  open->second.disk->RunInBackground(
-      [source = open->second.source, read, &executor, reply = std::move(reply)] {
+  open->second.disk->RunPaced(
+      PriorityOf(read.lane), [source = open->second.source, read, &executor, reply = std::move(reply)] {
         auto response = std::make_shared<RpcResponse>(ReadChunk(*source, read));
         executor.Post([response, reply] { reply(std::move(*response)); });
       });
@@ -242,6 +242,9 @@ void SnapshotServer::ReadLent(const BackupRead& read, HostEnv& env, RpcReply rep
 }
 
 void SnapshotServer::DropReplica(ReplicaKey key) {
+  for (auto& [id, snapshot] : open_) {
+    if (snapshot.key == key) Release(snapshot);
+  }
   std::erase_if(open_, [&](const auto& item) { return item.second.key == key; });
 }
 

@@ -439,41 +439,6 @@ TEST_F(PlacementLeaderTest, ADiskThatGrewIsKnownByItsNewSize) {
   EXPECT_EQ(says(0), 2 * size) << "it does not answer just now";
 }
 
-TEST_F(PlacementLeaderTest, WhoeverIsConcernedByAMoveGivesWayWithThatWhichSuffersMost) {
-  Form(4);
-  driver_.Stop();
-  world_.Apply(rebalance::ChangeSettings{.rebalance = false});
-  const auto& places = world_.state()->Shard(ShardId{0})->entry.replicas;
-  std::set<NodeId> holders;
-  for (const ReplicaPlace& place : places) holders.insert(place.node);
-  NodeId target;
-  for (std::uint32_t node = 1; node <= 4; ++node) {
-    if (!holders.contains(NodeId{node})) target = NodeId{node};
-  }
-  const NodeId bystander = world_.Join(5);
-  Live(1s);
-  EXPECT_FALSE(leader_.PartInMovesOf(target).moving);
-  const MoveId move = world_.Start(ShardId{0}, places.front().replica, target);
-  EXPECT_FALSE(leader_.PartInMovesOf(target).moving) << "no rows are on their way yet";
-  rebalance::AdvanceMove advance;
-  advance.move = move;
-  advance.stage = rebalance::Stage::kAddLearner;
-  world_.Apply(advance);
-  NodeReport suffers = world_.Report(places.back().node);
-  suffers.move_share = 0.25;
-  leader_.OnReport(suffers);
-  for (const NodeId node : {places.front().node, places.back().node, target}) {
-    EXPECT_TRUE(leader_.PartInMovesOf(node).moving);
-    EXPECT_EQ(leader_.PartInMovesOf(node).share, 0.25) << node.value;
-  }
-  EXPECT_FALSE(leader_.PartInMovesOf(bystander).moving);
-  EXPECT_EQ(leader_.PartInMovesOf(bystander).share, 1);
-  Live(5s, {places.back().node.value});
-  EXPECT_EQ(leader_.PartInMovesOf(target).share, 1) << "a silent node serves nobody";
-  world_.Apply(rebalance::PauseMove{move, true, ""});
-  EXPECT_FALSE(leader_.PartInMovesOf(target).moving);
-}
-
 class LoadedLeadersTest : public PlacementLeaderTest {
  protected:
   LoadedLeadersTest() : PlacementLeaderTest(3, 16) {}

@@ -53,7 +53,7 @@ class ShardHostSnapshotsTest : public testing::Test {
     Open(0);
     for (int i = 0; i < 2; ++i) Put(1500);  // versions of one length, so that sizes stay
     const std::uint64_t bytes = Source().host->facts().data_bytes;
-    Source().gate.SetRates(bytes / 10, bytes / 10);
+    Source().gate.SetRate(bytes / 10);
     cluster_.AddLearner(4);
     EXPECT_TRUE(cluster_.executor().RunUntil(
         [&] { return cluster_.node(4).host->Describe().snapshot_bytes_done > bytes / 2; }, 60s));
@@ -311,7 +311,7 @@ TEST_F(ShardHostSnapshotsTest, RowsTravelAtTheRateOfTheGates) {
   Put(600);
   HostNode& target = cluster_.node(4);
   const std::uint64_t bytes = Source().host->facts().data_bytes;
-  target.gate.SetRates(bytes / 20, bytes / 20);  // some twenty seconds
+  target.gate.SetRate(bytes / 20);  // some twenty seconds
   cluster_.AddLearner(4);
   AwaitFrozen();
   cluster_.executor().RunFor(10s);
@@ -325,7 +325,7 @@ TEST_F(ShardHostSnapshotsTest, RowsTravelAtTheRateOfTheGates) {
 TEST_F(ShardHostSnapshotsTest, TheRowsOfAVoterWaitForNoMove) {
   Open(0);
   for (auto& [id, node] : cluster_.nodes()) {
-    node->gate.SetRates(1, 1);
+    node->gate.SetRate(1);
     node->gate.Take(cluster_.executor().Now(), 1000, Lane::kUsual, Duration::max());
   }
   HostNode& lagging = VoterTakesASnapshot();
@@ -346,7 +346,7 @@ TEST_F(ShardHostSnapshotsTest, ASourceWhoseDiskCarriesEnoughIsAskedAgain) {
   Put(600);
   HostNode& source = Source();
   const std::uint64_t bytes = source.host->facts().data_bytes;
-  source.gate.SetRates(bytes / 5, bytes / 5);
+  source.gate.SetRate(bytes / 5);
   source.gate.Take(cluster_.executor().Now(), bytes, Lane::kUsual,
                    Duration::max());  // five seconds
   cluster_.AddLearner(4);
@@ -449,7 +449,7 @@ TEST_F(FollowerSnapshotsTest, FollowersThatSendNoRowsAreReplacedByTheLeader) {
 }
 
 TEST_F(FollowerSnapshotsTest, AFollowerThatGoesSilentIsLeftForTheOtherOne) {
-  for (auto& [id, node] : cluster_.nodes()) node->gate.SetRates(4096, 4096);
+  for (auto& [id, node] : cluster_.nodes()) node->gate.SetRate(4096);
   cluster_.AddLearner(4);
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return !Serving().empty(); }));
   HostNode* first = Serving()[0];
@@ -457,7 +457,7 @@ TEST_F(FollowerSnapshotsTest, AFollowerThatGoesSilentIsLeftForTheOtherOne) {
   const std::uint64_t done = cluster_.node(4).host->Describe().snapshot_bytes_done;
   EXPECT_GT(done, 0u);
   first->deaf = true;
-  for (auto& [id, node] : cluster_.nodes()) node->gate.SetRates(0, 0);
+  for (auto& [id, node] : cluster_.nodes()) node->gate.SetRate(0);
   ASSERT_TRUE(CaughtUp());
   EXPECT_EQ(first->snapshots_opened, 1);
 }
@@ -479,7 +479,7 @@ TEST_F(ShardHostSnapshotsTest, SmallRowsWaitForTheirTurnLikeOthers) {
   for (auto& [id, node] : cluster_.nodes()) node->config_.inline_snapshot_bytes = 1 << 20;
   Open(0);
   Put(300);
-  Source().gate.SetRates(4096, 4096);
+  Source().gate.SetRate(4096);
   Source().gate.Take(cluster_.executor().Now(), 4096, Lane::kUsual, Duration::max());
   cluster_.AddLearner(4);
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }, 600s));

@@ -87,7 +87,7 @@ TEST_F(LentFilesTest, FilesAreReadToTheirEndInThePiecesOfMoves) {
   HostNode& source = Source();
   const auto frozen = Decode<FrozenShard>(Lend(source).body);
   ASSERT_TRUE(frozen && !frozen->files.empty());
-  source.gate.SetRates(8 << 10, 8 << 10);  // pieces of 4 KiB
+  source.gate.SetRate(8 << 10);  // pieces of 4 KiB
   std::size_t largest = 0;
   for (const FrozenFile& file : frozen->files) {
     std::string bytes;

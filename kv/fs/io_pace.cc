@@ -1,0 +1,73 @@
+#include "kv/fs/io_pace.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "kv/base/check.h"
+
+namespace decree::store {
+namespace {
+
+double Tune(const char* name, double value) { const char* t = std::getenv(name); return t ? std::atof(t) : value; }
+const double kTuneMin = Tune("T_MIN", IoPace::kMinShare);
+const double kTuneHigh = Tune("T_HIGH", IoPace::kMinHighShare);
+const double kTuneMax = Tune("T_MAX", IoPace::kMaxShare);
+
+// A window with this many samples, each within kIdleAfter of its start, shows client traffic.
+// Moves alone log fewer command batches than that.
+constexpr std::uint32_t kWindowSamples = 16;
+constexpr Duration kIdleAfter = 1s;
+constexpr Duration kMinWindow = 50ms;
+
+// A sync is delayed if it takes twice the median plus this. Timers are about 1 ms late anyway.
+constexpr double kSyncMarginNs = 1e6;
+constexpr Duration kMaxWorkerDelay = 3ms;
+constexpr double kMedianStep = 1.0 / 256;
+
+// The share holds steady when one sample in a hundred is delayed, so that p99 is hardly affected.
+const double kShrinkPerDelayed = Tune("T_SHRINK", 0.9);
+constexpr double kGrowthPerSample = 0.001;
+
+}  // namespace
+
+void IoPace::OnSync(Instant now, Duration took) {
+  const auto took_ns = static_cast<double>(std::max<Duration>(took, 1ns).count());
+  if (median_sync_ns_ == 0) median_sync_ns_ = took_ns;
+  // Unlike an average, this estimate is not raised by the stalls that it has to detect.
+  median_sync_ns_ *= took_ns > median_sync_ns_ ? 1 + kMedianStep : 1 - kMedianStep;
+  AddSample(now, took_ns > 2 * median_sync_ns_ + kSyncMarginNs);
+}
+
+void IoPace::OnWorkerDelay(Instant now, Duration delay) { AddSample(now, delay > kMaxWorkerDelay); }
+
+void IoPace::AddSample(Instant now, bool delayed) {
+  if (now - window_.began > kIdleAfter) window_ = {.began = now};
+  ++window_.samples;
+  window_.delayed += delayed ? 1 : 0;
+  if (window_.samples < kWindowSamples) return;
+  busy_until_ = now + kIdleAfter;
+  if (now - window_.began < kMinWindow) return;
+  // A share that was not used up has not been tested, so it does not grow.
+  if (window_.limited) share_ *= 1 + kGrowthPerSample * window_.samples;
+  for (std::uint32_t i = 0; i < window_.delayed; ++i) share_ *= kShrinkPerDelayed;
+  share_ = std::clamp(share_, kTuneMin, kTuneMax);
+  window_ = {.began = now};
+}
+
+double IoPace::ShareOf(IoPriority priority, Instant now) const {
+  if (priority == IoPriority::kUrgent || IsIdle(now)) return kMaxShare;
+  return priority == IoPriority::kHigh ? std::max(share_, kTuneHigh) : share_;
+}
+
+Instant IoPace::EndSlice(Instant began, Instant now, IoPriority priority) {
+  DECREE_CHECK(began <= now);
+  if (priority == IoPriority::kUrgent || IsIdle(now)) return now;
+  const Duration charged = std::min(now - began, kMaxChargedSlice);
+  const auto cost = std::chrono::duration_cast<Duration>(charged / ShareOf(priority, now));
+  Instant& free_at = free_at_.at(static_cast<std::size_t>(priority));
+  free_at = std::max(free_at, now - charged) + cost;
+  window_.limited = window_.limited || free_at > now;
+  return std::max(now, free_at);
+}
+
+}  // namespace decree::store

@@ -1,0 +1,71 @@
+#include "kv/fs/io_scheduler.h"
+
+#include <chrono>
+#include <cstdlib>
+#include <thread>
+#include <utility>
+
+#include "kv/base/check.h"
+
+namespace decree::store {
+namespace {
+
+// A put wakes about ten threads in sequence, and each may have to wait for the end of a slice.
+const Duration kSlice = std::getenv("T_SLICE") ? Duration(std::atol(std::getenv("T_SLICE")) * 1000) : 250us;
+
+thread_local PacedScope* paced_scope = nullptr;
+
+Instant SteadyNow() { return Instant{} + std::chrono::steady_clock::now().time_since_epoch(); }
+
+}  // namespace
+
+void IoScheduler::OnSync(Duration took) {
+  const std::lock_guard lock(mutex_);
+  pace_.OnSync(SteadyNow(), took);
+}
+
+void IoScheduler::OnWorkerDelay(Duration delay) {
+  const std::lock_guard lock(mutex_);
+  pace_.OnWorkerDelay(SteadyNow(), delay);
+}
+
+void IoScheduler::Count(DiskCounts& counts) const {
+  const std::lock_guard lock(mutex_);
+  counts.background_share = pace_.ShareOf(IoPriority::kNormal, SteadyNow());
+  counts.background_running = running_;
+  counts.background_paused = paused_;
+}
+
+Instant IoScheduler::EndSlice(Instant began, Instant now, IoPriority priority) {
+  const std::lock_guard lock(mutex_);
+  const Instant resume_at = pace_.EndSlice(began, now, priority);
+  running_ += now - began;
+  paused_ += resume_at - now;
+  return resume_at;
+}
+
+PacedScope::PacedScope(IoScheduler& scheduler, std::function<IoPriority()> priority)
+    : scheduler_(scheduler), priority_(std::move(priority)), slice_began_(SteadyNow()) {
+  DECREE_CHECK(paced_scope == nullptr);
+  paced_scope = this;
+}
+
+// Also pauses, or a series of short jobs would never do so.
+PacedScope::~PacedScope() {
+  EndSlice(SteadyNow());
+  paced_scope = nullptr;
+}
+
+void PacedScope::EndSlice(Instant now) {
+  const Instant resume_at = scheduler_.EndSlice(slice_began_, now, priority_());
+  if (resume_at > now) std::this_thread::sleep_for(resume_at - now);
+  slice_began_ = SteadyNow();
+}
+
+void YieldToRequests() {
+  if (paced_scope == nullptr) return;
+  const Instant now = SteadyNow();
+  if (now - paced_scope->slice_began_ >= kSlice) paced_scope->EndSlice(now);
+}
+
+}  // namespace decree::store

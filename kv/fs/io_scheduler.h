@@ -1,0 +1,54 @@
+// Paces all background work of one disk: flushes, compactions, snapshots, digests, backups and file
+// deletion. Such work runs inside a PacedScope and calls YieldToRequests often, which cuts it into
+// short slices with pauses in between. IoPace decides on the pauses.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <mutex>
+
+#include "kv/fs/disk_counts.h"
+#include "kv/fs/io_pace.h"
+
+namespace decree::store {
+
+// Thread-safe. Its mutex is never held during I/O or a pause.
+class IoScheduler {
+ public:
+  void OnSync(Duration took);
+  void OnWorkerDelay(Duration delay);
+  void Count(DiskCounts& counts) const;
+
+ private:
+  friend class PacedScope;
+  Instant EndSlice(Instant began, Instant now, IoPriority priority);
+
+  mutable std::mutex mutex_;
+  IoPace pace_;
+  Duration running_{};
+  Duration paused_{};
+};
+
+// While it exists, the calling thread does background work for this scheduler. Scopes do not nest.
+class PacedScope {
+ public:
+  // The priority is asked for after each slice, because a long job may become urgent.
+  PacedScope(IoScheduler& scheduler, std::function<IoPriority()> priority);
+  ~PacedScope();
+  PacedScope(const PacedScope&) = delete;
+  PacedScope& operator=(const PacedScope&) = delete;
+
+ private:
+  friend void YieldToRequests();
+  void EndSlice(Instant now);
+
+  IoScheduler& scheduler_;
+  const std::function<IoPriority()> priority_;
+  Instant slice_began_;
+};
+
+// Pauses if this thread is in a PacedScope and has used up its slice. The caller must hold no lock
+// that a request could need.
+void YieldToRequests();
+
+}  // namespace decree::store

@@ -1,0 +1,78 @@
+#include "kv/fs/io_scheduler.h"
+
+#include <gtest/gtest.h>
+
+#include <vector>
+
+#include "kv/fs/background_pool.h"
+#include "kv/fs/files.h"
+
+namespace decree::store {
+namespace {
+
+DiskCounts CountsOf(const IoScheduler& scheduler) {
+  DiskCounts counts;
+  scheduler.Count(counts);
+  return counts;
+}
+
+// Until it has run for 5 ms. Late workers are reported all the while if `clients` is set.
+DiskCounts RunPacedJob(IoPriority priority, bool clients) {
+  const auto scheduler = std::make_shared<IoScheduler>();
+  BackgroundPool pool({1, "test", scheduler, [priority] { return priority; }});
+  pool.Submit(nullptr, [&] {
+    while (CountsOf(*scheduler).background_running < 5ms) {
+      for (int i = 0; clients && i < 32; ++i) scheduler->OnWorkerDelay(1s);
+      YieldToRequests();
+    }
+  });
+  pool.Stop();
+  return CountsOf(*scheduler);
+}
+
+TEST(IoSchedulerTest, AJobPausesOnlyForClientsAndUnlessItIsUrgent) {
+  EXPECT_GT(RunPacedJob(IoPriority::kNormal, true).background_paused, 0s);
+  EXPECT_EQ(RunPacedJob(IoPriority::kNormal, false).background_paused, 0s);
+  EXPECT_EQ(RunPacedJob(IoPriority::kUrgent, true).background_paused, 0s);
+}
+
+class PieceRecorder : public File {
+ public:
+  Status WriteAt(std::uint64_t offset, std::string_view bytes) override {
+    EXPECT_EQ(offset, content.size());
+    content += bytes;
+    return {};
+  }
+  Status WriteOutAwaited(std::uint64_t end) override {
+    awaited.push_back(end);
+    return result;
+  }
+  Result<std::string> ReadAt(std::uint64_t /*offset*/, std::size_t /*size*/) const override {
+    return content;
+  }
+  Result<std::uint64_t> Size() const override { return content.size(); }
+  Status ZeroFill(std::uint64_t /*from*/, std::uint64_t /*to*/) override { return result; }
+  Status Resize(std::uint64_t /*size*/) override { return result; }
+  Status Sync() override { return result; }
+  const std::string& path() const override { return content; }
+
+  std::string content;
+  std::vector<std::uint64_t> awaited;
+  Status result;
+};
+
+TEST(WriteInPiecesTest, AwaitsEachPieceAndStopsAtAFailure) {
+  const std::string bytes(2 * kWritePieceBytes + 5, 'x');
+  PieceRecorder file;
+  ASSERT_TRUE(WriteInPieces(file, 0, bytes));
+  EXPECT_EQ(file.content, bytes);
+  EXPECT_EQ(file.awaited,
+            (std::vector<std::uint64_t>{kWritePieceBytes, 2 * kWritePieceBytes, bytes.size()}));
+  PieceRecorder failing;
+  failing.result = Error(Errc::kIo, "sync_file_range");
+  EXPECT_FALSE(WriteInPieces(failing, 0, bytes));
+  EXPECT_EQ(failing.content.size(), kWritePieceBytes);
+}
+
+}  // namespace
+}  // namespace decree::store
