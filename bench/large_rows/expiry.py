@@ -31,8 +31,10 @@ def _sleep_until(unix_s: float) -> None:
     time.sleep(max(0, unix_s - time.time()))
 
 
-def _measure(subject: Subject, cluster: Cluster, one_shard: bool) -> Iterator[Figure]:
+def _measure(subject: Subject, cluster: Cluster, one_shard: bool,
+             connections: int) -> Iterator[Figure]:
     name = f"expiry in {'one shard' if one_shard else 'all shards'}"
+    name += ", one connection" if connections == 1 else ""
     before_s = subject.sizes.seconds
     keys = records.batches("expiring", subject.sizes.removed_keys, one_shard)
     expiry = records.put_expiring(cluster.entry, keys, spare_s=before_s + 3)
@@ -40,7 +42,8 @@ def _measure(subject: Subject, cluster: Cluster, one_shard: bool) -> Iterator[Fi
     if time.time() > expiry - before_s - 0.5:
         raise RuntimeError("too little time is left to measure the rate before the expiry")
     _sleep_until(expiry - before_s - 1)
-    with wrk.Load(cluster.entry.http, "timed-put", 64, wrk.UNTIL_STOPPED, _WRITTEN_KEYS) as load:
+    with wrk.Load(cluster.entry.http, "timed-put", connections, wrk.UNTIL_STOPPED,
+                  _WRITTEN_KEYS) as load:
         _sleep_until(expiry)
         while (left := cluster.key_count() > _WRITTEN_KEYS) and time.time() < expiry + _MAX_WAIT_S:
             time.sleep(0.2)
@@ -57,11 +60,11 @@ def _measure(subject: Subject, cluster: Cluster, one_shard: bool) -> Iterator[Fi
     yield Figure(f"{name}: s until all are deleted", math.inf if left else ended - expiry)
 
 
-def _on_new_cluster(subject: Subject, one_shard: bool) -> Iterator[Figure]:
+def _on_new_cluster(subject: Subject, one_shard: bool, connections: int = 64) -> Iterator[Figure]:
     with subject.temporary_cluster(subject.sizes.shards) as cluster:
         cluster.grow_to_three()
         subject.fill(cluster, records.tsv(range(_WRITTEN_KEYS), 256))
-        yield from _measure(subject, cluster, one_shard)
+        yield from _measure(subject, cluster, one_shard, connections)
 
 
 def in_one_shard(subject: Subject) -> Iterator[Figure]:
@@ -70,3 +73,7 @@ def in_one_shard(subject: Subject) -> Iterator[Figure]:
 
 def in_all_shards(subject: Subject) -> Iterator[Figure]:
     yield from _on_new_cluster(subject, one_shard=False)
+
+
+def beside_one_connection(subject: Subject) -> Iterator[Figure]:
+    yield from _on_new_cluster(subject, one_shard=False, connections=1)

@@ -4,8 +4,8 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from . import (embedded, expiry, http_rates, idle, memory, move, native, overload, rates, rebalance,
-               restart, space, tail, tombstones)
+from . import (bulk, embedded, expiry, http_rates, idle, memory, move, native, overload, rates,
+               rebalance, restart, space, tail, tombstones)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -72,7 +72,14 @@ ROWS = {
     "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
     "expiry": Row((expiry.in_one_shard, expiry.in_all_shards)),
+    "expiry-1": Row((expiry.beside_one_connection,)),
+    "bulk-alone": Row((bulk.alone,), max_rounds=None),
+    "bulk": Row((bulk.all_kinds,)),
+    "prefix-delete-1": Row((functools.partial(bulk.delete, 1),)),
+    "prefix-delete-64": Row((functools.partial(bulk.delete, 64),)),
     "space": Row((space.measure,)),
+    "overwrite-64": Row((functools.partial(space.after_overwrites, 1),)),
+    "overwrite-256": Row((functools.partial(space.after_overwrites, 4),)),
     "embedded": Row((embedded.measure,)),
     "idle": Row((idle.idle_cpu,)),
     "shards": Row((idle.many_shards,)),

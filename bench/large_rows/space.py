@@ -1,11 +1,19 @@
-"""The table space that is still held some time after all keys were deleted or expired."""
+"""The space that is still held some time after all keys were deleted, expired or overwritten."""
+import contextlib
+import random
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from . import records
 from .cluster import Cluster
 from .report import Figure, at_most
 from .subject import Subject
+
+_LARGE_VALUE_BYTES = 128 << 10
+_OVERWRITES = 10
+_MAX_SPACE_FACTOR = 3
 
 
 def _table_bytes(cluster: Cluster) -> int:
@@ -38,3 +46,35 @@ def measure(subject: Subject) -> Iterator[Figure]:
             yield Figure(f"space: tables before {cause}, MiB", full[cluster] / 2**20)
             yield Figure(f"space: held {sizes.space_wait_s} s after {cause}, %",
                          100 * held / full[cluster], at_most(20))
+
+
+def _allocated_mib(directory: Path) -> float:
+    blocks = 0
+    for file in directory.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):  # compacted meanwhile
+            blocks += file.stat().st_blocks
+    return blocks * 512 / 2**20
+
+
+def after_overwrites(shard_factor: int, subject: Subject) -> Iterator[Figure]:
+    """On one node, because every replica holds the same. It ends when the target is met."""
+    sizes = subject.sizes
+    shards, live_mib = shard_factor * sizes.shards, sizes.overwritten_mib
+    keys = range((live_mib << 20) // _LARGE_VALUE_BYTES)
+    value = random.randbytes(_LARGE_VALUE_BYTES)
+    with subject.temporary_cluster(shards) as cluster, ThreadPoolExecutor(8) as pool:
+        node = cluster.entry
+        cluster.wait_until_settled()
+        started = time.monotonic()
+        for _ in range(1 + _OVERWRITES):
+            list(pool.map(lambda key: node.call("PUT", f"/v1/kv/{key}?timeout=60s", value), keys))
+        ended = time.monotonic()
+        name = f"overwrites in {shards} shards"
+        yield Figure(f"{name}: MiB/s", (1 + _OVERWRITES) * live_mib / (ended - started))
+        yield Figure(f"{name}: MiB on disk at the end", _allocated_mib(node.data))
+        while ((held := _allocated_mib(node.data)) > _MAX_SPACE_FACTOR * live_mib and
+               time.monotonic() < ended + sizes.overwrite_wait_s):
+            time.sleep(1)
+        yield Figure(f"{name}: idle s", time.monotonic() - ended)
+        yield Figure(f"{name}: then the log, MiB", _allocated_mib(node.data / "log"))
+        yield Figure(f"{name}: then on disk / live", held / live_mib, at_most(_MAX_SPACE_FACTOR))

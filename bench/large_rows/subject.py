@@ -35,6 +35,9 @@ class Sizes:
     memory_phase_s: int = 8
     large_values: int = 1024
     removed_keys: int = 150_000
+    bulk_keys: int = 400_000
+    overwritten_mib: int = 190
+    overwrite_wait_s: int = 60
     space_keys: int = 150_000
     space_shards: int = 4  # so few that each flushes its keys to tables
     space_wait_s: int = 30
@@ -48,7 +51,7 @@ TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000,
              large_values=16, removed_keys=2000, space_keys=20_000, space_shards=1, space_wait_s=2,
              shards=8, idle_shards=128, idle_s=1, many_shards=128, warm_up_s=0.2, control_s=1,
              rebalance_keys=2000, native_keys=500, shard_counts=(1, 2, 4, 8), move_mib=4,
-             sustained_s=2)
+             sustained_s=2, bulk_keys=4000, overwritten_mib=1, overwrite_wait_s=1)
 
 
 class Build(NamedTuple):

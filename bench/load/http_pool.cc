@@ -19,7 +19,8 @@ bool IsWholeResponse(const std::string& bytes) {
   const std::size_t head_end = bytes.find("\r\n\r\n");
   if (head_end == std::string::npos) return false;
   const std::size_t length = bytes.find(kLength);
-  const std::size_t body = length < head_end ? std::stoul(bytes.substr(length + kLength.size(), 20)) : 0;
+  const std::size_t body =
+      length < head_end ? std::stoul(bytes.substr(length + kLength.size(), 20)) : 0;
   return bytes.size() >= head_end + 4 + body;
 }
 

@@ -30,7 +30,8 @@ using Sender = std::function<void(std::string_view key, std::optional<std::strin
 
 constexpr std::size_t kNoiseBytes = std::size_t{4} << 20;  // so that values do not compress
 constexpr std::string_view kUsage =
-    "Usage: decree-bench-load decree|http|valkey PORT KEYS VALUE_BYTES PUT_PERCENT rate|in-flight N\n"
+    "Usage: decree-bench-load decree|http|valkey PORT KEYS VALUE_BYTES PUT_PERCENT rate|in-flight "
+    "N\n"
     "With http, PORT may be a list such as 4780,4781.\n";
 
 struct Options {
@@ -65,10 +66,10 @@ std::optional<Options> ParseOptions(const std::vector<std::string_view>& words) 
   options.system = words[0];
   options.open_loop = words[5] == "rate";
   const bool valid =
-      (words[0] == "valkey" || words[0] == "decree" || words[0] == "http") && (options.open_loop || words[5] == "in-flight") &&
-      ParsePorts(words[1], options.ports) && ParseNumber(words[2], options.keys) &&
-      ParseNumber(words[3], options.value_bytes) && ParseNumber(words[4], options.put_percent) &&
-      ParseNumber(words[6], options.amount) &&
+      (words[0] == "valkey" || words[0] == "decree" || words[0] == "http") &&
+      (options.open_loop || words[5] == "in-flight") && ParsePorts(words[1], options.ports) &&
+      ParseNumber(words[2], options.keys) && ParseNumber(words[3], options.value_bytes) &&
+      ParseNumber(words[4], options.put_percent) && ParseNumber(words[6], options.amount) &&
       options.keys > 0 && options.keys <= 10'000'000'000 && options.put_percent <= 100 &&
       options.amount > 0;
   return valid ? std::optional(options) : std::nullopt;
@@ -171,7 +172,8 @@ int LoadWith(const Options& options, const Ports& ports) {
 
 int LoadDecree(const Options& options) {
   std::optional<Load> load;
-  auto db = Client::Connect("decree://127.0.0.1:" + std::to_string(options.ports.front()) + "/?timeout=10s");
+  auto db = Client::Connect("decree://127.0.0.1:" + std::to_string(options.ports.front()) +
+                            "/?timeout=10s");
   if (!db) {
     std::cerr << "error: " << db.error().ToString() << std::endl;
     return 1;

@@ -52,12 +52,12 @@ class MapFailureCourier final : public RemoteCourier {
 
 class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<RemoteBackend> {
  public:
-  RemoteBackend(std::vector<std::string> endpoints, Keys keys)
+  RemoteBackend(std::vector<std::string> endpoints, Keys keys, bool bulk)
       : loop_(IoLoop::Start()),
         shared_(std::make_shared<LinkShared>()),
         courier_(*loop_, shared_, std::move(endpoints)),
-        caller_(std::make_unique<Caller>(*loop_, courier_,
-                                         CallerOptions{.max_window = SendWindow::kMost})) {
+        caller_(std::make_unique<Caller>(
+            *loop_, courier_, CallerOptions{.max_window = SendWindow::kMost, .bulk = bulk})) {
     shared_->keys = std::move(keys);
     courier_.UseMap([this] { return caller_ ? caller_->map() : nullptr; });
   }
@@ -235,7 +235,7 @@ Status CheckEndpoints(const ClientOptions& options) {
 
 }  // namespace
 
-Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& options) {
+Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& options, bool bulk) {
   if (auto ok = CheckEndpoints(options); !ok) return ok.error();
   std::vector<std::string> endpoints;
   for (const std::string& endpoint : options.endpoints) {
@@ -244,7 +244,7 @@ Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& option
   auto keys = LoadKeys(options);
   if (!keys) return keys.error();
   return std::shared_ptr<ClientBackend>(
-      std::make_shared<RemoteBackend>(std::move(endpoints), std::move(*keys)));
+      std::make_shared<RemoteBackend>(std::move(endpoints), std::move(*keys), bulk));
 }
 
 }  // namespace decree::client

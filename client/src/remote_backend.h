@@ -9,6 +9,8 @@
 namespace decree::client {
 
 // kInvalidArgument: no endpoint, or one that is not host:port.
-Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& options);
+// `bulk`: as in CallerOptions.
+Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& options,
+                                                     bool bulk = false);
 
 }  // namespace decree::client

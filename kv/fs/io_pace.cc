@@ -8,7 +8,10 @@
 namespace decree::store {
 namespace {
 
-double Tune(const char* name, double value) { const char* t = std::getenv(name); return t ? std::atof(t) : value; }
+double Tune(const char* name, double value) {
+  const char* t = std::getenv(name);
+  return t ? std::atof(t) : value;
+}
 const double kTuneMin = Tune("T_MIN", IoPace::kMinShare);
 const double kTuneHigh = Tune("T_HIGH", IoPace::kMinHighShare);
 const double kTuneMax = Tune("T_MAX", IoPace::kMaxShare);

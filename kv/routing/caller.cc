@@ -84,7 +84,11 @@ Caller::Caller(Executor& executor, Courier& courier, CallerOptions options)
 Caller::~Caller() { impl_->Close(); }
 
 std::uint64_t Caller::Start(Operation operation, OperationCallback done) {
-  return impl_->Start(std::move(operation), std::move(done));
+  const bool writes =
+      operation.kind == OperationKind::kPut || operation.kind == OperationKind::kBatch;
+  const bool bulk =
+      impl_->options.bulk && writes && operation.condition.kind == ConditionKind::kNone;
+  return impl_->Start(std::move(operation), std::move(done), bulk);
 }
 
 void Caller::Cancel(std::uint64_t id) { impl_->Cancel(id); }
@@ -126,7 +130,11 @@ void Caller::Impl::Close() {
   fetcher->Close();
 }
 
-std::uint64_t Caller::Impl::Start(Operation operation, OperationCallback done) {
+Instant Caller::Impl::DeadlineOf(const CallerOp& op) const {
+  return executor.Now() + std::min(op.operation.timeout, kLongestTimeout);
+}
+
+std::uint64_t Caller::Impl::Start(Operation operation, OperationCallback done, bool bulk) {
   const std::uint64_t id = ++last_id;
   CallerOp& op = ops[id];
   op.id = id;
@@ -135,7 +143,8 @@ std::uint64_t Caller::Impl::Start(Operation operation, OperationCallback done) {
   op.bytes = SizeOf(op.operation);
   op_bytes += op.bytes;
   watches += op.IsWatch();
-  op.deadline = executor.Now() + std::min(op.operation.timeout, kLongestTimeout);
+  op.deadline = DeadlineOf(op);
+  op.bulk = bulk;
   const Status limits = CheckOperation(op.operation);
   if (limits) op.once = TokenOf(op.operation);
   op.reads_only = op.operation.kind == OperationKind::kBatch && !op.once &&
@@ -152,6 +161,8 @@ std::uint64_t Caller::Impl::Start(Operation operation, OperationCallback done) {
     SetAlarm(op, kNever);
   } else if (full) {
     Refuse(op, Errc::kBusy, "too many operations in progress");
+  } else if (bulk) {
+    Pace(op);
   } else {
     Advance(op);
   }
@@ -243,6 +254,9 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   result.redirects = op.redirects;
   alarms->Clear(op.id);
   Dequeue(op);
+  const bool bulk = op.bulk;
+  if (op.phase == CallerPhase::kPaced) paced.erase(op.id);
+  if (op.in_round) pacer.OnEnded(executor.Now(), op.others_active);
   ReleaseSequence(op);
   op_bytes -= op.bytes;
   watches -= op.IsWatch();
@@ -255,10 +269,13 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   }
   if (deletion) {
     deletion->Report(result);
-    for (const std::uint64_t part : deletion->parts) Cancel(part);
+    // The last first, so that none starts in the place of an earlier one.
+    std::for_each(deletion->parts.rbegin(), deletion->parts.rend(),
+                  [this](std::uint64_t part) { Cancel(part); });
   }
   if (opens_session) OnOpened(shard, result);
   PumpWaiting(shard);
+  if (bulk) StartPaced();
   if (done) done(std::move(result));
 }
 
@@ -269,6 +286,7 @@ void Caller::Impl::SetAlarm(CallerOp& op, Instant when) {
 void Caller::Impl::OnAlarm(std::uint64_t id) {
   CallerOp* op = Find(id);
   if (op == nullptr) return;
+  if (op->phase == CallerPhase::kPaced) return StartPaced();
   if (executor.Now() >= op->deadline) return FailLate(*op);
   if (op->phase == CallerPhase::kSent) return OnSilence(*op);
   if (op->phase == CallerPhase::kQueued) return OnLongQueue(*op);

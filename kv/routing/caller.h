@@ -123,6 +123,9 @@ struct CallerOptions {
   // The largest SendWindow of reads and of writes to one node. 0: no operation waits, as on a node,
   // whose listeners limit what comes in.
   std::size_t max_window = 0;
+  // Unconditional puts and batches yield to other clients (kv/routing/bulk_pacer.h), as deletes of
+  // a range always do. The time that they wait for that does not count towards their timeout.
+  bool bulk = false;
 };
 
 class Caller {

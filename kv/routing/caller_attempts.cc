@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/bulk.h"
 #include "kv/api/display_detail.h"
 #include "kv/api/no_space.h"
 #include "kv/api/transaction.h"
@@ -84,7 +85,7 @@ CommandView BuildCommand(const CallerOp& op) {
   command.ops = ViewOf(op.operation.ops);
   command.key = op.operation.key;
   command.value = op.operation.value;
-  command.condition = ViewOf(op.operation.condition);
+  command.condition = op.bulk ? kBulkCondition : ViewOf(op.operation.condition);
   command.ttl_ms = op.operation.ttl_ms;
   command.once = op.once;
   return command;
@@ -259,6 +260,7 @@ void Caller::Impl::OnResult(CallerOp& op, std::uint64_t attempt, NodeId target,
   }
   if (op.IsWrite() && !op.opens_session) shards[op.operation.shard].reopened = 0;
   if (attempt != op.attempt) SOMETIMES(caller_late_answer_counted);
+  op.others_active = response.detail == kOtherClientsActive;
   result.epoch = response.epoch;
   result.node = response.served_by ? response.served_by : target;
   Finish(op, std::move(result));

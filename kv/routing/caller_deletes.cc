@@ -1,6 +1,7 @@
 // A delete of a range: scan a page of keys, delete them with one-shard batches, and repeat. Those
 // are operations of our own, so locks, watches, tokens and full disks treat them like any others.
 // Each has the whole timeout. The scan only moves forward, so writers behind it cannot prolong it.
+// The batches are bulk writes, which yield to other clients.
 #include <utility>
 
 #include "kv/api/limits.h"
@@ -75,7 +76,8 @@ void Caller::Impl::StartDeletePart(CallerOp& op, Operation part) {
     if (const auto self = weak.lock()) self->OnDeletePart(id, kind, std::move(result));
   };
   std::erase_if(op.deletion->parts, [this](std::uint64_t id) { return !ops.contains(id); });
-  op.deletion->parts.push_back(Start(std::move(part), std::move(done)));
+  const bool bulk = part.kind == OperationKind::kBatch;
+  op.deletion->parts.push_back(Start(std::move(part), std::move(done), bulk));
 }
 
 void Caller::Impl::OnDeletePart(std::uint64_t id, OperationKind kind, OperationResult result) {

@@ -8,7 +8,8 @@
 // caller.cc holds start and end, caller_attempts.cc what answers and silence mean,
 // caller_routing.cc where an attempt goes, caller_sessions.cc the sessions, caller_claims.cc what a
 // batch with an idempotency key needs before its session, caller_queues.cc who waits for room,
-// caller_scans.cc scans and counts of all shards, caller_deletes.cc deletes of a range.
+// caller_scans.cc scans and counts of all shards, caller_deletes.cc deletes of a range,
+// caller_bulk.cc bulk writes that wait for their turn.
 #pragma once
 
 #include <algorithm>
@@ -24,6 +25,7 @@
 #include <vector>
 
 #include "kv/routing/alarms.h"
+#include "kv/routing/bulk_pacer.h"
 #include "kv/routing/caller.h"
 #include "kv/routing/key_scan.h"
 #include "kv/routing/map_fetcher.h"
@@ -134,6 +136,7 @@ struct CallerDelete {
 };
 
 enum class CallerPhase : std::uint8_t {
+  kPaced,
   kNeedsMap,
   kNeedsClaim,
   kQueued,
@@ -183,6 +186,9 @@ struct CallerOp {
   // A batch of gets and checks without an idempotency key. It is safe to repeat, so it needs no
   // session, which a token with the role read could not open.
   bool reads_only = false;
+  bool bulk = false;           // a write that yields to other clients (kv/api/bulk.h)
+  bool in_round = false;       // the BulkPacer has let it start
+  bool others_active = false;  // by its answer
 
   // Who is busy so shortly before the end will still be then.
   bool NearsItsEnd(Instant now) const {
@@ -207,7 +213,8 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   void Close();
 
   // ---- start and end (caller.cc) ----
-  std::uint64_t Start(Operation operation, OperationCallback done);
+  std::uint64_t Start(Operation operation, OperationCallback done, bool bulk = false);
+  Instant DeadlineOf(const CallerOp& op) const;  // if it starts now
   void Cancel(std::uint64_t id);
   CallerOp* Find(std::uint64_t id);
   void Refuse(CallerOp& op, Errc code, std::string detail);  // answers later, outside of Start
@@ -264,6 +271,10 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   void StartDeletePart(CallerOp& op, Operation part);
   void OnDeletePart(std::uint64_t id, OperationKind kind, OperationResult result);
 
+  // ---- bulk writes (caller_bulk.cc) ----
+  void Pace(CallerOp& op);
+  void StartPaced();  // those whose turn has come
+
   // ---- crowded nodes (caller_queues.cc) ----
   CallerQueue* QueueOf(const CallerOp& op, NodeId node);  // null: it never waits
   CallerTicket TakeTicket(const CallerOp& op, const RpcRequest& request);
@@ -296,6 +307,8 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   // By node, and whether for writes: reads do not wait behind them. Never erased.
   std::map<std::pair<NodeId, bool>, CallerQueue> queues;
   Instant per_shard_scans_until;  // a node lacks Method::kScanShards
+  BulkPacer pacer;
+  std::set<std::uint64_t> paced;  // operations in phase kPaced, in their order
 };
 
 }  // namespace decree

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/bulk.h"
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
 #include "kv/base/bug.h"
@@ -55,6 +56,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
     Result<CommandResult> result = RunOnce(command, applied);
     if (!result) return result.error();
     applied->results.push_back(std::move(*result));
+    applied->has_foreground |= IsForeground(command);
     std::size_t keys = 0;
     VisitKeys(command, [&keys](const KeyAccess&) { ++keys; });
     hints_ = hints_.subspan(std::min(keys, hints_.size()));
@@ -214,6 +216,11 @@ const RowHead* KvApply::KnownHead(std::string_view key, std::size_t index) const
 BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs expires_at_ms,
                            const Current& current) {
   Forget(key, current);
+  // Smaller values are left to RocksDB's own compactions.
+  constexpr std::uint64_t kLargeValueBytes = 1024;
+  if (current.head.exists && current.head.value_bytes >= kLargeValueBytes) {
+    removals_.overwritten_bytes += current.head.value_bytes;
+  }
   BatchOpResult result;
   result.version = ++facts_.last_version;
   if (DECREE_BUG_DELETE_FORGETS_VERSION && !current.live) result.version = 1;

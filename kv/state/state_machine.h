@@ -35,6 +35,7 @@ struct AppliedSlot {
   Slot slot;
   std::vector<CommandResult> results;
   bool has_mark = false;  // a kMark command was in it: digest the rows as of this slot
+  bool has_foreground = false;  // see IsForeground (kv/api/bulk.h)
 };
 
 // Whether the decree holds a kMark command. Rows are written once an Apply call: end the call
@@ -63,6 +64,7 @@ struct MachineFacts {
 struct Removals {
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;  // of keys and values
+  std::uint64_t overwritten_bytes = 0;  // of values of at least 1 KiB that a put replaced
 };
 
 // What applying a slot would have to read from disk.

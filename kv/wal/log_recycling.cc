@@ -90,7 +90,7 @@ void FileLog::RecycleOldest() {
     tail.number = first;
     items.push_back(std::move(tail));
   }
-  if (more && Tight() && !lacks_files) RequestTurn();
+  if (more && WantsSpace() && !lacks_files) RequestTurn();
   if (items.empty()) return;
   recycling_ = &recycling;
   Commit(items);

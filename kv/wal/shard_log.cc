@@ -130,7 +130,7 @@ void FileLog::TurnLater() {
     const std::shared_lock lock(self->mutex);
     if (!self->log) return;
     Items items = self->log->TakeQueue();
-    if (!items.empty() || self->log->Tight()) self->log->Turn(std::move(items));
+    if (!items.empty() || self->log->WantsSpace()) self->log->Turn(std::move(items));
   });
 }
 
@@ -139,9 +139,9 @@ void FileLog::Append(ReplicaKey key, consensus::Persist record, Done done) {
 }
 
 // A trim is only advice: it travels with the next append and costs no fsync of its own,
-// unless space is short and no append may come.
+// unless space is short or the log is over its goal.
 void FileLog::Trim(ReplicaKey key, Slot slot) {
-  Enqueue({LogRecordType::kTrim, key, {}, slot.value, {}}, Tight());
+  Enqueue({LogRecordType::kTrim, key, {}, slot.value, {}}, WantsSpace());
 }
 
 void FileLog::Forget(ReplicaKey key) { Enqueue({LogRecordType::kForget, key, {}, 0, {}}, true); }

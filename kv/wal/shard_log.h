@@ -106,6 +106,10 @@ class FileLog : public Log {
   void Requeue(Items& items);
   void RequestTurn();
   bool Tight() const { return budget_bytes_ < options_.goal_bytes; }
+  // Then trims and recycling do not wait for an append, which may never come.
+  bool WantsSpace() const {
+    return Tight() || live_bytes_ > goal_segments_ * options_.segment_bytes;
+  }
 
   // Recycling, on the writer thread (log_recycling.cc).
   std::uint64_t SegmentBytesFor(std::uint64_t budget_bytes) const;

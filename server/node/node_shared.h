@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/api/shard_map.h"
+#include "server/node/foreground_activity.h"
 #include "server/node/node_core.h"
 #include "server/node/worker.h"
 #include "server/node/worker_assignment.h"
@@ -31,6 +32,7 @@ struct NodeShared {
   std::atomic<bool> serving{false};
   std::atomic<bool> stopping{false};
   KeptLog kept_log;  // any thread
+  ForegroundActivity foreground;
   // One a disk; they themselves: any thread.
   std::map<const store::Disk*, MoveGate> move_gates;
   SpaceLedgers space_ledgers;

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/api/bulk.h"
 #include "kv/api/limits.h"
 #include "kv/base/mark.h"
 #include "server/node/node_shared.h"
@@ -414,6 +415,8 @@ bool Worker::CountRequest(Method method, Instant arrived) {
   if (!reads && method != Method::kWrite) return false;
   purge_budget_.OnClientRequest(arrived);
   SampleDelay(arrived);
+  const bool scans = method == Method::kScan || method == Method::kScanShards;  // as bulk work does
+  if (reads && !scans) node_->foreground.Note(arrived);
   std::uint64_t& asked = reads ? times_.reads_asked : times_.writes_asked;
   return ++asked <= kAllTimed || asked % kSampled == 0;
 }
@@ -429,6 +432,19 @@ void Worker::SampleDelay(Instant now) {
     if (closed_) return;
     for (store::Disk* disk : node_->disks) disk->OnWorkerDelay(delay);
   });
+}
+
+void Worker::OnForegroundWrite(Instant now) {
+  node_->foreground.Note(now);
+  purge_budget_.OnClientRequest(now);
+}
+
+void Worker::ReportOtherClients(RpcReply& reply) {
+  reply = [this, inner = std::move(reply)](RpcResponse response) {
+    const bool active = response.code == Errc::kOk && node_->foreground.IsRecent(executor_->Now());
+    if (active) response.detail = kOtherClientsActive;
+    inner(std::move(response));
+  };
 }
 
 // Refusals are not counted: they are quick, whatever the load.
@@ -469,6 +485,7 @@ void Worker::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
     return host->ReadBatch(std::move(read), std::move(reply.callback), timeout);
   }
   reply.timeout = timeout;
+  if (IsBulk(view)) ReportOtherClients(reply.callback);
   PendingWrite write{*std::move(command), std::move(reply)};
   if (crosses_shards) return coordinators_.Start(*host, timeout, std::move(write));
   admission_.Write(*host, timeout, std::move(write));

@@ -73,6 +73,7 @@ class Worker : public HostEnv {
   MoveGate& move_gate(const store::Disk& disk) override;
   std::shared_ptr<SpaceLedger> space_ledger(const store::Disk& disk) override;
   ReadDoor* read_door(ShardId shard) override;
+  void OnForegroundWrite(Instant now) override;
   void Send(consensus::Envelope envelope) override;
   void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) override;
   void CallShard(ShardId shard, Method method, std::string body, Duration timeout,
@@ -93,6 +94,7 @@ class Worker : public HostEnv {
   void SampleDelay(Instant now);
   void HandleWrite(RpcRequest&& request, WriteReply&& reply);
   void Handle(RpcRequest&& request, RpcReply&& reply);
+  void ReportOtherClients(RpcReply& reply);
   void TimeRead(Instant arrived, RpcReply& reply);
   std::shared_ptr<ShardHost> HostFor(ShardId shard, const RpcReply& reply);
   void HandleStatus(const RpcRequest& request, const RpcReply& reply);

@@ -1,6 +1,7 @@
 // Deletes of a range: four shards on one node.
 #include <set>
 
+#include "kv/api/bulk.h"
 #include "kv/api/limits.h"
 #include "kv/routing/key_scan.h"
 #include "tests/api/caller_fixture.h"
@@ -49,6 +50,7 @@ class CallerDeletesTest : public CallerTest {
     const Command command = call.command();
     EXPECT_EQ(command.kind, CommandKind::kBatch);
     EXPECT_TRUE(CheckLimits(command));
+    EXPECT_TRUE(IsBulk(ViewOf(command)));
     CommandResult result;
     for (const BatchOp& op : command.ops) result.ops.push_back({1, keys_.erase(op.key) > 0});
     return Executes(result, call.node);

@@ -60,6 +60,25 @@ TEST_F(FileLogTest, ASmallBudgetFreesALargeSegmentWithoutFurtherAppends) {
   EXPECT_EQ(files.Open()->Recover(hot_)->votes.size(), 1U);
 }
 
+TEST_F(FileLogTest, ALogOverItsGoalShrinksAfterATrimWithoutFurtherAppends) {
+  std::deque<Task> turns;
+  files_.options().later = [&](Task turn) { turns.push_back(std::move(turn)); };
+  auto log = files_.Open();
+  const auto bytes_when_idle = [&] {
+    for (; !turns.empty(); turns.pop_front()) turns.front()();
+    std::uint64_t bytes = 0;
+    for (const std::string& file : files_.Files()) bytes += std::filesystem::file_size(file);
+    return bytes;
+  };
+  for (std::uint64_t slot = 1; slot <= 600; ++slot) {
+    log->Append(hot_, VoteRecord(slot, 1, std::string(1000, 'v')), nullptr);
+  }
+  const FileLogOptions& options = files_.options();
+  ASSERT_GT(bytes_when_idle(), 4 * options.goal_bytes);
+  log->Trim(hot_, Slot{600});
+  EXPECT_LE(bytes_when_idle(), options.goal_bytes + 2 * options.segment_bytes);
+}
+
 TEST_F(FileLogTest, TheNextSegmentIsFilledWhileThePresentOneIs) {
   auto log = files_.Open();
   for (std::uint64_t slot = 1; slot <= 10; ++slot) Vote(*log, hot_, slot);

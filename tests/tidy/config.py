@@ -208,6 +208,7 @@ COVERED_BY = {
     "consensus/transfer.cc": ("tests/consensus/election_test.cc", "TransferTest stands there"),
     "kv/routing/caller_attempts.cc":
         ("tests/api/exactly_once_test.cc", "attempts, silence, retries"),
+    "kv/routing/caller_bulk.cc": ("tests/api/bulk_pacer_test.cc", "a caller's bulk writes"),
     "kv/routing/caller_claims.cc":
         ("tests/api/idempotency_test.cc", "what a keyed batch needs first"),
     "kv/routing/caller_routing.cc": ("tests/api/caller_test.cc", "hints, maps, other replicas"),

@@ -71,8 +71,10 @@ Importer::BatchPtr Importer::TakeNext(std::uint32_t shard) {
 
 // A single record is a put, whose error does not speak of a batch.
 void Importer::Send(const BatchPtr& batch, int tries_left) {
-  const auto done = [this, batch, tries_left](const auto& result) {
-    OnResult(batch, tries_left, WithoutValue(result));
+  const auto done = [this, batch, tries_left, before = written()](const auto& result) {
+    // An overloaded cluster may serve newer writes first. While it serves any, no try is used up.
+    const bool overtaken = !result && result.error() == Errc::kBusy && written() > before;
+    OnResult(batch, tries_left + (overtaken ? 1 : 0), WithoutValue(result));
   };
   if (batch->lines.size() == 1) {
     const Record& record = batch->lines.front().record;

@@ -16,6 +16,7 @@
 #include "client/cli/input/record_reader.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
+#include "client/src/remote_backend.h"
 
 namespace decree::cli {
 namespace {
@@ -164,7 +165,12 @@ class ImportRun {
     notes_.Print(reader_);
     if (done.line > 0)
       context_.err << "resuming after " << reader_.unit() << ' ' << done.line << '\n';
-    importer_.emplace(context_.db(), shards, args_.in_flight, context_.patience(), reader_.unit());
+    const auto options = context_.ConnectOptions();
+    if (!options) return context_.Fail(options.error());
+    const auto backend = client::ConnectRemote(*options, /*bulk=*/true);
+    if (!backend) return context_.Fail(backend.error());
+    writer_.emplace(*backend, context_.patience());
+    importer_.emplace(*writer_, shards, args_.in_flight, context_.patience(), reader_.unit());
     const InterruptGuard guard(InterruptGuard::End::kSoon);
     Progress progress(context_.err, context_.err_is_terminal, "import", InputBytes(args_.file));
     for (std::size_t count = 0; !Interrupted() && !importer_->cut_off(); ++count) {
@@ -264,6 +270,7 @@ class ImportRun {
   input::RecordReader reader_;
   std::uint64_t expired_ = 0;
   std::optional<ClusterTime> time_;
+  std::optional<Client> writer_;      // yields to other clients
   std::optional<Importer> importer_;  // once the start of the input is checked
   // Of the lines up to each, as far back as one may still be under way.
   std::map<std::uint64_t, std::uint64_t> digests_;

@@ -14,6 +14,7 @@ constexpr Duration kIdlePause = 500ms;
 constexpr Duration kBusyPause = 20ms;  // one replica after another, as long as the log is too long
 constexpr Duration kPressurePause = 100ms;
 constexpr Duration kAskAllPause = 500ms;
+constexpr Duration kUsualFlushWithin = 1s;
 
 }  // namespace
 
@@ -58,7 +59,16 @@ bool LogRelief::Relieve(store::Disk& disk) {
   worker.executor().Post([&worker, key = *pin] {
     if (const auto host = worker.Find(key)) host->ReleaseLog();
   });
-  return std::exchange(asked_[&disk], *pin) != *pin;
+  Asked& asked = asked_[&disk];
+  const Instant now = node_->control_executor().Now();
+  const std::uint64_t log_bytes = disk.counts().log_bytes;
+  const bool idle = std::exchange(asked.log_bytes, log_bytes) == log_bytes;
+  if (std::exchange(asked.replica, *pin) != *pin) {
+    asked.since = now;
+    return true;
+  }
+  // Under load, the long pause keeps flushes large. An idle disk has no reason to wait.
+  return idle && now - asked.since < kUsualFlushWithin;
 }
 
 }  // namespace decree::node

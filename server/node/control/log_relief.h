@@ -23,8 +23,13 @@ class LogRelief {
 
   ControlContext* node_;
   std::uint64_t generation_ = 0;
-  // A trim takes effect with the log's next record: an idle disk may name the same replica again.
-  std::map<const store::Disk*, ReplicaKey> asked_;
+  // A disk names the same replica until its flush has ended; a closed one for good.
+  struct Asked {
+    ReplicaKey replica;
+    Instant since;
+    std::uint64_t log_bytes = 0;  // written until the last tick
+  };
+  std::map<const store::Disk*, Asked> asked_;
   // While a log stays over its budget: when all replicas may be asked again.
   std::map<const store::Disk*, Instant> ask_all_at_;
 };

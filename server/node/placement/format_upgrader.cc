@@ -57,9 +57,9 @@ bool FormatUpgrader::UpgradeIsDue() const {
   const rebalance::PlacementState& state = *port_.state();
   const FormatLevel newest = port_.config().newest_format_level;
   return newest > state.format_level() && std::ranges::all_of(state.Members(), [&](NodeId node) {
-    const auto known = support_.find(node);
-    return known != support_.end() && known->second.newest >= newest;
-  });
+           const auto known = support_.find(node);
+           return known != support_.end() && known->second.newest >= newest;
+         });
 }
 
 // The first round changes nothing, so that all nodes can still be downgraded if one is not ready.

@@ -1,5 +1,6 @@
-// Decides when deletes and expiries justify compacting a replica. RocksDB compacts only as writes
-// arrive, so without this the space stays allocated and scans keep passing the deleted keys.
+// Decides when deletes, expiries and overwrites justify compacting a replica. RocksDB compacts only
+// as writes arrive, so without this the space stays allocated and scans keep passing the deleted
+// keys.
 #pragma once
 
 #include <atomic>
@@ -25,12 +26,14 @@ class CompactionTrigger {
   enum class Outcome : std::uint8_t { kRunning, kDone, kFailed };
 
   bool AwaitsAttempt(Instant now);
+  void Compact(Instant now);
 
   store::Engine& engine_;
   store::Removals total_;
   store::Removals compacted_;    // total_ at the last compaction
   Instant idle_at_ = kNever;     // when removals count as having stopped
   Instant next_check_ = kNever;  // if they do not stop
+  Instant overwrites_idle_at_ = kNever;
   // A compaction on a full disk, which is repeated until it has found the space.
   std::shared_ptr<std::atomic<Outcome>> attempt_;
   store::Removals before_attempt_;  // compacted_

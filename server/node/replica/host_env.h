@@ -41,6 +41,8 @@ class HostEnv {
   virtual MoveGate& move_gate(const store::Disk& disk) = 0;
   virtual std::shared_ptr<SpaceLedger> space_ledger(const store::Disk& disk) = 0;
   virtual ReadDoor* read_door(ShardId) { return nullptr; }  // null: it has none
+  // A replica has applied a write that bulk work yields to.
+  virtual void OnForegroundWrite(Instant /*now*/) {}
   // Queues an envelope; it leaves at the end of the turn, together with those of other shards.
   virtual void Send(consensus::Envelope envelope) = 0;
   virtual void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) = 0;

@@ -214,6 +214,9 @@ void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
 void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant ended) {
   truncator_.OnApplied(run.decrees);
   if (kv_) compactions_.OnApplied(kv_->removals(), ended);
+  if (std::ranges::any_of(run.results, &store::AppliedSlot::has_foreground)) {
+    env().OnForegroundWrite(ended);
+  }
   for (PendingWrite& conflict : writes_.OnApplied(run, started, ended)) {
     locks_.Retry(std::move(conflict));
   }

@@ -3,7 +3,10 @@
 #include <gtest/gtest.h>
 
 #include <future>
+#include <map>
 
+#include "decree/client_backend.h"
+#include "kv/routing/caller.h"
 #include "tests/client/fake_store.h"
 
 namespace decree::cli {
@@ -42,6 +45,46 @@ TEST(ImporterTest, ABadLineDoesNotEndTheImport) {
   importer.Reject(1, Error(Errc::kInvalidArgument, "not JSON"));
   EXPECT_FALSE(importer.cut_off());
   EXPECT_EQ(importer.failed(), 1u);
+}
+
+// Holds each put until the test answers it.
+class HeldPuts : public ClientBackend {
+ public:
+  void Answer(const std::string& key, Errc code) {
+    const auto held = held_.extract(key);
+    ASSERT_TRUE(held) << key << " is not being written";
+    held.mapped()({.code = code});
+  }
+  void Start(std::uint64_t, Operation put, std::function<void(OperationResult&&)> done) override {
+    held_[put.key] = std::move(done);
+  }
+  void Cancel(std::uint64_t) override {}
+  void Admin(AdminCall, std::function<void(Result<AdminReply>)>) override {}
+  void CountShards(std::chrono::milliseconds, std::function<void(Result<std::uint32_t>)>) override {
+  }
+  void Post(std::function<void()> task) override { task(); }
+  bool OnOwnThread() const override { return false; }
+  void Close() override {}
+
+ private:
+  std::map<std::string, std::function<void(OperationResult&&)>> held_;
+};
+
+TEST(ImporterTest, OverloadEndsTheImportOnlyWhenNothingIsWritten) {
+  const auto cluster = std::make_shared<HeldPuts>();
+  Client db(cluster, std::chrono::seconds(1));
+  Importer importer(db, 2, 4, std::chrono::seconds(1));
+  std::string other = "b";
+  while (ShardOf(other, 2) == ShardOf("a", 2)) other += 'b';
+  importer.Put(1, {"a", "1"});
+  for (std::uint64_t line = 2; line < 10; ++line) {
+    importer.Put(line, {other, "1"});
+    cluster->Answer(other, Errc::kOk);
+    cluster->Answer("a", Errc::kBusy);
+  }
+  EXPECT_FALSE(importer.cut_off());
+  for (int i = 0; i < 3; ++i) cluster->Answer("a", Errc::kBusy);
+  EXPECT_TRUE(importer.cut_off());
 }
 
 class ImporterBatchTest : public testing::Test {

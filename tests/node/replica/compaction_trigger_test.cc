@@ -47,6 +47,18 @@ TEST_F(CompactionTriggerTest, ExpiredKeysCountAsDeleted) {
   EXPECT_EQ(CompactionsAfter(5s), 3U);
 }
 
+TEST_F(CompactionTriggerTest, OverwritesCountOnceTheyStopAndAmountToAQuarter) {
+  Fill(100);
+  Fill(15);
+  EXPECT_EQ(CompactionsAfter(100s), 0U);
+  for (int round = 0; round < 10; ++round) {
+    Fill(10);
+    EXPECT_EQ(CompactionsAfter(5s), 0U);
+  }
+  EXPECT_EQ(CompactionsAfter(6s), 3U);
+  EXPECT_EQ(CompactionsAfter(100s), 3U);
+}
+
 TEST_F(CompactionTriggerTest, SmallSharesOfGarbageAddUp) {
   Fill(100);
   Delete(0, 5);
