@@ -48,7 +48,8 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--workers", type=int, default=1, metavar="N",
                         help="worker threads of every node (default: 1)")
     parser.add_argument("--rows", type=lambda text: text.split(","), default=DEFAULT_ROWS,
-                        metavar="A,B", help=f"any of {', '.join(ROWS)} (default: all but scale and sustained)")
+                        metavar="A,B",
+                        help=f"any of {', '.join(ROWS)} (default: all but scale and sustained)")
     parser.add_argument("--no-peers", action="store_true", help="leave out etcd and Valkey")
     parser.add_argument("--valkey", type=Path, metavar="DIR",
                         help="directory of valkey-server, if it is not on PATH")

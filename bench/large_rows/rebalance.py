@@ -45,8 +45,8 @@ def run_step(cluster: Cluster, action: Callable[[], None]) -> Outcome:
     return outcome(cluster.entry.admin("moves")["moves"], started_ms)
 
 
-def run_steps(subject: Subject, load: intervals.Load,
-         steps: Sequence[Callable[[], Outcome]]) -> tuple[list[intervals.Interval], list[Outcome]]:
+def run_steps(subject: Subject, load: intervals.Load, steps: Sequence[Callable[[], Outcome]]
+              ) -> tuple[list[intervals.Interval], list[Outcome]]:
     """The intervals are: warm-up, control, add, control, drain, control."""
     outcomes = []
     with contextlib.closing(load):
@@ -150,5 +150,5 @@ def measure_valkey(subject: Subject) -> Iterator[Figure]:
     workload = intervals.Workload("valkey", servers.primaries[0], *data, _PUT_PERCENT)
     load = intervals.NativeLoad(subject.tools.load, workload, rate=SMALL.rate(subject))
     measured, outcomes = run_steps(subject, load, [lambda: timed(servers.fill_spare),
-                                              lambda: timed(servers.drain_spare)])
+                                                   lambda: timed(servers.drain_spare)])
     yield from figures("Valkey rebalance", measured, outcomes, judged=False)

@@ -1,20 +1,11 @@
 #include "kv/fs/io_pace.h"
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "kv/base/check.h"
 
 namespace decree::store {
 namespace {
-
-double Tune(const char* name, double value) {
-  const char* t = std::getenv(name);
-  return t ? std::atof(t) : value;
-}
-const double kTuneMin = Tune("T_MIN", IoPace::kMinShare);
-const double kTuneHigh = Tune("T_HIGH", IoPace::kMinHighShare);
-const double kTuneMax = Tune("T_MAX", IoPace::kMaxShare);
 
 // A window with this many samples, each within kIdleAfter of its start, shows client traffic.
 // Moves alone log fewer command batches than that.
@@ -28,7 +19,7 @@ constexpr Duration kMaxWorkerDelay = 3ms;
 constexpr double kMedianStep = 1.0 / 256;
 
 // The share holds steady when one sample in a hundred is delayed, so that p99 is hardly affected.
-const double kShrinkPerDelayed = Tune("T_SHRINK", 0.9);
+constexpr double kShrinkPerDelayed = 0.9;
 constexpr double kGrowthPerSample = 0.001;
 
 }  // namespace
@@ -53,13 +44,13 @@ void IoPace::AddSample(Instant now, bool delayed) {
   // A share that was not used up has not been tested, so it does not grow.
   if (window_.limited) share_ *= 1 + kGrowthPerSample * window_.samples;
   for (std::uint32_t i = 0; i < window_.delayed; ++i) share_ *= kShrinkPerDelayed;
-  share_ = std::clamp(share_, kTuneMin, kTuneMax);
+  share_ = std::clamp(share_, kMinShare, kMaxShare);
   window_ = {.began = now};
 }
 
 double IoPace::ShareOf(IoPriority priority, Instant now) const {
   if (priority == IoPriority::kUrgent || IsIdle(now)) return kMaxShare;
-  return priority == IoPriority::kHigh ? std::max(share_, kTuneHigh) : share_;
+  return priority == IoPriority::kHigh ? std::max(share_, kMinHighShare) : share_;
 }
 
 Instant IoPace::EndSlice(Instant began, Instant now, IoPriority priority) {

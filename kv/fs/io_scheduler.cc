@@ -1,7 +1,6 @@
 #include "kv/fs/io_scheduler.h"
 
 #include <chrono>
-#include <cstdlib>
 #include <thread>
 #include <utility>
 
@@ -11,8 +10,7 @@ namespace decree::store {
 namespace {
 
 // A put wakes about ten threads in sequence, and each may have to wait for the end of a slice.
-const Duration kSlice =
-    std::getenv("T_SLICE") ? Duration(std::atol(std::getenv("T_SLICE")) * 1000) : 250us;
+constexpr Duration kSlice = 250us;
 
 thread_local PacedScope* paced_scope = nullptr;
 

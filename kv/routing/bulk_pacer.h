@@ -20,12 +20,15 @@ class BulkPacer {
   // A round that waited for an election says nothing about its cost.
   static constexpr Duration kLongestPause = 500ms;
 
-  // When the next write may start. kNever: not before the writes under way have ended.
+  // When the next write may start. A full round is awaited for at most kLongestPause, so that a
+  // shard without a leader does not stop the writes to all others.
   Instant NextStart() const;
   void OnStarted(Instant now, std::size_t keys, std::size_t bytes);
   void OnEnded(Instant now, bool others_active);
 
  private:
+  void EndRound();
+
   std::size_t under_way_ = 0;
   std::size_t round_bytes_ = 0;
   Instant round_began_;

@@ -17,7 +17,6 @@ void Caller::Impl::StartPaced() {
     DECREE_CHECK(op.phase == CallerPhase::kPaced);
     const Instant now = executor.Now();
     const Instant start = pacer.NextStart();
-    if (start == kNever) return;
     if (now < start) return alarms->Set(op.id, start);
     paced.erase(paced.begin());
     op.phase = CallerPhase::kNeedsMap;

@@ -76,7 +76,7 @@ class Situation {
   Action AwaitCatchUp() const;
   Action Verify() const;
   Action AfterDigests(const std::string& digest) const;
-  std::optional<Action> Outvoted(const std::string& ours) const;
+  std::optional<Action> CompareOtherVoters(const std::string& ours) const;
   Action Differ(const std::string& ours, const std::string& theirs, const char* where) const;
   std::optional<ReplicaStatus> StatusOf(ReplicaId voter) const;
   std::pair<std::size_t, std::size_t> VotersWith(const std::string& digest) const;
@@ -269,27 +269,25 @@ Action Situation::Verify() const {
     if (!theirs || *theirs == *ours) continue;
     return Differ(*ours, *theirs, theirs == source ? "the source" : "the leader");
   }
-  if (std::optional<Action> hindrance = Outvoted(*ours)) return *hindrance;
+  if (std::optional<Action> action = CompareOtherVoters(*ours)) return *action;
   return AfterDigests(*ours);
 }
 
 // Source and leader may be the very replica that sent the snapshot, and then they prove nothing.
 // Only voters that respond and are about to report are waited for.
-std::optional<Action> Situation::Outvoted(const std::string& ours) const {
+std::optional<Action> Situation::CompareOtherVoters(const std::string& ours) const {
   if (DECREE_BUG_SENDER_TRUSTED) return std::nullopt;
-  const std::size_t most = view_.leader->config.QuorumSize();
-  std::size_t differing = 0;
-  std::size_t pending = 0;
+  bool pending = false;
   for (const consensus::Member& voter : view_.leader->config.voters) {
     const std::optional<ReplicaStatus> status = StatusOf(voter.id);
     if (!status || !status->exists) continue;
     if (const std::string* theirs = DigestAt(status, view_.mark)) {
-      if (*theirs != ours && ++differing == most) return Differ(ours, *theirs, "another voter");
+      if (*theirs != ours) return Differ(ours, *theirs, "another voter");
     } else if (status->applied < view_.mark || std::ranges::count(status->comparing, view_.mark)) {
-      ++pending;
+      pending = true;
     }
   }
-  if (differing + pending < most) return std::nullopt;
+  if (!pending || VotersWith(ours).first >= view_.leader->config.QuorumSize()) return std::nullopt;
   return Wait("most voters have no digest yet");
 }
 

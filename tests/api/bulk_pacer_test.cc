@@ -75,6 +75,18 @@ TEST_F(BulkPacerTest, WithoutAClusterTheWaitingWritesFailTogether) {
   EXPECT_EQ(caller_->under_way(), 0U);
 }
 
+TEST_F(BulkPacerTest, AnUnansweredRoundDoesNotStopLaterWritesUntilItsTimeout) {
+  BulkPacer pacer;
+  const Instant start = executor_.Now();
+  pacer.OnStarted(start, 1, 1);
+  pacer.OnEnded(start, /*others_active=*/true);
+  pacer.OnStarted(start, 1, BulkPacer::kRoundBytes);
+  const Instant overdue = start + BulkPacer::kLongestPause;
+  ASSERT_EQ(pacer.NextStart(), overdue);
+  pacer.OnStarted(overdue, 1, 1);
+  EXPECT_LE(pacer.NextStart(), overdue);
+}
+
 TEST_F(BulkPacerTest, CancellingTheFirstWaitingWriteDoesNotStrandTheOthers) {
   BeginYielding();
   StartPuts(4);

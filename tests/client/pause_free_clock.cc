@@ -72,3 +72,15 @@ std::chrono::steady_clock::time_point std::chrono::steady_clock::now() noexcept 
   static const auto* const clock = new (std::nothrow) decree::test::PauseFreeClock();
   return time_point(clock->Now());
 }
+
+// The client's I/O thread reads CLOCK_BOOTTIME. The linker's --wrap option dictates these names.
+// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl*,readability-identifier-naming)
+extern "C" int __real_clock_gettime(clockid_t clock, timespec* time);
+extern "C" int __wrap_clock_gettime(clockid_t clock, timespec* time) {
+  if (clock != CLOCK_BOOTTIME) return __real_clock_gettime(clock, time);
+  const auto now = std::chrono::steady_clock::now().time_since_epoch();
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(now);
+  *time = {.tv_sec = seconds.count(), .tv_nsec = (now - seconds).count()};
+  return 0;
+}
+// NOLINTEND(bugprone-reserved-identifier,cert-dcl*,readability-identifier-naming)

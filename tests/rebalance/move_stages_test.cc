@@ -102,7 +102,11 @@ TEST_F(MoveStagesTest, ASenderThatIsSourceAndLeaderCannotVouchForItsOwnCopy) {
   view_.others[kThird.id].digests = {{view_.mark, "xyz"}};
   EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kCancel);
   view_.others.erase(kThird.id);
-  ExpectAdvance(Stage::kVerify, Stage::kSeal);  // a voter that does not respond blocks nothing
+  EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kWait) << "the silent voter decides";
+  view_.others_gone[kThird.id] = "node 3 is dead";
+  EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kCancel) << "one against one";
+  view_.others[kSecond.id].digests = {{view_.mark, "abc"}};
+  ExpectAdvance(Stage::kVerify, Stage::kSeal);
 }
 
 // Else the one bad copy of three could never be replaced, nor anything move off its node.

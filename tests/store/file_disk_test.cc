@@ -331,6 +331,7 @@ TEST_F(FileDiskTest, NobodyWritesThroughALink) {
   auto disk = Open();
   auto staging = *disk->Stage(Key(5, 3));
   Write(Path("precious"), "rows of somebody else");
+  ASSERT_TRUE(staging->Append("first.sst", 0, "x"));  // creates the directory
   const auto place = fs::directory_iterator(Path("staging"))->path();
   fs::create_hard_link(Path("precious"), place / "forgotten.sst");
   ASSERT_TRUE(staging->Append("forgotten.sst", 0, "x"));

@@ -135,6 +135,14 @@ TEST_F(RocksSchedulingTest, AFailedPieceIsAFailedSync) {
   EXPECT_TRUE(IsFailedSync(flushed.error())) << flushed.error().ToString();
 }
 
+TEST_F(RocksSchedulingTest, ASystemWithoutRangeSyncsStillWritesTables) {
+  syncs_.result = rocksdb::IOStatus::IOError("While sync_file_range returned -1: 1.sst",
+                                             "Function not implemented");
+  const auto database = Open(WithRangeSyncs());
+  Put(*database, 1024, 1024);
+  EXPECT_TRUE(database->Flush());
+}
+
 TEST_F(RocksSchedulingTest, HangingJobsOfOneDiskDoNotStopAnother) {
   const RocksShared hanging({});
   rocksdb::Env& env = *hanging.RowOptions().env;

@@ -88,7 +88,8 @@ rocksdb::IOStatus RocksFiles::NewDirectory(const std::string& path,
                                            std::unique_ptr<rocksdb::FSDirectory>* directory,
                                            rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus opened = Retryable(target()->NewDirectory(path, options, directory, debug));
-  if (opened.ok()) *directory = std::make_unique<Directory>(std::move(*directory), IsCheckpoint(path));
+  if (!opened.ok()) return opened;
+  *directory = std::make_unique<Directory>(std::move(*directory), IsCheckpoint(path));
   return opened;
 }
 

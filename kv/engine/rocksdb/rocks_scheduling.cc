@@ -3,10 +3,13 @@
 #include <rocksdb/system_clock.h>
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <cstdint>
 #include <map>
 #include <mutex>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -79,6 +82,15 @@ bool HoldsRows(const std::string& path) {
   return path.ends_with(".sst") || path.ends_with(".blob");
 }
 
+// Sandboxes refuse some forms of sync_file_range. RocksDB reports an errno only as text.
+bool IsUnsupportedCall(const rocksdb::IOStatus& status) {
+  const std::string text = status.ToString();
+  return text.find("sync_file_range") != std::string::npos &&
+         std::ranges::any_of(std::array{ENOSYS, EINVAL, EOPNOTSUPP, EPERM}, [&](int error) {
+           return text.ends_with(std::generic_category().message(error));
+         });
+}
+
 // RocksDB's bytes_per_sync would leave the last megabyte dirty.
 class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
@@ -111,6 +123,7 @@ class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
                                    rocksdb::IODebugContext* debug) {
     rocksdb::IOStatus status =
         target()->RangeSync(size_ - kWritePieceBytes, kWritePieceBytes, options, debug);
+    if (status.ok() || IsUnsupportedCall(status)) return rocksdb::IOStatus::OK();
     return status.IsNoSpace() ? rocksdb::IOStatus::IOError(status.getState()) : status;
   }
 

@@ -215,8 +215,6 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.allow_concurrent_memtable_write = false;  // one writer
   options.enable_write_thread_adaptive_yield = false;
   options.avoid_flush_during_shutdown = true;
-  // The last reader of a replaced table may be a worker, which must not wait for its deletion.
-  options.avoid_unnecessary_blocking_io = threads_ != nullptr;
   options.enable_blob_files = blob_files_;
   options.min_blob_size = kMinBlobBytes;
   options.blob_file_size = std::uint64_t{32} << 20;

@@ -441,9 +441,8 @@ void PlacementLeader::HandLeadersOver(const rebalance::Plan& plan) {
     if (load && !settled) continue;
     if (transfers >= (load ? kLoadTransfersATime : most)) continue;
     if (load) load_transfers_at_ = now;
-    port_->executor().RunAt(now + kTick / most * transfers++, [this, transfer, life = generation_] {
-      if (life == generation_ && port_->state()) Transfer(transfer, {});
-    });
+    ++transfers;
+    Transfer(transfer, {});
   }
 }
 

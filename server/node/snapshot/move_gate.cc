@@ -6,7 +6,7 @@ namespace decree::node {
 namespace {
 
 constexpr std::uint64_t kSmallestChunk = std::uint64_t{4} << 10;
-const std::uint64_t kLargestChunk = std::getenv("T_CHUNK") ? std::atol(std::getenv("T_CHUNK")) << 10 : std::uint64_t{1} << 20;
+constexpr std::uint64_t kLargestChunk = std::uint64_t{1} << 20;
 // At a high rate the turns of several chunks are microseconds apart, and a timer is not that fine.
 constexpr Duration kNoWait = 2ms;
 // A reader that comes late reads on at once: no timer is as fine as a piece of a fast comparison.

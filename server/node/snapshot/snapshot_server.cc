@@ -173,11 +173,11 @@ void SnapshotServer::Read(const SnapshotRead& read, HostEnv& env, RpcReply reply
 void SnapshotServer::ReadNow(const SnapshotRead& read, Executor& executor, RpcReply reply) {
   const auto open = open_.find(read.id);
   if (open == open_.end()) return reply(Refuse(Error(Errc::kNotFound, "the snapshot is gone")));
-  open->second.disk->RunPaced(
-      PriorityOf(read.lane), [source = open->second.source, read, &executor, reply = std::move(reply)] {
-        auto response = std::make_shared<RpcResponse>(ReadChunk(*source, read));
-        executor.Post([response, reply] { reply(std::move(*response)); });
-      });
+  auto job = [source = open->second.source, read, &executor, reply = std::move(reply)] {
+    auto response = std::make_shared<RpcResponse>(ReadChunk(*source, read));
+    executor.Post([response, reply] { reply(std::move(*response)); });
+  };
+  open->second.disk->RunPaced(PriorityOf(read.lane), std::move(job));
 }
 
 // ---- for backups ----

@@ -23,7 +23,9 @@ class WatchedMachine : public store::StateMachine {
       if (!change_ || each.decree.kind != consensus::DecreeKind::kCommandBatch) continue;
       CommandBatch batch = **DecodePayload(*each.decree.payload);
       change_(batch);
-      each.decree.payload = std::make_shared<const std::string>(EncodePayload(batch));
+      const std::optional<PayloadHeader> header = DecodePayloadHeader(*each.decree.payload);
+      each.decree.payload = std::make_shared<const std::string>(
+          header ? EncodePayload(*header, batch) : EncodePayload(batch));
     }
     return inner_->Apply(own);
   }
