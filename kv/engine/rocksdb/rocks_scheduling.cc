@@ -121,7 +121,7 @@ class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
   // file's failed sync, and RocksDB must not resume after it as it does after lack of space (P8).
   rocksdb::IOStatus WriteLastPiece(const rocksdb::IOOptions& options,
                                    rocksdb::IODebugContext* debug) {
-    rocksdb::IOStatus status =
+    const rocksdb::IOStatus status =
         target()->RangeSync(size_ - kWritePieceBytes, kWritePieceBytes, options, debug);
     if (status.ok() || IsUnsupportedCall(status)) return rocksdb::IOStatus::OK();
     return status.IsNoSpace() ? rocksdb::IOStatus::IOError(status.getState()) : status;

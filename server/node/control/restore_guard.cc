@@ -316,7 +316,7 @@ bool RestoreGuard::IsStale(NodeId node, ReplicaKey key) const {
 // A write that lacked space or a file descriptor is repeated at the next tick; any other failure
 // takes the disk out (P8).
 void RestoreGuard::Save(DiskState& disk) {
-  store::Disk& store = disk.catalog->disk();
+  const store::Disk& store = disk.catalog->disk();
   if (!Stores() || !disk.dirty || disk.saving || catalogs_.Failed(store)) return;
   if (const auto map = node_.control->map(); map && map->version >= newest_map_) {
     std::erase_if(witnessed_, [&](const auto& peer) { return !map->Address(peer.first); });
