@@ -75,7 +75,7 @@ class Control {
  private:
   using Opened = std::function<void(Status)>;
 
-  // It is being created, opened or buried. Whoever asks about it has to ask again.
+  // The replica is being created, opened or removed. Requests about it must be retried.
   bool Changing(ReplicaKey key) const {
     return !admitted_ || opening_.contains(key) || catalogs_.Changing(key);
   }
