@@ -42,7 +42,7 @@ class DamagedMove {
     if (damage_ == MoveDamage::kWrongSlot) KeepWriting();
     if (!StartMove()) return "the move does not start";
     const bool diverges = damage_ >= MoveDamage::kWrongSlot;
-    std::string problem = diverges ? ExpectRollback() : ExpectWholeCopy();
+    const std::string problem = diverges ? ExpectRollback() : ExpectWholeCopy();
     cluster_.network().on_send = nullptr;
     return damaged_ == 0 ? "nothing was damaged" : problem;
   }
