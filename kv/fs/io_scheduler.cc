@@ -61,6 +61,8 @@ void PacedScope::EndSlice(Instant now) {
   slice_began_ = SteadyNow();
 }
 
+bool IsPaced() { return paced_scope != nullptr; }
+
 void YieldToRequests() {
   if (paced_scope == nullptr) return;
   const Instant now = SteadyNow();

@@ -50,5 +50,6 @@ class PacedScope {
 // Pauses if this thread is in a PacedScope and has used up its slice. The caller must hold no lock
 // that a request could need.
 void YieldToRequests();
+bool IsPaced();  // this thread is in a PacedScope
 
 }  // namespace decree::store

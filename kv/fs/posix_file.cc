@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "kv/fs/io_scheduler.h"
+#include "kv/fs/file_removal.h"
 
 namespace decree::store {
 namespace {
@@ -192,6 +192,7 @@ class PosixFiles : public Files {
   }
 
   Status RemoveFile(const std::string& path) override {
+    const GradualRemoval removal(path);
     if (::unlink(path.c_str()) != 0) return SystemError("remove", path, errno);
     return {};
   }
@@ -201,10 +202,10 @@ class PosixFiles : public Files {
     // One file at a time, because freeing its blocks occupies the device.
     if (fs::is_directory(fs::symlink_status(path, error))) {
       for (fs::directory_iterator it(path, error), end; !error && it != end; it.increment(error)) {
-        ::unlink(it->path().c_str());
-        YieldToRequests();
+        [[maybe_unused]] const Status repeated_below = RemoveTree(it->path().string());
       }
     }
+    const GradualRemoval removal(path);
     fs::remove_all(path, error);
     if (error) return SystemError("remove", path, error.value());
     return {};

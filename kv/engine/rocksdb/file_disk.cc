@@ -45,6 +45,7 @@ class FileDisk : public Disk {
     parts_.pools.repairs->Stop();
     parts_.pools.paced->Stop();
     parts_.pools.jobs->Stop();
+    parts_.pools.removals->Stop();
   }
 
   Incarnation incarnation() const override { return parts_.identity.incarnation; }
@@ -161,25 +162,30 @@ Status OpenLog(const FileDiskOptions& options, bool create, Parts* parts) {
   return {};
 }
 
-EnginePools MakePools(const FileDiskOptions& options,
-                      const std::shared_ptr<IoScheduler>& scheduler) {
+EnginePools MakePools(const FileDiskOptions& options, const Parts& parts) {
   using OnDemand = BackgroundPool::OnDemand;
   if (options.later) return {std::make_shared<BackgroundPool>(options.later)};
   const auto threads = static_cast<std::size_t>(std::max(1, options.background_threads));
   const auto paced = [&](const char* name, IoPriority priority) {
     return std::make_shared<BackgroundPool>(
-        OnDemand{threads, name, scheduler, [priority] { return priority; }});
+        OnDemand{threads, name, parts.scheduler, [priority] { return priority; }});
+  };
+  const auto removal_priority = [reserve = parts.reserve] {
+    return reserve->pressure() >= SpacePressure::kFull ? IoPriority::kUrgent : IoPriority::kNormal;
   };
   return {std::make_shared<BackgroundPool>(threads),
           std::make_shared<BackgroundPool>(OnDemand{kMaxReadThreads, "decree-read"}),
           std::make_shared<BackgroundPool>(OnDemand{1, "decree-compact"}),
-          paced("decree-paced", IoPriority::kNormal), paced("decree-repair", IoPriority::kHigh)};
+          paced("decree-paced", IoPriority::kNormal),
+          paced("decree-repair", IoPriority::kHigh),
+          std::make_shared<BackgroundPool>(
+              OnDemand{1, "decree-remove", parts.scheduler, removal_priority})};
 }
 
 Status OpenParts(const FileDiskOptions& options, Parts* parts) {
   const bool create = parts->identity.fresh;
   const auto shared = MakeShared(options, *parts);
-  parts->pools = MakePools(options, parts->scheduler);
+  parts->pools = MakePools(options, *parts);
   const std::uint64_t open_files =
       options.open_files != 0 ? options.open_files : OpenFileLimit() / 2;
   parts->rows =

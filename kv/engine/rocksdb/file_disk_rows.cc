@@ -191,7 +191,7 @@ Status FileDiskRows::MoveAside(const std::string& path) {
   const std::string aside = FreshName();
   if (Status renamed = files_->Rename(path, aside); !renamed) return renamed;
   if (Status synced = SyncRows(); !synced) return synced;
-  pools_.paced->Submit(nullptr, [files = files_, aside] {
+  pools_.removals->Submit(nullptr, [files = files_, aside] {
     [[maybe_unused]] const Status best_effort = files->RemoveTree(aside);
   });
   return {};

@@ -4,10 +4,10 @@
 #include <mutex>
 #include <utility>
 
-#include "kv/base/own_thread.h"
 #include "kv/engine/rocksdb/file_disk_failure.h"
 #include "kv/engine/rocksdb/file_disk_rows.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
+#include "kv/fs/file_removal.h"
 #include "kv/fs/staged_file.h"
 
 namespace decree::store {
@@ -21,18 +21,13 @@ class FileStaging : public Staging {
               std::string directory)
       : rows_(rows),
         files_(std::move(files)),
-        removals_(rows.pools().paced),
+        removals_(rows.pools().removals),
         key_(key),
         directory_(std::move(directory)) {}
 
   // Committed: the directory has moved away; else: dropped. An answer that is still awaited may
   // hold it for longer than its disk lives.
-  ~FileStaging() override {
-    const auto remove = [files = files_, directory = directory_] {
-      [[maybe_unused]] const Status best_effort = files->RemoveTree(directory);
-    };
-    if (!on_own_thread || !removals_->Submit(nullptr, remove)) remove();
-  }
+  ~FileStaging() override { DiscardStagedTree(*removals_, files_, directory_); }
 
   Status Append(const std::string& file, std::uint64_t offset, std::string_view bytes) override {
     std::unique_lock lock(mutex_);

@@ -264,11 +264,11 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
   const std::string directory =
       staging_ + "/" + std::string(kCheckpointPrefix) + std::to_string(++number);
   const auto shared_done = std::make_shared<SnapshotDone>(std::move(done));
-  const bool queued =
-      pools_.jobs->Submit(database_->use(), [database = database_, shared_done, directory] {
+  const bool queued = pools_.jobs->Submit(
+      database_->use(), [database = database_, shared_done, directory, removals = pools_.removals] {
         if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));
         if (Status flushed = database->Flush(); !flushed) return (*shared_done)(flushed.error());
-        (*shared_done)(FreezeRocks(database->db(), directory, database->files()));
+        (*shared_done)(FreezeRocks(database->db(), directory, database->files(), removals));
       });
   if (!queued) (*shared_done)(EngineClosed(*database_));
 }

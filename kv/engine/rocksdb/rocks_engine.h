@@ -87,6 +87,8 @@ struct EnginePools {
   // For long work, which the disk's IoScheduler paces with IoPriority::kNormal and kHigh.
   std::shared_ptr<BackgroundPool> paced = jobs;
   std::shared_ptr<BackgroundPool> repairs = jobs;
+  // Paced too. Removing a large replica takes longer than a snapshot's reader waits for a chunk.
+  std::shared_ptr<BackgroundPool> removals = jobs;
 };
 
 class RocksEngine : public Engine {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "kv/fs/background_pool.h"
+#include "kv/fs/file_removal.h"
 #include "kv/fs/files.h"
 
 namespace decree::store {
@@ -147,9 +148,9 @@ class PiecewiseFiles : public rocksdb::FileSystemWrapper {
   }
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
-    rocksdb::IOStatus status = target()->DeleteFile(path, options, debug);
-    if (HoldsRows(path)) YieldToRequests();
-    return status;
+    if (!HoldsRows(path)) return target()->DeleteFile(path, options, debug);
+    const GradualRemoval removal(path);
+    return target()->DeleteFile(path, options, debug);
   }
 };
 

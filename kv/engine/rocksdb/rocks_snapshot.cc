@@ -10,18 +10,19 @@
 #include "kv/base/bug.h"
 #include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
+#include "kv/fs/file_removal.h"
 
 namespace decree::store {
 namespace {
 
 class RocksSnapshot : public SnapshotSource {
  public:
-  RocksSnapshot(std::string directory, std::shared_ptr<Files> files)
-      : directory_(std::move(directory)), filesystem_(std::move(files)) {}
-  ~RocksSnapshot() override {
-    // What stays is removed when the disk is opened next.
-    [[maybe_unused]] const Status best_effort = filesystem_->RemoveTree(directory_);
-  }
+  RocksSnapshot(std::string directory, std::shared_ptr<Files> files,
+                std::shared_ptr<BackgroundPool> removals)
+      : directory_(std::move(directory)),
+        filesystem_(std::move(files)),
+        removals_(std::move(removals)) {}
+  ~RocksSnapshot() override { DiscardStagedTree(*removals_, filesystem_, directory_); }
 
   Status ListFiles(const FileChecksums& sums) {
     const Result<std::vector<std::string>> names = filesystem_->List(directory_);
@@ -57,13 +58,15 @@ class RocksSnapshot : public SnapshotSource {
  private:
   const std::string directory_;
   const std::shared_ptr<Files> filesystem_;
+  const std::shared_ptr<BackgroundPool> removals_;
   std::vector<SnapshotFile> files_;
 };
 
 }  // namespace
 
 Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::string& directory,
-                                                    std::shared_ptr<Files> files) {
+                                                    std::shared_ptr<Files> files,
+                                                    std::shared_ptr<BackgroundPool> removals) {
   rocksdb::Checkpoint* raw = nullptr;
   if (const auto status = rocksdb::Checkpoint::Create(&db, &raw); !status.ok()) {
     return RocksError(status, directory);
@@ -73,7 +76,7 @@ Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::
   // goes is not among the files.
   const Result<FileChecksums> sums = ChecksumsOf(db, directory);
   if (!sums) return sums.error();
-  auto snapshot = std::make_shared<RocksSnapshot>(directory, std::move(files));
+  auto snapshot = std::make_shared<RocksSnapshot>(directory, std::move(files), std::move(removals));
   constexpr std::uint64_t kNoFlush = UINT64_MAX;
   if (const auto status = checkpoint->CreateCheckpoint(directory, kNoFlush); !status.ok()) {
     return RocksError(status, directory);

@@ -15,11 +15,13 @@ class DB;
 
 namespace decree::store {
 
+class BackgroundPool;
 class RocksShared;
 
 // Freezes what is flushed of the database into the directory, which must not exist.
 Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::string& directory,
-                                                    std::shared_ptr<Files> files);
+                                                    std::shared_ptr<Files> files,
+                                                    std::shared_ptr<BackgroundPool> removals);
 
 // Whether the files of a directory open as rows and all their bytes are those that the manifest has
 // checksums of. `sums` holds what was computed as the bytes arrived; tables without one are read.

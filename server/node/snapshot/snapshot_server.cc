@@ -125,18 +125,7 @@ std::uint64_t SnapshotServer::Hold(OpenSnapshot snapshot, Executor& executor) {
   return last_id_;
 }
 
-// Aside: the last of its files to go may free much of the disk, which takes time.
-void SnapshotServer::Release(OpenSnapshot& snapshot) {
-  snapshot.disk->RunPaced(store::IoPriority::kNormal,
-                          [source = std::move(snapshot.source)]() mutable { source.reset(); });
-}
-
-void SnapshotServer::Close(std::uint64_t id) {
-  const auto open = open_.find(id);
-  if (open == open_.end()) return;
-  Release(open->second);
-  open_.erase(open);
-}
+void SnapshotServer::Close(std::uint64_t id) { open_.erase(id); }
 
 void SnapshotServer::WatchIdle(Executor& executor) {
   if (watching_ || open_.empty()) return;
@@ -144,10 +133,7 @@ void SnapshotServer::WatchIdle(Executor& executor) {
   executor.RunAt(executor.Now() + kIdle / 2, [this, &executor] {
     watching_ = false;
     const Instant oldest = executor.Now() - kIdle;
-    for (auto& [id, snapshot] : open_) {
-      if (snapshot.last_used < oldest) Release(snapshot);
-    }
-    std::erase_if(open_, [](const auto& item) { return !item.second.source; });
+    std::erase_if(open_, [oldest](const auto& item) { return item.second.last_used < oldest; });
     WatchIdle(executor);
   });
 }
@@ -242,9 +228,6 @@ void SnapshotServer::ReadLent(const BackupRead& read, HostEnv& env, RpcReply rep
 }
 
 void SnapshotServer::DropReplica(ReplicaKey key) {
-  for (auto& [id, snapshot] : open_) {
-    if (snapshot.key == key) Release(snapshot);
-  }
   std::erase_if(open_, [&](const auto& item) { return item.second.key == key; });
 }
 

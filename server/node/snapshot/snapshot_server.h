@@ -49,7 +49,6 @@ class SnapshotServer {
   void OnFrozen(OpenSnapshot snapshot, SnapshotInfo info, bool chunks, HostEnv& env,
                 RpcReply reply);
   std::uint64_t Hold(OpenSnapshot snapshot, Executor& executor);
-  static void Release(OpenSnapshot& snapshot);
   void Keep(OpenSnapshot snapshot, SnapshotInfo info, HostEnv& env, const RpcReply& reply);
   void WatchIdle(Executor& executor);
   void ReadNow(const SnapshotRead& read, Executor& executor, RpcReply reply);
