@@ -16,8 +16,8 @@ namespace {
 constexpr Duration kScanEvery = 100ms;
 constexpr Duration kMinPollInterval = 10ms;
 constexpr Duration kMaxPollInterval = 500ms;
-constexpr int kPausePart = 8;  // of the time that the stage has taken so far
-constexpr int kLastPausePart = 64;  // the same, once a snapshot has mostly arrived
+constexpr int kPausePart = 2;  // of the time that the stage has taken so far
+constexpr int kLastPausePart = 8;  // the same, once a snapshot has mostly arrived
 constexpr Duration kDigestTimeout =
     5s;  // digests that do not come (a replica restarted): mark again
 // After a switch whose writes did not drain in time; doubled from one to the next.

@@ -15,7 +15,7 @@ namespace decree::node {
 
 class ChunkWindow {
  public:
-  static constexpr std::size_t kChunks = 4;
+  static constexpr std::size_t kChunks = 16;
   // An answer within that lets one more be under way; one that takes longer than the other, or none
   // at all, fewer: on a slow link each would wait for those before it, and be given up for that.
   static constexpr Duration kQuick = 500ms;

@@ -18,6 +18,8 @@ constexpr int kTriesPerChunk = 5;
 constexpr int kTriesOfNamed = 2;  // whoever named the source names another, or serves itself
 constexpr std::uint64_t kCallTimeoutMs = 5000;
 constexpr std::size_t kChecksumBytes = 8;
+// The workers of both nodes copy and hash each chunk while requests wait.
+constexpr std::uint32_t kMaxChunkBytes = 256U << 10;
 // Files written at once: a disk has two background threads, and writes to one file take turns.
 constexpr std::size_t kWriteStreams = 2;
 
@@ -350,7 +352,8 @@ void SnapshotFetch::Pull::Pump() {
     if (chunk.state == State::kWanted && window.HasRoom()) Ask(chunk);
   }
   while (window.HasRoom() && !window.Any(State::kWaiting)) {
-    Chunk* chunk = window.Extend(env->move_gate(*disk).ChunkBytes(lane()));
+    const std::uint32_t bytes = std::min(kMaxChunkBytes, env->move_gate(*disk).ChunkBytes(lane()));
+    Chunk* chunk = window.Extend(bytes);
     if (chunk == nullptr) break;
     if (chunk->state == State::kWanted) Ask(*chunk);
   }

@@ -68,7 +68,7 @@ TEST(ChunkWindowTest, AWholeSnapshotThatIsHereIsFinished) {
 
 TEST(ChunkWindowTest, IsFullUntilTheFirstIsTakenOut) {
   ChunkWindow window;
-  window.Begin({{1'000}});
+  window.Begin({{10'000}});
   for (std::size_t i = 0; i < ChunkWindow::kChunks; ++i) ASSERT_NE(window.Extend(100), nullptr);
   EXPECT_EQ(window.Extend(100), nullptr);
   window.Find(2)->state = State::kHere;
@@ -100,7 +100,7 @@ TEST(ChunkWindowTest, WhatIsPutBackComesFirstAgain) {
 TEST(ChunkWindowTest, IsFullThoughChunksWerePutBackIntoIt) {
   ChunkWindow window;
   window.Begin({{10'000}});
-  for (int i = 0; i < 4; ++i) window.Extend(100)->state = State::kHere;
+  for (std::size_t i = 0; i < ChunkWindow::kChunks; ++i) window.Extend(100)->state = State::kHere;
   auto batch = window.TakeReady();
   while (window.Extend(100) != nullptr) {
   }
@@ -126,7 +126,7 @@ TEST(ChunkWindowTest, AsksForMoreAtATimeWhileAnswersAreQuick) {
   EXPECT_EQ(room(), 1u);
   answer(100ms);
   EXPECT_EQ(room(), 2u);
-  for (int i = 0; i < 5; ++i) answer(100ms);
+  for (std::size_t i = 0; i <= ChunkWindow::kChunks; ++i) answer(100ms);
   EXPECT_EQ(room(), ChunkWindow::kChunks);
   answer(700ms);
   EXPECT_EQ(room(), ChunkWindow::kChunks) << "neither quick nor slow";
