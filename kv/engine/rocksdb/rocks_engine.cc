@@ -4,8 +4,10 @@
 #include <rocksdb/metadata.h>
 #include <rocksdb/write_batch.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
+#include <vector>
 
 #include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_files.h"
@@ -42,6 +44,30 @@ bool FallsBehind(rocksdb::DB& db) {
                            std::strtoull(tables.c_str(), nullptr, 10) >= kManyTables;
   return many_tables || Property(db, Properties::kNumImmutableMemTable) >= kManyMemtables ||
          Property(db, Properties::kEstimatePendingCompactionBytes) >= kMuchToCompact;
+}
+
+// Moves, backups and restarts flush tables of a few rows. RocksDB counts the tables of level 0, so
+// every fourth such flush would make it rewrite all of level 1. Before that flush, this merges the
+// newest tables if they are small. They must be adjacent in age, to keep the order of level 0.
+void MergeSmallTables(rocksdb::DB& db) {
+  constexpr std::size_t kTablesBeforeCompaction = 3;
+  constexpr std::uint64_t kMaxBytes = std::uint64_t{1} << 20;  // the flush waits for the merge
+  rocksdb::ColumnFamilyMetaData tables;
+  db.GetColumnFamilyMetaData(&tables);
+  if (tables.levels.at(0).files.size() != kTablesBeforeCompaction) return;
+  const std::uint64_t limit = std::min(kMaxBytes, tables.levels.at(1).size / 8);
+  std::vector<std::string> names;
+  std::uint64_t bytes = 0;
+  for (const rocksdb::SstFileMetaData& table : tables.levels.at(0).files) {  // newest first
+    bytes += table.size;
+    if (bytes > limit || table.being_compacted) break;
+    names.push_back(table.name);
+  }
+  if (names.size() < 2) return;
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // that of the database
+  // A refusal changes nothing. An I/O error stops the database, and the flush reports it.
+  db.CompactFiles(options, names, /*output_level=*/0).PermitUncheckedError();
 }
 
 Error EngineClosed(const RocksDatabase& database) {
@@ -94,6 +120,7 @@ Status RocksDatabase::Flush() {
   if (flush_refused_ && Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
     return Error(Errc::kBusy, path_ + ": a flush is waiting for descriptors or space");
   }
+  if (unflushed_bytes() > 0 && !disk_full()) MergeSmallTables(*db_);
   const std::uint64_t before = written_bytes_;
   Status flushed = Written(shared_->Flush(*db_));
   flush_refused_ = !flushed && flushed.error() == Errc::kBusy;

@@ -1,0 +1,104 @@
+#include <gtest/gtest.h>
+#include <rocksdb/db.h>
+#include <rocksdb/metadata.h>
+
+#include <filesystem>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/base/random.h"
+#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/rocks_snapshot.h"
+#include "tests/store/temp_dir.h"
+
+namespace decree::store {
+namespace {
+
+class RocksSmallTablesTest : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kKeys = 2000;
+
+  void SetUp() override {
+    std::filesystem::create_directories(path);
+    database = *OpenRocksDatabase(path, true, shared);
+    for (std::uint64_t key = 0; key < kKeys; ++key) Put(key);
+    ASSERT_TRUE(database->Compact());
+  }
+
+  void Write(std::uint64_t key, const std::optional<std::string>& value) {
+    rocksdb::WriteOptions unlogged;
+    unlogged.disableWAL = true;
+    const std::string name = std::to_string(key);
+    rocksdb::DB& db = database->db();
+    ASSERT_TRUE((value ? db.Put(unlogged, name, *value) : db.Delete(unlogged, name)).ok());
+    database->CountWritten(1);
+    model.erase(name);
+    if (value) model.emplace(name, *value);
+  }
+  void Put(std::uint64_t key) {
+    std::string value(1024, '\0');
+    for (char& byte : value) byte = static_cast<char>(random.Next());
+    Write(key, value);
+  }
+  // On few keys, so that the tables disagree about them.
+  void FlushSmallTable() {
+    constexpr std::uint64_t kHotKeys = 12;
+    for (int i = 0; i < 4; ++i) Put(random.Next() % kHotKeys);
+    Write(random.Next() % kHotKeys, std::nullopt);
+    ASSERT_TRUE(database->Flush());
+  }
+  std::vector<std::string> TablesOf(std::size_t level) const {
+    rocksdb::ColumnFamilyMetaData tables;
+    database->db().GetColumnFamilyMetaData(&tables);
+    std::vector<std::string> names;
+    for (const auto& table : tables.levels.at(level).files) names.push_back(table.name);
+    return names;
+  }
+  bool MatchesModel() const {
+    for (std::uint64_t key = 0; key < kKeys; ++key) {
+      std::string value;
+      const bool found = database->db().Get({}, std::to_string(key), &value).ok();
+      const auto wanted = model.find(std::to_string(key));
+      if (found != (wanted != model.end()) || (found && value != wanted->second)) return false;
+    }
+    return true;
+  }
+
+  const TempDir directory;
+  const std::string path = directory.Sub("rows");
+  const std::shared_ptr<RocksShared> shared = std::make_shared<RocksShared>(RocksSharedOptions());
+  std::shared_ptr<RocksDatabase> database;
+  std::map<std::string, std::string> model;
+  Random random{1};
+};
+
+TEST_F(RocksSmallTablesTest, SmallFlushesDoNotRewriteLevelOne) {
+  const std::vector<std::string> before = TablesOf(1);
+  ASSERT_FALSE(before.empty());
+  for (int i = 0; i < 20; ++i) {
+    FlushSmallTable();
+    ASSERT_LT(TablesOf(0).size(), 4U);
+    ASSERT_TRUE(MatchesModel());
+  }
+  EXPECT_EQ(TablesOf(1), before);
+  database.reset();
+  EXPECT_TRUE(CheckRocksFiles(path, *shared, {}));
+  database = *OpenRocksDatabase(path, false, shared);
+  EXPECT_TRUE(MatchesModel());
+}
+
+TEST_F(RocksSmallTablesTest, AnOlderLargeTableStaysBehindTheMergedOnes) {
+  for (std::uint64_t key = 0; key < kKeys / 2; ++key) Put(key);
+  ASSERT_TRUE(database->Flush());
+  const std::string large = TablesOf(0).at(0);
+  for (int i = 0; i < 10; ++i) {
+    FlushSmallTable();
+    ASSERT_EQ(TablesOf(0).back(), large);
+    ASSERT_TRUE(MatchesModel());
+  }
+}
+
+}  // namespace
+}  // namespace decree::store
