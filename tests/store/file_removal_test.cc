@@ -55,7 +55,9 @@ TEST_F(GradualRemovalTest, LeavesAFileWithAnotherHardLinkWhole) {
 }
 
 TEST_F(GradualRemovalTest, LeavesAFileWholeIfItWasNotRemoved) {
-  { const GradualRemoval removal(path); }
+  {
+    const GradualRemoval removal(path);
+  }
   EXPECT_EQ(*table->Size(), kTableBytes);
 }
 
