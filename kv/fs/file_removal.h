@@ -9,7 +9,7 @@
 
 namespace decree::store {
 
-// Create one before removing a file that nobody reads any more. If the thread is paced and the file
+// Create one before removing a file that has no readers left. If the thread is paced and the file
 // then has no name left, the destructor frees its blocks in pieces. Freeing them all at once delays
 // log syncs for as long as the device takes to discard them.
 class GradualRemoval {
