@@ -18,6 +18,7 @@ constexpr Duration kMinPollInterval = 10ms;
 constexpr Duration kMaxPollInterval = 500ms;
 constexpr int kPausePart = 2;  // of the time that the stage has taken so far
 constexpr int kLastPausePart = 8;  // the same, once a snapshot has mostly arrived
+constexpr Duration kMaxStartDelay = 3s;  // a cancellation waits for it too
 constexpr Duration kDigestTimeout =
     5s;  // digests that do not come (a replica restarted): mark again
 // After a switch whose writes did not drain in time; doubled from one to the next.
@@ -97,6 +98,7 @@ void MoveDriver::Stop() {
   running_ = false;
   ++generation_;
   tasks_.clear();
+  spacing_ = {};
   drain_pauses_.clear();
 }
 
@@ -117,13 +119,30 @@ void MoveDriver::Kick() {
   });
   for (const rebalance::MoveRecord* move : state->ActiveMoves()) {
     if (tasks_.count(move->id)) continue;
-    auto task = std::make_shared<Task>(port_->executor().Now());
+    const Instant start = StartTime(*move);
+    auto task = std::make_shared<Task>(start);
     task->id = move->id;
     task->generation = generation_;
     if (move->stage != rebalance::Stage::kIntent) SOMETIMES(move_taken_up_by_a_new_leader);
     tasks_[move->id] = task;
-    Poll(task);
+    if (start <= port_->executor().Now()) {
+      Poll(task);
+    } else {
+      SOMETIMES(move_start_spaced);
+      port_->executor().RunAt(start, [this, task] { Poll(task); });
+    }
   }
+}
+
+Instant MoveDriver::StartTime(const rebalance::MoveRecord& move) {
+  const Instant now = port_->executor().Now();
+  if (move.stage != rebalance::Stage::kIntent || move.cancelled || RestoresRedundancy(move)) {
+    return now;
+  }
+  const double requests =
+      port_->RequestsPerSecond(move.source.node) + port_->RequestsPerSecond(move.target.node);
+  if (requests < MoveSpacing::kMinRequestsPerSecond) return now;
+  return spacing_.Reserve(now, move.source.node, move.target.node, kMaxStartDelay);
 }
 
 std::optional<MoveProgress> MoveDriver::Progress(MoveId move) const {

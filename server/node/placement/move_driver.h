@@ -16,6 +16,7 @@
 #include "rebalance/move/move.h"
 #include "rebalance/planner/planner.h"
 #include "server/node/node_rpc.h"
+#include "server/node/placement/move_spacing.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {
@@ -58,6 +59,7 @@ class MoveDriver {
   void Tick(std::uint64_t generation);
   const rebalance::MoveRecord* Record(const TaskPtr& task) const;  // null: ended, or not ours
   std::string WhyGone(const ReplicaPlace& place) const;
+  Instant StartTime(const rebalance::MoveRecord& move);
   void Poll(const TaskPtr& task);
   void Ask(const TaskPtr& task, const ReplicaPlace& place);
   void OnStatus(const TaskPtr& task, const ReplicaPlace& place, const RpcResponse& response);
@@ -88,6 +90,7 @@ class MoveDriver {
   bool running_ = false;
   std::uint64_t generation_ = 0;
   std::map<MoveId, TaskPtr> tasks_;
+  MoveSpacing spacing_;
   std::map<std::pair<ShardId, NodeId>, Duration> drain_pauses_;  // until the replica's cutover
 };
 

@@ -85,6 +85,15 @@ bool PlacementDesk::IsStale(ShardId shard, const ReplicaPlace& place) {
   return node_->control->restores().IsStale(place.node, {shard, place.replica});
 }
 
+double PlacementDesk::RequestsPerSecond(NodeId node) {
+  if (!leader_.Alive(node)) return 0;
+  double requests = 0;
+  for (const ReplicaReport& replica : leader_.heard().at(node).report.replicas) {
+    if (replica.key.shard != kPlacementShard) requests += replica.ops_per_s;
+  }
+  return requests;
+}
+
 ReplicaFindings PlacementDesk::Findings() {
   ReplicaFindings findings;
   if (!leading_ || !state()) return findings;

@@ -60,6 +60,7 @@ class PlacementDesk : public PlacementPort {
   void OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer) override {
     mover_.OnHandedOver(shard, from, answer);
   }
+  double RequestsPerSecond(NodeId node) override;
   ReplicaFindings Findings() override;
 
  private:

@@ -60,6 +60,7 @@ class PlacementPort {
   virtual void OnChecked(const CheckedShard& /*checked*/) {}  // a comparison has ended
   // A leadership transfer of the planner has succeeded.
   virtual void OnHandedOver(ShardId /*shard*/, NodeId /*from*/, const RpcResponse& /*answer*/) {}
+  virtual double RequestsPerSecond(NodeId /*node*/) { return 0; }  // as it last reported
   virtual ReplicaFindings Findings() { return {}; }
 };
 

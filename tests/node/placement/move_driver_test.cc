@@ -125,6 +125,39 @@ TEST_F(MoveDriverTest, TheHandOverOfACancelledDrainIsForgotten) {
   EXPECT_EQ(world_.Move(id).switch_pause_ms, 0u);
 }
 
+// Without a source the moves are fill-ups.
+void MoveAllToNewNode(PlacementWorld& world, std::uint32_t shards, ReplicaId source,
+                      std::uint32_t node) {
+  const NodeId to = world.Join(node);
+  const auto cause = source ? rebalance::MoveCause::kBalance : rebalance::MoveCause::kFill;
+  for (std::uint32_t i = 0; i < shards; ++i) {
+    const Epoch epoch = world.state()->Shard(ShardId{i})->entry.epoch;
+    const rebalance::StartMove start{ShardId{i}, epoch, source, to, {}, cause};
+    EXPECT_EQ(world.Apply(start).code, Errc::kOk);
+  }
+}
+
+TEST(MoveDriverSpacingTest, OnlyOptionalMovesOnBusyNodesStartOneByOne) {
+  constexpr std::uint32_t kShards = 4;
+  PlacementWorld world(kShards);
+  MoveDriver driver(world);
+  const auto started_at_once = [&](ReplicaId source, std::uint32_t node, double requests_per_s) {
+    world.requests_per_s = requests_per_s;
+    MoveAllToNewNode(world, kShards, source, node);
+    world.calls.clear();
+    driver.Start();
+    driver.Kick();
+    world.clock().RunFor(MoveSpacing::kInterval - 1ms);
+    const auto started = std::ranges::count(world.calls, Method::kCreateReplica);
+    EXPECT_TRUE(world.clock().RunUntil([&] { return world.state()->ActiveMoves().empty(); }));
+    return started;
+  };
+  EXPECT_EQ(started_at_once({}, 2, 1000), kShards);
+  EXPECT_EQ(started_at_once({}, 3, 1000), kShards);
+  EXPECT_EQ(started_at_once(ReplicaId{2}, 4, 1000), 1);
+  EXPECT_EQ(started_at_once(ReplicaId{3}, 5, 0), kShards);
+}
+
 // Its target has a vote now: without its rows the shard may lack a quorum until somebody resumes.
 TEST_F(MoveDriverTest, AMoveThatIsPausedHoldsItsTargetUntilTheSealIsChosen) {
   Grow();

@@ -135,6 +135,7 @@ class PlacementWorld : public PlacementPort {
   }
 
   std::map<ShardId, double> ops;  // a second, of each of its replicas; others have hardly any
+  double requests_per_s = 0;      // of each node, for the move driver
 
   // ---- faults ----
   std::set<NodeId> down;                 // do not answer
@@ -180,6 +181,7 @@ class PlacementWorld : public PlacementPort {
   Executor& executor() override { return executor_; }
   NodeId self() const override { return NodeId{1}; }
   WallMs Time() override { return executor_.WallNow() - static_cast<WallMs>(wall_ahead_ms); }
+  double RequestsPerSecond(NodeId /*node*/) override { return requests_per_s; }
   const NodeConfig& config() const override { return config_; }
   const rebalance::PlacementState* state() override { return &state_; }
   void Propose(rebalance::PlacementChange change,
