@@ -50,11 +50,11 @@ bool FallsBehind(rocksdb::DB& db) {
 // every fourth such flush would make it rewrite all of level 1. Before that flush, this merges the
 // newest tables if they are small. They must be adjacent in age, to keep the order of level 0.
 void MergeSmallTables(rocksdb::DB& db) {
-  constexpr std::size_t kTablesBeforeCompaction = 3;
   constexpr std::uint64_t kMaxBytes = std::uint64_t{1} << 20;  // the flush waits for the merge
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
-  if (tables.levels.at(0).files.size() != kTablesBeforeCompaction) return;
+  const int trigger = db.GetOptions().level0_file_num_compaction_trigger;
+  if (std::ssize(tables.levels.at(0).files) + 1 != trigger) return;
   const std::uint64_t limit = std::min(kMaxBytes, tables.levels.at(1).size / 8);
   std::vector<std::string> names;
   std::uint64_t bytes = 0;
