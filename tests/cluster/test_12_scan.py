@@ -3,6 +3,7 @@ import json
 
 from harness import expect, wait_until
 from load import kv
+from scenario import SLOW_ELECTIONS
 
 KEYS = 600
 
@@ -67,10 +68,12 @@ def test_the_command_line_scans_as_http_does(cluster):
 
 
 def test_pages_of_mixed_sizes_come_from_shards_on_several_workers(cluster):
-    cluster.of(3, 16, "--workers", "3")
+    # Under a sanitizer, copying large values can delay heartbeats beyond the default timeouts.
+    cluster.of(3, 16, "--workers", "3", *SLOW_ELECTIONS)
     values = {f"row/{i:04}": "v" * (900_000 if i % 25 == 0 else i) for i in range(300)}
     records = "".join(f"{key}\t{value}\n" for key, value in values.items())
-    done = cluster.cli("--timeout", "60s", "import", "-", stdin=records.encode(), seconds=180)
+    done = cluster.cli("--timeout", "60s", "import", "--in-flight", "1", "-",
+                       stdin=records.encode(), seconds=180)
     expect(done.returncode == 0, f"the import failed: {done.stderr}")
     for query in ("limit=1000", "limit=40", "limit=3&end=row/0030"):
         rows = [(item["key"], item["value"])
