@@ -39,17 +39,22 @@ inline constexpr std::uint64_t kMaxOperationBytes = std::uint64_t{256} << 20;
 // How far a shard's sequences run ahead of the oldest unanswered one: well below the results that a
 // shard keeps for a session (store::SessionLimits).
 inline constexpr std::uint64_t kMaxSessionWindow = 1'024;
+inline constexpr std::size_t kMaxSpareSessions = 32;  // of a shard
 
 // The sequences of a session's writes, from the oldest that has no answer.
 class Sequences {
  public:
   bool HasRoom() const { return answered_.size() <= kMaxSessionWindow; }
+  // The window is full only because answers to later writes cannot move it.
+  bool IsBlockedByOldest() const { return !HasRoom() && unanswered_ < answered_.size(); }
   std::uint64_t oldest() const { return oldest_; }  // all below were answered
   std::uint64_t Begin() {
+    ++unanswered_;
     answered_.push_back(false);
     return oldest_ + answered_.size() - 1;
   }
   void End(std::uint64_t sequence) {
+    --unanswered_;
     answered_[sequence - oldest_] = true;
     for (; !answered_.empty() && answered_.front(); ++oldest_) answered_.pop_front();
   }
@@ -57,6 +62,7 @@ class Sequences {
  private:
   std::uint64_t oldest_ = 1;
   std::deque<bool> answered_;
+  std::size_t unanswered_ = 0;
 };
 
 // The exactly-once identity of this caller in one shard.
@@ -87,6 +93,11 @@ struct CallerShard {
   std::set<std::uint64_t> waiting;  // operations in phase kNeedsSession, in their order
   std::string refusal;              // why the session could not be opened so far
   Refuser refuser;                  // who said so
+  // Sessions that a waiting write has blocked. They are used again once they have room.
+  std::vector<std::shared_ptr<CallerSession>> spares;
+
+  // Takes a spare, or leaves `session` null so that a new one is opened.
+  void ReplaceBlockedSession();
 };
 
 // Who waits for room on the way to one node.
@@ -289,7 +300,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   void OpenSession(ShardId shard);
   void OnOpened(ShardId shard, const OperationResult& result);
   void OnSessionLost(CallerOp& op);
-  void ReleaseSequence(CallerOp& op);
+  void ReleaseSequence(CallerOp& op);  // it may take another one afterwards
   void PumpWaiting(ShardId shard);
 
   Executor& executor;

@@ -1,5 +1,7 @@
 // Sessions, one a shard: opened before the first write, replaced under a new client id when the
-// shard has forgotten it. A write keeps its session and sequence through all its attempts.
+// shard has forgotten it or a waiting write blocks its window. A write keeps its session and
+// sequence through all its attempts: a duplicate of a refused one may still arrive.
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/bug.h"
@@ -19,8 +21,18 @@ std::uint64_t DrawClientId(Executor& executor) {
 
 }  // namespace
 
+void CallerShard::ReplaceBlockedSession() {
+  if (!session || !session->Usable() || !session->sequences.IsBlockedByOldest()) return;
+  std::erase_if(spares, [](const auto& spare) { return spare->lost; });
+  const auto free =
+      std::ranges::find_if(spares, [](const auto& spare) { return spare->sequences.HasRoom(); });
+  if (free != spares.end()) return std::swap(session, *free);
+  if (spares.size() < kMaxSpareSessions) spares.push_back(std::exchange(session, nullptr));
+}
+
 bool Caller::Impl::BindSession(CallerOp& op) {
   CallerShard& shard = shards[op.operation.shard];
+  shard.ReplaceBlockedSession();
   const bool usable = shard.session && shard.session->Usable();
   if (usable && shard.session->sequences.HasRoom()) {
     op.session = shard.session;
@@ -39,7 +51,7 @@ void Caller::Impl::OpenSession(ShardId number) {
   if (shard.opening || closed) return;
   if (!shard.session || shard.session->lost) {
     // A session that was lost is never opened again: a late duplicate of its commands could run.
-    const bool first = !shard.session && options.client_id != 0;
+    const bool first = !shard.session && shard.spares.empty() && options.client_id != 0;
     shard.session = std::make_shared<CallerSession>();
     shard.session->client = first ? options.client_id : DrawClientId(executor);
   }
@@ -91,8 +103,6 @@ void Caller::Impl::OnSessionLost(CallerOp& op) {
   CallerShard& shard = shards[op.operation.shard];
   if (shard.session == op.session) ++shard.reopened;
   ReleaseSequence(op);
-  op.session = nullptr;
-  op.sequence = 0;
   op.quick = 0;
   Advance(op);
 }
@@ -100,15 +110,18 @@ void Caller::Impl::OnSessionLost(CallerOp& op) {
 void Caller::Impl::ReleaseSequence(CallerOp& op) {
   const auto shard = shards.find(op.operation.shard);
   if (shard != shards.end()) shard->second.waiting.erase(op.id);
-  if (op.session && op.sequence != 0) op.session->sequences.End(op.sequence);
+  if (op.sequence == 0) return;
+  std::exchange(op.session, nullptr)->sequences.End(std::exchange(op.sequence, 0));
 }
 
 void Caller::Impl::PumpWaiting(ShardId number) {
   const auto at = shards.find(number);
   if (at == shards.end()) return;
   CallerShard& shard = at->second;
-  while (!closed && !shard.waiting.empty() && shard.session && shard.session->Usable() &&
-         shard.session->sequences.HasRoom()) {
+  while (!closed && !shard.waiting.empty()) {
+    shard.ReplaceBlockedSession();
+    if (!shard.session) return OpenSession(number);
+    if (!shard.session->Usable() || !shard.session->sequences.HasRoom()) return;
     const std::uint64_t id = *shard.waiting.begin();
     shard.waiting.erase(shard.waiting.begin());
     if (CallerOp* op = Find(id)) Advance(*op);

@@ -339,23 +339,37 @@ TEST_F(CallerTest, SessionThatCannotBeOpenedMakesWritesUnavailable) {
 }
 
 TEST_F(CallerTest, WindowBoundsHowFarSequencesRunAhead) {
+  courier_.on_call = nullptr;
+  for (int i = 0; i < 3000; ++i) Start(PutOperation("k"));
+  executor_.RunFor(100ms);
+  EXPECT_EQ(courier_.CallsOf(CommandKind::kPut).size(), 1025u);
+  EXPECT_EQ(courier_.CallsOf(CommandKind::kOpenSession).size(), 1u);
+}
+
+TEST_F(CallerTest, WritesContinueInOtherSessionsWhileOneWaits) {
   courier_.on_call = [](const SeenCall& call) -> std::optional<RpcResponse> {
-    if (call.command().key == "first") return std::nullopt;
+    if (call.command().key == "waits") return std::nullopt;
     return Serves(call);
   };
-  Operation slow = PutOperation("first");
-  slow.timeout = 2s;
-  Start(slow);
   int done = 0;
-  for (int i = 0; i < 3000; ++i) {
-    Operation put = PutOperation("k");
-    put.timeout = 10s;
-    caller_->Start(put, [&done](OperationResult result) { done += result.code == Errc::kOk; });
+  for (int round = 1; round <= 5; ++round) {
+    Start(PutOperation("waits"));
+    for (int i = 0; i < 3000; ++i) {
+      caller_->Start(PutOperation("k"),
+                     [&done](OperationResult result) { done += result.code == Errc::kOk; });
+    }
+    executor_.RunFor(100ms);
+    EXPECT_EQ(done, round * 3000);
+    executor_.RunFor(3s);
   }
-  executor_.RunFor(1s);
-  EXPECT_EQ(done, 1024);
-  executor_.RunFor(5s);
-  EXPECT_EQ(done, 3000) << "the slow one was given up, the rest went on";
+  EXPECT_LE(courier_.CallsOf(CommandKind::kOpenSession).size(), 3u) << "sessions are reused";
+  std::set<std::pair<std::uint64_t, std::uint64_t>> sequences;
+  for (const SeenCall& call : courier_.CallsOf(CommandKind::kPut)) {
+    const SessionRef session = call.command().session;
+    sequences.emplace(session.client, session.sequence);
+    EXPECT_LE(session.sequence - session.acked_below, 1024u);
+  }
+  EXPECT_EQ(sequences.size(), 5u * 3001) << "one for each write, however often it was sent";
 }
 
 // ---- what an answer, or none, means ----
