@@ -75,6 +75,7 @@ Result<std::shared_ptr<detail::LockHolder>> AcquireLockHolder(const Client& clie
   std::random_device random;
   const std::string value = UniqueLockValue(options.owner, random);
   std::optional<Error> unknown;  // of a write that may have left the key behind
+  bool read_again = false;
   for (auto poll = kFirstLockPoll;; poll = std::min(2 * poll, kMaxLockPoll)) {
     const Result<detail::LockWrite> written = WriteLockKey(client, key, value, options);
     if (written) {
@@ -88,6 +89,8 @@ Result<std::shared_ptr<detail::LockHolder>> AcquireLockHolder(const Client& clie
       unknown = error;
       continue;  // one more attempt, even after the timeout
     }
+    // That write may have arrived between this attempt's read and its own write.
+    if (unknown && error == Errc::kConflict && !std::exchange(read_again, true)) continue;
     const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(
         std::chrono::steady_clock::now() - began);
     if (waited >= timeout || !WorthWaitingForLock(error.code())) {

@@ -6,7 +6,9 @@
 #include <condition_variable>
 #include <future>
 #include <mutex>
+#include <optional>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "client/src/remote_backend.h"
@@ -29,6 +31,8 @@ class LossyBackend final : public ClientBackend {
 
   std::atomic<int> responses_to_lose{0};  // these puts are applied, but report kOutcomeUnknown
   std::atomic<bool> stall_puts{false};    // neither applied nor answered
+  // The next put reports kOutcomeUnknown, and is applied just before the one after it.
+  std::atomic<bool> delay_put{false};
 
   void AwaitMorePuts(int count) {
     std::unique_lock guard(mutex_);
@@ -41,6 +45,17 @@ class LossyBackend final : public ClientBackend {
       return inner_->Start(call, std::move(operation), std::move(done));
     }
     if (stall_puts) return;
+    if (delay_put.exchange(false)) {
+      delayed_ = std::move(operation);
+      return Post([done = std::move(done)] { done({.code = Errc::kOutcomeUnknown}); });
+    }
+    if (std::optional<Operation> late = std::exchange(delayed_, std::nullopt)) {
+      const auto applied = std::make_shared<std::promise<Errc>>();
+      std::future<Errc> code = applied->get_future();
+      inner_->Start(call, *std::move(late),
+                    [applied](OperationResult&& result) { applied->set_value(result.code); });
+      EXPECT_EQ(code.get(), Errc::kOk);
+    }
     inner_->Start(call, std::move(operation),
                   [this, done = std::move(done)](OperationResult&& result) {
                     const std::lock_guard guard(mutex_);
@@ -67,6 +82,7 @@ class LossyBackend final : public ClientBackend {
   std::mutex mutex_;
   std::condition_variable put_applied_;
   int puts_ = 0;
+  std::optional<Operation> delayed_;
   const std::shared_ptr<ClientBackend> inner_;
 };
 
@@ -148,6 +164,13 @@ TEST_F(LockTest, AnAcquisitionWithALostResponseIsRecognised) {
   const auto lock = Lock::TryAcquire(lossy_db_, "lock", {.ttl = kLongTime});
   ASSERT_TRUE(lock) << lock.error();
   EXPECT_EQ(lossy_->responses_to_lose, 0);
+  EXPECT_EQ(lock->fencing_token(), db_.Get("lock")->version);
+}
+
+TEST_F(LockTest, AnAcquisitionThatArrivesLateIsRecognised) {
+  lossy_->delay_put = true;
+  const auto lock = Lock::TryAcquire(lossy_db_, "lock", {.ttl = kLongTime});
+  ASSERT_TRUE(lock) << lock.error();
   EXPECT_EQ(lock->fencing_token(), db_.Get("lock")->version);
 }
 
