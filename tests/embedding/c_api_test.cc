@@ -164,6 +164,10 @@ TEST_F(CApiTest, WritesHonourConditionsTtlAndIdempotencyKeys) {
     EXPECT_EQ(decree_delete(db_, "k", 1, nullptr, &deleted, Out()), DECREE_OK);
     EXPECT_EQ(deleted, existed);
   }
+  EXPECT_EQ(Put("k", "4", {.flags = DECREE_IF_VERSION, .if_version = 0}), DECREE_OK);
+  EXPECT_EQ(Put("k", "5", {.flags = DECREE_IF_VERSION, .if_version = 0}),
+            DECREE_PRECONDITION_FAILED);
+  EXPECT_EQ(Put("k", "6", {.if_version = 0}), DECREE_OK);
 }
 
 TEST_F(CApiTest, ScansByPrefixAndRangeInBothDirections) {

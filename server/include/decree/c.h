@@ -59,7 +59,8 @@ enum decree_flag {
   DECREE_IF_PRESENT = 2,  // write: only if the key exists
   DECREE_STALE = 4,       // read, scan: any replica may answer, and may miss recent writes
   DECREE_REVERSE = 8,     // scan: in descending key order
-  DECREE_KEYS_ONLY = 16   // scan: without values
+  DECREE_KEYS_ONLY = 16,  // scan: without values
+  DECREE_IF_VERSION = 32  // write: an `if_version` of 0 means that the key must not exist
 };
 
 typedef struct decree_t decree_t;                    // an embedded store, or a client of a cluster
@@ -93,9 +94,9 @@ typedef struct decree_read_options_t decree_read_options_t;  // see the struct
 struct decree_write_options_t {
   size_t struct_size;           // sizeof this struct
   uint32_t timeout_ms;          // 0: the connection's timeout
-  uint32_t flags;               // DECREE_IF_ABSENT or DECREE_IF_PRESENT
+  uint32_t flags;               // DECREE_IF_ABSENT, DECREE_IF_PRESENT or DECREE_IF_VERSION
   uint64_t ttl_ms;              // the key expires this long after the write; 0: no TTL
-  uint64_t if_version;          // only if the key has this version; 0: no such condition
+  uint64_t if_version;          // only at this version; 0: no condition, unless DECREE_IF_VERSION
   const char* idempotency_key;  // a write repeated under this string runs once; NULL: none
 };
 typedef struct decree_write_options_t decree_write_options_t;  // see the struct
