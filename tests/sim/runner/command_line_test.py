@@ -6,7 +6,7 @@ import sys
 import unittest
 
 LAST_LINE = re.compile(r"^seeds (\d+), failed (\d+), simulated hours \d+\.\d+, operations (\d+),"
-                       r" moves \d+, counted \d+$")
+                       r" moves \d+, counted \d+(?:, failing seeds(?: \d+)+)?$")
 
 
 def run(*arguments):
@@ -51,6 +51,7 @@ class CommandLineTest(unittest.TestCase):
         self.assertEqual(code, 1, out)
         seed = re.search(r"FAIL seed (\d+)", out).group(1)
         self.assertIn(f"replay: decree-sim --seed {seed} --pretend crash --small --trace", out)
+        self.assertIn(seed, out.splitlines()[-1].partition("failing seeds")[2].split())
         code, out, _ = run("--seed", seed, "--pretend", "crash")
         self.assertEqual(code, 1, out)
         fewest = re.search(r"fails with (\d+) of its \d+ faults \(\d+ runs\):\n((?:     .*\n)+)",

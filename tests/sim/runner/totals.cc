@@ -53,7 +53,8 @@ void AddTo(Counts& sums, const Counts& counts) {
 
 void Totals::Add(const SeedReport& report) {
   ++seeds_;
-  failed_ += !report.ok();
+  constexpr std::uint64_t kNamedSeeds = 20;
+  if (!report.ok() && ++failed_ <= kNamedSeeds) first_failed_ += " " + std::to_string(report.seed);
   broken_seeds_ += report.broken > 0;
   broken_machines_ += report.broken;
   counted_ += report.ok() && report.counts();
@@ -107,10 +108,11 @@ std::string Totals::Table() const {
 }
 
 std::string Totals::Line() const {
-  return Format(
+  const std::string line = Format(
       "seeds %llu, failed %llu, simulated hours %.2f, operations %llu, moves %llu, counted %llu",
       Wide(seeds_), Wide(failed_), static_cast<double>(simulated_) / kSeconds / 3600,
       Wide(operations_.called), Wide(moves_started_), Wide(counted_));
+  return failed_ == 0 ? line : line + ", failing seeds" + first_failed_;
 }
 
 std::string Describe(const SeedReport& report) {

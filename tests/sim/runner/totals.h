@@ -18,12 +18,14 @@ class Totals {
   // A checker that compared nothing in a hundred seeds proves nothing. Which; empty: none.
   std::string Starved() const;
   std::string Table() const;
-  // "seeds N, failed F, simulated hours H, operations O, moves M, counted C"
+  // "seeds N, failed F, simulated hours H, operations O, moves M, counted C", and after a
+  // failure ", failing seeds A B ..."
   std::string Line() const;
 
  private:
   std::uint64_t seeds_ = 0;
   std::uint64_t failed_ = 0;
+  std::string first_failed_;  // their numbers, each after a space
   std::uint64_t counted_ = 0;
   std::uint64_t events_ = 0;
   std::uint64_t moves_started_ = 0;
