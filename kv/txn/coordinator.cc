@@ -57,6 +57,10 @@ Coordinator::Coordinator(Command batch, const ShardMap& map, std::uint64_t keep_
   for (auto& [shard, part] : parts) parts_.push_back(std::move(part));
 }
 
+bool Coordinator::Involves(ShardId shard) const {
+  return std::ranges::binary_search(parts_, shard, {}, &Part::shard);
+}
+
 Output Coordinator::Begin(const Attempt& attempt) {
   DECREE_CHECK(phase_ == Phase::kIdle && attempt.home == home());
   attempt_ = attempt;
@@ -110,15 +114,26 @@ bool Coordinator::Collect(std::vector<Answer>& answers) {
     Answer& answer = answers[i];
     if (answer && IsEvaluated(answer->code)) {
       MergeResult(result_, *std::move(answer), parts_[i].positions);
-    } else if (failure_code_ != Errc::kNoSpace) {
-      // Without a Decide nothing is applied, whatever became of this call.
-      const Errc code = answer ? answer->code : answer.error().code();
-      failure_code_ = code == Errc::kBusy || code == Errc::kNoSpace ? code : Errc::kUnavailable;
-      failure_detail_ = "shard " + ToString(parts_[i].shard) + ": " +
-                        (answer ? answer->detail : answer.error().detail());
+    } else {
+      NoteFailure(parts_[i].shard, answer);
     }
   }
   return failure_code_ == Errc::kOk;
+}
+
+// Without a Decide nothing is applied, whatever became of this call.
+void Coordinator::NoteFailure(ShardId shard, const Answer& answer) {
+  if (failure_code_ == Errc::kNoSpace) return;
+  const Errc code = answer ? answer->code : answer.error().code();
+  failure_code_ = code == Errc::kBusy || code == Errc::kNoSpace ? code : Errc::kUnavailable;
+  failure_detail_ =
+      "shard " + ToString(shard) + ": " + (answer ? answer->detail : answer.error().detail());
+}
+
+// Locks help against contention only, so an unavailable shard uses up no optimistic attempt.
+Output Coordinator::EndFailedRead() {
+  if (failure_code_ == Errc::kUnavailable) ++optimistic_attempts_;
+  return End(Error(failure_code_, failure_detail_));
 }
 
 // A false condition needs no validation: it was false at one moment of the request.
@@ -127,7 +142,7 @@ Output Coordinator::OnRead(std::vector<Answer>& answers) {
   for (const Answer& answer : answers) read_versions_.push_back(answer ? answer->version : 0);
   const bool complete = Collect(answers);
   if (result_.code != Errc::kOk) return End(std::move(result_));
-  if (!complete) return End(Error(failure_code_, failure_detail_));
+  if (!complete) return EndFailedRead();
   if (DECREE_BUG_READS_NOT_VALIDATED) return End(std::move(result_));
   return ReadRound(Phase::kValidate);
 }
@@ -136,7 +151,11 @@ Output Coordinator::OnRead(std::vector<Answer>& answers) {
 // have been written and deleted meanwhile, unless its shard has assigned no version at all.
 Output Coordinator::OnValidated(std::vector<Answer>& answers) {
   for (std::size_t i = 0; i < parts_.size(); ++i) {
-    if (!answers[i] || answers[i]->code != Errc::kOk) return End(Contended());
+    if (!answers[i]) {
+      NoteFailure(parts_[i].shard, answers[i]);
+      return EndFailedRead();
+    }
+    if (answers[i]->code != Errc::kOk) return End(Contended());
     const CommandResult& again = *answers[i];
     for (std::size_t op = 0; op < parts_[i].positions.size(); ++op) {
       const std::uint64_t version = result_.ops[parts_[i].positions[op]].version;

@@ -49,6 +49,7 @@ class Coordinator {
   Coordinator(Command batch, const ShardMap& map, std::uint64_t keep_ms);
 
   ShardId home() const { return parts_.back().shard; }
+  bool Involves(ShardId shard) const;
   Output Begin(const Attempt& attempt);
   Output OnRound(std::vector<Answer> answers);
   // The call in flight follows the decision, so giving up on it cannot undo anything.
@@ -74,6 +75,8 @@ class Coordinator {
   Output OnQueried(const Answer& answer);
   // Merges the answers into result_. False: one is missing, and failure_code_ says why.
   bool Collect(std::vector<Answer>& answers);
+  void NoteFailure(ShardId shard, const Answer& answer);
+  Output EndFailedRead();
   std::vector<Call> ResolveCalls(const Decision& decision) const;
   Output End(Answer answer, std::vector<Call> detached = {});
 

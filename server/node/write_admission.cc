@@ -23,7 +23,8 @@ RpcResponse Overloaded() {
 WriteAdmission::WriteAdmission(Worker& worker, const NodeConfig& config)
     : worker_(worker),
       gate_(config.consensus.election_min / 4, config.memory.waiting_write_bytes),
-      space_gate_(worker) {}
+      space_gate_(worker),
+      max_lock_waiter_bytes_(config.memory.waiting_write_bytes / 2) {}
 
 // Under overload, writes would outlast their timeouts and all work would be wasted. So new ones are
 // refused while latency exceeds half of the timeout. A follower only redirects, and refuses none.
@@ -40,7 +41,7 @@ void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& wri
   ++in_progress_;
   write.reply.observer = this;
   write.reply.shard = host.key().shard;
-  if (leads && gate_.Concerns(write.reply.shard, SizeBound(*write.command))) {
+  if (leads && !exempt && gate_.Concerns(write.reply.shard, SizeBound(*write.command))) {
     return WaitForGate(timeout, std::move(write));
   }
   space_gate_.Write(host, std::move(write));
@@ -64,14 +65,32 @@ void WriteAdmission::WaitForGate(Duration timeout, PendingWrite&& write) {
 }
 
 void WriteAdmission::OnWriteEnded(const WriteReply& reply, Errc code) {
+  if (code == Errc::kOk) {
+    const Duration latency = worker_.executor().Now() - reply.arrived;
+    if (!reply.waited_for_lock) last_latency_ = latency;
+    if (reply.timed) worker_.times().writes.Record(latency);
+  }
+  if (!reply.waited_for_lock) return Leave(reply);
+  DECREE_CHECK(lock_waiter_bytes_ >= reply.gate_bytes);
+  lock_waiter_bytes_ -= reply.gate_bytes;
+}
+
+// Inside the gate, waiters would keep out unrelated writes, and those that the holder needs.
+bool WriteAdmission::OnLockWait(WriteReply& reply) {
+  if (reply.waited_for_lock) return true;
+  if (reply.gate_bytes > 0 && lock_waiter_bytes_ >= max_lock_waiter_bytes_) return false;
+  reply.waited_for_lock = true;
+  lock_waiter_bytes_ += reply.gate_bytes;
+  Leave(reply);
+  return true;
+}
+
+void WriteAdmission::Leave(const WriteReply& reply) {
   DECREE_CHECK(in_progress_ > 0);
   --in_progress_;
-  Executor& executor = worker_.executor();
-  const Instant now = executor.Now();
-  if (code == Errc::kOk) last_latency_ = now - reply.arrived;
-  if (code == Errc::kOk && reply.timed) worker_.times().writes.Record(last_latency_);
   if (reply.gate_bytes == 0) return;
-  gate_.Leave(reply.shard, reply.gate_bytes, now - reply.gate_entered);
+  Executor& executor = worker_.executor();
+  gate_.Leave(reply.shard, reply.gate_bytes, executor.Now() - reply.gate_entered);
   if (!gate_.HasWaiting()) return;
   // In a later task, because a host that is answering takes no write.
   executor.Post([this, shard = reply.shard, alive = std::weak_ptr(alive_)] {

@@ -26,12 +26,17 @@ class WriteAdmission final : private WriteObserver {
  private:
   void WaitForGate(Duration timeout, PendingWrite&& write);
   void OnWriteEnded(const WriteReply& reply, Errc code) override;
+  bool OnLockWait(WriteReply& reply) override;
+  void Leave(const WriteReply& reply);
 
   Worker& worker_;
   WriteGate gate_;
   SpaceGate space_gate_;
+  // A write that has waited for a lock says nothing about load, and counts in neither of these.
   std::size_t in_progress_ = 0;
   Duration last_latency_{};  // of a successful write
+  const std::size_t max_lock_waiter_bytes_;
+  std::size_t lock_waiter_bytes_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -229,6 +229,19 @@ TEST_F(CoordinatorTest, AReadOnlyBatchTakesLocksAfterTwoInvalidatedAttempts) {
   EXPECT_TRUE(Unlocked());
 }
 
+TEST_F(CoordinatorTest, AnUnavailableShardMakesAReadOnlyBatchTakeNoLocks) {
+  Coordinator coordinator = For({GetOp(a_), GetOp(c_)});
+  for (std::uint64_t attempt = 1; attempt <= 6; ++attempt) {
+    Output output = coordinator.Begin(AttemptOf(attempt));
+    ASSERT_EQ(output.round.at(0).kind, Call::Kind::kRead);
+    const bool fails_in_validation = attempt > 3;
+    if (fails_in_validation) output = Round(coordinator, output);
+    std::vector<Answer> answers = Deliver(output.round);
+    answers[0] = Error(Errc::kDeadlineExceeded);
+    EXPECT_EQ(ErrorOf(Finish(coordinator, coordinator.OnRound(answers))), Errc::kUnavailable);
+  }
+}
+
 TEST_F(CoordinatorTest, AReadOnlyBatchWithAnIdempotencyKeyRepeatsItsFirstAnswer) {
   Command batch = BatchOf({GetOp(a_), GetOp(c_)});
   batch.once = OnceToken{1, 2, 3};

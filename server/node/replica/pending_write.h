@@ -23,6 +23,8 @@ struct WriteReply;
 class WriteObserver {
  public:
   virtual void OnWriteEnded(const WriteReply& reply, Errc code) = 0;
+  // The write has to wait for a lock. False: too much is waiting, so it must be refused.
+  virtual bool OnLockWait(WriteReply& reply) = 0;
 
  protected:
   ~WriteObserver() = default;
@@ -33,11 +35,13 @@ struct WriteReply {
   Instant arrived;
   bool timed = false;                 // sampled for the latency histogram
   WriteObserver* observer = nullptr;  // of an admitted write
-  // What the write holds of the WriteGate, and since when. 0 bytes: nothing.
+  // What the write holds of the WriteGate, and since when. 0 bytes: nothing. After a wait for a
+  // lock, the bytes count as lock waiters' instead.
   ShardId shard = {};
   std::size_t gate_bytes = 0;
   Instant gate_entered = {};
   Duration timeout = kDefaultTimeout;  // how long its sender waits
+  bool waited_for_lock = false;
 
   // Call exactly once.
   void Send(RpcResponse response) const {

@@ -23,6 +23,10 @@ constexpr Duration kMaxCoordination = 30s;  // then the client has to ask again
 constexpr Duration kResolveTimeout = 2s;
 constexpr Duration kMaxRetryPause = 50ms;
 constexpr Duration kKeepMargin = 10s;
+// A call that fails sooner only shows that its client was in a hurry.
+constexpr Duration kUnresponsiveAfter = 100ms;
+// Below CallerOptions::attempt_timeout, so that the client learns that nothing was applied.
+constexpr Duration kMaxPostponement = 400ms;
 
 std::uint64_t WholeMs(Duration duration) { return static_cast<std::uint64_t>(duration / 1ms); }
 
@@ -63,7 +67,9 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
                       KeepMs(batch, timeout, worker_.config())},
       .replies = {std::move(write.reply.callback)},
       .bytes = bytes,
+      .has_idempotency_key = batch.once.has_value(),
       .age = {AddMs(0, wall_ms), executor.RandomWord()},
+      .arrived = write.reply.arrived,
       .give_up_at = write.reply.arrived + std::min(MaxWaitWithin(timeout), kMaxCoordination),
       .lifetime = kFirstLifetime};
   const Id id = ++last_id_;
@@ -89,6 +95,10 @@ void CoordinatorService::BeginAttempt(Id id) {
   }
   Executor& executor = worker_.executor();
   ++transaction.attempts;
+  const std::optional<Error> blocked = FindUnresponsive(transaction.coordinator);
+  // The home may hold an earlier answer for an idempotency key (T10), so it is asked once.
+  const bool asks_home = transaction.has_idempotency_key && transaction.attempts == 1;
+  if (blocked && !asks_home) return Postpone(id, *blocked);
   transaction.attempt_began = executor.Now();
   const std::uint64_t lifetime_ms = WholeMs(transaction.lifetime);
   const txn::Attempt attempt{{executor.RandomWord(), executor.RandomWord()},
@@ -96,7 +106,53 @@ void CoordinatorService::BeginAttempt(Id id) {
                              home->Time() + lifetime_ms,
                              lifetime_ms,
                              transaction.age};
-  CarryOut(id, transaction.coordinator.Begin(attempt));
+  txn::Output output = transaction.coordinator.Begin(attempt);
+  if (blocked) {
+    output =
+        transaction.coordinator.OnRound(std::vector<txn::Answer>(output.round.size(), *blocked));
+  }
+  CarryOut(id, std::move(output));
+}
+
+// The probe aborts an attempt that does not exist. Unlike a read, that needs the shard's log.
+std::optional<Error> CoordinatorService::FindUnresponsive(const txn::Coordinator& coordinator) {
+  for (auto& [shard, state] : unresponsive_) {
+    if (shard == coordinator.home() || !coordinator.Involves(shard)) continue;
+    if (!std::exchange(state.probing, true)) {
+      Executor& executor = worker_.executor();
+      const txn::Resolve probe{{executor.RandomWord(), executor.RandomWord()}, std::nullopt};
+      Send({txn::Call::Kind::kStep, shard, Encode(txn::StepCommand(probe))}, kMaxLifetime,
+           [this, alive = std::weak_ptr(alive_), probed = shard](const txn::Answer&) {
+             if (alive.expired()) return;
+             const auto found = unresponsive_.find(probed);
+             if (found != unresponsive_.end()) found->second.probing = false;
+           });
+    }
+    return Error(Errc::kUnavailable, "shard " + ToString(shard) + ": " + state.reason);
+  }
+  return std::nullopt;
+}
+
+void CoordinatorService::NoteResponse(ShardId shard, Instant sent, const txn::Answer& answer) {
+  if (answer || answer.error() == Errc::kBusy || answer.error() == Errc::kNoSpace) {
+    unresponsive_.erase(shard);
+  } else if (worker_.executor().Now() - sent >= kUnresponsiveAfter) {
+    unresponsive_[shard].reason = answer.error().detail();
+  }
+}
+
+// The client retries after a refusal, and the batch occupies nothing here meanwhile. But its
+// lifetime would start again, so a batch that needed a longer one stays while there is room.
+void CoordinatorService::Postpone(Id id, const Error& reason) {
+  SOMETIMES(transaction_postponed_for_a_shard);
+  Transaction& transaction = transactions_.at(id);
+  const bool crowded =
+      transactions_.size() > kMaxTransactions / 2 || bytes_ > kMaxTransactionBytes / 2;
+  const bool stays = transaction.lifetime > kFirstLifetime ||
+                     worker_.executor().Now() - transaction.arrived < kMaxPostponement;
+  if (!crowded && stays && BeginAttemptLater(id)) return;
+  Reply(transaction, ResponseOf(transaction.coordinator.home(), reason));
+  Remove(id);
 }
 
 void CoordinatorService::CarryOut(Id id, txn::Output output) {
@@ -138,7 +194,12 @@ void CoordinatorService::Send(txn::Call call, Duration timeout,
     return ProposeDecide(std::move(call), timeout, std::move(done));
   }
   const Method method = call.kind == txn::Call::Kind::kRead ? Method::kReadBatch : Method::kWrite;
-  worker_.CallShard(call.shard, method, std::move(call.body), timeout, std::move(done));
+  worker_.CallShard(call.shard, method, std::move(call.body), timeout,
+                    [this, alive = std::weak_ptr(alive_), shard = call.shard,
+                     sent = worker_.executor().Now(), done = std::move(done)](txn::Answer answer) {
+                      if (!alive.expired()) NoteResponse(shard, sent, answer);
+                      done(std::move(answer));
+                    });
 }
 
 // Directly at the local replica, because a Caller could send it twice.
@@ -170,18 +231,24 @@ void CoordinatorService::OnAnswer(Id id, std::size_t index, txn::Answer answer) 
 
 bool CoordinatorService::ScheduleRetry(Id id, const Error& reason) {
   if (reason != Errc::kBusy && reason != Errc::kUnavailable) return false;
+  if (!BeginAttemptLater(id)) return false;
+  SOMETIMES(transaction_retried);
+  ++worker_.times().transaction_retries;
   Transaction& transaction = transactions_.at(id);
+  if (worker_.executor().Now() - transaction.attempt_began >= transaction.lifetime) {
+    transaction.lifetime = std::min(2 * transaction.lifetime, kMaxLifetime);
+  }
+  return true;
+}
+
+bool CoordinatorService::BeginAttemptLater(Id id) {
+  const Transaction& transaction = transactions_.at(id);
   Executor& executor = worker_.executor();
   const Instant now = executor.Now();
   const Duration longest =
       std::min<Duration>(250us * (1U << std::min(transaction.attempts, 10U)), kMaxRetryPause);
   const Instant retry_at = now + longest * static_cast<int>(executor.RandomWord() % 128) / 128;
   if (retry_at >= transaction.give_up_at) return false;
-  SOMETIMES(transaction_retried);
-  ++worker_.times().transaction_retries;
-  if (now - transaction.attempt_began >= transaction.lifetime) {
-    transaction.lifetime = std::min(2 * transaction.lifetime, kMaxLifetime);
-  }
   executor.RunAt(retry_at, [this, alive = std::weak_ptr(alive_), id] {
     if (!alive.expired()) BeginAttempt(id);
   });

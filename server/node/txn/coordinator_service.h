@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <tuple>
 #include <vector>
 
@@ -40,7 +41,9 @@ class CoordinatorService {
     std::vector<RpcReply> replies;  // of the request and its duplicates; empty once answered
     std::optional<Sequence> sequence;
     std::size_t bytes = 0;
+    bool has_idempotency_key = false;
     txn::Age age;
+    Instant arrived;
     Instant give_up_at;
     Duration lifetime{};  // of an attempt
     Instant attempt_began;
@@ -49,13 +52,25 @@ class CoordinatorService {
     std::size_t pending = 0;
   };
 
+  // A shard that has left its last call without a response. No attempt takes locks elsewhere
+  // while it would only wait for such a shard.
+  struct Unresponsive {
+    std::string reason;
+    bool probing = false;
+  };
+
   void BeginAttempt(Id id);
+  // Also makes sure that a probe to that shard is under way.
+  std::optional<Error> FindUnresponsive(const txn::Coordinator& coordinator);
+  void NoteResponse(ShardId shard, Instant sent, const txn::Answer& answer);
+  void Postpone(Id id, const Error& reason);
   void CarryOut(Id id, txn::Output output);
   void StartRound(Id id, std::vector<txn::Call> calls);
   void Send(txn::Call call, Duration timeout, std::function<void(txn::Answer)> done);
   void ProposeDecide(txn::Call call, Duration timeout, std::function<void(txn::Answer)> done);
   void OnAnswer(Id id, std::size_t index, txn::Answer answer);
   bool ScheduleRetry(Id id, const Error& reason);
+  bool BeginAttemptLater(Id id);  // false: the client's time would be up
   RpcResponse ResponseOf(ShardId home, const txn::Answer& answer) const;
   void Reply(Transaction& transaction, const RpcResponse& response);
   void Remove(Id id);
@@ -64,6 +79,7 @@ class CoordinatorService {
   WriteAdmission& admission_;
   std::map<Id, Transaction> transactions_;
   std::map<Sequence, Id> by_sequence_;  // of those that are not answered
+  std::map<ShardId, Unresponsive> unresponsive_;
   std::size_t bytes_ = 0;
   Id last_id_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -46,6 +46,11 @@ void LockQueue::Waiter::Refuse(const RpcResponse& answer) const {
   if (read) read_reply(answer);
 }
 
+bool LockQueue::Waiter::MayWait() {
+  if (!write || write->reply.observer == nullptr) return true;
+  return write->reply.observer->OnLockWait(write->reply);
+}
+
 void LockQueue::Write(PendingWrite&& write) {
   if (idle() || replica_.role() != consensus::Role::kLeader) return writes_.Write(std::move(write));
   const bool blocked = kv_->transactions().locks().Blocks(*write.command, kv_->facts().time_ms);
@@ -142,7 +147,7 @@ void LockQueue::Pass() {
   std::vector<Place> proceeding;
   std::vector<Place> locking;
   std::vector<Place> expired;
-  for (const auto& [place, waiter] : waiters_) {
+  for (auto& [place, waiter] : waiters_) {
     if (!waiter.waits()) {
       order.Reserve(waiter.access);
       continue;
@@ -155,7 +160,7 @@ void LockQueue::Pass() {
       (waiter.prepare ? locking : proceeding).push_back(place);
       continue;
     }
-    if (now >= waiter.expires) expired.push_back(place);
+    if (now >= waiter.expires || !waiter.MayWait()) expired.push_back(place);
     if (now - waiter.arrived < kWoundAfter) continue;
     for (const txn::Attempt& holder : verdict.wounded) {
       SOMETIMES(lock_holder_wounded);

@@ -57,6 +57,7 @@ class LockQueue {
     RpcReply read_reply;
 
     bool waits() const { return write || read; }
+    bool MayWait();  // asks the admission of a write
     void Refuse(const RpcResponse& answer) const;
   };
 

@@ -1,5 +1,6 @@
 // Transactions across shards (docs/transactions.md) with whole nodes.
 #include <algorithm>
+#include <array>
 #include <numeric>
 #include <variant>
 
@@ -194,6 +195,93 @@ TEST_F(TransactionScenarioTest, AReadAndAScanWaitForALockAndAStaleReadDoesNot) {
   world_.RunFor(500 * kMillis);
   EXPECT_EQ(get->value_or(none).read.value, "a");
   EXPECT_EQ(scan->value_or(none).scan.rows.size(), 2u);
+  ExpectAllIsWell();
+}
+
+// The test is the coordinator of the holder, which is older than its waiters.
+TEST_F(TransactionScenarioTest, LargeWritesThatWaitForALockDelayNeitherOthersNorItsRelease) {
+  FormBank(3, 4);
+  const std::uint64_t version = cluster_->Put(1, cluster_->KeyOf(kHome), "v").command.version;
+  const WallMs now = cluster_->network().core_checker().applied().TimeOf(kHome, version);
+  const txn::Attempt attempt{{1, 2}, kHome, now + 5'000, 5'000, {}};
+  RunStep(kParticipant, txn::Prepare{attempt, {0}, 0}, {{.key = accounts_[0], .value = "a"}});
+  const std::string unlocked = cluster_->KeyOf(kParticipant);
+  ASSERT_EQ(cluster_->Put(1, unlocked, "opens a session").code, Errc::kOk);
+  const Operation large{.kind = OperationKind::kPut,
+                        .key = accounts_[0],
+                        .value = std::string(200'000, 'v'),
+                        .timeout = 10s};
+  std::vector<Pending> waiters(16);
+  for (Pending& waiter : waiters) waiter = Begin(1, large);
+  world_.RunFor(150 * kMillis);
+
+  const Nanos began = world_.now();
+  EXPECT_EQ(cluster_->Put(1, unlocked, std::string(1000, 'v')).code, Errc::kOk);
+  RunStep(kParticipant, txn::Resolve{attempt.id, std::nullopt});
+  EXPECT_LT(world_.now() - began, 100 * kMillis);
+  world_.RunFor(3 * kSeconds);
+  for (const Pending& waiter : waiters) EXPECT_TRUE(*waiter && (*waiter)->code == Errc::kOk);
+  ExpectAllIsWell();
+}
+
+// Shard 0 has no quorum. A batch has a key there, and one in each of two healthy shards.
+class LostParticipantTest : public TransactionScenarioTest {
+ protected:
+  void LoseShardZero() {
+    ClusterOptions options;
+    options.shards = 16;
+    ASSERT_NO_FATAL_FAILURE(Form(5, options));
+    Patch(R"({"rebalance":"off"})");
+    const std::vector<consensus::Member> voters = VotersOf(0);
+    const std::array<MachineId, 2> lost{voters.at(0).node.value, voters.at(1).node.value};
+    client_ = voters.at(2).node.value;
+    accounts_ = {cluster_->KeyOf(ShardId{0}, "account")};
+    for (std::uint32_t shard = 1; shard < options.shards && accounts_.size() < 3; ++shard) {
+      if (ReplicaOn(lost[0], shard) && ReplicaOn(lost[1], shard)) continue;
+      accounts_.push_back(cluster_->KeyOf(ShardId{shard}, "account"));
+    }
+    ASSERT_EQ(accounts_.size(), 3U);
+    for (const MachineId machine : lost) cluster_->node(machine).Crash();
+    world_.RunFor(2 * kSeconds);
+  }
+
+  void ExpectFreeKeysUntilItCommits(Operation batch) {
+    batch.timeout = 20s;
+    const Pending waiting = Begin(client_, std::move(batch));
+    world_.RunFor(2 * kSeconds);
+    for (int i = 0; i < 20; ++i) {
+      const OperationResult put = cluster_->Put(client_, accounts_[1], "7", 100ms);
+      ASSERT_EQ(put.code, Errc::kOk) << put.detail;
+      world_.RunFor(200 * kMillis);
+    }
+    EXPECT_FALSE(waiting->has_value());
+    cluster_->BootAll();
+    ASSERT_TRUE(world_.RunUntil([&] { return waiting->has_value(); }, 10 * kSeconds));
+    EXPECT_EQ(waiting->value_or(OperationResult{}).code, Errc::kOk);
+  }
+
+  MachineId client_ = 0;
+};
+
+TEST_F(LostParticipantTest, ATransferLeavesTheKeysOfHealthyShardsFree) {
+  ASSERT_NO_FATAL_FAILURE(LoseShardZero());
+  ExpectFreeKeysUntilItCommits(Transfer({0, 1, 2}));
+  EXPECT_EQ(ReadBalances(client_), (Balances{-2, 8, 1}));
+  ExpectAllIsWell();
+}
+
+TEST_F(LostParticipantTest, AReadOnlyBatchLeavesThemFree) {
+  ASSERT_NO_FATAL_FAILURE(LoseShardZero());
+  ExpectFreeKeysUntilItCommits(BatchOfGets(accounts_));
+  ExpectAllIsWell();
+}
+
+TEST_F(LostParticipantTest, ABatchWithAnIdempotencyKeyLeavesThemFree) {
+  ASSERT_NO_FATAL_FAILURE(LoseShardZero());
+  Operation transfer = Transfer({0, 1, 2});
+  transfer.idempotency_key = "once";
+  ExpectFreeKeysUntilItCommits(transfer);
+  EXPECT_EQ(ReadBalances(client_), (Balances{-2, 8, 1}));
   ExpectAllIsWell();
 }
 
