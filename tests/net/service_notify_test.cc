@@ -106,12 +106,13 @@ TEST(WorkersPulseTest, StopsWhileAWorkerDoesNotGetToItsWork) {
   ASSERT_TRUE(server) << server.error().ToString();
   WorkersPulse pulse(**server);
   // Whether all have answered by the time that this worker gets to a task of ours.
+  const auto catch_up = [&](std::size_t worker) {
+    std::promise<void> reached;
+    (*server)->executor(worker).Post([&] { reached.set_value(); });
+    reached.get_future().wait();
+  };
   const auto all_beat = [&] {
-    for (std::size_t i = 0; i < (*server)->workers(); ++i) {
-      std::promise<void> reached;
-      (*server)->executor(i).Post([&] { reached.set_value(); });
-      reached.get_future().wait();
-    }
+    for (std::size_t i = 0; i < (*server)->workers(); ++i) catch_up(i);
     return pulse.Beat();
   };
   EXPECT_TRUE(pulse.Beat());
@@ -124,7 +125,8 @@ TEST(WorkersPulseTest, StopsWhileAWorkerDoesNotGetToItsWork) {
     freed.get_future().wait();
   });
   stuck.get_future().wait();
-  pulse.Beat();  // asked before it was stuck, or now
+  catch_up(0);
+  EXPECT_TRUE(pulse.Beat()) << "both answered before worker 1 got stuck";
   EXPECT_FALSE(pulse.Beat());
   EXPECT_FALSE(pulse.Beat());
   freed.set_value();
