@@ -22,9 +22,15 @@ struct BackupSlot {
 
 // kBackupOpen -> FrozenShard, all of one slot. kBusy: the replica is behind, or its node serves
 // enough; ask again, or another one.
+//
+// From format level 3 it can take two steps, so that only the first needs the shard's fence.
+// kNewCut fixes the moment, without I/O, and answers with an id and no files. That id then gets the
+// files of that moment. It is kept and closed like the id of files.
+inline constexpr std::uint64_t kNewCut = 0;
 struct BackupOpen {
   Slot at_least;
-  DECREE_FIELDS(at_least)
+  TrailingVector<std::uint64_t> cut = {};  // at most one
+  DECREE_FIELDS(at_least, cut)
 };
 struct FrozenFile {
   std::string name;

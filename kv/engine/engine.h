@@ -102,6 +102,10 @@ class SnapshotSource {
   virtual std::string directory() const { return {}; }
   virtual Result<std::string> Read(const std::string& file, std::uint64_t offset,
                                    std::size_t size) const = 0;
+  // Adds to a file that the engine has not made (row_cut.h), before anybody reads.
+  virtual Status Append(std::string_view /*file*/, std::string_view /*bytes*/) {
+    return Errc::kImpossible;
+  }
 };
 
 class Engine {

@@ -19,7 +19,29 @@ std::uint64_t BufferedBytes(std::string_view key, const std::optional<std::strin
 RowBuffer::RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit)
     : engine_(std::move(engine)), limit_(limit) {}
 
+// A view must not outlive its engine.
+RowBuffer::~RowBuffer() {
+  for (const std::weak_ptr<RowCut>& weak : cuts_) {
+    if (const auto cut = weak.lock()) cut->Abandon();
+  }
+}
+
+std::shared_ptr<RowCut> RowBuffer::TakeCut(RowCutOptions options) {
+  std::erase_if(cuts_, [](const auto& weak) { return weak.expired(); });
+  auto cut = std::make_shared<RowCut>(View(), std::move(options));
+  cuts_.push_back(cut);
+  return cut;
+}
+
+bool RowBuffer::HasCut(const RowCut& cut) const {
+  return std::ranges::any_of(cuts_, [&](const auto& weak) { return weak.lock().get() == &cut; });
+}
+
 Status RowBuffer::Write(RowBatch&& batch) {
+  std::erase_if(cuts_, [&batch](const std::weak_ptr<RowCut>& weak) {
+    const auto cut = weak.lock();
+    return !cut || !cut->OnWrite(batch);
+  });
   std::uint64_t bytes = bytes_;
   for (const RowWrite& row : batch) bytes += BufferedBytes(row.key, row.value);
   if (bytes > limit_) {

@@ -12,9 +12,11 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "kv/base/flat_map.h"
 #include "kv/engine/engine.h"
+#include "kv/engine/row_cut.h"
 
 namespace decree::store {
 
@@ -23,6 +25,11 @@ class RowBuffer : public Engine {
   // Keeps no more than `limit` bytes.
   RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit);
   void SetLimit(std::uint64_t limit) { limit_ = limit; }  // from the writer's thread
+  ~RowBuffer() override;
+
+  // Of the rows as they are now. From the writer's thread.
+  std::shared_ptr<RowCut> TakeCut(RowCutOptions options);
+  bool HasCut(const RowCut& cut) const;
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override { return engine_->Stalled(); }
@@ -53,6 +60,7 @@ class RowBuffer : public Engine {
 
   const std::unique_ptr<Engine> engine_;
   std::uint64_t limit_;
+  std::vector<std::weak_ptr<RowCut>> cuts_;
   // Of rows_, which other threads look into. Held until what was handed on can be read there.
   mutable std::mutex mutex_;
   mutable FlatMap<std::string, Row> rows_;

@@ -7,6 +7,8 @@
 #include "kv/base/codec.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_reader.h"
+#include "kv/engine/row_cut.h"
+#include "kv/fs/posix_file.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
 #include "server/backup/backup_manifest.h"
@@ -36,6 +38,19 @@ namespace backup {
 namespace {
 
 constexpr std::size_t kPiece = std::size_t{1} << 20;
+
+Result<std::unique_ptr<store::RowView>> OpenRows(const std::string& shard_directory) {
+  auto rows = store::OpenRocksReadOnly(shard_directory);
+  if (!rows) return rows.error();
+  const auto files = store::SystemFiles();
+  const std::string path = shard_directory + "/" + std::string(store::kUndoFile);
+  const Result<bool> has_undo = files->Exists(path);
+  if (!has_undo) return has_undo.error();
+  if (!*has_undo) return *std::move(rows);
+  const Result<std::string> undo = store::ReadWholeFile(*files, path);
+  if (!undo) return undo.error();
+  return store::Undo(*std::move(rows), *undo);
+}
 
 Status VisitRows(const store::RowView& rows,
                  const std::function<void(const BackupRecord&)>& visit) {
@@ -80,7 +95,7 @@ Result<BackupFile> SumFile(store::Files& files, const std::string& directory,
 }
 
 Result<RowsSummary> Summarize(const std::string& shard_directory) {
-  const auto rows = store::OpenRocksReadOnly(shard_directory);
+  const auto rows = OpenRows(shard_directory);
   if (!rows) return rows.error();
   const auto facts = store::ReadFacts(**rows);
   if (!facts) return facts.error();
@@ -97,7 +112,7 @@ Result<RowsSummary> Summarize(const std::string& shard_directory) {
 
 Status VisitRecords(const std::string& shard_directory,
                     const std::function<void(const BackupRecord&)>& visit) {
-  const auto rows = store::OpenRocksReadOnly(shard_directory);
+  const auto rows = OpenRows(shard_directory);
   if (!rows) return rows.error();
   return VisitRows(**rows, visit);
 }

@@ -1,10 +1,12 @@
 #include "server/backup/backup_manifest.h"
 
+#include <algorithm>
 #include <charconv>
 #include <sstream>
 
 #include "kv/base/frame.h"
 #include "kv/base/unknown_format.h"
+#include "kv/engine/row_cut.h"
 #include "kv/fs/staged_file.h"
 
 namespace decree::backup {
@@ -12,7 +14,9 @@ namespace {
 
 constexpr std::string_view kHead = "decree backup\nformat ";
 constexpr std::string_view kCheck = "check ";
-constexpr std::uint64_t kFormat = 1;
+// A release that does not know the file UNDO would restore a later state, so it must refuse it.
+constexpr std::uint64_t kFirstFormat = 1;
+constexpr std::uint64_t kFormatWithUndo = 2;
 constexpr std::size_t kDigits = 16;
 
 Error Damaged(const std::string& what) { return Error(Errc::kCorruption, "the manifest " + what); }
@@ -95,7 +99,11 @@ std::string ToHex(std::uint64_t number) {
 
 std::string ToText(const BackupManifest& manifest) {
   std::ostringstream out;
-  out << kHead << kFormat << "\ncluster " << ToHex(manifest.cluster) << "\nbegun "
+  const bool has_undo = std::ranges::any_of(manifest.shards, [](const BackupShard& shard) {
+    return std::ranges::count(shard.files, store::kUndoFile, &BackupFile::name) != 0;
+  });
+  out << kHead << (has_undo ? kFormatWithUndo : kFirstFormat);
+  out << "\ncluster " << ToHex(manifest.cluster) << "\nbegun "
       << manifest.begun_ms << "\nshards " << manifest.shards.size() << '\n';
   const auto totals = [&out](const char* name, const RecordTotals& of) {
     out << ' ' << name << ' ' << of.records << ' ' << of.Digest();
@@ -119,8 +127,8 @@ Result<BackupManifest> FromText(std::string_view text) {
   if (!body->starts_with(kHead)) return Damaged("does not have a Decree backup header");
   Words words(body->substr(kHead.size()));
   std::uint64_t format = 0;
-  if (words.Number(&format).ok() && format != kFormat) {
-    return UnknownFormat("the backup", format, kFormat);
+  if (words.Number(&format).ok() && format != kFirstFormat && format != kFormatWithUndo) {
+    return UnknownFormat("the backup", format, kFormatWithUndo);
   }
   BackupManifest manifest;
   std::uint32_t shards = 0;

@@ -60,10 +60,10 @@ TEST(BackupManifestTest, EveryFlippedBitAndEveryCutIsFound) {
 }
 
 TEST(BackupManifestTest, ALaterFormatIsNoDamage) {
-  const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 2")));
+  const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 3")));
   ASSERT_FALSE(later);
   EXPECT_EQ(later.error(), Errc::kImpossible);
-  EXPECT_NE(later.error().detail().find("format 2"), std::string::npos);
+  EXPECT_NE(later.error().detail().find("format 3"), std::string::npos);
 }
 
 TEST(BackupManifestTest, WhatMakesNoSenseIsRefusedThoughItsCheckIsRight) {

@@ -68,7 +68,7 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
 # threads of an embedding program read belong to the edge.
 EDGE_FILES = ["kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
-              "server/node/replica/read_door*"]
+              "kv/engine/row_cut*", "server/node/replica/read_door*"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).
 SYSTEM_INCLUDES = [
@@ -212,8 +212,6 @@ COVERED_BY = {
     "kv/routing/caller_claims.cc":
         ("tests/api/idempotency_test.cc", "what a keyed batch needs first"),
     "kv/routing/caller_routing.cc": ("tests/api/caller_test.cc", "hints, maps, other replicas"),
-    "kv/routing/caller_sessions.cc":
-        ("tests/api/exactly_once_test.cc", "sessions opened, replaced"),
     "rebalance/placement/display_templates.cc":
         ("tests/rebalance/display_text_test.cc", "the translation table"),
     "rebalance/planner/layout.cc":

@@ -16,8 +16,8 @@ constexpr std::chrono::milliseconds kKeepAliveInterval{15'000};  // a node waits
 
 }  // namespace
 
-BackupCut::BackupCut(client::NodeCalls& calls, std::vector<SourceChoice>& sources)
-    : calls_(calls), sources_(sources), frozen_(sources.size()) {
+BackupCut::BackupCut(client::NodeCalls& calls, std::vector<SourceChoice>& sources, bool two_steps)
+    : calls_(calls), sources_(sources), two_steps_(two_steps), frozen_(sources.size()) {
   // Files that are lost are noticed when they are read.
   keep_alive_.emplace(kKeepAliveInterval, [this] {
     [[maybe_unused]] const Status kept =
@@ -34,14 +34,18 @@ BackupCut::~BackupCut() {
       });
 }
 
-// The first pass pauses nothing. It flushes the shards, which is the slow part of freezing them,
-// and finds replicas that respond.
+// What comes before the fence pauses nothing. It finds leaders that respond and wakes idle shards.
+// Where the fence has to wait for checkpoints, it also flushes, which is their slow part.
 Status BackupCut::Freeze(ClientBackend& backend, std::chrono::milliseconds fence_duration) {
-  if (Status flushed = OpenAll(false); !flushed) return flushed;
+  if (Status ready = two_steps_ ? BackupFence::AwaitLeaders(backend, shards(), kShardOpenTimeout)
+                                : OpenAll(false);
+      !ready) {
+    return ready;
+  }
   const auto began = std::chrono::steady_clock::now();
-  Status frozen = FreezeBehindFence(backend, fence_duration);
+  const Status frozen = FreezeBehindFence(backend, fence_duration);
   paused_ = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began);
-  return frozen;
+  return frozen && two_steps_ ? OpenCuts() : frozen;
 }
 
 // Opening reads the leader's slot, so each shard is frozen after all intents were resolved.
@@ -50,7 +54,17 @@ Status BackupCut::FreezeBehindFence(ClientBackend& backend,
   BackupFence fence(backend, shards(), fence_duration);
   if (Status drained = fence.SetAndDrain(); !drained) return drained;
   if (Status opened = OpenAll(true); !opened) return opened;
-  return fence.Verify();
+  return fence.Lift();
+}
+
+Status BackupCut::OpenCuts() {
+  return ForEachShard(shards(), kFlushThreads, [this](std::uint32_t shard) {
+    if (Interrupted()) return Status(GivenUp());
+    const std::shared_ptr<FrozenFiles> files = Files(shard);
+    Status opened = files->OpenCut();
+    if (!opened) sources_[shard].failed = files->node();
+    return opened;
+  });
 }
 
 Status BackupCut::OpenAll(bool keep) {
@@ -58,10 +72,12 @@ Status BackupCut::OpenAll(bool keep) {
   if (!map) return map.error();
   const auto open = [&](std::uint32_t shard) -> Status {
     if (Interrupted()) return GivenUp();
-    auto files = FrozenFiles::Open(calls_, **map, ShardId{shard}, sources_[shard]);
+    SourceChoice choice = sources_[shard];
+    choice.cut_only = two_steps_;
+    auto files = FrozenFiles::Open(calls_, **map, ShardId{shard}, choice);
     // The shard may have moved, or be electing a leader. Transactions must not wait long for it.
     if (!files) {
-      files = FrozenFiles::OpenWithin(calls_, ShardId{shard}, sources_[shard],
+      files = FrozenFiles::OpenWithin(calls_, ShardId{shard}, choice,
                                       keep ? kFencedOpenTimeout : kShardOpenTimeout);
     }
     if (!files) return files.error();

@@ -18,7 +18,8 @@ namespace decree::cli {
 class BackupCut {
  public:
   // `sources` has an entry for each shard. Freeze sets each `wanted` to the node that it used.
-  BackupCut(client::NodeCalls& calls, std::vector<SourceChoice>& sources);
+  // `two_steps`: the cluster is at format level 3, so the fence need not wait for checkpoints.
+  BackupCut(client::NodeCalls& calls, std::vector<SourceChoice>& sources, bool two_steps);
   ~BackupCut();
 
   // Call once. After an error, a new cut may succeed.
@@ -31,12 +32,14 @@ class BackupCut {
  private:
   std::uint32_t shards() const { return static_cast<std::uint32_t>(sources_.size()); }
   Status OpenAll(bool keep);
+  Status OpenCuts();
   Status FreezeBehindFence(ClientBackend& backend, std::chrono::milliseconds fence_duration);
   Status KeepAlive(std::uint32_t shard);
   std::shared_ptr<FrozenFiles> Exchange(std::uint32_t shard, std::shared_ptr<FrozenFiles> files);
 
   client::NodeCalls& calls_;
   std::vector<SourceChoice>& sources_;
+  const bool two_steps_;
   std::chrono::milliseconds paused_{0};
   std::mutex mutex_;
   std::vector<std::shared_ptr<FrozenFiles>> frozen_;

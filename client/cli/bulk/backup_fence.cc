@@ -1,6 +1,7 @@
 #include "client/cli/bulk/backup_fence.h"
 
 #include <algorithm>
+#include <numeric>
 #include <random>
 #include <string>
 #include <thread>
@@ -13,7 +14,9 @@ namespace decree::cli {
 namespace {
 
 constexpr std::chrono::milliseconds kFenceProbeTimeout{5000};
-constexpr std::chrono::milliseconds kDrainPause{10};
+constexpr std::chrono::milliseconds kLeaderRoundTimeout{2000};
+constexpr std::chrono::milliseconds kFirstDrainPause{1};
+constexpr std::chrono::milliseconds kMaxDrainPause{50};
 // The locks of a dead coordinator are released after at most 8 s.
 constexpr std::chrono::seconds kDrainTimeout{12};
 
@@ -28,17 +31,22 @@ Result<txn::FenceState> FenceStateOf(const OperationResult& result) {
   return Decode<txn::FenceState>(result.command.detail);
 }
 
-std::vector<Result<txn::FenceState>> SendFence(ClientBackend& backend, const txn::Fence& fence,
-                                               std::uint32_t shards,
-                                               std::chrono::milliseconds timeout) {
-  std::vector<Result<txn::FenceState>> states(shards, txn::FenceState{});
+std::vector<std::uint32_t> FirstShards(std::uint32_t count) {
+  std::vector<std::uint32_t> shards(count);
+  std::iota(shards.begin(), shards.end(), 0);
+  return shards;
+}
+
+auto SendFence(ClientBackend& backend, const txn::Fence& fence,
+               const std::vector<std::uint32_t>& shards, std::chrono::milliseconds timeout) {
+  std::map<std::uint32_t, Result<txn::FenceState>> states;
   const std::string body = Encode(txn::FenceCommand(fence));
-  Window window(shards);  // the client's send window limits what is in flight
-  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+  Window window(shards.size());  // the client's send window limits what is in flight
+  for (const std::uint32_t shard : shards) {
     window.Acquire();
     backend.Start(backend.NewCall(), ShardCall(ShardId{shard}, Method::kWrite, body, timeout),
-                  [&states, &window, shard](const OperationResult& result) {
-                    states[shard] = FenceStateOf(result);
+                  [state = &states[shard], &window](const OperationResult& result) {
+                    *state = FenceStateOf(result);
                     window.Release();
                   });
   }
@@ -55,7 +63,7 @@ Error FenceError(std::size_t shard, const std::string& reason) {
 
 // Lifts a fence that was never set. Release 0.1.0 cannot decode the command.
 Result<FenceSupport> BackupFence::Probe(ClientBackend& backend) {
-  const auto state = SendFence(backend, {NewFenceId(), 0}, 1, kFenceProbeTimeout).front();
+  const auto state = SendFence(backend, {NewFenceId(), 0}, {0}, kFenceProbeTimeout).at(0);
   if (state) return FenceSupport::kSupported;
   const Errc code = state.error().code();
   if (code == Errc::kUnauthorized) return FenceSupport::kForbidden;
@@ -65,48 +73,73 @@ Result<FenceSupport> BackupFence::Probe(ClientBackend& backend) {
   return Error(Errc::kUnavailable, "shard 0 has no reachable leader: " + state.error().ToString());
 }
 
+// In short rounds, so that an interrupt is noticed.
+Status BackupFence::AwaitLeaders(ClientBackend& backend, std::uint32_t shards,
+                                 std::chrono::milliseconds timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  for (std::vector<std::uint32_t> silent = FirstShards(shards); !silent.empty();) {
+    if (Interrupted()) return GivenUp();
+    const auto states = SendFence(backend, {NewFenceId(), 0}, silent, kLeaderRoundTimeout);
+    std::erase_if(silent, [&](std::uint32_t shard) { return states.at(shard).has_value(); });
+    if (silent.empty()) break;
+    if (std::chrono::steady_clock::now() > deadline) {
+      return Error(Errc::kUnavailable,
+                   "shard " + std::to_string(silent.front()) +
+                       " has no reachable leader: " + states.at(silent.front()).error().ToString());
+    }
+    std::this_thread::sleep_for(kMaxDrainPause);
+  }
+  return {};
+}
+
 BackupFence::BackupFence(ClientBackend& backend, std::uint32_t shards,
                          std::chrono::milliseconds duration)
-    : backend_(backend), shards_(shards), duration_(duration), id_(NewFenceId()) {}
+    : backend_(backend), shards_(FirstShards(shards)), duration_(duration), id_(NewFenceId()) {}
 
 BackupFence::~BackupFence() {
   renewal_.reset();  // first, or it would set the fence again
-  SendToAll({}, duration_);
+  if (!lifted_) Send(shards_, {}, duration_);
 }
 
-BackupFence::States BackupFence::SendToAll(std::chrono::milliseconds duration,
-                                           std::chrono::milliseconds timeout) {
-  return SendFence(backend_, {id_, static_cast<std::uint64_t>(duration.count())}, shards_, timeout);
+BackupFence::States BackupFence::Send(const std::vector<std::uint32_t>& shards,
+                                      std::chrono::milliseconds duration,
+                                      std::chrono::milliseconds timeout) {
+  return SendFence(backend_, {id_, static_cast<std::uint64_t>(duration.count())}, shards, timeout);
 }
 
+// Behind a fence that holds, the number of intents can only fall. So a shard without any is not
+// asked again: Lift notices if its fence has not held.
 Status BackupFence::SetAndDrain() {
-  // Verify notices a renewal that failed.
-  renewal_.emplace(duration_ / 4, [this] { SendToAll(duration_, duration_ / 2); });
-  States states = SendToAll(duration_, duration_);
-  for (const auto& state : states) since_.push_back(state ? state->since : Slot());
+  renewal_.emplace(duration_ / 4, [this] { Send(shards_, duration_, duration_ / 2); });
+  States states = Send(shards_, duration_, duration_);
+  for (const auto& [shard, state] : states) since_.push_back(state ? state->since : Slot());
   const auto deadline = std::chrono::steady_clock::now() + kDrainTimeout;
-  // Behind a fence that holds, the number of intents can only fall.
-  while (true) {
+  std::vector<std::uint32_t> busy = shards_;
+  for (auto pause = kFirstDrainPause;; pause = std::min(2 * pause, kMaxDrainPause)) {
     if (Status held = CheckHeld(states); !held) return held;
-    const auto busy = std::ranges::find_if(states, [](const auto& s) { return s->intents != 0; });
-    if (busy == states.end()) return {};
+    std::erase_if(busy, [&](std::uint32_t shard) { return states.at(shard)->intents == 0; });
+    if (busy.empty()) return {};
     if (Interrupted()) return GivenUp();
     if (std::chrono::steady_clock::now() > deadline) {
-      return FenceError(static_cast<std::size_t>(busy - states.begin()),
-                        "a transaction does not end; check 'decree status'");
+      return FenceError(busy.front(), "a transaction does not end; check 'decree status'");
     }
-    std::this_thread::sleep_for(kDrainPause);
-    states = SendToAll(duration_, duration_);
+    std::this_thread::sleep_for(pause);
+    states = Send(busy, duration_, duration_);
   }
 }
 
-// By a renewal: the answer to a lift is lost if the lift has to be repeated.
-Status BackupFence::Verify() { return CheckHeld(SendToAll(duration_, duration_)); }
+// A lift that had to be repeated finds no fence, and fails the cut although the fence may have
+// held. That is rare, and spares every backup a round in which transactions wait.
+Status BackupFence::Lift() {
+  renewal_.reset();
+  lifted_ = true;
+  return CheckHeld(Send(shards_, {}, duration_));
+}
 
 Status BackupFence::CheckHeld(const States& states) const {
-  for (std::size_t shard = 0; shard < states.size(); ++shard) {
-    if (!states[shard]) return FenceError(shard, states[shard].error().ToString());
-    if (states[shard]->since != since_[shard]) return FenceError(shard, "the fence expired");
+  for (const auto& [shard, state] : states) {
+    if (!state) return FenceError(shard, state.error().ToString());
+    if (state->since != since_[shard]) return FenceError(shard, "the fence expired");
   }
   return {};
 }

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -21,8 +22,10 @@ enum class FenceSupport : std::uint8_t {
 
 class BackupFence {
  public:
-  // Pauses nothing.
+  // These two pause nothing.
   static Result<FenceSupport> Probe(ClientBackend& backend);
+  static Status AwaitLeaders(ClientBackend& backend, std::uint32_t shards,
+                             std::chrono::milliseconds timeout);
 
   // `duration` is how long the fence outlives a backup that is killed.
   BackupFence(ClientBackend& backend, std::uint32_t shards, std::chrono::milliseconds duration);
@@ -30,19 +33,21 @@ class BackupFence {
 
   // Sets the fence, keeps renewing it, and waits until no shard has an intent.
   Status SetAndDrain();
-  // Succeeds if the fence has held in every shard since SetAndDrain.
-  Status Verify();
+  // Succeeds if the fence is known to have held in every shard since SetAndDrain.
+  Status Lift();
 
  private:
-  using States = std::vector<Result<txn::FenceState>>;  // by shard
-  States SendToAll(std::chrono::milliseconds duration, std::chrono::milliseconds timeout);
+  using States = std::map<std::uint32_t, Result<txn::FenceState>>;  // by shard
+  States Send(const std::vector<std::uint32_t>& shards, std::chrono::milliseconds duration,
+              std::chrono::milliseconds timeout);
   Status CheckHeld(const States& states) const;
 
   ClientBackend& backend_;
-  const std::uint32_t shards_;
+  const std::vector<std::uint32_t> shards_;
   const std::chrono::milliseconds duration_;
   const std::uint64_t id_;
   std::vector<Slot> since_;
+  bool lifted_ = false;
   std::optional<PeriodicJob> renewal_;
 };
 

@@ -15,6 +15,7 @@ constexpr std::chrono::milliseconds kRedraw{100};
 constexpr std::chrono::milliseconds kPause{200};  // before another try
 constexpr int kMostFailures = 10;                 // of copies, in the middle of their files
 constexpr int kMostFailedCuts = 5;                // in a row; each one pauses transactions
+constexpr int kTriesInTwoSteps = 3;
 constexpr std::chrono::seconds kPauseAfterFailedCut{1};
 
 // Long enough to be renewed in every shard through an election.
@@ -60,7 +61,8 @@ Status BackupRun::CopyAll() {
   support = ProbeFences();  // the format level may have been raised meanwhile
   if (!support) return support.error();
   if (*support == FenceSupport::kSupported) return CopyCuts();
-  whole_transactions_ = *support == FenceSupport::kNoTransactions || !MayHaveTransactions();
+  whole_transactions_ =
+      *support == FenceSupport::kNoTransactions || ReadFormatLevel() == kFirstFormatLevel;
   return {};
 }
 
@@ -74,21 +76,24 @@ Result<FenceSupport> BackupRun::ProbeFences() {
 }
 
 // Release 0.1.0 reports no format level.
-bool BackupRun::MayHaveTransactions() {
+std::optional<FormatLevel> BackupRun::ReadFormatLevel() {
   auto db = context_.Connect(context_.timeout());
-  if (!db) return true;
+  if (!db) return std::nullopt;
   const auto reply = db->Admin("GET", "/v1/admin/cluster", "");
-  if (!reply || reply->status != 200) return true;
+  if (!reply || reply->status != 200) return std::nullopt;
   boost::system::error_code malformed;
   const json::value cluster = json::parse(reply->body, malformed);
-  return malformed || Number(cluster, "format_level") >= 2;
+  if (malformed) return std::nullopt;
+  return std::max(kFirstFormatLevel, static_cast<FormatLevel>(Number(cluster, "format_level")));
 }
 
 Status BackupRun::CopyCuts() {
   int failed_cuts = 0;
   int failed_copies = 0;
+  const bool at_level_3 = ReadFormatLevel() >= kFormatLevel3;
   while (true) {
-    BackupCut cut(calls_, sources_);
+    // The writes between the two steps may be more than the nodes can remember.
+    BackupCut cut(calls_, sources_, at_level_3 && failed_cuts < kTriesInTwoSteps);
     Status frozen = cut.Freeze(backend_, FenceDuration(shards_, failed_cuts));
     paused_ += cut.paused();
     if (!frozen) {

@@ -11,12 +11,14 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <optional>
 #include <vector>
 
 #include "client/cli/bulk/backup_fence.h"
 #include "client/cli/bulk/frozen_files.h"
 #include "client/cli/context.h"
 #include "decree/backup.h"
+#include "kv/base/format_level.h"
 
 namespace decree::cli {
 
@@ -40,7 +42,7 @@ class BackupRun {
 
   Status CopyAll();
   Result<FenceSupport> ProbeFences();
-  bool MayHaveTransactions();
+  std::optional<FormatLevel> ReadFormatLevel();
   Status CopyCuts();
   Status CopyShards(const std::function<Status(std::uint32_t)>& copy);
   Status FreezeAndCopy(std::uint32_t shard);

@@ -16,7 +16,7 @@ constexpr std::uint64_t kOpenMs = 15'000;  // it flushes
 constexpr std::uint64_t kReadMs = 10'000;
 constexpr auto kFreezePause = std::chrono::milliseconds(50);
 constexpr auto kReopenPause = std::chrono::milliseconds(200);
-constexpr int kBusyTries = 20;  // of an opening, then another replica is asked
+constexpr int kBusyTries = 25;  // of an opening, then another replica is asked
 constexpr int kReadTries = 3;   // of a piece that did not come, or not whole
 constexpr std::size_t kHashBytes = 8;
 
@@ -55,13 +55,14 @@ Result<Barrier> AskLeader(client::NodeCalls& calls, ShardId shard,
 }
 
 // A follower is a moment behind its leader.
-RpcResponse OpenOn(client::NodeCalls& calls, ShardId shard, NodeId node, Slot at_least) {
+RpcResponse OpenOn(client::NodeCalls& calls, ShardId shard, NodeId node, const BackupOpen& open) {
   RpcResponse response;
+  std::chrono::milliseconds pause{1};
   for (int tries = 0; tries < kBusyTries && !Interrupted(); ++tries) {
-    response = calls.Call(
-        node, RpcRequest{Method::kBackupOpen, shard, kOpenMs, Encode(BackupOpen{at_least})});
+    response = calls.Call(node, RpcRequest{Method::kBackupOpen, shard, kOpenMs, Encode(open)});
     if (response.code != Errc::kBusy) break;
-    std::this_thread::sleep_for(kFreezePause);
+    std::this_thread::sleep_for(pause);
+    pause = std::min(2 * pause, kFreezePause);
   }
   return response;
 }
@@ -111,9 +112,11 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
   };
   std::sort(nodes.begin(), nodes.end(),
             [&](NodeId a, NodeId b) { return std::pair(grade(a), a) < std::pair(grade(b), b); });
+  BackupOpen open{barrier->slot};
+  if (choice.cut_only) open.cut.push_back(kNewCut);
   Error last;
   for (const NodeId node : nodes) {
-    const RpcResponse response = OpenOn(calls, shard, node, barrier->slot);
+    const RpcResponse response = OpenOn(calls, shard, node, open);
     auto frozen = Decode<FrozenShard>(response.body);
     if (response.code == Errc::kOk && frozen) {
       return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));
@@ -122,6 +125,20 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
   }
   return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard) +
                                        " on any replica: " + last.ToString());
+}
+
+Status FrozenFiles::OpenCut() {
+  BackupOpen open;
+  open.cut.push_back(frozen_.id);
+  const RpcResponse response = OpenOn(calls_, shard_, node_, open);
+  Result<FrozenShard> frozen = Decode<FrozenShard>(response.body);
+  if (response.code != Errc::kOk || !frozen) {
+    return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard_) +
+                                         " on node " + ToString(node_) + ": " +
+                                         ToError(response).ToString());
+  }
+  frozen_.files = std::move(frozen->files);
+  return {};
 }
 
 // Should nobody hear it, the node lets go of them by itself.

@@ -19,6 +19,7 @@ inline constexpr std::chrono::seconds kShardOpenTimeout{30};
 struct SourceChoice {
   NodeId wanted;
   NodeId failed = {};
+  bool cut_only = false;  // take a cut (kv/api/backup.h), whose files come with OpenCut
 };
 
 class FrozenFiles {
@@ -31,6 +32,8 @@ class FrozenFiles {
                                                          SourceChoice choice,
                                                          std::chrono::seconds timeout);
   ~FrozenFiles();
+
+  Status OpenCut();  // once, and before `files` is used
 
   NodeId node() const { return node_; }
   const std::vector<FrozenFile>& files() const { return frozen_.files; }
@@ -47,7 +50,7 @@ class FrozenFiles {
   client::NodeCalls& calls_;
   const ShardId shard_;
   const NodeId node_;
-  const FrozenShard frozen_;
+  FrozenShard frozen_;
 };
 
 }  // namespace decree::cli

@@ -55,6 +55,18 @@ class RocksSnapshot : public SnapshotSource {
     return Error(Errc::kNotFound, "no snapshot file " + file);
   }
 
+  // Without a sync: nothing reads a snapshot after a restart.
+  Status Append(std::string_view file, std::string_view bytes) override {
+    const bool first = files_.empty() || files_.back().name != file;
+    if (first) files_.push_back({std::string(file), 0, {}});
+    const auto opened = filesystem_->Open(directory_ + "/" + files_.back().name,
+                                          first ? File::Mode::kCreate : File::Mode::kReadWrite);
+    if (!opened) return opened.error();
+    const std::uint64_t offset = files_.back().bytes;
+    files_.back().bytes += bytes.size();
+    return (*opened)->WriteAt(offset, bytes);
+  }
+
  private:
   const std::string directory_;
   const std::shared_ptr<Files> filesystem_;

@@ -6,6 +6,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/state/kv_rows.h"
 #include "server/node/replica/shard_options.h"
 
 namespace decree::node {
@@ -286,6 +287,17 @@ void ShardHost::GiveUpLeadership() {
 void ShardHost::OpenSnapshot(ReplicaId reader, SnapshotDone done) {
   ApplyWaiting();
   sender_.Open(reader, std::move(done));
+}
+
+std::shared_ptr<store::RowCut> ShardHost::TakeCut(store::CutMemory memory) {
+  return engine_->TakeCut({store::DataKey(""),
+                           {std::string(store::kFactsKey), std::string(store::kClockOffsetKey)},
+                           std::move(memory)});
+}
+
+void ShardHost::OpenCut(std::shared_ptr<store::RowCut> cut, SnapshotDone done) {
+  if (!engine_->HasCut(*cut)) return done(Error(Errc::kNotFound, "the cut is gone"));
+  sender_.Open(ReplicaId{}, std::move(done), std::move(cut));
 }
 
 void ShardHost::OnSnapshotReceived(Slot at_least, std::unique_ptr<store::Staging> staged) {

@@ -122,6 +122,8 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   using SnapshotFiles = SnapshotSender::Files;
   using SnapshotDone = SnapshotSender::Done;
   void OpenSnapshot(ReplicaId reader, SnapshotDone done);
+  std::shared_ptr<store::RowCut> TakeCut(store::CutMemory memory);  // of what a backup restores
+  void OpenCut(std::shared_ptr<store::RowCut> cut, SnapshotDone done);
   std::optional<FitSource> FindSource(ReplicaId reader, ReplicaId avoid) const {
     return sender_.FindSource(reader, avoid);
   }

@@ -28,13 +28,19 @@ Error SnapshotSourceClosing() { return Error(Errc::kUnavailable, "the replica is
 }  // namespace
 
 // The log is pinned first: the checkpoint will hold at least what is applied now.
-void SnapshotSender::Open(ReplicaId reader, Done done) {
+void SnapshotSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::RowCut> cut) {
   if (context_.closed()) return done(SnapshotSourceClosing());
   const std::uint64_t pin = reader ? pins_.Begin(reader, machine_.facts().applied) : 0;
   const std::uint64_t id = ++last_opening_;
   opening_[id] = std::move(done);
-  engine_.Checkpoint(context_.OnWorker(
-      [this, id, pin](Result<Files> files) { OnCheckpoint(id, pin, std::move(files)); }));
+  auto frozen = context_.OnWorker(
+      [this, id, pin](Result<Files> files) { OnCheckpoint(id, pin, std::move(files)); });
+  engine_.Checkpoint([frozen, cut = std::move(cut)](Result<Files> files) mutable {
+    if (const Status undo = files && cut ? cut->AddUndoFile(**files) : Status(); !undo) {
+      files = undo.error();
+    }
+    frozen(std::move(files));
+  });
 }
 
 void SnapshotSender::OnCheckpoint(std::uint64_t id, std::uint64_t pin, Result<Files> files) {

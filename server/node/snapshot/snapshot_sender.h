@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "consensus/replica.h"
+#include "kv/engine/row_cut.h"
 #include "kv/state/state_machine.h"
 #include "server/node/replica/replica_context.h"
 #include "server/node/snapshot/snapshot_pins.h"
@@ -34,8 +35,8 @@ class SnapshotSender {
 
   // Creates a checkpoint and pins the log above it until `reader` reports a slot of its own. Reader
   // 0 is not a member and pins nothing. Calls `done` once, with kUnavailable if the host closes
-  // first.
-  void Open(ReplicaId reader, Done done);
+  // first. With a `cut`, the files hold the rows as of that.
+  void Open(ReplicaId reader, Done done, std::shared_ptr<store::RowCut> cut = nullptr);
   // A responsive follower that is nearly caught up, if this replica leads. None for a reader on
   // this node, where the files already are.
   std::optional<FitSource> FindSource(ReplicaId reader, ReplicaId avoid) const;

@@ -30,6 +30,15 @@ std::string Checksummed(std::string_view bytes) {
   return out;
 }
 
+RpcResponse Lent(std::uint64_t id, const store::SnapshotSource* source, NodeId node) {
+  FrozenShard frozen{id, {}};
+  for (std::size_t i = 0; source != nullptr && i < source->files().size(); ++i) {
+    const store::SnapshotFile& file = source->files()[i];
+    frozen.files.push_back({file.name, file.bytes, file.checksum});
+  }
+  return {.served_by = node, .body = Encode(frozen)};
+}
+
 // On one of the disk's threads.
 RpcResponse ReadChunk(const store::SnapshotSource& source, const SnapshotRead& read) {
   const Result<std::string> bytes = source.Read(read.file, read.offset, read.size);
@@ -140,7 +149,9 @@ void SnapshotServer::WatchIdle(Executor& executor) {
 
 void SnapshotServer::Read(const SnapshotRead& read, HostEnv& env, RpcReply reply) {
   const auto open = open_.find(read.id);
-  if (open == open_.end()) return reply(Refuse(Error(Errc::kNotFound, "the snapshot is gone")));
+  if (open == open_.end() || !open->second.source) {
+    return reply(Refuse(Error(Errc::kNotFound, "the snapshot is gone")));
+  }
   if (read.size > kMaxChunk) return reply(Refuse(Errc::kTooLarge));
   Executor& executor = env.executor();
   open->second.last_used = executor.Now();
@@ -183,12 +194,19 @@ bool SnapshotServer::MayLend(ShardHost& host, HostEnv& env) {
 }
 
 void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env, RpcReply reply) {
+  const bool cuts = !open.cut.empty();
+  if (cuts && open.cut.front() != kNewCut) {
+    return OpenCut(host, open.cut.front(), env, std::move(reply));
+  }
   host.ApplyWaiting();
   if (host.facts().applied < open.at_least) {
     return reply(
         Refuse(Error(Errc::kBusy, "replica has applied slot " + ToString(host.facts().applied) +
                                       " but the backup needs slot " + ToString(open.at_least) +
                                       "; retry later")));
+  }
+  if (cuts && !host.fenced()) {
+    return reply(Refuse(Error(Errc::kUnavailable, "the backup's fence has expired")));
   }
   Executor& executor = env.executor();
   if (!MayLend(host, env)) {
@@ -198,22 +216,35 @@ void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env,
   // A client does not notice that a node has started anew: the numbers of its former life mean
   // nothing now.
   if (last_id_ == 0) last_id_ = executor.RandomWord() >> 8;
+  if (cuts) {
+    const std::uint64_t id =
+        Hold({host.key(), &host.disk(), nullptr, {}, true, host.TakeCut(cut_memory_)}, executor);
+    return reply(Lent(id, nullptr, env.node()));
+  }
   ++lending_;
   host.OpenSnapshot(ReplicaId{},
                     [this, &env, key = host.key(), disk = &host.disk(), fenced = host.fenced(),
-                     reply = std::move(reply)](Result<ShardHost::SnapshotFiles> files) {
+                     reply = std::move(reply)](const Result<ShardHost::SnapshotFiles>& files) {
                       --lending_;
                       if (!files) return reply(Refuse(files.error()));
-                      FrozenShard frozen;
-                      for (const store::SnapshotFile& file : (*files)->files()) {
-                        frozen.files.push_back({file.name, file.bytes, file.checksum});
-                      }
-                      frozen.id = Hold({key, disk, *std::move(files), {}, fenced}, env.executor());
-                      RpcResponse response;
-                      response.served_by = env.node();
-                      response.body = Encode(frozen);
-                      reply(std::move(response));
+                      const auto id = Hold({key, disk, *files, {}, fenced}, env.executor());
+                      reply(Lent(id, files->get(), env.node()));
                     });
+}
+
+// Not throttled, because a cut takes more memory the longer it waits.
+void SnapshotServer::OpenCut(ShardHost& host, std::uint64_t id, HostEnv& env, RpcReply reply) {
+  const RpcResponse gone = Refuse(Error(Errc::kNotFound, "the cut is gone"));
+  const auto open = open_.find(id);
+  if (open == open_.end() || !open->second.cut) return reply(gone);
+  open->second.last_used = env.executor().Now();
+  host.OpenCut(std::move(open->second.cut), [this, &env, id, gone, reply = std::move(reply)](
+                                                const Result<ShardHost::SnapshotFiles>& files) {
+    const auto opened = open_.find(id);
+    if (!files || opened == open_.end()) return reply(files ? gone : Refuse(files.error()));
+    opened->second.source = *files;
+    reply(Lent(id, files->get(), env.node()));
+  });
 }
 
 void SnapshotServer::ReadLent(const BackupRead& read, HostEnv& env, RpcReply reply) {

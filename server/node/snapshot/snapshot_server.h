@@ -42,7 +42,9 @@ class SnapshotServer {
     std::shared_ptr<store::SnapshotSource> source;
     Instant last_used;
     bool fenced = false;  // lent while its shard had a fence
+    std::shared_ptr<store::RowCut> cut = nullptr;  // instead of `source`, until it is opened
   };
+  void OpenCut(ShardHost& host, std::uint64_t id, HostEnv& env, RpcReply reply);
   bool MayLend(ShardHost& host, HostEnv& env);
   void Refer(ShardHost& host, const FitSource& other, ReplicaId reader, HostEnv& env,
              const RpcReply& reply);
@@ -56,6 +58,7 @@ class SnapshotServer {
   std::uint64_t last_id_ = 0;
   bool watching_ = false;
   std::uint32_t lending_ = 0;  // that are being frozen
+  store::CutMemory cut_memory_ = store::RowCutOptions().memory;
   std::map<std::uint64_t, OpenSnapshot> open_;
 };
 

@@ -1,0 +1,79 @@
+#include "kv/engine/row_cut.h"
+
+#include <utility>
+
+#include "kv/engine/sorted_rows.h"
+
+namespace decree::store {
+namespace {
+
+constexpr std::size_t kMaxWrittenKeyBytes = std::size_t{32} << 20;
+constexpr std::size_t kBytesPerWrittenKey = 80;  // its node in the set
+constexpr std::size_t kUndoPieceBytes = std::size_t{256} << 10;
+
+}  // namespace
+
+RowCut::RowCut(std::unique_ptr<RowView> view, RowCutOptions options)
+    : options_(std::move(options)), view_(std::move(view)) {}
+
+bool RowCut::OnWrite(const RowBatch& batch) {
+  const std::lock_guard lock(mutex_);
+  if (!view_) return false;
+  std::size_t added = 0;
+  for (const RowWrite& row : batch) {
+    if (!row.key.starts_with(options_.prefix) || !written_.insert(row.key).second) continue;
+    added += kBytesPerWrittenKey + row.key.size();
+  }
+  written_bytes_ += added;
+  if (added == 0 || (*options_.memory += added) <= kMaxWrittenKeyBytes) return true;
+  view_.reset();
+  TakeWritten();
+  return false;
+}
+
+std::set<std::string> RowCut::TakeWritten() {
+  *options_.memory -= std::exchange(written_bytes_, 0);
+  return std::exchange(written_, {});
+}
+
+void RowCut::Abandon() {
+  const std::lock_guard lock(mutex_);
+  view_.reset();
+  TakeWritten();
+}
+
+Status RowCut::AddUndoFile(SnapshotSource& checkpoint) {
+  std::unique_lock lock(mutex_);
+  const std::unique_ptr<RowView> view = std::move(view_);
+  std::set<std::string> keys = TakeWritten();
+  lock.unlock();
+  if (!view) return Error(Errc::kUnavailable, "the shard has changed too much since the cut");
+  if (keys.empty()) return {};
+  keys.insert(options_.metadata.begin(), options_.metadata.end());
+  std::string piece;
+  for (const std::string& key : keys) {
+    StoredRow row = view->Get(key);
+    if (!row) return row.error();
+    AppendEncoded(piece, UndoRecord{key, *std::move(row)});
+    if (piece.size() < kUndoPieceBytes && &key != &*keys.rbegin()) continue;
+    if (Status added = checkpoint.Append(kUndoFile, piece); !added) return added;
+    piece.clear();
+  }
+  return {};
+}
+
+Result<std::unique_ptr<RowView>> Undo(std::unique_ptr<RowView> checkpoint,
+                                      std::string_view undo_file) {
+  RowBatch earlier;
+  for (Reader reader(undo_file); !reader.done();) {
+    UndoRecord record;
+    Get(reader, record);
+    if (!reader.ok()) return Error(Errc::kCorruption, "the file UNDO is malformed");
+    earlier.push_back({std::move(record.key), std::move(record.value)});
+  }
+  const SortedRows none(SortedRows::Deletes::kKeep);
+  return ViewOf(std::make_shared<const SortedRows>(none.With(std::move(earlier))),
+                std::move(checkpoint));
+}
+
+}  // namespace decree::store
