@@ -17,6 +17,10 @@ constexpr Duration kKeepAlive = 20s;  // a third of what the source waits for (s
 constexpr int kTriesPerChunk = 5;
 constexpr int kTriesOfNamed = 2;  // whoever named the source names another, or serves itself
 constexpr std::uint64_t kCallTimeoutMs = 5000;
+// What a request for a chunk allows for the source's turn. It begins short, so that a lost one is
+// soon repeated, and grows to twice the slowest response. Only the longest counts as a try.
+constexpr Duration kFirstChunkWait = 500ms;
+constexpr Duration kLongestChunkWait = 2s;
 constexpr std::size_t kChecksumBytes = 8;
 // The workers of both nodes copy and hash each chunk while requests wait.
 constexpr std::uint32_t kMaxChunkBytes = 256U << 10;
@@ -24,9 +28,8 @@ constexpr std::uint32_t kMaxChunkBytes = 256U << 10;
 constexpr std::size_t kWriteStreams = 2;
 
 // At 128 KiB/s, beside what a source waits for its turn: a shard may have no quorum meanwhile.
-std::uint64_t PatienceMs(std::uint32_t bytes) {
-  constexpr std::uint64_t kShortestMs = 2000;
-  return std::min(kCallTimeoutMs, kShortestMs + bytes / 128);
+std::uint64_t PatienceMs(std::uint32_t bytes, Duration wait) {
+  return std::min(kCallTimeoutMs, static_cast<std::uint64_t>(wait / 1ms) + bytes / 128);
 }
 
 std::uint64_t LoadLittleEndian(std::string_view bytes) {
@@ -84,6 +87,7 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   std::set<std::size_t> busy;       // the files that they write
   std::optional<Error> ending;      // as soon as they are over
   bool spoiled = false;             // one of them failed, so no later fetch may use the files
+  Duration chunk_wait = kFirstChunkWait;
   std::optional<Instant> asked_at;  // or since the source last answered one of several questions
   FetchPace pace = FetchPace::kUsual;
   bool resting = false;
@@ -109,7 +113,7 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   void Rest();
   void KeepAlive();
   void Touch(const consensus::Member& member, std::uint64_t id);
-  void OnChunk(std::uint64_t number, RpcResponse response);
+  void OnChunk(std::uint64_t number, bool hurried, RpcResponse response);
   void AskAgain(Chunk& chunk, const Error& why);
   void Write();
   Status WriteBatch(Batch& batch) const;
@@ -412,14 +416,15 @@ void SnapshotFetch::Pull::SendAsk(Chunk& chunk) {
   chunk.asked = env->executor().Now();
   if (!asked_at) asked_at = chunk.asked;
   const SnapshotRead read{info.id, info.files[chunk.file].name, chunk.offset, chunk.size, lane()};
-  RpcRequest request{Method::kSnapshotRead, key.shard, PatienceMs(chunk.size), Encode(read)};
-  env->Call(from.node, Channel::kBulk, std::move(request),
-            [pull = shared_from_this(), number = chunk.number](RpcResponse response) {
-              if (pull->done && !pull->ending) pull->OnChunk(number, std::move(response));
+  const std::uint64_t timeout_ms = PatienceMs(chunk.size, chunk_wait);
+  env->Call(from.node, Channel::kBulk, {Method::kSnapshotRead, key.shard, timeout_ms, Encode(read)},
+            [pull = shared_from_this(), number = chunk.number,
+             hurried = chunk_wait < kLongestChunkWait](RpcResponse response) {
+              if (pull->done && !pull->ending) pull->OnChunk(number, hurried, std::move(response));
             });
 }
 
-void SnapshotFetch::Pull::OnChunk(std::uint64_t number, RpcResponse response) {
+void SnapshotFetch::Pull::OnChunk(std::uint64_t number, bool hurried, RpcResponse response) {
   Chunk& chunk = *window.Find(number);
   chunk.state = State::kWanted;
   if (response.code == Errc::kOk || response.code == Errc::kBusy) {
@@ -428,6 +433,9 @@ void SnapshotFetch::Pull::OnChunk(std::uint64_t number, RpcResponse response) {
   }
   if (response.code == Errc::kOk) window.OnAnswer(chunk, env->executor().Now());
   if (response.code == Errc::kOutcomeUnknown) window.OnSilence();
+  const Duration took = env->executor().Now() - chunk.asked;
+  chunk_wait = std::clamp(2 * took, chunk_wait, kLongestChunkWait);
+  if (response.code == Errc::kOutcomeUnknown && hurried && took >= kFirstChunkWait) return Pump();
   if (response.code == Errc::kBusy) return AskLater(kChunkRetryPause, chunk);
   if (response.code != Errc::kOk) return AskAgain(chunk, Error(response.code, response.detail));
   chunk.state = State::kHere;
