@@ -72,6 +72,9 @@ struct RpcResponse {
   std::string body;
   DECREE_FIELDS(code, detail, leader, served_by, epoch, map_version, body)
 };
+// The `detail` of a response to kGetMap once the cluster has reached that level. Released clients
+// would refuse a map with another field.
+inline constexpr std::string_view kAtFormatLevel3 = "format level 3";
 using RpcReply = std::function<void(RpcResponse)>;
 
 // The administration interface, the same over HTTP and over the native protocol.

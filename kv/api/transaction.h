@@ -67,12 +67,21 @@ struct Decision {
 // For each operation that a message carries, its index in the whole batch.
 using Positions = std::vector<std::uint32_t>;
 
+// For each operation that a message carries, the size of the largest value that the coordinator has
+// memory for. Empty: any size. Format level 3.
+using ValueLimits = TrailingVector<std::uint32_t>;
+// The code of an answer in which a value would exceed its limit. Nothing is locked, and `detail`
+// holds the ValueSizes.
+inline constexpr Errc kValuesWithheld = Errc::kConflict;
+using ValueSizes = std::vector<std::uint32_t>;
+
 // Locks and evaluates a participant's operations (T3). On success, `detail` is its LogPosition.
 struct Prepare {
   Attempt attempt;
   Positions positions;
   std::uint64_t keep_ms = 0;  // how long the results are kept after the commit
-  DECREE_FIELDS(attempt, positions, keep_ms)
+  ValueLimits value_limits = {};
+  DECREE_FIELDS(attempt, positions, keep_ms, value_limits)
 };
 
 // Executes the home's operations and decides (T4). It carries the client's session and idempotency
@@ -114,7 +123,8 @@ struct ReadBatch {
   std::vector<BatchOp> ops;
   Positions positions;
   bool with_values = true;
-  DECREE_FIELDS(ops, positions, with_values)
+  ValueLimits value_limits = {};
+  DECREE_FIELDS(ops, positions, with_values, value_limits)
 };
 
 // Sets or renews a fence, which refuses new prepares until it expires (T11). A duration of 0 lifts
@@ -147,13 +157,23 @@ inline Resolve ResolveFor(const Decision& decision, ShardId shard) {
   return {decision.id, found->position};
 }
 
-// The home of a batch is the highest of its shards. Its keys are taken last, so that batches of two
-// shards cannot deadlock each other.
+// Any shard of a batch is safe as its home, but all attempts of a request must use the same one.
+enum class HomeRule : std::uint8_t {
+  // The home's keys are taken last, so batches of two shards cannot deadlock each other.
+  kHighestShard,
+  // The highest shard with an add, if there is one. The home's keys are never locked, so batches
+  // that share a counter do not wait for each other. Format level 3.
+  kCounter,
+};
+
 template <class Ops>
-ShardId HomeOf(const Ops& ops, const ShardMap& map) {
-  ShardId home;
-  for (const auto& op : ops) home = std::max(home, map.Locate(op.key));
-  return home;
+ShardId HomeOf(const Ops& ops, const ShardMap& map, HomeRule rule) {
+  std::pair<bool, ShardId> best;
+  for (const auto& op : ops) {
+    const bool preferred = rule == HomeRule::kCounter && op.kind == BatchOpKind::kAdd;
+    best = std::max(best, {preferred, map.Locate(op.key)});
+  }
+  return best.second;
 }
 
 template <class Bytes>

@@ -138,12 +138,18 @@
       "a prepare passes a backup's fence (T11)")                                                  \
   BUG(READS_NOT_VALIDATED, "transaction", "kv/txn/coordinator.cc",                                \
       "a read-only batch is answered after its first round (T12)")                                \
+  BUG(WITHHELD_VALUES_IGNORED, "transaction", "kv/txn/coordinator.cc",                            \
+      "a batch goes on without the part of a shard that withheld its values")                     \
+  BUG(HOME_RULE_NOT_CLAIMED, "transaction", "kv/routing/caller_claims.cc",                        \
+      "a batch that is repeated under its idempotency key may get another home (T2)")             \
   BUG(BATCH_CHECKS_AS_IT_GOES, "batch", "kv/txn/batch.cc",                                        \
       "a batch is done up to the operation whose condition does not hold")                        \
   BUG(BATCH_LOSES_ITS_LAST_OP, "batch", "kv/txn/batch.cc",                                        \
       "the last operation of a batch is answered and not done")                                   \
   BUG(HISTORY_CUT_IN_SILENCE, "watch", "kv/state/history.cc",                                     \
       "a watch goes on over events that were trimmed, without a reset")                           \
+  BUG(PREFIX_OVERFLOW_NOT_NOTED, "watch", "kv/state/prefix_history.cc",                           \
+      "a watch goes on over events for which its prefix had no room, without a reset")            \
   BUG(CURSOR_OF_THE_LATEST, "watch", "kv/routing/key_watch.cc",                                   \
       "a watch resumes from the time of its latest shard, not of its earliest")                   \
   BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/snapshot/snapshot_receiver.cc",                 \

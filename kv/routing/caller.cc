@@ -97,6 +97,8 @@ std::size_t Caller::under_way() const { return impl_->ops.size() - impl_->watche
 
 void Caller::OfferMap(std::shared_ptr<const ShardMap> map) { impl_->OnMap(std::move(map)); }
 
+void Caller::OfferFormatLevel(FormatLevel level) { impl_->fetcher->OfferFormatLevel(level); }
+
 std::shared_ptr<const ShardMap> Caller::map() const { return impl_->map; }
 
 void Caller::RefreshMap(Duration timeout, std::function<void(Errc)> done) {

@@ -25,6 +25,7 @@
 #include "kv/api/shard_map.h"
 #include "kv/api/watch.h"
 #include "kv/base/executor.h"
+#include "kv/base/format_level.h"
 
 namespace decree {
 
@@ -126,6 +127,8 @@ struct CallerOptions {
   // Unconditional puts and batches yield to other clients (kv/routing/bulk_pacer.h), as deletes of
   // a range always do. The time that they wait for that does not count towards their timeout.
   bool bulk = false;
+  // A node that has never answered gets only a tenth of the timeout before another is asked too.
+  bool hedge_first_contact = false;
 };
 
 class Caller {
@@ -140,6 +143,7 @@ class Caller {
   std::size_t under_way() const;  // operations that are not answered yet; a watch never ends
   // A newer map, from whoever heard of it. Older ones are ignored.
   void OfferMap(std::shared_ptr<const ShardMap> map);
+  void OfferFormatLevel(FormatLevel level);     // likewise
   std::shared_ptr<const ShardMap> map() const;  // null before the first
   // Fetches the map unless a fetch is on its way already; the callback gets kOk or the reason.
   void RefreshMap(Duration timeout, std::function<void(Errc)> done);

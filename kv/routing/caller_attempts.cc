@@ -16,6 +16,8 @@ namespace {
 
 constexpr unsigned kQuickAttempts = 4;  // in a row, before a pause
 constexpr unsigned kMaxPatience = 8;    // times attempt_timeout
+constexpr unsigned kMaxHedges = 2;      // of an operation
+constexpr Duration kMinHedgeDelay = 25ms;
 
 enum class Verdict { kFinal, kFollow, kStaleMap, kBusy, kElsewhere, kAmbiguous, kSessionLost };
 
@@ -92,9 +94,14 @@ CommandView BuildCommand(const CallerOp& op) {
 }
 
 // How long a shard may wait before it answers; 0 for all but watches. Half of the time is left to
-// ask somebody else.
+// ask somebody else. The time of earlier attempts counts, so that a failover does not look like a
+// node that is cut off.
 std::uint64_t WatchWaitMs(const CallerOp& op, const RpcRequest& request) {
-  return op.IsWatch() ? std::min(op.operation.watch.wait_ms, request.timeout_ms / 2) : 0;
+  if (!op.IsWatch()) return 0;
+  const auto timeout_ms = static_cast<std::uint64_t>(op.operation.timeout / 1ms);
+  const std::uint64_t spent_ms = timeout_ms - std::min(timeout_ms, request.timeout_ms);
+  const std::uint64_t wait_ms = op.operation.watch.wait_ms;
+  return std::min(wait_ms - std::min(wait_ms, spent_ms), request.timeout_ms / 2);
 }
 
 // Fills the part of the result that the operation asked for; false: the body does not decode.
@@ -145,10 +152,8 @@ void Caller::Impl::Send(CallerOp& op) {
   ++op.attempt;
   ++op.quick;
   ++op.unanswered;
-  const unsigned patience = std::min(1 + op.silences / 2, kMaxPatience);
   RpcRequest request = BuildRequest(op);
-  const Duration waits = milliseconds(WatchWaitMs(op, request));
-  SetAlarm(op, executor.Now() + waits + options.attempt_timeout * patience);
+  SetAlarm(op, executor.Now() + milliseconds(WatchWaitMs(op, request)) + AttemptTimeout(op));
   const CallerTicket ticket = TakeTicket(op, request);
   courier.Call(target, std::move(request),
                [weak = weak_from_this(), id = op.id, attempt = op.attempt, target,
@@ -159,6 +164,16 @@ void Caller::Impl::Send(CallerOp& op) {
                  self->OnAnswer(id, attempt, target, std::move(response));
                  self->ReturnTicket(ticket, code);  // last, so that nothing new overtakes the queue
                });
+}
+
+// An early second attempt would use up a limited RetryPolicy while the first one may still succeed.
+Duration Caller::Impl::AttemptTimeout(const CallerOp& op) const {
+  const RetryPolicy& retry = op.operation.retry;
+  const bool hedges = options.hedge_first_contact && op.silences < kMaxHedges &&
+                      !answered.contains(op.target) && retry.max_attempts == 0 &&
+                      retry.when_outcome_unknown;
+  if (!hedges) return options.attempt_timeout * std::min(1 + op.silences / 2, kMaxPatience);
+  return std::min(std::max(op.operation.timeout / 10, kMinHedgeDelay), options.attempt_timeout);
 }
 
 RpcRequest Caller::Impl::BuildRequest(const CallerOp& op) const {

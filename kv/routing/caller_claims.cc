@@ -1,11 +1,20 @@
 // What comes before a batch with an idempotency key: see kv/routing/idempotency.h.
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
 #include "kv/routing/idempotency.h"
 
 namespace decree {
+namespace {
+
+bool HomeDependsOnRule(const Operation& batch, const ShardMap& map) {
+  return txn::HomeOf(batch.ops, map, txn::HomeRule::kHighestShard) !=
+         txn::HomeOf(batch.ops, map, txn::HomeRule::kCounter);
+}
+
+}  // namespace
 
 // An operation of our own, as the opening of a session is; it has the time that the batch has.
 void Caller::Impl::Claim(CallerOp& op) {
@@ -16,7 +25,13 @@ void Caller::Impl::Claim(CallerOp& op) {
   claim.operation = ClaimOf(op.operation);
   claim.once = TokenOf(claim.operation);
   claim.once->asked = op.once->asked;
+  // Only the home remembers the answer, so the first claim decides the rule for all repeats.
+  const bool by_counter = op.home_rule == txn::HomeRule::kCounter;
+  if (by_counter && HomeDependsOnRule(op.operation, *map) && !DECREE_BUG_HOME_RULE_NOT_CLAIMED) {
+    ++claim.once->asked;
+  }
   claim.deadline = op.deadline;
+  claim.operation.timeout = op.operation.timeout;
   claim.done = [weak = weak_from_this(), id = op.id](const OperationResult& result) {
     if (const auto self = weak.lock()) self->OnClaimed(id, result);
   };
@@ -28,6 +43,13 @@ void Caller::Impl::OnClaimed(std::uint64_t id, const OperationResult& result) {
   if (op == nullptr) return;  // given up meanwhile
   if (result.code == Errc::kOk) {
     op->claimed = true;
+    return Advance(*op);
+  }
+  if (result.code == Errc::kImpossible && HomeDependsOnRule(op->operation, *map) &&
+      !std::exchange(op->home_rule_changed, true)) {
+    SOMETIMES(caller_claims_with_the_other_home);
+    using enum txn::HomeRule;
+    op->home_rule = op->home_rule == kCounter ? kHighestShard : kCounter;
     return Advance(*op);
   }
   if (result.code == Errc::kImpossible) SOMETIMES(caller_claim_refused);

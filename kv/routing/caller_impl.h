@@ -24,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/api/transaction.h"
 #include "kv/routing/alarms.h"
 #include "kv/routing/bulk_pacer.h"
 #include "kv/routing/caller.h"
@@ -171,6 +172,8 @@ struct CallerOp {
   bool opens_session = false;  // our own: kOpenSession of the shard's session
   std::optional<OnceToken> once;
   bool claimed = false;  // a batch: its idempotency key is its own
+  txn::HomeRule home_rule = txn::HomeRule::kHighestShard;  // a batch; final once it is sent
+  bool home_rule_changed = false;                          // because its claim was refused
   std::size_t bytes = 0;
   CallerPhase phase = CallerPhase::kNeedsMap;
   Instant deadline;
@@ -241,6 +244,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   // ---- attempts (caller_attempts.cc) ----
   void Advance(CallerOp& op);  // the next step, whatever it needs first
   void Send(CallerOp& op);
+  Duration AttemptTimeout(const CallerOp& op) const;
   RpcRequest BuildRequest(const CallerOp& op) const;
   void OnAnswer(std::uint64_t id, std::uint64_t attempt, NodeId target, RpcResponse response);
   void OnRefusal(CallerOp& op, NodeId target, const RpcResponse& response);
@@ -297,7 +301,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
 
   // ---- sessions (caller_sessions.cc) ----
   bool BindSession(CallerOp& op);  // false: it waits for one
-  void OpenSession(ShardId shard);
+  void OpenSession(ShardId shard);  // for the operations that wait
   void OnOpened(ShardId shard, const OperationResult& result);
   void OnSessionLost(CallerOp& op);
   void ReleaseSequence(CallerOp& op);  // it may take another one afterwards
@@ -317,6 +321,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   std::unordered_map<ShardId, CallerShard> shards;
   // By node, and whether for writes: reads do not wait behind them. Never erased.
   std::map<std::pair<NodeId, bool>, CallerQueue> queues;
+  std::set<NodeId> answered;      // nodes, with CallerOptions::hedge_first_contact
   Instant per_shard_scans_until;  // a node lacks Method::kScanShards
   BulkPacer pacer;
   std::set<std::uint64_t> paced;  // operations in phase kPaced, in their order

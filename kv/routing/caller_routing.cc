@@ -14,7 +14,10 @@ bool Caller::Impl::Locate(CallerOp& op) {
   if (op.opens_session) return true;
   const OperationKind kind = op.operation.kind;
   if (kind == OperationKind::kBatch) {
-    const ShardId home = op.operation.shard = txn::HomeOf(op.operation.ops, *map);
+    if (!op.located && fetcher->format_level() >= kFormatLevel3) {
+      op.home_rule = txn::HomeRule::kCounter;
+    }
+    const ShardId home = op.operation.shard = txn::HomeOf(op.operation.ops, *map, op.home_rule);
     const auto elsewhere = [&](const BatchOp& each) { return map->Locate(each.key) != home; };
     op.crosses_shards = std::ranges::any_of(op.operation.ops, elsewhere);
   } else if (kind == OperationKind::kPut || kind == OperationKind::kDelete ||
@@ -64,6 +67,8 @@ void Caller::Impl::NoteAnswer(const CallerOp& op, NodeId target, const RpcRespon
     shard.leader = response.served_by ? response.served_by : target;
     (op.IsWrite() ? shard.wrote_at : shard.read_at) = executor.Now();
   }
+  // The courier's own refusals have no map version.
+  if (options.hedge_first_contact && (served || response.map_version != 0)) answered.insert(target);
   if (map && response.map_version > map->version) fetcher->FetchInBackground();
 }
 

@@ -62,6 +62,9 @@ void Caller::Impl::OpenSession(ShardId number) {
   op.operation.shard = number;
   op.session = shard.session;
   op.deadline = executor.Now() + kOpenPatience;
+  if (const CallerOp* first = shard.waiting.empty() ? nullptr : Find(*shard.waiting.begin())) {
+    op.operation.timeout = first->operation.timeout;  // for AttemptTimeout
+  }
   // Sessions that get lost as soon as they are open: slow down.
   if (shard.reopened > 1) {
     op.pauses = shard.reopened;

@@ -59,7 +59,7 @@ Status IdempotencyTable::Load(const RowView& view) {
 }
 
 Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& token, WallMs now,
-                                                             RowOverlay& rows) {
+                                                             RowOverlay& rows, bool renews) {
   const Result<std::optional<std::string>> row = rows.Get(OnceKey(token));
   if (!row) return row.error();
   if (*row) {
@@ -68,6 +68,10 @@ Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& to
     if (!HasExpired(known->expires_at_ms, now) && !DECREE_BUG_IDEMPOTENCY_KEY_FORGOTTEN) {
       if (known->asked == token.asked) {
         SOMETIMES(idempotency_key_answered);
+        if (renews) {
+          Forget(known->expires_at_ms, token, kAnswerBytes + (*row)->size(), rows);
+          Remember(token, known->result, now, rows);
+        }
         return std::optional(std::move(known->result));
       }
       SOMETIMES(idempotency_key_of_another_request);

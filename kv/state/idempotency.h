@@ -38,8 +38,9 @@ class IdempotencyTable {
   Status Load(const RowView& view);
 
   // What becomes of a command: a result means "answer this, do not execute"; none means "execute,
-  // then Remember".
-  Result<std::optional<CommandResult>> Admit(const OnceToken& token, WallMs now, RowOverlay& rows);
+  // then Remember". `renews`: a repeat starts the time for which its answer is kept again.
+  Result<std::optional<CommandResult>> Admit(const OnceToken& token, WallMs now, RowOverlay& rows,
+                                             bool renews = false);
   void Remember(const OnceToken& token, const CommandResult& result, WallMs now, RowOverlay& rows);
   // The same for a result that is looked up by its name alone. The name must be new.
   void Keep(const OnceToken& token, const CommandResult& result, WallMs expires_at_ms,

@@ -70,6 +70,7 @@ Result<CommandResult> EvaluateReads(const std::function<StoredRow(std::string_vi
   CommandResult& result = evaluation->result;
   if (result.code == Errc::kOk && !request.positions.empty()) result.version = last_version;
   if (!request.with_values) result.values.clear();
+  if (auto withheld = txn::WithholdValues(result, request.value_limits)) return *withheld;
   return std::move(result);
 }
 

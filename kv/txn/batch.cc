@@ -1,5 +1,7 @@
 #include "kv/txn/batch.h"
 
+#include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -22,6 +24,15 @@ CommandResult FailureAt(std::size_t position, const Error& error, std::uint64_t 
       error.code(), "operation " + std::to_string(position) + ": " + error.detail(), version);
   failure.ops.resize(position);
   return failure;
+}
+
+ValueSizes SizesOf(const CommandResult& result) {
+  ValueSizes sizes;
+  sizes.reserve(result.values.size());
+  for (const std::string& value : result.values) {
+    sizes.push_back(static_cast<std::uint32_t>(value.size()));
+  }
+  return sizes;
 }
 
 Result<std::string> Sum(const KeyState& current, std::string_view delta) {
@@ -149,13 +160,27 @@ Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops, KeyStore& ke
 }
 
 void LimitValues(CommandResult& result, bool keyed) {
+  if (auto failure = CheckValueSizes(SizesOf(result), keyed)) result = *std::move(failure);
+}
+
+std::optional<CommandResult> WithholdValues(const CommandResult& result,
+                                            const ValueLimits& limits) {
+  if (result.code != Errc::kOk || limits.empty() || result.values.empty()) return std::nullopt;
+  const ValueSizes sizes = SizesOf(result);
+  DECREE_CHECK(sizes.size() == limits.size());
+  if (std::ranges::equal(sizes, limits, std::less_equal())) return std::nullopt;
+  SOMETIMES(batch_values_withheld);
+  return FailedResult(kValuesWithheld, Encode(sizes));
+}
+
+std::optional<CommandResult> CheckValueSizes(const ValueSizes& sizes, bool keyed) {
   std::size_t value_bytes = 0;
-  for (std::size_t i = 0; i < result.values.size(); ++i) {
-    value_bytes += result.values[i].size();
+  for (std::size_t i = 0; i < sizes.size(); ++i) {
+    value_bytes += sizes[i];
     if (value_bytes <= (keyed ? kMaxKeyedReadBytes : kMaxBatchReadBytes)) continue;
-    result = FailureAt(i, TooManyValueBytes(keyed), 0);
-    return;
+    return FailureAt(i, TooManyValueBytes(keyed), 0);
   }
+  return std::nullopt;
 }
 
 bool IsEvaluated(Errc code) {

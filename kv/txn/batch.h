@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 
 #include "kv/api/command.h"
 #include "kv/api/payload.h"
+#include "kv/api/transaction.h"
 
 namespace decree::txn {
 
@@ -69,6 +71,11 @@ Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops, KeyStore& ke
 // Turns a success into a failure if its values exceed the limit. `keyed`: the batch has an
 // idempotency key.
 void LimitValues(CommandResult& result, bool keyed);
+
+// The answer to give instead of a success with a value above its limit; otherwise none.
+std::optional<CommandResult> WithholdValues(const CommandResult& result, const ValueLimits& limits);
+// The failure of a batch whose values have these sizes, if they exceed the limit of a batch.
+std::optional<CommandResult> CheckValueSizes(const ValueSizes& sizes, bool keyed);
 
 // Whether an evaluation can end in this code. Such an answer is final (T10).
 bool IsEvaluated(Errc code);

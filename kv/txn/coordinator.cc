@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 #include <span>
 #include <utility>
 
+#include "kv/api/limits.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -21,6 +23,19 @@ Call StepCall(ShardId shard, const Step& step, std::vector<BatchOp> ops = {}) {
 
 bool HasWrites(const std::vector<BatchOp>& ops) {
   return std::ranges::any_of(ops, Writes, &BatchOp::kind);
+}
+
+// Empty for a batch without gets, whose answers are small.
+std::vector<std::uint32_t> FirstLimits(const std::vector<BatchOp>& ops, std::uint32_t of_a_get) {
+  constexpr std::uint32_t kMaxCounterBytes = 20;
+  const auto gets = std::ranges::count(ops, BatchOpKind::kGet, &BatchOp::kind);
+  std::vector<std::uint32_t> limits;
+  if (gets == 0) return limits;
+  const auto share = static_cast<std::uint32_t>(kMaxBatchReadBytes / static_cast<unsigned>(gets));
+  for (const BatchOp& op : ops) {
+    limits.push_back(op.kind == BatchOpKind::kGet ? std::min(of_a_get, share) : kMaxCounterBytes);
+  }
+  return limits;
 }
 
 Error Contended() { return {Errc::kBusy, "other requests are using the same keys; retry later"}; }
@@ -41,8 +56,12 @@ T DetailAs(const CommandResult& result) {
 
 }  // namespace
 
-Coordinator::Coordinator(Command batch, const ShardMap& map, std::uint64_t keep_ms)
-    : ops_(batch.ops.size()), session_(batch.session), once_(batch.once), keep_ms_(keep_ms) {
+Coordinator::Coordinator(Command batch, const ShardMap& map, const CoordinatorOptions& options)
+    : ops_(batch.ops.size()),
+      session_(batch.session),
+      once_(batch.once),
+      keep_ms_(options.keep_ms) {
+  if (options.first_value_limit) value_limits_ = FirstLimits(batch.ops, *options.first_value_limit);
   // Only the log can remember the answer for an idempotency key.
   if (!HasWrites(batch.ops) && !once_) optimistic_attempts_ = kOptimisticAttempts;
   std::map<ShardId, Part> parts;
@@ -53,12 +72,25 @@ Coordinator::Coordinator(Command batch, const ShardMap& map, std::uint64_t keep_
     part.ops.push_back(std::move(batch.ops[i]));
     part.positions.push_back(i);
   }
-  DECREE_CHECK(parts.size() >= 2);
+  auto home = parts.extract(options.home);
+  DECREE_CHECK(!home.empty() && !parts.empty());
   for (auto& [shard, part] : parts) parts_.push_back(std::move(part));
+  parts_.push_back(std::move(home.mapped()));
 }
 
 bool Coordinator::Involves(ShardId shard) const {
-  return std::ranges::binary_search(parts_, shard, {}, &Part::shard);
+  return std::ranges::find(parts_, shard, &Part::shard) != parts_.end();
+}
+
+std::size_t Coordinator::MaxValueBytes() const {
+  return std::accumulate(value_limits_.begin(), value_limits_.end(), std::size_t{0});
+}
+
+ValueLimits Coordinator::ValueLimitsOf(const Part& part) const {
+  ValueLimits limits;
+  if (value_limits_.empty()) return limits;
+  for (const std::uint32_t position : part.positions) limits.push_back(value_limits_[position]);
+  return limits;
 }
 
 Output Coordinator::Begin(const Attempt& attempt) {
@@ -75,7 +107,7 @@ Output Coordinator::Begin(const Attempt& attempt) {
   Output output;
   for (std::size_t i = 0; i + 1 < parts_.size(); ++i) {
     const Part& part = parts_[i];
-    const Prepare prepare{attempt, part.positions, keep_ms_};
+    const Prepare prepare{attempt, part.positions, keep_ms_, ValueLimitsOf(part)};
     output.round.push_back(StepCall(part.shard, prepare, part.ops));
   }
   return output;
@@ -103,22 +135,51 @@ Output Coordinator::ReadRound(Phase phase) {
   phase_ = phase;
   Output output;
   for (const Part& part : parts_) {
-    const ReadBatch read{part.ops, part.positions, phase == Phase::kRead};
+    const ReadBatch read{part.ops, part.positions, phase == Phase::kRead, ValueLimitsOf(part)};
     output.round.push_back({Call::Kind::kRead, part.shard, Encode(read)});
   }
   return output;
 }
 
 bool Coordinator::Collect(std::vector<Answer>& answers) {
+  ValueSizes sizes(value_limits_.size());
+  bool withheld = false;
   for (std::size_t i = 0; i < answers.size(); ++i) {
     Answer& answer = answers[i];
-    if (answer && IsEvaluated(answer->code)) {
-      MergeResult(result_, *std::move(answer), parts_[i].positions);
+    const Positions& positions = parts_[i].positions;
+    if (answer && answer->code == kValuesWithheld && !sizes.empty()) {
+      const auto of_part = DetailAs<ValueSizes>(*answer);
+      for (std::size_t op = 0; op < positions.size(); ++op) sizes[positions[op]] = of_part.at(op);
+      withheld = true;
+    } else if (answer && IsEvaluated(answer->code)) {
+      MergeResult(result_, *std::move(answer), positions);
     } else {
       NoteFailure(parts_[i].shard, answer);
     }
   }
+  if (withheld && result_.code == Errc::kOk && !DECREE_BUG_WITHHELD_VALUES_IGNORED) {
+    RaiseValueLimits(std::move(sizes));
+  }
   return failure_code_ == Errc::kOk;
+}
+
+// Ends the attempt: in the batch's failure if its values are too large, otherwise in a retry.
+void Coordinator::RaiseValueLimits(ValueSizes sizes) {
+  for (std::size_t i = 0; i < result_.values.size(); ++i) {
+    sizes[i] += static_cast<std::uint32_t>(result_.values[i].size());
+  }
+  if (auto failure = CheckValueSizes(sizes, once_.has_value())) {
+    result_ = *std::move(failure);
+    return;
+  }
+  // With room to grow, so that a value that is being appended to does not starve the batch.
+  for (std::size_t i = 0; i < ops_; ++i) {
+    value_limits_[i] = std::max(value_limits_[i], sizes[i] + sizes[i] / 4);
+  }
+  if (failure_code_ != Errc::kOk) return;
+  failure_code_ = Errc::kBusy;
+  failure_detail_ = "the values that the batch reads are large or growing; retry later";
+  if (phase_ == Phase::kRead) ++optimistic_attempts_;
 }
 
 // Without a Decide nothing is applied, whatever became of this call.

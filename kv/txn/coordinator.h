@@ -43,20 +43,30 @@ struct Output {
   std::optional<AttemptId> resolved;  // all participants have resolved this commit
 };
 
+struct CoordinatorOptions {
+  ShardId home;
+  std::uint64_t keep_ms = 0;  // how long participants keep their results
+  // The ValueLimits of the first attempt's gets. A larger value costs another attempt. None: any
+  // shard may return as much as the whole batch may, as below format level 3.
+  std::optional<std::uint32_t> first_value_limit;
+};
+
 class Coordinator {
  public:
-  // `batch` has keys in several shards. Participants keep their results for `keep_ms`.
-  Coordinator(Command batch, const ShardMap& map, std::uint64_t keep_ms);
+  // `batch` has keys in its home and in other shards.
+  Coordinator(Command batch, const ShardMap& map, const CoordinatorOptions& options);
 
   ShardId home() const { return parts_.back().shard; }
   bool Involves(ShardId shard) const;
+  // The most bytes of values that the shards return to the next attempt; 0 without ValueLimits.
+  std::size_t MaxValueBytes() const;
   Output Begin(const Attempt& attempt);
   Output OnRound(std::vector<Answer> answers);
   // The call in flight follows the decision, so giving up on it cannot undo anything.
   bool decided() const { return phase_ == Phase::kResolve || phase_ == Phase::kQuery; }
 
   DECREE_FIELDS(phase_, attempt_, optimistic_attempts_, read_versions_, resolving_, failure_code_,
-                result_)
+                result_, value_limits_)
 
  private:
   enum class Phase : std::uint8_t { kIdle, kRead, kValidate, kPrepare, kDecide, kResolve, kQuery };
@@ -75,12 +85,14 @@ class Coordinator {
   Output OnQueried(const Answer& answer);
   // Merges the answers into result_. False: one is missing, and failure_code_ says why.
   bool Collect(std::vector<Answer>& answers);
+  void RaiseValueLimits(ValueSizes sizes);
+  ValueLimits ValueLimitsOf(const Part& part) const;
   void NoteFailure(ShardId shard, const Answer& answer);
   Output EndFailedRead();
   std::vector<Call> ResolveCalls(const Decision& decision) const;
   Output End(Answer answer, std::vector<Call> detached = {});
 
-  std::vector<Part> parts_;  // by shard, so the home is last
+  std::vector<Part> parts_;  // the participants by shard, then the home
   std::size_t ops_ = 0;
   SessionRef session_;
   std::optional<OnceToken> once_;
@@ -90,6 +102,7 @@ class Coordinator {
   Attempt attempt_;
   unsigned optimistic_attempts_ = 0;  // that are left
   CommandResult result_;
+  std::vector<std::uint32_t> value_limits_;   // by position; empty: none
   std::vector<std::uint64_t> read_versions_;  // each shard's last version in the first read
   AttemptId resolving_;
   Errc failure_code_ = Errc::kOk;  // of a call of this attempt

@@ -66,6 +66,7 @@ Result<CommandResult> Participant::OnPrepare(const Prepare& prepare,
   Result<Evaluation> evaluation = Evaluate(ops, prepare.positions, shard.keys);
   if (!evaluation) return evaluation.error();
   if (evaluation->result.code != Errc::kOk) return std::move(evaluation->result);
+  if (auto withheld = WithholdValues(evaluation->result, prepare.value_limits)) return *withheld;
 
   PurgeExpiredKeys(ops, evaluation->found, shard.keys);
   evaluation->result.detail = Encode(shard.position);

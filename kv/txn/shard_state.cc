@@ -25,6 +25,7 @@ bool IsWellFormed(const Step& step, const CommandView& command) {
   const auto* prepare = std::get_if<Prepare>(&step);
   if (prepare == nullptr) return ops == 0;
   return ops > 0 && prepare->keep_ms <= kMaxTtlMs &&
+         (prepare->value_limits.empty() || prepare->value_limits.size() == ops) &&
          PositionsFit(prepare->positions, ops, kMaxBatchOps);
 }
 

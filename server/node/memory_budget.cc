@@ -32,8 +32,9 @@ MemoryBudget SharesOf(const MemorySettings& settings) {
   budget.write_buffer_bytes = std::max(unflushed / settings.disks, budget.write_buffer_bytes);
   budget.unflushed_bytes = unflushed / settings.workers;
   budget.log_tail_bytes = budget.retained_log_bytes / 4 / settings.workers;
-  // Not a share of its own: these writes hold request memory here or on the node that sent them.
+  // Not shares of their own: these requests hold request memory here or on the node that sent them.
   budget.waiting_write_bytes = std::min(budget.request_bytes, budget.waiting_write_bytes);
+  budget.batch_answer_bytes = budget.request_bytes / settings.workers;
   budget.cache_charge_bytes = kReplicaChargeBytes;
   budget.unflushed_charge_bytes = kReplicaChargeBytes;
   return budget;

@@ -29,6 +29,9 @@ struct MemoryBudget {
   std::uint64_t unflushed_bytes = kUnlimitedBytes;
   std::uint64_t log_tail_bytes = kUnlimitedBytes;  // the part of the retained log that always stays
   std::uint64_t waiting_write_bytes = std::uint64_t{128} << 20;  // at the WriteGate
+  // The values that batches across shards are reading, and what a get first reserves of that.
+  std::uint64_t batch_answer_bytes = std::uint64_t{256} << 20;
+  std::uint32_t batch_get_bytes = 16U << 10;
 
   // ---- per peer ----
   std::uint64_t peer_queue_bytes = std::uint64_t{64} << 20;  // unsent consensus messages

@@ -90,6 +90,7 @@ void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 Caller& NodeCore::caller(std::size_t worker) { return impl_->workers[worker]->caller(); }
 
 std::uint64_t NodeCore::Operate(std::size_t worker, Operation operation, OperationCallback done) {
+  caller(worker).OfferFormatLevel(impl_->workers[worker]->format_level());
   return caller(worker).Start(std::move(operation), std::move(done));
 }
 

@@ -18,12 +18,17 @@ Status CheckShard(std::string_view key, ShardId shard, const ShardMap* map) {
 Status CheckHome(const CommandView& batch, ShardId shard, const ShardMap* map) {
   if (map == nullptr) return Error(Errc::kUnavailable, "this node has no shard map yet");
   const auto elsewhere = [&](const BatchOpView& op) { return map->Locate(op.key) != shard; };
-  if (txn::HomeOf(batch.ops, *map) == shard && std::ranges::any_of(batch.ops, elsewhere)) return {};
+  const bool is_home = txn::HomeOf(batch.ops, *map, txn::HomeRule::kHighestShard) == shard ||
+                       txn::HomeOf(batch.ops, *map, txn::HomeRule::kCounter) == shard;
+  if (is_home && std::ranges::any_of(batch.ops, elsewhere)) return {};
   return Error(Errc::kInvalidArgument,
                "shard " + ToString(shard) + " is not the home of a batch across shards");
 }
 
 Status CheckFormatLevel(const CommandView& command, FormatLevel level) {
+  if (command.kind == CommandKind::kWatch && !command.value.empty() && level < kFormatLevel3) {
+    return Error(Errc::kInvalidArgument, "watched prefixes need format level 3");
+  }
   if (level >= kFormatLevel2) return {};
   // Its sender knows that the level has risen, and this node is about to be told.
   if (command.kind == CommandKind::kTransactionStep) {
@@ -51,6 +56,7 @@ Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* 
 Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* map) {
   const auto outside = [](std::uint32_t position) { return position >= kMaxBatchOps; };
   if (read.positions.size() != read.ops.size() || std::ranges::any_of(read.positions, outside) ||
+      (!read.value_limits.empty() && read.value_limits.size() != read.ops.size()) ||
       std::ranges::any_of(read.ops, Writes, &BatchOp::kind)) {
     return Error(Errc::kInvalidArgument, "malformed request body");
   }

@@ -39,5 +39,23 @@ TEST_F(CallerBatchesTest, OneThatOnlyReadsHasNoSessionAndNoUnknownOutcome) {
   EXPECT_EQ(Do(BatchOn(BatchOpKind::kGet, "t", "u")).code, Errc::kUnavailable);
 }
 
+TEST_F(CallerBatchesTest, FromLevel3TheShardOfACounterIsTheHome) {
+  const auto [low, high] =
+      ShardOf("t", 16) < ShardOf("u", 16) ? std::pair("t", "u") : std::pair("u", "t");
+  const Operation batch{.kind = OperationKind::kBatch,
+                        .ops = {{BatchOpKind::kPut, high}, {BatchOpKind::kAdd, low, "1"}}};
+  EXPECT_EQ(Do(batch).shard, ShardOf(high, 16));
+  courier_.on_map = [this](const SeenCall&) {
+    return RpcResponse{.detail = std::string(kAtFormatLevel3), .body = Encode(*map_)};
+  };
+  courier_.on_call = [](const SeenCall&) { return Refuses(Errc::kBusy); };
+  const auto retried = Start(batch);
+  caller_->RefreshMap(1s, [](Errc) {});
+  executor_.RunFor(100ms);
+  courier_.on_call = Serves;
+  EXPECT_EQ(Do(batch).shard, ShardOf(low, 16));
+  EXPECT_EQ(retried->value().shard, ShardOf(high, 16)) << "a request keeps its home";
+}
+
 }  // namespace
 }  // namespace decree

@@ -30,6 +30,24 @@ TEST_F(IdempotencyTest, ARepeatGetsTheFirstAnswerAndDoesNotRun) {
   EXPECT_EQ(facts().last_version, first.version + 1);
 }
 
+TEST_F(IdempotencyTest, FromLevel3ARepeatRenewsAClaim) {
+  const auto claim_after = [this](WallMs pause, std::uint64_t name, std::uint64_t asked) {
+    time_ms() += pause;
+    return Do(Once(name, {.kind = CommandKind::kClaim, .key = "k"}, asked)).code;
+  };
+  claim_after(0, 7, 1);
+  claim_after(kHour * 3 / 4, 7, 1);
+  EXPECT_EQ(claim_after(kHour / 2, 7, 2), Errc::kOk) << "older replicas would not renew it";
+  consensus::ChosenDecree level_3 = BatchDecree(facts().applied.Next(), time_ms(), {});
+  level_3.decree.payload = std::make_shared<const std::string>(
+      EncodePayload(PayloadHeader{.hashed = true}, CommandBatch{time_ms(), {}}));
+  ASSERT_TRUE(machine().Apply({level_3}));
+  claim_after(0, 8, 1);
+  claim_after(kHour * 3 / 4, 8, 1);
+  EXPECT_EQ(claim_after(kHour / 2, 8, 2), Errc::kImpossible);
+  EXPECT_EQ(claim_after(kHour / 2, 8, 2), Errc::kOk);
+}
+
 TEST_F(IdempotencyTest, TwoInOneSlotRunOnce) {
   const auto results = Apply({Once(7, PutCommand("k", "v")), Once(7, PutCommand("k", "v"))});
   EXPECT_EQ(Encode(results[0]), Encode(results[1]));

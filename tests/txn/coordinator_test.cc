@@ -14,8 +14,9 @@ class CoordinatorTest : public testing::Test {
  protected:
   CoordinatorTest() { shards_[2].Do(OpenCommand(9)); }
 
-  static Coordinator For(std::vector<BatchOp> ops) {
-    return {InSession(BatchOf(std::move(ops)), 9, 1), model::Map(), kKeepMs};
+  static Coordinator For(std::vector<BatchOp> ops, std::optional<std::uint32_t> value_limit = {}) {
+    const ShardId home = HomeOf(ops, model::Map(), HomeRule::kHighestShard);
+    return {InSession(BatchOf(std::move(ops)), 9, 1), model::Map(), {home, kKeepMs, value_limit}};
   }
   Coordinator ForAdds() const { return For({AddOp(c_, "3"), AddOp(a_, "1"), AddOp(b_, "2")}); }
 
@@ -247,9 +248,35 @@ TEST_F(CoordinatorTest, AReadOnlyBatchWithAnIdempotencyKeyRepeatsItsFirstAnswer)
   batch.once = OnceToken{1, 2, 3};
   for (const std::uint64_t attempt : {1, 2}) {
     shards_[0].Do(PutCommand(a_, std::to_string(attempt)));
-    Coordinator coordinator(batch, model::Map(), kKeepMs);
+    Coordinator coordinator(batch, model::Map(), {ShardId{2}, kKeepMs, {}});
     EXPECT_THAT(Try(coordinator, attempt).value().values, ElementsAre("1", ""));
   }
+}
+
+TEST_F(CoordinatorTest, AValueAboveItsLimitCostsAnAttemptAndLocksNothing) {
+  shards_[0].Do(PutCommand(a_, "12345678"));
+  for (const BatchOp& other : {GetOp(c_), AddOp(c_)}) {
+    Coordinator coordinator = For({GetOp(a_), other}, 4);
+    const std::size_t first_bytes = coordinator.MaxValueBytes();
+    const Output first = coordinator.Begin(AttemptOf(1));
+    EXPECT_TRUE(Deliver(first.round.at(0)).value().values.empty());
+    EXPECT_TRUE(Unlocked());
+    EXPECT_EQ(ErrorOf(Finish(coordinator, first)), Errc::kBusy);
+    EXPECT_EQ(coordinator.MaxValueBytes(), first_bytes + 6);
+    EXPECT_EQ(Try(coordinator, 2).value().values.at(0), "12345678");
+  }
+}
+
+TEST_F(CoordinatorTest, ValuesThatAreTooLargeTogetherAreNeverSent) {
+  for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
+    shards_[shard].Do(PutCommand(model::KeyOf(shard), std::string(kMaxValueBytes, 'x')));
+  }
+  Coordinator coordinator = For({GetOp(b_), GetOp(c_), GetOp(a_), GetOp(b_)}, 4);
+  const std::vector<Answer> answers = Deliver(coordinator.Begin(AttemptOf(1)).round);
+  for (const Answer& answer : answers) EXPECT_TRUE(answer.value().values.empty());
+  const CommandResult result = coordinator.OnRound(answers).answer.value().value();
+  EXPECT_EQ(result.code, Errc::kTooLarge);
+  EXPECT_EQ(result.ops.size(), 2U) << "the first operation that exceeds the limit";
 }
 
 }  // namespace

@@ -409,6 +409,7 @@ void Control::HandleMap(NodeId from, const RpcRequest& request, const RpcReply& 
   response.served_by = node_->node();
   response.map_version = map_->version;
   response.body = Encode(*map_);
+  if (node_->format_level.load() >= kFormatLevel3) response.detail = kAtFormatLevel3;
   reply(std::move(response));
 }
 

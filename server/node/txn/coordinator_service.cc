@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t kMaxTransactions = 4096;  // of a worker
 constexpr std::size_t kMaxTransactionBytes = std::size_t{32} << 20;
+constexpr std::size_t kLargeAnswerBytes = std::size_t{1} << 20;
 // A dead coordinator's locks are released after about one lifetime. It doubles whenever an attempt
 // outlasts it, so that a slow cluster still commits.
 constexpr Duration kFirstLifetime = 1s;
@@ -62,9 +63,12 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
   Executor& executor = worker_.executor();
   const Instant now = executor.Now();
   const std::int64_t wall_ms = worker_.cluster_clock().Read(now, executor.WallNow()).middle();
+  txn::CoordinatorOptions options{shard, KeepMs(batch, timeout, worker_.config()), std::nullopt};
+  if (worker_.format_level() >= kFormatLevel3) {
+    options.first_value_limit = worker_.config().memory.batch_get_bytes;
+  }
   Transaction transaction{
-      .coordinator = {*Decode<Command>(write.command.bytes()), *worker_.caller().map(),
-                      KeepMs(batch, timeout, worker_.config())},
+      .coordinator = {*Decode<Command>(write.command.bytes()), *worker_.caller().map(), options},
       .replies = {std::move(write.reply.callback)},
       .bytes = bytes,
       .has_idempotency_key = batch.once.has_value(),
@@ -98,7 +102,13 @@ void CoordinatorService::BeginAttempt(Id id) {
   const std::optional<Error> blocked = FindUnresponsive(transaction.coordinator);
   // The home may hold an earlier answer for an idempotency key (T10), so it is asked once.
   const bool asks_home = transaction.has_idempotency_key && transaction.attempts == 1;
-  if (blocked && !asks_home) return Postpone(id, *blocked);
+  if (blocked && !asks_home) {
+    SOMETIMES(transaction_postponed_for_a_shard);
+    return Postpone(id, *blocked);
+  }
+  if (!ReserveForAnswers(transaction)) {
+    return Postpone(id, {Errc::kBusy, "too many batches are reading large values; retry later"});
+  }
   transaction.attempt_began = executor.Now();
   const std::uint64_t lifetime_ms = WholeMs(transaction.lifetime);
   const txn::Attempt attempt{{executor.RandomWord(), executor.RandomWord()},
@@ -112,6 +122,25 @@ void CoordinatorService::BeginAttempt(Id id) {
         transaction.coordinator.OnRound(std::vector<txn::Answer>(output.round.size(), *blocked));
   }
   CarryOut(id, std::move(output));
+}
+
+std::size_t& CoordinatorService::AnswerPool(std::size_t bytes) {
+  return bytes > kLargeAnswerBytes ? large_answer_bytes_ : small_answer_bytes_;
+}
+
+// A value is held as a response, as a part of the result, and in the encoding of that result. Large
+// and small reservations have half of the memory each, so that neither kind keeps the other out.
+bool CoordinatorService::ReserveForAnswers(Transaction& transaction) {
+  DECREE_CHECK(transaction.answer_bytes == 0);
+  const std::size_t bytes = 3 * transaction.coordinator.MaxValueBytes();
+  std::size_t& pool = AnswerPool(bytes);
+  if (bytes > 0 && pool > 0 && pool + bytes > worker_.config().memory.batch_answer_bytes / 2) {
+    SOMETIMES(transaction_waits_for_memory);
+    return false;
+  }
+  transaction.answer_bytes = bytes;
+  pool += bytes;
+  return true;
 }
 
 // The probe aborts an attempt that does not exist. Unlike a read, that needs the shard's log.
@@ -144,7 +173,6 @@ void CoordinatorService::NoteResponse(ShardId shard, Instant sent, const txn::An
 // The client retries after a refusal, and the batch occupies nothing here meanwhile. But its
 // lifetime would start again, so a batch that needed a longer one stays while there is room.
 void CoordinatorService::Postpone(Id id, const Error& reason) {
-  SOMETIMES(transaction_postponed_for_a_shard);
   Transaction& transaction = transactions_.at(id);
   const bool crowded =
       transactions_.size() > kMaxTransactions / 2 || bytes_ > kMaxTransactionBytes / 2;
@@ -165,6 +193,8 @@ void CoordinatorService::CarryOut(Id id, txn::Output output) {
     if (const auto home = worker_.FindShard(shard)) home->OnResolved(*output.resolved);
   }
   if (const std::optional<txn::Answer>& answer = output.answer) {
+    const std::size_t reserved = std::exchange(transaction.answer_bytes, 0);
+    AnswerPool(reserved) -= reserved;
     if (!*answer && ScheduleRetry(id, answer->error())) return;
     Reply(transaction, ResponseOf(shard, *answer));
   }
@@ -276,6 +306,7 @@ void CoordinatorService::Reply(Transaction& transaction, const RpcResponse& resp
 void CoordinatorService::Remove(Id id) {
   const auto entry = transactions_.extract(id);
   DECREE_CHECK(!entry.empty() && entry.mapped().replies.empty());
+  DECREE_CHECK(entry.mapped().answer_bytes == 0);
   bytes_ -= entry.mapped().bytes;
 }
 
@@ -283,6 +314,7 @@ void CoordinatorService::Close() {
   const RpcResponse unknown{.code = Errc::kOutcomeUnknown, .detail = "this node is stopping"};
   for (auto& [id, transaction] : std::exchange(transactions_, {})) Reply(transaction, unknown);
   bytes_ = 0;
+  small_answer_bytes_ = large_answer_bytes_ = 0;
 }
 
 }  // namespace decree::node

@@ -41,6 +41,7 @@ class CoordinatorService {
     std::vector<RpcReply> replies;  // of the request and its duplicates; empty once answered
     std::optional<Sequence> sequence;
     std::size_t bytes = 0;
+    std::size_t answer_bytes = 0;  // reserved for the running attempt
     bool has_idempotency_key = false;
     txn::Age age;
     Instant arrived;
@@ -63,6 +64,8 @@ class CoordinatorService {
   // Also makes sure that a probe to that shard is under way.
   std::optional<Error> FindUnresponsive(const txn::Coordinator& coordinator);
   void NoteResponse(ShardId shard, Instant sent, const txn::Answer& answer);
+  std::size_t& AnswerPool(std::size_t bytes);
+  bool ReserveForAnswers(Transaction& transaction);
   void Postpone(Id id, const Error& reason);
   void CarryOut(Id id, txn::Output output);
   void StartRound(Id id, std::vector<txn::Call> calls);
@@ -81,6 +84,8 @@ class CoordinatorService {
   std::map<Sequence, Id> by_sequence_;  // of those that are not answered
   std::map<ShardId, Unresponsive> unresponsive_;
   std::size_t bytes_ = 0;
+  std::size_t small_answer_bytes_ = 0;
+  std::size_t large_answer_bytes_ = 0;
   Id last_id_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

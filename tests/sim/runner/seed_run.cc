@@ -106,7 +106,7 @@ ClusterOptions WithHistory(ClusterOptions options, std::uint64_t seed) {
   Random random = WatchDice(~seed);
   options.history.renew_ms = random.Between(1'000, 5'000);
   if (random.Chance(0.5)) options.history.keep_ms = random.Between(1'000, 20'000);
-  if (random.Chance(0.3)) options.history.bytes = random.Between(500, 20'000);
+  if (random.Chance(0.5)) options.history.bytes = random.Between(500, 20'000);
   if (random.Chance(0.3)) options.history.trims_per_slot = random.Between(1, 8);
   return options;
 }
@@ -152,6 +152,10 @@ ClusterOptions WithAnswers(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x616e7377657273);
   options.sessions.idempotency.kept_ms = 600'000;
   if (random.Chance(0.1)) options.sessions.idempotency.bytes = random.Between(300, 5'000);
+  if (random.Chance(0.4)) {  // the values that batches read are above their first limit
+    options.memory.batch_get_bytes = static_cast<std::uint32_t>(random.Between(1, 8));
+    options.memory.batch_answer_bytes = random.Between(100, 5'000);
+  }
   return options;
 }
 

@@ -64,6 +64,11 @@ void BankLoad::TransferByAdds() {
   for (const auto& [account, change] : changes) {
     ops.push_back({.kind = BatchOpKind::kAdd, .key = account, .value = std::to_string(change)});
   }
+  // In a higher shard than the accounts, it makes the home depend on the rule (T2).
+  if (client_.random().Chance(0.5)) {
+    ops.push_back({.key = "receipt" + std::to_string(client_.random().Below(8)),
+                   .value = "receipt " + std::to_string(client_.NextNumber())});
+  }
   Transfer(changes, std::move(ops));
 }
 

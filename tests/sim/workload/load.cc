@@ -80,8 +80,9 @@ class Load::Outside {
         executor_(cluster.world(), life_, clock_, Hops{}),
         transport_(cluster.world(), cluster.network(), life_),
         courier_(cluster, executor_, transport_),
-        caller_(std::make_unique<Caller>(executor_, courier_,
-                                         CallerOptions{.max_window = SendWindow::kMost})) {
+        caller_(std::make_unique<Caller>(
+            executor_, courier_,
+            CallerOptions{.max_window = SendWindow::kMost, .hedge_first_contact = true})) {
     courier_.Watch(*caller_);
   }
   ~Outside() { life_->alive = false; }

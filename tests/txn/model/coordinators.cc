@@ -16,7 +16,9 @@ Id Coordinators::Create(std::size_t client) {
     } else if (scope_.flaw != Flaw::kRetriesWithoutSession) {
       batch.session = {.client = client + 1, .sequence = 1};
     }
-    return Intern({client, Coordinator(std::move(batch), Map(), kKeepMs)});
+    const CoordinatorOptions options{HomeOf(sender.ops, Map(), sender.home_rule), kKeepMs,
+                                     sender.first_value_limit};
+    return Intern({client, Coordinator(std::move(batch), Map(), options)});
   });
 }
 

@@ -17,8 +17,11 @@ Errc FailureOf(const BatchOp& op, const std::string& value) {
   if (condition == (value.empty() ? ConditionKind::kPresent : ConditionKind::kAbsent)) {
     return Errc::kPreconditionFailed;
   }
-  const bool number = value.find_first_not_of("-0123456789") == std::string::npos;
-  return op.kind == BatchOpKind::kAdd && !number ? Errc::kImpossible : Errc::kOk;
+  if (op.kind != BatchOpKind::kAdd || value.empty()) return Errc::kOk;
+  if (value.find_first_not_of("-0123456789") != std::string::npos) return Errc::kImpossible;
+  std::int64_t sum = 0;
+  const bool overflows = __builtin_add_overflow(std::stoll(value), std::stoll(op.value), &sum);
+  return overflows ? Errc::kImpossible : Errc::kOk;
 }
 
 // In the words of Histories::Execute.
@@ -60,7 +63,7 @@ std::vector<Histories::Serial> Histories::Execute(const Serial& before, std::siz
     if (op.kind == kDelete) key = {};
     if (op.kind == kTouch) key.expires = op.ttl_ms != 0;
     if (op.kind == kAdd) {
-      const int sum = (old.value.empty() ? 0 : std::stoi(old.value)) + std::stoi(op.value);
+      const auto sum = (old.value.empty() ? 0 : std::stoll(old.value)) + std::stoll(op.value);
       key = {std::to_string(sum), old.expires || op.ttl_ms != 0};
     }
     outcome += old.value.empty() != key.value.empty() ? ",created" : ",";

@@ -83,6 +83,29 @@ std::vector<Scope> SmallScopes() {
   };
 }
 
+std::vector<Scope> Level3Scopes() {
+  return {
+      {.name = "counter",
+       .about = "two records share a counter in the lowest shard, which is their home (T2)",
+       .batches = {{.ops = {Set(kB, "1"), Add(kA, 1)}, .home_rule = HomeRule::kCounter},
+                   {.ops = {Set(kC, "1"), Add(kA, 10)}, .home_rule = HomeRule::kCounter}},
+       .plain = {{Read(kA), Read(kB)}},
+       .faults = 1},
+      {.name = "two-rules",
+       .about = "batches of a new and an old client lock the same keys in opposite orders (T2)",
+       .initial = {Set(kA, "9223372036854775806")},
+       .batches = {{.ops = {Set(kC, "1"), Add(kA, 1)}, .home_rule = HomeRule::kCounter},
+                   {{Set(kC, "2"), Add(kA, 1)}}},
+       .faults = 1},
+      {.name = "withheld",
+       .about = "a batch reads a value above its limit, which a writer changes (T13)",
+       .initial = {Set(kA, "long")},
+       .batches = {{.ops = {Read(kA), Add(kC, 1)}, .attempts = 3, .first_value_limit = 1}},
+       .plain = {{Set(kA, "much longer")}},
+       .faults = 1},
+  };
+}
+
 std::vector<Scope> LargeScopes() {
   using enum ConditionKind;
   return {
@@ -142,6 +165,7 @@ const std::string& KeyOf(std::size_t shard) {
 const std::vector<Scope>& Scopes() {
   static const std::vector<Scope> scopes = [] {
     std::vector<Scope> all = SmallScopes();
+    for (Scope& scope : Level3Scopes()) all.push_back(std::move(scope));
     for (Scope& scope : all) scope.small = true;
     for (Scope& scope : LargeScopes()) all.push_back(std::move(scope));
     return all;
@@ -156,9 +180,10 @@ const Scope* FindScope(std::string_view name) {
 
 const std::vector<PlantedCase>& PlantedCases() {
   static const std::vector<PlantedCase> cases = {
-      {"READ_LOCK_NOT_TAKEN", "write-skew"}, {"DECIDE_OVERRULES_ABORT", "retry"},
-      {"LATE_PREPARE_COMMITTED", "retry"},   {"LOCKED_KEY_EXPIRES", "expiry"},
-      {"DECISION_WITHOUT_SESSION", "retry"}, {"READS_NOT_VALIDATED", "read-only"},
+      {"READ_LOCK_NOT_TAKEN", "write-skew"},   {"DECIDE_OVERRULES_ABORT", "retry"},
+      {"LATE_PREPARE_COMMITTED", "retry"},     {"LOCKED_KEY_EXPIRES", "expiry"},
+      {"DECISION_WITHOUT_SESSION", "retry"},   {"READS_NOT_VALIDATED", "read-only"},
+      {"WITHHELD_VALUES_IGNORED", "withheld"},
   };
   return cases;
 }

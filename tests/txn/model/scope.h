@@ -4,12 +4,14 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "kv/api/command.h"
 #include "kv/api/shard_map.h"
+#include "kv/api/transaction.h"
 
 namespace decree::txn::model {
 
@@ -27,6 +29,8 @@ struct BatchClient {
   unsigned attempts = 1;          // of all its coordinators together
   std::uint64_t lifetime_ms = 0;  // the deadline passes at the home's next tick, or so many later
   bool keyed = false;             // it has an idempotency key, and a new session for every retry
+  HomeRule home_rule = HomeRule::kHighestShard;
+  std::optional<std::uint32_t> first_value_limit = std::nullopt;
 };
 
 // A rule that the model's driver breaks on purpose, to show that the search notices.
