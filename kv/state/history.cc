@@ -17,8 +17,8 @@ constexpr std::string_view kHistoryFactsKey = "mhistory";
 // One answer looks through so much; whoever asked goes on from there.
 constexpr std::uint64_t kLookedThroughAtOnce = std::uint64_t{1} << 20;
 
-bool AtEvent(const RowCursor& cursor) {
-  return cursor.Valid() && cursor.key().starts_with(kHistoryPrefix);
+bool AtEvent(const RowCursor& cursor, std::string_view row_prefix = kHistoryPrefix) {
+  return cursor.Valid() && cursor.key().starts_with(row_prefix);
 }
 
 }  // namespace
@@ -41,6 +41,7 @@ Status History::Load(const RowView& view) {
   facts_ = {};
   added_ = 0;
   changed_ = false;
+  if (Status loaded = prefixes_.Load(view); !loaded) return loaded;
   const auto row = view.Get(kHistoryFactsKey);
   if (!row) return row.error();
   if (!*row) return {};
@@ -59,8 +60,9 @@ Status History::Load(const RowView& view) {
 // What was written while nobody watched is missing: the history begins anew. Who comes back with a
 // time after the end of the former one was there when this one began, here or, a little earlier, in
 // another shard: nothing before it is owed to him.
-void History::Watch(WallMs now, std::uint64_t last_version) {
+void History::Watch(WallMs now, std::uint64_t last_version, std::string_view prefixes) {
   if (now > facts_.watched_until_ms) {
+    prefixes_.Restart();
     if (facts_.watched_until_ms != 0) SOMETIMES(history_began_anew);
     facts_.whole_after = last_version;
     const WallMs began_elsewhere = now - std::min(now, limits_.renew_ms);
@@ -68,6 +70,11 @@ void History::Watch(WallMs now, std::uint64_t last_version) {
   }
   facts_.watched_until_ms = now + limits_.keep_ms + limits_.renew_ms;
   changed_ = true;
+  const auto named = Decode<std::vector<std::string>>(prefixes);
+  if (!named) return;
+  for (const std::string& prefix : *named) {
+    prefixes_.Watch(prefix, {facts_.whole_after, facts_.whole_from_ms}, now);
+  }
 }
 
 void History::Add(KeyEventKind kind, std::string_view key, std::string_view value,
@@ -101,11 +108,13 @@ bool History::Wanted(const Row& row, std::uint64_t bytes, WallMs now) const {
 // More rows go than came, so that the history shrinks to its limits whatever is written.
 Status History::Trim(WallMs now, RowOverlay& rows) {
   const std::size_t most = limits_.trims_per_slot + 2 * std::exchange(added_, 0);
+  if (Status trimmed = prefixes_.Trim(now, rows); !trimmed) return trimmed;
   if (!Overdue(now)) return {};
   HistoryFacts left = facts_;
   left.first = 0;
   left.first_ms = 0;
   std::vector<std::string> gone;
+  RowBatch kept;  // for prefixes; the overlay must not change during the visit
   std::optional<Error> error;
   const auto visit = [&](std::string_view row_key, std::string_view row_value) {
     const Result<Row> row = Parse(row_key, row_value);
@@ -123,6 +132,10 @@ Status History::Trim(WallMs now, RowOverlay& rows) {
       left.whole_after = std::max(left.whole_after, row->version);
       left.whole_from_ms = std::max(left.whole_from_ms, row->event.time_ms + 1);
     }
+    if (prefixes_.Keeps(row->version, row->event, now)) {
+      kept.push_back(
+          {HistoryKey(row->version, kPrefixHistoryPrefix), std::string(row_value), true});
+    }
     gone.emplace_back(row_key);
     return true;
   };
@@ -131,6 +144,7 @@ Status History::Trim(WallMs now, RowOverlay& rows) {
   if (!visited) return visited;
   SOMETIMES(history_trimmed);
   for (std::string& row_key : gone) rows.Delete(std::move(row_key));
+  for (RowWrite& row : kept) rows.Write(std::move(row));
   facts_ = left;
   changed_ = true;
   return {};
@@ -142,33 +156,92 @@ std::optional<RowRange> History::TrimRange(WallMs now) const {
 }
 
 void History::WriteFacts(RowOverlay& rows) {
+  prefixes_.WriteFacts(rows);
   if (!std::exchange(changed_, false)) return;
   rows.Put(std::string(kHistoryFactsKey), kRowFormat + Encode(facts_));
 }
 
-WallMs History::NextExpiry() const { return facts_.first == 0 ? 0 : facts_.watched_until_ms; }
+WallMs History::NextExpiry() const {
+  const WallMs of_prefixes = prefixes_.NextExpiry();
+  if (facts_.first == 0) return of_prefixes;
+  if (of_prefixes == 0) return facts_.watched_until_ms;
+  return std::min(of_prefixes, facts_.watched_until_ms);
+}
 
 // ---- reading ----
 
-// The last version in (low, high] whose event is before `time`, or `low`: times never fall as
-// versions grow. All events up to `low` are before it, all above `high` are not.
-Result<std::uint64_t> History::LastBefore(RowCursor& cursor, std::uint64_t low, std::uint64_t high,
-                                          WallMs time) {
-  while (low < high) {
-    const std::uint64_t middle = low + (high - low) / 2;
-    cursor.Seek(HistoryKey(middle + 1));
-    if (!cursor.status()) return cursor.status().error();
-    if (!AtEvent(cursor)) {
-      high = middle;
-      continue;
+// Collects the answer to a request from one kind of rows after the other.
+class History::Page {
+ public:
+  Page(const RowView& view, const WatchRequest& request, WatchResult& result)
+      : view_(view), request_(request), result_(result) {}
+
+  // Adds what the request asks for among the rows in (low, high]. False: the answer is full.
+  Result<bool> Add(std::string_view row_prefix, std::uint64_t low, std::uint64_t high) {
+    const std::unique_ptr<RowCursor> cursor = view_.NewPrefixCursor({row_prefix});
+    const Result<std::uint64_t> start = request_.from == WatchFrom::kTime
+                                            ? LastBefore(*cursor, row_prefix, low, high)
+                                            : std::max(low, request_.position);
+    if (!start) return start.error();
+    result_.after = *start;
+    cursor->Seek(HistoryKey(*start + 1, row_prefix));
+    for (; AtEvent(*cursor, row_prefix); cursor->Next()) {
+      const Result<Row> row = Parse(cursor->key(), cursor->value());
+      if (!row) return row.error();
+      if (!Add(*row)) return false;
     }
-    const Result<Row> row = Parse(cursor.key(), cursor.value());
-    if (!row) return row.error();
-    const bool before = row->version <= high && row->event.time_ms < time;
-    (before ? low : high) = before ? row->version : middle;
+    if (!cursor->status()) return cursor->status().error();
+    result_.after = std::max(result_.after, high);
+    return true;
   }
-  return low;
-}
+  std::uint64_t read_bytes() const { return read_bytes_; }
+
+ private:
+  bool Add(const Row& row) {
+    const HistoryRow& event = row.event;
+    const bool asked = event.key.starts_with(request_.prefix);
+    const std::uint64_t size = EventBytes(event.key.size(), event.value.size());
+    const bool full = asked && bytes_ + size > request_.max_bytes;
+    if (full || read_bytes_ >= kLookedThroughAtOnce) {
+      result_.time_ms = event.time_ms;
+      if (full && result_.events.empty()) result_.next_bytes = size;
+      return false;
+    }
+    read_bytes_ += row.bytes;
+    result_.after = row.version;
+    if (!asked) return true;
+    bytes_ += size;
+    result_.events.push_back(
+        {event.kind, std::string(event.key), std::string(event.value), row.version});
+    return true;
+  }
+
+  // The last version in (low, high] whose event is before the requested time, or `low`: times never
+  // fall as versions grow. All events up to `low` are before it, all above `high` are not.
+  Result<std::uint64_t> LastBefore(RowCursor& cursor, std::string_view row_prefix,
+                                   std::uint64_t low, std::uint64_t high) const {
+    while (low < high) {
+      const std::uint64_t middle = low + (high - low) / 2;
+      cursor.Seek(HistoryKey(middle + 1, row_prefix));
+      if (!cursor.status()) return cursor.status().error();
+      if (!AtEvent(cursor, row_prefix)) {
+        high = middle;
+        continue;
+      }
+      const Result<Row> row = Parse(cursor.key(), cursor.value());
+      if (!row) return row.error();
+      const bool before = row->version <= high && row->event.time_ms < request_.position;
+      (before ? low : high) = before ? row->version : middle;
+    }
+    return low;
+  }
+
+  const RowView& view_;
+  const WatchRequest& request_;
+  WatchResult& result_;
+  std::uint64_t bytes_ = 0;  // of the events in the answer
+  std::uint64_t read_bytes_ = 0;
+};
 
 Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_version, WallMs now,
                                   const WatchRequest& request, std::uint64_t* read_bytes) const {
@@ -176,44 +249,21 @@ Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_versio
   result.after = last_version;
   result.time_ms = now;
   if (request.from == WatchFrom::kNow) return result;
-  const bool by_time = request.from == WatchFrom::kTime;
-  if (request.position < (by_time ? facts_.whole_from_ms : facts_.whole_after)) {
-    SOMETIMES(watch_beyond_the_history);
-    result.reset = true;
-    return result;
-  }
-  const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({kHistoryPrefix});
-  std::uint64_t after = request.position;
-  if (by_time) {
-    const auto found = LastBefore(*cursor, facts_.whole_after, last_version, request.position);
-    if (!found) return found.error();
-    after = *found;
-  }
-  std::uint64_t bytes = 0;
-  std::uint64_t looked = 0;
-  for (cursor->Seek(HistoryKey(after + 1)); AtEvent(*cursor); cursor->Next()) {
-    const Result<Row> row = Parse(cursor->key(), cursor->value());
-    if (!row) return row.error();
-    const HistoryRow& event = row->event;
-    const bool asked = event.key.starts_with(request.prefix);
-    const std::uint64_t size = EventBytes(event.key.size(), event.value.size());
-    const bool full = asked && bytes + size > request.max_bytes;
-    if (full || looked >= kLookedThroughAtOnce) {
-      result.after = after;
-      result.time_ms = event.time_ms;
-      if (full && result.events.empty()) result.next_bytes = size;
+  Page page(view, request, result);
+  Result<bool> has_room = true;
+  if (!HistoryStart{facts_.whole_after, facts_.whole_from_ms}.Covers(request)) {
+    const std::optional<std::uint64_t> start = prefixes_.StartFor(request);
+    if (!start) {
+      SOMETIMES(watch_beyond_the_history);
+      result.reset = true;
       return result;
     }
-    looked += row->bytes;
-    if (read_bytes != nullptr) *read_bytes += row->bytes;
-    after = row->version;
-    if (!asked) continue;
-    bytes += size;
-    result.events.push_back(
-        {event.kind, std::string(event.key), std::string(event.value), row->version});
+    SOMETIMES(watch_resumed_by_its_prefix);
+    has_room = page.Add(kPrefixHistoryPrefix, *start, facts_.whole_after);
   }
-  if (!cursor->status()) return cursor->status().error();
-  result.after = std::max(after, last_version);
+  if (has_room && *has_room) has_room = page.Add(kHistoryPrefix, facts_.whole_after, last_version);
+  if (read_bytes != nullptr) *read_bytes += page.read_bytes();
+  if (!has_room) return has_room.error();
   return result;
 }
 

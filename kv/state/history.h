@@ -17,6 +17,7 @@
 #include "decree/result.h"
 #include "kv/api/watch.h"
 #include "kv/engine/row_overlay.h"
+#include "kv/state/prefix_history.h"
 #include "kv/state/row_range.h"
 
 namespace decree::store {
@@ -42,12 +43,13 @@ struct HistoryFacts {
 
 class History {
  public:
-  explicit History(HistoryLimits limits) : limits_(limits) {}
+  explicit History(HistoryLimits limits) : limits_(limits), prefixes_(limits) {}
 
   Status Load(const RowView& view);  // after start-up, a snapshot, or a write that failed
 
   // ---- applying; `now` is replicated time ----
-  void Watch(WallMs now, std::uint64_t last_version);
+  // `prefixes` is empty, or an encoded vector of the prefixes that are being watched.
+  void Watch(WallMs now, std::uint64_t last_version, std::string_view prefixes);
   void Add(KeyEventKind kind, std::string_view key, std::string_view value, std::uint64_t version,
            WallMs now, RowOverlay& rows);
   Status Trim(WallMs now, RowOverlay& rows);  // at the end of a slot
@@ -62,18 +64,19 @@ class History {
   static Status VisitKeys(const RowView& view, std::uint64_t after,
                           const std::function<void(std::string_view)>& visit);
   const HistoryFacts& facts() const { return facts_; }
+  const PrefixHistory& prefixes() const { return prefixes_; }
   WallMs NextExpiry() const;  // when rows that nobody will ask for have to go; 0: there are none
 
  private:
   struct Row;
   static Result<Row> Parse(std::string_view row_key, std::string_view row_value);
-  static Result<std::uint64_t> LastBefore(RowCursor& cursor, std::uint64_t low, std::uint64_t high,
-                                          WallMs time);
+  class Page;
   bool Overdue(WallMs now) const;
   bool Wanted(const Row& row, std::uint64_t bytes, WallMs now) const;
 
   HistoryLimits limits_;
   HistoryFacts facts_;
+  PrefixHistory prefixes_;
   std::size_t added_ = 0;  // in this slot
   bool changed_ = false;   // the facts row is behind
 };

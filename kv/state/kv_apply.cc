@@ -137,7 +137,10 @@ Result<CommandResult> KvApply::Execute(const CommandView& command, AppliedSlot* 
     return FailedResult(limits.error().code(), limits.error().detail());
   }
   if (!command.once) return Run(command, applied);
-  Result<std::optional<CommandResult>> known = answers_.Admit(*command.once, facts_.time_ms, rows_);
+  // From level 3 a claim decides its batch's home, so it must last as long as an answer there.
+  const bool renews = command.kind == CommandKind::kClaim && facts_.apply_hash.has_value();
+  Result<std::optional<CommandResult>> known =
+      answers_.Admit(*command.once, facts_.time_ms, rows_, renews);
   if (!known) return known.error();
   if (*known) return std::move(**known);
   Result<CommandResult> result = Run(command, applied);
@@ -159,7 +162,7 @@ Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* appl
   }
   if (command.kind == CommandKind::kClaim) return CommandResult{};
   if (command.kind == CommandKind::kWatch) {
-    history_.Watch(facts_.time_ms, facts_.last_version);
+    history_.Watch(facts_.time_ms, facts_.last_version, command.value);
     return CommandResult();
   }
   if (command.kind == CommandKind::kSkip) {

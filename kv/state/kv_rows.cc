@@ -127,8 +127,8 @@ Result<OnceExpiry> ParseOnceExpiryKey(std::string_view row_key) {
   return OnceExpiry{LoadBig(row_key.substr(1)), token};
 }
 
-std::string HistoryKey(std::uint64_t version) {
-  std::string row(kHistoryPrefix);
+std::string HistoryKey(std::uint64_t version, std::string_view prefix) {
+  std::string row(prefix);
   AppendBig(row, version);
   return row;
 }

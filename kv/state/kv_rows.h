@@ -14,6 +14,8 @@
 //   "monce"                    size of all of them
 //   "mhistory"                 format, HistoryFacts (history.h)
 //   "h" version                an event for watchers
+//   "mprefixes"                format, the watched prefixes (prefix_history.h)
+//   "w" version                an event that is kept for a watched prefix
 //   "t" attempt                txn::Intent
 //   "u" attempt                txn::Decision
 //   "mfences"                  txn::FenceRecords, unless there are none
@@ -81,13 +83,14 @@ struct OnceExpiry {
 };
 Result<OnceExpiry> ParseOnceExpiryKey(std::string_view row_key);
 inline constexpr std::string_view kHistoryPrefix = "h";
+inline constexpr std::string_view kPrefixHistoryPrefix = "w";
 struct HistoryRow {
   WallMs time_ms = 0;  // replicated
   KeyEventKind kind = KeyEventKind::kPut;
   std::string_view key;  // point into the row's bytes
   std::string_view value;
 };
-std::string HistoryKey(std::uint64_t version);
+std::string HistoryKey(std::uint64_t version, std::string_view prefix = kHistoryPrefix);
 Result<std::uint64_t> ParseHistoryKey(std::string_view row_key);
 std::string HistoryValue(const HistoryRow& row);
 Result<HistoryRow> ParseHistoryValue(std::string_view bytes);

@@ -284,6 +284,8 @@ Status KvMachine::VisitEventKeys(std::uint64_t after,
 
 const HistoryFacts& KvMachine::history() const { return impl_->history.facts(); }
 
+const PrefixHistory& KvMachine::watched_prefixes() const { return impl_->history.prefixes(); }
+
 WallMs KvMachine::NextExpiry() const { return impl_->next_expiry; }
 
 bool KvMachine::HasExpiredKeys(WallMs now) const { return impl_->key_expiry.value() <= now; }

@@ -125,6 +125,7 @@ class KvMachine : public StateMachine {
   Status VisitEventKeys(std::uint64_t after,
                         const std::function<void(std::string_view)>& visit) const;
   const HistoryFacts& history() const;
+  const PrefixHistory& watched_prefixes() const;
   // At or before the earliest expiry of a key, a session or the history, 0 if there is none: the
   // leader proposes an empty batch when it falls due. An early answer corrects itself when that
   // batch is applied.

@@ -1,6 +1,7 @@
 #include "server/node/replica/watch_service.h"
 
 #include <utility>
+#include <vector>
 
 #include "kv/base/check.h"
 
@@ -9,6 +10,7 @@ namespace decree::node {
 void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   if (!leadership_.leads()) return reply(loop_.Redirect());
+  NotePrefix(request.prefix);
   watchers_.Add(std::move(request), std::move(reply), context_.Now());
   Serve();
   loop_.Pump();
@@ -36,13 +38,24 @@ bool WatchService::IsWatched() {
          writes_.clock().Time() + context_.config().history.keep_ms;
 }
 
+// The empty prefix would gain nothing: all of the history is its own.
+void WatchService::NotePrefix(std::string_view prefix) {
+  if (prefix.empty() || context_.env().format_level() < kFormatLevel3) return;
+  if (prefixes_.size() >= store::kMaxWatchedPrefixes) return;
+  prefixes_.emplace(prefix.substr(0, store::kMaxWatchedPrefixBytes));
+  prefix_due_ |= kv_->watched_prefixes().NeedsWatch(prefix, writes_.clock().Time());
+}
+
 // The command also advances replicated time on an idle shard, so that a watch resumes close to
 // where it ended.
 void WatchService::RenewHistory() {
-  if (renewing_ || IsWatched()) return;
+  if (renewing_ || (IsWatched() && !prefix_due_)) return;
   renewing_ = true;
+  prefix_due_ = false;
   Command renewal;
   renewal.kind = CommandKind::kWatch;
+  if (!prefixes_.empty()) renewal.value = Encode(std::vector(prefixes_.begin(), prefixes_.end()));
+  prefixes_.clear();
   RpcReply reply = context_.Guard([this](const RpcResponse&) { renewing_ = false; });
   writes_.Write({EncodedCommand(renewal), {std::move(reply), context_.Now()}});
 }

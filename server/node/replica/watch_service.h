@@ -3,6 +3,10 @@
 // reports nothing wrong, only nothing new.
 #pragma once
 
+#include <set>
+#include <string>
+#include <string_view>
+
 #include "kv/state/state_machine.h"
 #include "server/node/replica/host_loop.h"
 #include "server/node/replica/leadership_tracker.h"
@@ -29,6 +33,7 @@ class WatchService {
 
  private:
   bool IsWatched();
+  void NotePrefix(std::string_view prefix);
   void RenewHistory();
 
   const ReplicaContext& context_;
@@ -38,8 +43,10 @@ class WatchService {
   WritePipeline& writes_;
 
   WatchDesk watchers_;
-  bool resuming_ = false;  // a task is posted that resumes the watchers
-  bool renewing_ = false;  // a command that extends the history is in flight
+  std::set<std::string> prefixes_;  // asked for since the last command
+  bool prefix_due_ = false;         // one of them cannot wait for the next renewal
+  bool resuming_ = false;           // a task is posted that resumes the watchers
+  bool renewing_ = false;           // a command that extends the history is in flight
 };
 
 }  // namespace decree::node
