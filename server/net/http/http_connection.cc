@@ -22,27 +22,8 @@ constexpr std::size_t kLargestAnswer = (std::size_t{1} << 20) + 1024;  // a valu
 constexpr std::size_t kSmallAnswer = std::size_t{4} << 10;  // is given however much is held
 constexpr std::size_t kKeptBuffer = std::size_t{64} << 10;  // of a connection that has written all
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
-
-// An absolute URI is rare enough to be parsed twice.
-bool HasPathPrefix(const HttpRequest& request, std::string_view prefix) {
-  if (request.target.starts_with('/')) return request.target.starts_with(prefix);
-  const auto target = ParseTarget(request.target);
-  return target && target->path.starts_with(prefix);
-}
-
-bool ReadsKey(const HttpRequest& request) {
-  return request.safe() && HasPathPrefix(request, kKvPrefix);
-}
-
-bool PostsBatch(const HttpRequest& request) {
-  return request.verb == Verb::kPost && HasPathPrefix(request, kBatchPath);
-}
-
-// A count and a delete by prefix read pages too.
-bool ReadsPages(const HttpRequest& request) {
-  return (request.safe() || request.verb == Verb::kDelete) && HasPathPrefix(request, kScanPath) &&
-         !HasPathPrefix(request, kKvPrefix);
-}
+constexpr std::string_view kProbe = "H";  // how every response begins
+constexpr Duration kProbeAfter = 50ms;    // most responses are ready by then, and are sent whole
 
 }  // namespace
 
@@ -181,10 +162,12 @@ void HttpConnection::Dispatch() {
   if (auto refusal = WhyNot(request)) return Complete(sequence, std::move(*refusal));
   slots_.back().pass.token = request.token;
   slots_.back().pass.prefix = request.only_prefix;
-  routes_.Handle(worker_.index(), std::move(request),
-                 [self = shared_from_this(), sequence](HttpResponse response) {
-                   self->Complete(sequence, std::move(response));
-                 });
+  const std::uint64_t operation =
+      routes_.Handle(worker_.index(), std::move(request),
+                     [self = shared_from_this(), sequence](HttpResponse response) {
+                       self->Complete(sequence, std::move(response));
+                     });
+  if (operation != 0 && !slots_.back().ready) slots_.back().operation = operation;
 }
 
 // Nullopt: the request may go on.
@@ -230,6 +213,7 @@ void HttpConnection::Complete(std::uint64_t sequence, HttpResponse response) {
   ready_bytes_ += response.body.size();
   slot.response = std::move(response);
   slot.ready = true;
+  slot.operation = 0;
   seat_->Use(worker_.Now());
   Account();
   Pump();
@@ -366,7 +350,9 @@ void HttpConnection::AppendAnswer(Slot& slot) {
   if (!framing.keep_alive) last_seen_ = true;
   const auto status = static_cast<std::size_t>(slot.response.status);
   if (status < metrics_.by_status.size()) ++metrics_.by_status[status];
+  const std::size_t start = out_.size();
   AppendResponse(out_, slot.response, framing);
+  if (std::exchange(probed_, false)) out_.erase(start, kProbe.size());
   if (slot.reservation) out_reservations_.push_back(std::move(slot.reservation));
   if (slot.response.stream) BeginStream(slot);
 }
@@ -460,7 +446,7 @@ void HttpConnection::ForgetWritten() {
 
 void HttpConnection::Read() {
   if (read_busy_ || peer_done_ || phase_ == Phase::kClosed) return;
-  if (phase_ == Phase::kLingering || streamed_) {
+  if (phase_ == Phase::kLingering || streamed_ || (last_seen_ && !held_ && HasLongRequest())) {
     begin_ = end_ = 0;
   } else if (held_ || last_seen_ || !HasRoom(1) || WaitsForMemory()) {
     return;
@@ -497,10 +483,35 @@ void HttpConnection::OnRead(boost::system::error_code error, std::size_t size) {
     // Nobody listens to a stream any more who has closed his side.
     if (error != asio::error::eof || phase_ == Phase::kLingering || stream_) return Close();
     peer_done_ = true;
+    if (HasLongRequest()) WatchForReset();
     return Pump();
   }
   end_ += size;
   if (phase_ == Phase::kLingering || streamed_) return Read();
+  Pump();
+}
+
+bool HttpConnection::HasLongRequest() const {
+  return std::ranges::any_of(slots_, [](const Slot& slot) { return slot.operation != 0; });
+}
+
+// A client that has closed its socket looks like one that has only finished sending, until it is
+// sent something: then it answers with a reset.
+void HttpConnection::WatchForReset() {
+  wire_.socket().async_wait(asio::socket_base::wait_error,
+                            [weak = weak_from_this()](boost::system::error_code error) {
+                              const auto self = weak.lock();
+                              if (self && !error && self->HasLongRequest()) self->Close();
+                            });
+  worker_.RunAt(worker_.Now() + kProbeAfter, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->ProbePeer();
+  });
+}
+
+void HttpConnection::ProbePeer() {
+  if (phase_ == Phase::kClosed || streamed_ || !HasLongRequest()) return;
+  out_ += kProbe;
+  probed_ = true;
   Pump();
 }
 
@@ -544,6 +555,9 @@ void HttpConnection::Close() {
   phase_ = Phase::kClosed;
   reservation_.reset();
   EndStream();
+  for (const Slot& slot : slots_) {
+    if (slot.operation != 0) routes_.Cancel(worker_.index(), slot.operation);
+  }
   Account();
   --metrics_.connections;
   wire_.Close();

@@ -75,6 +75,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
     HttpResponse response;
     bool reads_key = false;
     bool is_batch = false;
+    std::uint64_t operation = 0;             // to cancel if the client leaves; 0: none, or ended
     std::string warnings;                    // see HttpRequest
     std::optional<WallMs> reconnect_cursor;  // see ReconnectCursor
     Reservation reservation;
@@ -110,6 +111,9 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
 
   void Read();
   void OnRead(boost::system::error_code error, std::size_t size);
+  bool HasLongRequest() const;
+  void WatchForReset();
+  void ProbePeer();
   void MakeRoom();
   void Flush();
   void WriteSome();
@@ -137,6 +141,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   std::size_t end_ = 0;
   bool read_busy_ = false;
   bool peer_done_ = false;  // the client sends no more
+  bool probed_ = false;     // the first byte of the next response has been sent
 
   std::optional<HttpParser> parser_;
   std::optional<HttpRequest> held_;  // complete, waits for its turn

@@ -103,6 +103,27 @@ bool IsKvVerb(const HttpRequest& request) {
 
 }  // namespace
 
+// An absolute URI is rare enough to be parsed twice.
+bool HasPathPrefix(const HttpRequest& request, std::string_view prefix) {
+  if (request.target.starts_with('/')) return request.target.starts_with(prefix);
+  const auto target = ParseTarget(request.target);
+  return target && target->path.starts_with(prefix);
+}
+
+bool ReadsKey(const HttpRequest& request) {
+  return request.safe() && HasPathPrefix(request, kKvPrefix);
+}
+
+bool PostsBatch(const HttpRequest& request) {
+  return request.verb == Verb::kPost && HasPathPrefix(request, kBatchPath);
+}
+
+// A count and a delete by prefix read pages too.
+bool ReadsPages(const HttpRequest& request) {
+  return (request.safe() || request.verb == Verb::kDelete) && HasPathPrefix(request, kScanPath) &&
+         !HasPathPrefix(request, kKvPrefix);
+}
+
 HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
     : runtime_(runtime), door_(door), metrics_(runtime, door) {
   for (std::size_t i = 0; i < runtime.size(); ++i) {
@@ -111,13 +132,21 @@ HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
   }
 }
 
-void HttpRoutes::Handle(std::size_t worker, HttpRequest request, HttpDone done) {
+std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest request, HttpDone done) {
   const auto target = ParseTarget(request.target);
+  if (target && target->path == kScanPath && !WrongPort(request.part, kScanPath)) {
+    return Scan(worker, request, *target, Signing(std::move(done)));
+  }
+  Route(worker, request, target, std::move(done));
+  return 0;
+}
+
+void HttpRoutes::Route(std::size_t worker, HttpRequest& request, const Result<Target>& target,
+                       HttpDone done) {
   if (!target) return done(BadRequest(target.error().detail()));
   const std::string_view path = target->path;
   if (auto wrong = WrongPort(request.part, path)) return done(std::move(*wrong));
   if (path.starts_with(kKvPrefix)) return Key(worker, std::move(request), Signing(std::move(done)));
-  if (path == kScanPath) return Scan(worker, request, *target, Signing(std::move(done)));
   if (path == kWatchPath) return Watch(worker, request, *target, Signing(std::move(done)));
   if (path == kBatchPath) return Batch(worker, request, *target, Signing(std::move(done)));
   if (path == kEventsPath) return Events(worker, request, *target, done);
@@ -188,22 +217,27 @@ void HttpRoutes::RunKey(std::size_t worker, KvRequest kv, HttpDone done) {
                 });
 }
 
-void HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, const Target& target,
-                      HttpDone done) {
-  if (auto wrong = WrongRangeRequest(request)) return done(std::move(*wrong));
+std::uint64_t HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, const Target& target,
+                               HttpDone done) {
+  const auto refuse = [&done](HttpResponse response) {
+    done(std::move(response));
+    return std::uint64_t{0};
+  };
+  if (auto wrong = WrongRangeRequest(request)) return refuse(std::move(*wrong));
   auto query = request.safe() ? ParseScanQuery(target) : ParseDeleteQuery(target);
   if (!query) {
-    return done(ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
+    return refuse(ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
   }
   if (!Narrow(request.only_prefix, &query->range.prefix)) {
-    return done(OutsideThePrefix(request.only_prefix));
+    return refuse(OutsideThePrefix(request.only_prefix));
   }
   done = Compressing(runtime_.executor(worker), request.accept_encoding, std::move(done));
   Operation operation = ToOperation(query->range, query->timeout, query->kind);
-  door_.Operate(worker, std::move(operation),
-                [query = std::move(*query), done = std::move(done)](const OperationResult& result) {
-                  done(ScanResponse(query, result));
-                });
+  return door_.Operate(
+      worker, std::move(operation),
+      [query = std::move(*query), done = std::move(done)](const OperationResult& result) {
+        done(ScanResponse(query, result));
+      });
 }
 
 void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Target& target,

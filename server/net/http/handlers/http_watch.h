@@ -60,6 +60,7 @@ class HttpWatch final : public HttpStream, public std::enable_shared_from_this<H
   void OnAnswer(ShardId shard, OperationResult result);
   void Refuse(Errc code, std::string detail);
   void Beat();
+  void EndIfCutOff();
 
   NodeDoor& door_;
   const std::size_t worker_;
@@ -71,6 +72,7 @@ class HttpWatch final : public HttpStream, public std::enable_shared_from_this<H
   Places places_;                           // who answered until then
   std::optional<KeyWatch> watch_;           // once the number of shards is known
   std::map<ShardId, std::uint64_t> calls_;  // under way
+  Instant unanswered_since_ = kNever;       // polls have waited, and no shard has answered
   std::function<void()> ready_;             // while somebody takes
   bool beat_due_ = true;                    // the first one brings an id before there is an event
   bool ended_ = false;
