@@ -12,6 +12,7 @@
 #include "client/src/many_run.h"
 #include "client/src/remote_backend.h"
 #include "client/src/single_run.h"
+#include "client/src/transact_run.h"
 #include "client/src/watch_run.h"
 #include "decree/client_backend.h"
 #include "kv/api/limits.h"
@@ -25,6 +26,7 @@ struct ClientState {
   std::chrono::milliseconds timeout{};
   std::mutex mutex;
   std::map<std::uint64_t, std::weak_ptr<Run>> runs;  // by call, those that have ended too
+  const std::shared_ptr<TransactThreads> transact_threads = std::make_shared<TransactThreads>();
 
   ~ClientState() {
     for (const auto& [call, run] : runs) {
@@ -245,9 +247,23 @@ void Launch(const StatePtr& state, std::uint64_t call, MultiWriteCall write,
       std::make_unique<MultiWriteJob>(std::move(write.writes), options.retry, std::move(done)));
 }
 
+void Launch(const StatePtr& state, std::uint64_t call, TransactCall transact, Done<void> done) {
+  std::chrono::milliseconds& timeout = transact.options.timeout;
+  if (timeout.count() < 0) return Refuse<void>(state, std::move(done), NoTimeLeft());
+  timeout = TimeoutOf(state, timeout);
+  const auto run =
+      std::make_shared<TransactRun>(state->backend, std::move(transact), std::move(done));
+  Remember(state, call, run);
+  if (state->transact_threads->Submit(run)) return;
+  run->Refuse({Errc::kBusy, "cannot start a thread for the transaction; retry later"});
+}
+
+namespace {
+
 // What waits at the shards keeps the run alive, but nobody can take anything from it once the
 // stream is gone.
-void Launch(const StatePtr& state, std::uint64_t call, WatchCall watch, Done<WatchStream> done) {
+void StartWatch(const StatePtr& state, std::uint64_t call, WatchCall watch, bool one_shard,
+                Done<WatchStream> done) {
   WatchRequest limits;
   limits.prefix = watch.options.prefix;
   if (const Status checked = CheckLimits(limits); !checked) {
@@ -270,11 +286,24 @@ void Launch(const StatePtr& state, std::uint64_t call, WatchCall watch, Done<Wat
     done(WatchStream(WatchRunPtr(run->get(), end)));
   };
   const auto run = std::make_shared<WatchRun>(
-      state->backend, std::move(watch.options),
+      state->backend, std::move(watch.options), one_shard,
       wanted.count() != 0 ? TimeoutOf(state, wanted) : std::max(state->timeout, kWatchBeginTimeout),
       begun);
   Remember(state, call, run);
   run->Start();
+}
+
+}  // namespace
+
+void Launch(const StatePtr& state, std::uint64_t call, WatchCall watch, Done<WatchStream> done) {
+  StartWatch(state, call, std::move(watch), false, std::move(done));
+}
+
+Result<WatchStream> WatchOneShard(const Client& client, WatchOptions options) {
+  const StatePtr& state = client.state_;
+  return Await<WatchStream>(state, [&](Done<WatchStream> done) {
+    StartWatch(state, NewCall(state), {std::move(options)}, true, std::move(done));
+  });
 }
 
 }  // namespace detail

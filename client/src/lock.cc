@@ -6,12 +6,14 @@
 #include <utility>
 
 #include "client/src/lock_holder.h"
+#include "client/src/lock_waiter.h"
 
 namespace decree {
 namespace {
 
-constexpr std::chrono::milliseconds kFirstLockPoll{4};
-constexpr std::chrono::milliseconds kMaxLockPoll{200};
+constexpr std::chrono::milliseconds kFirstLockBackoff{4};
+constexpr std::chrono::milliseconds kMaxLockBackoff{200};
+constexpr std::chrono::milliseconds kLongestLockWait = std::chrono::hours(24 * 365 * 100);
 
 Status CheckLockOptions(const LockOptions& options) {
   const auto invalid = [](const std::string& rule, std::chrono::milliseconds value) {
@@ -35,14 +37,15 @@ Status CheckLockOptions(const LockOptions& options) {
   return {};
 }
 
-std::string UniqueLockValue(const std::string& owner, std::random_device& random) {
-  std::string value = owner.empty() ? owner : owner + " ";
-  for (int digit = 0; digit < 32; ++digit) value += "0123456789abcdef"[random() % 16];
-  return value;
+std::string NewLockId(std::random_device& random) {
+  std::string id;
+  for (int digit = 0; digit < 32; ++digit) id += "0123456789abcdef"[random() % 16];
+  return id;
 }
 
-// Reads first, so that waiters add nothing to the log, and so that a write with an unknown outcome
-// is recognised by its value. Such a write is repeated, because its TTL began at an unknown time.
+// Reads first, so that a refusal adds nothing to the log, and so that a write with an unknown
+// outcome is recognised by its value. Such a write is repeated, because its TTL began at an unknown
+// time.
 Result<detail::LockWrite> WriteLockKey(const Client& client, std::string_view key,
                                        const std::string& value, const LockOptions& options) {
   Error taken(Errc::kConflict, "the lock has another holder");
@@ -60,6 +63,20 @@ Result<detail::LockWrite> WriteLockKey(const Client& client, std::string_view ke
   return detail::LockWrite{*written, sent};
 }
 
+// After the first write with an unknown outcome it tries again, even after the timeout. That write
+// may arrive between the next attempt's read and its own write, so a conflict is checked once more.
+Result<detail::LockWrite> TryLockKey(const Client& client, std::string_view key,
+                                     const std::string& value, const LockOptions& options,
+                                     std::optional<Error>& unknown) {
+  Result<detail::LockWrite> written = WriteLockKey(client, key, value, options);
+  if (!written && !unknown && MaybeApplied(written.error().code())) {
+    unknown = written.error();
+    written = WriteLockKey(client, key, value, options);
+  }
+  if (written || !unknown || written.error() != Errc::kConflict) return written;
+  return WriteLockKey(client, key, value, options);
+}
+
 bool WorthWaitingForLock(Errc code) {
   if (code == Errc::kShuttingDown) return false;
   return code == Errc::kConflict || IsRetryable(code) || MaybeApplied(code);
@@ -71,13 +88,18 @@ Result<std::shared_ptr<detail::LockHolder>> AcquireLockHolder(const Client& clie
                                                               std::chrono::milliseconds timeout,
                                                               LockOptions options) {
   if (const Status valid = CheckLockOptions(options); !valid) return valid.error();
-  const auto began = std::chrono::steady_clock::now();
+  using Clock = std::chrono::steady_clock;
+  const Clock::time_point deadline = Clock::now() + std::clamp(timeout, {}, kLongestLockWait);
   std::random_device random;
-  const std::string value = UniqueLockValue(options.owner, random);
+  const std::string id = NewLockId(random);
+  const std::string value = options.owner.empty() ? id : options.owner + " " + id;
+  detail::LockWaiter waiter(client, key, id);
   std::optional<Error> unknown;  // of a write that may have left the key behind
-  bool read_again = false;
-  for (auto poll = kFirstLockPoll;; poll = std::min(2 * poll, kMaxLockPoll)) {
-    const Result<detail::LockWrite> written = WriteLockKey(client, key, value, options);
+  bool contended = false;
+  for (auto backoff = kFirstLockBackoff;; backoff = std::min(2 * backoff, kMaxLockBackoff)) {
+    // If the queue cannot be used, the lock is polled instead.
+    const Status turn = timeout.count() > 0 ? waiter.AwaitTurn(deadline, contended) : Status();
+    const Result<detail::LockWrite> written = TryLockKey(client, key, value, options, unknown);
     if (written) {
       auto holder = std::make_shared<detail::LockHolder>(client, std::string(key), value,
                                                          std::move(options), *written);
@@ -85,19 +107,14 @@ Result<std::shared_ptr<detail::LockHolder>> AcquireLockHolder(const Client& clie
       return holder;
     }
     const Error error = written.error();
-    if (!unknown && MaybeApplied(error.code())) {
-      unknown = error;
-      continue;  // one more attempt, even after the timeout
-    }
-    // That write may have arrived between this attempt's read and its own write.
-    if (unknown && error == Errc::kConflict && !std::exchange(read_again, true)) continue;
-    const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(
-        std::chrono::steady_clock::now() - began);
-    if (waited >= timeout || !WorthWaitingForLock(error.code())) {
+    const Clock::time_point now = Clock::now();
+    if (now >= deadline || !WorthWaitingForLock(error.code())) {
       return error == Errc::kConflict ? error : unknown.value_or(error);
     }
-    const std::chrono::milliseconds jittered = poll / 2 + poll * (random() % 100) / 200;
-    std::this_thread::sleep_for(std::min(jittered, timeout - waited));
+    contended |= error == Errc::kConflict;
+    if (turn && error == Errc::kConflict) continue;
+    const std::chrono::milliseconds jittered = backoff / 2 + backoff * (random() % 100) / 200;
+    std::this_thread::sleep_until(std::min<Clock::time_point>(now + jittered, deadline));
   }
 }
 

@@ -56,8 +56,10 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
       : loop_(IoLoop::Start()),
         shared_(std::make_shared<LinkShared>()),
         courier_(*loop_, shared_, std::move(endpoints)),
-        caller_(std::make_unique<Caller>(
-            *loop_, courier_, CallerOptions{.max_window = SendWindow::kMost, .bulk = bulk})) {
+        caller_(std::make_unique<Caller>(*loop_, courier_,
+                                         CallerOptions{.max_window = SendWindow::kMost,
+                                                       .bulk = bulk,
+                                                       .hedge_first_contact = true})) {
     shared_->keys = std::move(keys);
     courier_.UseMap([this] { return caller_ ? caller_->map() : nullptr; });
   }

@@ -21,9 +21,19 @@ std::chrono::microseconds RandomPause(std::chrono::microseconds longest) {
       std::uniform_int_distribution<std::int64_t>(0, longest.count())(random));
 }
 
-Error ConflictAfter(std::uint32_t runs) {
+Error ConflictAfter(std::uint32_t runs, const TransactOptions& options) {
+  const std::string option = runs == options.max_runs ? "max_runs" : "timeout";
   return {Errc::kConflict, "other writers changed the keys that the transaction read (runs: " +
-                               std::to_string(runs) + "); nothing was written"};
+                               std::to_string(runs) +
+                               "); nothing was written; raise TransactOptions::" + option};
+}
+
+// The error of a request says nothing about the transaction that made it.
+Error FailedTo(std::string_view step, const Error& error, bool timed_out) {
+  std::string detail = "the transaction failed to " + std::string(step);
+  if (!error.detail().empty()) detail += ": " + error.detail();
+  if (timed_out) detail += "; raise TransactOptions::timeout";
+  return {error.code(), std::move(detail), error.present()};
 }
 
 }  // namespace
@@ -39,8 +49,8 @@ Result<Value> Transaction::Get(std::string_view key) {
     if (!read_status_) return read_status_.error();
     Result<Value> stored = client_.Get(key, {.timeout = TimeLeft(), .retry = retry_});
     if (!stored && stored.error() != Errc::kNotFound) {
-      read_status_ = stored.error();
-      return stored;
+      read_status_ = FailedTo("read a key", stored.error(), RanOutOfTime(stored.error()));
+      return read_status_.error();
     }
     read = reads_.emplace(key, stored ? *std::move(stored) : Value{}).first;
   }
@@ -58,6 +68,13 @@ void Transaction::Del(std::string_view key) { writes_[std::string(key)] = {}; }
 std::chrono::milliseconds Transaction::TimeLeft() const {
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - Clock::now());
   return left.count() > 0 ? left : std::chrono::milliseconds(-1);
+}
+
+// A request gives up shortly before its deadline if it expects no answer in time.
+bool Transaction::RanOutOfTime(const Error& error) const {
+  constexpr std::chrono::milliseconds kMargin{100};
+  const bool transient = IsRetryable(error.code()) || MaybeApplied(error.code());
+  return error == Errc::kDeadlineExceeded || (transient && TimeLeft() < kMargin);
 }
 
 // One operation per key: a write carries the condition of its own read.
@@ -94,7 +111,7 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
   const auto committed = client_.Batch(batch, {.timeout = TimeLeft(), .retry = retry_});
   if (committed) return returned;
   if (committed.error() == Errc::kPreconditionFailed) return std::nullopt;
-  return Status(committed.error());
+  return Status(FailedTo("commit", committed.error(), RanOutOfTime(committed.error())));
 }
 
 Status Transaction::Run(const Client& client, const Function& function,
@@ -107,13 +124,13 @@ Status Transaction::Run(const Client& client, const Function& function,
     Transaction transaction(client, deadline, options.retry);
     if (const std::optional<Status> ended = transaction.RunOnce(function)) {
       const bool late = ended->has_error() && ended->error() == Errc::kDeadlineExceeded;
-      return late && runs > 1 && Clock::now() >= deadline ? ConflictAfter(runs) : *ended;
+      return late && runs > 1 && Clock::now() >= deadline ? ConflictAfter(runs, options) : *ended;
     }
     // A commit that the deadline interrupts has an unknown outcome, so leave time for a whole run.
     const Clock::time_point now = Clock::now();
     const auto spare =
         std::chrono::floor<std::chrono::microseconds>(deadline - now - 2 * (now - began));
-    if (runs == options.max_runs || spare.count() <= 0) return ConflictAfter(runs);
+    if (runs == options.max_runs || spare.count() <= 0) return ConflictAfter(runs, options);
     backoff = std::min(backoff, options.retry.backoff_max);
     std::this_thread::sleep_for(
         RandomPause(std::min<std::chrono::microseconds>(backoff, spare / kPausesInRemainingTime)));

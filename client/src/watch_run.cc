@@ -22,10 +22,11 @@ WatchEvent ToEvent(WatchItem item) {
 
 }  // namespace
 
-WatchRun::WatchRun(std::shared_ptr<ClientBackend> backend, WatchOptions options,
+WatchRun::WatchRun(std::shared_ptr<ClientBackend> backend, WatchOptions options, bool one_shard,
                    std::chrono::milliseconds timeout, Done<WatchRunPtr> done)
     : backend_(std::move(backend)),
       options_(std::move(options)),
+      one_shard_(one_shard),
       deadline_(steady_clock::now() + timeout),
       started_(std::move(done)) {}
 
@@ -35,7 +36,7 @@ void WatchRun::Start() {
     if (!count) return self->End(count.error());
     {
       const std::lock_guard lock(self->mutex_);
-      self->watch_.emplace(self->options_.prefix, self->options_.cursor, *count);
+      self->watch_.emplace(self->options_.prefix, self->options_.cursor, *count, self->one_shard_);
     }
     self->GoOn();
   });

@@ -23,8 +23,8 @@ namespace decree::detail {
 class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
  public:
   // A prefix that CheckLimits has passed. `done` gets this once every shard has begun; from then on
-  // it runs until End.
-  WatchRun(std::shared_ptr<ClientBackend> backend, WatchOptions options,
+  // it runs until End. `one_shard`: as in KeyWatch.
+  WatchRun(std::shared_ptr<ClientBackend> backend, WatchOptions options, bool one_shard,
            std::chrono::milliseconds timeout, Done<WatchRunPtr> done);
   void Start();
   void Cancel() override;
@@ -54,6 +54,7 @@ class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
 
   const std::shared_ptr<ClientBackend> backend_;
   const WatchOptions options_;
+  const bool one_shard_;
   const std::chrono::steady_clock::time_point deadline_;  // of the start
   mutable std::mutex mutex_;                              // guards what follows
   std::optional<KeyWatch> watch_;

@@ -9,12 +9,13 @@
 
 namespace decree {
 
-KeyWatch::KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards)
+KeyWatch::KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards,
+                   bool one_shard)
     : prefix_(std::move(prefix)), taken_(cursor.value_or(UINT64_MAX)) {
   Shard shard;
   if (cursor) shard.from = WatchFrom::kTime;
   shard.position = cursor.value_or(0);
-  const bool one = NamesOneShard(prefix_);
+  const bool one = one_shard || NamesOneShard(prefix_);
   for (std::uint32_t i = 0; i < (one ? 1 : shards); ++i) {
     shard.id = one ? ShardOf(prefix_, shards) : ShardId{i};
     shards_.push_back(shard);

@@ -46,8 +46,10 @@ struct WatchItem {
 
 class KeyWatch {
  public:
-  // Only keys with the prefix; from the cursor on, or from now.
-  KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards);
+  // Only keys with the prefix; from the cursor on, or from now. `one_shard`: only in the shard of
+  // the key that equals the prefix.
+  KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards,
+           bool one_shard = false);
 
   struct Poll {
     ShardId shard;

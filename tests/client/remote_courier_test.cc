@@ -70,5 +70,13 @@ TEST_F(RemoteCourierTest, AnOldNodeIsNotAskedToRelay) {
   EXPECT_EQ(probes_ + relayed_, 0);
 }
 
+// Waiting for the first endpoint would end in kUnavailable, because a call is made once.
+TEST_F(RemoteCourierTest, ACallForAnyNodePassesAnEndpointThatNeverGreets) {
+  Connect(kClientRelayProtocol);
+  const std::string frozen = "127.0.0.1:" + std::to_string(mute_.local_endpoint().port());
+  NodeCalls calls({frozen, server_->address()});
+  EXPECT_EQ(calls.Call(NodeId{}, {Method::kRead, ShardId{1}, 60'000, "key"}).body, "local key");
+}
+
 }  // namespace
 }  // namespace decree::client

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <future>
@@ -33,6 +34,7 @@ class LossyBackend final : public ClientBackend {
   std::atomic<bool> stall_puts{false};    // neither applied nor answered
   // The next put reports kOutcomeUnknown, and is applied just before the one after it.
   std::atomic<bool> delay_put{false};
+  std::atomic<int> gets{0};
 
   void AwaitMorePuts(int count) {
     std::unique_lock guard(mutex_);
@@ -41,6 +43,7 @@ class LossyBackend final : public ClientBackend {
   }
 
   void Start(std::uint64_t call, Operation operation, OperationCallback done) override {
+    gets += operation.kind == OperationKind::kGet ? 1 : 0;
     if (operation.kind != OperationKind::kPut) {
       return inner_->Start(call, std::move(operation), std::move(done));
     }
@@ -96,6 +99,14 @@ class LockTest : public ::testing::Test {
   }
   Result<Lock> Try() const { return Lock::TryAcquire(db_, "lock", {.ttl = kLongTime}); }
   bool KeyExists() const { return db_.Get("lock").has_value(); }
+  auto AwaitWaiters(std::ptrdiff_t count) const {
+    while (true) {
+      const ScanPage queues = db_.Scan({.prefix = "lock#waiters-"}).value();
+      if (!queues.rows.empty() && std::ranges::count(queues.rows[0].value, '\n') == count) {
+        return queues.rows[0];
+      }
+    }
+  }
 
   const store::TempDir dir_;
   const std::unique_ptr<Node> node_ = Node::Open({.dirs = {dir_.path()},
@@ -146,6 +157,71 @@ TEST_F(LockTest, ContendersTakeTurnsWithIncreasingTokens) {
   }
   contenders.clear();
   EXPECT_FALSE(KeyExists());
+}
+
+TEST_F(LockTest, WaitersAreServedInOrderBehindAHolderThatKnowsNoQueue) {
+  ASSERT_TRUE(db_.Put("lock", "of release 0.2.0"));
+  std::vector<std::future<Version>> tokens;
+  for (int waiter = 1; waiter <= 5; ++waiter) {
+    tokens.push_back(std::async(std::launch::async, [this] {
+      return Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}).value().fencing_token();
+    }));
+    AwaitWaiters(waiter);
+  }
+  EXPECT_EQ(Lock::Acquire(db_, "lock", 20ms).error(), Errc::kDeadlineExceeded);
+  AwaitWaiters(5);
+  ASSERT_TRUE(db_.Del("lock"));
+  Version last = Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}).value().fencing_token();
+  for (auto token = tokens.rbegin(); token != tokens.rend(); ++token) {
+    const Version earlier = token->get();
+    EXPECT_LT(earlier, std::exchange(last, earlier));
+  }
+  EXPECT_EQ(db_.Count().value(), 0U);
+}
+
+TEST_F(LockTest, AWaiterSendsNoGetsWhileTheLockIsRenewed) {
+  Lock holder = Lock::TryAcquire(lossy_db_, "lock", Renewing()).value();
+  auto waiter = std::async(std::launch::async, [this] {
+    return Lock::Acquire(lossy_db_, "lock", kLongTime, {.ttl = kLongTime}).has_value();
+  });
+  AwaitWaiters(1);
+  lossy_->AwaitMorePuts(100);
+  EXPECT_LE(lossy_->gets, 8);
+  EXPECT_TRUE(holder.Release());
+  EXPECT_TRUE(waiter.get());
+}
+
+TEST_F(LockTest, WaitersThatHaveDiedAreSkipped) {
+  Lock holder = Try().value();
+  auto waiter = std::async(std::launch::async, [this] {
+    return Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}).has_value();
+  });
+  const auto queue = AwaitWaiters(1);
+  ASSERT_TRUE(db_.Put(queue.key, "dead\nalso dead\n" + queue.value));
+  EXPECT_TRUE(holder.Release());
+  EXPECT_TRUE(waiter.get());
+  EXPECT_EQ(db_.Count().value(), 0U);
+}
+
+TEST_F(LockTest, WaitersWithShortTimeoutsRemoveADeadOneToo) {
+  Lock holder = Try().value();
+  auto waiter = std::async(std::launch::async, [this] {
+    return Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}).has_value();
+  });
+  const std::string queue_key = AwaitWaiters(1).key;
+  EXPECT_TRUE(holder.Release());
+  EXPECT_TRUE(waiter.get());
+  ASSERT_TRUE(db_.Put(queue_key, "dead\n"));
+  for (int tries = 0; tries < 20 && db_.Get(queue_key); ++tries) {
+    (void)Lock::Acquire(db_, "lock", 400ms, {.ttl = kLongTime});
+  }
+  EXPECT_FALSE(db_.Get(queue_key));
+}
+
+TEST_F(LockTest, AKeyTooLongForAQueueCanBeWaitedFor) {
+  const std::string key(kMaxKeyBytes, 'k');
+  ASSERT_TRUE(db_.Put(key, "holder", {.ttl = 100ms}));
+  EXPECT_TRUE(Lock::Acquire(db_, key, kLongTime, {.ttl = kLongTime}));
 }
 
 TEST_F(LockTest, RenewalsExtendTheExpiryAndKeepTheToken) {

@@ -19,9 +19,10 @@
 // neither block nor throw; a blocking call made there, on whichever client, returns
 // kInvalidArgument instead of waiting for itself.
 //
-// With g++ 12, put what holds text (ScanOptions, WatchOptions, AdminCall, WriteBatch, vectors) into
-// a variable before a co_await: that compiler destroys such temporaries twice. Other options may be
-// written in place: co_await db.AsyncPut(key, value, {.ttl = 10s}, use_awaitable).
+// With g++ 12, put what holds text (ScanOptions, WatchOptions, AdminCall, WriteBatch, vectors,
+// lambdas) into a variable before a co_await: that compiler destroys such temporaries twice. Other
+// options may be written in place:
+// co_await db.AsyncPut(key, value, {.ttl = 10s}, use_awaitable).
 //
 // Limits: keys 1..1024 bytes, values up to 1 MiB; both are any bytes. Larger ones are kTooLarge.
 #pragma once
@@ -158,6 +159,14 @@ struct CountShardsCall {
   ReadOptions options;
 };
 
+struct TransactCall {
+  Transaction::Function function;
+  TransactOptions options;
+};
+
+// For Lock: the keys with the prefix, in the shard of the key that equals it.
+Result<WatchStream> WatchOneShard(const Client& client, WatchOptions options);
+
 using StatePtr = std::shared_ptr<ClientState>;
 std::uint64_t NewCall(const StatePtr& state);
 void CancelCall(const std::weak_ptr<ClientState>& state, std::uint64_t call);
@@ -179,6 +188,7 @@ void Launch(const StatePtr& state, std::uint64_t call, WatchCall watch, Done<Wat
 void Launch(const StatePtr& state, std::uint64_t call, CountShardsCall count,
             Done<std::uint32_t> done);
 void Launch(const StatePtr& state, std::uint64_t call, AdminCall admin, Done<AdminReply> done);
+void Launch(const StatePtr& state, std::uint64_t call, TransactCall transact, Done<void> done);
 void Launch(const StatePtr& state, std::uint64_t call, MultiGetCall get,
             std::function<void(std::vector<Result<Value>>)> done);
 void Launch(const StatePtr& state, std::uint64_t call, MultiWriteCall write,
@@ -262,7 +272,7 @@ class Client {
   // otherwise runs it again (decree/transaction.h). If the function returns an error, nothing is
   // written, and that error is returned once its reads are validated. An exception passes through
   // and writes nothing. kConflict: every run until the timeout met a change. kOutcomeUnknown: the
-  // last run may have committed. It has no Async form, because the function's reads block.
+  // last run may have committed.
   Status Transact(const Transaction::Function& function, TransactOptions options = {}) const;
 
   // Many keys, also thousands: grouped by shard, and the shards asked in parallel. Each key has the
@@ -414,6 +424,20 @@ class Client {
     return AsyncCount(ScanOptions{}, std::forward<Token>(token));
   }
 
+  // The function's reads block, so it runs on a thread of Decree: at most 64 at a time, and the
+  // others in their order. An exception becomes kInvalidArgument. The handler is called after the
+  // function has returned and is destroyed, which may be after the client's destructor. So wait for
+  // the handler before you destroy its io_context, or anything that the function uses.
+  template <class Token>
+  auto AsyncTransact(Transaction::Function function, TransactOptions options, Token&& token) const {
+    return detail::StartAsync<Status>(state_, detail::TransactCall{std::move(function), options},
+                                      std::forward<Token>(token));
+  }
+  template <class Token>
+  auto AsyncTransact(Transaction::Function function, Token&& token) const {
+    return AsyncTransact(std::move(function), TransactOptions{}, std::forward<Token>(token));
+  }
+
   // These two have the signatures void(std::vector<Result<Value>>) and
   // void(std::vector<Result<Version>>).
   template <class Token>
@@ -482,6 +506,8 @@ class Client {
   Client(std::shared_ptr<ClientBackend> backend, std::chrono::milliseconds timeout);
 
  private:
+  friend Result<WatchStream> detail::WatchOneShard(const Client& client, WatchOptions options);
+
   std::shared_ptr<detail::ClientState> state_;
 };
 

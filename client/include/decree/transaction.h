@@ -67,6 +67,7 @@ class Transaction {
   std::optional<Status> RunOnce(const Function& function);  // none: a conflict
   WriteBatch ToBatch() const;
   std::chrono::milliseconds TimeLeft() const;
+  bool RanOutOfTime(const Error& error) const;
 
   const Client& client_;
   const Clock::time_point deadline_;

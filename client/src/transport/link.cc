@@ -7,6 +7,7 @@
 #include "kv/api/hello.h"
 #include "kv/api/relay.h"
 #include "kv/auth/token.h"
+#include "kv/base/check.h"
 #include "kv/base/frame.h"
 
 namespace decree::client {
@@ -44,7 +45,7 @@ Link::Link(IoLoop& loop, std::shared_ptr<LinkShared> shared, std::string address
       wire_(tcp::socket(loop.io())),
       backoff_(options.backoff_first) {}
 
-void Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
+std::uint64_t Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
   if (request.body.size() > kMaxFramePayload - kRequestOverhead) {
     return Refuse(std::move(reply), Errc::kTooLarge,
                   "the request exceeds the frame limit of 16 MiB");
@@ -70,6 +71,20 @@ void Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
   if (state_ == State::kOpen) Send(id, pending);
   if (state_ == State::kIdle) Connect();
   Sweep();
+  return id;
+}
+
+bool Link::IsWaiting(std::uint64_t call) const {
+  const auto found = pending_.find(call);
+  return found != pending_.end() && !found->second.sent;
+}
+
+std::pair<RpcRequest, RpcReply> Link::Withdraw(std::uint64_t call) {
+  DECREE_CHECK(IsWaiting(call));
+  Pending pending = std::move(pending_.at(call));
+  pending_.erase(call);
+  pending.request.timeout_ms = MillisLeft(pending.deadline, loop_.Now());
+  return {std::move(pending.request), std::move(pending.reply)};
 }
 
 std::vector<std::pair<RpcRequest, RpcReply>> Link::TakeWaitingShardCalls() {
@@ -80,17 +95,13 @@ std::vector<std::pair<RpcRequest, RpcReply>> Link::TakeWaitingShardCalls() {
     if (!pending.sent && IsShardCall(pending.request.method)) ids.push_back(id);
   }
   std::sort(ids.begin(), ids.end());
-  for (const std::uint64_t id : ids) {
-    Pending& pending = pending_.at(id);
-    pending.request.timeout_ms = MillisLeft(pending.deadline, loop_.Now());
-    calls.emplace_back(std::move(pending.request), std::move(pending.reply));
-    pending_.erase(id);
-  }
+  for (const std::uint64_t id : ids) calls.push_back(Withdraw(id));
   return calls;
 }
 
-void Link::Refuse(RpcReply reply, Errc code, const std::string& why) {
+std::uint64_t Link::Refuse(RpcReply reply, Errc code, const std::string& why) {
   loop_.Post([reply = std::move(reply), code, why] { reply(Failure(code, why)); });
+  return 0;
 }
 
 void Link::Close() {

@@ -47,7 +47,11 @@ class Link : public std::enable_shared_from_this<Link> {
   // kOutcomeUnknown: sent, then the link broke or request.timeout_ms passed. kWrongCluster: another
   // cluster lives there (with a map, which names others to ask: kUnavailable).
   // With `relay_to`, the node at this address forwards the call to that node.
-  void Call(RpcRequest request, RpcReply reply, NodeId relay_to = {});
+  // Returns the call's number; 0: it is refused.
+  std::uint64_t Call(RpcRequest request, RpcReply reply, NodeId relay_to = {});
+  bool IsWaiting(std::uint64_t call) const;  // for the connection
+  // Takes back a call that IsWaiting, with its time left.
+  std::pair<RpcRequest, RpcReply> Withdraw(std::uint64_t call);
   // Starts connecting, unless the link is connecting, open or resting.
   void Dial();
   // Withdraws the shard calls that wait for the connection, oldest first, with their time left.
@@ -76,7 +80,7 @@ class Link : public std::enable_shared_from_this<Link> {
     bool sent = false;
   };
 
-  void Refuse(RpcReply reply, Errc code, const std::string& why);
+  std::uint64_t Refuse(RpcReply reply, Errc code, const std::string& why);
   void Connect();
   void OnDialled(Result<Dialer::Socket> socket);
   void Secure();

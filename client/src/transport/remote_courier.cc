@@ -11,6 +11,8 @@ namespace {
 constexpr Duration kDirectHeadStart = 200ms;  // before a relay is considered
 constexpr Duration kProbePause = 500ms;       // after a failed probe
 constexpr std::uint64_t kProbeTimeoutMs = 1000;
+constexpr Duration kEndpointHeadStart = 50ms;  // before the other endpoints are dialled
+constexpr Duration kGreetingCheckInterval = 5ms;
 
 }  // namespace
 
@@ -30,18 +32,42 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
   }
   const auto map = map_ ? map_() : nullptr;
   shared_->has_map = map != nullptr;
-  if (!node) return AnyLink().Call(std::move(request), std::move(reply));
-  const NodeAddress* address = map ? map->Address(node) : nullptr;
-  if (!address || address->rpc.empty()) return AnyLink().Call(std::move(request), std::move(reply));
-  CallNode(node, address->rpc, std::move(request), std::move(reply));
+  const NodeAddress* address = node && map ? map->Address(node) : nullptr;
+  if (address && !address->rpc.empty()) {
+    return CallNode(node, address->rpc, std::move(request), std::move(reply));
+  }
+  Link& link = AnyLink();
+  const std::uint64_t call = link.Call(std::move(request), std::move(reply));
+  if (Candidates().size() > 1) DialOthersLater(link, call, kEndpointHeadStart);
+}
+
+// A frozen node accepts connections and never greets. The call has not been sent yet, so it may go
+// to whichever node greets first.
+void RemoteCourier::DialOthersLater(Link& link, std::uint64_t call, Duration delay) {
+  if (!link.IsWaiting(call)) return;
+  loop_.RunAt(loop_.Now() + delay, [this, alive = std::weak_ptr(alive_), &link, call] {
+    if (alive.expired() || !link.IsWaiting(call)) return;
+    for (const std::string& address : Candidates()) {
+      Link& other = LinkTo(address);
+      other.Dial();
+      if (!other.open() || other.silent()) continue;
+      auto [request, reply] = link.Withdraw(call);
+      other.Call(std::move(request), std::move(reply));
+      return;
+    }
+    DialOthersLater(link, call, kGreetingCheckInterval);
+  });
 }
 
 void RemoteCourier::CallNode(NodeId node, const std::string& address, RpcRequest request,
                              RpcReply reply) {
   Link& direct = LinkTo(address);
-  if (direct.open()) return direct.Call(std::move(request), std::move(reply));
-  if (Link* same = EndpointOf(node)) return same->Call(std::move(request), std::move(reply));
-  if (!IsShardCall(request.method)) return direct.Call(std::move(request), std::move(reply));
+  Link* link = direct.open() ? &direct : EndpointOf(node);
+  if (!link && !IsShardCall(request.method)) link = &direct;
+  if (link) {
+    link->Call(std::move(request), std::move(reply));
+    return;
+  }
   Link* const relay = relays_[node].works ? RelayEndpoint() : nullptr;
   if (!relay) {
     direct.Call(std::move(request), std::move(reply));

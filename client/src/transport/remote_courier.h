@@ -38,6 +38,7 @@ class RemoteCourier : public Courier {
   };
 
   void CallNode(NodeId node, const std::string& address, RpcRequest request, RpcReply reply);
+  void DialOthersLater(Link& link, std::uint64_t call, Duration delay);
   void ProbeLater(NodeId node, const std::string& address);
   void Probe(NodeId node, const std::string& address);
   void OnProbe(NodeId node, const std::string& address, bool works);
