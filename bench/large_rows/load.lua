@@ -1,5 +1,6 @@
--- A load for wrk. Arguments: put, timed-put, get, mixed, scan, transfer, etcd-put, etcd-get,
--- etcd-transfer or a fixed URL path; the number of keys; the size of a value; a seed.
+-- A load for wrk. Arguments: put, timed-put, get, mixed, scan, transfer, counters, counter-N,
+-- etcd-put, etcd-get, etcd-transfer or a fixed URL path; the number of keys; the size of a value; a
+-- seed.
 local kind, keys
 local values = {}
 
@@ -57,7 +58,16 @@ local function transfer()
     put:format(base64("account" .. from)) .. "," .. put:format(base64("account" .. to)) .. "]}")
 end
 
+-- A record, and an add to a random counter or to the one that the kind names.
+local function counted_record()
+  local counter = kind == "counters" and "counter" .. math.random(keys) or kind
+  return wrk.format("POST", "/v1/batch", nil, string.format(
+    '{"ops":[{"op":"put","key":"record%d","value":"v"},{"op":"add","key":"%s","delta":1}]}',
+    math.random(keys), counter))
+end
+
 function request()
+  if kind:sub(1, 7) == "counter" then return counted_record() end
   if kind == "transfer" or kind == "etcd-transfer" then return transfer() end
   if kind:sub(1, 1) == "/" then return wrk.format("GET", kind) end
   local key = string.format("key%010d", math.random(0, keys - 1))

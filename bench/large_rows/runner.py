@@ -4,8 +4,8 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from . import (bulk, embedded, expiry, http_rates, idle, memory, move, native, overload, rates,
-               rebalance, restart, space, tail, tombstones)
+from . import (bulk, contention, embedded, expiry, http_rates, idle, memory, move, native, overload,
+               rates, rebalance, restart, space, tail, tombstones)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -58,6 +58,9 @@ ROWS = {
     "memory": Row((memory.measure,)),
     "http-small": Row(_beside_etcd(http_rates.SMALL), max_rounds=None),
     "http-txn": Row(_beside_etcd(http_rates.TRANSFERS), max_rounds=None),
+    "counter": Row((contention.shared_counter,), max_rounds=None),
+    "backup-128": Row((functools.partial(contention.backup_pause, 128, 300),), max_rounds=None),
+    "backup-1024": Row((functools.partial(contention.backup_pause, 1024, 1000),), max_rounds=None),
     "native-put": Row((PeerStep("valkey", native.valkey_put), native.put, native.single_put),
                       max_rounds=None),
     "native-get": Row((native.get,), max_rounds=None),

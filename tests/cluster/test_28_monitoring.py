@@ -76,6 +76,10 @@ def test_metrics_keep_to_the_conventions(cluster):
                  "decree_move_duration_seconds", "decree_elections_won_total",
                  "decree_tls_certificate_expiry_timestamp_seconds"):
         expect(any(sum(f[name][1].values()) > 0 for f in told()), f"{name} counts nothing")
+    for name in ("decree_disk_background_share", "decree_worker_delay_seconds"):
+        wait_until(f"{name} has samples", lambda: any(f[name][1] for f in told()), 20)
+    for name in ("running", "paused"):
+        expect(all(f[f"decree_disk_background_{name}_seconds_total"][1] for f in told()), name)
     for families in told():
         for name, (kind, samples) in families.items():
             expect(kind in ("counter", "gauge", "histogram"), f"{name} is a {kind}")

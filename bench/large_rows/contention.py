@@ -1,0 +1,64 @@
+"""Transactions that share a counter, and transactions beside a backup, on disks with slow syncs."""
+import contextlib
+import itertools
+import json
+import struct
+import subprocess
+import time
+from collections.abc import Iterator
+
+from . import wrk
+from .cluster import Cluster
+from .report import Figure, at_least, at_most
+from .subject import Subject
+
+_SYNC_DELAY_US = 5000
+_CLIENTS = 96
+
+
+@contextlib.contextmanager
+def _slow_cluster(subject: Subject, shards: int) -> Iterator[Cluster]:
+    library = subject.tools.slow_reads_library.with_name("libfaults.so")
+    with subject.scratch() as directory:
+        faults = directory / "faults"
+        faults.write_bytes(bytes(32))
+        wrapper = ["env", f"LD_PRELOAD={library}", f"DECREE_FAULTS={faults}"]
+        with subject.temporary_cluster(shards, wrapper) as cluster:
+            cluster.grow_to_three()
+            with faults.open("r+b") as file:
+                file.write(struct.pack("q", _SYNC_DELAY_US))
+            yield cluster
+
+
+def _counter_in(cluster: Cluster, shard: int) -> str:
+    names = (f"counter-{number}" for number in itertools.count())
+    return next(name for name in names if shard == int(
+        cluster.entry.call("PUT", f"/v1/kv/{name}", b"0").headers["Decree-Shard"]))
+
+
+def shared_counter(subject: Subject) -> Iterator[Figure]:
+    sizes = subject.sizes
+    with _slow_cluster(subject, sizes.shards) as cluster:
+        def run(kind: str) -> wrk.Result:
+            return wrk.Load(cluster.entry.http, kind, _CLIENTS, sizes.seconds, 1_000_000).wait()
+
+        separate = run("counters")
+        yield Figure("counter: batches/s with separate counters", separate.rate)
+        for name, shard in (("lowest", 0), ("highest", sizes.shards - 1)):
+            shared = run(_counter_in(cluster, shard))
+            yield Figure(f"counter: one in the {name} shard / separate",
+                         shared.rate / separate.rate, at_least(0.25))
+            yield Figure(f"counter: failed, {name} shard", shared.failed, at_most(0))
+
+
+def backup_pause(shards: int, target_ms: int, subject: Subject) -> Iterator[Figure]:
+    shards = min(shards, subject.sizes.idle_shards)
+    with _slow_cluster(subject, shards) as cluster, subject.scratch() as directory:
+        with wrk.Load(cluster.entry.http, "transfer", 8, wrk.UNTIL_STOPPED, 10_000) as transfers:
+            time.sleep(subject.sizes.seconds)
+            command = subject.cli(cluster, "backup", str(directory / "backup"), "-o", "json")
+            backup = json.loads(subprocess.check_output(command))
+            failed = transfers.stop().failed
+    yield Figure(f"backup of {shards} shards: transactions paused, ms",
+                 backup["transactions_paused_ms"], at_most(target_ms))
+    yield Figure(f"backup of {shards} shards: failed transfers", failed, at_most(0))
