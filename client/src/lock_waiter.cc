@@ -106,7 +106,8 @@ Status LockWaiter::AwaitTurn(Clock::time_point deadline, bool contended) {
   std::string idle_first;  // has been first, with the lock free, since `idle_since`
   Clock::time_point idle_since;
   // A waiter with a short timeout must remove dead ones too, or they would delay every such call.
-  const auto max_patience = std::max<Clock::duration>((deadline - Clock::now()) / 2, kMinSkipDelay);
+  const auto max_skip_delay =
+      std::max<Clock::duration>((deadline - Clock::now()) / 2, kMinSkipDelay);
   while (true) {
     Result<Queue> queue = Join();
     if (!queue) return queue.error();
@@ -119,9 +120,9 @@ Status LockWaiter::AwaitTurn(Clock::time_point deadline, bool contended) {
     const Clock::time_point now = Clock::now();
     if (!free || idle_first != ids.front()) idle_since = now;
     idle_first = free ? ids.front() : std::string();
-    const Clock::duration patience = kSkipWaitersAfter + ahead * kSkipDelayPerPlace;
+    const Clock::duration skip_delay = kSkipWaitersAfter + ahead * kSkipDelayPerPlace;
     const Clock::time_point until =
-        held_until->value_or(idle_since + std::min(patience, max_patience));
+        held_until->value_or(idle_since + std::min(skip_delay, max_skip_delay));
     if (free && now >= until) {
       ids.erase(ids.begin(), ids.begin() + ahead);
       if (Status written = Write(*queue); !IsOkOrOutdated(written)) return written;

@@ -24,8 +24,8 @@ class LockWaiter {
   LockWaiter(const LockWaiter&) = delete;
   LockWaiter& operator=(const LockWaiter&) = delete;
 
-  // Returns when the lock is free and nobody is ahead, or at the deadline. Unless the lock is known
-  // to be `contended`, it returns at once if the queue is empty.
+  // Returns when the lock is free and no waiter is ahead, or at the deadline. Unless the lock is
+  // known to be `contended`, it returns at once if the queue is empty.
   Status AwaitTurn(Clock::time_point deadline, bool contended);
 
  private:

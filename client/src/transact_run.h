@@ -39,7 +39,7 @@ class TransactRun : public Run {
 };
 
 // Executes runs in their order, a bounded number at a time. A thread ends when no run waits, so
-// nobody has to join it, and the client's destructor does not block. Thread-safe.
+// it needs no join, and the client's destructor does not block. Thread-safe.
 class TransactThreads : public std::enable_shared_from_this<TransactThreads> {
  public:
   static constexpr std::size_t kMaxThreads = 64;
