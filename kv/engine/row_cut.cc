@@ -25,7 +25,7 @@ bool RowCut::OnWrite(const RowBatch& batch) {
     added += kBytesPerWrittenKey + row.key.size();
   }
   written_bytes_ += added;
-  if (added == 0 || (*options_.memory += added) <= kMaxWrittenKeyBytes) return true;
+  if (added == 0 || options_.memory->fetch_add(added) + added <= kMaxWrittenKeyBytes) return true;
   view_.reset();
   TakeWritten();
   return false;

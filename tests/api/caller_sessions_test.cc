@@ -11,6 +11,7 @@ namespace {
 
 TEST_F(CallerTest, FirstWriteOpensASessionAndOthersWaitForIt) {
   std::vector<std::shared_ptr<std::optional<OperationResult>>> results;
+  results.reserve(5);
   for (int i = 0; i < 5; ++i) results.push_back(Start(PutOperation("k" + std::to_string(i))));
   executor_.RunFor(100ms);
   EXPECT_EQ(courier_.CallsOf(CommandKind::kOpenSession).size(), 1u);
@@ -112,7 +113,7 @@ TEST_F(CallerTest, WritesContinueInOtherSessionsWhileOneWaits) {
     Start(PutOperation("waits"));
     for (int i = 0; i < 3000; ++i) {
       caller_->Start(PutOperation("k"),
-                     [&done](OperationResult result) { done += result.code == Errc::kOk; });
+                     [&done](const OperationResult& result) { done += result.code == Errc::kOk; });
     }
     executor_.RunFor(100ms);
     EXPECT_EQ(done, round * 3000);
