@@ -58,6 +58,8 @@ caught_by() {
     *"taken for restored"*) echo "restored disks" ;;
     *"its owner"*) echo "keys that expire" ;;
     *"the watch of"*) echo "watches" ;;
+    *"wrong range"*) echo "ranges" ;;
+    *"the lock's"*) echo "lock" ;;
     *"a torn batch"*) echo "torn batch" ;;
     *"an exception left a task"*) echo "own check" ;;
     *"of session"* | *"was given out"* | *"facts are"* | *"rows are not"* | *"other results"* | \

@@ -15,6 +15,10 @@ constexpr std::chrono::milliseconds kFirstLockBackoff{4};
 constexpr std::chrono::milliseconds kMaxLockBackoff{200};
 constexpr std::chrono::milliseconds kLongestLockWait = std::chrono::hours(24 * 365 * 100);
 
+std::chrono::milliseconds ValidityOf(const LockOptions& options) {
+  return LockLease::Validity(options.ttl, options.safety_margin);
+}
+
 Status CheckLockOptions(const LockOptions& options) {
   const auto invalid = [](const std::string& rule, std::chrono::milliseconds value) {
     return Error(Errc::kInvalidArgument, rule + ", got " + std::to_string(value.count()) + " ms");
@@ -28,7 +32,7 @@ Status CheckLockOptions(const LockOptions& options) {
                        std::to_string(options.safety_margin.count()) + " ms",
                    options.ttl);
   }
-  const std::chrono::milliseconds validity = detail::LockValidity(options);
+  const std::chrono::milliseconds validity = ValidityOf(options);
   if (options.renew_interval.count() < 0 || options.renew_interval >= validity) {
     return invalid("renew_interval must be from 0 to below " + std::to_string(validity.count()) +
                        " ms, the ttl less its margins",
@@ -57,7 +61,7 @@ Result<detail::LockWrite> WriteLockKey(const Client& client, std::string_view ke
   const Result<Version> written =
       current ? client.Cas(key, value, value, write) : client.PutIfAbsent(key, value, write);
   if (!written) return written.error() == Errc::kPreconditionFailed ? taken : written.error();
-  if (std::chrono::steady_clock::now() >= sent + detail::LockValidity(options)) {
+  if (std::chrono::steady_clock::now() >= sent + ValidityOf(options)) {
     return Error(Errc::kOutcomeUnknown, "writing the lock took longer than its ttl allows");
   }
   return detail::LockWrite{*written, sent};

@@ -4,15 +4,6 @@
 #include <utility>
 
 namespace decree::detail {
-namespace {
-
-constexpr std::chrono::milliseconds kRenewalRetryDelay{50};
-
-}  // namespace
-
-std::chrono::milliseconds LockValidity(const LockOptions& options) {
-  return options.ttl - options.safety_margin - options.ttl / 50;
-}
 
 LockHolder::LockHolder(const Client& client, std::string key, std::string value,
                        LockOptions options, LockWrite acquired)
@@ -21,11 +12,9 @@ LockHolder::LockHolder(const Client& client, std::string key, std::string value,
       value_(std::move(value)),
       options_(std::move(options)),
       fencing_token_(acquired.version),
-      validity_(LockValidity(options_)),
-      interval_(options_.renew_interval.count() != 0 ? options_.renew_interval : validity_ / 3),
       version_(acquired.version),
-      valid_until_(acquired.sent + validity_),
-      next_renewal_(acquired.sent + interval_) {}
+      lease_(LockLease::Validity(options_.ttl, options_.safety_margin), options_.renew_interval,
+             acquired.sent) {}
 
 // The thread is still attached only if on_lost destroyed the Lock.
 LockHolder::~LockHolder() {
@@ -42,7 +31,7 @@ void LockHolder::StartRenewing() {
 
 bool LockHolder::held() const {
   const std::lock_guard guard(mutex_);
-  return !released_ && !replaced_ && Clock::now() < valid_until_;
+  return !released_ && !replaced_ && lease_.IsValid(Clock::now());
 }
 
 // Renewals are asynchronous, so that a stalled one delays neither the report of a loss nor Release.
@@ -51,13 +40,14 @@ std::optional<Error> LockHolder::RenewUntilEnd() {
   while (!released_) {
     if (replaced_) return Error(Errc::kConflict, "the lock's key was deleted or overwritten");
     const Clock::time_point now = Clock::now();
-    if (now >= valid_until_) {
+    if (!lease_.IsValid(now)) {
       return Error(
           Errc::kDeadlineExceeded,
           "the lock was not renewed in time" + (last_failure_.empty() ? "" : ": " + last_failure_));
     }
-    if (renewing_ || now < next_renewal_) {
-      changed_.wait_until(guard, renewing_ ? valid_until_ : std::min(valid_until_, next_renewal_));
+    if (renewing_ || now < lease_.next_renewal()) {
+      const Clock::time_point end = lease_.valid_until();
+      changed_.wait_until(guard, renewing_ ? end : std::min(end, lease_.next_renewal()));
       continue;
     }
     renewing_ = true;
@@ -81,14 +71,12 @@ void LockHolder::OnRenewal(Clock::time_point sent, const Result<Version>& result
   renewing_ = false;
   if (result) {
     version_ = *result;
-    // held() may have returned false already, and must not become true again.
-    if (now < valid_until_) valid_until_ = sent + validity_;
-    next_renewal_ = sent + interval_;
+    lease_.OnRenewed(sent, now);
     last_failure_.clear();
   } else if (result.error() == Errc::kPreconditionFailed) {
     replaced_ = true;
   } else {
-    next_renewal_ = now + std::min(interval_, kRenewalRetryDelay);
+    lease_.OnRenewalFailed(now);
     last_failure_ = result.error().ToString();
   }
   changed_.notify_all();

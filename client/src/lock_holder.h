@@ -14,6 +14,7 @@
 
 #include "decree/client.h"
 #include "decree/lock.h"
+#include "kv/routing/lock_lease.h"
 
 namespace decree::detail {
 
@@ -22,9 +23,6 @@ struct LockWrite {
   Version version;
   std::chrono::steady_clock::time_point sent;
 };
-
-// How long after a write was sent the holder may rely on it.
-std::chrono::milliseconds LockValidity(const LockOptions& options);
 
 class LockHolder : public std::enable_shared_from_this<LockHolder> {
  public:
@@ -52,14 +50,11 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
   const std::string value_;
   const LockOptions options_;
   const Version fencing_token_;
-  const std::chrono::milliseconds validity_;
-  const std::chrono::milliseconds interval_;
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   Version version_;  // of the last write known to have succeeded
-  Clock::time_point valid_until_;
-  Clock::time_point next_renewal_;
+  LockLease lease_;
   bool renewing_ = false;  // a renewal is waiting for its response
   bool replaced_ = false;  // a renewal found another value, or no key
   bool released_ = false;

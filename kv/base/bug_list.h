@@ -54,6 +54,10 @@
       "a new leader reads before its own barrier is chosen")                                      \
   BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/read_queue.cc",                  \
       "a removed replica answers reads of clients with a stale map")                              \
+  BUG(COUNT_KEEPS_LAST_PAGE, "reads", "kv/routing/key_scan.cc",                                   \
+      "a count forgets the earlier pages")                                                        \
+  BUG(REVERSE_SCAN_IGNORES_AFTER, "reads", "kv/routing/key_scan.cc",                              \
+      "a reverse scan with an end starts there again on every page")                              \
   BUG(INTERRUPTED_READ_IS_ABSENT, "reads", "server/node/replica/read_executor.cc",                \
       "a read that a move or a snapshot install interrupts finds no key (S1)")                    \
   BUG(SCAN_SKIPS_DROPPED_ROWS, "reads", "server/node/scan/scan_merge.cc",                         \
@@ -72,6 +76,8 @@
       "a lease is counted from the answer that grants it, not from the question")                 \
   BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/replica/read_door.cc",                           \
       "who reads past the worker goes on when the lease was given up")                            \
+  BUG(LOCK_VALID_FROM_ANSWER, "lease", "kv/routing/lock_lease.cc",                                \
+      "a lock's validity is counted from the answer to a renewal, not from the request")          \
   BUG(FAILED_SYNC_IGNORED, "log", "server/node/replica/shard_host.cc",                            \
       "a replica goes on after a failed fsync as if it had succeeded (P8)")                       \
   BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/replica/log_truncator.cc",                         \
@@ -136,6 +142,8 @@
       "the home does not record an answer under the client's session (T10)")                      \
   BUG(FENCE_IGNORED, "transaction", "kv/txn/participant.cc",                                      \
       "a prepare passes a backup's fence (T11)")                                                  \
+  BUG(CUT_NOT_UNDONE, "transaction", "kv/engine/row_cut.cc",                                      \
+      "a backup contains rows that were written after its cut (T11)")                             \
   BUG(READS_NOT_VALIDATED, "transaction", "kv/txn/coordinator.cc",                                \
       "a read-only batch is answered after its first round (T12)")                                \
   BUG(WITHHELD_VALUES_IGNORED, "transaction", "kv/txn/coordinator.cc",                            \

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/engine/sorted_rows.h"
 
 namespace decree::store {
@@ -48,7 +49,7 @@ Status RowCut::AddUndoFile(SnapshotSource& checkpoint) {
   std::set<std::string> keys = TakeWritten();
   lock.unlock();
   if (!view) return Error(Errc::kUnavailable, "the shard has changed too much since the cut");
-  if (keys.empty()) return {};
+  if (keys.empty() || DECREE_BUG_CUT_NOT_UNDONE) return {};
   keys.insert(options_.metadata.begin(), options_.metadata.end());
   std::string piece;
   for (const std::string& key : keys) {

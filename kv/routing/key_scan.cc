@@ -6,6 +6,7 @@
 #include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/base64.h"
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/frame.h"
 
@@ -25,7 +26,8 @@ auto ByKey(ScanOrder order) {
 std::string KeyAbove(const std::string& key) { return key + '\0'; }
 
 std::string FirstPosition(const KeyRange& range) {
-  if (range.reverse) return ScanOrder{true}.Later(range.end, range.after);
+  const bool restarts = DECREE_BUG_REVERSE_SCAN_IGNORES_AFTER && !range.end.empty();
+  if (range.reverse) return restarts ? range.end : ScanOrder{true}.Later(range.end, range.after);
   return std::max(range.start, range.after.empty() ? "" : KeyAbove(range.after));
 }
 
@@ -188,7 +190,7 @@ void KeyScan::TakePage(Shard& shard, ShardPage page) {
       Keep(std::move(row));
     }
   }
-  count_ += page.count;
+  count_ = (DECREE_BUG_COUNT_KEEPS_LAST_PAGE ? 0 : count_) + page.count;
   if (!page.next) return;
   shard.start = *std::move(page.next);
   shard.expected_rows = 2.0 * RowsToRequest(shard.expected_rows, range_.limit);

@@ -8,8 +8,7 @@
 namespace decree::store {
 namespace {
 
-constexpr std::size_t kMostBytes = std::size_t{96} << 10;  // of the recent ones
-constexpr std::size_t kHeadBytes = 120;                    // beside the key, roughly
+constexpr std::size_t kHeadBytes = 120;  // beside the key, roughly
 
 }  // namespace
 
@@ -37,12 +36,14 @@ void RowHeads::Set(std::string_view key, const RowHead& head) {
 }
 
 void RowHeads::Reset(Slot applied) {
+  const std::size_t limit = max_recent_bytes_;
   *this = {};
+  SetLimit(limit);
   recent_after_ = former_after_ = applied;
 }
 
 void RowHeads::BeginSlot(Slot slot, Slot keep_after) {
-  if (recent_bytes_ <= kMostBytes || recent_after_ > keep_after) return;
+  if (recent_bytes_ <= max_recent_bytes_ || recent_after_ > keep_after) return;
   former_.swap(recent_);
   recent_.clear();
   recent_bytes_ = 0;

@@ -17,6 +17,10 @@ namespace decree::store {
 
 class RowHeads {
  public:
+  static constexpr std::size_t kDefaultLimit = std::size_t{96} << 10;
+
+  // The cache holds about twice `bytes`.
+  void SetLimit(std::size_t bytes) { max_recent_bytes_ = bytes; }
   // Null if nothing is known. Valid until the next change.
   const RowHead* Find(std::string_view key) const;
   // Every change of a data row has to be told.
@@ -45,6 +49,7 @@ class RowHeads {
   Heads recent_;
   Heads former_;
   std::size_t recent_bytes_ = 0;
+  std::size_t max_recent_bytes_ = kDefaultLimit;
   Slot recent_after_;  // recent_ has every key that changed after this slot
   Slot former_after_;  // the same for both together
   FlatMap<std::string, Prefetch> prefetched_;  // only keys unchanged since their read began

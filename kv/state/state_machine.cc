@@ -237,6 +237,8 @@ Result<RowHead> KvMachine::TryHead(std::string_view key) const {
 
 void KvMachine::VerifyHeads() { impl_->verify_heads = true; }
 
+void KvMachine::LimitHeads(std::size_t bytes) { impl_->heads.SetLimit(bytes); }
+
 const Removals& KvMachine::removals() const { return impl_->removals; }
 
 void KvMachine::Rest() { impl_->heads.Reset(impl_->facts.applied); }

@@ -108,6 +108,7 @@ class KvMachine : public StateMachine {
   Result<RowHead> TryHead(std::string_view key) const;  // non-blocking; as of the applied slot
   // From now on Apply asserts that each cached, prefetched or hinted head equals the stored one.
   void VerifyHeads();
+  void LimitHeads(std::size_t bytes);  // see RowHeads::SetLimit
   const Removals& removals() const;  // since the machine was opened
 
   // As of the applied slot. A linearizable read must wait for the locks in it.

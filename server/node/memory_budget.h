@@ -37,6 +37,7 @@ struct MemoryBudget {
   std::uint64_t peer_queue_bytes = std::uint64_t{64} << 20;  // unsent consensus messages
 
   // ---- per replica ----
+  std::optional<std::size_t> head_cache_bytes;  // none: store::RowHeads::kDefaultLimit
   // An open replica has a fixed cost, but the number of replicas changes while the node runs. Each
   // one therefore reduces the block cache of its disk and `unflushed_bytes` of its worker.
   std::uint64_t cache_charge_bytes = 0;

@@ -97,12 +97,14 @@ bool ServeOpenFiles(const RpcRequest& request, RpcReply& reply, SnapshotServer& 
 // It copies what it needs of the config, because a disk's jobs can outlive the node.
 MachineFactory FactoryOf(ShardId shard, const NodeConfig& config) {
   if (shard == kPlacementShard) return PlacementMachine::Open;
-  return [sessions = config.sessions, history = config.history, verify = config.verify_heads](
+  return [sessions = config.sessions, history = config.history, verify = config.verify_heads,
+          head_bytes = config.memory.head_cache_bytes](
              store::Engine& engine,
              const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
     auto machine = store::KvMachine::OpenWith(sessions, engine, genesis, history);
     if (!machine) return machine.error();
     if (verify) (*machine)->VerifyHeads();
+    if (head_bytes) (*machine)->LimitHeads(*head_bytes);
     return std::unique_ptr<store::StateMachine>(std::move(*machine));
   };
 }

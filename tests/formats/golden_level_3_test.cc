@@ -1,8 +1,12 @@
 // What format level 3 adds to logs, calls and rows, byte for byte.
 #include <gtest/gtest.h>
 
+#include "kv/api/backup.h"
 #include "kv/api/payload.h"
+#include "kv/api/transaction.h"
+#include "kv/engine/row_cut.h"
 #include "kv/state/apply_hash.h"
+#include "kv/state/kv_rows.h"
 #include "rebalance/placement/placement.h"
 #include "server/node/node_rpc.h"
 #include "tests/formats/golden_file.h"
@@ -29,6 +33,30 @@ TEST(GoldenLevel3Test, TheSameCommandsGiveTheSameApplyHash) {
   ASSERT_TRUE(replica.machine().Apply({chosen}));
   ExpectRecorded(file, "mhash", replica.engine().Get("mhash").value().value_or(""));
   ExpectRecorded(file, "answer", store::HashForMark(chosen.decree, replica.facts()).value_or(""));
+}
+
+TEST(GoldenLevel3Test, CallsCarryValueLimitsAndCuts) {
+  GoldenFile file("../v3/calls.txt");
+  ExpectRecorded(file, "Prepare",
+                 Encode(txn::Prepare{.positions = {1, 2}, .keep_ms = 3, .value_limits = {4, 500}}));
+  ExpectRecorded(file, "ReadBatch", Encode(txn::ReadBatch{.positions = {1}, .value_limits = {6}}));
+  ExpectRecorded(file, "BackupOpen", Encode(BackupOpen{Slot{7}, {8}}));
+}
+
+TEST(GoldenLevel3Test, RowsOfWatchedPrefixesAndOfAnUndoFile) {
+  GoldenFile file("../v3/rows.txt");
+  store::MachineOnDisk replica;
+  replica.Reopen(store::HistoryLimits{.bytes = 2'000});
+  Command watch = store::WatchCommand();
+  watch.value = Encode(std::vector<std::string>{"a/"});
+  replica.Do(watch);
+  replica.Do(store::PutCommand("a/k", "v"));
+  for (int i = 0; i < 3; ++i) replica.Do(store::PutCommand("b", std::string(1'000, 'x')));
+  ExpectRecorded(file, "mprefixes", replica.engine().Get("mprefixes").value().value());
+  const std::string event = store::HistoryKey(1, store::kPrefixHistoryPrefix);
+  ExpectRecorded(file, "event", event + replica.engine().Get(event).value().value());
+  ExpectRecorded(file, "UNDO",
+                 Encode(store::UndoRecord{"da", "row"}) + Encode(store::UndoRecord{"db", {}}));
 }
 
 TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {

@@ -68,9 +68,9 @@ class LazyDatabaseTest : public testing::Test {
 TEST_F(LazyDatabaseTest, AnIdleDatabaseClosesWithItsUnflushedRows) {
   WriteAndFlush("flushed", "1");
   ASSERT_TRUE(WriteRow(*engine_, "unflushed", "2"));
-  StayIdle(kCloseDatabaseAfter / 2);
+  StayIdle(LazyLimits().close_after / 2);
   EXPECT_TRUE(IsWritable());
-  StayIdle(kCloseDatabaseAfter);
+  StayIdle(LazyLimits().close_after);
   EXPECT_EQ(RowOr(engine_->Get("flushed")) + RowOr(engine_->Get("unflushed")), "12");
   EXPECT_FALSE(IsWritable());
   WriteAndFlush("later", "3");
@@ -78,10 +78,10 @@ TEST_F(LazyDatabaseTest, AnIdleDatabaseClosesWithItsUnflushedRows) {
 }
 
 TEST_F(LazyDatabaseTest, ManyUnflushedRowsPostponeTheClosing) {
-  const std::string value(kOpenDatabaseAtBytes, 'v');
+  const std::string value(LazyLimits().open_at_bytes, 'v');
   ASSERT_TRUE(WriteRow(*engine_, "k", value));
   ASSERT_TRUE(IsWritable());
-  StayIdle(kCloseDatabaseAfter);
+  StayIdle(LazyLimits().close_after);
   EXPECT_TRUE(IsWritable());
   StayIdle(kFlushAndCloseDatabaseAfter);
   EXPECT_FALSE(IsWritable());
@@ -91,17 +91,17 @@ TEST_F(LazyDatabaseTest, ManyUnflushedRowsPostponeTheClosing) {
 TEST_F(LazyDatabaseTest, AViewKeepsTheDatabaseOpen) {
   WriteAndFlush("k", "1");
   auto view = engine_->View();
-  StayIdle(kCloseDatabaseAfter);
+  StayIdle(LazyLimits().close_after);
   EXPECT_TRUE(IsWritable());
   view.reset();
-  StayIdle(kCloseDatabaseAfter);
+  StayIdle(LazyLimits().close_after);
   EXPECT_FALSE(IsWritable());
 }
 
 TEST_F(LazyDatabaseTest, AViewOfTheClosedDatabaseOutlivesACompaction) {
   shared_->tables().SetLimit(1);  // the view has to open its table again
   WriteAndFlush("k", "old");
-  StayIdle(kCloseDatabaseAfter);
+  StayIdle(LazyLimits().close_after);
   ASSERT_FALSE(IsWritable());
   auto view = engine_->View();
   WriteAndFlush("k", "new");
@@ -120,7 +120,7 @@ TEST_F(LazyDatabaseTest, AFailedCompactionIsNotForgottenByClosing) {
   ASSERT_FALSE(CompactAndWait());
   // RocksDB counts a failed compaction as running for a while longer.
   while (database_->layers().writable->database()->NeedsCompaction()) std::this_thread::yield();
-  StayIdle(kCloseDatabaseAfter);
+  StayIdle(LazyLimits().close_after);
   EXPECT_FALSE(WriteRow(*engine_, "k", "2"));
 }
 
@@ -136,7 +136,7 @@ TEST_F(LazyDatabaseTest, NoWriteIsLostWhileTheDatabaseClosesAndOpens) {
   });
   for (int i = 0; i < kRows; ++i) {
     database_->CloseIfIdle(now_);
-    database_->CloseIfIdle(now_ += kCloseDatabaseAfter);
+    database_->CloseIfIdle(now_ += LazyLimits().close_after);
     if (i % 2 == 0) Await(*pools_.compactions);  // otherwise the write races with the closing
     EXPECT_TRUE(WriteRow(*engine_, std::to_string(i), std::to_string(i)));
     ++written;

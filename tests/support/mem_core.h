@@ -38,6 +38,7 @@ struct MemReplicaLog {
 struct MemImage {
   std::map<ReplicaKey, MemReplicaLog> log;
   std::map<ReplicaKey, MemRows> rows;
+  std::optional<std::uint64_t> row_bytes;  // their sum, which each change of them resets
   std::map<std::string, std::string, std::less<>> meta;
   std::map<ReplicaKey, std::string> damaged_rows;  // a row of the replica that cannot be read
   std::optional<Error> unusable;                   // why the disk does not open any more

@@ -156,6 +156,7 @@ class MemStaging : public Staging {
     files_.clear();
     if (DECREE_BUG_IMPORT_KEEPS_OLD_ROWS) rows->merge(core_->image.rows[key_]);
     core_->image.rows[key_] = *std::move(rows);
+    core_->image.row_bytes.reset();
     core_->image.damaged_rows.erase(key_);
     return OpenLocked(core_, *open_, key_);
   }
@@ -182,10 +183,14 @@ Log& MemDisk::log() { return *impl_->log; }
 
 DiskSpace MemDisk::space() const {
   const std::lock_guard lock(impl_->core->mutex);
-  DiskSpace space{impl_->options.capacity_bytes, 0, impl_->options.file_system};
-  for (const auto& [key, rows] : impl_->core->image.rows) {
-    for (const auto& [row, value] : rows) space.used_bytes += row.size() + value->size();
+  std::optional<std::uint64_t>& bytes = impl_->core->image.row_bytes;
+  if (!bytes) {
+    bytes = 0;
+    for (const auto& [key, rows] : impl_->core->image.rows) {
+      for (const auto& [row, value] : rows) *bytes += row.size() + value->size();
+    }
   }
+  DiskSpace space{impl_->options.capacity_bytes, *bytes, impl_->options.file_system};
   space.pressure = impl_->core->pressure;
   if (impl_->core->full) space.used_bytes = space.capacity_bytes;
   return space;
@@ -292,6 +297,7 @@ Status MemDisk::RemoveRows(ReplicaKey key) {
   const std::lock_guard lock(impl_->core->mutex);
   if (Status closed = CheckClosed(*impl_->open, key); !closed) return closed;
   impl_->core->image.rows.erase(key);
+  impl_->core->image.row_bytes.reset();
   impl_->core->image.damaged_rows.erase(key);
   return {};
 }
@@ -389,6 +395,7 @@ std::optional<ReplicaKey> MemDisk::PutBackRows(const Backup& backup, std::uint64
   if (both.empty()) return std::nullopt;
   const ReplicaKey key = both[which % both.size()];
   impl_->core->image.rows[key] = backup.rows.at(key);
+  impl_->core->image.row_bytes.reset();
   return key;
 }
 

@@ -40,9 +40,15 @@ class MemSnapshot : public SnapshotSource {
     if (offset >= it->second.size()) return std::string();
     return it->second.substr(offset, size);
   }
+  Status Append(std::string_view file, std::string_view bytes) override {
+    if (files_.empty() || files_.back().name != file) files_.push_back({std::string(file), 0, {}});
+    content_[std::string(file)] += bytes;
+    files_.back().bytes += bytes.size();
+    return {};
+  }
 
  private:
-  const MemFiles content_;
+  MemFiles content_;
   std::vector<SnapshotFile> files_;
 };
 

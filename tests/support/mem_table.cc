@@ -129,6 +129,7 @@ Status MemTable::Flush(MemCore& core, ReplicaKey key) {
   if (Status refused = core.Refused(); !refused) return refused;
   if (core.dead) return Error(Errc::kCancelled, "the disk is gone");
   MemRows& durable = core.image.rows[key];
+  core.image.row_bytes.reset();
   for (const std::string& changed : dirty_) {
     const auto it = rows_.find(changed);
     const MemValue value = it == rows_.end() ? nullptr : it->second.back().value;

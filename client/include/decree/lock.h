@@ -66,7 +66,8 @@ class Lock {
   ~Lock();                                 // calls Release and ignores its error
 
   // False once the lock is released or lost, and never true again. It turns false before another
-  // client can acquire the lock, unless the machine is suspended. It makes no request.
+  // client can acquire the lock, unless a machine is suspended, or the wall clocks of half the
+  // nodes are wrong while a shard restarts. It makes no request.
   bool held() const;
   // Higher than the token of every earlier holder of this key. Renewals do not change it.
   Version fencing_token() const;

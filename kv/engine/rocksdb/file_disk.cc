@@ -188,8 +188,8 @@ Status OpenParts(const FileDiskOptions& options, Parts* parts) {
   parts->pools = MakePools(options, *parts);
   const std::uint64_t open_files =
       options.open_files != 0 ? options.open_files : OpenFileLimit() / 2;
-  parts->rows =
-      std::make_unique<FileDiskRows>(options.path, open_files, shared, parts->pools, options.files);
+  parts->rows = std::make_unique<FileDiskRows>(options.path, open_files, shared, parts->pools,
+                                               options.files, options.lazy);
   if (Status prepared = parts->rows->Prepare(create); !prepared) return prepared;
   if (Status opened = OpenLog(options, create, parts); !opened) return opened;
   if (create) {

@@ -10,6 +10,7 @@
 //   DIR/staging/        emptied at start-up
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
@@ -26,6 +27,13 @@ class Env;
 
 namespace decree::store {
 
+// When a replica's database is open for writing (kv/engine/rocksdb/lazy_database.h).
+struct LazyLimits {
+  // About what an empty database takes in memory. More changes than this open the database.
+  std::uint64_t open_at_bytes = std::uint64_t{128} << 10;
+  std::chrono::seconds close_after{10};  // without a write
+};
+
 struct FileDiskOptions {
   std::string path;
   std::uint64_t segment_bytes = std::uint64_t{16} << 20;
@@ -34,6 +42,7 @@ struct FileDiskOptions {
   std::uint64_t write_buffer_bytes = std::uint64_t{256} << 20;
   std::uint64_t cache_charge_bytes = 0;  // see RocksSharedOptions
   std::uint64_t max_reserve_file_bytes = FileReserve::kMaxFileBytes;
+  LazyLimits lazy;
   int background_threads = 2;
   bool only_disk = true;         // of its process (FileLogOptions::in_spare_time)
   std::uint64_t open_files = 0;  // descriptors for the replicas' rows; 0: half the process's limit

@@ -33,14 +33,15 @@ std::optional<ReplicaKey> KeyOf(const std::string& name) {
 
 FileDiskRows::FileDiskRows(std::string directory, std::uint64_t open_files,
                            std::shared_ptr<RocksShared> shared, EnginePools pools,
-                           std::shared_ptr<Files> files)
+                           std::shared_ptr<Files> files, LazyLimits lazy)
     : rows_(directory + "/rows"),
       staging_(directory + "/staging"),
       evidence_(directory + "/evidence"),
       shared_(std::move(shared)),
       pools_(std::move(pools)),
       files_(std::move(files)),
-      open_files_(open_files) {}
+      open_files_(open_files),
+      lazy_(lazy) {}
 
 std::string FileDiskRows::RowPath(ReplicaKey key) const { return rows_ + "/" + NameOf(key); }
 
@@ -142,7 +143,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key, Rock
   }
   const auto use = uses_[key] = std::make_shared<RowsUse>();
   lock.unlock();
-  LazyDatabase::Options options{path, staging_, shared_, pools_, use};
+  LazyDatabase::Options options{path, staging_, shared_, pools_, use, lazy_};
   auto database = *create ? std::make_shared<LazyDatabase>(std::move(options), nullptr, nullptr)
                           : OpenExisting(std::move(options), access);
   if (database) return NewLazyEngine(*std::move(database), databases_);

@@ -22,7 +22,7 @@ class FileDiskRows {
  public:
   // `open_files` descriptors are for the replicas: one for each manifest, the rest for tables.
   FileDiskRows(std::string directory, std::uint64_t open_files, std::shared_ptr<RocksShared> shared,
-               EnginePools pools, std::shared_ptr<Files> files);
+               EnginePools pools, std::shared_ptr<Files> files, LazyLimits lazy = {});
 
   // At start-up: empties staging and finishes replacements that were decided before a crash.
   // `create` makes the directories; without it missing ones are kCorruption.
@@ -73,6 +73,7 @@ class FileDiskRows {
   std::mutex mutex_;  // of uses_, and of the names in rows/
   std::map<ReplicaKey, std::shared_ptr<RowsUse>> uses_;
   const std::uint64_t open_files_;
+  const LazyLimits lazy_;
   std::atomic<std::uint64_t> fresh_{0};
 };
 

@@ -77,7 +77,7 @@ Status LazyDatabase::Write(RowBatch&& batch) {
     return engine->Write(std::move(batch));
   }
   layers_.changes = std::make_shared<const SortedRows>(layers_.changes->With(std::move(batch)));
-  if (layers_.changes->bytes() >= kOpenDatabaseAtBytes && !std::exchange(opening_, true)) {
+  if (layers_.changes->bytes() >= options_.limits.open_at_bytes && !std::exchange(opening_, true)) {
     lock.unlock();
     OpenInBackground();
   }
@@ -141,9 +141,9 @@ void LazyDatabase::CloseIfIdle(std::chrono::nanoseconds now) {
   std::unique_lock lock(mutex_);
   if (!layers_.writable || closing_) return;
   if (std::exchange(changes_when_idle_, changes_) != changes_) idle_since_ = now;
-  const bool large_flush = layers_.writable->UnflushedBytes() >= kOpenDatabaseAtBytes / 4;
+  const bool large_flush = layers_.writable->UnflushedBytes() >= options_.limits.open_at_bytes / 4;
   const std::chrono::seconds limit =
-      large_flush ? kFlushAndCloseDatabaseAfter : kCloseDatabaseAfter;
+      large_flush ? kFlushAndCloseDatabaseAfter : options_.limits.close_after;
   if (now - idle_since_ < limit || layers_.writable->DiskFull()) return;
   closing_ = true;
   const std::uint64_t changes = changes_;

@@ -13,16 +13,14 @@
 #include <optional>
 #include <string>
 
+#include "kv/engine/rocksdb/file_disk.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
 #include "kv/engine/sorted_rows.h"
 
 namespace decree::store {
 
-// About what an empty database takes in memory. More changes than this open the database.
-inline constexpr std::uint64_t kOpenDatabaseAtBytes = std::uint64_t{128} << 10;
-// A database closes after this long without a write. The longer time applies if that takes a large
-// flush: otherwise a slow stream of writes would produce many small tables.
-inline constexpr std::chrono::seconds kCloseDatabaseAfter{10};
+// Replaces LazyLimits::close_after if closing takes a large flush: otherwise a slow stream of
+// writes would produce many small tables.
 inline constexpr std::chrono::minutes kFlushAndCloseDatabaseAfter{10};
 
 // Thread-safe.
@@ -34,6 +32,7 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
     std::shared_ptr<RocksShared> shared;
     EnginePools pools;
     std::shared_ptr<RowsUse> use;
+    LazyLimits limits = {};
   };
   // Where the rows are: in `writable`, or else in `changes` on top of `read_only`.
   struct Layers {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "consensus/slot_log.h"
+#include "kv/api/payload.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "kv/state/earliest_expiry.h"
@@ -23,6 +24,16 @@ constexpr std::size_t kAppliedTogether = 32;
 // up does not put its whole backlog in front of client reads.
 constexpr std::size_t kMaxPrefetchReads = 64;
 
+// The size of such a slot says nothing about the rows that it writes.
+bool HoldsTouch(const consensus::Decree& decree) {
+  if (decree.kind != consensus::DecreeKind::kCommandBatch) return false;
+  const DecodedPayload payload(decree.payload);
+  const auto touches = [](const CommandView& command) {
+    return std::ranges::count(command.ops, BatchOpKind::kTouch, &BatchOpView::kind) > 0;
+  };
+  return payload.batch() != nullptr && std::ranges::any_of(payload.batch()->commands, touches);
+}
+
 }  // namespace
 
 // Membership decrees and marks are never deferred, because a move or a check waits for them. A
@@ -37,7 +48,8 @@ void Applier::OnChosen(std::vector<consensus::ChosenDecree>&& chosen) {
     marks = marks || mark;
     only_commands = only_commands && decree.decree.kind == consensus::DecreeKind::kCommandBatch;
     unapplied_bytes_ += consensus::SizeOf(decree.decree);
-    unapplied_.push_back({std::move(decree), mark});
+    const bool ends_run = mark || HoldsTouch(decree.decree);
+    unapplied_.push_back({std::move(decree), ends_run});
   }
   const consensus::Role role = replica_.role();
   if (!kv_ || (role == consensus::Role::kLeader && !only_commands)) return ApplyWaiting();
@@ -80,7 +92,8 @@ void Applier::ApplyReady() {
     if (!IsReady(0) || (yielding_ && next > std::max(blocking_through_, no_yield_through_))) break;
     const std::size_t bytes_before = unapplied_bytes_;
     const std::vector<consensus::ChosenDecree> run = TakeRun();
-    const bool full = run.size() == kMaxRun || bytes_before - unapplied_bytes_ >= kMaxRunBytes;
+    const bool full = run.size() == kMaxRun || bytes_before - unapplied_bytes_ >= kMaxRunBytes ||
+                      (IsReady(0) && HoldsTouch(run.back().decree));
     ApplyRun(run);
     if (full && IsReady(0) && run.back().slot >= no_yield_through_) Yield();
   }
@@ -154,9 +167,9 @@ std::vector<consensus::ChosenDecree> Applier::TakeRun() {
   std::vector<consensus::ChosenDecree> run;
   run.reserve(std::min(unapplied_.size(), kMaxRun));
   const std::size_t bytes_before = unapplied_bytes_;
-  for (bool mark = false; !mark && run.size() < kMaxRun && IsReady(0);) {
+  for (bool ended = false; !ended && run.size() < kMaxRun && IsReady(0);) {
     if (bytes_before - unapplied_bytes_ >= kMaxRunBytes) break;
-    mark = unapplied_.front().mark;
+    ended = unapplied_.front().ends_run;
     run.push_back(std::move(unapplied_.front().chosen));
     unapplied_.pop_front();
     unapplied_bytes_ -= consensus::SizeOf(run.back().decree);

@@ -61,7 +61,7 @@ class Applier {
  private:
   struct Waiting {
     consensus::ChosenDecree chosen;
-    bool mark = false;
+    bool ends_run = false;
     std::size_t pending_reads = 0;
   };
 

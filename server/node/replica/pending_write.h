@@ -53,6 +53,7 @@ struct WriteReply {
 struct PendingWrite {
   EncodedCommand command;
   WriteReply reply;
+  std::size_t touched_bytes = 0;  // of the values that it writes again, roughly
 };
 
 }  // namespace decree::node

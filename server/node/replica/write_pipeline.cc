@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/api/limits.h"
 #include "kv/api/payload.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
@@ -26,6 +27,18 @@ std::size_t CountExpiringPuts(const CommandView& command) {
   std::size_t puts = command.ttl_ms != 0 ? 1 : 0;
   for (const BatchOpView& op : command.ops) puts += op.ttl_ms != 0 ? 1 : 0;
   return puts;
+}
+
+// A touch is a small command that may write a large value.
+std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& machine) {
+  constexpr std::size_t kAssumedOnDisk = kMaxValueBytes / 16;
+  std::size_t bytes = 0;
+  for (const BatchOpView& op : command.ops) {
+    if (op.kind != BatchOpKind::kTouch) continue;
+    const Result<RowHead> head = machine.TryHead(op.key);
+    bytes += head ? head->value_bytes : kAssumedOnDisk;
+  }
+  return std::min(bytes, kMaxBatchReadBytes);
 }
 
 }  // namespace
@@ -61,6 +74,7 @@ void WritePipeline::Write(PendingWrite&& write) {
     return write.reply.Send(context_.Busy("the disk of this shard's leader cannot keep up"));
   }
   stalled_since_.reset();
+  if (kv_) write.touched_bytes = TouchedBytes(*write.command, *kv_);
   if (!queue_.Push(std::move(write))) {
     // NOLINTNEXTLINE(bugprone-use-after-move): a failed Push leaves its argument intact.
     return write.reply.Send(context_.Busy("too many writes are waiting for this shard"));

@@ -10,14 +10,14 @@ namespace decree::node {
 namespace {
 
 // A sender may pad its numbers, so the encoding can exceed the bound of its fields.
-std::size_t QueuedBytes(const EncodedCommand& command) {
-  return std::max(SizeBound(*command), command.bytes().size());
+std::size_t QueuedBytes(const PendingWrite& write) {
+  return std::max(SizeBound(*write.command), write.command.bytes().size()) + write.touched_bytes;
 }
 
 }  // namespace
 
 bool WriteQueue::Push(PendingWrite&& write) {
-  const std::size_t bytes = QueuedBytes(write.command);
+  const std::size_t bytes = QueuedBytes(write);
   if (waiting_bytes_ + bytes > kMaxWaitingBytes) return false;
   waiting_bytes_ += bytes;
   waiting_.push_back(std::move(write));
@@ -28,10 +28,9 @@ WriteQueue::BatchSize WriteQueue::NextBatch(std::size_t max_commands) const {
   BatchSize batch;
   std::size_t queued = 0;
   for (; batch.commands < std::min(waiting_.size(), max_commands); ++batch.commands) {
-    const EncodedCommand& command = At(batch.commands);
-    queued += QueuedBytes(command);
+    queued += QueuedBytes(waiting_[batch.commands]);
     if (batch.commands > 0 && queued > kMaxBatchBytes) break;
-    batch.bytes += command.bytes().size();
+    batch.bytes += At(batch.commands).bytes().size();
   }
   return batch;
 }
@@ -41,7 +40,7 @@ void WriteQueue::Opened(std::size_t commands, Slot slot, Blob payload, Instant n
   open_.push_back({slot, std::move(payload), {}, now});
   open_.back().replies.reserve(commands);
   for (; commands > 0; --commands) {
-    waiting_bytes_ -= QueuedBytes(waiting_.front().command);
+    waiting_bytes_ -= QueuedBytes(waiting_.front());
     open_.back().replies.push_back(std::move(waiting_.front().reply));
     waiting_.pop_front();
   }

@@ -130,6 +130,7 @@ class HostNode : public HostEnv {
   bool refuses_snapshots = false;
   Errc snapshot_refusal = Errc::kUnavailable;
   bool refuses_chunks = false;
+  int chunks_to_lose = 0;  // requests for them
   void ForgetSnapshots() { snapshots_.Clear(); }
   std::size_t snapshots_open() const { return snapshots_.open(); }
 
@@ -309,7 +310,9 @@ inline void HostNode::Call(NodeId to, Channel, RpcRequest request, RpcReply repl
       [cluster = cluster_, to, request = std::move(request), reply = std::move(reply)] {
         HostNode& target = *cluster->nodes().at(to);
         if (target.cut_off) return reply({Errc::kUnavailable, "cut off", {}, {}, {}, 0, {}});
-        if (target.deaf) {
+        const bool lost = request.method == Method::kSnapshotRead && target.chunks_to_lose > 0;
+        target.chunks_to_lose -= lost ? 1 : 0;
+        if (target.deaf || lost) {
           const auto late = cluster->executor().Now() + milliseconds(request.timeout_ms);
           return cluster->executor().RunAt(late, [reply] {
             reply({Errc::kOutcomeUnknown, "no answer", {}, {}, {}, 0, {}});

@@ -72,6 +72,29 @@ TEST_F(FollowerApplyTest, ABacklogIsAppliedInSeveralTasks) {
   }
 }
 
+TEST_F(FollowerApplyTest, ABacklogOfTouchesIsWrittenOneSlotAtATime) {
+  HostNode& node = cluster.Follower();
+  Verdict(cluster.Put("a", std::string(400'000, 'v')));
+  cluster.executor().RunFor(100ms);
+  node.cut_off = true;
+  ShardHost* leader = cluster.AwaitLeader();
+  for (int i = 0; i < 20; ++i) {
+    Command touch;
+    touch.kind = CommandKind::kBatch;
+    touch.ops.push_back({.kind = BatchOpKind::kTouch, .key = "a"});
+    leader->Write(touch, [](const RpcResponse&) {});
+    cluster.executor().RunFor(5ms);
+  }
+  node.cut_off = false;
+  Slot applied = node.host->facts().applied;
+  ASSERT_GE(leader->facts().applied.value, applied.value + 10);
+  ASSERT_TRUE(cluster.executor().RunUntil([&] {
+    const Slot before = std::exchange(applied, node.host->facts().applied);
+    EXPECT_LE(applied.value - before.value, 1U);
+    return applied >= leader->facts().applied;
+  }));
+}
+
 TEST_F(FollowerApplyTest, TheNextExpiryIsFoundInTheBackground) {
   for (std::uint32_t id = 1; id <= 3; ++id) cluster.node(id).cold = true;
   ShardHost* leader = cluster.AwaitLeader();

@@ -439,6 +439,15 @@ TEST_F(FollowerSnapshotsTest, AFollowerThatRefusesIsReplacedByTheLeader) {
   EXPECT_TRUE(Serving().empty());
 }
 
+TEST_F(ShardHostSnapshotsTest, ALostChunkIsRequestedAgainSoon) {
+  HostNode& learner = LearnerTakesASnapshot();
+  for (auto& [id, node] : cluster_.nodes()) node->chunks_to_lose = 1;
+  const Slot last = Source().host->facts().applied;
+  EXPECT_TRUE(cluster_.executor().RunUntil(
+      [&] { return learner.host && learner.host->facts().applied >= last; }, 1500ms));
+  EXPECT_EQ(Source().chunks_to_lose, 0);
+}
+
 // Small messages pass between them and the target, and nothing larger.
 TEST_F(FollowerSnapshotsTest, FollowersThatSendNoRowsAreReplacedByTheLeader) {
   for (auto& [id, node] : cluster_.nodes()) node->refuses_chunks = node.get() != &Source();

@@ -54,7 +54,8 @@ void WatchJudge::Took(Reader& reader, const WatchItem& item) {
   if (known && write->second.hash != HashOfWrite(put, item.key, item.value)) {
     world_.Fail(who + " was told something else than " + Words(write->second));
   }
-  if (!known && (put || !item.key.starts_with("ttl"))) {
+  const bool expires = item.key.starts_with("ttl") || item.key == "lock";
+  if (!known && (put || !expires)) {
     world_.Fail(who + " was told of a write of " + item.key + " that nobody made");
   }
   if (item.version <= reader.told[shard]) return;  // again

@@ -27,20 +27,16 @@ Nanos World::Between(Nanos low, Nanos high) {
       random_.Between(static_cast<std::uint64_t>(low), static_cast<std::uint64_t>(high)));
 }
 
-bool World::Later(const Event& a, const Event& b) {
-  return std::pair(a.when, a.order) > std::pair(b.when, b.order);
+void World::Push(Entry entry) {
+  heap_.push_back(std::move(entry));
+  std::push_heap(heap_.begin(), heap_.end());
 }
 
-void World::Push(Event event) {
-  heap_.push_back(std::move(event));
-  std::push_heap(heap_.begin(), heap_.end(), Later);
-}
-
-World::Event World::Pop() {
-  std::pop_heap(heap_.begin(), heap_.end(), Later);
-  Event event = std::move(heap_.back());
+World::Entry World::Pop() {
+  std::pop_heap(heap_.begin(), heap_.end());
+  Entry entry = std::move(heap_.back());
   heap_.pop_back();
-  return event;
+  return entry;
 }
 
 void World::At(Nanos when, EventKind kind, std::shared_ptr<Life> life, ActorId actor, Task task,
@@ -48,7 +44,9 @@ void World::At(Nanos when, EventKind kind, std::shared_ptr<Life> life, ActorId a
   if (life && !life->alive) return;
   when = std::max(when, now_);
   if (kind == EventKind::kTimer) source = kTimers;
-  Push({when, when, ++order_, kind, actor, std::move(life), std::move(task), source});
+  Push({when, ++order_,
+        std::make_unique<Event>(
+            Event{when, kind, actor, std::move(life), std::move(task), source})});
 }
 
 void World::After(Nanos delay, Task task) {
@@ -57,11 +55,13 @@ void World::After(Nanos delay, Task task) {
 
 void World::End(Life& life) {
   life.alive = false;
-  std::vector<Event> dead;
-  std::vector<Event> kept;
-  for (Event& event : heap_) (event.life.get() == &life ? dead : kept).push_back(std::move(event));
+  std::vector<Entry> dead;
+  std::vector<Entry> kept;
+  for (Entry& entry : heap_) {
+    (entry.event->life.get() == &life ? dead : kept).push_back(std::move(entry));
+  }
   heap_ = std::move(kept);
-  std::make_heap(heap_.begin(), heap_.end(), Later);
+  std::make_heap(heap_.begin(), heap_.end());
   Trace("end of life", life.machine, life.generation, dead.size());
 }
 
@@ -69,35 +69,35 @@ void World::End(Life& life) {
 void World::Pause(Life& life, Nanos until) {
   life.paused_until = until;
   life.wake_dice = random_.Next();
-  for (Event& event : heap_) {
-    if (event.life.get() == &life) event.when = std::max(now_, event.due);
+  for (Entry& entry : heap_) {
+    if (entry.event->life.get() == &life) entry.when = std::max(now_, entry.event->due);
   }
-  std::make_heap(heap_.begin(), heap_.end(), Later);
+  std::make_heap(heap_.begin(), heap_.end());
 }
 
 void World::Hurry(const Life& life, Nanos by) {
-  for (Event& event : heap_) {
-    if (event.life.get() != &life || event.kind != EventKind::kTimer) continue;
-    event.when = std::max(now_, event.when - by);
-    event.due = event.when;
+  for (Entry& entry : heap_) {
+    if (entry.event->life.get() != &life || entry.event->kind != EventKind::kTimer) continue;
+    entry.when = std::max(now_, entry.when - by);
+    entry.event->due = entry.when;
   }
-  std::make_heap(heap_.begin(), heap_.end(), Later);
+  std::make_heap(heap_.begin(), heap_.end());
 }
 
 bool World::Step() {
   if (heap_.empty()) return false;
-  Event event = Pop();
-  now_ = std::max(now_, event.when);
-  const Life* life = event.life.get();
+  Entry entry = Pop();
+  now_ = std::max(now_, entry.when);
+  const Life* life = entry.event->life.get();
   if (life && life->paused_until + Life::kLongestWaking > now_) {
-    const Nanos woken = life->WakesFor(event.source);
+    const Nanos woken = life->WakesFor(entry.event->source);
     if (woken > now_) {
-      event.when = woken;  // keeps its place in the order
-      Push(std::move(event));
+      entry.when = woken;  // keeps its place in the order
+      Push(std::move(entry));
       return true;
     }
   }
-  Run(event);
+  Run(*entry.event);
   return true;
 }
 

@@ -99,17 +99,23 @@ class World {
  private:
   struct Event {
     Nanos due = 0;
-    Nanos when = 0;  // later than due while its process is stopped
-    std::uint64_t order = 0;
     EventKind kind = EventKind::kTask;
     ActorId actor = 0;
     std::shared_ptr<Life> life;
     Task task;
     std::uint64_t source = kNoSource;
   };
-  static bool Later(const Event& a, const Event& b);
-  void Push(Event event);
-  Event Pop();
+  // Small, because sifting the heap is the most frequent step of a run.
+  struct Entry {
+    Nanos when = 0;  // later than due while its process is stopped
+    std::uint64_t order = 0;
+    std::unique_ptr<Event> event;
+    bool operator<(const Entry& other) const {  // the earliest is on top
+      return when != other.when ? when > other.when : order > other.order;
+    }
+  };
+  void Push(Entry entry);
+  Entry Pop();
   void Run(Event& event);
   void Fold(std::uint64_t word);
 
@@ -124,7 +130,7 @@ class World {
   ActorId last_actor_ = 0;
   ActorId actor_ = 0;
   Nanos spent_ = 0;
-  std::vector<Event> heap_;
+  std::vector<Entry> heap_;
   std::vector<std::string> failures_;
 };
 

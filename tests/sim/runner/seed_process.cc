@@ -25,7 +25,7 @@ constexpr rlim_t kMaxProcessorSeconds = 1'800;
 // back costs a fifth less processor time (6.3 s against 5.1 s for 20 seeds). Read by glibc at exec.
 constexpr char kHeapTunables[] =
     "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16000000:glibc.malloc.trim_threshold=1000000000:"
-    "glibc.malloc.mmap_threshold=1000000000";
+    "glibc.malloc.mmap_threshold=1000000000:glibc.malloc.tcache_count=10000";
 
 std::string HowItEnded(int status) {
   if (WIFSIGNALED(status)) {

@@ -1,6 +1,7 @@
 #include "tests/sim/runner/seed_run.h"
 
 #include <algorithm>
+#include <set>
 
 #include "tests/sim/checkers/damaged_move.h"
 #include "tests/sim/checkers/final_checks.h"
@@ -136,14 +137,21 @@ LoadOptions WithTransactions(LoadOptions load, std::uint64_t seed) {
   transactions.accounts = random.Between(2, 8);
   transactions.lists = random.Between(2, 6);
   transactions.timeout = milliseconds(random.Between(300, 4'000));
-  if (random.Chance(0.5)) transactions.backups = 0.1;
+  if (random.Chance(0.7)) transactions.backups = 0.1;
   if (random.Chance(0.5)) transactions.extra_steps = 0.1;
+  return load;
+}
+
+LoadOptions WithRangesAndLocks(LoadOptions load, std::uint64_t seed) {
+  Random random(seed ^ 0x72616e676573);
+  load.ranges = random.Chance(0.3);
+  load.locks = random.Chance(0.6);
   return load;
 }
 
 LoadOptions LoadOf(Random& random, std::uint64_t seed) {
   const LoadOptions load = WithKeyedWrites(WithBatches(DrawLoad(random), seed), seed);
-  return WithTransactions(WithManyReads(load, seed), seed);
+  return WithRangesAndLocks(WithTransactions(WithManyReads(load, seed), seed), seed);
 }
 
 // Their answers are kept for longer than anything is repeated, and for less than the silence of
@@ -213,6 +221,13 @@ ClusterOptions WithDiskReads(ClusterOptions options, std::uint64_t seed) {
   return options;
 }
 
+// And caches of row heads that hold only a few keys.
+ClusterOptions WithSmallCaches(ClusterOptions options, std::uint64_t seed) {
+  Random random(seed ^ 0x636163686573);
+  if (random.Chance(0.6)) options.memory.head_cache_bytes = random.Below(1'000);
+  return options;
+}
+
 // And how snapshots travel: in chunks or with the answer, from followers or from leaders only.
 ClusterOptions WithSnapshots(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x736e617073686f74);
@@ -252,7 +267,7 @@ ClusterOptions OptionsOf(Random& random, const RunOptions& run) {
   options = WithHistory(WithSnapshots(std::move(options), run.seed), run.seed);
   options = WithDiskReads(WithAnswers(std::move(options), run.seed), run.seed);
   options = WithUpgrade(WithAnnouncements(std::move(options), run.seed), run.seed);
-  return WithMixedLeases(std::move(options), run.seed);
+  return WithSmallCaches(WithMixedLeases(std::move(options), run.seed), run.seed);
 }
 
 // Swarm: a seed has some kinds of faults, not all, so that rare combinations get their turn. The
@@ -312,6 +327,16 @@ MachineId DrawMachines(Random& random, const ClusterOptions& options) {
   return static_cast<MachineId>(random.Chance(0.15) ? random.Between(1, 2) : random.Between(3, 5));
 }
 
+// What a lock's lease assumes (decree/lock.h): no machine is suspended, and most clocks are right.
+bool KeepsTime(const ClusterOptions& options, MachineId machines, const FaultPlan& plan) {
+  std::set<MachineId> wrong_clocks;
+  for (const PlannedFault& fault : plan) {
+    if (fault.kind == Fault::kSuspend) return false;
+    if (fault.kind == Fault::kWallJump) wrong_clocks.insert(fault.machine);
+  }
+  return options.max_wall_skew_ms == 0 && wrong_clocks.size() <= (machines > 3 ? 1 : 0);
+}
+
 Nanos DrawLength(Random& random, bool small) {
   return static_cast<Nanos>(small ? random.Between(4, 12) : random.Between(60, 70)) * kSeconds;
 }
@@ -333,6 +358,7 @@ class Run {
                                Random(seed_ ^ 0x6661756c7473))),
         plan_(Subset(whole_plan_, options.faults)),
         lively_(draw_.Chance(0.9)) {
+    if (!KeepsTime(cluster_.options(), machines_, whole_plan_)) load_.LeaveOutLocks();
     faults_.silence = [this](Nanos until) { load_.BeSilentUntil(until); };
     faults_.surge = [this](MachineId at, ShardId shard) { load_.Surge(at, shard, kSurge); };
   }
@@ -452,6 +478,9 @@ class Run {
                      {"keys that expire", load_.expiries_judged()},
                      {"pairs written by batches", load_.pairs_judged()},
                      {"writes sent again", load_.repeats_judged()},
+                     {"scans of ranges", load_.range_judge().scans_judged()},
+                     {"counts and deletes of ranges", load_.range_judge().counts_judged()},
+                     {"grants of a lock", load_.locks_judged()},
                      {"events of watches", watchers_.judged()},
                      {"transaction steps", applied.intents().judged()},
                      {"younger holders aborted", holders_aborted_}});

@@ -13,7 +13,8 @@ Result<std::unique_ptr<store::Disk>> OpenRocksDisk(RocksDiskOptions options) {
   disk.path = options.path;
   disk.segment_bytes = std::uint64_t{64} << 10;
   disk.log_goal_bytes = options.log_goal_bytes;
-  disk.block_cache_bytes = std::uint64_t{4} << 20;
+  disk.block_cache_bytes = options.block_cache_bytes;
+  disk.lazy = options.lazy;
   disk.max_reserve_file_bytes = std::uint64_t{4} << 10;
   disk.open_files = 4096;
   disk.files = MakeSimFiles(options.fs);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/api/transaction.h"
+#include "kv/state/kv_rows.h"
 
 namespace decree::sim {
 namespace {
@@ -34,10 +35,11 @@ BankLoad::BankLoad(TransactionClient& client, std::size_t accounts)
 }
 
 void BankLoad::StartAny() {
-  const std::uint64_t kind = client_.random().Below(10);
+  const std::uint64_t kind = client_.random().Below(12);
   if (kind < 4) return TransferByAdds();
   if (kind < 6) return TransferByVersions();
-  kind < 7 ? RewriteOneAccount() : ReadAll();
+  if (kind < 8) return CloseAccount();
+  kind < 9 ? RewriteOneAccount() : ReadAll();
 }
 
 // Amounts are unique, so that the log shows an add that is executed twice.
@@ -86,6 +88,20 @@ void BankLoad::TransferByVersions() {
                      .condition = Unchanged(read.command.ops.at(i).version)});
     }
     Transfer(changes, std::move(ops));
+  });
+}
+
+// So that reads meet accounts that are absent, and that come and go between their two rounds.
+void BankLoad::CloseAccount() {
+  const std::vector<std::string> accounts = client_.Pick(accounts_, 2, 2);
+  client_.Send(BatchOfGets(accounts), [this, accounts](const OperationResult& read) {
+    if (read.code != Errc::kOk) return;
+    const std::int64_t balance = BalanceOf(read.command.values.at(0));
+    Transfer({{accounts[0], -balance}, {accounts[1], balance}},
+             {{.kind = BatchOpKind::kDelete,
+               .key = accounts[0],
+               .condition = Unchanged(read.command.ops.at(0).version)},
+              {.kind = BatchOpKind::kAdd, .key = accounts[1], .value = std::to_string(balance)}});
   });
 }
 
@@ -155,22 +171,25 @@ void BankLoad::StartBackup() {
     for (const txn::FenceState& state : FenceStatesOf(results)) {
       backup.fenced_since.push_back(state.since);
     }
-    backup.fenced_since.empty() ? EndBackup(backup, {}) : Drain(backup);
+    backup.fenced_since.empty() ? Lift(backup) : Drain(backup);
   });
 }
 
 void BankLoad::Drain(const Backup& backup) {
   Fence(backup, client_.random().Between(60, 600), [this, backup](const Results& results) {
     const std::vector<txn::FenceState> states = FenceStatesOf(results);
-    if (states.empty() || backup.polls == kMaxDrainPolls) return EndBackup(backup, {});
+    if (states.empty() || backup.polls == kMaxDrainPolls) return Lift(backup);
     const auto drained = [](const txn::FenceState& state) { return state.intents == 0; };
-    if (std::ranges::all_of(states, drained)) return Copy(backup);
-    Drain({backup.id, backup.fenced_since, backup.polls + 1});
+    if (!std::ranges::all_of(states, drained)) {
+      return Drain({backup.id, backup.fenced_since, backup.polls + 1});
+    }
+    const bool readable = client_.cluster().options().storage == Storage::kMemory;
+    readable&& client_.random().Chance(0.8) ? CopyFiles(backup) : CopyPages(backup);
   });
 }
 
 // One page stands for the checkpoint of a shard.
-void BankLoad::Copy(const Backup& backup) {
+void BankLoad::CopyPages(const Backup& backup) {
   const auto scan_accounts = [](ShardId shard) {
     Operation scan;
     scan.kind = OperationKind::kScan;
@@ -178,22 +197,66 @@ void BankLoad::Copy(const Backup& backup) {
     scan.scan.prefix = kAccountPrefix;
     return scan;
   };
-  AskEveryShard(scan_accounts, [this, backup](const Results& pages) { EndBackup(backup, pages); });
+  AskEveryShard(scan_accounts, [this, backup](const Results& pages) {
+    Lift(backup, [this, pages](bool held) {
+      Amounts balances;
+      for (const OperationResult& page : pages) {
+        if (!held || page.code != Errc::kOk || !page.scan.complete) return;
+        for (const ScanRow& row : page.scan.rows) balances[row.key] = BalanceOf(row.value);
+      }
+      ++backups_judged_;
+      judge_.SawAll("a backup", balances);
+    });
+  });
 }
 
-void BankLoad::EndBackup(const Backup& backup, const Results& pages) {
-  Fence(backup, 0, [this, backup, pages](const Results& results) {
-    backing_up_ = false;
-    const bool held = std::ranges::equal(FenceStatesOf(results), backup.fenced_since, {},
-                                         &txn::FenceState::since);
-    if (pages.empty() || !held) return;
-    Amounts balances;
-    for (const OperationResult& page : pages) {
-      if (page.code != Errc::kOk || !page.scan.complete) return;
-      for (const ScanRow& row : page.scan.rows) balances[row.key] = BalanceOf(row.value);
+// The files are read after the fence is lifted, while transfers go on.
+void BankLoad::CopyFiles(const Backup& backup) {
+  const ClusterOptions& cluster = client_.cluster().options();
+  const bool two_steps = cluster.format_level >= kFormatLevel3 && client_.random().Chance(0.8);
+  Copies copies;
+  for (std::uint32_t shard = 0; shard < cluster.shards; ++shard) {
+    copies.push_back(std::make_shared<ShardCopy>(client_, ShardId{shard}, two_steps));
+  }
+  ForEachCopy(copies, &ShardCopy::Freeze, 60 * kMillis, [this, backup, copies] {
+    Lift(backup, [this, copies](bool held) {
+      ForEachCopy(copies, &ShardCopy::Read, 2 * kSeconds, [this, copies, held] {
+        if (held) JudgeCopies(copies);
+      });
+    });
+  });
+}
+
+void BankLoad::ForEachCopy(const Copies& copies, void (ShardCopy::*step)(const Task&), Nanos within,
+                           const Task& done) {
+  const Task ended = [pending = std::make_shared<std::size_t>(copies.size()), done] {
+    if (--*pending == 0) done();
+  };
+  for (const std::shared_ptr<ShardCopy>& copy : copies) {
+    client_.After(client_.world().Between(0, within), [=] { (*copy.*step)(ended); });
+  }
+}
+
+void BankLoad::JudgeCopies(const Copies& copies) {
+  Amounts balances;
+  for (const std::shared_ptr<ShardCopy>& copy : copies) {
+    const std::unique_ptr<store::RowView> rows = copy->Rows();
+    if (!rows) return;
+    for (const std::string& account : accounts_) {
+      const std::optional<std::string> row = *rows->Get(store::DataKey(account));
+      if (row) balances[account] += BalanceOf(std::string(store::ParseDataValue(*row)->value));
     }
-    ++backups_judged_;
-    judge_.SawAll("a backup", balances);
+  }
+  ++copies_judged_;
+  judge_.SawAll("the files of a backup", balances);
+}
+
+void BankLoad::Lift(const Backup& backup, const std::function<void(bool)>& done) {
+  Fence(backup, 0, [this, backup, done](const Results& results) {
+    backing_up_ = false;
+    if (!done) return;
+    done(std::ranges::equal(FenceStatesOf(results), backup.fenced_since, {},
+                            &txn::FenceState::since));
   });
 }
 

@@ -4,10 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "tests/sim/checkers/bank_judge.h"
+#include "tests/sim/workload/shard_copy.h"
 #include "tests/sim/workload/transaction_client.h"
 
 namespace decree::sim {
@@ -24,10 +26,12 @@ class BankLoad {
   const std::vector<std::string>& accounts() const { return accounts_; }
   std::uint64_t totals_judged() const { return judge_.judged(); }
   std::uint64_t backups_judged() const { return backups_judged_; }
+  std::uint64_t copies_judged() const { return copies_judged_; }
 
  private:
   using Results = std::vector<OperationResult>;  // by shard
   using Continuation = std::function<void(const Results&)>;
+  using Copies = std::vector<std::shared_ptr<ShardCopy>>;
   struct Backup {
     std::uint64_t id = 0;
     std::vector<Slot> fenced_since;
@@ -38,20 +42,27 @@ class BankLoad {
   void Transfer(const Amounts& changes, std::vector<BatchOp> ops);
   void TransferByAdds();
   void TransferByVersions();
+  void CloseAccount();
   void RewriteOneAccount();
   void ReadAll();
 
   void AskEveryShard(const std::function<Operation(ShardId)>& request, const Continuation& done);
   void Fence(const Backup& backup, std::uint64_t duration_ms, const Continuation& done);
   void Drain(const Backup& backup);
-  void Copy(const Backup& backup);
-  void EndBackup(const Backup& backup, const Results& pages);
+  void CopyPages(const Backup& backup);
+  void CopyFiles(const Backup& backup);
+  void ForEachCopy(const Copies& copies, void (ShardCopy::*step)(const Task&), Nanos within,
+                   const Task& done);
+  void JudgeCopies(const Copies& copies);
+  // `done` learns whether the fence has held in every shard.
+  void Lift(const Backup& backup, const std::function<void(bool)>& done = nullptr);
 
   TransactionClient& client_;
   BankJudge judge_;
   std::vector<std::string> accounts_;
   bool backing_up_ = false;
   std::uint64_t backups_judged_ = 0;
+  std::uint64_t copies_judged_ = 0;  // backups of files
 };
 
 }  // namespace decree::sim

@@ -50,8 +50,9 @@ Operation AsPage(Operation operation) {
 }
 
 // Makes the scan of one shard a scan of all. Its `scan` field stays, for the checkers.
-void ScanAllShards(Operation& operation, std::size_t max_bytes) {
+void ScanAllShards(Operation& operation, std::size_t max_bytes, bool reverse = false) {
   KeyRange range;
+  range.reverse = reverse;
   range.prefix = operation.scan.prefix;
   range.after = operation.scan.after;
   range.limit = operation.scan.limit;
@@ -111,7 +112,8 @@ Load::Load(Cluster& cluster, History& history, LoadOptions options)
       ttl_judge_(cluster.world()),
       batch_judge_(cluster.world()),
       keyed_writes_(cluster.world(), history),
-      transactions_(cluster, history, options.transactions, AnyOutside()) {
+      transactions_(cluster, history, options.transactions, AnyOutside()),
+      requests_(cluster, history, AnyOutside(), options.timeout) {
   const auto outside = [this] {
     const auto machine = static_cast<MachineId>(kFirstOutsider + outsides_.size());
     outsides_.push_back(std::make_unique<Outside>(cluster_, machine));
@@ -154,6 +156,16 @@ void Load::Start() {
   on_ = true;
   for (const auto& client : clients_) NextTurn(*client);
   transactions_.Start();
+  if (options_.ranges || options_.locks) ScheduleRangesAndLocks();
+}
+
+void Load::ScheduleRangesAndLocks() {
+  requests_.After(world_.Between(0, 250 * kMillis), [this] {
+    if (!on_) return;
+    if (options_.ranges && world_.now() >= silent_until_) ranges_.Step();
+    if (options_.locks && world_.now() >= silent_until_) locks_.Step();
+    ScheduleRangesAndLocks();
+  });
 }
 
 void Load::Stop() {
@@ -170,7 +182,7 @@ bool Load::Idle() const {
   for (const auto& client : clients_) {
     if (client->busy) return false;
   }
-  return transactions_.Idle();
+  return transactions_.Idle() && requests_.under_way() == 0;
 }
 
 std::vector<std::string> Load::Keys() const {
@@ -293,7 +305,7 @@ Operation Load::DrawOfPair(const Client& client) {
     operation.kind = OperationKind::kScan;
     operation.shard = ShardOf(tag, cluster_.options().shards);
     operation.scan.prefix = tag;
-    if (random.Chance(0.5)) ScanAllShards(operation, kMaxScanBytes);
+    if (random.Chance(0.5)) ScanAllShards(operation, kMaxScanBytes, random.Chance(0.5));
     return operation;
   }
   operation.kind = OperationKind::kBatch;
@@ -443,6 +455,7 @@ void Load::Send(Client& client, const Operation& operation) {
                      judged = std::move(judged)](OperationResult result) {
     if (!life->alive) return;  // a process that died tells nobody
     if (!judged.keys.empty()) MakePage(judged.keys, result);
+    if (judged.range && judged.range->reverse) std::ranges::reverse(result.scan.rows);
     NoteAnswer(handle, judged, result);
     if (client.ttl) {
       // Clients are told wall-clock times, and the judge goes by replicated time.

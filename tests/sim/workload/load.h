@@ -14,6 +14,8 @@
 #include "tests/sim/env/cluster.h"
 #include "tests/sim/workload/history.h"
 #include "tests/sim/workload/keyed_writes.h"
+#include "tests/sim/workload/lock_load.h"
+#include "tests/sim/workload/range_load.h"
 #include "tests/sim/workload/transaction_load.h"
 
 namespace decree::sim {
@@ -39,6 +41,8 @@ struct LoadOptions {
   double keyed = 0;    // share of the writes that have an idempotency key, and are sent again
   double crossing = 0;  // share of the batches on plain keys that may span shards
   TransactionOptions transactions;
+  bool ranges = false;  // RangeLoad
+  bool locks = false;   // LockLoad
 };
 
 class Load {
@@ -48,6 +52,7 @@ class Load {
 
   void Start();
   void Stop();  // no new operations
+  void LeaveOutLocks() { options_.locks = false; }
   void BeSilentUntil(Nanos when);
   // A crowd at one door writes to one shard, all within `within`, each of them once.
   void Surge(MachineId door, ShardId shard, Nanos within);
@@ -58,6 +63,8 @@ class Load {
   std::uint64_t pairs_judged() const { return batch_judge_.judged(); }
   std::uint64_t repeats_judged() const { return keyed_writes_.judged(); }
   TransactionLoad& transactions() { return transactions_; }
+  const RangeJudge& range_judge() const { return ranges_.judge(); }
+  std::uint64_t locks_judged() const { return locks_.judged(); }
 
  private:
   class Outside;
@@ -73,6 +80,7 @@ class Load {
     std::uint64_t turn = 0;
   };
 
+  void ScheduleRangesAndLocks();
   void Turn(Client& client);
   void NextTurn(Client& client);
   Nanos WhenAllowed(Nanos when);
@@ -108,6 +116,9 @@ class Load {
   BatchJudge batch_judge_;
   KeyedWrites keyed_writes_;
   TransactionLoad transactions_;
+  TransactionClient requests_;  // of the next two
+  RangeLoad ranges_{requests_};
+  LockLoad locks_{requests_};
   std::vector<std::unique_ptr<Outside>> outsides_;
   std::vector<std::unique_ptr<Client>> clients_;
 };

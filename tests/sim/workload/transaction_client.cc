@@ -115,7 +115,10 @@ void TransactionClient::SendOnce(const Operation& operation, const Done& done) {
   const std::optional<MachineId> door = cluster_.AnyUp();
   if (!door) return finish({.code = Errc::kUnavailable});
   const std::shared_ptr<Life> life = cluster_.node(*door).life();
-  Supervise(life, answered, finish);
+  // These have the whole timeout for each of their requests.
+  const bool paged =
+      operation.kind == OperationKind::kCount || operation.kind == OperationKind::kDeleteRange;
+  Supervise(life, answered, timeout_.count() * (paged ? 10 : 1) + 2 * kSeconds, finish);
   cluster_.Start(*door, operation, [life, finish](const OperationResult& result) {
     if (life->alive) finish(result);
   });
@@ -123,12 +126,12 @@ void TransactionClient::SendOnce(const Operation& operation, const Done& done) {
 
 // A request that came while its node was paused begins when the node goes on.
 void TransactionClient::Supervise(const std::shared_ptr<Life>& life,
-                                  const std::shared_ptr<bool>& answered, const Done& finish) {
-  const Nanos max_wait = timeout_.count() + 2 * kSeconds;
+                                  const std::shared_ptr<bool>& answered, Nanos max_wait,
+                                  const Done& finish) {
   world().At(world().now() + max_wait, EventKind::kClient, nullptr, 0, [=, this] {
     if (*answered) return;
     if (life->alive && life->paused_until + max_wait > world().now()) {
-      return Supervise(life, answered, finish);
+      return Supervise(life, answered, max_wait, finish);
     }
     if (life->alive) world().Fail("a transaction was never answered");
     finish({.code = Errc::kOutcomeUnknown});

@@ -1,5 +1,5 @@
-// Sends the requests of the transaction workloads, through a client outside the cluster or through
-// a node. Some get an idempotency key, and are sent again with it.
+// Sends the requests of the transaction, range and lock workloads, through a client outside the
+// cluster or through a node. Some batches get an idempotency key, and are sent again with it.
 #pragma once
 
 #include <cstddef>
@@ -47,7 +47,7 @@ class TransactionClient {
   void SendUntilKnown(const Operation& operation, unsigned earlier_calls, const Done& done);
   void ExpectSameAnswer(const Operation& operation, const OperationResult& first);
   void Supervise(const std::shared_ptr<Life>& life, const std::shared_ptr<bool>& answered,
-                 const Done& finish);
+                 Nanos max_wait, const Done& finish);
 
   Cluster& cluster_;
   History& history_;

@@ -1,0 +1,40 @@
+#include "kv/routing/lock_lease.h"
+
+#include <gtest/gtest.h>
+
+#include "kv/base/time.h"
+
+namespace decree {
+namespace {
+
+constexpr LockLease::Time kAcquired{100s};
+
+TEST(LockLeaseTest, LeavesRoomForTheMarginAndForDrift) {
+  EXPECT_EQ(LockLease::Validity(10s, 1s), 8800ms);
+}
+
+TEST(LockLeaseTest, ARenewalCountsFromItsRequest) {
+  LockLease lease(9s, 0s, kAcquired);
+  EXPECT_EQ(lease.next_renewal(), kAcquired + 3s);
+  lease.OnRenewed(kAcquired + 3s, kAcquired + 8s);
+  EXPECT_TRUE(lease.IsValid(kAcquired + 12s - 1ms));
+  EXPECT_FALSE(lease.IsValid(kAcquired + 12s));
+  EXPECT_EQ(lease.next_renewal(), kAcquired + 6s);
+}
+
+TEST(LockLeaseTest, ALateAnswerRevivesNoLease) {
+  LockLease lease(9s, 0s, kAcquired);
+  lease.OnRenewed(kAcquired + 3s, kAcquired + 9s);
+  EXPECT_FALSE(lease.IsValid(kAcquired + 9s));
+}
+
+TEST(LockLeaseTest, AFailedRenewalIsRepeatedSoonAndExtendsNothing) {
+  LockLease lease(9s, 2s, kAcquired);
+  EXPECT_EQ(lease.next_renewal(), kAcquired + 2s);
+  lease.OnRenewalFailed(kAcquired + 4s);
+  EXPECT_EQ(lease.next_renewal(), kAcquired + 4050ms);
+  EXPECT_EQ(lease.valid_until(), kAcquired + 9s);
+}
+
+}  // namespace
+}  // namespace decree
