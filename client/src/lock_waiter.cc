@@ -124,7 +124,8 @@ Status LockWaiter::AwaitTurn(Clock::time_point deadline, bool contended) {
     const Clock::time_point until =
         held_until->value_or(idle_since + std::min(skip_delay, max_skip_delay));
     if (free && now >= until) {
-      ids.erase(ids.begin(), ids.begin() + ahead);
+      // A shortened wait has not given the others their time to remove the first.
+      ids.erase(ids.begin(), ids.begin() + (skip_delay <= max_skip_delay ? ahead : 1));
       if (Status written = Write(*queue); !IsOkOrOutdated(written)) return written;
     } else if (Status changed = AwaitChange(std::min(until, deadline), free); !changed) {
       return changed;

@@ -1,15 +1,23 @@
 #include "client/src/transact_run.h"
 
+#include <algorithm>
 #include <exception>
 #include <string>
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "kv/base/check.h"
 #include "kv/routing/caller.h"
 
 namespace decree::detail {
+namespace {
+
+constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::hours(24 * 365 * 100);
+constexpr std::chrono::milliseconds kExpiryInterval{20};
+
+}  // namespace
 
 // Carries the calls of one transaction, which come one at a time, and lets go of the client's
 // backend when the transaction has ended.
@@ -55,12 +63,17 @@ class CancellableBackend final : public ClientBackend {
 
 TransactRun::TransactRun(std::shared_ptr<ClientBackend> backend, TransactCall call, Done<void> done)
     : backend_(std::make_shared<CancellableBackend>(std::move(backend))),
+      deadline_(std::chrono::steady_clock::now() + std::min(call.options.timeout, kLongestTimeout)),
       call_(std::move(call)),
       done_(std::move(done)) {
   DECREE_CHECK(call_.options.timeout.count() > 0);
 }
 
 void TransactRun::Cancel() { backend_->Cancel(0); }
+
+bool TransactRun::IsGivenUp() const {
+  return backend_->cancelled() || std::chrono::steady_clock::now() >= deadline_;
+}
 
 void TransactRun::Execute() {
   const Status ended = Transact();
@@ -75,8 +88,8 @@ void TransactRun::Refuse(const Error& error) {
 Status TransactRun::Transact() {
   const Client client(backend_, call_.options.timeout);
   if (backend_->cancelled()) return Error(Errc::kCancelled, "the transaction was cancelled");
-  call_.options.timeout -=
-      std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now() - started_);
+  call_.options.timeout =
+      std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
   if (call_.options.timeout.count() <= 0) {
     return Error(Errc::kDeadlineExceeded,
                  "the transaction timed out behind others; raise TransactOptions::timeout");
@@ -93,18 +106,38 @@ Status TransactRun::Transact() {
 
 bool TransactThreads::Submit(const std::shared_ptr<TransactRun>& run) {
   const std::lock_guard lock(mutex_);
-  if (threads_ < kMaxThreads) {
-    try {
+  try {
+    if (threads_ < kMaxThreads) {
       std::thread([self = shared_from_this()] {
         while (const std::shared_ptr<TransactRun> next = self->Next()) next->Execute();
       }).detach();
       ++threads_;
-    } catch (const std::system_error&) {
-      if (threads_ == 0) return false;
+    } else if (!expiring_) {
+      std::thread([self = shared_from_this()] { self->ExpireWaiting(); }).detach();
+      expiring_ = true;
     }
+  } catch (const std::system_error&) {
+    if (threads_ == 0) return false;
   }
   waiting_.push_back(run);
   return true;
+}
+
+void TransactThreads::ExpireWaiting() {
+  for (bool more = true; more;) {
+    std::this_thread::sleep_for(kExpiryInterval);
+    std::vector<std::shared_ptr<TransactRun>> ended;
+    {
+      const std::lock_guard lock(mutex_);
+      std::erase_if(waiting_, [&](const std::shared_ptr<TransactRun>& run) {
+        if (!run->IsGivenUp()) return false;
+        ended.push_back(run);
+        return true;
+      });
+      more = expiring_ = !waiting_.empty();
+    }
+    for (const std::shared_ptr<TransactRun>& run : ended) run->Execute();
+  }
 }
 
 std::shared_ptr<TransactRun> TransactThreads::Next() {

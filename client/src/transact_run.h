@@ -25,6 +25,8 @@ class TransactRun : public Run {
   // Blocks until the transaction has ended, destroys the function, then calls `done`. Call once.
   void Execute();
   void Refuse(const Error& error);  // instead of Execute
+  // Cancelled or overdue: Execute will not call the function.
+  bool IsGivenUp() const;
   // The function's next read fails, or the commit does.
   void Cancel() override;
   void Close() override { Cancel(); }
@@ -33,7 +35,7 @@ class TransactRun : public Run {
   Status Transact();
 
   const std::shared_ptr<CancellableBackend> backend_;
-  const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
+  const std::chrono::steady_clock::time_point deadline_;
   TransactCall call_;
   Done<void> done_;
 };
@@ -49,10 +51,12 @@ class TransactThreads : public std::enable_shared_from_this<TransactThreads> {
 
  private:
   std::shared_ptr<TransactRun> Next();  // null: this thread ends
+  void ExpireWaiting();                 // a thread of its own, while all others are busy
 
   std::mutex mutex_;
   std::deque<std::shared_ptr<TransactRun>> waiting_;
   std::size_t threads_ = 0;
+  bool expiring_ = false;
 };
 
 }  // namespace decree::detail

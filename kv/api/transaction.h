@@ -64,6 +64,9 @@ struct Decision {
   DECREE_FIELDS(id, deadline_ms, prepares)
 };
 
+// The detail of kBusy after a wait for a lock. Callers recognise it.
+inline constexpr char kKeyIsLocked[] = "a key is locked by a transaction; retry later";
+
 // For each operation that a message carries, its index in the whole batch.
 using Positions = std::vector<std::uint32_t>;
 

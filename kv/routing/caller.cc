@@ -221,10 +221,10 @@ void Caller::Impl::FailLate(CallerOp& op) {
                                         : "cannot fetch the shard map: " + fetcher->last_error());
   }
   if (reason.code() == Errc::kOk && op.phase == CallerPhase::kNeedsSession) {
-    const CallerShard& shard = shards[op.operation.shard];
-    if (!shard.refusal.empty())
-      reason = Error(Errc::kUnavailable, "cannot open a session: " + shard.refusal);
-    op.refuser = shard.refuser;
+    const SessionPool& pool = session_pools[op.session_pool()];
+    if (!pool.refusal.empty())
+      reason = Error(Errc::kUnavailable, "cannot open a session: " + pool.refusal);
+    op.refuser = pool.refuser;
   }
   // A read that was refused as busy before is most likely waiting for the same reason.
   if (op.attempt > 0 && op.unanswered > 0 && (op.IsWrite() || reason != Errc::kBusy)) {
@@ -250,8 +250,9 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   const auto self = shared_from_this();
   const OperationCallback done = std::move(op.done);
   const bool opens_session = op.opens_session;
-  const ShardId shard = op.operation.shard;
-  if (op.located) result.shard = shard;
+  const SessionPoolId pool = op.session_pool();
+  const bool writes = op.IsWrite();
+  if (op.located) result.shard = pool.shard;
   result.attempts = op.attempt;
   result.redirects = op.redirects;
   alarms->Clear(op.id);
@@ -275,8 +276,8 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
     std::for_each(deletion->parts.rbegin(), deletion->parts.rend(),
                   [this](std::uint64_t part) { Cancel(part); });
   }
-  if (opens_session) OnOpened(shard, result);
-  PumpWaiting(shard);
+  if (opens_session) OnOpened(pool, result);
+  if (writes) PumpWaiting(pool);
   if (bulk) StartPaced();
   if (done) done(std::move(result));
 }

@@ -53,6 +53,18 @@ bool IsFinal(Errc code) { return Judge(code) == Verdict::kFinal; }
 
 namespace {
 
+// A wait for a lock says nothing about the node's load.
+SendWindow::Outcome WindowOutcome(const RpcResponse& response) {
+  const Errc code = response.code;
+  if (code == Errc::kBusy && response.detail != txn::kKeyIsLocked) {
+    return SendWindow::Outcome::kTurnedAway;
+  }
+  if (code == Errc::kOutcomeUnknown) return SendWindow::Outcome::kSilence;
+  const bool refused = code == Errc::kNotLeader || code == Errc::kStaleMap || code == Errc::kBusy ||
+                       code == Errc::kUnavailable || code == Errc::kUnauthorized;
+  return refused ? SendWindow::Outcome::kRefused : SendWindow::Outcome::kDone;
+}
+
 // What people read when nobody had more to say.
 std::string ReasonOf(const CallerOp& op, const RpcResponse& response) {
   if (!response.detail.empty() || response.code != Errc::kNotLeader) return response.detail;
@@ -160,9 +172,9 @@ void Caller::Impl::Send(CallerOp& op) {
                 ticket](RpcResponse response) {
                  const auto self = weak.lock();
                  if (!self) return;
-                 const Errc code = response.code;
+                 const SendWindow::Outcome outcome = WindowOutcome(response);
                  self->OnAnswer(id, attempt, target, std::move(response));
-                 self->ReturnTicket(ticket, code);  // last, so that nothing new overtakes the queue
+                 self->ReturnTicket(ticket, outcome);  // last, so that nothing overtakes the queue
                });
 }
 
@@ -223,8 +235,8 @@ void Caller::Impl::OnAnswer(std::uint64_t id, std::uint64_t attempt, NodeId targ
   if (verdict == Verdict::kFinal) return Fail(*op, FinalRefusal(*op, std::move(response)));
   op->last = Error(response.code, ReasonOf(*op, response));
   if (op->opens_session) {
-    shards[op->operation.shard].refusal = op->last.ToString();
-    shards[op->operation.shard].refuser = op->refuser;
+    session_pools[op->session_pool()].refusal = op->last.ToString();
+    session_pools[op->session_pool()].refuser = op->refuser;
   }
   if (verdict == Verdict::kSessionLost && op->session) op->session->lost = true;
   op->redirects += verdict == Verdict::kFollow || verdict == Verdict::kStaleMap;
@@ -250,6 +262,7 @@ void Caller::Impl::OnRefusal(CallerOp& op, NodeId target, const RpcResponse& res
       return NeedMap(op);
     case Verdict::kBusy:
       SOMETIMES(caller_waits_for_a_busy_node);
+      op.blocked |= op.crosses_shards || response.detail == txn::kKeyIsLocked;
       if (op.NearsItsEnd(executor.Now())) return FailLate(op);
       return PauseOrEnd(op);
     case Verdict::kSessionLost:
@@ -273,7 +286,7 @@ void Caller::Impl::OnResult(CallerOp& op, std::uint64_t attempt, NodeId target,
     if (attempt == op.attempt && op.phase == CallerPhase::kSent) OnSessionLost(op);
     return;
   }
-  if (op.IsWrite() && !op.opens_session) shards[op.operation.shard].reopened = 0;
+  if (op.IsWrite() && !op.opens_session) session_pools[op.session_pool()].reopened = 0;
   if (attempt != op.attempt) SOMETIMES(caller_late_answer_counted);
   op.others_active = response.detail == kOtherClientsActive;
   result.epoch = response.epoch;
@@ -292,7 +305,7 @@ void Caller::Impl::OnSilence(CallerOp& op) {
   ++op.silences;
   op.quick = 0;
   if (op.opens_session) {
-    shards[op.operation.shard].refusal = "no response from node " + ToString(op.target);
+    session_pools[op.session_pool()].refusal = "no response from node " + ToString(op.target);
   }
   ForgetLeader(op, op.target);
   fetcher->FetchInBackground();

@@ -40,7 +40,7 @@ inline constexpr std::uint64_t kMaxOperationBytes = std::uint64_t{256} << 20;
 // How far a shard's sequences run ahead of the oldest unanswered one: well below the results that a
 // shard keeps for a session (store::SessionLimits).
 inline constexpr std::uint64_t kMaxSessionWindow = 1'024;
-inline constexpr std::size_t kMaxSpareSessions = 32;  // of a shard
+inline constexpr std::size_t kMaxSpareSessions = 32;  // of a SessionPool
 
 // The sequences of a session's writes, from the oldest that has no answer.
 class Sequences {
@@ -88,6 +88,17 @@ struct CallerShard {
   NodeId leader;                    // whom to ask first; 0: unknown
   std::optional<Instant> read_at;   // when a leader last served a read
   std::optional<Instant> wrote_at;  // and a write, which may be stuck while reads are not
+};
+
+// Batches across shards have sessions of their own, because they may wait for a lost shard until
+// their timeout, and each would then block a session of the home's other writes.
+struct SessionPoolId {
+  ShardId shard;
+  bool crosses_shards = false;
+  auto operator<=>(const SessionPoolId&) const = default;
+};
+
+struct SessionPool {
   std::shared_ptr<CallerSession> session;
   bool opening = false;             // an operation that opens the session is on its way
   unsigned reopened = 0;            // sessions lost in a row without a write going through
@@ -100,6 +111,9 @@ struct CallerShard {
   // Takes a spare, or leaves `session` null so that a new one is opened.
   void ReplaceBlockedSession();
 };
+
+// Each class has its own window to a node, so that none waits behind another.
+enum class RequestClass : std::uint8_t { kRead, kWrite, kCrossShard, kBlocked };
 
 // Who waits for room on the way to one node.
 struct CallerQueue {
@@ -203,6 +217,14 @@ struct CallerOp {
   bool bulk = false;           // a write that yields to other clients (kv/api/bulk.h)
   bool in_round = false;       // the BulkPacer has let it start
   bool others_active = false;  // by its answer
+  bool blocked = false;        // an attempt has waited in vain for a lock, a fence or a lost shard
+
+  SessionPoolId session_pool() const { return {operation.shard, crosses_shards}; }
+  RequestClass request_class() const {
+    if (blocked) return RequestClass::kBlocked;
+    if (crosses_shards) return RequestClass::kCrossShard;
+    return IsWrite() ? RequestClass::kWrite : RequestClass::kRead;
+  }
 
   // Who is busy so shortly before the end will still be then.
   bool NearsItsEnd(Instant now) const {
@@ -296,16 +318,16 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   bool Enqueue(CallerOp& op, NodeId node);  // false: there is room
   void Dequeue(const CallerOp& op);
   CallerOp* NextOf(const CallerQueue& queue);  // null: nobody waits
-  void ReturnTicket(const CallerTicket& ticket, Errc answer);
+  void ReturnTicket(const CallerTicket& ticket, SendWindow::Outcome outcome);
   void OnLongQueue(CallerOp& op);
 
   // ---- sessions (caller_sessions.cc) ----
   bool BindSession(CallerOp& op);  // false: it waits for one
-  void OpenSession(ShardId shard);  // for the operations that wait
-  void OnOpened(ShardId shard, const OperationResult& result);
+  void OpenSession(SessionPoolId id);  // for the operations that wait
+  void OnOpened(SessionPoolId id, const OperationResult& result);
   void OnSessionLost(CallerOp& op);
   void ReleaseSequence(CallerOp& op);  // it may take another one afterwards
-  void PumpWaiting(ShardId shard);
+  void PumpWaiting(SessionPoolId id);
 
   Executor& executor;
   Courier& courier;
@@ -319,8 +341,8 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   std::uint64_t op_bytes = 0;
   std::size_t watches = 0;  // of ops
   std::unordered_map<ShardId, CallerShard> shards;
-  // By node, and whether for writes: reads do not wait behind them. Never erased.
-  std::map<std::pair<NodeId, bool>, CallerQueue> queues;
+  std::map<SessionPoolId, SessionPool> session_pools;
+  std::map<std::pair<NodeId, RequestClass>, CallerQueue> queues;  // never erased
   std::set<NodeId> answered;      // nodes, with CallerOptions::hedge_first_contact
   Instant per_shard_scans_until;  // a node lacks Method::kScanShards
   BulkPacer pacer;

@@ -7,22 +7,11 @@
 #include "kv/routing/caller_impl.h"
 
 namespace decree {
-namespace {
-
-SendWindow::Outcome WindowOutcome(Errc code) {
-  if (code == Errc::kBusy) return SendWindow::Outcome::kTurnedAway;
-  if (code == Errc::kOutcomeUnknown) return SendWindow::Outcome::kSilence;
-  const bool refused = code == Errc::kNotLeader || code == Errc::kStaleMap ||
-                       code == Errc::kUnavailable || code == Errc::kUnauthorized;
-  return refused ? SendWindow::Outcome::kRefused : SendWindow::Outcome::kDone;
-}
-
-}  // namespace
 
 // A watch is answered when something happens, so it says nothing about the node's load.
 CallerQueue* Caller::Impl::QueueOf(const CallerOp& op, NodeId node) {
   if (options.max_window == 0 || !node || op.IsWatch() || op.opens_session) return nullptr;
-  return &queues.try_emplace({node, op.IsWrite()}, options.max_window).first->second;
+  return &queues.try_emplace({node, op.request_class()}, options.max_window).first->second;
 }
 
 CallerTicket Caller::Impl::TakeTicket(const CallerOp& op, const RpcRequest& request) {
@@ -61,12 +50,12 @@ CallerOp* Caller::Impl::NextOf(const CallerQueue& queue) {
   return late ? &ops.at(*waiting.rbegin()) : &first;
 }
 
-void Caller::Impl::ReturnTicket(const CallerTicket& ticket, Errc answer) {
+void Caller::Impl::ReturnTicket(const CallerTicket& ticket, SendWindow::Outcome outcome) {
   if (ticket.queue == nullptr) return;
   CallerQueue& queue = *ticket.queue;
   const Instant now = executor.Now();
-  queue.window.Ended(now, ticket.sent, ticket.deadline, WindowOutcome(answer), ticket.places);
-  if (answer != Errc::kOutcomeUnknown) queue.heard_at = now;
+  queue.window.Ended(now, ticket.sent, ticket.deadline, outcome, ticket.places);
+  if (outcome != SendWindow::Outcome::kSilence) queue.heard_at = now;
   while (!closed && !queue.window.full()) {
     CallerOp* op = NextOf(queue);
     if (op == nullptr) return;

@@ -1,4 +1,4 @@
-// Sessions, one a shard: opened before the first write, replaced under a new client id when the
+// Sessions, one a pool: opened before the first write, replaced under a new client id when the
 // shard has forgotten it or a waiting write blocks its window. A write keeps its session and
 // sequence through all its attempts: a duplicate of a refused one may still arrive.
 #include <algorithm>
@@ -21,7 +21,7 @@ std::uint64_t DrawClientId(Executor& executor) {
 
 }  // namespace
 
-void CallerShard::ReplaceBlockedSession() {
+void SessionPool::ReplaceBlockedSession() {
   if (!session || !session->Usable() || !session->sequences.IsBlockedByOldest()) return;
   std::erase_if(spares, [](const auto& spare) { return spare->lost; });
   const auto free =
@@ -31,65 +31,67 @@ void CallerShard::ReplaceBlockedSession() {
 }
 
 bool Caller::Impl::BindSession(CallerOp& op) {
-  CallerShard& shard = shards[op.operation.shard];
-  shard.ReplaceBlockedSession();
-  const bool usable = shard.session && shard.session->Usable();
-  if (usable && shard.session->sequences.HasRoom()) {
-    op.session = shard.session;
+  SessionPool& pool = session_pools[op.session_pool()];
+  pool.ReplaceBlockedSession();
+  const bool usable = pool.session && pool.session->Usable();
+  if (usable && pool.session->sequences.HasRoom()) {
+    op.session = pool.session;
     op.sequence = op.session->sequences.Begin();
     return true;
   }
   op.phase = CallerPhase::kNeedsSession;
   SetAlarm(op, kNever);
-  shard.waiting.insert(op.id);
-  if (!usable) OpenSession(op.operation.shard);
+  pool.waiting.insert(op.id);
+  if (!usable) OpenSession(op.session_pool());
   return false;
 }
 
-void Caller::Impl::OpenSession(ShardId number) {
-  CallerShard& shard = shards[number];
-  if (shard.opening || closed) return;
-  if (!shard.session || shard.session->lost) {
+void Caller::Impl::OpenSession(SessionPoolId id) {
+  SessionPool& pool = session_pools[id];
+  if (pool.opening || closed) return;
+  if (!pool.session || pool.session->lost) {
     // A session that was lost is never opened again: a late duplicate of its commands could run.
-    const bool first = !shard.session && shard.spares.empty() && options.client_id != 0;
-    shard.session = std::make_shared<CallerSession>();
-    shard.session->client = first ? options.client_id : DrawClientId(executor);
+    const bool first =
+        !id.crosses_shards && !pool.session && pool.spares.empty() && options.client_id != 0;
+    pool.session = std::make_shared<CallerSession>();
+    pool.session->client = first ? options.client_id : DrawClientId(executor);
   }
-  shard.opening = true;
+  pool.opening = true;
   CallerOp& op = ops[++last_id];
   op.id = last_id;
   op.opens_session = true;
-  op.operation.shard = number;
-  op.session = shard.session;
+  op.operation.shard = id.shard;
+  op.crosses_shards = id.crosses_shards;
+  op.session = pool.session;
   op.deadline = executor.Now() + kOpenPatience;
-  if (const CallerOp* first = shard.waiting.empty() ? nullptr : Find(*shard.waiting.begin())) {
+  if (const CallerOp* first = pool.waiting.empty() ? nullptr : Find(*pool.waiting.begin())) {
     op.operation.timeout = first->operation.timeout;  // for AttemptTimeout
   }
   // Sessions that get lost as soon as they are open: slow down.
-  if (shard.reopened > 1) {
-    op.pauses = shard.reopened;
+  if (pool.reopened > 1) {
+    op.pauses = pool.reopened;
     return Pause(op);
   }
   Advance(op);
 }
 
 // Called when the opening operation has ended, after it left `ops`.
-void Caller::Impl::OnOpened(ShardId number, const OperationResult& result) {
-  CallerShard& shard = shards[number];
-  shard.opening = false;
+void Caller::Impl::OnOpened(SessionPoolId id, const OperationResult& result) {
+  SessionPool& pool = session_pools[id];
+  pool.opening = false;
   if (result.code == Errc::kOk) {
-    shard.session->open = true;
-    shard.session->opened = result.command.version;
-    shard.refusal.clear();
+    pool.session->open = true;
+    pool.session->opened = result.command.version;
+    pool.refusal.clear();
     return;
   }
   SOMETIMES(caller_session_not_opened);
   const bool silent = result.code == Errc::kOutcomeUnknown && result.detail.empty();
-  shard.refusal = silent ? "timed out" : Error(result.code, result.detail).ToString();
-  if (shard.waiting.empty()) return;
-  if (!IsFinal(result.code)) return OpenSession(number);
-  for (const std::uint64_t id : std::set<std::uint64_t>(shard.waiting)) {
-    if (CallerOp* op = Find(id)) Fail(*op, Error(result.code, result.detail));
+  pool.refusal = silent ? "timed out" : Error(result.code, result.detail).ToString();
+  if (pool.waiting.empty()) return;
+  if (!IsFinal(result.code)) return OpenSession(id);
+  for (const std::uint64_t waiter : std::set<std::uint64_t>(pool.waiting)) {
+    if (CallerOp* op = Find(waiter)) Fail(*op, Error(result.code, result.detail));
   }
 }
 
@@ -103,31 +105,30 @@ void Caller::Impl::OnSessionLost(CallerOp& op) {
     SOMETIMES(caller_outcome_lost_with_its_session);
     return Fail(op, Error(Errc::kOutcomeUnknown, "the session expired before a response arrived"));
   }
-  CallerShard& shard = shards[op.operation.shard];
-  if (shard.session == op.session) ++shard.reopened;
+  SessionPool& pool = session_pools[op.session_pool()];
+  if (pool.session == op.session) ++pool.reopened;
   ReleaseSequence(op);
   op.quick = 0;
   Advance(op);
 }
 
 void Caller::Impl::ReleaseSequence(CallerOp& op) {
-  const auto shard = shards.find(op.operation.shard);
-  if (shard != shards.end()) shard->second.waiting.erase(op.id);
+  if (op.phase == CallerPhase::kNeedsSession) session_pools[op.session_pool()].waiting.erase(op.id);
   if (op.sequence == 0) return;
   std::exchange(op.session, nullptr)->sequences.End(std::exchange(op.sequence, 0));
 }
 
-void Caller::Impl::PumpWaiting(ShardId number) {
-  const auto at = shards.find(number);
-  if (at == shards.end()) return;
-  CallerShard& shard = at->second;
-  while (!closed && !shard.waiting.empty()) {
-    shard.ReplaceBlockedSession();
-    if (!shard.session) return OpenSession(number);
-    if (!shard.session->Usable() || !shard.session->sequences.HasRoom()) return;
-    const std::uint64_t id = *shard.waiting.begin();
-    shard.waiting.erase(shard.waiting.begin());
-    if (CallerOp* op = Find(id)) Advance(*op);
+void Caller::Impl::PumpWaiting(SessionPoolId id) {
+  const auto at = session_pools.find(id);
+  if (at == session_pools.end()) return;
+  SessionPool& pool = at->second;
+  while (!closed && !pool.waiting.empty()) {
+    pool.ReplaceBlockedSession();
+    if (!pool.session) return OpenSession(id);
+    if (!pool.session->Usable() || !pool.session->sequences.HasRoom()) return;
+    const std::uint64_t waiter = *pool.waiting.begin();
+    pool.waiting.erase(pool.waiting.begin());
+    if (CallerOp* op = Find(waiter)) Advance(*op);
   }
 }
 

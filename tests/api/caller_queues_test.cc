@@ -1,6 +1,7 @@
 // A Caller whose nodes have more to do than they can.
 #include <gtest/gtest.h>
 
+#include "kv/api/transaction.h"
 #include "kv/routing/send_window.h"
 #include "tests/api/caller_fixture.h"
 
@@ -56,6 +57,47 @@ TEST_F(CallerTest, WritesToACrowdedNodeWaitWithoutASequenceAndTheLateGiveWay) {
   }
   EXPECT_EQ(sent, "012387");
   EXPECT_EQ(results['4']->value().code, Errc::kBusy) << "certainly not applied";
+}
+
+TEST_F(CallerTest, AWriteThatWaitsForALockLeavesTheWindowToOthers) {
+  UseWindow(1);
+  Do(PutOperation("k"));
+  int attempts = 0;
+  courier_.on_call = [&](const SeenCall& call) -> std::optional<RpcResponse> {
+    if (call.command().key != "locked") return Serves(call);
+    if (++attempts > 1) return std::nullopt;
+    return RpcResponse{.code = Errc::kBusy, .detail = txn::kKeyIsLocked};
+  };
+  Start(PutOperation("locked"));
+  executor_.RunFor(100ms);
+  ASSERT_EQ(attempts, 2);
+  const auto other = Start(PutOperation("k"));
+  executor_.RunFor(10ms);
+  EXPECT_TRUE(other->has_value());
+}
+
+// They fill their window, and each is followed by more puts than a session has room for.
+TEST_F(CallerTest, BatchesThatWaitForALostShardDelayNoPut) {
+  UseWindow(4);
+  map_ = MapOf({1, 2, 3}, 1, 2);
+  std::map<ShardId, std::string> keys;
+  for (char key = 'a'; keys.size() < 2; ++key) keys[map_->Locate({&key, 1})] = key;
+  courier_.on_call = [&](const SeenCall& call) -> std::optional<RpcResponse> {
+    if (call.command().kind == CommandKind::kCrossShardBatch) return std::nullopt;
+    return Serves(call);
+  };
+  courier_.delay = 1us;
+  const Operation batch{.kind = OperationKind::kBatch,
+                        .ops = {{.key = keys[ShardId{0}]}, {.key = keys[ShardId{1}]}},
+                        .timeout = 1h};
+  for (int round = 0; round < 6; ++round) {
+    Start(batch);
+    std::shared_ptr<std::optional<OperationResult>> last;
+    for (int i = 0; i < 1'100; ++i) last = Start(PutOperation(keys[ShardId{1}]));
+    executor_.RunFor(10ms);
+    ASSERT_TRUE(last->has_value()) << round;
+  }
+  EXPECT_EQ(courier_.CallsOf(CommandKind::kOpenSession).size(), 2U);
 }
 
 TEST_F(CallerTest, NobodyStaysInTheQueueOfANodeThatHangs) {

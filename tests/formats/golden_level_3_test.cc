@@ -15,12 +15,14 @@
 namespace decree::formats {
 namespace {
 
+constexpr const char* kLevel3Folder = DECREE_TESTDATA "/formats/v3";
+
 void ExpectRecorded(GoldenFile& file, const std::string& name, const std::string& now) {
   EXPECT_EQ(file.Bytes(name, now), now) << name << kAdvice;
 }
 
 TEST(GoldenLevel3Test, TheSameCommandsGiveTheSameApplyHash) {
-  GoldenFile file("../v3/apply_hash.txt");
+  GoldenFile file("apply_hash.txt", kLevel3Folder);
   Command mark = store::MarkCommand();
   mark.value = kHashMark;
   const CommandBatch batch{
@@ -36,7 +38,7 @@ TEST(GoldenLevel3Test, TheSameCommandsGiveTheSameApplyHash) {
 }
 
 TEST(GoldenLevel3Test, CallsCarryValueLimitsAndCuts) {
-  GoldenFile file("../v3/calls.txt");
+  GoldenFile file("calls.txt", kLevel3Folder);
   ExpectRecorded(file, "Prepare",
                  Encode(txn::Prepare{.positions = {1, 2}, .keep_ms = 3, .value_limits = {4, 500}}));
   ExpectRecorded(file, "ReadBatch", Encode(txn::ReadBatch{.positions = {1}, .value_limits = {6}}));
@@ -44,7 +46,7 @@ TEST(GoldenLevel3Test, CallsCarryValueLimitsAndCuts) {
 }
 
 TEST(GoldenLevel3Test, RowsOfWatchedPrefixesAndOfAnUndoFile) {
-  GoldenFile file("../v3/rows.txt");
+  GoldenFile file("rows.txt", kLevel3Folder);
   store::MachineOnDisk replica;
   replica.Reopen(store::HistoryLimits{.bytes = 2'000});
   Command watch = store::WatchCommand();
@@ -60,7 +62,7 @@ TEST(GoldenLevel3Test, RowsOfWatchedPrefixesAndOfAnUndoFile) {
 }
 
 TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {
-  GoldenFile file("../v3/placement.txt");
+  GoldenFile file("placement.txt", kLevel3Folder);
   const rebalance::ChangeLevel3Settings change{{.replicas = 5}, rebalance::MoveVerify::kFull};
   ExpectRecorded(file, "ChangeLevel3Settings", Encode(rebalance::PlacementChange(change)));
   rebalance::NodeRecord first;

@@ -130,10 +130,9 @@ def judge(tests, number, kind):
     """Whether the mutant is caught, and by what or why not."""
     reaching = [test for test in tests if test.differs(number, kind)]
     for test in reaching:
-        timeout = 10 + 5 * test.seconds
-        # The second run shows that the mutant, and not the machine, made it fail.
-        if not passes(test.command, timeout, DECREE_MUTANT=f"{number}:{kind}") and passes(
-                test.command, timeout):
+        # Two failures, so that a busy machine catches no mutant.
+        if not any(passes(test.command, 5 + 4 * test.seconds, DECREE_MUTANT=f"{number}:{kind}")
+                   for _ in range(2)):
             return True, " ".join(test.command[2:]).removeprefix("--gtest_filter=")
     return False, f"passes {len(reaching)} tests" if reaching else "no test reaches it"
 

@@ -39,6 +39,22 @@ TEST_P(ClientAsyncTransactTest, MoreTransactionsThanThreadsAllCommit) {
   }
 }
 
+TEST_P(ClientAsyncTransactTest, ATransactionTimesOutWhileAllThreadsAreBusy) {
+  std::promise<void> timed_out;
+  const std::shared_future<void> go = timed_out.get_future().share();
+  const auto waits = [go](Transaction&) {
+    go.wait();
+    return Status();
+  };
+  std::vector<std::future<Status>> busy(detail::TransactThreads::kMaxThreads);
+  for (std::future<Status>& status : busy) status = Start(waits);
+  auto late = db().AsyncTransact(waits, {.timeout = 50ms}, boost::asio::use_future);
+  EXPECT_EQ(late.wait_for(60s), std::future_status::ready);
+  timed_out.set_value();
+  EXPECT_EQ(late.get().error(), Errc::kDeadlineExceeded);
+  for (std::future<Status>& status : busy) EXPECT_TRUE(status.get());
+}
+
 TEST_P(ClientAsyncTransactTest, AnExceptionBecomesAnErrorAndWritesNothing) {
   const Status ended = Start([](Transaction& txn) -> Status {
                          txn.Put("key", "value");

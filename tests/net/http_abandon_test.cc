@@ -1,4 +1,4 @@
-// Counts, scans and deletes by prefix whose client leaves.
+// Long requests whose client leaves.
 #include "tests/net/http_fixture.h"
 
 namespace decree::net {
@@ -14,9 +14,10 @@ class HttpAbandonTest : public HttpTest {
   // A callback holds its connection, which belongs to its worker.
   ~HttpAbandonTest() override { AnswerAll(); }
 
-  void Send(RawSocket& socket, const std::string& request, const std::string& fields = {}) {
+  void Send(RawSocket& socket, const std::string& request, const std::string& fields = {},
+            const std::string& body = {}) {
     const std::size_t before = door.operations;
-    socket.Send(request + " HTTP/1.1\r\nHost: t\r\n" + fields + "\r\n");
+    socket.Send(request + " HTTP/1.1\r\nHost: t\r\n" + fields + "\r\n" + body);
     ASSERT_TRUE(door.monitor.Wait([&] { return unanswered_.size() > before; }));
   }
   void AnswerAll() {
@@ -43,6 +44,22 @@ TEST_F(HttpAbandonTest, WorkForAClosedConnectionIsCancelled) {
           << request << " " << fields;
     }
   }
+}
+
+TEST_F(HttpAbandonTest, SoAreRequestsWithALongTimeout) {
+  const std::string batch = R"({"ops":[{"op":"get","key":"k"}]})";
+  {
+    RawSocket get(port());
+    Send(get, "GET /v1/kv/k?timeout=1h");
+    RawSocket put(port());
+    Send(put, "PUT /v1/kv/k?timeout=1h", "Content-Length: 0\r\n");
+    RawSocket post(port());
+    Send(post, "POST /v1/batch?timeout=1h",
+         "Content-Type: application/json\r\nContent-Length: " + std::to_string(batch.size()) +
+             "\r\n",
+         batch);
+  }
+  EXPECT_TRUE(door.monitor.Wait([&] { return door.cancelled.size() == 3; }));
 }
 
 TEST_F(HttpAbandonTest, AClientThatOnlyFinishedSendingGetsItsWholeResponse) {

@@ -162,6 +162,7 @@ void HttpConnection::Dispatch() {
   if (auto refusal = WhyNot(request)) return Complete(sequence, std::move(*refusal));
   slots_.back().pass.token = request.token;
   slots_.back().pass.prefix = request.only_prefix;
+  slots_.back().reads_pages = ReadsPages(request);
   const std::uint64_t operation =
       routes_.Handle(worker_.index(), std::move(request),
                      [self = shared_from_this(), sequence](HttpResponse response) {
@@ -556,7 +557,12 @@ void HttpConnection::Close() {
   reservation_.reset();
   EndStream();
   for (const Slot& slot : slots_) {
-    if (slot.operation != 0) routes_.Cancel(worker_.index(), slot.operation);
+    if (slot.operation == 0) continue;
+    // A client may send a write and leave, so that still gets the default timeout.
+    const Instant when = worker_.Now() + (slot.reads_pages ? Duration() : kDefaultTimeout);
+    worker_.RunAt(when, [weak = weak_from_this(), operation = slot.operation] {
+      if (const auto self = weak.lock()) self->routes_.Cancel(self->worker_.index(), operation);
+    });
   }
   Account();
   --metrics_.connections;

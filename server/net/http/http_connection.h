@@ -75,6 +75,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
     HttpResponse response;
     bool reads_key = false;
     bool is_batch = false;
+    bool reads_pages = false;
     std::uint64_t operation = 0;             // to cancel if the client leaves; 0: none, or ended
     std::string warnings;                    // see HttpRequest
     std::optional<WallMs> reconnect_cursor;  // see ReconnectCursor

@@ -101,6 +101,20 @@ bool IsKvVerb(const HttpRequest& request) {
   return request.safe() || request.verb == Verb::kPut || request.verb == Verb::kDelete;
 }
 
+// Returns the number of no operation.
+std::uint64_t Refuse(const HttpDone& done, HttpResponse response) {
+  done(std::move(response));
+  return 0;
+}
+
+// Returns its number if it may outlast the default timeout.
+std::uint64_t Operate(NodeDoor& door, std::size_t worker, Operation&& operation,
+                      OperationCallback done) {
+  const bool long_running = operation.timeout > kDefaultTimeout;
+  const std::uint64_t number = door.Operate(worker, std::move(operation), std::move(done));
+  return long_running ? number : 0;
+}
+
 }  // namespace
 
 // An absolute URI is rare enough to be parsed twice.
@@ -134,8 +148,13 @@ HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
 
 std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest request, HttpDone done) {
   const auto target = ParseTarget(request.target);
-  if (target && target->path == kScanPath && !WrongPort(request.part, kScanPath)) {
-    return Scan(worker, request, *target, Signing(std::move(done)));
+  const std::string_view path = target ? std::string_view(target->path) : std::string_view();
+  if (target && !WrongPort(request.part, path)) {
+    if (path.starts_with(kKvPrefix)) {
+      return Key(worker, std::move(request), Signing(std::move(done)));
+    }
+    if (path == kScanPath) return Scan(worker, request, *target, Signing(std::move(done)));
+    if (path == kBatchPath) return Batch(worker, request, *target, Signing(std::move(done)));
   }
   Route(worker, request, target, std::move(done));
   return 0;
@@ -146,9 +165,7 @@ void HttpRoutes::Route(std::size_t worker, HttpRequest& request, const Result<Ta
   if (!target) return done(BadRequest(target.error().detail()));
   const std::string_view path = target->path;
   if (auto wrong = WrongPort(request.part, path)) return done(std::move(*wrong));
-  if (path.starts_with(kKvPrefix)) return Key(worker, std::move(request), Signing(std::move(done)));
   if (path == kWatchPath) return Watch(worker, request, *target, Signing(std::move(done)));
-  if (path == kBatchPath) return Batch(worker, request, *target, Signing(std::move(done)));
   if (path == kEventsPath) return Events(worker, request, *target, done);
   if (path.starts_with(kAdminPrefix)) return Admin(worker, request, *target, done);
   if (IsUi(path)) return done(UiResponse(request, path));
@@ -178,58 +195,55 @@ HttpDone HttpRoutes::Signing(HttpDone done) const {
   };
 }
 
-void HttpRoutes::Key(std::size_t worker, HttpRequest request, HttpDone done) {
-  if (!IsKvVerb(request)) return done(MethodNotAllowed(request.method, kKvAllow));
+std::uint64_t HttpRoutes::Key(std::size_t worker, HttpRequest request, HttpDone done) {
+  if (!IsKvVerb(request)) return Refuse(done, MethodNotAllowed(request.method, kKvAllow));
   if (request.too_large)
-    return done(ErrorResponse(Errc::kTooLarge, "the value exceeds the limit of 1 MiB"));
+    return Refuse(done, ErrorResponse(Errc::kTooLarge, "the value exceeds the limit of 1 MiB"));
   if (request.verb == Verb::kPut && !request.has_length) {
-    return done(ToResponse({411, ErrcName(Errc::kInvalidArgument), "PUT needs a Content-Length"}));
+    return Refuse(
+        done, ToResponse({411, ErrcName(Errc::kInvalidArgument), "PUT needs a Content-Length"}));
   }
   const auto target = ParseTarget(request.target);
   auto kv = ParseKvRequest(request, *target);
   if (!kv) {
     // 400 for a key that is too long, too: 413 is for bodies.
-    return done(ToResponse({400, ErrcName(kv.error().code()), kv.error().detail()}));
+    return Refuse(done, ToResponse({400, ErrcName(kv.error().code()), kv.error().detail()}));
   }
   if (!kv->operation.key.starts_with(request.only_prefix)) {
-    return done(OutsideThePrefix(request.only_prefix));
+    return Refuse(done, OutsideThePrefix(request.only_prefix));
   }
-  RunKey(worker, std::move(*kv), std::move(done));
+  return RunKey(worker, std::move(*kv), std::move(done));
 }
 
-void HttpRoutes::RunKey(std::size_t worker, KvRequest kv, HttpDone done) {
+std::uint64_t HttpRoutes::RunKey(std::size_t worker, KvRequest kv, HttpDone done) {
   Executor& executor = runtime_.executor(worker);
   const Instant begun = executor.Now();
   Operation operation = std::exchange(kv.operation, Operation{});
   kv.operation.kind = operation.kind;
   if (kv.if_match) kv.operation = operation;  // for NextListedVersion
-  door_.Operate(worker, std::move(operation),
-                [this, worker, begun, &executor, kv = std::move(kv),
-                 done = std::move(done)](OperationResult result) {
-                  HttpMetrics& metrics = metrics_.at(worker);
-                  const bool read = kv.operation.kind == OperationKind::kGet;
-                  (read ? metrics.reads : metrics.writes).Record(executor.Now() - begun);
-                  const auto next = NextListedVersion(kv, result);
-                  if (!next) return done(KvResponse(kv, std::move(result)));
-                  KvRequest again = kv;
-                  again.operation.condition.version = *next;
-                  RunKey(worker, std::move(again), done);
-                });
+  return Operate(door_, worker, std::move(operation),
+                 [this, worker, begun, &executor, kv = std::move(kv),
+                  done = std::move(done)](OperationResult result) {
+                   HttpMetrics& metrics = metrics_.at(worker);
+                   const bool read = kv.operation.kind == OperationKind::kGet;
+                   (read ? metrics.reads : metrics.writes).Record(executor.Now() - begun);
+                   const auto next = NextListedVersion(kv, result);
+                   if (!next) return done(KvResponse(kv, std::move(result)));
+                   KvRequest again = kv;
+                   again.operation.condition.version = *next;
+                   RunKey(worker, std::move(again), done);
+                 });
 }
 
 std::uint64_t HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, const Target& target,
                                HttpDone done) {
-  const auto refuse = [&done](HttpResponse response) {
-    done(std::move(response));
-    return std::uint64_t{0};
-  };
-  if (auto wrong = WrongRangeRequest(request)) return refuse(std::move(*wrong));
+  if (auto wrong = WrongRangeRequest(request)) return Refuse(done, std::move(*wrong));
   auto query = request.safe() ? ParseScanQuery(target) : ParseDeleteQuery(target);
   if (!query) {
-    return refuse(ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
+    return Refuse(done, ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
   }
   if (!Narrow(request.only_prefix, &query->range.prefix)) {
-    return refuse(OutsideThePrefix(request.only_prefix));
+    return Refuse(done, OutsideThePrefix(request.only_prefix));
   }
   done = Compressing(runtime_.executor(worker), request.accept_encoding, std::move(done));
   Operation operation = ToOperation(query->range, query->timeout, query->kind);
@@ -269,44 +283,46 @@ void HttpRoutes::Events(std::size_t worker, const HttpRequest& request, const Ta
   done(std::move(response));
 }
 
-void HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& target,
-                       HttpDone done) {
-  if (request.verb != Verb::kPost) return done(MethodNotAllowed(request.method, "POST"));
+std::uint64_t HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& target,
+                                HttpDone done) {
+  if (request.verb != Verb::kPost) return Refuse(done, MethodNotAllowed(request.method, "POST"));
   if (request.too_large) {
-    return done(ErrorResponse(Errc::kTooLarge,
-                              "the batch body exceeds the limit of 4 MiB; split the batch"));
+    return Refuse(done, ErrorResponse(Errc::kTooLarge,
+                                      "the batch body exceeds the limit of 4 MiB; "
+                                      "split the batch"));
   }
   if (!request.has_length) {
-    return done(ToResponse({411, ErrcName(Errc::kInvalidArgument), "POST needs a Content-Length"}));
+    return Refuse(
+        done, ToResponse({411, ErrcName(Errc::kInvalidArgument), "POST needs a Content-Length"}));
   }
-  if (auto wrong = WrongType(request)) return done(std::move(*wrong));
-  if (auto wrong = WrongCondition(request)) return done(std::move(*wrong));
+  if (auto wrong = WrongType(request)) return Refuse(done, std::move(*wrong));
+  if (auto wrong = WrongCondition(request)) return Refuse(done, std::move(*wrong));
   auto batch = ParseBatch(target, request.body);
   const bool writes = batch && std::ranges::any_of(batch->ops, Writes, &BatchOp::kind);
   // An idempotency key is stored, so it is a write too.
   if (request.read_only && (!batch || writes || request.idempotency_key)) {
-    return done(NotAReadOnlyBatch(batch ? std::string() : batch.error().detail()));
+    return Refuse(done, NotAReadOnlyBatch(batch ? std::string() : batch.error().detail()));
   }
-  if (!batch) return done(ErrorResponse(batch.error().code(), batch.error().detail()));
+  if (!batch) return Refuse(done, ErrorResponse(batch.error().code(), batch.error().detail()));
   if (const Status key = SetIdempotencyKey(request, &*batch); !key) {
-    return done(BadRequest(key.error().detail()));
+    return Refuse(done, BadRequest(key.error().detail()));
   }
   std::vector<BatchOpKind> kinds;
   for (const BatchOp& op : batch->ops) {
     if (!op.key.starts_with(request.only_prefix)) {
-      return done(OutsideThePrefix(request.only_prefix));
+      return Refuse(done, OutsideThePrefix(request.only_prefix));
     }
     kinds.push_back(op.kind);
   }
   Executor& executor = runtime_.executor(worker);
   const Instant begun = executor.Now();
-  door_.Operate(worker, std::move(*batch),
-                [this, worker, begun, writes, &executor, kinds = std::move(kinds),
-                 done = std::move(done)](const OperationResult& result) {
-                  HttpMetrics& metrics = metrics_.at(worker);
-                  (writes ? metrics.writes : metrics.reads).Record(executor.Now() - begun);
-                  done(BatchResponse(kinds, result));
-                });
+  return Operate(door_, worker, std::move(*batch),
+                 [this, worker, begun, writes, &executor, kinds = std::move(kinds),
+                  done = std::move(done)](const OperationResult& result) {
+                   HttpMetrics& metrics = metrics_.at(worker);
+                   (writes ? metrics.writes : metrics.reads).Record(executor.Now() - begun);
+                   done(BatchResponse(kinds, result));
+                 });
 }
 
 // The node knows which resources there are and what they take: 404 and 405 are its answers.

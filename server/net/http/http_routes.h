@@ -24,19 +24,20 @@ class HttpRoutes {
   HttpRoutes(Runtime& runtime, NodeDoor& door);
 
   // On that worker; `done` comes on it too, perhaps inside the call. Returns a number for Cancel if
-  // the request is a scan, count or delete by prefix, which can take long; otherwise 0.
+  // the request can take longer than the default timeout; otherwise 0.
   std::uint64_t Handle(std::size_t worker, HttpRequest request, HttpDone done);
   void Cancel(std::size_t worker, std::uint64_t operation) { door_.Cancel(worker, operation); }
   MetricsPage& metrics() { return metrics_; }
 
  private:
   void Route(std::size_t worker, HttpRequest& request, const Result<Target>& target, HttpDone done);
-  void Key(std::size_t worker, HttpRequest request, HttpDone done);
-  void RunKey(std::size_t worker, KvRequest kv, HttpDone done);
+  std::uint64_t Key(std::size_t worker, HttpRequest request, HttpDone done);
+  std::uint64_t RunKey(std::size_t worker, KvRequest kv, HttpDone done);
   std::uint64_t Scan(std::size_t worker, const HttpRequest& request, const Target& target,
                      HttpDone done);
   void Watch(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
-  void Batch(std::size_t worker, HttpRequest& request, const Target& target, HttpDone done);
+  std::uint64_t Batch(std::size_t worker, HttpRequest& request, const Target& target,
+                      HttpDone done);
   void Events(std::size_t worker, const HttpRequest& request, const Target& target,
               const HttpDone& done);
   void Admin(std::size_t worker, HttpRequest& request, const Target& target, const HttpDone& done);

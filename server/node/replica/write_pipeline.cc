@@ -29,14 +29,14 @@ std::size_t CountExpiringPuts(const CommandView& command) {
   return puts;
 }
 
-// A touch is a small command that may write a large value.
+// A touch is a small command that may write a large value. One on disk counts as the average.
 std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& machine) {
-  constexpr std::size_t kAssumedOnDisk = kMaxValueBytes / 16;
   std::size_t bytes = 0;
   for (const BatchOpView& op : command.ops) {
     if (op.kind != BatchOpKind::kTouch) continue;
     const Result<RowHead> head = machine.TryHead(op.key);
-    bytes += head ? head->value_bytes : kAssumedOnDisk;
+    const store::MachineFacts& facts = machine.facts();
+    bytes += head ? head->value_bytes : facts.data_bytes / std::max<std::uint64_t>(facts.keys, 1);
   }
   return std::min(bytes, kMaxBatchReadBytes);
 }

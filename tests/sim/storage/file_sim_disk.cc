@@ -398,7 +398,7 @@ class FileSimDisk : public SimDisk {
     rocks.path = options_.path;
     rocks.fs = fs_;
     rocks.log_goal_bytes = options_.log_goal_bytes;
-    if (Random dice(options_.seed); dice.Chance(0.6)) {
+    if (Random dice(options_.seed); dice.Chance(0.8)) {
       rocks.block_cache_bytes = dice.Between(1, 64) << 10;
       rocks.lazy = {dice.Between(100, 20'000), std::chrono::seconds(dice.Below(3))};
     }

@@ -1,8 +1,10 @@
 #include "server/net/http/handlers/http_watch.h"
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
 #include <utility>
+#include <vector>
 
 #include "kv/api/limits.h"
 #include "kv/base/check.h"
@@ -15,8 +17,8 @@ namespace {
 // So often a client hears something, and gives up a connection that is silent for longer; and a
 // client that vanished is noticed.
 constexpr Duration kBeatEvery = 5s;
-// A poll is answered within kWatchWait. If no shard answers for this long, this node is probably
-// cut off, and the client is better served by another one.
+// A poll is answered within kWatchWait. If most shards do not answer for this long, this node is
+// probably cut off, and the client is better served by another one.
 constexpr Duration kCutOffAfter = kWatchWait + 2500ms;
 constexpr std::size_t kPieceBytes = std::size_t{64} << 10;
 constexpr WallMs kExpiredCursor = 1;
@@ -138,7 +140,7 @@ void HttpWatch::Ask() {
     auto poll = watch_->Next();
     if (!poll) return;
     const ShardId shard = poll->shard;
-    unanswered_since_ = std::min(unanswered_since_, executor_.Now());
+    asked_since_.try_emplace(shard, executor_.Now());
     const Duration limit = done_ ? deadline_ - executor_.Now() : kWatchPollTimeout;
     calls_[shard] = door_.Operate(worker_, ToOperation(std::move(*poll), limit),
                                   [self = shared_from_this(), shard](OperationResult result) {
@@ -152,7 +154,7 @@ void HttpWatch::OnAnswer(ShardId shard, OperationResult result) {
   calls_.erase(shard);
   if (done_) places_.Add(shard, result);
   if (result.code == Errc::kOk) {
-    unanswered_since_ = calls_.empty() ? kNever : executor_.Now();
+    asked_since_.erase(shard);
     const Status taken = watch_->Take(shard, std::move(result.watch));
     if (!taken) return Refuse(taken.error().code(), taken.error().detail());
   } else if (done_ || !MayAskAgain(result.code)) {
@@ -195,7 +197,10 @@ void HttpWatch::Begin(std::function<void()> ready) {
 void HttpWatch::EndIfCutOff() {
   if (ended_) return;
   const Instant now = executor_.Now();
-  const Instant due = std::min(unanswered_since_, now) + kCutOffAfter;
+  std::vector<Instant> asked;
+  for (const auto& [shard, since] : asked_since_) asked.push_back(since);
+  std::ranges::sort(asked);
+  const Instant due = (asked.empty() ? now : asked[asked.size() / 2]) + kCutOffAfter;
   if (due <= now) {
     const std::function<void()> ready = ready_;
     End();

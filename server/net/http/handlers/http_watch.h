@@ -72,7 +72,7 @@ class HttpWatch final : public HttpStream, public std::enable_shared_from_this<H
   Places places_;                           // who answered until then
   std::optional<KeyWatch> watch_;           // once the number of shards is known
   std::map<ShardId, std::uint64_t> calls_;  // under way
-  Instant unanswered_since_ = kNever;       // polls have waited, and no shard has answered
+  std::map<ShardId, Instant> asked_since_;  // without an answer
   std::function<void()> ready_;             // while somebody takes
   bool beat_due_ = true;                    // the first one brings an id before there is an event
   bool ended_ = false;
