@@ -109,7 +109,8 @@ def record(command, numbers):
         coverage.truncate(2 * numbers)
         started = time.monotonic()
         if not passes(command, 1800, DECREE_MUTANT_COVERAGE=coverage.name):
-            sys.exit(f"fails without a mutant: {' '.join(command)}")
+            print("fails without a mutant:", *command, file=sys.stderr)
+            return None
         return Test(command, time.monotonic() - started, coverage.read())
 
 
@@ -123,6 +124,8 @@ def record_all(pool, numbers):
     keys = [(digests[command[0]], command) for command in wanted]
     tests = list(pool.map(lambda key: known.get(key) or record(key[1], numbers), keys))
     cache.write_bytes(pickle.dumps(dict(zip(keys, tests))))
+    if None in tests:
+        sys.exit(1)
     return sorted(tests, key=lambda test: test.seconds)
 
 

@@ -95,6 +95,22 @@ TEST_F(FollowerApplyTest, ABacklogOfTouchesIsWrittenOneSlotAtATime) {
   }));
 }
 
+TEST_F(FollowerApplyTest, AClosedHostRefusesEveryRequestAtOnce) {
+  ShardHost* leader = cluster.AwaitLeader();
+  leader->Close();
+  int refused = 0;
+  const auto reply = [&](const RpcResponse& answer) { refused += answer.code != Errc::kOk; };
+  leader->Write(Command{.key = "a"}, reply);
+  leader->Read(ReadRequest{"a", Consistency::kStale}, reply);
+  leader->ReadMany(ReadManyRequest{{"a"}, Consistency::kStale}, reply);
+  leader->ReadBatch(txn::ReadBatch{{{.kind = BatchOpKind::kGet, .key = "a"}}}, reply);
+  leader->Scan(ScanRequest{.consistency = Consistency::kStale}, reply);
+  leader->ReadSlot(reply);
+  leader->Watch(WatchRequest{}, reply);
+  leader->OpenSnapshot(ReplicaId{}, [&](const auto& files) { refused += !files; });
+  EXPECT_EQ(refused, 8);
+}
+
 TEST_F(FollowerApplyTest, TheNextExpiryIsFoundInTheBackground) {
   for (std::uint32_t id = 1; id <= 3; ++id) cluster.node(id).cold = true;
   ShardHost* leader = cluster.AwaitLeader();

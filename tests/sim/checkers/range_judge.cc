@@ -19,7 +19,7 @@ void RangeJudge::Forget() {
 }
 
 void RangeJudge::Put(const std::string& key, const std::string& value, Errc code) {
-  if (MaybeApplied(code)) {
+  if (code == Errc::kOutcomeUnknown) {
     present_.erase(key);
     uncertain_.insert(key);
   } else if (code == Errc::kOk && !uncertain_.contains(key)) {
@@ -77,7 +77,7 @@ void RangeJudge::Counted(const KeyRange& range, const OperationResult& result) {
 // A delete that is still under way may also remove a key that is written later.
 void RangeJudge::Deleted(const KeyRange& range, const OperationResult& result) {
   Counted(range, result);
-  const bool unknown = MaybeApplied(result.code);
+  const bool unknown = result.code == Errc::kOutcomeUnknown;
   if (result.code != Errc::kOk && !unknown) return;
   std::erase_if(present_, [&](const auto& row) {
     if (unknown && IsInRange(range, row.first)) uncertain_.insert(row.first);
