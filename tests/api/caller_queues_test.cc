@@ -100,6 +100,24 @@ TEST_F(CallerTest, BatchesThatWaitForALostShardDelayNoPut) {
   EXPECT_EQ(courier_.CallsOf(CommandKind::kOpenSession).size(), 2U);
 }
 
+TEST_F(CallerTest, QuickAnswersKeepTheWindowOpen) {
+  UseWindow(64);
+  for (int i = 0; i < 20; ++i) Do(GetOperation("k"));
+  courier_.on_call = nullptr;
+  courier_.calls.clear();
+  for (int i = 0; i < 100; ++i) Start(GetOperation("k"));
+  EXPECT_EQ(courier_.calls.size(), 64U);
+}
+
+TEST_F(CallerTest, OperationsBeyondTheLimitOfBytesAreRefused) {
+  courier_.on_map = nullptr;
+  std::vector<std::shared_ptr<std::optional<OperationResult>>> results(260);
+  for (auto& result : results) result = Start(PutOperation("k", std::string(kMaxValueBytes, 'v')));
+  executor_.RunFor(1ms);
+  EXPECT_FALSE(results[250]->has_value());
+  EXPECT_EQ(results.back()->value().code, Errc::kBusy);
+}
+
 TEST_F(CallerTest, NobodyStaysInTheQueueOfANodeThatHangs) {
   UseWindow(1);
   const NodeId hangs = Do(PutOperation("k")).node;

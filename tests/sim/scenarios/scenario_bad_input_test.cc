@@ -28,9 +28,8 @@ class BadInputScenarioTest : public ScenarioTest {
 TEST_F(BadInputScenarioTest, AMalformedBodyIsRefusedByEveryMethod) {
   for (std::uint8_t number = 0; number <= static_cast<std::uint8_t>(Method::kMax); ++number) {
     const auto method = static_cast<Method>(number);
-    const bool has_no_body =
-        method == Method::kGetMap || method == Method::kBackupSlot ||
-        method == Method::kReadClock || method == Method::kGather;
+    const bool has_no_body = method == Method::kGetMap || method == Method::kBackupSlot ||
+                             method == Method::kReadClock || method == Method::kGather;
     for (const ShardId shard : {ShardId{0}, kPlacementShard}) {
       const Errc code = CodeOf(method, std::string(11, '\xFF'), shard);
       EXPECT_NE(code, Errc::kOutcomeUnknown) << +number;
@@ -123,6 +122,16 @@ TEST_F(BadInputScenarioTest, ANodeWithADamagedFactGivesNoWrongAnswer) {
   }
   machine.Boot();
   ExpectAllIsWell();
+}
+
+TEST_F(ScenarioTest, ANodeDoesNotStartWithTheDirectoryOfAnother) {
+  Form(3, {.disks = 2});
+  Machine& machine = cluster_->node(2);
+  machine.ExpectLoss(1);
+  machine.Crash();
+  machine.RestoreDisk(1, *cluster_->node(3).disk(1).BackUp());
+  machine.Boot();
+  EXPECT_FALSE(world_.RunUntil([&] { return machine.started(); }, 5 * kSeconds));
 }
 
 }  // namespace
