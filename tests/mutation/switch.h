@@ -26,6 +26,7 @@ struct Switch {
   }
 };
 
+// NOLINTBEGIN(concurrency-mt-unsafe): it runs before main.
 inline Switch ReadSwitch() noexcept {
   Switch read;
   if (const char* mutant = std::getenv("DECREE_MUTANT")) {
@@ -43,11 +44,12 @@ inline Switch ReadSwitch() noexcept {
   }
   return read;
 }
+// NOLINTEND(concurrency-mt-unsafe)
 
-inline const Switch kSwitch = ReadSwitch();
+inline const Switch chosen_switch = ReadSwitch();
 
 constexpr bool Decide(long number, bool value) {
-  return std::is_constant_evaluated() ? value : kSwitch.Apply(number, value);
+  return std::is_constant_evaluated() ? value : chosen_switch.Apply(number, value);
 }
 
 }  // namespace decree::mutation

@@ -43,7 +43,7 @@ TEST_F(BadInputScenarioTest, RequestsAreCheckedAgainstTheirShardAndTheLimits) {
   const std::string foreign = cluster_->KeyOf(ShardId{1});
   const std::string own = cluster_->KeyOf(ShardId{0});
   const std::string too_long(kMaxKeyBytes + 1, 'k');
-  const auto read_batch = [](const std::string& key, txn::ValueLimits limits) {
+  const auto read_batch = [](const std::string& key, const txn::ValueLimits& limits) {
     return Encode(txn::ReadBatch{{{.kind = BatchOpKind::kGet, .key = key}}, {0}, true, limits});
   };
   EXPECT_EQ(CodeOf(Method::kReadMany, Encode(ReadManyRequest{{foreign, own}})),
@@ -66,7 +66,8 @@ TEST_F(BadInputScenarioTest, RequestsAreCheckedAgainstTheirShardAndTheLimits) {
 TEST_F(BadInputScenarioTest, EveryAdminFieldIsCheckedForItsType) {
   for (const std::string value : {"\"1\"", "1.5", "-1", "4294967296", "[]", "true"}) {
     for (const std::string field : {"shard", "from", "to", "from_disk", "to_disk"}) {
-      const std::string body = R"({"shard":0,"from":1,"to":2,")" + field + "\":" + value + "}";
+      std::string body = R"({"shard":0,"from":1,"to":2,")";
+      body.append(field).append("\":").append(value).append("}");
       EXPECT_EQ(StatusOf("POST", "moves", body), 400U) << body;
     }
     EXPECT_EQ(StatusOf("POST", "nodes/2:drain", R"({"for_s":)" + value + "}"), 400U) << value;
@@ -115,7 +116,7 @@ TEST_F(BadInputScenarioTest, ANodeWithADamagedFactGivesNoWrongAnswer) {
       EXPECT_TRUE(read.code == Errc::kOk ? read.read.value == "v" : read.code != Errc::kNotFound);
     }
     machine.Crash();
-    if (machine.open_disk(0).GetMeta(name).value() != "\xFF") continue;  // it was written anew
+    if (machine.open_disk(0).GetMeta(name).value() != "\xFF") continue;  // the node has rewritten it
     ASSERT_TRUE(machine.open_disk(0).PutMeta(name, whole));
     machine.Boot();
     ASSERT_TRUE(cluster_->WaitReady(10 * kSeconds)) << name;
