@@ -116,7 +116,8 @@ TEST_F(BadInputScenarioTest, ANodeWithADamagedFactGivesNoWrongAnswer) {
       EXPECT_TRUE(read.code == Errc::kOk ? read.read.value == "v" : read.code != Errc::kNotFound);
     }
     machine.Crash();
-    if (machine.open_disk(0).GetMeta(name).value() != "\xFF") continue;  // the node has rewritten it
+    if (machine.open_disk(0).GetMeta(name).value() != "\xFF")
+      continue;  // the node has rewritten it
     ASSERT_TRUE(machine.open_disk(0).PutMeta(name, whole));
     machine.Boot();
     ASSERT_TRUE(cluster_->WaitReady(10 * kSeconds)) << name;
