@@ -1,5 +1,5 @@
 // When the holder of a lock (decree/lock.h) may rely on it, and when it has to renew it.
-// Pure: whoever uses it carries the requests and passes the time.
+// It does no I/O: the caller sends the requests and passes the time.
 #pragma once
 
 #include <chrono>
