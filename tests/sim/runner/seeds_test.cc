@@ -76,6 +76,7 @@ constexpr FormerFailure kFormerFailures[] = {
      "a leader whose rows took no writes kept its shard when they were asked for only now and "
      "then"},
     {1'228'104'581, "a voter that the quorum needed waited 5 s for a lost snapshot request"},
+    {7'344'305'749'030, "format level 1 counted an outage one restart late, and a lock expired"},
     // Faults of the simulator and its checkers:
     {1'196'368'109'555, "the liveness mode broke a machine, and left another to a wipe"},
     {1'196'368'109'672, "the same"},
