@@ -933,6 +933,18 @@ components:
         shards_leaderless: {type: integer}
         shards_missing_copies: {type: integer, description: 'Shards with too few live replicas, counting both voters and learners'}
         shards_diverged: {type: integer, description: 'Shards whose replicas differed at their last comparison. They are not healthy. Absent in release 0.1.0'}
+        shards_zone_majority: {type: integer, description: 'Shards, counting the placement group, in which one zone holds most voters although another placement would avoid that. Absent before release 0.3.0'}
+        repairs_pending:
+          type: array
+          description: Dead nodes and missing or failed disks that still hold replicas. Absent before release 0.3.0
+          items:
+            type: object
+            required: [node, disk, starts_in_s, reason]
+            properties:
+              node: {$ref: '#/components/schemas/Id'}
+              disk: {type: [integer, 'null'], description: Null if the whole node is dead}
+              starts_in_s: {type: [integer, 'null'], description: '0 if repair is due; null if it is switched off or no node can take the replicas'}
+              reason: {type: string}
         replicas_stale: {type: integer, description: 'Replicas on restored disks that do not vote until they are replaced. Absent in release 0.1.0'}
         moves_active: {type: integer}
         rebalance: {$ref: '#/components/schemas/Switch'}
@@ -944,14 +956,14 @@ components:
         upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
         alarms:
           type: array
-          description: Stalled moves, digest mismatches, wrong clocks, and full or restored disks. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
+          description: Stalled moves, digest mismatches, wrong clocks, full, slow or restored disks, and zones with too many voters. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
           items:
             type: object
             required: [shard, move, reason]
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
-              kind: {type: string, description: '`clock_skew` or `disk_full`; absent for an alarm about a shard'}
+              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow` or `zone_majority`; absent for an alarm about a shard'}
               node: {type: [integer, 'null']}
               reason: {type: string}
               reason_text: {$ref: '#/components/schemas/DisplayText'}
@@ -1195,4 +1207,5 @@ components:
         dead_node_delay_s: {type: integer, minimum: 1}
         switch_wait_ms: {type: integer, minimum: 1, maximum: 10000}
         move_stall_s: {type: integer, minimum: 1}
+        leader_zones: {type: array, items: {type: string}, description: 'Zones that leaders prefer. If it is empty, leaders avoid nodes that are far from a quorum. Setting it returns 422 below format level 3, where it is absent, or if no node is in a zone'}
         move_verify: {type: string, enum: [checksums, full], description: 'How a move verifies its new replica; full reads every row again. Below format level 3 it is absent, setting it returns 422, and verification is full'}

@@ -171,6 +171,8 @@
       "the applied slot is not in the batch of the rows it stands for")                           \
   BUG(CLOCK_OFFSET_NOT_STORED, "snapshot", "kv/state/kv_apply.cc",                                \
       "the clock offset is applied in memory only, and lost in a restart or a move")              \
+  BUG(VOTES_IGNORE_ZONES, "move", "rebalance/move/move_members.cc",                               \
+      "a zone keeps most votes of a shard that has a learner in another zone")                    \
   BUG(DIGESTS_NOT_COMPARED, "move", "rebalance/move/move.cc",                                     \
       "a move goes to its switch without comparing digests (step 5)")                             \
   BUG(FILE_CHECKSUMS_NOT_COMPARED, "move", "kv/engine/rocksdb/rocks_snapshot.cc",                 \

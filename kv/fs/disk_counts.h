@@ -10,6 +10,7 @@ namespace decree::store {
 
 struct DiskCounts {
   Histogram syncs;                    // of the log: a write and an fdatasync each
+  Duration running_sync{};            // how long the present one has taken so far
   std::uint64_t log_bytes = 0;        // that it took
   std::uint64_t unflushed_bytes = 0;  // rows that are in RocksDB's memory only, now
   std::uint64_t cached_bytes = 0;     // RocksDB's block cache, now

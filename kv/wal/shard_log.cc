@@ -178,6 +178,8 @@ std::size_t FileLog::live_segments() {
 void FileLog::Count(DiskCounts& counts) {
   const std::lock_guard lock(state_mutex_);
   counts.syncs = syncs_;
+  const auto began = sync_began_.load(std::memory_order_relaxed);
+  if (began != decltype(began){}) counts.running_sync = std::chrono::steady_clock::now() - began;
   counts.log_bytes = logged_bytes_;
 }
 
@@ -312,6 +314,7 @@ void FileLog::Turn(Items items) {
 Status FileLog::Sync(const Items& items) {
   if (options_.later) return appender_.Sync();
   const auto begun = std::chrono::steady_clock::now();
+  sync_began_.store(begun, std::memory_order_relaxed);
   Status synced = appender_.Sync();
   const auto ended = std::chrono::steady_clock::now();
   usual_sync_ += (ended - begun - usual_sync_) / kUsualOf;
@@ -324,6 +327,7 @@ Status FileLog::Sync(const Items& items) {
   }
   const std::lock_guard lock(state_mutex_);
   syncs_.Record(ended - begun);
+  sync_began_.store({}, std::memory_order_relaxed);
   return synced;
 }
 

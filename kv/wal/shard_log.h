@@ -147,6 +147,7 @@ class FileLog : public Log {
   std::deque<std::uint64_t> live_;
   std::optional<Error> failed_;
   Histogram syncs_;
+  std::atomic<std::chrono::steady_clock::time_point> sync_began_;  // the epoch: none runs
   std::uint64_t logged_bytes_ = 0;
 
   // The writer's own.

@@ -56,7 +56,7 @@ class Situation {
   }
   bool CaughtUp(const ReplicaStatus& status) const { return IsCaughtUp(status, view_); }
   std::set<ReplicaId> CaughtUpLearners() const;
-  NextMembers MembersAfterSeal() const;
+  NextMembers MembersAfterSeal(const std::set<ReplicaId>& caught_up) const;
   bool SealCompletes(const NextMembers& next) const {
     return next.voters != view_.leader->config.voters;
   }
@@ -83,6 +83,7 @@ class Situation {
   Action Seal() const;
   std::optional<Action> NotArrived() const;
   std::optional<Action> TooFewVotes(const NextMembers& next) const;
+  std::optional<Action> CrowdsAZone(const NextMembers& next) const;
   std::optional<Action> NotWhole(const NextMembers& next) const;
   std::optional<Action> MoveLeaderAway() const;
   Action Activate() const;
@@ -333,7 +334,7 @@ Action Situation::AfterDigests(const std::string& digest) const {
   const consensus::Config& config = view_.leader->config;
   std::set<ReplicaId> caught_up = CaughtUpLearners();
   const auto after = [&] {
-    return MembersAfter(move_, config, {caught_up, {}, {}, view_.replicas_wanted});
+    return MembersAfter(move_, config, {caught_up, {}, {}, view_.replicas_wanted, view_.zones});
   };
   if (SealCompletes(after())) return seal;
   for (const auto& [id, status] : view_.others) {
@@ -363,11 +364,12 @@ std::set<ReplicaId> Situation::CaughtUpLearners() const {
 // the dead stay as learners until each is repaired in its turn. Else two dead of five voters could
 // never be repaired, since each Seal would name the other one. No fewer than a quorum of the
 // present voters may be left, so three voters never become one.
-NextMembers Situation::MembersAfterSeal() const {
+NextMembers Situation::MembersAfterSeal(const std::set<ReplicaId>& caught_up) const {
   const consensus::Config& config = view_.leader->config;
   const ReplicaId leader = view_.leader_member ? view_.leader_member->id : ReplicaId{};
   const auto after = [&](const std::set<ReplicaId>& dead) {
-    return MembersAfter(move_, config, {CaughtUpLearners(), dead, leader, view_.replicas_wanted});
+    return MembersAfter(move_, config,
+                        {caught_up, dead, leader, view_.replicas_wanted, view_.zones});
   };
   std::set<ReplicaId> dead;
   for (const auto& [id, why] : view_.others_gone) dead.insert(id);
@@ -382,8 +384,9 @@ Action Situation::Seal() const {
   if (!view_.leader) return Wait("no leader");
   if (std::optional<Action> hindrance = NotArrived()) return *hindrance;
   if (std::optional<Action> transfer = MoveLeaderAway()) return *transfer;
-  NextMembers next = MembersAfterSeal();
+  NextMembers next = MembersAfterSeal(CaughtUpLearners());
   if (std::optional<Action> hindrance = TooFewVotes(next)) return *hindrance;
+  if (std::optional<Action> hindrance = CrowdsAZone(next)) return *hindrance;
   if (std::optional<Action> hindrance = NotWhole(next)) return *hindrance;
   Action action = Do(ActionKind::kSeal, "everything is ready");
   action.next_voters = std::move(next.voters);
@@ -415,6 +418,21 @@ std::optional<Action> Situation::TooFewVotes(const NextMembers& next) const {
   }
   SOMETIMES(move_sheds_only_when_a_learner_can_vote);
   return Wait("a learner must catch up for the vote that goes");
+}
+
+// The planner counted on a learner to keep the voters spread. Only a repair cannot wait for it.
+std::optional<Action> Situation::CrowdsAZone(const NextMembers& next) const {
+  const auto crowded = [&](const std::vector<consensus::Member>& voters) {
+    return LargestZone(voters, view_.zones) > voters.size() / 2;
+  };
+  const consensus::Config& config = view_.leader->config;
+  if (!view_.source_gone.empty() || !crowded(next.voters) || crowded(config.voters)) return {};
+  std::set<ReplicaId> expected = CaughtUpLearners();
+  for (const consensus::Member& learner : config.learners) {
+    if (!view_.others_gone.contains(learner.id)) expected.insert(learner.id);
+  }
+  if (crowded(MembersAfterSeal(expected).voters)) return {};
+  return Wait("a learner must catch up, or one zone would hold most voters");
 }
 
 // A Seal names caught-up voters only, and the leader refuses any other. A voter on a dead node will

@@ -14,6 +14,7 @@
 #include "consensus/membership.h"
 #include "kv/base/time.h"
 #include "rebalance/placement/placement.h"
+#include "rebalance/placement/zones.h"
 
 namespace decree::rebalance {
 
@@ -68,6 +69,7 @@ struct MoveView {
   Slot mark;                          // slot of this move's kMark; 0: none yet
   std::uint32_t replicas_wanted = 3;  // settings.replicas
   std::uint64_t catch_up_gap = kCatchUpGap;
+  NodeZones zones;
   // What the shard's other replicas say: which voter can take over, which learners are caught up.
   std::map<ReplicaId, ReplicaStatus> others;
   // Why a replica will not answer soon ("node 3 is dead", its disk has failed); empty: it may.

@@ -1,8 +1,51 @@
 #include "rebalance/move/move_members.h"
 
 #include <algorithm>
+#include <span>
+
+#include "kv/base/bug.h"
+#include "kv/base/mark.h"
 
 namespace decree::rebalance {
+namespace {
+
+// How many of `members`, apart from `member` itself, are in its zone.
+std::size_t ZoneMates(const consensus::Member& member, std::span<const consensus::Member> members,
+                      const NodeZones& zones) {
+  const auto zone = zones.find(member.node);
+  if (zone == zones.end()) return 0;
+  return static_cast<std::size_t>(std::ranges::count_if(members, [&](const auto& other) {
+    const auto theirs = zones.find(other.node);
+    return other.id != member.id && theirs != zones.end() && theirs->second == zone->second;
+  }));
+}
+
+// The first `votes` of `able` vote. Of a crowded zone the last voter gives its vote up, which is
+// never the leader, as that comes first. False: no exchange would help.
+bool ExchangeVote(std::vector<consensus::Member>& able, std::size_t votes, const NodeZones& zones) {
+  const std::span voters = std::span(able).first(votes);
+  for (std::size_t i = votes; i-- > 0;) {
+    for (consensus::Member& learner : std::span(able).subspan(votes)) {
+      const auto mates = [&](const consensus::Member& m) { return ZoneMates(m, voters, zones); };
+      if (mates(learner) >= mates(voters[i])) continue;
+      SOMETIMES(move_gives_a_vote_to_another_zone);
+      std::swap(voters[i], learner);
+      return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+std::size_t LargestZone(const std::vector<consensus::Member>& members, const NodeZones& zones) {
+  std::size_t largest = 0;
+  for (const consensus::Member& member : members) {
+    largest = std::max(largest, 1 + ZoneMates(member, members, zones));
+  }
+  return largest;
+}
+
 NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config,
                          const MemberFacts& facts) {
   std::vector<consensus::Member> able;  // in the order in which they get a vote
@@ -25,6 +68,8 @@ NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config
   const std::size_t least = move.sheds() ? 1 : config.voters.size();
   const std::size_t wanted = std::max<std::size_t>(facts.wanted, least);
   const std::size_t votes = VotesOf(std::min(wanted, able.size()));
+  while (!DECREE_BUG_VOTES_IGNORE_ZONES && ExchangeVote(able, votes, facts.zones)) {
+  }
   NextMembers next;
   next.voters.assign(able.begin(), able.begin() + static_cast<std::ptrdiff_t>(votes));
   next.learners.assign(able.begin() + static_cast<std::ptrdiff_t>(votes), able.end());

@@ -23,12 +23,17 @@ struct MemberFacts {
   std::set<ReplicaId> dead;       // voters that stay as learners
   ReplicaId leader;               // keeps its vote before others do
   std::uint32_t wanted = 3;       // copies
+  NodeZones zones = {};
 };
 
 // The members after `move`: its source is gone; voters stay voters; the target, then the other
 // learners caught up, get votes until the number wanted is reached, or the largest odd one below
-// it. Only a move that sheds a copy leaves fewer voters than there were.
+// it. Only a move that sheds a copy leaves fewer voters than there were. Then a learner takes a
+// voter's vote wherever that spreads the voters better over the zones.
 NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config,
                          const MemberFacts& facts);
+
+// The most of these members that one zone holds.
+std::size_t LargestZone(const std::vector<consensus::Member>& members, const NodeZones& zones);
 
 }  // namespace decree::rebalance

@@ -79,8 +79,13 @@ void Describe(const ChangeSettings& change, DecreeRecord& record) {
 }
 void Describe(const ChangeLevel3Settings& change, DecreeRecord& record) {
   Describe(change.others, record);
-  if (!record.reason.empty()) record.reason += ", ";
-  record.reason += "move_verify " + std::string(MoveVerifyName(change.move_verify));
+  const auto add = [&](const std::string& text) {
+    record.reason += (record.reason.empty() ? "" : ", ") + text;
+  };
+  if (change.move_verify) add("move_verify " + std::string(MoveVerifyName(*change.move_verify)));
+  if (!change.leader_zones) return;
+  add(change.leader_zones->empty() ? "leader_zones cleared" : "leader_zones");
+  for (const std::string& zone : *change.leader_zones) record.reason += " " + zone;
 }
 void Describe(const Maintain& change, DecreeRecord& record) {
   record.kind = "node_maintain";
@@ -253,7 +258,9 @@ CommandResult PlacementState::On(const ChangeSettings& change, const Moment&) {
 
 CommandResult PlacementState::On(const ChangeLevel3Settings& change, const Moment& now) {
   CommandResult result = On(change.others, now);
-  if (result.code == Errc::kOk) SetMoveVerify(change.move_verify);
+  if (result.code != Errc::kOk) return result;
+  if (change.move_verify) SetMoveVerify(*change.move_verify);
+  if (change.leader_zones) SetLeaderZones(*change.leader_zones);
   return result;
 }
 

@@ -153,6 +153,7 @@ struct Settings {
   std::uint64_t move_stall_s = 60;  // a move without progress for so long is given up
   // It has a row of its own. Reaching format level 3 changes it to kChecksums.
   MoveVerify move_verify = MoveVerify::kFull;
+  std::vector<std::string> leader_zones;  // has a row of its own, from format level 3 on
   bool operator==(const Settings&) const = default;
   DECREE_FIELDS(rebalance, repair, drain, replicas, threshold_percent, move_rate_bytes_per_s,
                 moves_per_disk, dead_node_delay_s, switch_wait_ms, move_stall_s)
@@ -321,11 +322,12 @@ struct NoteComparison {
   std::string difference;  // empty: none
   DECREE_FIELDS(shard, difference)
 };
-// ChangeSettings, together with a setting that format level 3 adds.
+// ChangeSettings, together with the settings that format level 3 adds.
 struct ChangeLevel3Settings {
   ChangeSettings others;
-  MoveVerify move_verify = MoveVerify::kChecksums;
-  DECREE_FIELDS(others, move_verify)
+  std::optional<MoveVerify> move_verify = {};
+  std::optional<std::vector<std::string>> leader_zones = {};
+  DECREE_FIELDS(others, move_verify, leader_zones)
 };
 using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
@@ -485,6 +487,7 @@ class PlacementState {
   void TouchHead();
   void SetFormatLevel(FormatLevel level);
   void SetMoveVerify(MoveVerify verify);
+  void SetLeaderZones(std::vector<std::string> zones);
   void TouchNode(NodeId id);
   void TouchShard(ShardId id);
   void TouchMove(MoveId id);

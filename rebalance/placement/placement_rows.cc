@@ -11,6 +11,7 @@
 //   pt + name             TokenEntry
 //   pv                    the setting move_verify; from level 3 on
 //   px + shard (4 bytes)  how its replicas differ; from level 2 on
+//   pz                    the setting leader_zones, once it was set; from level 3 on
 //   pd + slot (8 bytes), position (4 bytes)   DecreeRecord
 #include "rebalance/placement/refusal.h"
 
@@ -20,6 +21,7 @@ namespace {
 constexpr char kTokensRow[] = "pt";
 constexpr char kFormatLevelRow[] = "pf";
 constexpr char kMoveVerifyRow[] = "pv";
+constexpr char kLeaderZonesRow[] = "pz";
 
 struct Head {
   ClusterId cluster;
@@ -80,6 +82,10 @@ void PlacementState::SetMoveVerify(MoveVerify verify) {
   settings_.move_verify = verify;
   changed_.insert(kMoveVerifyRow);
 }
+void PlacementState::SetLeaderZones(std::vector<std::string> zones) {
+  settings_.leader_zones = std::move(zones);
+  changed_.insert(kLeaderZonesRow);
+}
 void PlacementState::TouchNode(NodeId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchShard(ShardId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchMove(MoveId id) { changed_.insert(RowKey(id)); }
@@ -106,6 +112,8 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(format_level_);
     case 'v':
       return Encode(settings_.move_verify);
+    case 'z':
+      return Encode(settings_.leader_zones);
     case 'n':
       return EncodeFound(nodes_, NodeId{static_cast<std::uint32_t>(FromBigEndian(id))});
     case 's': {
@@ -149,6 +157,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kTokensRow) return DecodeInto(tokens_slot_, value);
   if (key == kFormatLevelRow) return DecodeInto(format_level_, value);
   if (key == kMoveVerifyRow) return DecodeInto(settings_.move_verify, value);
+  if (key == kLeaderZonesRow) return DecodeInto(settings_.leader_zones, value);
   if (key.size() < 3 || key[0] != 'p') return false;
   const std::string_view id = std::string_view(key).substr(2);
   if (key[1] == 't') return DecodeInto(tokens_[std::string(id)], value);

@@ -211,14 +211,15 @@ std::string Layout::WhyAway(const Copy& voter) const {
          (node ? " has failed" : " does not answer");
 }
 
-std::size_t Layout::Collisions(const ShardLayout& shard, const Copy* leaving,
-                               const DiskLoad& disk) const {
-  if (disk.zone.empty()) return 0;
-  std::size_t collisions = 0;
+ZoneCollisions Layout::Collisions(const ShardLayout& shard, const Copy* leaving,
+                                  const DiskLoad& disk) const {
+  ZoneCollisions collisions;
+  if (disk.zone.empty()) return collisions;
   for (const Copy& copy : shard.copies) {
-    if (&copy == leaving) continue;
     const NodeRecord* node = view_.state->Node(copy.node);
-    collisions += node && node->zone == disk.zone;
+    if (&copy == leaving || !node || node->zone != disk.zone) continue;
+    ++collisions.all;
+    collisions.live += IsLive(copy);
   }
   return collisions;
 }
@@ -280,16 +281,19 @@ std::string Layout::WhyNoTarget(const ShardLayout& shard, const Copy* leaving) c
   return "every node has its copy";
 }
 
-DiskIndex Layout::BestTarget(const ShardLayout& shard, const Copy* leaving) const {
-  using Rank = std::tuple<bool, std::size_t, double, double, NodeId, Incarnation>;
+DiskIndex Layout::BestTarget(const ShardLayout& shard, const Copy* leaving,
+                             std::optional<ZoneCollisions> below) const {
+  using Rank = std::tuple<bool, ZoneCollisions, double, double, NodeId, Incarnation>;
   std::optional<Rank> best;
   DiskIndex chosen = kNoDisk;
   for (DiskIndex i = 0; i < disks_.size(); ++i) {
     const DiskLoad& disk = disks_[i];
     if (!Obstacle(shard, leaving, disk).empty()) continue;
+    const ZoneCollisions collisions = Collisions(shard, leaving, disk);
+    if (below && collisions >= *below) continue;
     const bool weighs = shard.numbered();
     Rank rank{shard.FailedAt(disk.id),
-              Collisions(shard, leaving, disk),
+              collisions,
               weighs ? disk.CountLevel(1) : 0,
               weighs ? disk.ByteLevel(shard.bytes) : 0,
               disk.node,
@@ -400,14 +404,14 @@ PlannedMove& Layout::PlanLeaving(const ShardLayout& shard, const Copy& leaving, 
   return move;
 }
 
-void Layout::PlanPromotion(ShardLayout& shard, const Copy& learner) {
+void Layout::PlanPromotion(const ShardLayout& shard, const Copy& learner, const std::string& why) {
   PlannedMove move;
   move.start.shard = shard.id;
   move.start.epoch = shard.epoch;
   move.start.to = learner.node;
   move.start.to_disk = learner.incarnation;
   move.start.cause = MoveCause::kFill;
-  move.start.reason = "the learner on node " + ToString(learner.node) + " waits for its vote";
+  move.start.reason = "the learner on node " + ToString(learner.node) + " " + why;
   plan_.moves.push_back(std::move(move));
 }
 

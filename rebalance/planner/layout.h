@@ -73,6 +73,13 @@ struct ShardLayout {
   bool FailedAt(Incarnation target) const { return failed && failed->targets.contains(target); }
 };
 
+// How many other copies of a shard are in some zone. Live ones weigh first: only they can vote.
+struct ZoneCollisions {
+  std::size_t live = 0;
+  std::size_t all = 0;
+  auto operator<=>(const ZoneCollisions&) const = default;
+};
+
 class Layout {
  public:
   Layout(const ClusterView& view, Plan& plan);
@@ -116,7 +123,8 @@ class Layout {
   std::string WhyAway(const Copy& voter) const;
   // Other copies (not `leaving`) of the shard in the zone of that disk; unnamed zones never
   // collide.
-  std::size_t Collisions(const ShardLayout& shard, const Copy* leaving, const DiskLoad& disk) const;
+  ZoneCollisions Collisions(const ShardLayout& shard, const Copy* leaving,
+                            const DiskLoad& disk) const;
   // Empty if a copy of the shard may go to that disk while `leaving` goes away; else the rule.
   std::string_view Obstacle(const ShardLayout& shard, const Copy* leaving,
                             const DiskLoad& disk) const;
@@ -127,8 +135,10 @@ class Layout {
   // What keeps the disk that comes nearest from taking a copy, if none can.
   std::string WhyNoTarget(const ShardLayout& shard, const Copy* leaving) const;
   // The best disk by zone, then by count, then by bytes; one to which the shard's last moves were
-  // rolled back only if there is no other. kNoDisk if there is none.
-  DiskIndex BestTarget(const ShardLayout& shard, const Copy* leaving) const;
+  // rolled back only if there is no other. kNoDisk if there is none, or none with fewer collisions
+  // than `below`.
+  DiskIndex BestTarget(const ShardLayout& shard, const Copy* leaving,
+                       std::optional<ZoneCollisions> below = {}) const;
 
   // Plans a move of copy `index` (none: a fill-up) to the disk. Nothing moves twice: a planned copy
   // is sent there instead, or stays where it is if that is the disk; and a copy that would take the
@@ -136,7 +146,7 @@ class Layout {
   void PlanMove(ShardLayout& shard, std::optional<std::size_t> index, DiskIndex to, MoveCause cause,
                 std::string reason);
   void PlanShedding(ShardLayout& shard, std::size_t index, MoveCause cause, std::string reason);
-  void PlanPromotion(ShardLayout& shard, const Copy& learner);
+  void PlanPromotion(const ShardLayout& shard, const Copy& learner, const std::string& why);
   // Asked before a reason is put into words: a shard is explained only a few times. False: it is
   // counted, and not said.
   bool MayReject(ShardId shard);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "rebalance/planner/leader_preference.h"
+
 namespace decree::rebalance {
 namespace {
 
@@ -20,6 +22,21 @@ double PresentToLasting(Layout& layout) {
   return lasting > 0 ? present / lasting : 1;
 }
 
+// Nodes that vote in shards and should lead none of them.
+std::set<NodeId> AvoidedEverywhere(Layout& layout) {
+  std::set<NodeId> avoided;
+  std::set<NodeId> fit;
+  for (const ShardLayout& shard : layout.shards()) {
+    for (const Copy& copy : shard.copies) {
+      if (!shard.numbered() || !copy.voter || fit.contains(copy.node)) continue;
+      const bool fits = RateLeader(layout, shard, copy.node).fit != LeaderFit::kAvoided;
+      (fits ? fit : avoided).insert(copy.node);
+    }
+  }
+  std::erase_if(avoided, [&](NodeId node) { return fit.contains(node); });
+  return avoided;
+}
+
 }  // namespace
 
 Leading::Leading(Layout& layout, Measure measure) : layout_(layout), measure_(measure) {
@@ -28,7 +45,8 @@ Leading::Leading(Layout& layout, Measure measure) : layout_(layout), measure_(me
     if (disk.open) nodes_[disk.node].weight += disk.weight;
   }
   double weights = 0;
-  for (const auto& [id, node] : nodes_) weights += node.weight;
+  const std::set<NodeId> avoided = AvoidedEverywhere(layout);  // the others share their part
+  for (const auto& [id, node] : nodes_) weights += avoided.contains(id) ? 0 : node.weight;
   for (const ShardLayout& shard : layout.shards()) {
     const auto node = nodes_.find(shard.leader);
     if (!shard.numbered() || node == nodes_.end()) continue;

@@ -16,6 +16,7 @@ Plan MakePlan(const ClusterView& view, std::size_t limit) {
   PlanRepairs(layout, plan, limit);
   PlanDrains(layout, plan, limit);
   PlanDepartures(layout, plan, limit);
+  PlanPreferredLeaders(layout, plan, limit);
   PlanTransfersByLoad(layout, plan, limit);
   PlanZones(layout, plan, limit);
   PlanBalance(layout, plan, limit);

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/base/time.h"
 #include "rebalance/placement/placement.h"
 
 namespace decree::rebalance {
@@ -35,6 +36,7 @@ struct ClusterView {
   std::size_t reasons_a_shard = 3;  // why not, at most
   NodeId also_draining;             // planned as if this node were being drained; 0: none
   std::map<Incarnation, std::uint64_t> disk_used_bytes;
+  std::map<std::pair<NodeId, NodeId>, Duration> round_trips;  // as the first one has measured it
   WallMs time_ms = 0;  // replicated time; 0: unknown, and no shard rests
 };
 
@@ -52,7 +54,8 @@ struct RejectedMove {
   std::string reason;
 };
 enum class TransferCause : std::uint8_t {
-  kLeaves,  // its node is drained or under maintenance: not for evenness, and not to be put off
+  kLeaves,  // its node is drained, under maintenance or outside `leader_zones`: not to be put off
+  kFar,     // another voter is much nearer to a quorum
   kLoad,    // operations are uneven: before any data moves for balance
   kCount,   // leaders are, in an idle cluster where nothing moves
 };

@@ -123,7 +123,7 @@ class Balancer {
     if (copy.planned && Vacated(shard, copy, target)) return "in_flight";
     const std::string_view obstacle = layout_.Obstacle(shard, &copy, target);
     if (!obstacle.empty()) return obstacle;
-    const std::size_t now = layout_.Collisions(shard, &copy, Disk(copy.disk));
+    const ZoneCollisions now = layout_.Collisions(shard, &copy, Disk(copy.disk));
     if (layout_.Collisions(shard, &copy, target) > now) return "zone";
     return Improves(Disk(copy.disk), target, shard) ? "" : "not_better";
   }

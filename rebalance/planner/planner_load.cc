@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "rebalance/planner/leader_preference.h"
 #include "rebalance/planner/leading.h"
 #include "rebalance/planner/planner_passes.h"
 
@@ -123,6 +124,7 @@ class Spreader {
     for (const bool makes_room : {false, true}) {
       for (const NodeId node : least_) {
         if (!leading_.Improves(shard, node) || leading_.Above(node, leading_.Size(shard))) continue;
+        if (RateLeader(layout_, shard, node).fit != LeaderFit::kPreferred) continue;
         for (const DiskIndex to : disks_[node]) {
           std::vector<Way> ways = FindTo(shard, to, makes_room);
           if (!ways.empty()) return ways;

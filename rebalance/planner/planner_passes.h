@@ -18,6 +18,8 @@ void PlanLoads(Layout& layout, Plan& plan, std::size_t limit);
 // Leaders go off nodes that are drained or under maintenance, to the voters on open nodes that lead
 // least.
 void PlanDepartures(Layout& layout, Plan& plan, std::size_t limit);
+// Leaders go to `leader_zones`, or off nodes that are far from a quorum.
+void PlanPreferredLeaders(Layout& layout, Plan& plan, std::size_t limit);
 // Operations a second are evened out over the nodes by handing leaderships over.
 void PlanTransfersByLoad(Layout& layout, Plan& plan, std::size_t limit);
 // In a cluster without load, the number of leaders is.

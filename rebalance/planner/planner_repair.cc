@@ -160,8 +160,29 @@ void Promote(Layout& layout, ShardLayout& shard) {
   for (const Copy& copy : shard.copies) {
     if (copy.voter || !layout.IsLive(copy) || layout.IsDraining(copy)) continue;
     SOMETIMES(plan_promotion);
-    layout.PlanPromotion(shard, copy);
+    layout.PlanPromotion(shard, copy, "waits for its vote");
     break;
+  }
+}
+
+// A learner's promotion ends in a Seal that spreads the votes. No data moves.
+void SpreadVotes(Layout& layout, const NodeZones& zones, const ShardLayout& shard) {
+  const auto votes = [](const Copy& copy) { return copy.voter; };
+  if (zones.empty() || std::ranges::all_of(shard.copies, votes)) return;
+  if (!layout.IsWholeWithout(shard, nullptr)) return;
+  consensus::Config config;
+  for (const Copy& copy : shard.copies) {
+    (copy.voter ? config.voters : config.learners).push_back({copy.replica, copy.node});
+  }
+  for (const Copy& copy : shard.copies) {
+    if (copy.voter || !layout.IsLive(copy) || !layout.disks()[copy.disk].open) continue;
+    MoveRecord promotion;
+    promotion.target = {copy.replica, copy.node, copy.incarnation, false};
+    const auto wanted = static_cast<std::uint32_t>(config.voters.size());
+    const NextMembers next =
+        MembersAfter(promotion, config, {{copy.replica}, {}, {}, wanted, zones});
+    if (std::ranges::count(next.voters, copy.replica, &consensus::Member::id) == 0) continue;
+    return layout.PlanPromotion(shard, copy, "takes a vote from a zone that has too many");
   }
 }
 
@@ -183,7 +204,7 @@ void ExplainStuckDrain(Layout& layout, const ShardLayout& shard) {
 // The copy would share its zone with fewer elsewhere: what keeps it from the disk that is nearest.
 void ExplainZone(Layout& layout, const ShardLayout& shard, const Copy& copy) {
   const DiskLoad& here = layout.disks()[copy.disk];
-  const std::size_t now = layout.Collisions(shard, &copy, here);
+  const ZoneCollisions now = layout.Collisions(shard, &copy, here);
   const std::string reason = "two copies in zone " + here.zone + "; ";
   for (const DiskLoad& disk : layout.disks()) {
     const std::string_view rule = layout.Obstacle(shard, &copy, disk);
@@ -221,6 +242,7 @@ std::vector<const DiskLoad*> OneOfEachZone(Layout& layout) {
 }  // namespace
 
 void PlanRepairs(Layout& layout, Plan& plan, std::size_t limit) {
+  const NodeZones zones = ZonesOf(*layout.view().state);
   for (ShardLayout* shard : ByUrgency(layout)) {
     if (plan.moves.size() >= limit) return;
     if (!HasQuorum(layout, *shard)) {
@@ -235,6 +257,7 @@ void PlanRepairs(Layout& layout, Plan& plan, std::size_t limit) {
              [&](const Copy& copy) { return layout.IsLost(copy); });
     FillUp(layout, plan, limit, *shard);
     if (plan.moves.size() == before) Promote(layout, *shard);
+    if (plan.moves.size() == before) SpreadVotes(layout, zones, *shard);
     ExplainAwaited(layout, *shard);
   }
 }
@@ -282,13 +305,13 @@ void PlanZones(Layout& layout, Plan& plan, std::size_t limit) {
     for (std::size_t i = 0; i < shard.copies.size() && plan.moves.size() < limit; ++i) {
       const Copy& copy = shard.copies[i];
       if (copy.planned || copy.disk == kNoDisk || !layout.IsLive(copy)) continue;
-      const std::size_t now = layout.Collisions(shard, &copy, layout.disks()[copy.disk]);
+      const ZoneCollisions now = layout.Collisions(shard, &copy, layout.disks()[copy.disk]);
       const bool helps = std::any_of(zones.begin(), zones.end(), [&](const DiskLoad* disk) {
         return layout.Collisions(shard, &copy, *disk) < now;
       });
       if (!helps) continue;  // there are too few zones: nothing to look for, or to explain
-      const DiskIndex to = layout.BestTarget(shard, &copy);
-      if (to == kNoDisk || layout.Collisions(shard, &copy, layout.disks()[to]) >= now) {
+      const DiskIndex to = layout.BestTarget(shard, &copy, now);
+      if (to == kNoDisk) {
         ExplainZone(layout, shard, copy);
         continue;
       }

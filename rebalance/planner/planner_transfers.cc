@@ -6,6 +6,7 @@
 #include <set>
 
 #include "kv/base/mark.h"
+#include "rebalance/planner/leader_preference.h"
 #include "rebalance/planner/leading.h"
 #include "rebalance/planner/planner_passes.h"
 
@@ -18,6 +19,25 @@ bool CouldLead(const Layout& layout, const Leading& leading, const ShardLayout& 
                const Copy& copy) {
   return copy.voter && !copy.arriving && !copy.planned && layout.IsLive(copy) &&
          leading.MayLead(copy.node) && !layout.view().behind.contains({shard.id, copy.replica});
+}
+
+bool ShouldLead(const Layout& layout, const Leading& leading, const ShardLayout& shard,
+                const Copy& copy) {
+  return CouldLead(layout, leading, shard, copy) &&
+         RateLeader(layout, shard, copy.node).fit == LeaderFit::kPreferred;
+}
+
+// The voter that fits best, and of those the one whose node leads least. Null: none could lead.
+const Copy* Successor(const Layout& layout, const Leading& leading, const ShardLayout& shard) {
+  const auto rank = [&](const Copy& copy) {
+    return std::pair(RateLeader(layout, shard, copy.node).fit, leading.Load(copy.node));
+  };
+  const Copy* best = nullptr;
+  for (const Copy& copy : shard.copies) {
+    if (!CouldLead(layout, leading, shard, copy)) continue;
+    if (!best || rank(copy) < rank(*best)) best = &copy;
+  }
+  return best;
 }
 
 // Its members are about to change, and with them perhaps its leader.
@@ -78,7 +98,7 @@ class Evener {
   const Copy* Best(const ShardLayout& shard, bool also_too_much) const {
     const Copy* best = nullptr;
     for (const Copy& copy : shard.copies) {
-      if (copy.node == shard.leader || !CouldLead(layout_, leading_, shard, copy)) continue;
+      if (copy.node == shard.leader || !ShouldLead(layout_, leading_, shard, copy)) continue;
       if (!leading_.Improves(shard, copy.node)) continue;
       if (by_load_ && !Lasts(shard, copy.node)) continue;
       if (!also_too_much && leading_.Above(copy.node, leading_.Size(shard))) continue;
@@ -109,7 +129,7 @@ class Evener {
     const NodeId from = shard.leader;
     const Copy* least = nullptr;
     for (const Copy& copy : shard.copies) {
-      if (copy.node == from || !CouldLead(layout_, leading_, shard, copy)) continue;
+      if (copy.node == from || !ShouldLead(layout_, leading_, shard, copy)) continue;
       if (!least || leading_.Level(copy.node) < leading_.Level(least->node)) least = &copy;
     }
     if (Changes(shard)) {
@@ -155,11 +175,7 @@ void PlanDepartures(Layout& layout, Plan& plan, std::size_t limit) {
     if (plan.transfers.size() >= limit) return;
     const std::string reason = WhyLeaves(layout, shard.leader);
     if (reason.empty()) continue;
-    const Copy* best = nullptr;
-    for (const Copy& copy : shard.copies) {
-      if (!CouldLead(layout, leading, shard, copy)) continue;
-      if (!best || leading.Load(copy.node) < leading.Load(best->node)) best = &copy;
-    }
+    const Copy* best = Successor(layout, leading, shard);
     if (!best) {
       const bool stays = layout.view().maintained.contains(shard.leader);  // else its copy goes
       if (stays) {
@@ -171,6 +187,24 @@ void PlanDepartures(Layout& layout, Plan& plan, std::size_t limit) {
     SOMETIMES(plan_leader_leaves_for_maintenance);
     plan.transfers.push_back(
         {shard.id, shard.leader, best->node, best->replica, TransferCause::kLeaves, reason});
+    leading.HandOver(shard, best->node);
+    shard.leader = best->node;
+  }
+}
+
+void PlanPreferredLeaders(Layout& layout, Plan& plan, std::size_t limit) {
+  Leading leading(layout, Leading::Measure::kCount);
+  for (ShardLayout& shard : layout.shards()) {
+    if (plan.transfers.size() >= limit) return;
+    const bool placed = layout.view().placed_leaders.contains(shard.id);
+    if (placed || !leading.MayLead(shard.leader) || Changes(shard)) continue;
+    const LeaderRating rating = RateLeader(layout, shard, shard.leader);
+    if (rating.fit != LeaderFit::kAvoided) continue;
+    const Copy* best = Successor(layout, leading, shard);
+    if (!best || !ShouldLead(layout, leading, shard, *best)) continue;
+    plan.transfers.push_back({shard.id, shard.leader, best->node, best->replica,
+                              rating.by_zone ? TransferCause::kLeaves : TransferCause::kFar,
+                              WhyAvoided(shard.leader, rating)});
     leading.HandOver(shard, best->node);
     shard.leader = best->node;
   }

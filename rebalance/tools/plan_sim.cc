@@ -66,6 +66,7 @@ consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& mo
   const ShardEntry& entry = state.Shard(move.shard)->entry;
   MemberFacts facts;
   facts.wanted = state.WantedCopies(move.shard);
+  facts.zones = ZonesOf(state);
   facts.caught_up.insert(move.target.replica);
   for (const ReplicaPlace& place : entry.replicas) {
     (place.voter ? config.voters : config.learners).push_back({place.replica, place.node});

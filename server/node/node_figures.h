@@ -42,6 +42,7 @@ struct ClusterCounts {
   std::size_t shards_leaderless = 0;
   std::size_t shards_missing_copies = 0;  // those without a vote counted, too
   std::size_t shards_diverged = 0;        // their replicas differed at the last comparison
+  std::size_t shards_zone_majority = 0;   // see AvoidableZoneMajorities
   std::size_t replicas_stale = 0;         // on disks that were restored from old snapshots
 };
 

@@ -97,6 +97,21 @@ struct DiskReport {
   bool failed = false;
   DECREE_FIELDS(incarnation, capacity_bytes, used_bytes, failed)
 };
+struct PeerRoundTrip {
+  NodeId peer;
+  std::uint64_t round_trip_us = 0;
+  DECREE_FIELDS(peer, round_trip_us)
+};
+struct SlowDisk {
+  Incarnation disk;
+  std::uint64_t sync_ms = 0;
+  DECREE_FIELDS(disk, sync_ms)
+};
+struct NodeLatencies {
+  std::vector<PeerRoundTrip> peers;
+  std::vector<SlowDisk> slow_disks;
+  DECREE_FIELDS(peers, slow_disks)
+};
 struct NodeReport {
   rebalance::NodeRecord node;
   std::vector<DiskReport> disks;
@@ -106,17 +121,24 @@ struct NodeReport {
   std::string admin_http;           // host:port of its administration, if that has its own
   rebalance::TokensVersion tokens;  // what this node has
   bool guarded = false;             // its doors ask who comes
+  NodeLatencies latencies;          // travel in Level3Report
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 // kReportChanges -> ReportAnswer; in place of kReport from format level 2 on. Refused (kConflict)
-// if the receiver has neither the list `base` nor the list `id`. From level 3 on, the level that
-// the sender uses follows, as in WithLevel.
+// if the receiver has neither the list `base` nor the list `id`. From level 3 on, the body is
+// a Level3Report.
 struct ReportChanges {
   std::uint64_t id = 0;    // of the sender's list of replicas after these changes
   std::uint64_t base = 0;  // of the list before them; 0: the empty one
   NodeReport report;       // with only the new and changed replicas, in key order
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
+};
+struct Level3Report {
+  ReportChanges changes;
+  FormatLevel level = 0;  // that the sender uses
+  NodeLatencies latencies;
+  DECREE_FIELDS(changes, level, latencies)
 };
 struct ReportAnswer {
   std::optional<ShardMap> map;  // set if newer than the reporter's

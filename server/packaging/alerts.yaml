@@ -40,11 +40,18 @@ groups:
         annotations:
           summary: '{{ $value }} shards have had too few replicas for 30 minutes'
           action: 'Run `decree plan --explain` to see why the replicas are not replaced.'
+      - alert: DecreeZoneMajority
+        expr: max by (job) (decree_shards_zone_majority) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} shards would stop if one zone were lost, although they could be spread'
+          action: 'Run `decree plan --explain` to see why their replicas do not move.'
       - alert: DecreeAlarm
         expr: max by (job) (decree_alarms) > 0
         labels: {severity: critical}
         annotations:
-          summary: A move has stalled, replicas are stale or have diverged, a clock is wrong, or a disk is full
+          summary: A move has stalled, replicas are stale or have diverged, a clock is wrong, a disk is full or slow, or a zone holds too many voters
           action: 'Run `decree status` for details.'
       - alert: DecreeMovesRolledBack
         expr: sum by (job) (increase(decree_moves_total{outcome="rolled_back"}[1h])) > 3

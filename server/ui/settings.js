@@ -15,17 +15,23 @@ const DESCRIPTIONS = {
   switch_wait_ms: 'Longest time that writes wait for a cutover to begin, in milliseconds',
   move_stall_s: 'Time without progress before a move is cancelled, in seconds',
   move_verify: 'Verify each move by reading all data again',
+  leader_zones: 'Zones that leaders prefer, separated by commas',
 };
 // The values of a checked and of an unchecked box.
 const choicesOf = (name) => name === 'move_verify' ? ['full', 'checksums'] : ['on', 'off'];
 const form = find('#settings');
 let settings = {};
 
+function inputOf(name, value) {
+  if (Array.isArray(value)) return make('input', {name, type: 'text', value: value.join(',')});
+  if (typeof value === 'number') {
+    return make('input', {name, type: 'number', min: 1, value, required: ''});
+  }
+  return make('input', {name, type: 'checkbox', checked: value === choicesOf(name)[0] && ''});
+}
+
 function fieldOf([name, description]) {
-  const value = settings[name];
-  const input = typeof value === 'number' ?
-    make('input', {name, type: 'number', min: 1, value, required: ''}) :
-    make('input', {name, type: 'checkbox', checked: value === choicesOf(name)[0] && ''});
+  const input = inputOf(name, settings[name]);
   return make('label', {}, make('span', {}, description, make('small', {}, name)), input);
 }
 
@@ -37,6 +43,7 @@ function fill(current) {
 
 function valueOf(input) {
   if (input.type === 'number') return input.valueAsNumber;
+  if (input.type === 'text') return input.value.split(',').map((s) => s.trim()).filter(Boolean);
   return choicesOf(input.name)[input.checked ? 0 : 1];
 }
 
@@ -44,7 +51,7 @@ form.addEventListener('submit', async (event) => {
   event.preventDefault();
   const changes = Object.fromEntries([...form.querySelectorAll('input')]
     .map((input) => [input.name, valueOf(input)])
-    .filter(([name, value]) => value !== settings[name]));
+    .filter(([name, value]) => String(value) !== String(settings[name])));
   if (Object.keys(changes).length === 0) return tell('No setting was changed.');
   if (changes.replicas < settings.replicas) {
     const question = `Reduce replicas from ${settings.replicas} to ${changes.replicas}? ` +

@@ -63,17 +63,21 @@ TEST(GoldenLevel3Test, RowsOfWatchedPrefixesAndOfAnUndoFile) {
 
 TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {
   GoldenFile file("placement.txt", kLevel3Folder);
-  const rebalance::ChangeLevel3Settings change{{.replicas = 5}, rebalance::MoveVerify::kFull};
+  const rebalance::ChangeLevel3Settings change{
+      {.replicas = 5}, rebalance::MoveVerify::kFull, std::vector<std::string>{"east", "west"}};
   ExpectRecorded(file, "ChangeLevel3Settings", Encode(rebalance::PlacementChange(change)));
   rebalance::NodeRecord first;
   first.disks = {{Incarnation{1}, "/disk"}};
   rebalance::PlacementState state;
   state.Apply(Slot{1}, 2, {NodeId{1}, rebalance::BootstrapAtLevel{{ClusterId{5}, 1, 3, first}, 3}});
+  state.Apply(Slot{2}, 3,
+              {NodeId{1}, rebalance::ChangeLevel3Settings{{}, {}, change.leader_zones}});
   for (const auto& [key, value] : state.TakeChangedRows()) {
-    if (key == "pf" || key == "pv") ExpectRecorded(file, key, value.value_or(""));
+    if (key == "pf" || key == "pv" || key == "pz") ExpectRecorded(file, key, value.value_or(""));
   }
-  const node::ReportChanges report{.id = 8, .base = 7};
-  EXPECT_EQ(Encode(node::WithLevel<node::ReportChanges>{report, 3}), Encode(report) + "\x03");
+  const node::NodeLatencies latencies{{{NodeId{2}, 120'000}}, {{Incarnation{1}, 3'000}}};
+  ExpectRecorded(file, "Level3Report",
+                 Encode(node::Level3Report{{.id = 8, .base = 7}, 3, latencies}));
 }
 
 }  // namespace

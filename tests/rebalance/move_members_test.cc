@@ -29,6 +29,40 @@ TEST(MembersAfterTest, ReplacingAVoterNeverShrinksTheSet) {
   EXPECT_EQ(MembersAfter(move, config, {{kTarget.id}, {}, {}, 1}).voters.size(), 3u);
 }
 
+// ---- zones ----
+
+const NodeZones kTwoInZoneA = {
+    {kSource.node, "a"}, {kSecond.node, "a"}, {kThird.node, "b"}, {kTarget.node, "c"}};
+
+TEST(MembersAfterTest, ALearnerInAnotherZoneTakesAVoteButNeverTheLeaders) {
+  MoveRecord move;
+  move.target = {kTarget.id, kTarget.node, Incarnation{1}, true};
+  Config config;
+  config.voters = {kSource, kSecond, kThird};
+  config.learners = {kTarget};
+  for (const Member leader : {kSource, kSecond}) {
+    EXPECT_THAT(MembersAfter(move, config, {{kTarget.id}, {}, leader.id, 4, kTwoInZoneA}).voters,
+                ::testing::ElementsAre(leader, kThird, kTarget));
+  }
+  EXPECT_EQ(MembersAfter(move, config, {{}, {}, {}, 4, kTwoInZoneA}).voters, config.voters)
+      << "it lags";
+}
+
+TEST_F(MoveStagesTest, ASealWaitsForTheLearnerThatKeepsTheVotersSpreadUnlessItRepairs) {
+  view_.replicas_wanted = 4;
+  view_.zones = {{kSource.node, "a"}, {kSecond.node, "b"}, {kThird.node, "c"},
+                 {kTarget.node, "b"}, {kFifth.node, "a"}};
+  AddLearner();
+  view_.leader->config.learners = {kTarget, kFifth};
+  view_.others[kFifth.id] = Member(1);
+  EXPECT_EQ(At(Stage::kSeal).kind, ActionKind::kWait);
+  view_.source_gone = "node 1 is dead";
+  EXPECT_THAT(At(Stage::kSeal).next_voters, ::testing::ElementsAre(kSecond, kThird, kTarget));
+  view_.source_gone.clear();
+  view_.others[kFifth.id] = Member();
+  EXPECT_THAT(At(Stage::kSeal).next_voters, ::testing::ElementsAre(kSecond, kThird, kFifth));
+}
+
 // ---- a copy too many ----
 
 class SheddingTest : public MoveStagesTest {

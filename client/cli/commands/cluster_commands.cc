@@ -73,6 +73,9 @@ int ShowStatus(Context& context) {
   }
   if (plain) add("cluster", Field(*cluster, "cluster_id"));  // a table has it as its heading
   for (const std::string& warning : ReplicationWarnings(*cluster)) add("WARNING", warning);
+  for (const json::value& repair : List(*cluster, "repairs_pending")) {
+    add("WARNING", Field(repair, "reason"));
+  }
   for (const json::value& alarm : List(*cluster, "alarms")) {
     const std::string move = Number(alarm, "move") > 0 ? ", move " + Field(alarm, "move") : "";
     const bool of_a_shard = At(alarm, "kind").is_null();

@@ -1,5 +1,7 @@
 // plan, rebalance on|off|status|--dry-run
 #include <iostream>
+#include <optional>
+#include <sstream>
 #include <utility>
 
 #include "client/cli/commands/await_moves.h"
@@ -83,7 +85,13 @@ int ShowRebalance(Context& context) {
   Table table{{"SETTING", "VALUE"}, {}};
   if (const json::object* fields = settings->if_object()) {
     for (const auto& field : *fields) {
-      table.rows.push_back({field.key(), Field(*settings, field.key())});
+      std::string list;  // as `rebalance set` takes it
+      for (const json::value& item : List(*settings, field.key())) {
+        list += (list.empty() ? "" : ",") + json::value_to<std::string>(item);
+      }
+      if (list.empty()) list = "-";
+      table.rows.push_back(
+          {field.key(), field.value().is_array() ? list : Field(*settings, field.key())});
     }
   }
   return context.Show(*settings, table);
@@ -130,33 +138,42 @@ std::string ConvertSettingValue(const std::string& name, std::string& value) {
   return {};
 }
 
+// "a,b" as a JSON array.
+json::array SplitZones(const std::string& text) {
+  json::array zones;
+  std::istringstream names(text);
+  for (std::string name; std::getline(names, name, ',');) zones.emplace_back(name);
+  return zones;
+}
+
 // The server knows which names and values there are.
 void AddSet(CLI::App* group, Context& context) {
   auto name = std::make_shared<std::string>();
   auto value = std::make_shared<std::uint64_t>(0);
-  auto word = std::make_shared<std::string>();
+  auto word = std::make_shared<std::optional<std::string>>();
   auto* command = group->add_subcommand("set", "Change a cluster setting.");
   command->add_option("SETTING", *name, "Setting name, as shown by `decree rebalance status`.")
       ->required();
   command
       ->add_option("VALUE", *value,
                    "New value: a number, a size such as 10MB, or a duration such as 10m. "
-                   "For move_verify: checksums or full.")
+                   "For move_verify: checksums or full. For leader_zones: zones separated by "
+                   "commas, or '' for none.")
       ->required()
       ->transform(CLI::Validator(
           [name, word](std::string& text) {
-            if (*name == "move_verify") *word = std::exchange(text, "0");
+            if (*name == "move_verify" || *name == "leader_zones") *word = std::exchange(text, "0");
             return ConvertSettingValue(*name, text);
           },
           ""));
   command->callback([&context, name, value, word] {
     context.run = [name, value, word](Context& c) {
-      if (!word->empty()) {
-        return c.AdminDo("PATCH", "/v1/admin/settings", json::object{{*name, *word}},
-                         *name + " is " + *word);
-      }
-      return c.AdminDo("PATCH", "/v1/admin/settings", json::object{{*name, *value}},
-                       *name + " is " + std::to_string(*value));
+      json::object body{{*name, *value}};
+      if (*word) body[*name] = **word;
+      if (*name == "leader_zones") body[*name] = SplitZones(word->value_or(""));
+      const std::string said = word->value_or(std::to_string(*value));
+      return c.AdminDo("PATCH", "/v1/admin/settings", body,
+                       *name + " is " + (said.empty() ? "empty" : said));
     };
   });
 }

@@ -254,6 +254,9 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
              cluster.shards_missing_copies);
   text.Gauge("decree_shards_diverged", "Shards whose replicas differed at their last comparison.",
              cluster.shards_diverged);
+  text.Gauge("decree_shards_zone_majority",
+             "Shards, with the placement group, in which one zone holds most voters needlessly.",
+             cluster.shards_zone_majority);
   text.Gauge("decree_replicas_stale",
              "Replicas on restored disks that do not vote until they are replaced.",
              cluster.replicas_stale);

@@ -313,7 +313,7 @@ void Impl::PatchSettings(AdminCall&& call) {
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
   if (!port.state()) return call.Fail({Errc::kUnavailable, "the placement group has no leader"});
-  const auto change = ReadSettings(*fields, port.state()->format_level());
+  const auto change = ReadSettings(*fields, *port.state());
   if (!change) return call.Fail(change.error());
   const auto answer = [this](const CommandResult&) {
     const rebalance::PlacementState* state = port.state();

@@ -9,6 +9,8 @@
 
 #include "kv/base/json_numbers.h"
 #include "rebalance/placement/display_text.h"
+#include "rebalance/placement/zones.h"
+#include "server/node/admin/pending_repairs.h"
 #include "server/node/clock/clock_alarms.h"
 #include "server/node/placement/full_disks.h"
 
@@ -161,6 +163,27 @@ json::value MomentOrNull(const AdminView& view, WallMs moment) {
 
 std::string_view OnOff(bool on) { return on ? "on" : "off"; }
 
+std::string ZoneMajorityReason(const std::string& zone, const std::vector<ShardId>& shards) {
+  const bool placement = shards.back() == kPlacementShard;
+  const std::size_t numbered = shards.size() - placement;
+  std::string what = std::to_string(numbered) + (numbered == 1 ? " shard" : " shards");
+  if (placement) what = (numbered > 0 ? what + " and " : "") + "the placement group";
+  return "zone " + zone + " holds most voters of " + what +
+         ", which would stop if it were lost; see `decree plan --explain`";
+}
+
+json::array PendingRepairsJson(const AdminView& view) {
+  json::array repairs;
+  for (const PendingRepair& repair : FindPendingRepairs(view.state, view.now)) {
+    repairs.push_back(
+        {{"node", repair.node.value},
+         {"disk", repair.disk ? json::value(*repair.disk) : json::value()},
+         {"starts_in_s", repair.starts_in_s ? json::value(*repair.starts_in_s) : json::value()},
+         {"reason", repair.reason}});
+  }
+  return repairs;
+}
+
 }  // namespace
 
 std::string JsonExcerpt(const json::value& value) {
@@ -217,6 +240,19 @@ json::array AlarmsJson(const AdminView& view) {
                 "disk " + full.path + " of node " + ToString(full.node) +
                     " is full; delete keys or free space on it");
   }
+  for (const auto& [node, heard] : view.leader.heard()) {
+    for (const SlowDisk& slow : heard.report.latencies.slow_disks) {
+      const auto& disks = heard.report.node.disks;
+      const auto disk = std::ranges::find(disks, slow.disk, &rebalance::DiskRecord::incarnation);
+      if (disk == disks.end() || !view.leader.Alive(node)) continue;
+      add_of_node("disk_slow", node,
+                  "disk " + disk->path + " of node " + ToString(node) + " is slow: a sync takes " +
+                      std::to_string(slow.sync_ms) + " ms; check the disk, or drain the node");
+    }
+  }
+  for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
+    add_of_node("zone_majority", {}, ZoneMajorityReason(zone, shards));
+  }
   return alarms;
 }
 
@@ -224,6 +260,9 @@ ClusterCounts CountCluster(const AdminView& view) {
   ClusterCounts counts;
   counts.shards_diverged = view.findings.differing.size();
   counts.replicas_stale = view.findings.stale_replicas;
+  for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
+    counts.shards_zone_majority += shards.size();
+  }
   for (const auto& [id, node] : view.state.nodes()) {
     if (node.state == NodeState::kRemoved) continue;
     ++counts.nodes_total;
@@ -253,7 +292,9 @@ json::object ClusterJson(const AdminView& view) {
           {"shards_leaderless", counts.shards_leaderless},
           {"shards_missing_copies", counts.shards_missing_copies},
           {"shards_diverged", counts.shards_diverged},
+          {"shards_zone_majority", counts.shards_zone_majority},
           {"replicas_stale", counts.replicas_stale},
+          {"repairs_pending", PendingRepairsJson(view)},
           {"moves_active", view.state.ActiveMoves().size()},
           {"rebalance", OnOff(view.state.settings().rebalance)},
           {"repair", OnOff(view.state.settings().repair)},

@@ -44,7 +44,7 @@ boost::json::object DecreesJson(const rebalance::PlacementState& state, std::uin
 boost::json::object SettingsJson(const rebalance::PlacementState& state);
 // The change that a PATCH body asks for; the reason if a field is unknown or malformed.
 Result<rebalance::PlacementChange> ReadSettings(const boost::json::object& patch,
-                                                FormatLevel level);
+                                                const rebalance::PlacementState& state);
 boost::json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::Plan& plan);
 
 // As AdminProblem(code, detail) of admin_service.h, for what no Errc stands for.

@@ -1,4 +1,5 @@
 // Settings in and out, and problems.
+#include <algorithm>
 #include <boost/json.hpp>
 #include <functional>
 #include <map>
@@ -81,6 +82,32 @@ Result<rebalance::MoveVerify> ReadMoveVerify(const json::value& value, FormatLev
   return value == "full" ? rebalance::MoveVerify::kFull : rebalance::MoveVerify::kChecksums;
 }
 
+// A zone that no node has is most likely a typing error, and would silently change nothing.
+Result<std::vector<std::string>> ReadLeaderZones(const json::value& value,
+                                                 const rebalance::PlacementState& state) {
+  const json::array* names = value.if_array();
+  if (names == nullptr || !std::ranges::all_of(*names, &json::value::is_string)) {
+    return Error(Errc::kInvalidArgument,
+                 "leader_zones must be an array of zone names, found " + JsonExcerpt(value));
+  }
+  if (state.format_level() < kFormatLevel3) {
+    return Error(Errc::kImpossible,
+                 "leader_zones needs format level 3: upgrade all nodes, then run `decree upgrade "
+                 "finalize`");
+  }
+  std::vector<std::string> zones;
+  for (const json::value& name : *names) {
+    const std::string zone(name.get_string());
+    const auto lies_there = [&](const auto& node) { return node.second.zone == zone; };
+    if (zone.empty() || std::ranges::none_of(state.nodes(), lies_there)) {
+      return Error(Errc::kImpossible, "leader_zones: no node is in zone " + JsonExcerpt(name) +
+                                          "; `decree node list` shows the zones");
+    }
+    if (std::ranges::count(zones, zone) == 0) zones.push_back(zone);
+  }
+  return zones;
+}
+
 constexpr std::uint64_t kMaxRate = std::uint64_t{1} << 40;
 constexpr std::uint64_t kMaxDelay = 365ull * 24 * 3600;
 
@@ -128,22 +155,29 @@ json::object SettingsJson(const rebalance::PlacementState& state) {
                    {"move_stall_s", settings.move_stall_s}};
   if (state.format_level() >= kFormatLevel3) {
     all["move_verify"] = rebalance::MoveVerifyName(settings.move_verify);
+    all["leader_zones"] = json::array(settings.leader_zones.begin(), settings.leader_zones.end());
   }
   return all;
 }
 
-Result<rebalance::PlacementChange> ReadSettings(const json::object& patch, FormatLevel level) {
-  rebalance::ChangeSettings change;
+Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
+                                                const rebalance::PlacementState& state) {
+  rebalance::ChangeLevel3Settings change;
   for (const auto& [name, value] : patch) {
-    if (name == "move_verify") continue;
-    const Status read = PatchOne(std::string(name), value, &change);
-    if (!read) return read.error();
+    if (name == "move_verify") {
+      const Result<rebalance::MoveVerify> verify = ReadMoveVerify(value, state.format_level());
+      if (!verify) return verify.error();
+      change.move_verify = *verify;
+    } else if (name == "leader_zones") {
+      Result<std::vector<std::string>> zones = ReadLeaderZones(value, state);
+      if (!zones) return zones.error();
+      change.leader_zones = *std::move(zones);
+    } else if (const Status read = PatchOne(std::string(name), value, &change.others); !read) {
+      return read.error();
+    }
   }
-  const json::value* asked = patch.if_contains("move_verify");
-  if (asked == nullptr) return rebalance::PlacementChange(change);
-  const Result<rebalance::MoveVerify> verify = ReadMoveVerify(*asked, level);
-  if (!verify) return verify.error();
-  return rebalance::PlacementChange(rebalance::ChangeLevel3Settings{change, *verify});
+  if (change.move_verify || change.leader_zones) return rebalance::PlacementChange(change);
+  return rebalance::PlacementChange(change.others);
 }
 
 AdminResponse AdminProblem(const Problem& problem, std::string_view detail) {

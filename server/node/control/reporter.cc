@@ -53,6 +53,7 @@ void Reporter::Collect(std::uint64_t generation) {
         collection->report.replicas = replicas_;
         times_.Merge(collection->times);
         figures_ = Sum(collection->report);
+        collection->report.latencies = MeasureLatencies();
         Submit(generation, std::move(collection->report));
       });
     });
@@ -81,6 +82,27 @@ NodeFigures Reporter::Sum(const NodeReport& report) const {
   return sum;
 }
 
+NodeLatencies Reporter::MeasureLatencies() {
+  NodeLatencies latencies;
+  for (const auto& [peer, round_trip] : node_->control->clocks().RoundTrips()) {
+    latencies.peers.push_back({peer, static_cast<std::uint64_t>(round_trip / 1us)});
+  }
+  for (std::size_t i = 0; i < figures_.disks.size(); ++i) {
+    const DiskFigures& disk = figures_.disks[i];
+    const Incarnation id = node_->disks[i]->incarnation();
+    const Duration sync = slow_disks_[id].Observe(node_->control_executor().Now(), disk.counts);
+    if (sync == Duration{} || disk.failed) {
+      warned_disks_.erase(id);
+      continue;
+    }
+    latencies.slow_disks.push_back({id, static_cast<std::uint64_t>(sync / 1ms)});
+    if (!warned_disks_.insert(id).second) continue;
+    node_->Log(LogLevel::kWarn, "disk " + disk.path + " is slow: a sync takes " +
+                                    std::to_string(sync / 1ms) + " ms");
+  }
+  return latencies;
+}
+
 void Reporter::Submit(std::uint64_t generation, NodeReport&& report) {
   if (generation != generation_ || node_->stopping) return;
   std::uint64_t applied = 0;
@@ -96,9 +118,10 @@ void Reporter::Submit(std::uint64_t generation, NodeReport&& report) {
 }
 
 void Reporter::SendChanges(const ReportChanges& changes) {
-  std::string body = Encode(changes);
   const FormatLevel level = node_->format_level;
-  if (level >= kFormatLevel3) AppendEncoded(body, level);
+  std::string body = level >= kFormatLevel3
+                         ? Encode(Level3Report{changes, level, changes.report.latencies})
+                         : Encode(changes);
   Send(Method::kReportChanges, std::move(body),
        [this, whole = changes.base == 0](const RpcResponse& response) {
          const bool missed = response.code == Errc::kConflict && !whole && !node_->stopping;

@@ -6,10 +6,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "server/node/control/control_context.h"
 #include "server/node/control/replica_survey.h"
+#include "server/node/control/slow_disk_detector.h"
 #include "server/node/node_figures.h"
 #include "server/node/node_rpc.h"
 #include "server/node/placement/report_changes.h"
@@ -32,6 +34,7 @@ class Reporter {
   void Send(Method method, std::string body, RpcReply reply);
   void OnAnswer(const RpcResponse& response);
   NodeFigures Sum(const NodeReport& report) const;
+  NodeLatencies MeasureLatencies();  // after figures_ were set
 
   ControlContext* node_;
   std::uint64_t generation_ = 0;
@@ -42,6 +45,8 @@ class Reporter {
   ClusterSpace cluster_space_;  // as the workers were last told
   HostTimes times_;  // of all workers since the start
   NodeFigures figures_;
+  std::map<Incarnation, SlowDiskDetector> slow_disks_;
+  std::set<Incarnation> warned_disks_;
   bool heard_ = false;  // a placement leader has answered, and knew this node for a member
 };
 

@@ -183,6 +183,7 @@ void MoveDriver::Poll(const TaskPtr& task) {
   task->view.mark = mark;
   task->view.catch_up_gap = catch_up_gap_;
   task->view.replicas_wanted = state.WantedCopies(move->shard);
+  task->view.zones = rebalance::ZonesOf(state);
   const bool asked = move->cause == rebalance::MoveCause::kOperator;
   if (turn_ && asked && move->stage == rebalance::Stage::kIntent && !move->cancelled) {
     const rebalance::Turn turn = turn_(move->id);

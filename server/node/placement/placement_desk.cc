@@ -56,9 +56,13 @@ Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request, Format
   if (request.method == Method::kReport) {
     *used = kFirstFormatLevel;
     if (auto report = Decode<NodeReport>(request.body)) return report;
-  } else if (auto changes = DecodeWithLevel<ReportChanges>(request.body)) {
-    *used = std::max(changes->level, kFormatLevel2);
-    return reports_.Expand(std::move(changes->body));
+  } else if (auto longer = Decode<Level3Report>(request.body)) {
+    *used = std::max(longer->level, kFormatLevel2);
+    longer->changes.report.latencies = std::move(longer->latencies);
+    return reports_.Expand(std::move(longer->changes));
+  } else if (auto changes = Decode<ReportChanges>(request.body)) {
+    *used = kFormatLevel2;
+    return reports_.Expand(*std::move(changes));
   }
   return Error(Errc::kInvalidArgument, "malformed request body");
 }

@@ -295,6 +295,9 @@ rebalance::ClusterView PlacementLeader::View() const {
     for (const DiskReport& disk : heard->second.report.disks) {
       view.disk_used_bytes[disk.incarnation] = disk.used_bytes;
     }
+    for (const PeerRoundTrip& link : heard->second.report.latencies.peers) {
+      view.round_trips[{id, link.peer}] = std::chrono::microseconds(link.round_trip_us);
+    }
   }
   const Instant now = port_->executor().Now();
   for (const auto& [shard, at] : placed_) {

@@ -73,7 +73,8 @@ TEST_F(HabitsTest, SettingsAcceptSizesAndDurations) {
   const std::vector<std::vector<std::string>> cases = {
       {"move_rate_bytes_per_s", "10MB", "10000000"}, {"move_rate_bytes_per_s", "1MiB/s", "1048576"},
       {"move_rate_bytes_per_s", "2048", "2048"},     {"dead_node_delay_s", "7d", "604800"},
-      {"move_verify", "full", "\"full\""},           {"switch_wait_ms", "1.5s", "1500"}};
+      {"move_verify", "full", "\"full\""},           {"switch_wait_ms", "1.5s", "1500"},
+      {"leader_zones", "a,b", R"(["a","b"])"},       {"leader_zones", "", "[]"}};
   for (const auto& one : cases) {
     Say({"rebalance", "set", one[0], one[1]});
     EXPECT_EQ(store_.admin_body, "{\"" + one[0] + "\":" + one[2] + "}");

@@ -132,6 +132,34 @@ void CheckDigestsOf(Cluster& cluster, ShardId shard, Nanos at_most) {
   }
 }
 
+std::map<std::int64_t, std::string> ZonesByNode(Cluster& cluster) {
+  std::map<std::int64_t, std::string> zones;
+  if (cluster.options().zones.empty()) return zones;
+  const auto answer = cluster.Admin(cluster.Members().front(), "GET", "/v1/admin/nodes");
+  if (!answer || answer->status != 200) return zones;
+  const boost::json::value listed = boost::json::parse(answer->body);
+  for (const auto& node : listed.at("nodes").as_array()) {
+    zones[node.at("id").to_number<std::int64_t>()] = node.at("zone").as_string().c_str();
+  }
+  return zones;
+}
+
+// Whether a learner's zone has at least two voters fewer than some other zone.
+bool HasVoteToSpread(const boost::json::value& shard, std::map<std::int64_t, std::string>& zones) {
+  std::map<std::string, int> voters;
+  int most = 0;
+  const boost::json::array& replicas = shard.at("replicas").as_array();
+  const auto voters_near = [&](const boost::json::value& replica) -> int& {
+    return voters[zones[replica.at("node").to_number<std::int64_t>()]];
+  };
+  for (const auto& replica : replicas) {
+    if (replica.at("role") == "voter") most = std::max(most, ++voters_near(replica));
+  }
+  return std::ranges::any_of(replicas, [&](const boost::json::value& replica) {
+    return replica.at("role") == "learner" && voters_near(replica) + 1 < most;
+  });
+}
+
 // What the map says, not what the product counts: each shard has its votes, on different nodes, and
 // no copy too many. Empty if all is so.
 std::string Misplaced(Cluster& cluster) {
@@ -141,7 +169,11 @@ std::string Misplaced(Cluster& cluster) {
   const std::size_t copies = std::min<std::size_t>(cluster.options().replicas, nodes);
   const std::size_t votes = copies % 2 == 0 ? copies - 1 : copies;
   const boost::json::value listed = boost::json::parse(answer->body);
+  std::map<std::int64_t, std::string> zones = ZonesByNode(cluster);
   for (const auto& shard : listed.at("shards").as_array()) {
+    if (HasVoteToSpread(shard, zones)) {
+      return "at rest a zone has votes that another could take: " + boost::json::serialize(shard);
+    }
     std::set<std::int64_t> places;
     std::size_t voters = 0;
     for (const auto& replica : shard.at("replicas").as_array()) {

@@ -29,6 +29,7 @@ Machine& Cluster::Add() {
   machine.atlas = &atlas_;
   machine.config.shards = options_.shards;
   machine.config.replicas = options_.replicas;
+  if (!options_.zones.empty()) machine.config.zone = options_.zones[size() % options_.zones.size()];
   machine.config.consensus = options_.consensus;
   machine.mixed_leases = options_.mixed_leases;
   machine.old_release = options_.old_release;

@@ -20,6 +20,7 @@ struct ClusterOptions {
   DiskTimes disk_times;
   std::uint32_t shards = 4;
   std::uint32_t replicas = 3;
+  std::string zones;  // a letter for each machine, repeated as needed; empty: none
   std::size_t workers = 1;
   std::size_t disks = 1;
   Storage storage = Storage::kMemory;

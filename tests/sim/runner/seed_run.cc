@@ -188,6 +188,15 @@ ClusterOptions WithCopies(ClusterOptions options, std::uint64_t seed) {
   return options;
 }
 
+// The first three machines lie in two zones, so that a shard's first voters are badly spread.
+ClusterOptions WithZones(ClusterOptions options, std::uint64_t seed) {
+  Random random(seed ^ 0x7a6f6e6573);
+  if (random.Chance(0.75)) return options;
+  options.zones = "aabcbc";
+  if (options.replicas == 3 && random.Chance(0.6)) options.replicas = 4;
+  return options;
+}
+
 // Drawn apart for the same reason. Shards sleep between two uses, after a while, or never.
 ClusterOptions WithSleep(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x736c656570);
@@ -263,7 +272,7 @@ ClusterOptions WithUpgrade(ClusterOptions options, std::uint64_t seed) {
 
 ClusterOptions OptionsOf(Random& random, const RunOptions& run) {
   ClusterOptions options = WithSleep(OnStorage(DrawCluster(random), run), run.seed);
-  options = WithStalls(WithCopies(std::move(options), run.seed), run.seed);
+  options = WithStalls(WithZones(WithCopies(std::move(options), run.seed), run.seed), run.seed);
   options = WithHistory(WithSnapshots(std::move(options), run.seed), run.seed);
   options = WithDiskReads(WithAnswers(std::move(options), run.seed), run.seed);
   options = WithUpgrade(WithAnnouncements(std::move(options), run.seed), run.seed);
@@ -323,6 +332,7 @@ FaultPlan DrawFaults(Random& random, const ClusterOptions& cluster, MachineId ma
 // With one disk each, there is room for a move from the fourth node on.
 MachineId DrawMachines(Random& random, const ClusterOptions& options) {
   if (options.replicas == 5) return static_cast<MachineId>(random.Between(5, 6));
+  if (options.replicas == 4) return static_cast<MachineId>(random.Between(4, 6));
   if (options.disks == 1) return static_cast<MachineId>(random.Between(4, 5));
   return static_cast<MachineId>(random.Chance(0.15) ? random.Between(1, 2) : random.Between(3, 5));
 }
@@ -404,7 +414,7 @@ class Run {
     watchers_.Start();
     faults_.Start(plan_);
     if (cluster_.options().format_level < kNewestFormatLevel) TryToFinalize(begin + length_);
-    if (Random(seed_ ^ 0x766572696679).Chance(0.4)) SwitchVerification(true, begin + length_);
+    if (Random(seed_ ^ 0x766572696679).Chance(0.4)) SwitchLevel3Settings(true, begin + length_);
     world_.RunFor(length_);
     loaded_ = world_.now() - begin;
     if (lively_) {
@@ -436,14 +446,18 @@ class Run {
   }
 
   // Also in the middle of moves. It is refused below format level 3.
-  void SwitchVerification(bool full, Nanos until) {
+  void SwitchLevel3Settings(bool full, Nanos until) {
     if (const auto door = cluster_.AnyUp()) {
-      const char* body = full ? R"({"move_verify":"full"})" : R"({"move_verify":"checksums"})";
+      std::string body = full ? R"({"move_verify":"full")" : R"({"move_verify":"checksums")";
+      if (!cluster_.options().zones.empty()) {
+        body += full ? R"(,"leader_zones":["a"])" : R"(,"leader_zones":[])";
+      }
+      body += "}";
       cluster_.StartAdmin(*door, {"PATCH", "/v1/admin/settings", body},
                           [](const AdminResponse&) {});
     }
     world_.After(world_.Between(0, 20 * kSeconds), [this, full, until] {
-      if (world_.now() < until) SwitchVerification(!full, until);
+      if (world_.now() < until) SwitchLevel3Settings(!full, until);
     });
   }
 

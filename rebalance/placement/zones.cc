@@ -1,0 +1,55 @@
+#include "rebalance/placement/zones.h"
+
+#include <algorithm>
+
+namespace decree::rebalance {
+namespace {
+
+// How many voters the cluster has room for if no zone may hold more than `per_zone`.
+std::size_t VoterCapacity(const PlacementState& state, std::size_t per_zone) {
+  const auto works = [](const DiskRecord& disk) { return disk.state == DiskState::kOk; };
+  std::map<std::string, std::size_t> nodes;
+  for (const auto& [id, node] : state.nodes()) {
+    if (node.state == NodeState::kUp && std::ranges::any_of(node.disks, works)) ++nodes[node.zone];
+  }
+  std::size_t capacity = 0;
+  for (const auto& [zone, count] : nodes) {
+    capacity +=
+        zone.empty() ? count * std::min<std::size_t>(per_zone, 1) : std::min(count, per_zone);
+  }
+  return capacity;
+}
+
+}  // namespace
+
+NodeZones ZonesOf(const PlacementState& state) {
+  NodeZones zones;
+  for (const auto& [id, node] : state.nodes()) {
+    if (!node.zone.empty()) zones[id] = node.zone;
+  }
+  return zones;
+}
+
+std::map<std::string, std::vector<ShardId>> AvoidableZoneMajorities(const PlacementState& state) {
+  std::map<std::string, std::vector<ShardId>> found;
+  const NodeZones zones = ZonesOf(state);
+  if (zones.empty()) return found;
+  const auto examine = [&](ShardId id, const ShardRecord& shard) {
+    std::size_t voters = 0;
+    std::map<std::string, std::size_t> in_zone;
+    for (const ReplicaPlace& place : shard.entry.replicas) {
+      if (!place.voter) continue;
+      ++voters;
+      if (const auto zone = zones.find(place.node); zone != zones.end()) ++in_zone[zone->second];
+    }
+    for (const auto& [zone, count] : in_zone) {
+      const bool majority = count > voters / 2;
+      if (majority && VoterCapacity(state, voters / 2) >= voters) found[zone].push_back(id);
+    }
+  };
+  for (std::uint32_t i = 0; i < state.shards().size(); ++i) examine(ShardId{i}, state.shards()[i]);
+  examine(kPlacementShard, state.placement());
+  return found;
+}
+
+}  // namespace decree::rebalance

@@ -1,0 +1,81 @@
+#include "rebalance/planner/leader_preference.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "kv/base/check.h"
+
+namespace decree::rebalance {
+namespace {
+
+// Differences below this are not worth a transfer, and a busy machine causes them by itself.
+constexpr Duration kRoundTripNoise = 10ms;
+
+bool InLeaderZone(const Layout& layout, NodeId node) {
+  const NodeRecord* record = layout.view().state->Node(node);
+  return record != nullptr && std::ranges::count(layout.settings().leader_zones, record->zone) > 0;
+}
+
+// Both ends measure. Queueing only adds, so the lower figure is nearer to the truth.
+std::optional<Duration> RoundTrip(const ClusterView& view, NodeId a, NodeId b) {
+  std::optional<Duration> least;
+  for (const auto& link : {std::pair(a, b), std::pair(b, a)}) {
+    const auto found = view.round_trips.find(link);
+    if (found == view.round_trips.end()) continue;
+    least = std::min(least.value_or(found->second), found->second);
+  }
+  return least;
+}
+
+// Voters that are down count as well: a restart must not make a distant node look as good as any.
+std::optional<Duration> QuorumRoundTrip(const ClusterView& view, const ShardLayout& shard,
+                                        NodeId node) {
+  std::size_t voters = 0;
+  std::vector<Duration> trips;
+  for (const Copy& copy : shard.copies) {
+    voters += copy.voter ? 1 : 0;
+    if (!copy.voter || copy.node == node) continue;
+    if (const auto trip = RoundTrip(view, node, copy.node)) trips.push_back(*trip);
+  }
+  const std::size_t needed = voters / 2;
+  if (needed == 0 || trips.size() < needed) return std::nullopt;
+  std::ranges::sort(trips);
+  return trips[needed - 1];
+}
+
+LeaderRating RateByDistance(const Layout& layout, const ShardLayout& shard, NodeId node) {
+  const std::optional<Duration> own = QuorumRoundTrip(layout.view(), shard, node);
+  if (!own || *own <= kRoundTripNoise) return {};
+  Duration best = *own;
+  for (const Copy& copy : shard.copies) {
+    if (!copy.voter || !layout.IsLive(copy)) continue;
+    best = std::min(best, QuorumRoundTrip(layout.view(), shard, copy.node).value_or(best));
+  }
+  LeaderRating rating{.round_trip = *own, .best_round_trip = best};
+  if (*own > best * 3 / 2 + kRoundTripNoise) rating.fit = LeaderFit::kTolerated;
+  if (*own > 2 * (best + kRoundTripNoise)) rating.fit = LeaderFit::kAvoided;
+  return rating;
+}
+
+}  // namespace
+
+LeaderRating RateLeader(const Layout& layout, const ShardLayout& shard, NodeId node) {
+  if (layout.settings().leader_zones.empty()) return RateByDistance(layout, shard, node);
+  if (InLeaderZone(layout, node)) return {.by_zone = true};
+  const bool possible = std::ranges::any_of(shard.copies, [&](const Copy& copy) {
+    return copy.voter && layout.IsLive(copy) && InLeaderZone(layout, copy.node);
+  });
+  if (!possible) return RateByDistance(layout, shard, node);
+  return {.fit = LeaderFit::kAvoided, .by_zone = true};
+}
+
+std::string WhyAvoided(NodeId node, const LeaderRating& rating) {
+  DECREE_CHECK(rating.fit == LeaderFit::kAvoided);
+  const std::string name = "node " + ToString(node);
+  if (rating.by_zone) return name + " is not in leader_zones";
+  return name + " is " + std::to_string(rating.round_trip / 1ms) +
+         " ms from a quorum, another voter " + std::to_string(rating.best_round_trip / 1ms) + " ms";
+}
+
+}  // namespace decree::rebalance

@@ -1,0 +1,87 @@
+#include "server/node/admin/pending_repairs.h"
+
+#include <algorithm>
+#include <functional>
+
+namespace decree::node {
+namespace {
+
+using rebalance::DiskRecord;
+using rebalance::NodeRecord;
+using rebalance::PlacementState;
+
+bool TakesReplicas(const NodeRecord& node) {
+  const auto works = [](const DiskRecord& disk) { return disk.state == rebalance::DiskState::kOk; };
+  return node.state == rebalance::NodeState::kUp && std::ranges::any_of(node.disks, works);
+}
+
+struct LostReplicas {
+  std::size_t count = 0;
+  bool replaceable = false;  // for at least one, some node is left that could take it
+};
+
+LostReplicas FindLost(const PlacementState& state,
+                      const std::function<bool(const ReplicaPlace&)>& is_lost) {
+  LostReplicas lost;
+  const auto examine = [&](const rebalance::ShardRecord& shard) {
+    const std::vector<ReplicaPlace>& places = shard.entry.replicas;
+    if (std::ranges::none_of(places, is_lost)) return;
+    ++lost.count;
+    lost.replaceable =
+        lost.replaceable || std::ranges::any_of(state.nodes(), [&](const auto& node) {
+          const auto held = std::ranges::find(places, node.first, &ReplicaPlace::node);
+          return TakesReplicas(node.second) && (held == places.end() || is_lost(*held));
+        });
+  };
+  std::ranges::for_each(state.shards(), examine);
+  examine(state.placement());
+  return lost;
+}
+
+// Completes a repair whose `reason` says what was lost.
+PendingRepair Schedule(PendingRepair repair, const PlacementState& state, bool replaceable,
+                       WallMs due, WallMs now) {
+  if (!state.settings().repair) {
+    repair.reason += "; repair is switched off";
+  } else if (!replaceable) {
+    repair.reason += "; no other node can take its replicas, so bring it back or add a node";
+  } else if (due <= now) {
+    repair.starts_in_s = 0;
+    repair.reason += "; repair is due, see `decree move list` and `decree plan --explain`";
+  } else {
+    repair.starts_in_s = (due - now + 999) / 1000;
+    repair.reason += "; repair starts in " + std::to_string(*repair.starts_in_s) + " s";
+  }
+  return repair;
+}
+
+}  // namespace
+
+std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallMs now) {
+  std::vector<PendingRepair> repairs;
+  const WallMs delay_ms = state.settings().dead_node_delay_s * 1000;
+  const auto add = [&](PendingRepair repair, WallMs due, const auto& is_lost) {
+    const LostReplicas lost = FindLost(state, is_lost);
+    if (lost.count == 0) return;
+    repairs.push_back(Schedule(std::move(repair), state, lost.replaceable, due, now));
+  };
+  for (const auto& item : state.nodes()) {
+    const NodeRecord& node = item.second;
+    if (node.dead()) {
+      add({node.id, {}, {}, "node " + ToString(node.id) + " is dead"},
+          std::max(node.dead_since_ms + delay_ms, node.maintained_until_ms),
+          [&](const ReplicaPlace& place) { return place.node == node.id; });
+      continue;
+    }
+    for (std::size_t i = 0; i < node.disks.size(); ++i) {
+      const DiskRecord& disk = node.disks[i];
+      if (disk.state == rebalance::DiskState::kOk) continue;
+      add({node.id, i, {}, state.WhyGone({{}, node.id, disk.incarnation, true})},
+          disk.missing_since_ms == 0 ? 0 : disk.missing_since_ms + delay_ms,
+          [&](const ReplicaPlace& place) { return place.disk == disk.incarnation; });
+    }
+  }
+  return repairs;
+}
+
+}  // namespace decree::node

@@ -1,0 +1,23 @@
+// Dead nodes and missing disks that still hold replicas, and when those will be replaced.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "rebalance/placement/placement.h"
+
+namespace decree::node {
+
+struct PendingRepair {
+  NodeId node;
+  std::optional<std::size_t> disk;           // its index; none: the whole node
+  std::optional<std::uint64_t> starts_in_s;  // 0: due; none: it cannot start
+  std::string reason;
+};
+
+// `now` is replicated time.
+std::vector<PendingRepair> FindPendingRepairs(const rebalance::PlacementState& state, WallMs now);
+
+}  // namespace decree::node
