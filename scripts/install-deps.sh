@@ -43,7 +43,7 @@ for option in "${options[@]}"; do
       packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy nodejs git)
       command -v npm >/dev/null || packages+=(npm)  # Some builds of Node.js include it.
       ;;
-    --packaging) packages+=(doxygen debootstrap git "$promtool") ;;
+    --packaging) packages+=(doxygen debootstrap git locales "$promtool") ;;
     -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "error: unknown option $option; see scripts/install-deps.sh --help" >&2; exit 2 ;;
   esac

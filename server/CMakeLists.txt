@@ -8,7 +8,8 @@ add_subdirectory(net)
 # decree::Node, the embeddable node, and backups as files.
 file(GLOB backup_sources CONFIGURE_DEPENDS backup/*.cc)
 decree_library(decree_node
-  SOURCES embedded/public_node.cc embedded/local_backend.cc ${backup_sources}
+  SOURCES embedded/public_node.cc embedded/local_backend.cc embedded/open_stores.cc
+    ${backup_sources}
   DEPS decree_net decree_client Boost::json)
 target_include_directories(decree_node PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

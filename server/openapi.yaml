@@ -231,6 +231,10 @@ paths:
           in: query
           description: Also require that this node has caught up and its shards have all their voters
           schema: {type: boolean, default: false}
+        - name: caught_up
+          in: query
+          description: Also require that this node has caught up and its shards have a quorum. Ignored before release 0.3.0
+          schema: {type: boolean, default: false}
       responses:
         '200': {description: The node is ready to serve requests, content: {text/plain: {schema: {type: string}}}}
         '503': {$ref: '#/components/responses/Problem'}

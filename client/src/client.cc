@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/src/call.h"
+#include "client/src/fork_safe_backend.h"
 #include "client/src/many_jobs.h"
 #include "client/src/many_run.h"
 #include "client/src/remote_backend.h"
@@ -16,6 +17,7 @@
 #include "client/src/watch_run.h"
 #include "decree/client_backend.h"
 #include "kv/api/limits.h"
+#include "kv/base/host_process.h"
 #include "kv/routing/caller.h"
 
 namespace decree {
@@ -29,6 +31,7 @@ struct ClientState {
   const std::shared_ptr<TransactThreads> transact_threads = std::make_shared<TransactThreads>();
 
   ~ClientState() {
+    if (backend->Inherited()) return;
     for (const auto& [call, run] : runs) {
       if (const auto alive = run.lock()) alive->Close();
     }
@@ -40,7 +43,7 @@ std::uint64_t NewCall(const StatePtr& state) { return state->backend->NewCall();
 
 void CancelCall(const std::weak_ptr<ClientState>& state, std::uint64_t call) {
   const auto alive = state.lock();
-  if (!alive) return;
+  if (!alive || alive->backend->Inherited()) return;
   std::shared_ptr<Run> run;
   {
     const std::lock_guard lock(alive->mutex);
@@ -86,6 +89,7 @@ void Start(const StatePtr& state, std::uint64_t call, Result<Operation> operatio
 
 // To cancel it.
 void Remember(const StatePtr& state, std::uint64_t call, std::shared_ptr<Run> run) {
+  if (state->backend->Inherited()) return;
   const std::lock_guard lock(state->mutex);
   std::erase_if(state->runs, [](const auto& known) { return known.second.expired(); });
   state->runs[call] = std::move(run);
@@ -96,6 +100,7 @@ constexpr std::chrono::milliseconds kLookForFailure{200};
 
 template <class T>
 Result<T> Await(const StatePtr& state, const std::function<void(Done<T>)>& start) {
+  if (state->backend->Inherited()) return InheritedHandleError();
   if (state->backend->OnOwnThread()) {
     return Error(
         Errc::kInvalidArgument,
@@ -248,6 +253,9 @@ void Launch(const StatePtr& state, std::uint64_t call, MultiWriteCall write,
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, TransactCall transact, Done<void> done) {
+  if (state->backend->Inherited()) {
+    return Refuse<void>(state, std::move(done), InheritedHandleError());
+  }
   std::chrono::milliseconds& timeout = transact.options.timeout;
   if (timeout.count() < 0) return Refuse<void>(state, std::move(done), NoTimeLeft());
   timeout = TimeoutOf(state, timeout);
@@ -310,7 +318,7 @@ Result<WatchStream> WatchOneShard(const Client& client, WatchOptions options) {
 
 Client::Client(std::shared_ptr<ClientBackend> backend, std::chrono::milliseconds timeout)
     : state_(std::make_shared<detail::ClientState>()) {
-  state_->backend = std::move(backend);
+  state_->backend = client::MakeForkSafe(std::move(backend));
   state_->timeout = timeout;
 }
 

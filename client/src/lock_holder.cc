@@ -23,13 +23,14 @@ LockHolder::~LockHolder() {
 
 void LockHolder::StartRenewing() {
   const std::lock_guard guard(mutex_);
-  thread_ = std::thread([self = shared_from_this()] {
+  thread_ = StartThread([self = shared_from_this()] {
     const std::optional<Error> lost = self->RenewUntilEnd();
     if (lost && self->options_.on_lost) self->options_.on_lost(*lost);
   });
 }
 
 bool LockHolder::held() const {
+  if (fork_.forked()) return false;
   const std::lock_guard guard(mutex_);
   return !released_ && !replaced_ && lease_.IsValid(Clock::now());
 }
@@ -83,6 +84,10 @@ void LockHolder::OnRenewal(Clock::time_point sent, const Result<Version>& result
 }
 
 Status LockHolder::Release() {
+  if (fork_.forked()) {  // the parent still holds the lock
+    Abandon(shared_from_this());
+    return InheritedHandleError();
+  }
   std::unique_lock guard(mutex_);
   const bool first = !std::exchange(released_, true);
   const Version version = version_;

@@ -14,6 +14,7 @@
 
 #include "decree/client.h"
 #include "decree/lock.h"
+#include "kv/base/host_process.h"
 #include "kv/routing/lock_lease.h"
 
 namespace decree::detail {
@@ -50,6 +51,7 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
   const std::string value_;
   const LockOptions options_;
   const Version fencing_token_;
+  const ForkDetector fork_;
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;

@@ -8,6 +8,7 @@
 #include "client/src/operation_queue.h"
 #include "client/src/transport/remote_courier.h"
 #include "decree/detail/answer_once.h"
+#include "kv/base/host_process.h"
 #include "kv/base/own_thread.h"
 #include "kv/routing/send_window.h"
 
@@ -73,9 +74,12 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
                    std::function<void(Result<std::uint32_t>)> done) override;
   void Post(std::function<void()> task) override { loop_->Post(std::move(task)); }
   bool OnOwnThread() const override { return on_own_thread; }
+  bool Inherited() const override { return fork_.forked(); }
   void Close() override;
 
  private:
+  const ForkDetector fork_;
+
   void CloseOnLoop();
   void TryAdmin(std::shared_ptr<AdminTry> admin);
   void OnAdmin(const std::shared_ptr<AdminTry>& admin, RpcResponse response);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "kv/base/check.h"
+#include "kv/base/host_process.h"
 #include "kv/routing/caller.h"
 
 namespace decree::detail {
@@ -108,12 +109,12 @@ bool TransactThreads::Submit(const std::shared_ptr<TransactRun>& run) {
   const std::lock_guard lock(mutex_);
   try {
     if (threads_ < kMaxThreads) {
-      std::thread([self = shared_from_this()] {
+      StartThread([self = shared_from_this()] {
         while (const std::shared_ptr<TransactRun> next = self->Next()) next->Execute();
       }).detach();
       ++threads_;
     } else if (!expiring_) {
-      std::thread([self = shared_from_this()] { self->ExpireWaiting(); }).detach();
+      StartThread([self = shared_from_this()] { self->ExpireWaiting(); }).detach();
       expiring_ = true;
     }
   } catch (const std::system_error&) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <future>
 
+#include "kv/base/host_process.h"
+
 namespace decree {
 namespace detail {
 namespace {
@@ -125,6 +127,7 @@ void WatchRun::OnAnswer(std::uint64_t call, ShardId shard, OperationResult resul
 }
 
 std::optional<Result<WatchEvent>> WatchRun::TryNext() {
+  if (backend_->Inherited()) return Result<WatchEvent>(InheritedHandleError());
   std::optional<Result<WatchEvent>> event;
   Polls polls;
   {
@@ -137,6 +140,7 @@ std::optional<Result<WatchEvent>> WatchRun::TryNext() {
 }
 
 void WatchRun::Next(std::uint64_t wait, Done<WatchEvent> done) {
+  if (backend_->Inherited()) return backend_->Post([done] { done(InheritedHandleError()); });
   {
     const std::lock_guard lock(mutex_);
     waits_.push_back({wait, std::move(done)});
@@ -165,11 +169,13 @@ void WatchRun::CancelNext(std::uint64_t wait) {
 }
 
 std::uint64_t WatchRun::cursor() const {
+  if (backend_->Inherited()) return watch_->cursor();  // the mutex may be locked for good
   const std::lock_guard lock(mutex_);
   return watch_->cursor();
 }
 
 void WatchRun::End(Error why) {
+  if (backend_->Inherited()) return;
   std::set<std::uint64_t> calls;
   Done<WatchRunPtr> started;
   {

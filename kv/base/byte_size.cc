@@ -1,9 +1,10 @@
 #include "kv/base/byte_size.h"
 
-#include <cctype>
 #include <charconv>
 #include <cmath>
 #include <string>
+
+#include "kv/base/c_locale.h"
 
 namespace decree {
 namespace {
@@ -11,7 +12,7 @@ namespace {
 constexpr std::uint64_t kMaxByteSize = std::uint64_t{1} << 62;
 
 std::optional<double> BytesPerUnit(std::string unit) {
-  for (char& c : unit) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  unit = AsciiLower(std::move(unit));
   if (unit.empty() || unit == "b") return 1;
   const std::size_t prefix = std::string_view("kmgt").find(unit.front());
   const std::string suffix = unit.substr(1);

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
-#include <cstdio>
 #include <limits>
+
+#include "kv/base/c_locale.h"
 
 namespace decree {
 namespace {
@@ -97,9 +98,7 @@ std::string FormatDuration(std::int64_t ns) {
   while (unit->ns > 1 && value < unit->ns) ++unit;
   const double scaled = value / unit->ns;
   const int digits = unit->ns == 1 || scaled >= 100 ? 0 : scaled >= 10 ? 1 : 2;
-  char text[48];
-  std::snprintf(text, sizeof text, "%.*f %s", digits, scaled, unit->name);
-  return text;
+  return FormatDecimal(scaled, digits) + " " + unit->name;
 }
 
 }  // namespace decree

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "kv/base/check.h"
+#include "kv/dial/private_socket.h"
 
 namespace decree {
 namespace {
@@ -70,7 +71,12 @@ class Dialer::Attempt : public std::enable_shared_from_this<Attempt> {
     const std::size_t index = sockets_.size();
     if (index == addresses_.size()) return;
     sockets_.push_back(std::make_unique<Socket>(dialer_.io_));
-    sockets_.back()->async_connect({boost::asio::ip::make_address(addresses_[index]), port_},
+    const boost::asio::ip::tcp::endpoint endpoint(boost::asio::ip::make_address(addresses_[index]),
+                                                  port_);
+    if (const ErrorCode error = OpenPrivately(*sockets_.back(), endpoint.protocol())) {
+      return After(Duration{}, [index, error](Attempt& self) { self.OnEnd(index, error); });
+    }
+    sockets_.back()->async_connect(endpoint,
                                    [weak = weak_from_this(), index](const ErrorCode& error) {
                                      if (const auto self = weak.lock()) self->OnEnd(index, error);
                                    });

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/base/host_process.h"
 
 namespace decree {
 
@@ -38,8 +39,7 @@ std::uint64_t Resolver::Refresh(const std::string& host, Done done) {
   name.waiters.emplace(++last_ticket_, std::move(done));
   if (std::exchange(name.in_flight, true)) return last_ticket_;
   try {
-    // The thread inherits the caller's signal mask, and event loops block all signals.
-    std::thread([self = shared_from_this(), host] { self->RunLookup(host); }).detach();
+    StartThread([self = shared_from_this(), host] { self->RunLookup(host); }).detach();
   } catch (const std::system_error& error) {
     FinishLookup(name,
                  Error(Errc::kUnavailable, "cannot start a thread: " + error.code().message()));

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/base/host_process.h"
 
 namespace decree::store {
 namespace {
@@ -76,7 +77,7 @@ BackgroundPool::BackgroundPool(std::function<void(Task)> later)
 
 BackgroundPool::BackgroundPool(std::size_t threads) {
   for (std::size_t i = 0; i < std::max<std::size_t>(1, threads); ++i) {
-    threads_.emplace_back([this] { Run(); });
+    threads_.push_back(StartThread([this] { Run(); }));
     UseBatchPolicy(threads_.back());
   }
 }
@@ -107,7 +108,7 @@ bool BackgroundPool::Submit(std::shared_ptr<RowsUse> use, Task job) {
 // The caller holds the mutex.
 void BackgroundPool::AddThread() {
   try {
-    threads_.emplace_back([this] { Run(); });
+    threads_.push_back(StartThread([this] { Run(); }));
   } catch (const std::system_error&) {
     return;  // at the process's thread limit: the job waits, and the next one tries again
   }

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/base/host_process.h"
 #include "kv/fs/file_removal.h"
 
 namespace decree::store {
@@ -138,10 +139,16 @@ class PosixLock : public FileLock {
   explicit PosixLock(int fd) : fd_(fd) {}
   PosixLock(const PosixLock&) = delete;
   PosixLock& operator=(const PosixLock&) = delete;
-  ~PosixLock() override { ::close(fd_); }
+  // A child that was forked a moment ago may not have closed its copy yet.
+  ~PosixLock() override {
+    if (fork_.forked()) return;
+    ::flock(fd_, LOCK_UN);
+    CloseForThisProcess(fd_);
+  }
 
  private:
   const int fd_;
+  const ForkDetector fork_;
 };
 
 Status Sync(const std::string& directory) {
@@ -162,7 +169,8 @@ class PosixFiles : public Files {
   }
 
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    const int fd = ::open(path.c_str(), Flags(File::Mode::kCreate), 0644);
+    const int fd =
+        OpenForThisProcess([&] { return ::open(path.c_str(), Flags(File::Mode::kCreate), 0644); });
     if (fd < 0) return SystemError("open", path, errno);
     auto lock = std::make_unique<PosixLock>(fd);
     if (::flock(fd, LOCK_EX | LOCK_NB) == 0) return std::unique_ptr<FileLock>(std::move(lock));

@@ -7,6 +7,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/codec.h"
+#include "kv/base/host_process.h"
 #include "kv/base/mark.h"
 #include "kv/base/spare_time.h"
 #include "kv/wal/log_merge.h"
@@ -64,7 +65,7 @@ FileLog::FileLog(FileLogOptions options, std::unique_ptr<LogSegments> segments,
       self_(std::make_shared<Self>()) {
   for (const std::uint64_t bytes : sizes_) live_bytes_ += bytes;
   self_->log = this;
-  if (!options_.later) writer_ = std::thread([this] { Run(); });
+  if (!options_.later) writer_ = StartThread([this] { Run(); });
 }
 
 FileLog::~FileLog() {

@@ -1,8 +1,8 @@
 #include "rebalance/planner/leading.h"
 
 #include <algorithm>
-#include <cstdio>
 
+#include "kv/base/c_locale.h"
 #include "rebalance/planner/leader_preference.h"
 
 namespace decree::rebalance {
@@ -88,9 +88,7 @@ std::string Leading::Reason(NodeId from, NodeId to) const {
 }
 
 std::string Leading::Figure(double value) const {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.*f", measure_ == Measure::kCount ? 1 : 0, value);
-  return text;
+  return FormatDecimal(value, measure_ == Measure::kCount ? 1 : 0);
 }
 
 double Leading::Slack(NodeId node) const {

@@ -3,23 +3,19 @@
 // each other.
 #include <algorithm>
 #include <cmath>
-#include <cstdio>
 #include <numeric>
 #include <set>
 #include <tuple>
 #include <utility>
 
+#include "kv/base/c_locale.h"
 #include "kv/base/mark.h"
 #include "rebalance/planner/planner_passes.h"
 
 namespace decree::rebalance {
 namespace {
 
-std::string OneDecimal(double value) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.1f", value);
-  return text;
-}
+std::string OneDecimal(double value) { return FormatDecimal(value, 1); }
 
 enum class Measure { kCount, kBytes };
 

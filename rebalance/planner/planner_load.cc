@@ -192,8 +192,11 @@ class Spreader {
     if (!layout_.IsLive(copy) || !layout_.IsWholeWithout(shard, &copy)) return false;
     if (layout_.RestsFromBalance(shard) || shard.FailedAt(target.id)) return false;
     if (!layout_.Obstacle(shard, &copy, target).empty()) return false;
-    return layout_.Collisions(shard, &copy, target) <=
-           layout_.Collisions(shard, &copy, Disk(copy.disk));
+    const ZoneCollisions there = layout_.Collisions(shard, &copy, target);
+    // In another zone that has a copy, it could lose its vote to a learner, and then not lead.
+    const bool may_lose_vote = there.all > 0 && target.zone != Disk(copy.disk).zone &&
+                               !std::ranges::all_of(shard.copies, &Copy::voter);
+    return !may_lose_vote && there <= layout_.Collisions(shard, &copy, Disk(copy.disk));
   }
   struct Shift {  // a copy that has moved by then
     DiskIndex from = kNoDisk;

@@ -169,7 +169,8 @@ void Promote(Layout& layout, ShardLayout& shard) {
 void SpreadVotes(Layout& layout, const NodeZones& zones, const ShardLayout& shard) {
   const auto votes = [](const Copy& copy) { return copy.voter; };
   if (zones.empty() || std::ranges::all_of(shard.copies, votes)) return;
-  if (!layout.IsWholeWithout(shard, nullptr)) return;
+  const auto drains = [&](const Copy& copy) { return layout.IsDraining(copy); };
+  if (!layout.IsWholeWithout(shard, nullptr) || std::ranges::any_of(shard.copies, drains)) return;
   consensus::Config config;
   for (const Copy& copy : shard.copies) {
     (copy.voter ? config.voters : config.learners).push_back({copy.replica, copy.node});
@@ -182,6 +183,10 @@ void SpreadVotes(Layout& layout, const NodeZones& zones, const ShardLayout& shar
     const NextMembers next =
         MembersAfter(promotion, config, {{copy.replica}, {}, {}, wanted, zones});
     if (std::ranges::count(next.voters, copy.replica, &consensus::Member::id) == 0) continue;
+    if (!layout.settings().repair) {  // planned, it would hold up the shard's other moves
+      return layout.Reject(shard, NodeId{}, copy.node, "switched_off",
+                           "a zone has too many votes, and repair is switched off");
+    }
     return layout.PlanPromotion(shard, copy, "takes a vote from a zone that has too many");
   }
 }

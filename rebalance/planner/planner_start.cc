@@ -2,8 +2,8 @@
 // move counts by its size, since the limit protects foreground work: a shard of 64 MiB or more
 // counts fully, a tiny one as a sixteenth (it costs round trips, hardly any bytes).
 #include <algorithm>
-#include <cstdio>
 
+#include "kv/base/c_locale.h"
 #include "kv/base/mark.h"
 #include "rebalance/planner/failed_moves.h"
 #include "rebalance/planner/planner.h"
@@ -129,10 +129,8 @@ class Limits {
   std::string Full(Incarnation disk, std::uint64_t now, const char* way, std::uint64_t parts,
                    std::uint64_t first) {
     const auto moves = [](std::uint64_t sixteenths) {
-      char text[32];
-      std::snprintf(text, sizeof text, "%.3g",
-                    static_cast<double>(sixteenths) / static_cast<double>(kWholeMove));
-      return std::string(text);
+      return FormatDecimal(static_cast<double>(sixteenths) / static_cast<double>(kWholeMove), 3,
+                           std::chars_format::general);
     };
     return DiskName(*view_.state, disk) + " has " + moves(now) + " moves " + way + " of " +
            moves(limit_) + " at a time, " + (first ? "others wait before it, " : "") +

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <locale>
 #include <sstream>
 
 #include "kv/base/frame.h"
@@ -17,6 +18,7 @@ constexpr std::string_view kCheck = "check ";
 // A release that does not know the file UNDO would restore a later state, so it must refuse it.
 constexpr std::uint64_t kFirstFormat = 1;
 constexpr std::uint64_t kFormatWithUndo = 2;
+constexpr std::uint64_t kPartialFormat = 3;  // no release may take it for a whole backup
 constexpr std::size_t kDigits = 16;
 
 Error Damaged(const std::string& what) { return Error(Errc::kCorruption, "the manifest " + what); }
@@ -31,7 +33,9 @@ bool ParseHex(std::string_view text, std::uint64_t* number) {
 // Reads words, and fails for good at the first that is not what has to stand there.
 class Words {
  public:
-  explicit Words(std::string_view text) : in_(std::string(text)) {}
+  explicit Words(std::string_view text) : in_(std::string(text)) {
+    in_.imbue(std::locale::classic());
+  }
   bool ok() const { return ok_; }
   bool Next(std::string* word) { return static_cast<bool>(in_ >> *word); }
 
@@ -56,6 +60,14 @@ class Words {
     ok_ = ok_ && Next(&digest) && digest.size() == 2 * kDigits &&
           ParseHex(digest.substr(0, kDigits), &totals->high) &&
           ParseHex(digest.substr(kDigits), &totals->low);
+    return *this;
+  }
+  Words& Shards(std::string_view name, std::uint32_t limit, std::set<std::uint32_t>* shards) {
+    std::uint32_t count = 0;
+    Name(name).Number(&count);
+    for (std::uint32_t shard = 0; ok_ && shards->size() < count;) {
+      ok_ = Number(&shard).ok() && shard < limit && shards->insert(shard).second;
+    }
     return *this;
   }
   Words& File(BackupFile* file) {
@@ -99,12 +111,23 @@ std::string ToHex(std::uint64_t number) {
 
 std::string ToText(const BackupManifest& manifest) {
   std::ostringstream out;
+  out.imbue(std::locale::classic());
   const bool has_undo = std::ranges::any_of(manifest.shards, [](const BackupShard& shard) {
     return std::ranges::count(shard.files, store::kUndoFile, &BackupFile::name) != 0;
   });
-  out << kHead << (has_undo ? kFormatWithUndo : kFirstFormat);
+  const bool partial = !manifest.gaps.empty();
+  out << kHead << (partial ? kPartialFormat : has_undo ? kFormatWithUndo : kFirstFormat);
   out << "\ncluster " << ToHex(manifest.cluster) << "\nbegun "
       << manifest.begun_ms << "\nshards " << manifest.shards.size() << '\n';
+  const auto list = [&out](const char* name, const std::set<std::uint32_t>& shards) {
+    out << name << ' ' << shards.size();
+    for (const std::uint32_t shard : shards) out << ' ' << shard;
+    out << '\n';
+  };
+  if (partial) {
+    list("stale", manifest.gaps.stale);
+    list("missing", manifest.gaps.missing);
+  }
   const auto totals = [&out](const char* name, const RecordTotals& of) {
     out << ' ' << name << ' ' << of.records << ' ' << of.Digest();
   };
@@ -127,13 +150,17 @@ Result<BackupManifest> FromText(std::string_view text) {
   if (!body->starts_with(kHead)) return Damaged("does not have a Decree backup header");
   Words words(body->substr(kHead.size()));
   std::uint64_t format = 0;
-  if (words.Number(&format).ok() && format != kFirstFormat && format != kFormatWithUndo) {
-    return UnknownFormat("the backup", format, kFormatWithUndo);
+  if (words.Number(&format).ok() && (format < kFirstFormat || format > kPartialFormat)) {
+    return UnknownFormat("the backup", format, kPartialFormat);
   }
   BackupManifest manifest;
   std::uint32_t shards = 0;
   words.Name("cluster").Hex(&manifest.cluster).Name("begun").Number(&manifest.begun_ms);
   words.Name("shards").Number(&shards);
+  if (format == kPartialFormat) {
+    words.Shards("stale", shards, &manifest.gaps.stale);
+    words.Shards("missing", shards, &manifest.gaps.missing);
+  }
   for (std::uint32_t i = 0; i < shards && words.ok(); ++i) {
     BackupShard shard;
     std::size_t files = 0;

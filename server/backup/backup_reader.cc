@@ -35,6 +35,13 @@ Status VerifyFile(store::Files& files, const std::string& place, const BackupFil
 }  // namespace
 
 Result<Backup> Backup::Open(const std::string& directory) {
+  Result<Backup> backup = OpenPartial(directory);
+  if (!backup || backup->manifest().gaps.empty()) return backup;
+  return Error(Errc::kImpossible,
+               directory + " is a partial backup, made while shards had no quorum");
+}
+
+Result<Backup> Backup::OpenPartial(const std::string& directory) {
   const auto files = store::SystemFiles();
   const Result<bool> finished = files->Exists(directory + backup::kManifest);
   if (!finished) return finished.error();
@@ -55,6 +62,7 @@ Result<Backup> Backup::Open(const std::string& directory) {
 
 Status Backup::Verify(std::uint32_t shard) const {
   if (shard >= manifest_.shards.size()) return NoShard(shard);
+  if (manifest_.gaps.missing.contains(shard)) return {};
   const BackupShard& wanted = manifest_.shards[shard];
   const std::string place = backup::ShardDirectory(directory_, shard);
   const auto files = store::SystemFiles();
@@ -72,6 +80,7 @@ Status Backup::Verify(std::uint32_t shard) const {
 Status Backup::ForEach(std::uint32_t shard,
                        const std::function<void(const BackupRecord&)>& visit) const {
   if (shard >= manifest_.shards.size()) return NoShard(shard);
+  if (manifest_.gaps.missing.contains(shard)) return {};
   return backup::VisitRecords(backup::ShardDirectory(directory_, shard), visit);
 }
 

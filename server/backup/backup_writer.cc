@@ -257,10 +257,22 @@ Status BackupWriter::CopyShard(std::uint32_t shard, const BackupSource& source) 
   return {};
 }
 
+std::uint64_t BackupWriter::SlotOf(std::uint32_t shard) const {
+  const std::lock_guard lock(impl_->mutex);
+  const auto done = impl_->done.find(shard);
+  return done == impl_->done.end() ? 0 : done->second.slot;
+}
+
+Result<BackupManifest> BackupWriter::Finish() { return FinishPartial({}); }
+
 // The names of all directories are durable before the manifest is written.
-Result<BackupManifest> BackupWriter::Finish() {
-  BackupManifest manifest{impl_->options.cluster, impl_->begun_ms, {}};
+Result<BackupManifest> BackupWriter::FinishPartial(const ShardGaps& gaps) {
+  BackupManifest manifest{impl_->options.cluster, impl_->begun_ms, {}, gaps};
   for (std::uint32_t shard = 0; shard < impl_->options.shards; ++shard) {
+    if (gaps.missing.contains(shard)) {
+      manifest.shards.emplace_back().shard = shard;
+      continue;
+    }
     const auto done = impl_->done.find(shard);
     if (done == impl_->done.end()) {
       return Error(Errc::kInvalidArgument, "shard " + std::to_string(shard) + " was not copied");

@@ -15,6 +15,7 @@
 #include "kv/fs/file_limit.h"
 #include "server/daemon/config.h"
 #include "server/daemon/daemon_log.h"
+#include "server/daemon/memory_limit.h"
 #include "server/daemon/orphaned_locks.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/service_notify.h"
@@ -70,7 +71,9 @@ class Daemon {
 void TuneAllocator([[maybe_unused]] std::uint64_t memory_bytes) {
 #ifdef DECREE_MIMALLOC
   constexpr std::uint64_t kMinMemoryForLargePages = std::uint64_t{3} << 30;
-  mi_option_set_default(mi_option_large_os_pages, memory_bytes >= kMinMemoryForLargePages ? 1 : 0);
+  // It would take from a pool before it used transparent huge pages. A pool is meant for others.
+  const bool large_pages = memory_bytes >= kMinMemoryForLargePages && !HasHugePagePool();
+  mi_option_set_default(mi_option_large_os_pages, large_pages ? 1 : 0);
   // Only the thread that freed memory returns it after the delay, so an idle read thread keeps it.
   constexpr std::uint64_t kMinMemoryForDelayedRelease = std::uint64_t{512} << 20;
   if (memory_bytes >= kMinMemoryForDelayedRelease) return;

@@ -57,6 +57,18 @@ SystemMemory ReadSystemMemory(const std::string& root) {
 }
 
 // A cgroup's limit also has to hold the page cache. RAM is shared with other programs as well.
+bool HasHugePagePool(const std::string& root) {
+  std::error_code absent;
+  for (const auto& size :
+       std::filesystem::directory_iterator(root + "/sys/kernel/mm/hugepages", absent)) {
+    for (const char* const name : {"nr_hugepages", "nr_overcommit_hugepages"}) {
+      std::uint64_t pages = 0;
+      if (std::ifstream(size.path() / name) >> pages && pages > 0) return true;
+    }
+  }
+  return false;
+}
+
 std::uint64_t DefaultMemoryBudget(const SystemMemory& system) {
   std::optional<std::uint64_t> budget;
   if (system.ram_bytes) budget = *system.ram_bytes / 4;

@@ -16,6 +16,9 @@ struct SystemMemory {
 // Reads /proc and the cgroup file systems (v1 and v2) below `root`, which is empty outside tests.
 SystemMemory ReadSystemMemory(const std::string& root = {});
 
+// Whether the host sets huge pages aside, or lets programs take some on demand.
+bool HasHugePagePool(const std::string& root = {});
+
 // A whole number of MiB, and at least the minimum budget.
 std::uint64_t DefaultMemoryBudget(const SystemMemory& system);
 

@@ -17,6 +17,8 @@ namespace {
 
 constexpr char kWarning[] = R"(
 WARNING. Unsafe recovery is only for voters that are permanently lost.
+  * First save what survives, with the nodes running: 'decree backup --partial DIR' or
+    'decree export --stale FILE'.
   * Acknowledged writes that this node did not receive will be lost.
   * Atomicity may be lost: a recent transaction may be applied in some shards and not in others.
   * The lost nodes must never run again with their old data: they would form a second, diverging

@@ -33,6 +33,7 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   void Post(std::function<void()> task) override;
   bool OnOwnThread() const override { return on_own_thread; }
   bool Failed() const override { return gate_->failed(); }
+  bool Inherited() const override { return gate_->inherited(); }
   void Close() override;
 
  private:

@@ -14,6 +14,7 @@
 #include "decree/client_backend.h"
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
+#include "kv/base/host_process.h"
 
 namespace decree {
 
@@ -45,12 +46,14 @@ class NodeGate {
   // The node has given up: nobody comes in any more, and what is under way may never be answered.
   void Fail();
   bool failed() const { return failed_; }
+  bool inherited() const { return fork_.forked(); }
 
   // How many shards the cluster has, once somebody has seen the map; picks the worker.
   std::atomic<std::uint32_t> shards{0};
 
  private:
   Access access_;
+  const ForkDetector fork_;
   std::atomic<bool> open_{false};
   std::atomic<bool> failed_{false};
   std::atomic<bool> refusing_{false};

@@ -1,8 +1,10 @@
 #include <boost/json.hpp>
+#include <filesystem>
 #include <utility>
 
 #include "decree/node.h"
 #include "server/embedded/local_backend.h"
+#include "server/embedded/open_stores.h"
 #include "server/embedded/server.h"
 
 namespace decree {
@@ -53,6 +55,21 @@ net::ServerOptions ToServerOptions(NodeOptions options) {
   return server;
 }
 
+// The program may change its working directory later.
+Status MakePathsAbsolute(NodeOptions& options) {
+  std::vector<std::string*> paths{&options.tls_cert, &options.tls_key, &options.tls_ca,
+                                  &options.auth_file};
+  for (std::string& dir : options.dirs) paths.push_back(&dir);
+  for (std::string* path : paths) {
+    if (path->empty()) continue;
+    std::error_code error;
+    std::string absolute = std::filesystem::absolute(*path, error);
+    if (error) return Error(Errc::kIo, "cannot resolve " + *path + ": " + error.message());
+    *path = std::move(absolute);
+  }
+  return {};
+}
+
 std::string TextField(const json::value& body, std::string_view name) {
   const auto* object = body.if_object();
   const json::value* field = object ? object->if_contains(name) : nullptr;
@@ -88,13 +105,18 @@ Status Drop(const Result<AdminReply>& reply) {
 }  // namespace
 
 struct Node::Impl {
+  std::unique_ptr<OpenStore> store;
   std::unique_ptr<net::Server> server;
   std::shared_ptr<NodeGate> gate;
   const std::uint32_t id;
   bool stopped = false;
 
-  Impl(std::unique_ptr<net::Server> opened, std::shared_ptr<NodeGate> shut)
-      : server(std::move(opened)), gate(std::move(shut)), id(server->core().id().value) {
+  Impl(std::unique_ptr<OpenStore> counted, std::unique_ptr<net::Server> opened,
+       std::shared_ptr<NodeGate> shut)
+      : store(std::move(counted)),
+        server(std::move(opened)),
+        gate(std::move(shut)),
+        id(server->core().id().value) {
     NodeGate::Access access;
     for (std::size_t i = 0; i < server->workers(); ++i) {
       access.workers.push_back(&server->executor(i));
@@ -112,7 +134,10 @@ struct Node::Impl {
 
 Node::Node(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-Node::~Node() { Stop(std::chrono::milliseconds(0)); }
+Node::~Node() {
+  Stop(std::chrono::milliseconds(0));
+  if (!impl_->store->CanClose()) Abandon(std::make_unique<Impl>(std::move(*impl_)));
+}
 
 Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   if (options.dirs.empty()) {
@@ -122,15 +147,26 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
     return Error(Errc::kInvalidArgument,
                  "join requires listen, so that other nodes can reach this node");
   }
+  if (const Status possible = OpenStore::CheckProcess(); !possible) return possible.error();
+  if (const Status resolved = MakePathsAbsolute(options); !resolved) return resolved.error();
+  auto store = std::make_unique<OpenStore>();
   auto gate = std::make_shared<NodeGate>();
-  options.on_fatal = [gate, tell = std::move(options.on_fatal)](const std::string& reason) {
+  options.on_fatal = [gate, counted = store.get(),
+                      tell = std::move(options.on_fatal)](const std::string& reason) {
     gate->Fail();
-    if (tell) tell(reason);
+    if (tell && !counted->left_running()) tell(reason);
   };
+  if (options.log) {
+    options.log = [counted = store.get(), log = std::move(options.log)](LogLevel level,
+                                                                        std::string_view line) {
+      if (!counted->left_running()) log(level, line);
+    };
+  }
   auto server = net::Server::Open(ToServerOptions(std::move(options)));
   if (!server) return server.error();
+  OpenStore::OnDatabasesOpened();
   return std::unique_ptr<Node>(
-      new Node(std::make_unique<Impl>(std::move(*server), std::move(gate))));
+      new Node(std::make_unique<Impl>(std::move(store), std::move(*server), std::move(gate))));
 }
 
 Client Node::client() { return Client(MakeLocalBackend(impl_->gate), kDefaultTimeout); }
@@ -177,6 +213,7 @@ Result<std::string> Node::StatusJson() {
 }
 
 Status Node::ReadKeysAgain() {
+  if (impl_->store->inherited()) return InheritedHandleError();
   if (impl_->stopped) return Error(Errc::kShuttingDown, "the node has stopped");
   return impl_->server->ReadKeysAgain();
 }
@@ -186,9 +223,11 @@ Status Node::ReadKeysAgain() {
 void Node::Stop(std::chrono::milliseconds grace) {
   if (std::exchange(impl_->stopped, true)) return;
   impl_->gate->RefuseCalls();
+  if (!impl_->store->CanClose()) return impl_->store->LeaveRunning();
   impl_->server->Stop(grace);
   impl_->gate->Shut();
   impl_->server->Close();
+  impl_->store->OnClosed();
 }
 
 }  // namespace decree

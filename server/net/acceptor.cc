@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "kv/dial/private_socket.h"
 #include "server/net/acceptor_impl.h"
 #include "server/net/address.h"
 
@@ -82,6 +83,7 @@ struct Acceptor::Impl : std::enable_shared_from_this<Acceptor::Impl> {
 
   Status Listen(const tcp::endpoint& endpoint);
   void Accept();
+  void OnReadable();
   void Close();
   void OnSocket(Worker& worker, tcp::socket socket);
   void Admit(Worker& worker, tcp::socket socket, bool crowded);
@@ -112,7 +114,7 @@ Status Acceptor::Impl::Listen(const tcp::endpoint& endpoint) {
     return Error(Errc::kIo,
                  std::string("cannot ") + what + " " + ToString(address) + ": " + error.message());
   };
-  acceptor.open(endpoint.protocol(), error);
+  error = OpenPrivately(acceptor, endpoint.protocol());
   if (error) return fail("open a socket for");
   acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   acceptor.bind(endpoint, error);
@@ -125,25 +127,35 @@ Status Acceptor::Impl::Listen(const tcp::endpoint& endpoint) {
 
 void Acceptor::Impl::Accept() {
   if (!acceptor.is_open()) return;
-  Worker& worker = runtime.worker(next_worker++ % runtime.size());
-  acceptor.async_accept(worker.io(), [self = shared_from_this(), &worker](
-                                         boost::system::error_code error, tcp::socket socket) {
-    if (error == asio::error::operation_aborted) return;
-    if (error) return self->OnError(error);
-    self->OnSocket(worker, std::move(socket));
-  });
+  acceptor.async_wait(tcp::acceptor::wait_read,
+                      [self = shared_from_this()](boost::system::error_code error) {
+                        if (!error) return self->OnReadable();
+                        if (error != asio::error::operation_aborted) self->OnError(error);
+                      });
+}
+
+void Acceptor::Impl::OnReadable() {
+  if (!acceptor.is_open()) return;
+  Worker& worker = runtime.worker(next_worker % runtime.size());
+  tcp::socket socket(worker.io());
+  const boost::system::error_code error = AcceptPrivately(acceptor, socket);
+  if (error == asio::error::would_block) return Accept();
+  if (error) return OnError(error);
+  ++next_worker;
+  OnSocket(worker, std::move(socket));
 }
 
 // A client whose connection is made does not know that nobody has taken it yet, and may have asked.
 void Acceptor::Impl::Close() {
   boost::system::error_code error;
-  acceptor.non_blocking(true, error);
   while (!error && on_accept) {
     Worker& worker = runtime.worker(next_worker++ % runtime.size());
     tcp::socket socket(worker.io());
-    acceptor.accept(socket, error);
+    error = AcceptPrivately(acceptor, socket);
     if (!error) Admit(worker, std::move(socket), false);
   }
+  // Frees the port even if a child that was started a moment ago still has the descriptor.
+  if (acceptor.is_open()) ::shutdown(acceptor.native_handle(), SHUT_RDWR);
   acceptor.close(error);
 }
 

@@ -1,7 +1,6 @@
 #include "server/net/worker.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <sys/eventfd.h>
 #include <time.h>
 
@@ -11,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "kv/base/host_process.h"
 #include "kv/base/own_thread.h"
 
 namespace decree::net {
@@ -140,12 +140,7 @@ Instant Worker::Now() { return Instant{ReadClock(CLOCK_BOOTTIME)}; }
 WallMs Worker::WallNow() { return static_cast<WallMs>(ReadClock(CLOCK_REALTIME) / 1'000'000); }
 
 void Worker::Start() {
-  // The threads inherit a full mask: signals belong to the program around us.
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  thread_ = std::thread([this] { Loop(); });
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  thread_ = StartThread([this] { Loop(); });
   pthread_setname_np(thread_.native_handle(), ("decree-w" + std::to_string(index_)).c_str());
 }
 

@@ -15,7 +15,8 @@ struct NodeCore::Impl : ControlContext {
   using ControlContext::ControlContext;
 
   ControlDispatcher dispatcher{*this};
-  StrictReadiness readiness{*this};
+  StrictReadiness all_voters_ready{*this, ReadinessScope::kAllVoters};
+  StrictReadiness this_node_ready{*this, ReadinessScope::kThisNode};
   std::unique_ptr<Control> owned_control;
 };
 
@@ -80,9 +81,11 @@ void NodeCore::Figures(std::function<void(const NodeFigures&)> done) {
       [impl = impl_.get(), done = std::move(done)] { done(impl->control->Figures()); });
 }
 
-void NodeCore::CheckStrictReadiness(std::function<void(const Status&)> done) {
-  impl_->control_executor().Post(
-      [impl = impl_.get(), done = std::move(done)] { impl->readiness.Check(done); });
+void NodeCore::CheckStrictReadiness(ReadinessScope scope,
+                                    const std::function<void(const Status&)>& done) {
+  StrictReadiness& readiness =
+      scope == ReadinessScope::kAllVoters ? impl_->all_voters_ready : impl_->this_node_ready;
+  impl_->control_executor().Post([&readiness, done] { readiness.Check(done); });
 }
 
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }

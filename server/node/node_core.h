@@ -139,8 +139,9 @@ class NodeCore final : public NodeDoor {
   NodeId id() const override;  // 0 before it is known
   ClusterId cluster() const;
   bool ready() const override;  // serving and not stopping: /readyz. Any thread.
-  // /readyz?strict=true. Any thread; the answer runs on worker 0.
-  void CheckStrictReadiness(std::function<void(const Status&)> done) override;
+  // Any thread; the answer runs on worker 0.
+  void CheckStrictReadiness(ReadinessScope scope,
+                            const std::function<void(const Status&)>& done) override;
   std::int64_t CertificateEnds() const override;
   std::size_t workers() const;
 

@@ -13,6 +13,11 @@
 
 namespace decree::node {
 
+enum class ReadinessScope : std::uint8_t {
+  kAllVoters,  // /readyz?strict=true
+  kThisNode    // /readyz?caught_up=true
+};
+
 class NodeDoor {
  public:
   virtual ~NodeDoor() = default;
@@ -26,8 +31,8 @@ class NodeDoor {
   virtual void Figures(std::function<void(const NodeFigures&)> done) = 0;
   virtual NodeId id() const = 0;
   virtual bool ready() const = 0;
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): NodeCore keeps the callback.
-  virtual void CheckStrictReadiness(std::function<void(const Status&)> done) {
+  virtual void CheckStrictReadiness(ReadinessScope /*scope*/,
+                                    const std::function<void(const Status&)>& done) {
     done(Error(Errc::kUnavailable, "this node does not support strict readiness"));
   }
   // When this node's certificate ends, in seconds since 1970; 0: it has none.

@@ -4,6 +4,8 @@
 # `kubectl scale statefulset decree --replicas=4` adds a node, and shards rebalance automatically.
 # Before scaling down, run `decree node drain N` and `decree node remove N`. Afterwards run
 # `kubectl delete pvc data-decree-3`, because a removed node's volume cannot rejoin.
+# Begin a rollout only when every pod is ready and `decree status` shows no warning. Kubernetes
+# replaces the highest pod even if a lower one is down, which would cost the quorum.
 # Traffic is not encrypted: restrict access with a NetworkPolicy.
 apiVersion: v1
 kind: Service
@@ -46,7 +48,7 @@ spec:
   serviceName: decree
   replicas: 3
   podManagementPolicy: Parallel  # bootstrap needs all three pods
-  minReadySeconds: 10            # a pod that fails right after its start stops the rollout
+  minReadySeconds: 10            # some Kubernetes releases ignore this for Parallel
   selector:
     matchLabels: {app: decree}
   template:
@@ -94,11 +96,10 @@ spec:
           resources:  # the default --memory is half of the limit
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}
-          # A started pod is not ready, and a rollout waits, until the strict check has passed once.
-          # It must not be the readiness probe: it fails on every pod while one is down, which would
-          # leave decree-client without endpoints.
+          # A started pod is not ready, and a rollout waits, until it has caught up. The strict
+          # check would keep it out of decree-client for as long as any other pod is down.
           startupProbe:
-            httpGet: {path: "/readyz?strict=true", port: http}
+            httpGet: {path: "/readyz?caught_up=true", port: http}
             failureThreshold: 1000000  # a restart does not help a pod that waits for others
             periodSeconds: 2
             timeoutSeconds: 10

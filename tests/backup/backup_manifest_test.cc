@@ -60,10 +60,22 @@ TEST(BackupManifestTest, EveryFlippedBitAndEveryCutIsFound) {
 }
 
 TEST(BackupManifestTest, ALaterFormatIsNoDamage) {
-  const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 3")));
+  const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 4")));
   ASSERT_FALSE(later);
   EXPECT_EQ(later.error(), Errc::kImpossible);
-  EXPECT_NE(later.error().detail().find("format 3"), std::string::npos);
+  EXPECT_NE(later.error().detail().find("format 4"), std::string::npos);
+}
+
+TEST(BackupManifestTest, APartialBackupHasAFormatThatNoReleaseReads) {
+  BackupManifest manifest = Example();
+  manifest.gaps = {.stale = {1}, .missing = {0}};
+  const std::string body = Body(manifest);
+  EXPECT_NE(body.find("\nformat 3\n"), std::string::npos);
+  EXPECT_NE(body.find("\nstale 1 1\nmissing 1 0\nshard 0 "), std::string::npos);
+  EXPECT_EQ(ToText(FromText(Checked(body)).value()), ToText(manifest));
+  for (const char* wrong : {"stale 1 99", "stale 2 1 1", "stale 2 1", "stale"}) {
+    EXPECT_FALSE(FromText(Checked(Replaced(body, "stale 1 1", wrong)))) << wrong;
+  }
 }
 
 TEST(BackupManifestTest, WhatMakesNoSenseIsRefusedThoughItsCheckIsRight) {

@@ -34,8 +34,9 @@ if(TARGET decreed AND TARGET decree)
     target_link_libraries(mock_host PRIVATE decree_flags decree_warnings ${CMAKE_DL_LIBS})
     decree_cluster_test(cluster_hurt_test run.py --group hurt -j 4)  # most of it is waiting
     decree_cluster_test(chaos_test chaos.py --minutes 0.3)
-    set_tests_properties(chaos_test PROPERTIES SKIP_RETURN_CODE 77)
-    decree_label(slow chaos_test)
+    decree_cluster_test(chaos_zone_test chaos.py --minutes 0.05 --only lose_a_zone)
+    set_tests_properties(chaos_test chaos_zone_test PROPERTIES SKIP_RETURN_CODE 77)
+    decree_label(slow chaos_test chaos_zone_test)
     # These mostly wait, so unit tests run beside them.
     set_tests_properties(cluster_test cluster_hurt_test PROPERTIES
       RUN_SERIAL FALSE RESOURCE_LOCK cluster COST 2000)

@@ -26,6 +26,7 @@ from machines import hurtable, set_faults, take_all_space
 from network import Network, allowed
 
 NODES = 5
+ZONES = "aabbc"  # of the nodes
 SHARDS = 16
 SHARD_MIB = 4  # that a move has to copy, in about a second
 MOVE_RATE = 4 << 20
@@ -50,7 +51,7 @@ class Chaos:
     def start(self, keys):
         hurtable(self.cluster, self.network)
         for number in range(1, NODES + 1):
-            node = self.cluster.new_node("--shards", str(SHARDS))
+            node = self.cluster.new_node("--shards", str(SHARDS), "--zone", ZONES[number - 1])
             if number == NODES:  # its disk is small and can be filled
                 os.makedirs(node.folder)
                 subprocess.run(["mount", "-t", "tmpfs", "-o", "size=768m", "decree-chaos",
@@ -119,13 +120,32 @@ class Chaos:
         others = [n for n in self.cluster.nodes if n is not node]
         self._kill_together([node, self.rng.choice(others)], seconds)
 
+    def lose_a_zone(self, node, seconds):
+        """No shard may stop, once the planner has undone what the operator's moves did."""
+        self.resting.set()
+        wait_until("the voters are spread", self._is_spread, HEALTHY_WITHIN)
+        lost = [n for n in self.cluster.nodes if ZONES[n.number - 1] == ZONES[node.number - 1]]
+
+        def expect_service():
+            began = time.monotonic()
+            wait_until("every key is served without the zone",
+                       lambda: self.clients.all_served_since(began), HEALTHY_WITHIN)
+
+        self._kill_together(lost, seconds, expect_service)
+
+    def _is_spread(self):
+        answer = self.admin("GET", "cluster")
+        return (answer is not None and answer.status == 200 and self.cluster.healthy()
+                and answer.json()["shards_zone_majority"] == 0)
+
     def kill_all(self, _, seconds):
         self._kill_together(self.cluster.nodes, seconds)
 
-    def _kill_together(self, nodes, seconds):
+    def _kill_together(self, nodes, seconds, meanwhile=lambda: None):
         for node in nodes:
             node.kill()
         time.sleep(seconds)
+        meanwhile()
         for node in nodes:
             node.spawn()
         for node in nodes:
@@ -267,7 +287,7 @@ class Chaos:
 
     FAULTS = (kill, kill_two, kill_all, restart, pause, cut_off, deaf, mute, lose_a_link, chain,
               hub, one_way, slow_disk, wrong_clock, failing_disk, wipe, full_disk,
-              kill_all_with_a_wrong_clock, run_a_copy, restore_a_snapshot)
+              kill_all_with_a_wrong_clock, run_a_copy, restore_a_snapshot, lose_a_zone)
 
     # ---- the run ----
 

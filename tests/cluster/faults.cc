@@ -11,13 +11,14 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstdlib>
+#include <filesystem>
 #include <string>
 
 namespace {
 
 struct Faults {  // as machines.py packs it
   std::int64_t sync_delay_us;
-  std::int64_t sync_fails;
+  std::int64_t sync_fails;  // 1: all; 2: those of tables
   std::int64_t wall_offset_s;
   std::int64_t
       boot_rate_ppm;  // the clock of leases is so much too fast; fixed for a process's life
@@ -79,9 +80,15 @@ void ForgetOldBytes(int fd) {
   if (journal >= 0) close(journal);
 }
 
+bool IsTable(int fd) {
+  std::error_code ignored;
+  const auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd), ignored);
+  return path.extension() == ".sst";
+}
+
 int Sync(int (*real)(int), int fd) {
   if (Now().sync_delay_us > 0) usleep(static_cast<useconds_t>(Now().sync_delay_us));
-  if (Now().sync_fails == 0) {
+  if (Now().sync_fails == 0 || (Now().sync_fails == 2 && !IsTable(fd))) {
     const int done = real(fd);
     if (done == 0) ForgetOldBytes(fd);
     return done;

@@ -93,9 +93,9 @@ class KubernetesTest(unittest.TestCase):
     def test_clients_have_a_service_of_ready_pods(self):
         self.assertNotIn("publishNotReadyAddresses", self.services["decree-client"])
 
-    def test_strict_readiness_holds_a_rollout_but_not_the_clients(self):
+    def test_a_pod_that_lags_holds_a_rollout_but_not_the_clients(self):
         startup = self.container["startupProbe"]
-        self.assertEqual(startup["httpGet"]["path"], "/readyz?strict=true")
+        self.assertEqual(startup["httpGet"]["path"], "/readyz?caught_up=true")
         self.assertGreater(startup["failureThreshold"] * startup["periodSeconds"], 7 * 86400)
         self.assertEqual(self.container["readinessProbe"]["httpGet"]["path"], "/readyz")
 

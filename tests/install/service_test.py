@@ -37,6 +37,12 @@ class ServiceTest(unittest.TestCase):
         for command in ("groupadd", "useradd"):
             self.assertEqual(commands[command][-1], unit_settings()["User"])
 
+    def test_the_data_directory_can_be_a_mount_point_and_stays_in_the_sandbox(self):
+        unit = unit_settings()
+        self.assertNotIn("DynamicUser", unit)  # It would make systemd rename the directory.
+        self.assertEqual((unit["StateDirectory"], unit["ProtectSystem"], unit["RemoveIPC"]),
+                         ("decree", "strict", "yes"))
+
     def test_an_existing_user_is_kept(self):
         self.assertNotIn("useradd", postinst_commands(user_exists=True))
 

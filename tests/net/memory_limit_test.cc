@@ -33,6 +33,16 @@ TEST_F(MemoryLimitTest, WithoutACgroupTheBudgetIsAQuarterOfTheRam) {
   EXPECT_EQ(BudgetMiB(), 1024U);
 }
 
+TEST_F(MemoryLimitTest, AHugePagePoolIsNoticedAlsoIfItIsFilledOnDemand) {
+  EXPECT_FALSE(HasHugePagePool(root_.path()));
+  for (const std::string name : {"nr_hugepages", "nr_overcommit_hugepages"}) {
+    Write("sys/kernel/mm/hugepages/hugepages-2048kB/" + name, "512\n");
+    EXPECT_TRUE(HasHugePagePool(root_.path()));
+    Write("sys/kernel/mm/hugepages/hugepages-2048kB/" + name, "0\n");
+    EXPECT_FALSE(HasHugePagePool(root_.path()));
+  }
+}
+
 TEST_F(MemoryLimitTest, TheRamIsKnownWhereMeminfoIsHidden) {
   std::filesystem::remove(root_.Sub("proc/meminfo"));
   EXPECT_GT(ReadSystemMemory(root_.path()).ram_bytes.value_or(0), 0U);

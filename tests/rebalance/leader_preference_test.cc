@@ -79,7 +79,10 @@ TEST_F(LeaderPreferenceTest, NoReplicaFollowsTheLoadToADistantNode) {
   for (auto& [shard, load] : cluster_.view.loads) load.ops_per_s = 1'000;
   for (int round = 0; round < 3; ++round) HandOverAll();
   EXPECT_EQ(Led()[2], 0);
-  EXPECT_THAT(cluster_.MakeIt().moves, testing::IsEmpty());
+  for (const PlannedMove& move : cluster_.MakeIt().moves) {
+    const bool for_load = move.start.reason.find("operations/s") != std::string::npos;
+    EXPECT_FALSE(for_load && move.start.to == NodeId{3}) << move.start.reason;
+  }
 }
 
 TEST_F(LeaderPreferenceTest, LeaderZonesOverrideDistanceButNotAnOperator) {

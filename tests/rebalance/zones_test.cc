@@ -121,6 +121,11 @@ TEST(ZonesTest, VotesThatAnEarlierReleaseLeftInOneZoneAreSpreadWithoutMovingData
     MoveToZone(cluster, NodeId{node}, std::string(1, "aabc"[node - 1]));
   }
   ASSERT_GT(CountAvoidableLosses(cluster), 1U);
+  cluster.Do(ChangeSettings{.repair = false});
+  for (const PlannedMove& move : cluster.MakeIt().moves) {
+    EXPECT_EQ(move.start.shard, kPlacementShard) << "it would keep drains and balance waiting";
+  }
+  cluster.Do(ChangeSettings{.repair = true});
   for (const PlannedMove& move : cluster.MakeIt().moves) {
     EXPECT_TRUE(move.start.shard == kPlacementShard || !move.start.source) << move.start.reason;
   }

@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "kv/base/frame.h"
+#include "kv/engine/rocksdb/rocks_shared.h"
 #include "kv/wal/log_format.h"
 #include "tests/store/faulty_files.h"
 #include "tests/store/temp_dir.h"
@@ -278,6 +279,38 @@ TEST_F(FileDiskTest, ASnapshotWithADamagedManifestOrAMissingTableIsNeverInstalle
     }
     EXPECT_EQ(accepts(arrived), arrived == files) << name;
   }
+}
+
+// From release 10.5 on, RocksDB itself looks at only 16 of them.
+TEST_F(FileDiskTest, EveryMissingOrTruncatedTableIsNoticedAtOpening) {
+  const std::string rows = dir_.Sub("many");
+  const RocksShared shared({});
+  rocksdb::Options options = shared.RowOptions();
+  options.create_if_missing = options.disable_auto_compactions = true;
+  const auto open = [&](RocksAccess access) {
+    std::unique_ptr<rocksdb::DB> db;
+    const rocksdb::Status status = OpenRocks(options, rows, access, &db);
+    return std::pair(status, std::move(db));
+  };
+  {
+    const auto [status, db] = open(RocksAccess::kReadWrite);
+    for (int i = 0; i < 20; ++i) {
+      ASSERT_TRUE(db->Put({}, std::to_string(i), "v").ok() && db->Flush({}).ok());
+    }
+  }
+  std::vector<fs::path> tables;
+  for (const auto& file : fs::directory_iterator(rows)) {
+    if (file.path().extension() == ".sst") tables.push_back(file.path());
+  }
+  ASSERT_EQ(tables.size(), 20u);
+  for (const fs::path& table : tables) {
+    fs::rename(table, dir_.Sub("aside"));
+    EXPECT_TRUE(open(RocksAccess::kReadWrite).first.IsCorruption()) << table << " is missing";
+    Write(table, "short");
+    EXPECT_TRUE(open(RocksAccess::kReadOnly).first.IsCorruption()) << table << " is truncated";
+    fs::rename(dir_.Sub("aside"), table);
+  }
+  EXPECT_TRUE(open(RocksAccess::kReadWrite).first.ok());
 }
 
 TEST_F(FileDiskTest, DifferentFilesAreStagedConcurrently) {

@@ -66,7 +66,8 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
                "rocks_test", "tests", "dial"}
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
-EDGE_FILES = ["kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
+EDGE_FILES = ["kv/base/host_process*",
+              "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
               "kv/engine/row_cut*", "server/node/replica/read_door*"]
 
@@ -126,6 +127,8 @@ EXCEPTIONS = [
     ("tests/cluster/mock_host.cc", "honest-tests", "it is a slow name server, not a test"),
     ("server/embedded/server.cc", "include-edges",
      "net::Server is the assembly of a node, for decreed and decree::Node: it opens the disks"),
+    ("server/embedded/open_stores.cc", "program-calls",
+     "it only completes an exit that the program has begun, and that would hang in RocksDB"),
     ("kv/base/mark.cc", "edge-calls",
      "marks register themselves from any thread, once each; nothing in the core waits on the lock"),
     ("tests/sim/env/libc_ban*", "honest-tests",

@@ -1,6 +1,7 @@
 #include "client/cli/bulk/backup_run.h"
 
 #include <algorithm>
+#include <deque>
 #include <thread>
 
 #include "client/cli/bulk/backup_cut.h"
@@ -16,6 +17,7 @@ constexpr std::chrono::milliseconds kPause{200};  // before another try
 constexpr int kMostFailures = 10;                 // of copies, in the middle of their files
 constexpr int kMostFailedCuts = 5;                // in a row; each one pauses transactions
 constexpr int kTriesInTwoSteps = 3;
+constexpr int kTriesOfASurvivor = 3;
 constexpr std::chrono::seconds kPauseAfterFailedCut{1};
 
 // Long enough to be renewed in every shard through an election.
@@ -34,15 +36,19 @@ BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& 
   }
 }
 
-Status BackupRun::Run() {
+Status BackupRun::Run(bool may_be_partial) {
   Progress progress(context_.err, context_.err_is_terminal, "backup", shards_);
   Status copied;
   {
     const PeriodicJob redraw(kRedraw, [&] { progress.Update(done_, Note()); });
-    copied = CopyAll();
+    copied = may_be_partial ? CopyWhatIsLeft() : CopyAll();
   }
   if (!copied) return Interrupted() ? Status(GivenUp()) : copied;
   progress.Finish(done_, Note());
+  for (const auto& [shard, why] : refusals_) {
+    context_.err << "decree: warning: cannot copy shard " << shard << ": " << Printable(why)
+                 << '\n';
+  }
   return {};
 }
 
@@ -63,6 +69,57 @@ Status BackupRun::CopyAll() {
   if (*support == FenceSupport::kSupported) return CopyCuts();
   whole_transactions_ =
       *support == FenceSupport::kNoTransactions || ReadFormatLevel() == kFirstFormatLevel;
+  return {};
+}
+
+Status BackupRun::CopyWhatIsLeft() {
+  const Result<ShardSurvey> survey = SurveyShards(calls_);
+  if (!survey) return survey.error();
+  if (survey->leaderless.empty()) return CopyAll();
+  whole_transactions_ = false;
+  Status copied = CopyShards([&](std::uint32_t shard) { return CopySurvivor(*survey, shard); });
+  if (!copied || gaps_.missing.size() < shards_) return copied;
+  return Error(Errc::kUnavailable, "no replica of any shard responds");
+}
+
+Status BackupRun::CopySurvivor(const ShardSurvey& survey, std::uint32_t shard) {
+  const ShardMap& map = survey.reachable;
+  for (int failures = 0; !survey.leaderless.contains(shard) && failures < kMostFailures;
+       ++failures) {
+    const auto frozen = FrozenFiles::Open(calls_, map, ShardId{shard}, sources_[shard]);
+    if (stopping()) return GivenUp();
+    if (!frozen && !FrozenFiles::CheckLeader(calls_, map, ShardId{shard})) break;
+    if (!frozen) continue;
+    const Outcome outcome = Copy(shard, **frozen);
+    if (!outcome.source_failed) return outcome.status;
+  }
+  return CopyNewestReplica(map.shards[shard], shard);
+}
+
+// A replica's slot is known only once it is copied. Later ones open only if they are ahead of it.
+Status BackupRun::CopyNewestReplica(const ShardEntry& entry, std::uint32_t shard) {
+  std::deque<NodeId> nodes;
+  for (const ReplicaPlace& place : entry.replicas) nodes.push_back(place.node);
+  std::optional<NodeId> copied;
+  Status last;
+  for (int failures = 0; !nodes.empty(); nodes.pop_front()) {
+    const Slot at_least{copied ? writer_.SlotOf(shard) + 1 : 0};
+    const auto frozen = FrozenFiles::OpenStale(calls_, ShardId{shard}, nodes.front(), at_least);
+    if (stopping()) return GivenUp();
+    if (!frozen) {
+      last = frozen.error();
+      continue;
+    }
+    const Outcome outcome = Copy(shard, **frozen);
+    last = outcome.status;
+    if (!last && (!outcome.source_failed || stopping())) return last;
+    if (!last && ++failures < kTriesOfASurvivor) nodes.push_back(nodes.front());
+    if (!last && copied) nodes.push_back(*copied);  // its files were overwritten
+    copied = last ? std::optional(nodes.front()) : std::nullopt;
+  }
+  const std::lock_guard lock(gaps_mutex_);
+  (copied ? gaps_.stale : gaps_.missing).insert(shard);
+  if (!copied && !last) refusals_[shard] = last.error().ToString();
   return {};
 }
 

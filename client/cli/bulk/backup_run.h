@@ -4,18 +4,24 @@
 // them dies, all shards are copied from a new cut. Without transactions, or without the right to
 // pause them, each shard is frozen when its turn comes, and only a shard that fails is begun again.
 // In both cases, files that were read are not read again.
+//
+// A partial backup cannot pause transactions, because some shards have no quorum. It takes each
+// shard from where it can.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <string>
+#include <map>
+#include <mutex>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "client/cli/bulk/backup_fence.h"
 #include "client/cli/bulk/frozen_files.h"
+#include "client/cli/bulk/shard_survey.h"
 #include "client/cli/context.h"
 #include "decree/backup.h"
 #include "kv/base/format_level.h"
@@ -28,7 +34,9 @@ class BackupRun {
             BackupWriter& writer, std::uint32_t shards);
 
   // Draws a progress bar meanwhile. The first error ends it; kCancelled: interrupted.
-  Status Run();
+  // `may_be_partial`: shards without a quorum are no error.
+  Status Run(bool may_be_partial);
+  const ShardGaps& gaps() const { return gaps_; }
   std::uint64_t bytes_read() const { return bytes_read_; }  // from nodes
   // False: the backup may hold a part of a transaction.
   bool whole_transactions() const { return whole_transactions_; }
@@ -41,6 +49,9 @@ class BackupRun {
   };
 
   Status CopyAll();
+  Status CopyWhatIsLeft();
+  Status CopySurvivor(const ShardSurvey& survey, std::uint32_t shard);
+  Status CopyNewestReplica(const ShardEntry& entry, std::uint32_t shard);
   Result<FenceSupport> ProbeFences();
   std::optional<FormatLevel> ReadFormatLevel();
   Status CopyCuts();
@@ -57,6 +68,9 @@ class BackupRun {
   const std::uint32_t shards_;
   std::vector<SourceChoice> sources_;  // by shard
   bool whole_transactions_ = true;
+  std::mutex gaps_mutex_;
+  ShardGaps gaps_;
+  std::map<std::uint32_t, std::string> refusals_;  // of missing shards whose nodes do respond
   std::chrono::milliseconds paused_{0};
   std::atomic<std::uint32_t> done_{0};
   std::atomic<std::uint64_t> bytes_read_{0};

@@ -127,6 +127,26 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
                                        " on any replica: " + last.ToString());
 }
 
+Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCalls& calls,
+                                                            ShardId shard, NodeId node,
+                                                            Slot at_least) {
+  RpcResponse response;
+  // Without a quorum a replica gets no further, but a node's other backups and moves end.
+  do {
+    response = OpenOn(calls, shard, node, BackupOpen{at_least});
+  } while (response.code == Errc::kBusy && !Interrupted() &&
+           (!at_least || !response.detail.starts_with("replica has applied")));
+  if (response.code != Errc::kOk) return ToError(response);
+  Result<FrozenShard> frozen = Decode<FrozenShard>(response.body);
+  if (!frozen) return frozen.error();
+  return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, *std::move(frozen)));
+}
+
+Status FrozenFiles::CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardId shard) {
+  const Result<Barrier> barrier = AskLeader(calls, shard, NodesOf(*map.Find(shard)));
+  return barrier ? Status() : barrier.error();
+}
+
 Status FrozenFiles::OpenCut() {
   BackupOpen open;
   open.cut.push_back(frozen_.id);

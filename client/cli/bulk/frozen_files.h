@@ -31,6 +31,11 @@ class FrozenFiles {
   static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCalls& calls, ShardId shard,
                                                          SourceChoice choice,
                                                          std::chrono::seconds timeout);
+  // On that node, which needs no quorum for it. Waits while the node is busy. kBusy: its replica
+  // has not reached the slot.
+  static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCalls& calls, ShardId shard,
+                                                        NodeId node, Slot at_least);
+  static Status CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardId shard);
   ~FrozenFiles();
 
   Status OpenCut();  // once, and before `files` is used

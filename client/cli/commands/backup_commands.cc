@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "client/cli/bulk/backup_run.h"
+#include "client/cli/bulk/shard_gaps.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
@@ -13,6 +14,7 @@ namespace {
 struct BackupArgs {
   BackupOptions options;
   std::string verified;  // of `backup verify`
+  bool partial = false;
 };
 
 std::string NextStep(const Error& error) {
@@ -24,6 +26,9 @@ std::string NextStep(const Error& error) {
     case Errc::kNotFound:
     case Errc::kWrongCluster:
       return {};
+    case Errc::kUnavailable:
+      return "the backup is incomplete; run the same command again to resume it, with --partial "
+             "if a quorum is lost";
     default:
       return "the backup is incomplete; run the same command again to resume it";
   }
@@ -43,20 +48,29 @@ Sizes SizesOf(const BackupManifest& manifest) {
   return sizes;
 }
 
+void WarnOfPartialBackup(Context& context, const BackupManifest& manifest) {
+  context.err << "decree: warning: this backup is partial: " << DescribeGaps(manifest.gaps)
+              << "; it may hold a part of a transaction\n";
+}
+
 int Report(Context& context, const BackupOptions& options, const BackupManifest& manifest,
            const std::string& base, const BackupRun& run) {
   const std::uint64_t read = run.bytes_read();
   const Sizes sizes = SizesOf(manifest);
-  const json::object answer{{"directory", options.directory},
-                            {"shards", manifest.shards.size()},
-                            {"records", sizes.records},
-                            {"bytes", sizes.bytes},
-                            {"bytes_read", read},
-                            {"base", base},
-                            {"begun", manifest.begun_ms},
-                            {"whole_transactions", run.whole_transactions()},
-                            {"transactions_paused_ms", run.paused().count()}};
-  if (!run.whole_transactions()) {
+  json::object answer{{"directory", options.directory},
+                      {"shards", manifest.shards.size()},
+                      {"records", sizes.records},
+                      {"bytes", sizes.bytes},
+                      {"bytes_read", read},
+                      {"base", base},
+                      {"begun", manifest.begun_ms},
+                      {"whole_transactions", run.whole_transactions()},
+                      {"transactions_paused_ms", run.paused().count()}};
+  answer["partial"] = !manifest.gaps.empty();
+  AddGaps(answer, manifest.gaps);
+  if (!manifest.gaps.empty()) {
+    WarnOfPartialBackup(context, manifest);
+  } else if (!run.whole_transactions()) {
     context.err << "decree: warning: this backup is consistent per shard only, and may hold a part "
                    "of a transaction; to pause transactions, it needs the write role\n";
   }
@@ -69,7 +83,7 @@ int Report(Context& context, const BackupOptions& options, const BackupManifest&
   return context.Show(answer, table);
 }
 
-int MakeBackup(Context& context, BackupOptions options) {
+int MakeBackup(Context& context, BackupOptions options, bool partial) {
   const auto client = context.ConnectOptions();
   if (!client) return context.Fail(client.error());
   auto keys = client::LoadKeys(*client);
@@ -88,16 +102,16 @@ int MakeBackup(Context& context, BackupOptions options) {
   if (!backend) return fail(backend.error());
   const InterruptGuard guard;
   BackupRun run(context, calls, **backend, **writer, options.shards);
-  const Status copied = run.Run();
+  const Status copied = run.Run(partial);
   (*backend)->Close();
   if (!copied) return fail(copied.error());
-  const auto manifest = (*writer)->Finish();
+  const auto manifest = (*writer)->FinishPartial(run.gaps());
   if (!manifest) return fail(manifest.error());
   return Report(context, options, *manifest, (*writer)->base(), run);
 }
 
 int Verify(Context& context, const std::string& directory) {
-  const auto backup = Backup::Open(directory);
+  const auto backup = Backup::OpenPartial(directory);
   if (!backup) {
     const Error& error = backup.error();
     return context.FailWith(ExitOf(error.code()), error.ToString());
@@ -119,16 +133,21 @@ int Verify(Context& context, const std::string& directory) {
   progress.Finish(shards);
   const int exit = damaged.empty() ? kExitOk : kExitError;
   const std::uint64_t records = SizesOf(backup->manifest()).records;
+  const ShardGaps& gaps = backup->manifest().gaps;
+  if (!gaps.empty()) WarnOfPartialBackup(context, backup->manifest());
   if (context.json_wanted()) {
-    const json::object answer{{"directory", directory},
-                              {"shards", shards},
-                              {"records", records},
-                              {"damaged", std::move(damaged)}};
+    json::object answer{{"directory", directory},
+                        {"shards", shards},
+                        {"records", records},
+                        {"damaged", std::move(damaged)},
+                        {"partial", !gaps.empty()}};
+    AddGaps(answer, gaps);
     context.out << json::serialize(answer) << '\n';
   } else if (exit == kExitOk) {
+    const char* const whole = context.format() == Format::kPlain ? "whole" : "intact";
     context.out << FormatCount(static_cast<double>(records)) << " records in " << shards
                 << (shards == 1 ? " shard" : " shards") << ": the backup is "
-                << (context.format() == Format::kPlain ? "whole" : "intact") << '\n';
+                << (gaps.empty() ? whole : "partial, and undamaged") << '\n';
   } else {
     context.out << damaged.size() << " of " << shards << " shards are damaged\n";
   }
@@ -156,12 +175,15 @@ void AddBackupCommand(CLI::App& app, Context& context) {
       ->add_flag("--full", args->options.full,
                  "Copy every file instead of linking to an earlier backup.")
       ->excludes(base);
+  backup->add_flag("--partial", args->partial,
+                   "If shards have lost their quorum, save what their surviving replicas hold, "
+                   "and list the shards that are missing or may be old.");
   auto* verify = backup->add_subcommand("verify", "Read a whole backup and verify its digests.");
   verify->add_option("DIR", args->verified, "Backup directory.")->required();
   backup->callback([&context, args, directory, verify] {
     if (!verify->parsed() && directory->count() == 0) throw CLI::RequiredError("DIR");
     context.run = [args, verifies = verify->parsed()](Context& c) {
-      return verifies ? Verify(c, args->verified) : MakeBackup(c, args->options);
+      return verifies ? Verify(c, args->verified) : MakeBackup(c, args->options, args->partial);
     };
   });
 }

@@ -7,8 +7,10 @@
 #include <future>
 #include <memory>
 
+#include "client/cli/bulk/for_each.h"
 #include "client/cli/bulk/partial_export.h"
 #include "client/cli/bulk/rows.h"
+#include "client/cli/bulk/shard_gaps.h"
 #include "client/cli/context.h"
 #include "client/cli/descriptor.h"
 #include "client/cli/input/record_fields.h"
@@ -28,6 +30,7 @@ struct ExportArgs {
   std::string format;  // empty: as the file's name says
   std::string prefix;
   bool resume = false;
+  bool stale = false;
 };
 
 RecordFormat FormatOf(const ExportArgs& args) {
@@ -53,17 +56,21 @@ class ExportRun {
         format_(FormatOf(args)),
         last_(std::move(last)),
         out_(out),
-        to_terminal_(to_terminal) {
+        to_terminal_(to_terminal),
+        may_be_stale_(args.stale) {
     options_.prefix = args.prefix;
     options_.limit = 512;
     options_.read.timeout = context.patience();
   }
 
   std::uint64_t rows() const { return rows_; }  // written by this run
+  const ShardGaps& gaps() const { return gaps_; }
 
   Status Run() {
     const auto shards = context_.db().ShardCount();
     if (!shards) return shards.error();
+    shards_ = *shards;
+    if (const Status surveyed = may_be_stale_ ? Survey() : Status(); !surveyed) return surveyed;
     if (format_ == RecordFormat::kTsv) {
       context_.err << "note: TSV does not carry TTLs; jsonl and csv do\n";
     }
@@ -77,6 +84,9 @@ class ExportRun {
     }
     if (Status done = WriteLookedUp(); !done) return done;
     progress.Finish(*shards, Note());
+    if (!gaps_.empty()) {
+      context_.err << "decree: warning: this export is partial: " << DescribeGaps(gaps_) << '\n';
+    }
     return {};
   }
 
@@ -85,9 +95,56 @@ class ExportRun {
 
   std::string Note() const { return FormatCount(static_cast<double>(rows_)) + " records"; }
 
+  // Asks all shards at once, so that the timeouts of those without a quorum do not add up.
+  Status Survey() {
+    std::mutex mutex;
+    const auto ask = [&](std::uint64_t number, const std::function<void(Status)>& done) {
+      const auto shard = static_cast<std::uint32_t>(number);
+      ScanOptions probe = options_;
+      probe.limit = 1;
+      {
+        const std::lock_guard lock(mutex);
+        probe.read = ReadOptionsOf(shard);
+      }
+      probe.read.timeout = context_.timeout();
+      context_.db().AsyncScanShard(shard, probe, [&, shard, done](const Result<ScanPage>& page) {
+        std::unique_lock lock(mutex);
+        const bool failed = !page && !Downgrade(shard, page.error());
+        lock.unlock();
+        done(failed ? Status(page.error()) : Status());
+      });
+    };
+    constexpr std::size_t kProbesAtOnce = 1024;
+    if (Status fresh = ForEach(shards_, kProbesAtOnce, ask); !fresh || gaps_.empty()) return fresh;
+    if (Status stale = ForEach(shards_, kProbesAtOnce, ask); !stale) return stale;
+    if (gaps_.missing.size() < shards_) return {};
+    return Error(Errc::kUnavailable, "no replica of any shard responds");
+  }
+
+  ReadOptions ReadOptionsOf(std::uint32_t shard) const {
+    ReadOptions read = options_.read;
+    const bool stale = gaps_.stale.contains(shard);
+    read.consistency = stale ? Consistency::kStale : Consistency::kLinearizable;
+    return read;
+  }
+
+  // After a failed read, a shard is read from any replica, and after another one not at all. False:
+  // the error ends the export.
+  bool Downgrade(std::uint32_t shard, const Error& error) {
+    const bool unreachable = IsRetryable(error.code()) || error == Errc::kDeadlineExceeded ||
+                             error == Errc::kOutcomeUnknown;
+    if (!may_be_stale_ || !unreachable) return false;
+    const bool was_stale = gaps_.stale.erase(shard) > 0 || gaps_.missing.contains(shard);
+    (was_stale ? gaps_.missing : gaps_.stale).insert(shard);
+    return true;
+  }
+
   Status Write(std::uint32_t shard) {
     while (!Interrupted()) {
+      if (gaps_.missing.contains(shard)) return {};
+      options_.read = ReadOptionsOf(shard);
       auto page = context_.db().ScanShard(shard, options_);
+      if (!page && Downgrade(shard, page.error())) continue;
       if (!page) return page.error();
       if (!page->rows.empty()) options_.after = page->rows.back().key;
       if (Status done = WritePage(page->rows); !done) return done;
@@ -117,11 +174,25 @@ class ExportRun {
     Status done = WriteLookedUp();
     lookup_keys_ = std::move(keys);
     lookup_ = std::move(next);
+    lookup_consistency_ = options_.read.consistency;
     return done;
   }
 
   Status WriteLookedUp() {
     Values values = lookup_.valid() ? lookup_.get() : Values();
+    const auto failure = [](const Result<Value>& got) {
+      return !got && got.error() != Errc::kNotFound;
+    };
+    // Also in a shard with a quorum, a key can be locked by a transaction that needs a lost one.
+    while (may_be_stale_ && std::ranges::any_of(values, failure)) {
+      const std::uint32_t shard = ShardOf(lookup_keys_.front(), shards_).value;
+      const Error error = std::ranges::find_if(values, failure)->error();
+      const bool downgraded = lookup_consistency_ != ReadOptionsOf(shard).consistency;
+      if (!downgraded && !Downgrade(shard, error)) return error;
+      if (gaps_.missing.contains(shard)) return {};
+      lookup_consistency_ = Consistency::kStale;
+      values = context_.db().MultiGet(lookup_keys_, ReadOptionsOf(shard));
+    }
     for (std::size_t i = 0; i < values.size(); ++i) {
       if (!values[i] && values[i].error() == Errc::kNotFound) continue;  // gone since the scan
       if (!values[i]) return values[i].error();
@@ -159,17 +230,22 @@ class ExportRun {
   const std::string last_;
   std::ostream& out_;
   const bool to_terminal_;
+  const bool may_be_stale_;
+  std::uint32_t shards_ = 0;
+  ShardGaps gaps_;
   ScanOptions options_;
   std::uint64_t rows_ = 0;
   std::vector<std::string> lookup_keys_;
   std::future<Values> lookup_;
+  Consistency lookup_consistency_ = Consistency::kLinearizable;
 };
 
 // Where rows gather. Another prefix or format has a place of its own, so that nobody goes on with
 // an export of other records.
 std::string PartialPath(const ExportArgs& args) {
-  if (args.format.empty() && args.prefix.empty()) return args.file + ".part";
-  return args.file + "." + std::to_string(Hash64(args.format + "/" + args.prefix)) + ".part";
+  const std::string end = args.stale ? ".stale.part" : ".part";
+  if (args.format.empty() && args.prefix.empty()) return args.file + end;
+  return args.file + "." + std::to_string(Hash64(args.format + "/" + args.prefix)) + end;
 }
 
 int Failed(Context& context, const Status& done, const std::string& what) {
@@ -196,13 +272,18 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   if (done && !file) done = Error(Errc::kIo, "cannot write the exported records");
   if (done) done = output.Publish(args.file);
   if (done && context.json_wanted()) {
-    context.out << json::serialize(json::object{{"written", run.rows()}}) << '\n';
+    json::object answer{{"written", run.rows()}};
+    if (args.stale) AddGaps(answer, run.gaps());
+    context.out << json::serialize(answer) << '\n';
   }
   if (done) return kExitOk;
   const int exit = Failed(context, done, args.file + ": ");
   std::error_code failed;
-  if (fs::file_size(partial, failed) > 0 && !failed) {
+  if (fs::file_size(partial, failed) > 0 && !failed && !args.stale) {
     context.err << "  next: run the same command with --resume to continue\n";
+    if (done.error() == Errc::kUnavailable) {
+      context.err << "  if a quorum is lost, use --stale instead to export what survives\n";
+    }
   } else {
     fs::remove(partial, failed);
   }
@@ -251,7 +332,13 @@ void AddExportCommand(CLI::App& app, Context& context) {
       ->check(CLI::IsMember({"jsonl", "tsv", "csv"}));
   dump->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
       ->type_name("PREFIX");
-  dump->add_flag("--resume", args->resume, "Continue an interrupted export to FILE.");
+  auto* resume =
+      dump->add_flag("--resume", args->resume, "Continue an interrupted export to FILE.");
+  // A resumed run would not know which shards the earlier one found stale.
+  dump->add_flag("--stale", args->stale,
+                 "If shards have lost their quorum, export what their surviving replicas hold, and "
+                 "list the shards that are missing or may be old.")
+      ->excludes(resume);
   dump->callback(
       [&context, args] { context.run = [args](Context& c) { return Export(c, *args); }; });
 }

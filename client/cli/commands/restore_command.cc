@@ -6,6 +6,7 @@
 
 #include "client/cli/bulk/for_each.h"
 #include "client/cli/bulk/restorer.h"
+#include "client/cli/bulk/shard_gaps.h"
 #include "client/cli/bulk/window.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
@@ -22,6 +23,7 @@ constexpr std::size_t kReadsAtOnce = 256;
 struct RestoreArgs {
   std::string directory;
   bool resume = false;
+  bool accept_loss = false;
 };
 
 // Versions of a restored cluster begin at the microsecond of its restore. No shard takes a million
@@ -307,8 +309,16 @@ Status RunAll(RestoreRun& run, bool resume) {
 }
 
 int Restore(Context& context, const RestoreArgs& args) {
-  const auto backup = Backup::Open(args.directory);
+  const auto backup = Backup::OpenPartial(args.directory);
   if (!backup) return context.FailWith(ExitOf(backup.error().code()), backup.error().ToString());
+  if (const ShardGaps& gaps = backup->manifest().gaps; !gaps.empty()) {
+    const std::string what = args.directory + " is a partial backup: " + DescribeGaps(gaps);
+    if (!args.accept_loss) {
+      return context.FailWith(kExitPrecondition, what,
+                              "add --accept-loss to restore what it holds");
+    }
+    context.err << "decree: warning: " << Printable(what) << '\n';
+  }
   const auto shards = context.db().ShardCount();
   if (!shards) return context.Fail(shards.error());
   ScanOptions any;
@@ -340,6 +350,8 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
                          "Values and remaining TTLs are restored. Keys get new, higher versions.");
   restore->add_option("DIR", args->directory, "Backup directory.")->required();
   restore->add_flag("--resume", args->resume, "Continue an interrupted restore.");
+  restore->add_flag("--accept-loss,--partial", args->accept_loss,
+                    "Restore a partial backup, which may lack acknowledged writes.");
   restore->callback(
       [&context, args] { context.run = [args](Context& c) { return Restore(c, *args); }; });
 }

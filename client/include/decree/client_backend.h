@@ -52,6 +52,8 @@ class ClientBackend {
   // True once calls under way may never be answered: what carries them has broken down. A blocking
   // call gives up then; handlers are called at the latest when the backend's node is destroyed.
   virtual bool Failed() const { return false; }
+  // True in a child made by fork, which does not have the backend's threads.
+  virtual bool Inherited() const { return false; }
   // Cancels everything; every callback has run soon after. Never waits for the network, nor, on a
   // thread that runs callbacks, for anything else. Calls made later answer kShuttingDown or
   // kCancelled.

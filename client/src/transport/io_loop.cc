@@ -1,22 +1,19 @@
 #include "client/src/transport/io_loop.h"
 
-#include <signal.h>
 #include <time.h>
 
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <random>
 
+#include "kv/base/host_process.h"
 #include "kv/base/own_thread.h"
 
 namespace decree::client {
 
 std::shared_ptr<IoLoop> IoLoop::Start() {
   std::shared_ptr<IoLoop> loop(new IoLoop);
-  loop->thread_ = std::thread([loop] {
-    sigset_t all;  // signals are the program's business, never this thread's
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  loop->thread_ = StartThread([loop] {
     on_own_thread = true;
     loop->thread_id_ = std::this_thread::get_id();
     loop->io_.run();

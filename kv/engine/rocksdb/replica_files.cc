@@ -26,6 +26,7 @@ class ClosedDirectory : public rocksdb::FSDirectory {
     std::unique_ptr<rocksdb::FSDirectory> open;
     IOStatus status = rocksdb::FileSystem::Default()->NewDirectory(path_, options, &open, debug);
     if (status.ok()) return open->FsyncWithDirOptions(options, debug, why);
+    status = IOStatus::IOError(kDirectoryNotOpened, status.ToString());
     status.SetRetryable(IsTooManyFiles(status));
     return status;
   }

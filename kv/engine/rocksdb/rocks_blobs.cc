@@ -4,6 +4,7 @@
 #include <rocksdb/metadata.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -22,9 +23,20 @@ std::uint64_t IntPropertyOf(rocksdb::DB& db, const rocksdb::Slice& name) {
   return db.GetIntProperty(name, &value) ? value : 0;
 }
 
-bool HasBlobFile(rocksdb::DB& db, std::uint64_t number) {
-  const auto files = BlobFilesOf(db);
-  return std::ranges::binary_search(files, number, {}, &rocksdb::BlobMetaData::blob_file_number);
+std::map<std::string, std::uint64_t> DataFileSizes(rocksdb::DB& db) {
+  std::map<std::string, std::uint64_t> sizes;
+  const auto add = [&](const std::string& name, std::uint64_t bytes) {
+    sizes[db.GetName() + (name.starts_with('/') ? "" : "/") + name] = bytes;
+  };
+  rocksdb::ColumnFamilyMetaData metadata;
+  db.GetColumnFamilyMetaData(&metadata);
+  for (const rocksdb::LevelMetaData& level : metadata.levels) {
+    for (const rocksdb::SstFileMetaData& table : level.files) add(table.name, table.size);
+  }
+  for (const rocksdb::BlobMetaData& blob : metadata.blob_files) {
+    add(blob.blob_file_name, blob.blob_file_size);
+  }
+  return sizes;
 }
 
 }  // namespace
@@ -92,18 +104,15 @@ std::uint64_t LiveFileBytes(rocksdb::DB& db) {
          IntPropertyOf(db, rocksdb::DB::Properties::kLiveBlobFileSize);
 }
 
-rocksdb::Status CheckBlobFiles(rocksdb::DB& db) {
-  for (const rocksdb::BlobMetaData& file : BlobFilesOf(db)) {
-    const std::string& name = file.blob_file_name;
-    const std::string path = db.GetName() + (name.starts_with('/') ? "" : "/") + name;
+rocksdb::Status CheckDataFiles(rocksdb::DB& db) {
+  for (const auto& [path, expected] : DataFileSizes(db)) {
     std::uint64_t bytes = 0;
     const rocksdb::Status found = db.GetEnv()->GetFileSize(path, &bytes);
-    if (found.ok() && bytes == file.blob_file_size) continue;
-    if (!HasBlobFile(db, file.blob_file_number)) continue;  // a compaction has just removed it
+    if (found.ok() && bytes == expected) continue;
+    if (!DataFileSizes(db).contains(path)) continue;  // a compaction has just removed it
     if (!found.ok()) return rocksdb::Status::Corruption(found.ToString());
     return rocksdb::Status::Corruption(path + " has " + std::to_string(bytes) +
-                                       " bytes, the manifest says " +
-                                       std::to_string(file.blob_file_size));
+                                       " bytes, the manifest says " + std::to_string(expected));
   }
   return rocksdb::Status::OK();
 }

@@ -83,7 +83,6 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
   if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
     return RocksError(status, path);
   }
-  if (const auto status = CheckBlobFiles(*db); !status.ok()) return RocksError(status, path);
   return std::make_shared<RocksDatabase>(path, std::move(db), access, std::move(shared),
                                          std::move(use));
 }

@@ -61,6 +61,12 @@ bool IsTooManyFiles(const rocksdb::Status& status) {
          std::strstr(status.getState(), std::strerror(ENFILE)) != nullptr;
 }
 
+rocksdb::IOStatus AsSyncResult(rocksdb::IOStatus status) {
+  const std::string_view text = status.getState() == nullptr ? "" : status.getState();
+  if (!status.IsIOError() || text.starts_with(kDirectoryNotOpened)) return status;
+  return rocksdb::IOStatus::IOError(kFailedSync, text);
+}
+
 rocksdb::IOStatus RocksFiles::NewSequentialFile(const std::string& path,
                                                 const rocksdb::FileOptions& options,
                                                 std::unique_ptr<rocksdb::FSSequentialFile>* file,

@@ -17,6 +17,14 @@ namespace decree::store {
 // start, and a replica that takes its files syncs them itself.
 inline constexpr std::string_view kCheckpointPrefix = "frozen-";
 
+// A status has no code for the call that failed, so these are put in front of its text.
+inline constexpr std::string_view kFailedSync = "a sync failed";
+inline constexpr std::string_view kDirectoryNotOpened = "cannot open a directory";  // to sync it
+
+// The result of a sync, with a failure marked as kFailedSync. That is never lack of space, after
+// which RocksDB would resume (P8).
+rocksdb::IOStatus AsSyncResult(rocksdb::IOStatus status);
+
 class RocksFiles : public rocksdb::FileSystemWrapper {
  public:
   explicit RocksFiles(std::shared_ptr<rocksdb::FileSystem> target = rocksdb::FileSystem::Default())

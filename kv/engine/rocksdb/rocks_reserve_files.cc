@@ -6,6 +6,8 @@
 #include <system_error>
 #include <utility>
 
+#include "kv/engine/rocksdb/rocks_files.h"
+
 namespace decree::store {
 namespace {
 
@@ -41,11 +43,6 @@ IOStatus RetryUntilSpace(FileReserve& reserve, ReserveUse use, std::uint64_t byt
   }
 }
 
-// RocksDB would resume after a sync that failed for lack of space (P8).
-IOStatus AsRocksSyncResult(IOStatus status) {
-  return status.IsNoSpace() ? IOStatus::IOError(StateOf(status)) : std::move(status);
-}
-
 class ReserveWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   ReserveWritableFile(std::unique_ptr<rocksdb::FSWritableFile> file,
@@ -70,10 +67,10 @@ class ReserveWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
     return Append(data, options, debug);
   }
   IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
-    return AsRocksSyncResult(target()->Sync(options, debug));
+    return AsSyncResult(target()->Sync(options, debug));
   }
   IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override {
-    return AsRocksSyncResult(target()->Fsync(options, debug));
+    return AsSyncResult(target()->Fsync(options, debug));
   }
 
  private:
@@ -87,11 +84,11 @@ class ReserveDirectory : public rocksdb::FSDirectoryWrapper {
  public:
   using FSDirectoryWrapper::FSDirectoryWrapper;
   IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override {
-    return AsRocksSyncResult(FSDirectoryWrapper::Fsync(options, debug));
+    return AsSyncResult(FSDirectoryWrapper::Fsync(options, debug));
   }
   IOStatus FsyncWithDirOptions(const IOOptions& options, IODebugContext* debug,
                                const rocksdb::DirFsyncOptions& why) override {
-    return AsRocksSyncResult(FSDirectoryWrapper::FsyncWithDirOptions(options, debug, why));
+    return AsSyncResult(FSDirectoryWrapper::FsyncWithDirOptions(options, debug, why));
   }
 };
 

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/fs/background_pool.h"
 #include "kv/fs/file_removal.h"
 #include "kv/fs/files.h"
@@ -125,7 +126,7 @@ class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
     const rocksdb::IOStatus status =
         target()->RangeSync(size_ - kWritePieceBytes, kWritePieceBytes, options, debug);
     if (status.ok() || IsUnsupportedCall(status)) return rocksdb::IOStatus::OK();
-    return status.IsNoSpace() ? rocksdb::IOStatus::IOError(status.getState()) : status;
+    return AsSyncResult(status);
   }
 
   std::size_t size_ = 0;

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/base/host_process.h"
 #include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/replica_files.h"
 #include "kv/engine/rocksdb/rocks_blobs.h"
@@ -315,14 +316,17 @@ rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& pa
     return access == RocksAccess::kReadOnly ? rocksdb::DB::OpenForReadOnly(options, path, out)
                                             : rocksdb::DB::Open(options, path, out);
   };
+  const SignalBlock block;  // opening may start RocksDB's timer thread
 #if ROCKSDB_MAJOR >= 11  // has no overloads for raw pointers
-  return open_into(db);
+  rocksdb::Status status = open_into(db);
 #else
   rocksdb::DB* raw = nullptr;
   rocksdb::Status status = open_into(&raw);
   db->reset(raw);
-  return status;
 #endif
+  if (status.ok()) status = CheckDataFiles(**db);
+  if (!status.ok()) db->reset();
+  return status;
 }
 
 namespace {

@@ -138,7 +138,6 @@ Status CheckRocksFiles(const std::string& path, const RocksShared& shared,
   if (!status.ok() && DECREE_BUG_MISSING_FILE_IGNORED) return {};
   // Opening reads no row. What was damaged at its source must not be met for the first time when it
   // is in use here: then it would be this disk that is damaged.
-  if (status.ok()) status = CheckBlobFiles(*db);
   if (status.ok()) status = CompareTables(*db, path, sums);
   if (status.ok()) return {};
   const Error error = RocksError(status, path);

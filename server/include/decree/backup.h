@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,18 +54,27 @@ struct BackupShard {              // what a backup has of a shard
   std::vector<BackupFile> files;  // with all its records
 };
 
+struct ShardGaps {                  // what could not be saved, because shards had no quorum
+  std::set<std::uint32_t> stale;    // read from a replica that may lack acknowledged writes
+  std::set<std::uint32_t> missing;  // no replica responded
+  bool empty() const { return stale.empty() && missing.empty(); }  // nothing is lacking
+};
+
 struct BackupManifest {             // what a backup is of
   std::uint64_t cluster = 0;        // the cluster's number
   std::uint64_t begun_ms = 0;       // since 1970: what was acknowledged before is in the backup
   std::vector<BackupShard> shards;  // index = shard number
+  ShardGaps gaps = {};              // unless empty, the backup is partial
 };
 
 // A finished backup. Thread-safe.
 class Backup {
  public:
-  // kNotFound: there is none. kImpossible: it was never finished, or is of a later format.
-  // kCorruption: its manifest is damaged.
+  // kNotFound: there is none. kImpossible: it was never finished, is partial, or is of a later
+  // format. kCorruption: its manifest is damaged.
   static Result<Backup> Open(const std::string& directory);
+  // Also opens a partial backup. Its missing shards have no records.
+  static Result<Backup> OpenPartial(const std::string& directory);
 
   const std::string& directory() const { return directory_; }   // as it was opened
   const BackupManifest& manifest() const { return manifest_; }  // as it was written
@@ -113,8 +123,11 @@ class BackupWriter {
   // Reads what is not there yet, checks all of it and makes it durable. Again, after a failure:
   // what was read stays. kCorruption: what came is damaged.
   Status CopyShard(std::uint32_t shard, const BackupSource& source);
+  std::uint64_t SlotOf(std::uint32_t shard) const;  // as it was copied last; 0: it was not
   // Once every shard was copied: from now on it is a backup.
   Result<BackupManifest> Finish();
+  // The same, once every shard but the missing ones was copied. With gaps it is a partial backup.
+  Result<BackupManifest> FinishPartial(const ShardGaps& gaps);
 
  private:
   struct Impl;

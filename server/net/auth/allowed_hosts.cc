@@ -1,8 +1,8 @@
 #include "server/net/auth/allowed_hosts.h"
 
 #include <algorithm>
-#include <cctype>
 
+#include "kv/base/c_locale.h"
 #include "kv/base/url.h"
 
 namespace decree::net {
@@ -22,8 +22,7 @@ bool IsOutsidePublicDns(std::string_view name) {
 std::optional<std::string> HostNameOf(std::string_view authority) {
   const auto parsed = url::ParseHostPort(authority);
   if (!parsed) return std::nullopt;
-  std::string name(parsed->host);
-  for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  std::string name = AsciiLower(std::string(parsed->host));
   const std::string_view valid = name.starts_with('[') ? kIpLiteralBytes : kHostNameBytes;
   if (name.find_first_not_of(valid) != std::string::npos) return std::nullopt;
   if (name.ends_with('.')) name.pop_back();

@@ -172,9 +172,13 @@ std::string HttpDate(std::uint64_t wall_ms) {
   const auto seconds = static_cast<time_t>(wall_ms / 1000);
   tm parts{};
   gmtime_r(&seconds, &parts);
-  char text[40];
-  const std::size_t size = strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts);
-  return {text, size};
+  // strftime would use the names of the program's locale.
+  const char* const day = &"SunMonTueWedThuFriSat"[3 * parts.tm_wday];
+  const char* const month = &"JanFebMarAprMayJunJulAugSepOctNovDec"[3 * parts.tm_mon];
+  char text[80];
+  std::snprintf(text, sizeof text, "%.3s, %02d %.3s %d %02d:%02d:%02d GMT", day, parts.tm_mday,
+                month, parts.tm_year + 1900, parts.tm_hour, parts.tm_min, parts.tm_sec);
+  return text;
 }
 
 }  // namespace decree::net

@@ -5,9 +5,10 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <span>
 #include <system_error>
+
+#include "kv/base/c_locale.h"
 
 namespace decree::net {
 namespace {
@@ -30,10 +31,16 @@ constexpr Bound kLongBounds[] = {
     {"3600", 3600'000'000'000}, {"14400", 14400'000'000'000},
 };
 
-std::string Seconds(double seconds) {
-  char text[40];
-  std::snprintf(text, sizeof text, "%.6f", seconds);
-  return text;
+std::string Seconds(double seconds) { return FormatDecimal(seconds, 6); }
+
+// Not through a stream, whose descriptor a program that is started meanwhile would inherit.
+std::uint64_t ResidentPages() {
+  std::FILE* const file = std::fopen("/proc/self/statm", "re");
+  if (file == nullptr) return 0;
+  unsigned long pages = 0;
+  const bool read = std::fscanf(file, "%*u %lu", &pages) == 1;
+  std::fclose(file);
+  return read ? pages : 0;
 }
 
 // A label's value: backslashes, quotes and line ends are escaped.
@@ -103,9 +110,7 @@ ProcessFigures ProcessFigures::Now() {
     };
     figures.cpu_seconds = seconds(usage.ru_utime) + seconds(usage.ru_stime);
   }
-  std::uint64_t pages = 0;
-  std::ifstream("/proc/self/statm") >> pages >> pages;  // the second number
-  figures.resident_bytes = pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  figures.resident_bytes = ResidentPages() * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   std::error_code none;
   for (std::filesystem::directory_iterator fd("/proc/self/fd", none), end; fd != end;
        fd.increment(none)) {

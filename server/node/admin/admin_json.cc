@@ -9,8 +9,8 @@
 
 #include "kv/base/json_numbers.h"
 #include "rebalance/placement/display_text.h"
+#include "rebalance/placement/pending_repairs.h"
 #include "rebalance/placement/zones.h"
-#include "server/node/admin/pending_repairs.h"
 #include "server/node/clock/clock_alarms.h"
 #include "server/node/placement/full_disks.h"
 
@@ -174,7 +174,7 @@ std::string ZoneMajorityReason(const std::string& zone, const std::vector<ShardI
 
 json::array PendingRepairsJson(const AdminView& view) {
   json::array repairs;
-  for (const PendingRepair& repair : FindPendingRepairs(view.state, view.now)) {
+  for (const auto& repair : rebalance::FindPendingRepairs(view.state, view.now)) {
     repairs.push_back(
         {{"node", repair.node.value},
          {"disk", repair.disk ? json::value(*repair.disk) : json::value()},

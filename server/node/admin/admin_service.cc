@@ -144,7 +144,14 @@ void AdminService::Handle(AdminRequest request, std::function<void(AdminResponse
   call.done(std::move(refused));
 }
 
-std::size_t AdminService::CountAlarms() const { return AlarmsJson(impl_->View()).size(); }
+// A zone majority has a metric of its own, since it is usually being corrected and should not page.
+std::size_t AdminService::CountAlarms() const {
+  const auto pages = [](const json::value& alarm) {
+    const json::value* kind = alarm.get_object().if_contains("kind");
+    return kind == nullptr || *kind != "zone_majority";
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(AlarmsJson(impl_->View()), pages));
+}
 ClusterCounts AdminService::CountCluster() const { return node::CountCluster(impl_->View()); }
 
 void AdminCall::Fail(const Error& error) const { done(AdminProblem(error.code(), error.detail())); }

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -60,6 +61,8 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
  private:
   struct Shard {
     std::map<NodeId, Slot> applied;  // by the replicas that must be up to date
+    std::set<NodeId> optional;       // of those, the ones that are only asked for the target
+    std::size_t spare_voters = 0;    // so many of these may fail to answer
     Slot target;
     bool has_leader = false;
   };
@@ -79,14 +82,18 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
     Shard shard;
     std::size_t voters = 0;
     bool ours = false;
+    const bool all_voters = owner_->scope_ == ReadinessScope::kAllVoters;
     for (const ReplicaPlace& place : map.Find(id)->replicas) {
       const NodeAddress* address = map.Address(place.node);
       const bool here = place.node == node_->node();
-      ours = ours || here || (address != nullptr && address->rpc == node_->config.advertise_rpc);
+      const bool own = here || (address != nullptr && address->rpc == node_->config.advertise_rpc);
+      ours = ours || own;
       voters += place.voter ? 1 : 0;
       if (place.voter || here) shard.applied.emplace(place.node, Slot{});
+      if (!own && !all_voters) shard.optional.insert(place.node);
     }
-    if (voters < wanted_voters) {
+    shard.spare_voters = (voters - 1) / 2;
+    if (all_voters && voters < wanted_voters) {
       return Fail(ReadinessSubject(id) + " has " + std::to_string(voters) + " of " +
                   std::to_string(wanted_voters) + " voters");
     }
@@ -98,7 +105,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
     DECREE_CHECK(unanswered_ == 0);
     for (const auto& [id, shard] : shards_) {
       for (const auto& [node, applied] : shard.applied) {
-        if (catch_up_by_ && applied >= shard.target) continue;
+        if (catch_up_by_ && (applied >= shard.target || shard.optional.contains(node))) continue;
         ++calls_;
         ++unanswered_;
         node_->control_worker().Call(
@@ -116,14 +123,17 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
   void OnStatus(ShardId id, NodeId node, const RpcResponse& response) {
     if (ended_) return;
     const auto status = Decode<rebalance::ReplicaStatus>(response.body);
-    if (response.code != Errc::kOk || !status || !status->exists) {
+    Shard& shard = shards_.at(id);
+    if (response.code == Errc::kOk && status && status->exists) {
+      shard.applied.at(node) = status->applied;
+      shard.has_leader = shard.has_leader || status->leader;
+      if (!catch_up_by_) shard.target = std::max(shard.target, status->chosen);
+    } else if (shard.optional.contains(node) && shard.spare_voters > 0) {
+      --shard.spare_voters;
+    } else {
       return Fail("the replica of " + ReadinessSubject(id) + " on node " + ToString(node) +
                   " is unavailable");
     }
-    Shard& shard = shards_.at(id);
-    shard.applied.at(node) = status->applied;
-    shard.has_leader = shard.has_leader || status->leader;
-    if (!catch_up_by_) shard.target = std::max(shard.target, status->chosen);
     if (--unanswered_ == 0) Evaluate();
   }
 
@@ -143,7 +153,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
   std::optional<std::string> FindLag() const {
     for (const auto& [id, shard] : shards_) {
       for (const auto& [node, applied] : shard.applied) {
-        if (applied >= shard.target) continue;
+        if (applied >= shard.target || shard.optional.contains(node)) continue;
         return "node " + ToString(node) + " has not caught up with " + ReadinessSubject(id);
       }
     }

@@ -1,6 +1,6 @@
 // Answers GET /readyz?strict=true: whether this node has caught up and its shards have all their
-// voters. It asks the replicas directly, because reports to the placement leader lag, and uses only
-// calls that every release answers. Worker 0 only.
+// voters. For ?caught_up=true, a quorum of them is enough. It asks the replicas directly, because
+// reports to the placement leader lag, and uses only calls that every release answers. Worker 0.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,7 @@
 
 #include "decree/result.h"
 #include "kv/base/time.h"
+#include "server/node/node_door.h"
 
 namespace decree::node {
 
@@ -18,7 +19,7 @@ class StrictReadiness {
  public:
   using Done = std::function<void(const Status&)>;
 
-  explicit StrictReadiness(ControlContext& node) : node_(&node) {}
+  StrictReadiness(ControlContext& node, ReadinessScope scope) : node_(&node), scope_(scope) {}
 
   // The answer comes from a round of questions that starts after this call. An error is
   // kUnavailable, with the first reason that was found.
@@ -31,6 +32,7 @@ class StrictReadiness {
   void OnRoundEnded(const Status& status, std::size_t calls);
 
   ControlContext* node_;
+  const ReadinessScope scope_;
   std::vector<Done> waiting_;  // for the next round
   std::vector<Done> served_;   // by the running round
   bool busy_ = false;          // a round is scheduled or running

@@ -7,7 +7,6 @@
 namespace decree::node {
 
 std::uint64_t SnapshotPins::Begin(ReplicaId reader, Slot slot) {
-  std::erase_if(pins_, [&](const Pin& pin) { return pin.reader == reader; });
   pins_.push_back({++begun_, reader, slot, true, {}, {}});
   return begun_;
 }

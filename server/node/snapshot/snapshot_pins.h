@@ -21,7 +21,8 @@ class SnapshotPins {
   // still reads, the files are open, and whoever serves them watches its progress.
   static constexpr Duration kPatience = 30s;
 
-  // `reader` is about to get rows that hold everything <= slot; a former pin of it ends.
+  // `reader` is about to get rows that hold everything <= slot. Its former pins stay, because a
+  // request that it gave up can arrive after the repeat.
   // The number is for the other two, which do nothing once it has ended.
   std::uint64_t Begin(ReplicaId reader, Slot slot);
   void Frozen(std::uint64_t pin, const std::shared_ptr<store::SnapshotSource>& files);

@@ -21,9 +21,10 @@ class StrictReadinessTest : public ::testing::Test {
     world_.clock().RunFor(20s);  // idle shards fall asleep
   }
   // "ready", or why not.
-  std::string Verdict(std::size_t index) {
+  std::string Verdict(std::size_t index, ReadinessScope scope = ReadinessScope::kAllVoters) {
     std::optional<Status> status;
-    nodes_[index]->core().CheckStrictReadiness([&](const Status& answer) { status = answer; });
+    nodes_[index]->core().CheckStrictReadiness(scope,
+                                               [&](const Status& answer) { status = answer; });
     if (!world_.clock().RunUntil([&] { return status.has_value(); })) return "no answer";
     return *status ? "ready" : status->error().detail();
   }
@@ -53,6 +54,19 @@ TEST_F(StrictReadinessTest, AVoterThatIsDownIsNoticedAtOnce) {
   EXPECT_EQ(Verdict(2), "ready");
 }
 
+TEST_F(StrictReadinessTest, SurvivorsThatRestartAreCaughtUpWhileTheyHaveAQuorum) {
+  StartCluster(3);
+  nodes_[0]->Kill();
+  for (const std::size_t i : {1U, 2U}) nodes_[i]->Restart();
+  world_.clock().RunFor(10s);
+  for (const std::size_t i : {1U, 2U}) {
+    EXPECT_EQ(Verdict(i, ReadinessScope::kThisNode), "ready");
+    EXPECT_NE(Verdict(i), "ready");
+  }
+  nodes_[1]->Kill();
+  EXPECT_NE(Verdict(2, ReadinessScope::kThisNode), "ready");
+}
+
 TEST_F(StrictReadinessTest, ANodeWithoutAQuorumIsNotReady) {
   StartCluster(3);
   nodes_[1]->Kill();
@@ -68,6 +82,7 @@ TEST_F(StrictReadinessTest, ANodeThatMissedWritesIsNotReady) {
   world_.clock().RunFor(5s);
   ASSERT_EQ(world_.Put(*nodes_[0], "k", "v").code, Errc::kOk);
   EXPECT_THAT(Verdict(2), ::testing::HasSubstr("node 3 has not caught up"));
+  EXPECT_THAT(Verdict(2, ReadinessScope::kThisNode), ::testing::HasSubstr("has not caught up"));
   nodes_[2]->silent = false;
   world_.clock().RunFor(5s);
   EXPECT_EQ(Verdict(2), "ready");

@@ -76,11 +76,21 @@ TEST_F(SnapshotPinsTest, AFreezingThatWasGivenUpSaysNothingOfTheNext) {
   EXPECT_EQ(Lowest(), Slot{90});
 }
 
+TEST_F(SnapshotPinsTest, ARequestThatArrivesAfterItsRepeatLeavesThePinOfTheRepeat) {
+  const auto files = std::make_shared<NoFiles>();
+  pins_.Frozen(pins_.Begin(a_, Slot{100}), files);
+  pins_.Frozen(pins_.Begin(a_, Slot{150}), std::make_shared<NoFiles>());
+  EXPECT_EQ(Lowest(), Slot{100});
+  now_ = now_ + 100s;
+  EXPECT_EQ(Lowest(), Slot{100});
+}
+
 TEST_F(SnapshotPinsTest, ManyMembersPinTheLowestOfTheirSlots) {
   pins_.Begin(a_, Slot{100});
   const auto second = pins_.Begin(b_, Slot{200});
   EXPECT_EQ(Lowest(), Slot{100});
   pins_.Begin(a_, Slot{300});  // it begins again
+  durable_[a_] = Slot{100};
   EXPECT_EQ(Lowest(), Slot{200});
   pins_.End(second);
   EXPECT_EQ(Lowest(), Slot{300});

@@ -6,9 +6,9 @@ namespace decree::net {
 namespace {
 
 // A misspelled value must not weaken the check that guards a rollout.
-bool AsksForStrictReadiness(const Target& target) {
-  return std::ranges::any_of(target.query, [](const auto& parameter) {
-    return parameter.first == "strict" && parameter.second != "false" && parameter.second != "0";
+bool AsksForCheck(const Target& target, std::string_view name) {
+  return std::ranges::any_of(target.query, [name](const auto& parameter) {
+    return parameter.first == name && parameter.second != "false" && parameter.second != "0";
   });
 }
 
@@ -26,8 +26,10 @@ void ServeReady(NodeDoor& door, Executor& home, const Target& target, const Http
   if (!door.ready()) {
     return done(ErrorResponse(Errc::kUnavailable, "this node is starting or stopping"));
   }
-  if (!AsksForStrictReadiness(target)) return done(ReadinessResponse({}));
-  door.CheckStrictReadiness([&home, done](const Status& status) {
+  const bool strict = AsksForCheck(target, "strict");
+  if (!strict && !AsksForCheck(target, "caught_up")) return done(ReadinessResponse({}));
+  const auto scope = strict ? node::ReadinessScope::kAllVoters : node::ReadinessScope::kThisNode;
+  door.CheckStrictReadiness(scope, [&home, done](const Status& status) {
     home.Post([done, status] { done(ReadinessResponse(status)); });
   });
 }

@@ -1,4 +1,4 @@
-// GET /readyz, with and without ?strict=true.
+// GET /readyz, also with ?strict=true or ?caught_up=true.
 #pragma once
 
 #include "kv/base/executor.h"

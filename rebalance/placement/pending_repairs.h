@@ -8,7 +8,7 @@
 
 #include "rebalance/placement/placement.h"
 
-namespace decree::node {
+namespace decree::rebalance {
 
 struct PendingRepair {
   NodeId node;
@@ -18,6 +18,6 @@ struct PendingRepair {
 };
 
 // `now` is replicated time.
-std::vector<PendingRepair> FindPendingRepairs(const rebalance::PlacementState& state, WallMs now);
+std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallMs now);
 
-}  // namespace decree::node
+}  // namespace decree::rebalance

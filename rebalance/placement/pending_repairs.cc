@@ -1,18 +1,14 @@
-#include "server/node/admin/pending_repairs.h"
+#include "rebalance/placement/pending_repairs.h"
 
 #include <algorithm>
 #include <functional>
 
-namespace decree::node {
+namespace decree::rebalance {
 namespace {
 
-using rebalance::DiskRecord;
-using rebalance::NodeRecord;
-using rebalance::PlacementState;
-
 bool TakesReplicas(const NodeRecord& node) {
-  const auto works = [](const DiskRecord& disk) { return disk.state == rebalance::DiskState::kOk; };
-  return node.state == rebalance::NodeState::kUp && std::ranges::any_of(node.disks, works);
+  const auto works = [](const DiskRecord& disk) { return disk.state == DiskState::kOk; };
+  return node.state == NodeState::kUp && std::ranges::any_of(node.disks, works);
 }
 
 struct LostReplicas {
@@ -23,7 +19,7 @@ struct LostReplicas {
 LostReplicas FindLost(const PlacementState& state,
                       const std::function<bool(const ReplicaPlace&)>& is_lost) {
   LostReplicas lost;
-  const auto examine = [&](const rebalance::ShardRecord& shard) {
+  const auto examine = [&](const ShardRecord& shard) {
     const std::vector<ReplicaPlace>& places = shard.entry.replicas;
     if (std::ranges::none_of(places, is_lost)) return;
     ++lost.count;
@@ -75,7 +71,7 @@ std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallM
     }
     for (std::size_t i = 0; i < node.disks.size(); ++i) {
       const DiskRecord& disk = node.disks[i];
-      if (disk.state == rebalance::DiskState::kOk) continue;
+      if (disk.state == DiskState::kOk) continue;
       add({node.id, i, {}, state.WhyGone({{}, node.id, disk.incarnation, true})},
           disk.missing_since_ms == 0 ? 0 : disk.missing_since_ms + delay_ms,
           [&](const ReplicaPlace& place) { return place.disk == disk.incarnation; });
@@ -84,4 +80,4 @@ std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallM
   return repairs;
 }
 
-}  // namespace decree::node
+}  // namespace decree::rebalance

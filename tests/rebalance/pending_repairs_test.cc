@@ -1,10 +1,10 @@
-#include "server/node/admin/pending_repairs.h"
+#include "rebalance/placement/pending_repairs.h"
 
 #include <gmock/gmock.h>
 
-#include "tests/rebalance/planner_fixture.h"
+#include "planner_fixture.h"
 
-namespace decree::node {
+namespace decree::rebalance {
 namespace {
 
 class PendingRepairsTest : public testing::Test {
@@ -20,19 +20,19 @@ class PendingRepairsTest : public testing::Test {
     return repairs.empty() ? PendingRepair{} : repairs.front();
   }
 
-  rebalance::PlannedCluster cluster_;
+  PlannedCluster cluster_;
 };
 
 TEST_F(PendingRepairsTest, ADeadNodeSaysWhenItsReplicasAreReplacedOrWhyTheyAreNot) {
   EXPECT_THAT(FindPendingRepairs(cluster_.state, 0), testing::IsEmpty());
-  cluster_.Do(rebalance::SetNodeState{NodeId{3}, rebalance::NodeState::kDead, ""});
+  cluster_.Do(SetNodeState{NodeId{3}, NodeState::kDead, ""});
   const WallMs died = cluster_.state.Node(NodeId{3})->dead_since_ms;
   EXPECT_EQ(Only(died).starts_in_s, std::nullopt);
   EXPECT_THAT(Only(died).reason, testing::HasSubstr("add a node"));
   cluster_.Join(4);
   EXPECT_EQ(Only(died + 100'000).reason, "node 3 is dead; repair starts in 200 s");
   EXPECT_EQ(Only(died + 300'000).starts_in_s, 0U);
-  cluster_.Do(rebalance::ChangeSettings{.repair = false});
+  cluster_.Do(ChangeSettings{.repair = false});
   EXPECT_EQ(Only(died).reason, "node 3 is dead; repair is switched off");
   cluster_.view.alive[NodeId{3}] = false;
   cluster_.view.dead_for_good[NodeId{3}] = true;
@@ -41,13 +41,13 @@ TEST_F(PendingRepairsTest, ADeadNodeSaysWhenItsReplicasAreReplacedOrWhyTheyAreNo
 }
 
 TEST_F(PendingRepairsTest, SoDoesAMissingDisk) {
-  rebalance::NodeRecord node = *cluster_.state.Node(NodeId{2});
+  NodeRecord node = *cluster_.state.Node(NodeId{2});
   node.disks.pop_back();
-  cluster_.Do(rebalance::RegisterNode{node});
+  cluster_.Do(RegisterNode{node});
   const PendingRepair repair = Only(cluster_.state.Node(NodeId{2})->disks.at(1).missing_since_ms);
   EXPECT_EQ(repair.disk, 1U);
   EXPECT_EQ(repair.reason, "disk /disk of node 2 is missing; repair starts in 300 s");
 }
 
 }  // namespace
-}  // namespace decree::node
+}  // namespace decree::rebalance

@@ -1,0 +1,64 @@
+#include "client/cli/bulk/shard_survey.h"
+
+#include <mutex>
+#include <thread>
+
+#include "client/cli/bulk/backup_threads.h"
+#include "client/cli/bulk/frozen_files.h"
+#include "client/cli/interrupt.h"
+
+namespace decree::cli {
+namespace {
+
+constexpr std::uint32_t kSurveyThreads = 32;
+constexpr std::chrono::milliseconds kSurveyTimeout{3000};
+constexpr int kSurveyRounds = 4;
+constexpr std::chrono::seconds kSurveyPause{1};
+
+Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
+  const auto fetched = calls.FetchMap(kSurveyTimeout);
+  if (!fetched) return fetched.error();
+  ShardMap map = **fetched;
+  std::mutex mutex;
+  const auto ask = [&](std::uint32_t index) -> Status {
+    const NodeId node = (*fetched)->nodes[index].node;
+    const auto timeout_ms = static_cast<std::uint64_t>(kSurveyTimeout.count());
+    if (calls.Call(node, {Method::kGetMap, {}, timeout_ms, {}}).code == Errc::kOk) return {};
+    const std::lock_guard lock(mutex);
+    for (ShardEntry& shard : map.shards) {
+      std::erase_if(shard.replicas, [&](const ReplicaPlace& place) { return place.node == node; });
+    }
+    return {};
+  };
+  const auto nodes = static_cast<std::uint32_t>(map.nodes.size());
+  if (Status asked = ForEachShard(nodes, kSurveyThreads, ask); !asked) return asked.error();
+  return map;
+}
+
+}  // namespace
+
+Result<ShardSurvey> SurveyShards(client::NodeCalls& calls) {
+  Result<ShardMap> map = FetchReachableMap(calls);
+  if (!map) return map.error();
+  ShardSurvey survey{*std::move(map), {}};
+  const auto shards = static_cast<std::uint32_t>(survey.reachable.shards.size());
+  for (std::uint32_t shard = 0; shard < shards; ++shard) survey.leaderless.insert(shard);
+  std::mutex mutex;
+  for (int round = 0; round < kSurveyRounds && !survey.leaderless.empty(); ++round) {
+    if (round > 0) std::this_thread::sleep_for(kSurveyPause);
+    const std::set<std::uint32_t> open = survey.leaderless;
+    const auto ask = [&](std::uint32_t shard) -> Status {
+      if (Interrupted()) return GivenUp();
+      if (!open.contains(shard)) return {};
+      Status led = FrozenFiles::CheckLeader(calls, survey.reachable, ShardId{shard});
+      if (!led) return led.error() == Errc::kUnauthorized ? led : Status();
+      const std::lock_guard lock(mutex);
+      survey.leaderless.erase(shard);
+      return {};
+    };
+    if (Status asked = ForEachShard(shards, kSurveyThreads, ask); !asked) return asked.error();
+  }
+  return survey;
+}
+
+}  // namespace decree::cli

@@ -1,0 +1,94 @@
+#include "kv/base/host_process.h"
+
+#include <pthread.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cerrno>
+#include <map>
+#include <mutex>
+
+namespace decree {
+namespace {
+
+using FileIdentity = std::pair<dev_t, ino_t>;
+
+FileIdentity IdentityOf(int descriptor) {
+  struct stat status = {};
+  if (::fstat(descriptor, &status) != 0) return {};
+  return {status.st_dev, status.st_ino};
+}
+
+struct ForkState {
+  std::atomic<std::uint64_t> generation{0};
+  std::mutex mutex;  // held across a fork
+  std::map<int, FileIdentity> descriptors;
+};
+
+ForkState& ProcessForkState();
+
+void AfterForkInChild() {
+  ForkState& state = ProcessForkState();
+  ++state.generation;
+  for (auto& [descriptor, identity] : state.descriptors) {
+    if (identity != FileIdentity() && IdentityOf(descriptor) == identity) ::close(descriptor);
+    identity = {};
+  }
+  state.mutex.unlock();
+}
+
+// Never destroyed, because threads may still run while the process exits.
+ForkState& ProcessForkState() {
+  static ForkState* const state = [] {
+    ::pthread_atfork([] { ProcessForkState().mutex.lock(); },
+                     [] { ProcessForkState().mutex.unlock(); }, AfterForkInChild);
+    return new ForkState;
+  }();
+  return *state;
+}
+
+}  // namespace
+
+SignalBlock::SignalBlock() {
+  sigset_t blocked;
+  sigfillset(&blocked);
+  for (const int fault : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP}) {
+    sigdelset(&blocked, fault);
+  }
+  ::pthread_sigmask(SIG_BLOCK, &blocked, &before_);
+}
+
+SignalBlock::~SignalBlock() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+
+ForkDetector::ForkDetector() : generation_(ProcessForkState().generation) {}
+
+bool ForkDetector::forked() const {
+  return ProcessForkState().generation.load(std::memory_order_relaxed) != generation_;
+}
+
+Error InheritedHandleError() {
+  return {Errc::kInvalidArgument,
+          "this handle was inherited through fork and works only in the parent process; connect "
+          "again in the child"};
+}
+
+int OpenForThisProcess(const std::function<int()>& open) {
+  ForkState& state = ProcessForkState();
+  std::unique_lock lock(state.mutex);
+  const int descriptor = open();
+  const int error = errno;
+  if (descriptor >= 0) state.descriptors[descriptor] = IdentityOf(descriptor);
+  lock.unlock();
+  errno = error;
+  return descriptor;
+}
+
+void CloseForThisProcess(int descriptor) {
+  ForkState& state = ProcessForkState();
+  const std::lock_guard lock(state.mutex);
+  state.descriptors.erase(descriptor);
+  ::close(descriptor);
+}
+
+}  // namespace decree

@@ -1,0 +1,63 @@
+#include "server/embedded/open_stores.h"
+
+#include <pthread.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cstdio>
+#include <cstdlib>
+#include <mutex>
+#include <utility>
+
+namespace decree {
+namespace {
+
+std::atomic<int> open_stores{0};
+std::atomic<bool> forked_with_a_store{false};
+std::atomic<bool> exiting{false};
+
+// In a child, RocksDB's destructor would wait for its timer thread for ever, and the handlers that
+// were registered before it would not run either.
+void BeforeRocksDbIsDestroyed(int status, void* /*unused*/) {
+  exiting = true;
+  if (!forked_with_a_store) return;
+  std::fflush(nullptr);
+  ::_exit(status);
+}
+
+}  // namespace
+
+Status OpenStore::CheckProcess() {
+  if (!forked_with_a_store) return {};
+  return Error(Errc::kInvalidArgument,
+               "cannot open a store in a process that was forked while a store was open; fork "
+               "first, start the child with exec (Python: the start method \"spawn\"), or connect "
+               "to the parent's listen address");
+}
+
+OpenStore::OpenStore() {
+  static std::once_flag once;
+  std::call_once(once, [] {
+    ::pthread_atfork(nullptr, nullptr, [] {
+      if (open_stores == 0) return;
+      forked_with_a_store = true;
+      OnDatabasesOpened();  // the first store may still have been opening
+    });
+  });
+  ++open_stores;
+}
+
+OpenStore::~OpenStore() { OnClosed(); }
+
+void OpenStore::OnClosed() {
+  if (!std::exchange(closed_, true)) --open_stores;
+}
+
+void OpenStore::OnDatabasesOpened() {
+  static std::atomic<bool> registered{false};
+  if (!registered.exchange(true)) ::on_exit(BeforeRocksDbIsDestroyed, nullptr);
+}
+
+bool OpenStore::CanClose() const { return !inherited() && !exiting; }
+
+}  // namespace decree
