@@ -23,9 +23,13 @@ def test_batches_of_large_gets_stay_within_the_memory_budget(cluster):
         expect(put.status == 201, f"{put}")
     gets = [op("get", key) for key in keys]
 
+    def status(ops):  # All batches queue behind each other, which a busy machine makes slow.
+        body = json.dumps({"ops": ops}).encode()
+        return node.call("POST", "/v1/batch?timeout=120s", body, timeout=130).status
+
     def statuses(ops, count):
         with futures.ThreadPoolExecutor(count) as pool:
-            return set(pool.map(lambda i: batch(node, ops(i)).status, range(count)))
+            return set(pool.map(lambda i: status(ops(i)), range(count)))
     # A slow machine may refuse some as busy.
     expect({413} <= statuses(lambda _: gets, 24) <= {413, 429}, "too many values")
     expect({413} <= statuses(lambda i: [*gets, op("put", f"record/{i}", value="")], 8) <=

@@ -42,7 +42,7 @@ def error_of(function, *arguments):
 
 @contextlib.contextmanager
 def reserved_port():
-    """Bound but not listening, so that the kernel gives it to nobody else."""
+    """The port is bound without listening, so the kernel does not assign it again."""
     with socket.socket() as holder:
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         holder.bind(("127.0.0.1", 0))

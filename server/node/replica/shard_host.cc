@@ -125,7 +125,7 @@ void ShardHost::Tick() {
 }
 
 void ShardHost::Receive(consensus::Envelope&& envelope) {
-  if (closed() || !truncator_.Admit(envelope.message)) return;
+  if (closed() || sender_.ShouldIsolate() || !truncator_.Admit(envelope.message)) return;
   const auto* heartbeat = std::get_if<consensus::Heartbeat>(&envelope.message);
   const WallMs leader_time = heartbeat ? heartbeat->time_ms : 0;
   replica_->Receive(Now(), envelope.from, std::move(envelope.message));

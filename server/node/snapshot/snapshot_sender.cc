@@ -23,6 +23,9 @@ class NoFiles : public store::SnapshotSource {
   const std::vector<store::SnapshotFile> files_;
 };
 
+// Time for this replica to step down, and for the others to elect a leader.
+constexpr int kIsolatedElections = 6;
+
 Error SnapshotSourceClosing() { return Error(Errc::kUnavailable, "the replica is closing"); }
 
 }  // namespace
@@ -33,8 +36,9 @@ void SnapshotSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::Ro
   const std::uint64_t pin = reader ? pins_.Begin(reader, machine_.facts().applied) : 0;
   const std::uint64_t id = ++last_opening_;
   opening_[id] = std::move(done);
-  auto frozen = context_.OnWorker(
-      [this, id, pin](Result<Files> files) { OnCheckpoint(id, pin, std::move(files)); });
+  auto frozen = context_.OnWorker([this, id, reader, pin](Result<Files> files) {
+    OnCheckpoint(id, reader, pin, std::move(files));
+  });
   engine_.Checkpoint([frozen, cut = std::move(cut)](Result<Files> files) mutable {
     if (const Status undo = files && cut ? cut->AddUndoFile(**files) : Status(); !undo) {
       files = undo.error();
@@ -43,13 +47,19 @@ void SnapshotSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::Ro
   });
 }
 
-void SnapshotSender::OnCheckpoint(std::uint64_t id, std::uint64_t pin, Result<Files> files) {
+void SnapshotSender::OnCheckpoint(std::uint64_t id, ReplicaId reader, std::uint64_t pin,
+                                  Result<Files> files) {
   const auto opening = opening_.extract(id);
   DECREE_CHECK(!opening.empty());  // only Close answers early, and then this does not run
   if (files) {
     pins_.Frozen(pin, *files);
   } else {
     pins_.End(pin);
+    const bool unready = replica_.role() == consensus::Role::kLeader && !replica_.ReadyLeader();
+    if (unready && replica_.config().IsVoter(reader)) {
+      isolated_until_ =
+          context_.Now() + kIsolatedElections * context_.config().consensus.election_max;
+    }
   }
   opening.mapped()(std::move(files));
 }

@@ -44,10 +44,14 @@ class SnapshotSender {
   Files PinLog(ReplicaId reader, Slot slot);
   // Drops the pins that have ended and returns the lowest remaining one.
   std::optional<Slot> LowestPin();
+  // True for a while after this replica, as a new leader, could not give a voter the snapshot
+  // without which it cannot vote. It should then ignore all messages: the others may still have
+  // those slots as votes, and can recover them only in a quorum without it (P2).
+  bool ShouldIsolate() const { return isolated_until_ && context_.Now() < *isolated_until_; }
   void Close();
 
  private:
-  void OnCheckpoint(std::uint64_t id, std::uint64_t pin, Result<Files> files);
+  void OnCheckpoint(std::uint64_t id, ReplicaId reader, std::uint64_t pin, Result<Files> files);
 
   const ReplicaContext& context_;
   const consensus::Replica& replica_;
@@ -55,6 +59,7 @@ class SnapshotSender {
   const store::StateMachine& machine_;
 
   SnapshotPins pins_;
+  std::optional<Instant> isolated_until_;
   std::uint64_t last_opening_ = 0;
   std::map<std::uint64_t, Done> opening_;  // checkpoints in progress
 };

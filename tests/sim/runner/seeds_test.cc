@@ -77,6 +77,7 @@ constexpr FormerFailure kFormerFailures[] = {
      "then"},
     {1'228'104'581, "a voter that the quorum needed waited 5 s for a lost snapshot request"},
     {7'344'305'749'030, "format level 1 counted an outage one restart late, and a lock expired"},
+    {86'764'819'200'778, "a new leader on a full disk had trimmed a slot that only it knew chosen"},
     // Faults of the simulator and its checkers:
     {1'196'368'109'555, "the liveness mode broke a machine, and left another to a wipe"},
     {1'196'368'109'672, "the same"},
