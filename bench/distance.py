@@ -19,7 +19,7 @@ from concurrent import futures
 from typing import Any
 
 import calm  # noqa: F401  puts the next one on the import path
-from harness import Cluster, wait_until  # type: ignore[import-not-found]
+from harness import Cluster, wait_until  # type: ignore[import]
 
 SHARDS = 16
 WRITERS = 8

@@ -39,9 +39,11 @@ TEST(HostProcessTest, OnlyAnObjectFromBeforeTheForkIsInherited) {
 TEST(HostProcessTest, AChildClosesOurSocketButNotALaterOneWithItsNumber) {
   const auto open = [] { return socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0); };
   const int ours = OpenForThisProcess(open);
+  ASSERT_GE(ours, 0);
   const auto is_open = [ours] { return fcntl(ours, F_GETFD) >= 0; };
   EXPECT_FALSE(HoldsInAChild(is_open));
   const int theirs = open();
+  ASSERT_GE(theirs, 0);
   ASSERT_EQ(dup2(theirs, ours), ours);
   EXPECT_TRUE(HoldsInAChild(is_open));
   close(ours);

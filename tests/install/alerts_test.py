@@ -24,6 +24,9 @@ SERIES = {
     'decree_clock_skew_seconds{job="b",instance="b1"}': "0.9x30",
     'decree_clock_skew_seconds{job="b",instance="b2"}': "0x17 60x2 0x9",
     'decree_clock_skew_seconds{job="c",instance="c1"}': "1x30",
+    # In a, one zone keeps its majority. In b the planner has corrected that.
+    'decree_shards_zone_majority{job="a",instance="a1"}': "13x30",
+    'decree_shards_zone_majority{job="b",instance="b1"}': "13x9 0x20",
     'up{job="a",instance="a2"}': "1 0x29",
     'up{job="other",instance="o2"}': "0x30",
     'process_open_fds{job="b",instance="b1"}': "99x30",
@@ -43,7 +46,9 @@ def main():
                 "eval_time": "20m",
                 "exp_samples": [{"labels": f'{{alertname="{name}",job="{job}"}}', "value": 1}
                                 for name, job in FIRING]}
-    test = {"interval": "1m", "promql_expr_test": [expected],
+    zones = {"expr": 'count by (job) (ALERTS{alertstate="firing",alertname="DecreeZoneMajority"})',
+             "eval_time": "30m", "exp_samples": [{"labels": '{job="a"}', "value": 1}]}
+    test = {"interval": "1m", "promql_expr_test": [expected, zones],
             "input_series": [{"series": name, "values": values} for name, values in SERIES.items()]}
     rules = os.path.abspath(os.path.join(PACKAGING, "alerts.yaml"))
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:

@@ -1,5 +1,4 @@
 /* A C program around an embedded store, for host_program_test.py: host_program CASE DIRECTORY. */
-#define _DEFAULT_SOURCE
 #include <decree/c.h>
 #include <signal.h>
 #include <stdio.h>
@@ -8,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+// NOLINTBEGIN(modernize-use-nullptr, concurrency-mt-unsafe): C, with one thread of its own.
 static decree_t* db;
 
 static int Put(void) { return decree_put(db, "k", 1, "v", 1, NULL, NULL, NULL); }
@@ -56,3 +56,4 @@ int main(int argc, char** argv) {
   if (strcmp(argv[1], "fork") == 0) return Fork();
   return strcmp(argv[1], "signal") == 0 ? AwaitSignal() : 0;
 }
+// NOLINTEND(modernize-use-nullptr, concurrency-mt-unsafe)

@@ -185,7 +185,7 @@ class HostProgramTest(unittest.TestCase):
         cls.environment = {**os.environ, "LD_LIBRARY_PATH": str(library),
                            "PYTHONPATH": str(SOURCE / "client/examples/c")}
         cls.program = Path(cls.enterClassContext(tempfile.TemporaryDirectory())) / "host_program"
-        subprocess.run(["cc", "-std=c99", "-Wall", "-Werror", f"-I{SOURCE}/server/include",
+        subprocess.run(["cc", "-std=gnu99", "-Wall", "-Werror", f"-I{SOURCE}/server/include",
                         SOURCE / "tests/install/host_program.c", f"-L{library}", "-ldecree",
                         "-o", cls.program], check=True)
 

@@ -31,7 +31,8 @@ Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
     return {};
   };
   const auto nodes = static_cast<std::uint32_t>(map.nodes.size());
-  if (Status asked = ForEachShard(nodes, kSurveyThreads, ask); !asked) return asked.error();
+  const Status asked = ForEachShard(nodes, kSurveyThreads, ask);
+  if (!asked) return asked.error();
   return map;
 }
 
@@ -50,13 +51,14 @@ Result<ShardSurvey> SurveyShards(client::NodeCalls& calls) {
     const auto ask = [&](std::uint32_t shard) -> Status {
       if (Interrupted()) return GivenUp();
       if (!open.contains(shard)) return {};
-      Status led = FrozenFiles::CheckLeader(calls, survey.reachable, ShardId{shard});
+      const Status led = FrozenFiles::CheckLeader(calls, survey.reachable, ShardId{shard});
       if (!led) return led.error() == Errc::kUnauthorized ? led : Status();
       const std::lock_guard lock(mutex);
       survey.leaderless.erase(shard);
       return {};
     };
-    if (Status asked = ForEachShard(shards, kSurveyThreads, ask); !asked) return asked.error();
+    const Status asked = ForEachShard(shards, kSurveyThreads, ask);
+    if (!asked) return asked.error();
   }
   return survey;
 }
