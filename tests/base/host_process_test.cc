@@ -42,12 +42,10 @@ TEST(HostProcessTest, AChildClosesOurSocketButNotALaterOneWithItsNumber) {
   ASSERT_GE(ours, 0);
   const auto is_open = [ours] { return fcntl(ours, F_GETFD) >= 0; };
   EXPECT_FALSE(HoldsInAChild(is_open));
-  const int theirs = open();
-  ASSERT_GE(theirs, 0);
-  ASSERT_EQ(dup2(theirs, ours), ours);
+  close(ours);
+  ASSERT_EQ(open(), ours) << "the lowest free number";
   EXPECT_TRUE(HoldsInAChild(is_open));
   close(ours);
-  close(theirs);
 }
 
 }  // namespace
