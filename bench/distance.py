@@ -109,7 +109,7 @@ class Puts:
 def put_p90_ms(build: str, far_s: float) -> float:
     with distant_cluster(build, lambda a, b: far_s if 3 in (a, b) else 0) as cluster:
         nodes = cluster.of(3, SHARDS)
-        time.sleep(10)  # Leaders settle.
+        time.sleep(32)  # Old round trips count for 12 s, and an idle planner looks every 10 s.
         with Puts(nodes[:2]) as puts:
             time.sleep(5)
     return 1000 * statistics.quantiles(puts.seconds, n=10)[-1]
