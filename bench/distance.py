@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Puts over slow links: with one distant node, and while shards move between distant nodes.
 
-    bench/distance.py --build build [--rounds 3] [--row far|moves]
+    bench/distance.py --build build [--rounds 3] [--row far|moves] [--flags=FLAGS]
 
 Each node advertises a proxy that delays what passes through it. Clients are near nodes 1 and 2.
 """
@@ -22,10 +22,11 @@ import calm  # noqa: F401  puts the next one on the import path
 from harness import Cluster, wait_until  # type: ignore[import]
 
 SHARDS = 16
-WRITERS = 8
+FAR_WRITERS = 8
+MOVES_WRITERS = 96
+MOVES_VALUE_BYTES = 4096  # so that the shards have something to copy
 FAR_ROUND_TRIP_S = 0.120
 MOVES_ROUND_TRIP_S = 0.080
-RoundTrip = Callable[[int, int], float]  # in seconds, by the numbers of two nodes
 
 
 async def _forward(source: asyncio.StreamReader, target: asyncio.StreamWriter,
@@ -56,14 +57,17 @@ def _dialler(cluster: Any, port: int) -> int:
 
 
 @contextlib.contextmanager
-def distant_cluster(build: str, round_trip: RoundTrip) -> Iterator[Any]:
+def distant_cluster(build: str, round_trip_s: float, far_node: int | None = None) -> Iterator[Any]:
+    """Delays the links of `far_node`, or all links."""
     loop = asyncio.new_event_loop()
     threading.Thread(target=loop.run_forever, daemon=True).start()
 
     def outfit(node: Any) -> None:
         async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            source = _dialler(cluster, writer.get_extra_info("peername")[1])
-            delay_s = round_trip(source, node.number) / 2 if source else 0
+            # Looking up the dialler stalls all links, which under load would fail requests.
+            port = writer.get_extra_info("peername")[1]
+            is_far = far_node in (None, node.number) or _dialler(cluster, port) == far_node
+            delay_s = round_trip_s / 2 if is_far else 0
             with contextlib.closing(writer), contextlib.suppress(OSError):
                 back, onward = await asyncio.open_connection(node.host, node.rpc)
                 await asyncio.gather(_forward(reader, onward, delay_s),
@@ -80,18 +84,19 @@ def distant_cluster(build: str, round_trip: RoundTrip) -> Iterator[Any]:
 class Puts:
     """Writers that each wait for their answer, while the `with` block runs."""
 
-    def __init__(self, nodes: list[Any]) -> None:
+    def __init__(self, nodes: list[Any], writers: int, value_bytes: int) -> None:
+        self._value = os.urandom(value_bytes)
         self.seconds: list[float] = []
         self.failures: collections.Counter[str] = collections.Counter()
         self._stop = threading.Event()
-        self._pool = futures.ThreadPoolExecutor(WRITERS)
+        self._pool = futures.ThreadPoolExecutor(writers)
         self._writers = [self._pool.submit(self._write, nodes[n % len(nodes)], n)
-                         for n in range(WRITERS)]
+                         for n in range(writers)]
 
     def _write(self, node: Any, writer: int) -> None:
         while not self._stop.wait(0.02):
             began = time.monotonic()
-            answer = node.call("PUT", f"/v1/kv/{writer}-{len(self.seconds)}", bytes(256))
+            answer = node.call("PUT", f"/v1/kv/{writer}-{len(self.seconds)}", self._value)
             self.seconds.append(time.monotonic() - began)
             if answer.status >= 300:
                 self.failures[f"{answer.status} {answer.json()['detail']}"] += 1
@@ -107,10 +112,10 @@ class Puts:
 
 
 def put_p90_ms(build: str, far_s: float) -> float:
-    with distant_cluster(build, lambda a, b: far_s if 3 in (a, b) else 0) as cluster:
+    with distant_cluster(build, far_s, far_node=3) as cluster:
         nodes = cluster.of(3, SHARDS)
         time.sleep(32)  # Old round trips count for 12 s, and an idle planner looks every 10 s.
-        with Puts(nodes[:2]) as puts:
+        with Puts(nodes[:2], FAR_WRITERS, 256) as puts:
             time.sleep(5)
     return 1000 * statistics.quantiles(puts.seconds, n=10)[-1]
 
@@ -122,17 +127,18 @@ def far_row(build: str, rounds: int) -> None:
           f"ratio {statistics.median(b / a for a, b in pairs):.2f}")
 
 
-def moves_round(build: str) -> str:
+def moves_round(build: str, flags: list[str]) -> str:
     """A fourth node joins, and the first is drained."""
-    with distant_cluster(build, lambda a, b: MOVES_ROUND_TRIP_S) as cluster:
-        first, second, _ = cluster.of(3, SHARDS)
+    with distant_cluster(build, MOVES_ROUND_TRIP_S) as cluster:
+        first, second, _ = cluster.of(3, SHARDS, *flags)
 
         def is_drained() -> bool:
             first.call("POST", "/v1/admin/nodes/1:drain")
             return bool(second.get_json("/v1/admin/nodes")["nodes"][0]["state"] == "drained")
 
-        with Puts([first, second]) as puts:
-            cluster.join()
+        with Puts([first, second], MOVES_WRITERS, MOVES_VALUE_BYTES) as puts:
+            time.sleep(5)
+            cluster.join(*flags)
             time.sleep(5)
             wait_until("node 1 is drained", is_drained, 180, every=1)
         moves = second.get_json("/v1/admin/moves")["moves"]
@@ -146,12 +152,13 @@ def main() -> None:
     parser.add_argument("--build", required=True, help="folder with decreed")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--row", choices=("far", "moves"), help="default: both")
+    parser.add_argument("--flags", type=str.split, default=[], help="for decreed, in the row moves")
     options = parser.parse_args()
     build = os.path.abspath(options.build)
     if options.row != "moves":
         far_row(build, options.rounds)
     for _ in range(0 if options.row == "far" else options.rounds):
-        print(moves_round(build), flush=True)
+        print(moves_round(build, options.flags), flush=True)
 
 
 if __name__ == "__main__":
