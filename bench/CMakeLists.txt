@@ -8,6 +8,10 @@ decree_program(decree-bench-micro SOURCES ${micro_sources}
 decree_program(decree-bench-load
   SOURCES load/main.cc load/http_pool.cc load/valkey_client.cc cluster/load/load_loop.cc
   DEPS decree_client)
+# The baseline of large.py's row "floor". It has the allocator of decreed.
+decree_program(decree-bench-floor SOURCES floor/main.cc floor/floor_store.cc
+  DEPS decree_base ${DECREE_ROCKSDB})
+decree_malloc(decree-bench-floor)
 if(DECREE_TESTS)
   # Proves that each benchmark runs; its figures mean nothing here.
   add_test(NAME bench_test COMMAND decree-bench-micro --benchmark_min_time=0.001)

@@ -50,7 +50,7 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--rows", type=lambda text: text.split(","), default=DEFAULT_ROWS,
                         metavar="A,B",
                         help=f"any of {', '.join(ROWS)} (default: all but scale and sustained)")
-    parser.add_argument("--no-peers", action="store_true", help="leave out etcd and Valkey")
+    parser.add_argument("--no-peers", action="store_true", help="leave out the other systems")
     parser.add_argument("--valkey", type=Path, metavar="DIR",
                         help="directory of valkey-server, if it is not on PATH")
     parser.add_argument("--memory", metavar="SIZE", help="for decreed --memory, such as 1GiB")
@@ -64,7 +64,7 @@ def make_parser() -> argparse.ArgumentParser:
 def missing_program(args: argparse.Namespace) -> str | None:
     """Says what the selected rows lack, and how to get it."""
     for name in [] if args.no_peers else args.rows:
-        for programs, remedy in (PEERS[peer] for peer in ROWS[name].peers):
+        for programs, remedy in (PEERS[peer] for peer in ROWS[name].peers & PEERS.keys()):
             if missing := [program for program in programs if not shutil.which(program)]:
                 return f"the row {name} needs {missing[0]}; {remedy}, or pass --no-peers"
     for path in (*args.tools, (args.against or args.build) / "decreed"):

@@ -4,8 +4,8 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from . import (bulk, contention, embedded, expiry, http_rates, idle, memory, move, native, overload,
-               rates, rebalance, restart, space, tail, tombstones)
+from . import (bulk, contention, embedded, expiry, floor, http_rates, idle, memory, move, native,
+               overload, rates, rebalance, restart, space, tail, tombstones)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -41,6 +41,9 @@ ROWS = {
     "get": Row((rates.get, rates.slow_get), filled=True, max_rounds=None),
     "scan": Row((rates.scan, rates.slow_scan), filled=True, max_rounds=None),
     "http": Row(_beside_etcd(http_rates.FILLED), filled=True, max_rounds=None),
+    "floor": Row(tuple(step for case in floor.CASES
+                       for step in (PeerStep("floor", case.measure_floor), case.measure)),
+                 filled=True, max_rounds=None),
     "latency": Row((native.single_put_filled,), filled=True, max_rounds=None),
     "put": Row((rates.hot_put, rates.put, rates.slow_put), filled=True, max_rounds=None),
     "overload": Row((overload.measure,), filled=True),
