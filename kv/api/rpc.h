@@ -16,7 +16,7 @@ namespace decree {
 
 enum class Method : std::uint8_t {
   // Anyone may call these.
-  kGetMap = 0,    // body: empty; of a node, SearchCall (server/node/node_rpc.h) -> ShardMap
+  kGetMap = 0,    // body: empty; of a node, SearchCall (server/node/common/node_rpc.h) -> ShardMap
   kWrite = 1,     // body: Command -> CommandResult
   kRead = 2,      // body: ReadRequest -> ReadResult
   kScan = 3,      // body: ScanRequest -> ScanResult
@@ -34,7 +34,7 @@ enum class Method : std::uint8_t {
   kRaiseFormat = 13,
   kReportChanges = 14,
   kReadClock = 15,  // body: empty -> WallMs
-  // For whoever wants to be a node; bodies of these and the next: server/node/node_rpc.h.
+  // For whoever wants to be a node; bodies of these and the next: server/node/common/node_rpc.h.
   kJoin = 16,
   kGather = 17,
   // Nodes of the cluster only: refused (kUnauthorized) on a link whose Hello named none.

@@ -7,7 +7,7 @@
 #include <fstream>
 
 #include "server/net/cgroup.h"
-#include "server/node/memory_budget.h"
+#include "server/node/common/memory_budget.h"
 
 namespace decree {
 namespace {

@@ -7,7 +7,6 @@
 #include "decree/detail/answer_once.h"
 #include "kv/base/own_thread.h"
 #include "kv/routing/caller.h"
-#include "server/node/worker_assignment.h"
 
 namespace decree {
 namespace {

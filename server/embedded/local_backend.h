@@ -1,6 +1,6 @@
 // A Client's calls inside an embedded node: posted to the worker that holds the shard, answered by
 // the Caller there. No network and no copy of the retry policy. A blocking get is done by the
-// thread that asks, where that can be (server/node/replica/read_door.h).
+// thread that asks, where that can be (server/node/common/read_door.h).
 #pragma once
 
 #include <atomic>

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "kv/api/hello.h"
-#include "server/node/node_door.h"
+#include "server/node/common/node_door.h"
 
 namespace decree::net {
 

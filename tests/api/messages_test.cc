@@ -19,7 +19,7 @@
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
 #include "rebalance/placement/placement.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 
 namespace {
 std::size_t allocated_bytes = 0;

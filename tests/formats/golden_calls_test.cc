@@ -4,7 +4,7 @@
 #include "kv/api/read_many.h"
 #include "kv/api/rpc.h"
 #include "kv/api/watch.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/formats/examples.h"
 #include "tests/formats/golden_file.h"
 

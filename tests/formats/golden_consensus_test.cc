@@ -5,7 +5,7 @@
 #include "kv/api/rpc.h"
 #include "kv/api/watch.h"
 #include "kv/base/frame.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/formats/examples.h"
 #include "tests/formats/golden_file.h"
 

@@ -8,7 +8,7 @@
 #include "kv/state/apply_hash.h"
 #include "kv/state/kv_rows.h"
 #include "rebalance/placement/placement.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/formats/golden_file.h"
 #include "tests/store/machine_fixture.h"
 

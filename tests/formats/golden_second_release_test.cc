@@ -1,12 +1,10 @@
 // The calls and node metadata that release 0.2.0 added. golden_level_2_test.cc has the log entries
 // and rows of its format level.
 #include "kv/api/scan_shards.h"
-#include "server/node/compact_rpc.h"
-#include "server/node/control/disk_history.h"
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/restore_guard.h"
-#include "server/node/node_rpc.h"
-#include "server/node/replica/transfer_answer.h"
-#include "server/node/space_gate.h"
+#include "server/node/placement/disk_history.h"
+#include "server/node/worker/space_gate.h"
 #include "tests/formats/examples.h"
 #include "tests/formats/golden_file.h"
 

@@ -14,7 +14,7 @@
 #include "kv/api/scan_shards.h"
 #include "kv/api/shard_map.h"
 #include "kv/api/watch.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace decree::fuzz {

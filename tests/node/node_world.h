@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/node/common/node_rpc.h"
 #include "server/node/node_core.h"
-#include "server/node/node_rpc.h"
 #include "tests/node/replica/host_cluster.h"
 #include "tests/support/mem_disk.h"
 

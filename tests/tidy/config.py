@@ -147,11 +147,11 @@ TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", 
 COVERED_BY = {
     "client/cli/bulk/cluster_time.cc":
         ("tests/cluster/test_44_clocks.py", "a restore from a machine with a wrong clock"),
-    "server/node/txn/coordinator_service.cc":
+    "server/node/worker/coordinator_service.cc":
         ("tests/sim/scenarios/scenario_transaction_test.cc", "transactions of whole nodes"),
     "server/node/control/last_resort_locks.cc":
         ("tests/cluster/test_30_last_resort.py", "locks of a stopped node"),
-    "server/node/replica/leader_clock.cc":
+    "server/node/replica/write/leader_clock.cc":
         ("tests/sim/scenarios/scenario_clock_test.cc", "restarts under wrong clocks"),
     # One suite runs against every kind of disk, so that files and memory keep the same contract.
     "tests/support/mem_log.cc": ("tests/store/log_test.cc", "conformance suite of Log"),
@@ -188,7 +188,7 @@ COVERED_BY = {
     "kv/engine/rocksdb/file_disk_staging.cc":
         ("tests/store/file_disk_power_test.cc", "part of the disk"),
     "kv/fs/reserved_files.cc": ("tests/store/file_reserve_test.cc", "what draws on the reserve"),
-    "server/node/space_gate.cc":
+    "server/node/worker/space_gate.cc":
         ("tests/sim/scenarios/scenario_full_disk_test.cc", "full disks of whole nodes"),
     "server/node/placement/full_disks.cc":
         ("tests/sim/scenarios/scenario_full_disk_test.cc", "full disks of whole nodes"),
@@ -241,21 +241,21 @@ COVERED_BY = {
     "server/node/admin/shard_check.cc":
         ("tests/node/admin/admin_service_test.cc", "CheckCompares..."),
     # A shard's host is tested through its front; a snapshot's two ends through each other.
-    "server/node/replica/member_change.cc":
+    "server/node/replica/membership/member_change.cc":
         ("tests/node/replica/shard_host_test.cc", "ReplacementTest"),
-    "server/node/replica/applier.cc":
+    "server/node/replica/storage/applier.cc":
         ("tests/node/replica/shard_host_apply_test.cc", "FollowerApplyTest"),
-    "server/node/replica/digest_runner.cc":
+    "server/node/replica/storage/digest_runner.cc":
         ("tests/node/replica/shard_host_test.cc", "ReplacementTest compares digests"),
-    "server/node/replica/log_truncator.cc":
+    "server/node/replica/storage/log_truncator.cc":
         ("tests/node/replica/shard_host_log_test.cc", "ShardHostLogTest"),
-    "server/node/replica/membership_changer.cc":
+    "server/node/replica/membership/membership_changer.cc":
         ("tests/node/replica/shard_host_test.cc", "ReplacementTest"),
-    "server/node/replica/read_queue.cc":
+    "server/node/replica/read/read_queue.cc":
         ("tests/node/replica/shard_host_reads_test.cc", "ManyReadsTest"),
-    "server/node/replica/replica_context.cc":
+    "server/node/replica/context/replica_context.cc":
         ("tests/node/replica/shard_host_test.cc", "refusals, closed hosts"),
-    "server/node/replica/watch_service.cc":
+    "server/node/replica/read/watch_service.cc":
         ("tests/node/replica/shard_host_watch_test.cc", "WatchTest"),
     "server/node/snapshot/snapshot_receiver.cc":
         ("tests/node/replica/shard_host_snapshots_test.cc", "ShardHostSnapshotsTest"),
@@ -275,9 +275,9 @@ COVERED_BY = {
     "server/node/node_core.cc": ("tests/node/control/control_test.cc", "whole nodes"),
     "server/node/control/relay.cc":
         ("tests/sim/scenarios/scenario_links_test.cc", "BrokenLinkTest"),
-    "server/node/placement/placement_desk.cc":
+    "server/node/control/placement_desk.cc":
         ("tests/node/control/control_test.cc", "the placement leader"),
     "server/node/control/reporter.cc": ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
-    "server/node/write_admission.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
-    "server/node/worker.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
+    "server/node/worker/write_admission.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
+    "server/node/worker/worker.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
 }

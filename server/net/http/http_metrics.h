@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "kv/base/histogram.h"
-#include "server/node/node_figures.h"
+#include "server/node/common/node_figures.h"
 
 namespace decree::net {
 

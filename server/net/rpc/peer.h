@@ -19,7 +19,7 @@
 #include "server/net/door.h"
 #include "server/net/rpc/frame_link.h"
 #include "server/net/rpc/peer_tuning.h"
-#include "server/node/node_figures.h"
+#include "server/node/common/node_figures.h"
 
 namespace decree::net {
 

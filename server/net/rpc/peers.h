@@ -10,7 +10,7 @@
 #include "server/net/door.h"
 #include "server/net/rpc/peer_tuning.h"
 #include "server/net/runtime.h"
-#include "server/node/transport.h"
+#include "server/node/common/transport.h"
 
 namespace decree::net {
 

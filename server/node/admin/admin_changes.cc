@@ -4,7 +4,7 @@
 
 #include "rebalance/placement/display_text.h"
 #include "server/node/admin/admin_impl.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 
 namespace decree::node {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "kv/api/rpc.h"
 #include "rebalance/planner/planner.h"
-#include "server/node/node_figures.h"
+#include "server/node/common/node_figures.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "server/node/compact_rpc.h"
+#include "server/node/common/node_rpc.h"
 
 namespace decree::node {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 
 namespace decree::node {
 namespace {

@@ -9,10 +9,10 @@
 #include <set>
 #include <string>
 
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/catalogs.h"
 #include "server/node/control/control_context.h"
 #include "server/node/control/gathering.h"
-#include "server/node/node_rpc.h"
 
 namespace decree::node {
 

@@ -10,7 +10,7 @@
 #include "kv/api/shard_map.h"
 #include "kv/engine/disk.h"
 #include "rebalance/placement/placement.h"
-#include "server/node/control/disk_history.h"
+#include "server/node/placement/disk_history.h"
 
 namespace decree::node {
 

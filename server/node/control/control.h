@@ -13,6 +13,7 @@
 #include "kv/api/shard_map.h"
 #include "server/node/admin/admin_target.h"
 #include "server/node/clock/clock_monitor.h"
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/boot.h"
 #include "server/node/control/catalogs.h"
 #include "server/node/control/cluster_search.h"
@@ -21,13 +22,12 @@
 #include "server/node/control/format_keeper.h"
 #include "server/node/control/log_relief.h"
 #include "server/node/control/map_saver.h"
+#include "server/node/control/placement_desk.h"
+#include "server/node/control/placement_link.h"
 #include "server/node/control/relay.h"
 #include "server/node/control/reporter.h"
 #include "server/node/control/restore_guard.h"
 #include "server/node/control/token_keeper.h"
-#include "server/node/node_rpc.h"
-#include "server/node/placement/placement_desk.h"
-#include "server/node/placement/placement_link.h"
 
 namespace decree::node {
 

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "kv/base/executor.h"
-#include "server/node/node_shared.h"
+#include "server/node/worker/node_shared.h"
 
 namespace decree::node {
 

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "server/node/worker_listener.h"
+#include "server/node/worker/worker_listener.h"
 
 namespace decree::node {
 

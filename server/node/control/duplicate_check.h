@@ -9,8 +9,8 @@
 #include <functional>
 #include <string>
 
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/control_context.h"
-#include "server/node/node_rpc.h"
 
 namespace decree::node {
 

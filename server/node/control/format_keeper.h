@@ -4,9 +4,9 @@
 
 #include <functional>
 
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/catalogs.h"
 #include "server/node/control/control_context.h"
-#include "server/node/node_rpc.h"
 
 namespace decree::node {
 

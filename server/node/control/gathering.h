@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/control_context.h"
-#include "server/node/node_rpc.h"
 
 namespace decree::node {
 

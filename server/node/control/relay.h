@@ -12,7 +12,7 @@
 
 #include "kv/api/rpc.h"
 #include "kv/api/shard_map.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 
 namespace decree::node {
 

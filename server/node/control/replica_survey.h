@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "kv/base/flat_map.h"
-#include "server/node/node_rpc.h"
-#include "server/node/worker.h"
+#include "server/node/common/node_rpc.h"
+#include "server/node/worker/worker.h"
 
 namespace decree::node {
 

@@ -9,11 +9,11 @@
 #include <set>
 #include <vector>
 
+#include "server/node/common/node_figures.h"
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/control_context.h"
 #include "server/node/control/replica_survey.h"
 #include "server/node/control/slow_disk_detector.h"
-#include "server/node/node_figures.h"
-#include "server/node/node_rpc.h"
 #include "server/node/placement/report_changes.h"
 
 namespace decree::node {

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/catalogs.h"
 #include "server/node/control/control_context.h"
-#include "server/node/control/disk_history.h"
-#include "server/node/node_rpc.h"
+#include "server/node/placement/disk_history.h"
 
 namespace decree::node {
 

@@ -9,7 +9,7 @@
 
 #include "decree/result.h"
 #include "kv/base/time.h"
-#include "server/node/node_door.h"
+#include "server/node/common/node_door.h"
 
 namespace decree::node {
 

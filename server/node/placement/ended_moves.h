@@ -4,7 +4,7 @@
 #include <set>
 
 #include "rebalance/placement/placement.h"
-#include "server/node/node_figures.h"
+#include "server/node/common/node_figures.h"
 
 namespace decree::node {
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {

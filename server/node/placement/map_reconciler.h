@@ -8,7 +8,7 @@
 #include <set>
 #include <tuple>
 
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {

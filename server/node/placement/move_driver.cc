@@ -8,7 +8,7 @@
 #include "kv/base/period.h"
 #include "rebalance/move/stall_watch.h"
 #include "rebalance/placement/display_text.h"
-#include "server/node/replica/transfer_answer.h"
+#include "server/node/common/node_rpc.h"
 
 namespace decree::node {
 namespace {

@@ -15,7 +15,7 @@
 
 #include "rebalance/move/move.h"
 #include "rebalance/planner/planner.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "server/node/placement/move_spacing.h"
 #include "server/node/placement/placement_port.h"
 

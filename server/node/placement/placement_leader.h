@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "rebalance/planner/planner.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "server/node/placement/map_reconciler.h"
 #include "server/node/placement/placement_port.h"
 

@@ -14,7 +14,7 @@
 #include "kv/base/log_sink.h"
 #include "rebalance/placement/placement.h"
 #include "server/node/clock/clock_monitor.h"
-#include "server/node/node_core.h"
+#include "server/node/common/node_config.h"
 
 namespace decree::node {
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 
 namespace decree::node {
 

@@ -7,7 +7,7 @@
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
-#include "server/node/replica/shard_options.h"
+#include "server/node/replica/context/shard_options.h"
 
 namespace decree::node {
 namespace {

@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "kv/engine/disk.h"
-#include "server/node/node_rpc.h"
-#include "server/node/replica/host_env.h"
+#include "server/node/common/node_rpc.h"
+#include "server/node/replica/context/host_env.h"
 
 namespace decree::node {
 

@@ -8,7 +8,7 @@
 
 #include "consensus/replica.h"
 #include "kv/engine/disk.h"
-#include "server/node/replica/replica_context.h"
+#include "server/node/replica/context/replica_context.h"
 #include "server/node/snapshot/snapshot_fetch.h"
 
 namespace decree::node {

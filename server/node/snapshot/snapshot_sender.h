@@ -11,7 +11,7 @@
 #include "consensus/replica.h"
 #include "kv/engine/row_cut.h"
 #include "kv/state/state_machine.h"
-#include "server/node/replica/replica_context.h"
+#include "server/node/replica/context/replica_context.h"
 #include "server/node/snapshot/snapshot_pins.h"
 
 namespace decree::node {

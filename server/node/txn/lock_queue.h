@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "kv/txn/lock_table.h"
-#include "server/node/replica/pending_write.h"
+#include "server/node/replica/write/pending_write.h"
 #include "server/node/txn/transaction_recovery.h"
 
 namespace decree::node {

@@ -1,7 +1,7 @@
 // Cluster-wide compactions, through their routes.
 #include <boost/json/serialize.hpp>
 
-#include "server/node/compact_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/node/admin/admin_fixture.h"
 
 namespace decree::node {

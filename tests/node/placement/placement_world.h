@@ -14,10 +14,9 @@
 #include <vector>
 
 #include "consensus/decree.h"
+#include "server/node/common/node_rpc.h"
 #include "server/node/control/catalogs.h"
-#include "server/node/node_rpc.h"
 #include "server/node/placement/placement_port.h"
-#include "server/node/replica/transfer_answer.h"
 #include "tests/node/replica/host_cluster.h"
 #include "tests/support/mem_disk.h"
 

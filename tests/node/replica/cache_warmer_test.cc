@@ -1,4 +1,4 @@
-#include "server/node/replica/cache_warmer.h"
+#include "server/node/replica/membership/cache_warmer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/node/replica/compaction_trigger.h"
+#include "server/node/replica/storage/compaction_trigger.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/node/replica/flush_scheduler.h"
+#include "server/node/replica/context/flush_scheduler.h"
 
 #include <gtest/gtest.h>
 

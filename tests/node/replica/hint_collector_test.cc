@@ -1,5 +1,5 @@
 // A leader reads the old rows, so that its followers need not (S2).
-#include "server/node/replica/hint_collector.h"
+#include "server/node/replica/write/hint_collector.h"
 
 #include <gtest/gtest.h>
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/node/replica/shard_host.h"
-#include "server/node/snapshot/snapshot_server.h"
+#include "server/node/worker/snapshot_server.h"
 #include "tests/support/mem_disk.h"
 
 namespace decree::node {

@@ -1,8 +1,8 @@
-#include "server/node/replica/leadership_tracker.h"
+#include "server/node/replica/context/leadership_tracker.h"
 
 #include <gtest/gtest.h>
 
-#include "server/node/replica/transfer_answer.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/node/replica/host_cluster.h"
 
 namespace decree::node {

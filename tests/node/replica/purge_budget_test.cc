@@ -1,4 +1,4 @@
-#include "server/node/replica/purge_budget.h"
+#include "server/node/replica/context/purge_budget.h"
 
 #include <gtest/gtest.h>
 

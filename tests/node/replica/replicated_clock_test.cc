@@ -1,4 +1,4 @@
-#include "server/node/replica/replicated_clock.h"
+#include "server/node/replica/write/replicated_clock.h"
 
 #include <gtest/gtest.h>
 

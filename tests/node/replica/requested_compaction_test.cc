@@ -1,4 +1,4 @@
-#include "server/node/replica/requested_compaction.h"
+#include "server/node/replica/storage/requested_compaction.h"
 
 #include <gtest/gtest.h>
 

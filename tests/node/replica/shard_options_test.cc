@@ -1,4 +1,4 @@
-#include "server/node/replica/shard_options.h"
+#include "server/node/replica/context/shard_options.h"
 
 #include <gtest/gtest.h>
 

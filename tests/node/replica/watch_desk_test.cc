@@ -1,4 +1,4 @@
-#include "server/node/replica/watch_desk.h"
+#include "server/node/replica/read/watch_desk.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // How a leader divides waiting writes into batches.
-#include "server/node/replica/write_pipeline.h"
+#include "server/node/replica/write/write_pipeline.h"
 
 #include <gtest/gtest.h>
 

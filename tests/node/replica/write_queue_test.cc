@@ -1,4 +1,4 @@
-#include "server/node/replica/write_queue.h"
+#include "server/node/replica/write/write_queue.h"
 
 #include <gtest/gtest.h>
 

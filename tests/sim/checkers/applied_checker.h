@@ -18,7 +18,7 @@
 #include <utility>
 
 #include "kv/routing/caller.h"
-#include "server/node/replica/host_watch.h"
+#include "server/node/common/host_watch.h"
 #include "tests/sim/checkers/intent_checker.h"
 #include "tests/sim/env/world.h"
 

@@ -1,7 +1,7 @@
 #include "tests/sim/checkers/core_checker.h"
 
 #include "kv/base/frame.h"
-#include "server/node/placement/placement_machine.h"
+#include "server/node/worker/placement_machine.h"
 #include "tests/consensus/describe.h"
 
 namespace decree::sim {

@@ -7,7 +7,7 @@
 #include <map>
 #include <optional>
 
-#include "server/node/replica/host_watch.h"
+#include "server/node/common/host_watch.h"
 #include "tests/sim/checkers/applied_checker.h"
 #include "tests/sim/checkers/placement_checker.h"
 #include "tests/sim/env/world.h"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "kv/base/frame.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/sim/checkers/final_checks.h"
 #include "tests/sim/env/cluster.h"
 

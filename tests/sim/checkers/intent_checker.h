@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "kv/api/transaction.h"
-#include "server/node/replica/host_watch.h"
+#include "server/node/common/host_watch.h"
 #include "tests/sim/env/world.h"
 
 namespace decree::sim {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/api/shard_map.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 
 namespace decree::sim {
 

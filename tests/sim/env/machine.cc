@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "kv/api/payload.h"
-#include "server/node/placement/placement_machine.h"
+#include "server/node/worker/placement_machine.h"
 
 namespace decree::sim {
 

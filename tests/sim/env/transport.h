@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/node/transport.h"
+#include "server/node/common/transport.h"
 #include "tests/sim/env/network.h"
 
 namespace decree::sim {

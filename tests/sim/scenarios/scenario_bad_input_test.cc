@@ -4,7 +4,7 @@
 #include "kv/api/backup.h"
 #include "kv/api/limits.h"
 #include "kv/api/transaction.h"
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/sim/scenarios/scenario_fixture.h"
 
 namespace decree::sim {

@@ -2,7 +2,7 @@
 // need each other cannot speak. What they ask goes round (server/node/control/relay.h).
 #include <algorithm>
 
-#include "server/node/node_rpc.h"
+#include "server/node/common/node_rpc.h"
 #include "tests/sim/scenarios/scenario_fixture.h"
 
 namespace decree::sim {

@@ -1,0 +1,74 @@
+#include "server/node/common/read_door.h"
+
+#include <thread>
+#include <utility>
+
+#include "kv/base/bug.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+
+void ReadDoor::Open(const store::KvMachine& rows, Instant until) {
+  if (rows_ != &rows) {
+    if (const store::KvMachine* former = rows_) Leave(*former);
+    rows_ = &rows;
+  }
+  if (until_ns_ != until.ns) until_ns_ = until.ns;  // a store waits for all before it
+  open_ = true;
+}
+
+void ReadDoor::Shut(const store::KvMachine& rows) {
+  if (!IsOpenOf(rows) || DECREE_BUG_READ_DOOR_LEFT_OPEN) return;
+  open_ = false;
+  ++turn_;
+  until_ns_ = 0;
+}
+
+void ReadDoor::Leave(const store::KvMachine& rows) {
+  if (rows_ != &rows) return;
+  Shut(rows);
+  rows_ = nullptr;
+  AwaitReaders();
+}
+
+// Who comes now finds no rows and goes, so that it takes one read at most.
+void ReadDoor::AwaitReaders() const {
+  while (inside_ != 0) std::this_thread::yield();
+}
+
+std::optional<Result<ReadResult>> ReadDoor::Read(std::string_view key, Executor& clock) const {
+  struct Visit {
+    std::atomic<std::uint32_t>& inside;
+    explicit Visit(std::atomic<std::uint32_t>& count) : inside(count) { ++inside; }
+    ~Visit() { --inside; }
+  };
+  const Visit visit(inside_);
+  const std::uint64_t turn = turn_;
+  const store::KvMachine* rows = rows_;
+  if (rows == nullptr || until_ns_ == 0) return std::nullopt;
+  std::optional<Result<ReadResult>> row = rows->ReadBeside(key);
+  turn_.fetch_add(0);  // a store, so that nothing of the read happens after it
+  const std::int64_t until = until_ns_;
+  const bool in_time = clock.Now().ns < until;
+  if (!in_time || turn_ != turn) return std::nullopt;
+  SOMETIMES(read_by_the_asking_thread);
+  reads_.fetch_add(1, std::memory_order_relaxed);
+  return row;
+}
+
+void ReadDoors::Make(std::uint32_t shards) {
+  if (shards_ != 0) return;
+  doors_ = std::make_unique<ReadDoor[]>(shards);
+  shards_ = shards;
+}
+
+ReadDoor* ReadDoors::Find(ShardId shard) const {
+  return shard.value < shards_ ? &doors_[shard.value] : nullptr;
+}
+
+ReadDoor* ReadDoors::Find(std::string_view key) const {
+  const std::uint32_t shards = shards_;
+  return shards == 0 ? nullptr : Find(ShardOf(key, shards));
+}
+
+}  // namespace decree::node

@@ -1,0 +1,145 @@
+#include "server/node/replica/read/read_executor.h"
+
+#include <utility>
+
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "kv/state/kv_reads.h"
+#include "kv/state/kv_rows.h"
+
+namespace decree::node {
+namespace {
+
+// Per replica. Clients retry after their timeout, so a slow disk needs a bound on its queue.
+constexpr std::size_t kMaxPendingReads = 4096;
+
+template <class T>
+Result<std::string> EncodeResult(const Result<T>& result) {
+  if (!result) return result.error();
+  return Encode(*result);
+}
+
+Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
+                             std::string_view cut, ShardTime time, store::ReadMode mode) {
+  store::PageBounds bounds = scan.bounds;
+  bounds.end = *scan.end;
+  (bounds.reverse ? bounds.start : bounds.end) = cut;
+  Result<ShardPage> page = scan.count_only ? store::CountPage(view, bounds, time.now, mode)
+                                           : store::ReadPage(view, bounds, time, mode);
+  if (!page) return page.error();
+  *scan.page = *std::move(page);
+  return std::string();
+}
+
+}  // namespace
+
+// The background read may see a later row than `now` belongs to. Such a row had not expired when it
+// was written, which was during this read, so the answer is still linearizable.
+void ReadExecutor::Execute(const ReadRequest& request, RpcReply&& reply) {
+  const Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);
+  if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
+  auto done = Defer(std::move(reply));
+  if (!done) return;
+  engine_.GetInBackground(store::DataKey(request.key),
+                          [done = std::move(done), now = kv_->facts().time()](const auto& row) {
+                            done(EncodeResult(store::ToReadResult(row, now)));
+                          });
+}
+
+// All keys come from one state: one turn of the worker, or one view.
+void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
+  const ShardTime now = kv_->facts().time();
+  const Result<ReadManyResult> result =
+      store::ReadKeys([this](std::string_view key) { return engine_.TryGet(key); }, request, now);
+  if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
+  auto done = Defer(std::move(reply));
+  if (!done) return;
+  engine_.ReadInBackground([done = std::move(done), request, now](const store::RowView& view) {
+    const auto get = [&view](std::string_view key) { return view.Get(key); };
+    done(EncodeResult(store::ReadKeys(get, request, now)));
+  });
+}
+
+void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
+  const ShardTime now = kv_->facts().time();
+  const std::uint64_t version = kv_->facts().last_version;
+  const Result<CommandResult> result = store::EvaluateReads(
+      [this](std::string_view key) { return engine_.TryGet(key); }, request, now, version);
+  if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
+  auto done = Defer(std::move(reply));
+  if (!done) return;
+  engine_.ReadInBackground(
+      [done = std::move(done), request, now, version](const store::RowView& view) {
+        const auto get = [&view](std::string_view key) { return view.Get(key); };
+        done(EncodeResult(store::EvaluateReads(get, request, now, version)));
+      });
+}
+
+void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
+  const Result<ScanResult> result = kv_->Scan(request, store::ReadMode::kNonBlocking);
+  if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
+  auto done = Defer(std::move(reply));
+  if (!done) return;
+  engine_.ReadInBackground(
+      [done = std::move(done), request, now = kv_->facts().time_ms](const store::RowView& view) {
+        done(EncodeResult(store::ScanPage(view, request, now, store::ReadMode::kBlocking)));
+      });
+}
+
+void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
+  const ShardTime now = kv_->facts().time();
+  Body body = ReadPart(*engine_.View(), scan, *scan.cut, now, store::ReadMode::kNonBlocking);
+  if (!store::WouldBlock(body)) return Answer(std::move(body), reply);
+  auto done = Defer(std::move(reply));
+  if (!done) return;
+  engine_.ReadInBackground(
+      [done = std::move(done), scan, cut = *scan.cut, now](const store::RowView& view) {
+        done(ReadPart(view, scan, cut, now, store::ReadMode::kBlocking));
+      });
+}
+
+void ReadExecutor::Answer(Body body, const RpcReply& reply) const {
+  RpcResponse response = context_.AnswerFrame();
+  if (body) {
+    response.body = *std::move(body);
+  } else {
+    response.code = body.error().code();
+    response.detail = body.error().detail();
+  }
+  reply(std::move(response));
+}
+
+std::function<void(ReadExecutor::Body)> ReadExecutor::Defer(RpcReply&& reply) {
+  DECREE_CHECK(!context_.closed());  // or the read would never be answered
+  if (pending_.size() >= kMaxPendingReads) {
+    reply(context_.Busy("too many reads are waiting for this shard's disk; retry later"));
+    return nullptr;
+  }
+  SOMETIMES(read_in_background);
+  const Instant now = context_.Now();
+  const std::uint64_t id = ++last_id_;
+  pending_.emplace_hint(pending_.end(), id, Pending{std::move(reply), now});
+  watchdog_.OnStarted(now);
+  return context_.OnWorker([this, id](Body body) { Finish(id, std::move(body)); });
+}
+
+void ReadExecutor::Finish(std::uint64_t id, Body body) {
+  const auto entry = pending_.extract(id);
+  DECREE_CHECK(!entry.empty());
+  const Pending& read = entry.mapped();
+  const Instant now = context_.Now();
+  watchdog_.OnFinished(now);
+  context_.env().slow_log().NoteRead(context_.key().shard, {read.started, read.started, now});
+  Answer(std::move(body), read.reply);
+}
+
+void ReadExecutor::Close(const RpcResponse& answer) {
+  DECREE_CHECK(context_.closed());
+  if (!pending_.empty()) SOMETIMES(replica_closed_during_a_read);
+  RpcResponse response = answer;
+  if (DECREE_BUG_INTERRUPTED_READ_IS_ABSENT) response.code = Errc::kNotFound;
+  for (const auto& [id, read] : std::exchange(pending_, {})) read.reply(response);
+}
+
+}  // namespace decree::node

@@ -1,0 +1,73 @@
+// Runs a replica's client reads once they are allowed: on the worker if the data is in memory, and
+// otherwise on the disk's read threads. Either way a read sees at least the state at its call.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "kv/api/read_many.h"
+#include "kv/state/kv_reads.h"
+#include "kv/state/state_machine.h"
+#include "server/node/replica/context/read_watchdog.h"
+#include "server/node/replica/context/replica_context.h"
+
+namespace decree::node {
+
+// One shard's part of a scan of several shards.
+struct ShardScan {
+  store::PageBounds bounds;           // without its end
+  std::shared_ptr<const void> owner;  // of the strings in `bounds`
+  // Locks are checked up to here and not only to the cut, since the page also tells where the next
+  // key is.
+  std::shared_ptr<const std::string> end;
+  // Where the page stops: it replaces the end, or the start of a reverse scan. It may come closer
+  // while the read waits for its barrier. Read on the replica's worker only.
+  std::shared_ptr<const std::string> cut;
+  bool count_only = false;
+  Consistency consistency = Consistency::kLinearizable;
+  // The result, if the response is kOk. Otherwise a read thread may still write to it.
+  std::shared_ptr<ShardPage> page;
+};
+
+class ReadExecutor {
+ public:
+  // `kv` is null in the placement group, where nothing may be executed.
+  ReadExecutor(const ReplicaContext& context, store::Engine& engine, const store::KvMachine* kv,
+               ReadWatchdog& watchdog)
+      : context_(context), engine_(engine), kv_(kv), watchdog_(watchdog) {}
+  ReadExecutor(const ReadExecutor&) = delete;
+  ReadExecutor& operator=(const ReadExecutor&) = delete;
+
+  void Execute(const ReadRequest& request, RpcReply&& reply);
+  void Execute(const ReadManyRequest& request, RpcReply&& reply);
+  void Execute(const txn::ReadBatch& request, RpcReply&& reply);
+  void Execute(const ScanRequest& request, RpcReply&& reply);
+  void Execute(const ShardScan& scan, RpcReply&& reply);  // the response has no body
+  // Answers the reads that are still in the background.
+  void Close(const RpcResponse& answer);
+
+ private:
+  using Body = Result<std::string>;  // an encoded result
+  struct Pending {
+    RpcReply reply;
+    Instant started;
+  };
+
+  void Answer(Body body, const RpcReply& reply) const;
+  // Keeps the reply and returns what completes it from any thread. Empty if the read was refused.
+  std::function<void(Body)> Defer(RpcReply&& reply);
+  void Finish(std::uint64_t id, Body body);
+
+  const ReplicaContext& context_;
+  store::Engine& engine_;
+  const store::KvMachine* const kv_;
+  ReadWatchdog& watchdog_;
+
+  std::map<std::uint64_t, Pending> pending_;
+  std::uint64_t last_id_ = 0;
+};
+
+}  // namespace decree::node

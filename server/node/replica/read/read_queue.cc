@@ -1,0 +1,201 @@
+#include "server/node/replica/read/read_queue.h"
+
+#include <utility>
+
+#include "kv/api/backup.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+
+namespace decree::node {
+namespace {
+
+txn::AccessSet ReadSetOf(const ReadRequest& request) { return {.keys = {{request.key}}}; }
+
+txn::AccessSet ReadSetOf(const ReadManyRequest& request) {
+  txn::AccessSet access;
+  for (const std::string& key : request.keys) access.keys.push_back({key});
+  return access;
+}
+
+txn::AccessSet ReadSetOf(const txn::ReadBatch& request) {
+  txn::AccessSet access;
+  for (const BatchOp& op : request.ops) access.keys.push_back({op.key});
+  return access;
+}
+
+// The whole range, because a key that a transaction is about to insert has no row yet.
+txn::AccessSet ReadSetOf(const ScanRequest& request) {
+  return {.range = txn::ScanRange{request.prefix, request.after, {}}};
+}
+
+txn::AccessSet ReadSetOf(const ShardScan& scan) {
+  const store::PageBounds& bounds = scan.bounds;
+  return {.range =
+              txn::ScanRange{std::string(bounds.prefix), std::string(bounds.start), *scan.end}};
+}
+
+}  // namespace
+
+template <class Request>
+void ReadQueue::ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout) {
+  if (locks_.idle()) return executor_.Execute(request, std::move(reply));
+  txn::AccessSet access = ReadSetOf(request);
+  if (!locks_.BlocksRead(access)) return executor_.Execute(request, std::move(reply));
+  auto read = [this, request](RpcReply&& to) { executor_.Execute(request, std::move(to)); };
+  locks_.WaitToRead(std::move(access), timeout, std::move(read), std::move(reply));
+}
+
+template <class Request>
+void ReadQueue::Submit(Consistency consistency, Request request, RpcReply&& reply,
+                       Duration timeout) {
+  const bool linearizable = consistency == Consistency::kLinearizable || !replica_.config().epoch;
+  Query query = [this, linearizable, timeout, request = std::move(request)](RpcReply&& to) {
+    linearizable ? ExecuteUnlocked(request, std::move(to), timeout)
+                 : executor_.Execute(request, std::move(to));
+  };
+  if (linearizable) return Enqueue(std::move(query), std::move(reply));
+  const Instant arrived = context_.Now();
+  applier_.ApplyReady();  // as fresh as this replica can be without waiting for the disk
+  Execute(true, query, std::move(reply));
+  loop_.Pump();  // applying may have released other reads
+  context_.env().slow_log().NoteRead(context_.key().shard, {arrived, arrived, context_.Now()});
+}
+
+void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply, Duration timeout) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  ++operations_;
+  Consistency consistency = request.consistency;
+  if (DECREE_BUG_REMOVED_MEMBER_SERVES_READS && !replica_.config().Find(context_.key().replica)) {
+    consistency = Consistency::kStale;
+  }
+  Submit(consistency, std::move(request), std::move(reply), timeout);
+}
+
+void ReadQueue::ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  operations_ += request.keys.size();
+  const Consistency consistency = request.consistency;
+  Submit(consistency, std::move(request), std::move(reply), timeout);
+}
+
+void ReadQueue::ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  operations_ += request.ops.size();
+  Submit(Consistency::kLinearizable, std::move(request), std::move(reply), timeout);
+}
+
+void ReadQueue::Scan(ScanRequest&& request, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  ++operations_;
+  const Consistency consistency = request.consistency;
+  Submit(consistency, std::move(request), std::move(reply));
+}
+
+void ReadQueue::Scan(ShardScan&& scan, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  ++operations_;
+  const Consistency consistency = scan.consistency;
+  Submit(consistency, std::move(scan), std::move(reply));
+}
+
+void ReadQueue::ReadSlot(RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  auto query = [this](RpcReply&& to) {
+    RpcResponse response = context_.AnswerFrame();
+    response.body = Encode(BackupSlot{kv_->facts().applied});
+    to(std::move(response));
+  };
+  Enqueue(std::move(query), std::move(reply));
+}
+
+void ReadQueue::Enqueue(Query query, RpcReply&& reply) {
+  DECREE_CHECK(!context_.closed());  // or the read would never be answered
+  if (loop_.AwaitsLeader()) {
+    return held_.push_back({std::move(query), std::move(reply), context_.Now()});
+  }
+  if (replica_.role() != consensus::Role::kLeader) return reply(loop_.Redirect());
+  waiting_.push_back({std::move(query), std::move(reply), context_.Now()});
+  if (waiting_.size() == 1) context_.OnWorker([this] { StartRound(); })();
+}
+
+void ReadQueue::ResubmitHeld() {
+  for (PendingRead& read : std::exchange(held_, {})) {
+    if (context_.closed()) {
+      read.reply(context_.Refusal());
+    } else {
+      Enqueue(std::move(read.query), std::move(read.reply));
+    }
+  }
+}
+
+// All reads of a turn share a round, which starts after every one of them has arrived.
+void ReadQueue::StartRound() {
+  DECREE_CHECK(!waiting_.empty());
+  rounds_[++last_round_] = std::exchange(waiting_, {});
+  if (HostWatch* watch = context_.config().watch) {
+    watch->ReadAsked(context_.key(), replica_, last_round_);
+  }
+  replica_.RequestRead(context_.Now(), last_round_);
+  loop_.Pump();
+}
+
+void ReadQueue::OnRoundsDecided(const std::vector<consensus::ReadReady>& ready) {
+  for (const consensus::ReadReady& round : ready) {
+    const auto open = rounds_.find(round.id);
+    if (open == rounds_.end()) continue;
+    std::vector<PendingRead> reads = std::move(open->second);
+    rounds_.erase(open);
+    DECREE_CHECK(!reads.empty());
+    if (!round.ok && !context_.closed() && loop_.AwaitsLeader()) {
+      for (PendingRead& read : reads) held_.push_back(std::move(read));
+      continue;
+    }
+    const Instant decided = context_.Now();
+    for (PendingRead& read : reads) Execute(round.ok, read.query, std::move(read.reply));
+    context_.env().slow_log().NoteRead(context_.key().shard,
+                                       {reads.front().arrived, decided, context_.Now(), !round.ok});
+  }
+}
+
+void ReadQueue::Execute(bool allowed, const Query& query, RpcReply&& reply) const {
+  DECREE_CHECK(kv_ != nullptr);
+  if (!allowed || context_.closed()) return reply(context_.Refusal());
+  query(std::move(reply));
+}
+
+// Writes that earlier leaders acknowledged may be chosen here but not yet applied. In a new ballot,
+// direct reads start only once they are.
+void ReadQueue::PublishLease() {
+  ReadDoor* door = kv_ ? context_.env().read_door(context_.key().shard) : nullptr;
+  if (!door) return;
+  const std::optional<Instant> until = replica_.ReadsUntil();
+  if (!until) return door->Shut(*kv_);
+  const consensus::Ballot& ballot = replica_.promised();
+  if (ballot != published_ballot_) door->Shut(*kv_);
+  if (ballot != published_ballot_ && kv_->facts().applied != replica_.chosen()) return;
+  published_ballot_ = ballot;
+  door->Open(*kv_, *until);
+}
+
+void ReadQueue::StopDirectReads() {
+  ReadDoor* door = kv_ ? context_.env().read_door(context_.key().shard) : nullptr;
+  if (door) door->Leave(*kv_);
+}
+
+void ReadQueue::Close(const RpcResponse& answer) {
+  DECREE_CHECK(context_.closed());  // so a reply cannot add a read during these loops
+  for (const PendingRead& read : waiting_) read.reply(answer);
+  for (const PendingRead& read : std::exchange(held_, {})) read.reply(answer);
+  for (const auto& [id, reads] : rounds_) {
+    for (const PendingRead& read : reads) read.reply(answer);
+  }
+  waiting_.clear();
+  rounds_.clear();
+}
+
+std::uint64_t ReadQueue::operations() const {
+  const ReadDoor* door = context_.env().read_door(context_.key().shard);
+  return operations_ + (door ? door->reads() : 0);
+}
+
+}  // namespace decree::node

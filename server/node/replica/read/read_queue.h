@@ -1,0 +1,88 @@
+// The read path of a shard. A linearizable read waits for a round in which the replica confirms its
+// leadership, by lease or quorum, and then for the locks on its keys; a stale read does not. Either
+// then goes to the ReadExecutor. The queue also publishes the lease to threads that read directly
+// (read_door.h).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "consensus/replica.h"
+#include "kv/api/read_many.h"
+#include "kv/state/state_machine.h"
+#include "server/node/replica/context/replica_context.h"
+#include "server/node/replica/read/read_executor.h"
+#include "server/node/replica/storage/applier.h"
+#include "server/node/txn/lock_queue.h"
+
+namespace decree::node {
+
+class ReadQueue {
+ public:
+  // `kv` is null in the placement group, which refuses these reads.
+  ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
+            const store::KvMachine* kv, Applier& applier, LockQueue& locks, ReadExecutor& executor)
+      : context_(context),
+        loop_(loop),
+        replica_(replica),
+        kv_(kv),
+        applier_(applier),
+        locks_(locks),
+        executor_(executor) {}
+  ReadQueue(const ReadQueue&) = delete;
+  ReadQueue& operator=(const ReadQueue&) = delete;
+
+  // `timeout` is the sender's.
+  void Read(ReadRequest&& request, RpcReply&& reply, Duration timeout);
+  void ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout);
+  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout);
+  void Scan(ScanRequest&& request, RpcReply&& reply);
+  void Scan(ShardScan&& scan, RpcReply&& reply);
+  void ReadSlot(RpcReply&& reply);
+  void OnRoundsDecided(const std::vector<consensus::ReadReady>& ready);
+  // Runs or redirects the reads that were held during an election.
+  void ResubmitHeld();
+
+  // Call before sending any output: peers may rely on a lease having been given up.
+  void PublishLease();
+  // Waits for direct reads in progress; afterwards the rows may be closed.
+  void StopDirectReads();
+  void Close(const RpcResponse& answer);
+  std::uint64_t operations() const;  // direct reads included
+
+ private:
+  using Query = std::function<void(RpcReply&&)>;
+  struct PendingRead {
+    Query query;
+    RpcReply reply;
+    Instant arrived;
+  };
+
+  template <class Request>
+  void Submit(Consistency consistency, Request request, RpcReply&& reply,
+              Duration timeout = kDefaultTimeout);
+  template <class Request>
+  void ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout);
+  void Enqueue(Query query, RpcReply&& reply);
+  void StartRound();
+  void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
+
+  const ReplicaContext& context_;
+  HostLoop& loop_;
+  consensus::Replica& replica_;
+  const store::KvMachine* const kv_;
+  Applier& applier_;
+  LockQueue& locks_;
+  ReadExecutor& executor_;
+
+  std::vector<PendingRead> waiting_;  // for the next round; non-empty while StartRound is posted
+  std::map<consensus::ReadId, std::vector<PendingRead>> rounds_;  // requested, not yet decided
+  std::vector<PendingRead> held_;                                 // while HostLoop::AwaitsLeader
+  consensus::ReadId last_round_ = 0;
+  consensus::Ballot published_ballot_;  // the last one in which direct reads were allowed
+  std::uint64_t operations_ = 0;
+};
+
+}  // namespace decree::node

@@ -1,0 +1,63 @@
+#include "server/node/replica/read/watch_service.h"
+
+#include <utility>
+#include <vector>
+
+#include "kv/base/check.h"
+
+namespace decree::node {
+
+void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (!leadership_.leads()) return reply(loop_.Redirect());
+  NotePrefix(request.prefix);
+  watchers_.Add(std::move(request), std::move(reply), context_.Now());
+  Serve();
+  loop_.Pump();
+}
+
+void WatchService::Serve() {
+  if (context_.closed() || !leadership_.leads() || watchers_.empty()) return;
+  DECREE_CHECK(kv_ != nullptr);
+  RenewHistory();
+  watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now());
+  // One large value can be due to hundreds of watchers. The worker's other tasks run in between.
+  if (!watchers_.paused() || std::exchange(resuming_, true)) return;
+  context_.InNextTurn([this] {
+    resuming_ = false;
+    watchers_.Resume();
+    Serve();
+    loop_.Pump();
+  });
+}
+
+// History is recorded for one retention period after the last request. The next batch carries this
+// leader's time or a later one, so by this clock no write can go unrecorded.
+bool WatchService::IsWatched() {
+  return kv_->history().watched_until_ms >
+         writes_.clock().Time() + context_.config().history.keep_ms;
+}
+
+// The empty prefix would gain nothing: all of the history is its own.
+void WatchService::NotePrefix(std::string_view prefix) {
+  if (prefix.empty() || context_.env().format_level() < kFormatLevel3) return;
+  if (prefixes_.size() >= store::kMaxWatchedPrefixes) return;
+  prefixes_.emplace(prefix.substr(0, store::kMaxWatchedPrefixBytes));
+  prefix_due_ |= kv_->watched_prefixes().NeedsWatch(prefix, writes_.clock().Time());
+}
+
+// The command also advances replicated time on an idle shard, so that a watch resumes close to
+// where it ended.
+void WatchService::RenewHistory() {
+  if (renewing_ || (IsWatched() && !prefix_due_)) return;
+  renewing_ = true;
+  prefix_due_ = false;
+  Command renewal;
+  renewal.kind = CommandKind::kWatch;
+  if (!prefixes_.empty()) renewal.value = Encode(std::vector(prefixes_.begin(), prefixes_.end()));
+  prefixes_.clear();
+  RpcReply reply = context_.Guard([this](const RpcResponse&) { renewing_ = false; });
+  writes_.Write({EncodedCommand(renewal), {std::move(reply), context_.Now()}});
+}
+
+}  // namespace decree::node

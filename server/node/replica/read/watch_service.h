@@ -1,0 +1,51 @@
+// Serves watch requests at a shard's leader and keeps the shard's history enabled for them.
+// Watchers see only applied slots, which are final, so no read round is needed: a deposed leader
+// reports nothing wrong, only nothing new.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "kv/state/state_machine.h"
+#include "server/node/replica/context/leadership_tracker.h"
+#include "server/node/replica/context/replica_context.h"
+#include "server/node/replica/read/watch_desk.h"
+#include "server/node/replica/write/write_pipeline.h"
+
+namespace decree::node {
+
+class WatchService {
+ public:
+  // `kv` is null in the placement group, which cannot be watched.
+  WatchService(const ReplicaContext& context, HostLoop& loop, const store::KvMachine* kv,
+               const LeadershipTracker& leadership, WritePipeline& writes)
+      : context_(context), loop_(loop), kv_(kv), leadership_(leadership), writes_(writes) {}
+  WatchService(const WatchService&) = delete;
+  WatchService& operator=(const WatchService&) = delete;
+
+  void Watch(WatchRequest&& request, RpcReply&& reply);
+  // Answers the requests that have new events or have timed out.
+  void Serve();
+  Instant deadline() const { return watchers_.NextEnd(); }  // for Serve
+  void FailAll(const RpcResponse& answer) { watchers_.Refuse(answer); }
+
+ private:
+  bool IsWatched();
+  void NotePrefix(std::string_view prefix);
+  void RenewHistory();
+
+  const ReplicaContext& context_;
+  HostLoop& loop_;
+  const store::KvMachine* const kv_;
+  const LeadershipTracker& leadership_;
+  WritePipeline& writes_;
+
+  WatchDesk watchers_;
+  std::set<std::string> prefixes_;  // asked for since the last command
+  bool prefix_due_ = false;         // one of them cannot wait for the next renewal
+  bool resuming_ = false;           // a task is posted that resumes the watchers
+  bool renewing_ = false;           // a command that extends the history is in flight
+};
+
+}  // namespace decree::node

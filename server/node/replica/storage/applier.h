@@ -1,0 +1,97 @@
+// Applies chosen decrees to the state machine in slot order. A leader applies at once, because
+// clients are waiting. A follower collects slots briefly and applies them in one row batch.
+//
+// Applying a write needs the old row's metadata, which the leader usually sends along. Whatever a
+// slot still needs from disk, the read threads fetch, and only this shard's apply waits. A backlog
+// is applied one row batch at a time, with the worker's other tasks in between.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <vector>
+
+#include "consensus/replica.h"
+#include "kv/state/state_machine.h"
+#include "server/node/common/host_watch.h"
+#include "server/node/replica/context/read_watchdog.h"
+#include "server/node/replica/context/replica_context.h"
+
+namespace decree::node {
+
+class Applier {
+ public:
+  class Listener {
+   public:
+    // The rows are as of the last slot of `run`; the replica has not been told yet.
+    virtual void OnRunApplied(const AppliedRun& run, Instant started, Instant ended) = 0;
+    // The replica has been told its new applied slot.
+    virtual void OnAppliedSlotAdvanced() = 0;
+
+   protected:
+    ~Listener() = default;
+  };
+
+  Applier(const ReplicaContext& context, HostLoop& loop, Listener& listener,
+          consensus::Replica& replica, store::Engine& engine, store::StateMachine& machine,
+          ReadWatchdog& watchdog)
+      : context_(context),
+        loop_(loop),
+        listener_(listener),
+        replica_(replica),
+        engine_(engine),
+        machine_(machine),
+        kv_(dynamic_cast<store::KvMachine*>(&machine)),
+        watchdog_(watchdog),
+        no_yield_through_(replica.chosen()) {}
+
+  // These five close the host if the state machine fails.
+  void OnChosen(std::vector<consensus::ChosenDecree>&& chosen);
+  // Applies the waiting slots up to the first one that needs a disk read, or until it yields.
+  void ApplyReady();
+  void ApplyReadyWithoutYielding();
+  // Applies all waiting slots, and blocks on the disk if it has to.
+  void ApplyWaiting();
+  void ApplyIfDue();
+
+  Instant deadline() const { return IsReady(0) ? apply_at_ : kNever; }  // for ApplyIfDue
+  std::size_t unapplied_bytes() const { return unapplied_bytes_; }
+  void Close();
+
+ private:
+  struct Waiting {
+    consensus::ChosenDecree chosen;
+    bool ends_run = false;
+    std::size_t pending_reads = 0;
+  };
+
+  void Prefetch();
+  void StartReads(Waiting& waiting);
+  void OnRead(Slot slot);
+  bool IsReady(std::size_t index) const;
+  std::vector<consensus::ChosenDecree> TakeRun();
+  void ApplyRun(const std::vector<consensus::ChosenDecree>& run);
+  void Yield();
+  void SearchExpiry();
+
+  const ReplicaContext& context_;
+  HostLoop& loop_;
+  Listener& listener_;
+  consensus::Replica& replica_;
+  store::Engine& engine_;
+  store::StateMachine& machine_;
+  store::KvMachine* const kv_;  // null in the placement group, which always applies at once
+  ReadWatchdog& watchdog_;
+  // At first the recovered slots, so that stale reads do not go back after a restart.
+  Slot no_yield_through_;
+
+  std::deque<Waiting> unapplied_;  // consecutive slots
+  std::size_t unapplied_bytes_ = 0;
+  std::size_t prefetched_ = 0;     // this many at the front have had their reads started
+  std::size_t pending_reads_ = 0;  // also of slots that were applied without them
+  Slot blocking_through_;          // slots up to here do not wait for their reads
+  Instant apply_at_ = kNever;      // set only while decrees wait
+  bool applying_ = false;
+  bool yielding_ = false;
+};
+
+}  // namespace decree::node

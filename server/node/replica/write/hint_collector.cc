@@ -1,0 +1,93 @@
+#include "server/node/replica/write/hint_collector.h"
+
+#include <algorithm>
+
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "kv/state/kv_rows.h"
+
+namespace decree::node {
+namespace {
+
+// No further command starts while this many reads are pending, so that a long queue of writes does
+// not put all its reads in front of those of clients.
+constexpr std::size_t kMaxHintReads = 64;
+
+}  // namespace
+
+// It looks no further ahead than one batch: the older a hint, the more changes every replica has to
+// remember in order to use it.
+std::size_t HintCollector::Collect(const WriteQueue& queue, std::size_t limit) {
+  DECREE_CHECK(commands_.size() <= queue.waiting() && limit <= WriteQueue::kMaxBatchCommands);
+  const std::size_t goal = std::min(queue.waiting(), limit);
+  while (commands_.size() < goal && pending_reads_ < kMaxHintReads) {
+    Add(*queue.At(commands_.size()));
+  }
+  if (pending_reads_ == 0) return commands_.size();
+  const auto reading =
+      std::ranges::find_if(commands_, [](const Entry& entry) { return entry.pending_reads > 0; });
+  return static_cast<std::size_t>(reading - commands_.begin());
+}
+
+void HintCollector::Add(const CommandView& command) {
+  commands_.push_back({machine_.facts().applied});
+  VisitKeys(command, [this](const KeyAccess& access) {
+    ++commands_.back().keys;
+    heads_.emplace_back();
+    if (access.needs_value) return;  // every replica has to read the row
+    const Result<RowHead> head = machine_.TryHead(access.key);
+    if (head) heads_.back() = *head;
+    if (store::WouldBlock(head)) ReadInBackground(access.key);
+  });
+}
+
+void HintCollector::ReadInBackground(std::string_view key) {
+  SOMETIMES(hint_read_in_background);
+  ++commands_.back().pending_reads;
+  ++pending_reads_;
+  watchdog_.OnStarted(context_.Now());
+  const std::uint64_t command = popped_commands_ + commands_.size() - 1;
+  const std::uint64_t head = popped_heads_ + heads_.size() - 1;
+  engine_.GetInBackground(store::DataKey(key),
+                          context_.OnWorker([this, command, head](const store::StoredRow& row) {
+                            OnRead(command, head, row);
+                          }));
+}
+
+// After a failed read the key has no hint, and each replica reads it for itself.
+void HintCollector::OnRead(std::uint64_t command, std::uint64_t head, const store::StoredRow& row) {
+  DECREE_CHECK(pending_reads_ > 0);
+  --pending_reads_;
+  watchdog_.OnFinished(context_.Now());
+  if (command >= popped_commands_) {
+    --commands_.at(command - popped_commands_).pending_reads;
+    if (const Result<RowHead> read = store::HeadOf(row)) heads_.at(head - popped_heads_) = *read;
+  }
+  on_read_();
+}
+
+PayloadHeader HintCollector::Header(std::size_t commands) const {
+  DECREE_CHECK(commands <= commands_.size());
+  PayloadHeader header;
+  header.heads_as_of = commands_.empty() ? machine_.facts().applied : commands_.front().as_of;
+  std::ptrdiff_t keys = 0;
+  for (std::size_t i = 0; i < commands; ++i) {
+    DECREE_CHECK(commands_[i].pending_reads == 0);
+    keys += static_cast<std::ptrdiff_t>(commands_[i].keys);
+  }
+  header.heads.assign(heads_.begin(), heads_.begin() + keys);
+  return header;
+}
+
+void HintCollector::Pop(std::size_t commands) {
+  DECREE_CHECK(commands <= commands_.size());
+  for (std::size_t i = 0; i < commands; ++i) {
+    const std::size_t keys = commands_.front().keys;
+    heads_.erase(heads_.begin(), heads_.begin() + static_cast<std::ptrdiff_t>(keys));
+    popped_heads_ += keys;
+    commands_.pop_front();
+  }
+  popped_commands_ += commands;
+}
+
+}  // namespace decree::node

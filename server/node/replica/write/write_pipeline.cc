@@ -1,0 +1,288 @@
+#include "server/node/replica/write/write_pipeline.h"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "kv/api/limits.h"
+#include "kv/api/payload.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+namespace {
+
+// Expiries within this interval share an empty batch; keys go within 500 ms of their expiry.
+constexpr Duration kExpiryPause = 50ms;
+// The clocks are read again after this long, however distant the next expiry is.
+constexpr Duration kLongestSleep = 60s;
+
+// A burst is not divided into smaller batches than this, whose own cost would begin to count.
+constexpr std::size_t kUnsplitBatchCommands = 128;
+
+std::size_t CountExpiringPuts(const CommandView& command) {
+  std::size_t puts = command.ttl_ms != 0 ? 1 : 0;
+  for (const BatchOpView& op : command.ops) puts += op.ttl_ms != 0 ? 1 : 0;
+  return puts;
+}
+
+// A touch is a small command that may write a large value. One on disk counts as the average.
+std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& machine) {
+  std::size_t bytes = 0;
+  for (const BatchOpView& op : command.ops) {
+    if (op.kind != BatchOpKind::kTouch) continue;
+    const Result<RowHead> head = machine.TryHead(op.key);
+    const store::MachineFacts& facts = machine.facts();
+    bytes += head ? head->value_bytes : facts.data_bytes / std::max<std::uint64_t>(facts.keys, 1);
+  }
+  return std::min(bytes, kMaxBatchReadBytes);
+}
+
+}  // namespace
+
+WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
+                             consensus::Replica& replica, store::Engine& engine,
+                             const store::StateMachine& machine, ReadWatchdog& watchdog)
+    : context_(context),
+      loop_(loop),
+      replica_(replica),
+      engine_(engine),
+      machine_(machine),
+      kv_(dynamic_cast<const store::KvMachine*>(&machine)),
+      purges_(context.env().purge_budget()),
+      clock_(context, replica, machine) {
+  if (kv_) hints_.emplace(context, engine, *kv_, watchdog, [this] { ScheduleProposals(); });
+}
+
+void WritePipeline::Write(PendingWrite&& write) {
+  const bool accepts = replica_.role() == consensus::Role::kLeader || WaitsForElection();
+  if (context_.closed() || !accepts) return write.reply.Send(loop_.Redirect());
+  ++operations_;
+  if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
+  if (DECREE_BUG_CAS_AT_PROPOSE && kv_) {
+    Command command = *Decode<Command>(write.command.bytes());
+    const auto now = kv_->Read({command.key, Consistency::kStale});
+    if (now && now->version == command.condition.version) command.condition = {};
+    write.command = EncodedCommand(command);
+  }
+  if (engine_.Stalled()) {
+    if (!stalled_since_) stalled_since_ = context_.Now();
+    loop_.WakeUp();  // for CheckStall
+    return write.reply.Send(context_.Busy("the disk of this shard's leader cannot keep up"));
+  }
+  stalled_since_.reset();
+  if (kv_) write.touched_bytes = TouchedBytes(*write.command, *kv_);
+  if (!queue_.Push(std::move(write))) {
+    // NOLINTNEXTLINE(bugprone-use-after-move): a failed Push leaves its argument intact.
+    return write.reply.Send(context_.Busy("too many writes are waiting for this shard"));
+  }
+  ScheduleProposals();
+}
+
+// After a cutover they wait for the whole campaign, because this replica usually wins it.
+bool WritePipeline::WaitsForElection() const {
+  const bool candidate = replica_.role() == consensus::Role::kCandidate;
+  return loop_.AwaitsLeader() || (candidate && pause_.holding());
+}
+
+// Most stalls pass. A lasting one would block all writes to the shard, because a leader whose
+// heartbeats arrive is never replaced by an election.
+bool WritePipeline::CheckStall() {
+  const bool leads = replica_.role() == consensus::Role::kLeader;
+  if (stalled_since_ && (!leads || !engine_.Stalled())) stalled_since_.reset();
+  if (!leads || !queue_.HasWaiting()) waits_for_memory_since_.reset();
+  const std::optional<Instant> since = stalled_since_ ? stalled_since_ : waits_for_memory_since_;
+  if (!since) return false;
+  const Duration timeout = kStallElectionTimeouts * context_.config().consensus.election_max;
+  if (context_.Now() - *since <= timeout) return false;
+  SOMETIMES(leadership_given_up_in_a_stall);
+  return true;
+}
+
+// Proposing in a later task lets all writes of this turn share a batch.
+void WritePipeline::ScheduleProposals() {
+  if (proposals_scheduled_) return;
+  proposals_scheduled_ = true;
+  context_.OnWorker([this] { ProposeWaiting(); })();
+}
+
+// Messages leave at the end of a turn, so the next batch is prepared only after that.
+void WritePipeline::ScheduleProposalsAfterSending() {
+  if (std::exchange(proposals_scheduled_, true)) return;
+  context_.env().executor().PostLast(context_.OnWorker([this] { ProposeWaiting(); }));
+}
+
+void WritePipeline::ProposeWaiting() {
+  DECREE_CHECK(proposals_scheduled_);
+  proposals_scheduled_ = false;
+  while (ProposeBacklog()) {
+  }
+  loop_.Pump();
+}
+
+// A burst is divided among the free slots of the pipeline, so that the followers work on one batch
+// while the leader prepares the next. As a single batch, it would keep one node busy at a time.
+std::size_t WritePipeline::BatchLimit() const {
+  const std::size_t depth = context_.config().max_open_batches;
+  const std::size_t free = depth - std::min<std::size_t>(replica_.inflight(), depth - 1);
+  return std::clamp((queue_.waiting() + free - 1) / free, kUnsplitBatchCommands,
+                    WriteQueue::kMaxBatchCommands);
+}
+
+// False: nothing was proposed; waiting writes go out when a slot is chosen or leadership settles.
+bool WritePipeline::ProposeOneBatch() {
+  if (!replica_.ReadyLeader() || !clock_.Start()) return false;
+  const bool with_header = hints_ && (context_.env().format_level() >= kFormatLevel2 ||
+                                      DECREE_BUG_HINTS_SENT_AT_LEVEL_1);
+  const std::size_t limit = BatchLimit();
+  const std::size_t ready = with_header ? std::min(hints_->Collect(queue_, limit), limit) : limit;
+  if (ready == 0 && queue_.HasWaiting()) return false;
+  if (replica_.inflight() >= context_.config().max_open_batches) return false;
+  if (kv_ && !HasMemoryForBatch()) return false;
+  const WallMs time_ms = clock_.Time();
+  const auto [commands, bytes] = queue_.NextBatch(ready);
+  std::string encoded =
+      BeginPayload(HeaderOf(commands, time_ms, with_header), time_ms, commands, bytes);
+  for (std::size_t i = 0; i < commands; ++i) encoded.append(queue_.At(i).bytes());
+  consensus::Decree decree;
+  decree.kind = consensus::DecreeKind::kCommandBatch;
+  decree.payload = std::make_shared<const std::string>(std::move(encoded));
+  Blob payload = decree.payload;
+  const Instant now = context_.Now();
+  const consensus::ProposeResult result = replica_.Propose(now, std::move(decree));
+  if (result.code != consensus::ProposeCode::kProposed) return false;
+  if (with_header) hints_->Pop(commands);
+  clock_.OnProposed(time_ms);
+  queue_.Opened(commands, result.slot, std::move(payload), now);
+  if (commands == limit && queue_.HasWaiting()) ScheduleProposalsAfterSending();
+  return true;
+}
+
+std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallMs time_ms,
+                                                     bool with_hints) {
+  const std::optional<std::int64_t> offset = clock_.NewOffset();
+  if (!with_hints && !offset) return std::nullopt;
+  PayloadHeader header = with_hints ? hints_->Header(commands) : PayloadHeader();
+  header.clock_offset_ms = offset;
+  header.hashed =
+      kv_ && (context_.env().format_level() >= kFormatLevel3 || DECREE_BUG_HASH_BEGUN_AT_LEVEL_2);
+  if (kv_ && kv_->HasExpiredKeys(time_ms)) {
+    std::size_t expiring = 0;
+    for (std::size_t i = 0; i < commands; ++i) expiring += CountExpiringPuts(*queue_.At(i));
+    header.purge_limit = purges_.LimitFor(expiring, context_.Now());
+  }
+  return header;
+}
+
+WriteSteps WritePipeline::FailWaiting(const RpcResponse& answer) {
+  if (hints_) hints_->Clear();
+  return queue_.FailWaiting(answer);
+}
+
+// After a refusal, the scheduler has the host pump again when memory is free.
+bool WritePipeline::HasMemoryForBatch() {
+  if (context_.env().flush_scheduler().AdmitProposal(context_.key(), queue_.NextBatchBytes())) {
+    waits_for_memory_since_.reset();
+    return true;
+  }
+  if (!waits_for_memory_since_) waits_for_memory_since_ = context_.Now();
+  return false;
+}
+
+std::vector<PendingWrite> WritePipeline::OnApplied(const AppliedRun& run, Instant started,
+                                                   Instant ended) {
+  std::vector<PendingWrite> conflicts;
+  DECREE_CHECK(run.results.size() == run.decrees.size());
+  const RpcResponse frame = context_.AnswerFrame();
+  for (std::size_t i = 0; i < run.decrees.size(); ++i) {
+    const consensus::ChosenDecree& chosen = run.decrees[i];
+    NoteSteps(chosen.slot, started, ended);
+    std::ranges::move(queue_.Settle(chosen.slot, chosen.decree.payload, run.results[i], frame),
+                      std::back_inserter(conflicts));
+  }
+  return conflicts;
+}
+
+void WritePipeline::NoteSteps(Slot slot, Instant chosen, Instant applied) {
+  std::optional<WriteSteps> steps = queue_.StepsOf(slot);
+  if (!steps) return;
+  steps->chosen = chosen;
+  steps->applied = applied;
+  context_.env().times().commits.Record(chosen - steps->proposed);
+  context_.env().slow_log().Note(context_.key().shard, *steps);
+}
+
+void WritePipeline::NoteFailed(const WriteSteps& steps) {
+  context_.env().slow_log().NoteFailed(context_.key().shard, steps, context_.Now());
+}
+
+// A sole voter has no heartbeat timer to wake it. No timer is needed while a proposal is in flight,
+// because its completion leads here again.
+Instant WritePipeline::ScheduleExpiry() {
+  const bool idle = replica_.ReadyLeader() && replica_.inflight() == 0;
+  if (!idle || !clock_.Start()) {
+    expiry_at_ = kNever;
+    return clock_.start_deadline();
+  }
+  if (clock_.MustStoreOffset()) {
+    return expiry_at_ = std::min(expiry_at_, context_.Now() + kExpiryPause);
+  }
+  const WallMs due = kv_ ? kv_->NextExpiry() : 0;
+  if (due == 0) return expiry_at_ = kNever;
+  const WallMs now = clock_.Time();
+  const auto longest = static_cast<WallMs>(kLongestSleep / milliseconds(1));
+  const WallMs left = now > due ? 0 : std::min(due - now + 1, longest);
+  // Keep an earlier deadline, or a steady stream of reads would postpone it forever.
+  expiry_at_ =
+      std::min(expiry_at_, context_.Now() + std::max<Duration>(milliseconds(left), kExpiryPause));
+  return expiry_at_ = std::max(expiry_at_, purges_.next_at());
+}
+
+// Keys and sessions expire when an applied batch carries a later time. If there are no writes, the
+// leader proposes an empty batch.
+void WritePipeline::ProposeExpiryIfDue() {
+  if (context_.Now() < expiry_at_) return;
+  expiry_at_ = kNever;
+  if (!replica_.ReadyLeader() || replica_.inflight() > 0 || queue_.HasWaiting()) return;
+  const WallMs due = kv_ ? kv_->NextExpiry() : 0;
+  if (clock_.MustStoreOffset() || (due != 0 && clock_.Time() > due)) ProposeOneBatch();
+}
+
+void WritePipeline::OnElected() {
+  DECREE_CHECK(replica_.role() == consensus::Role::kLeader);
+  clock_.OnElected();
+}
+
+bool WritePipeline::OnNotLeader() {
+  DECREE_CHECK(replica_.role() != consensus::Role::kLeader);
+  // The next leader may still choose what was proposed: the client retries under its session.
+  RpcResponse unknown = context_.Refusal();
+  unknown.code = DECREE_BUG_UNKNOWN_SAID_AS_REFUSED ? unknown.code : Errc::kOutcomeUnknown;
+  NoteFailed(queue_.FailOpen(unknown));
+  if (WaitsForElection()) {
+    SOMETIMES(writers_wait_over_a_switch);
+    return true;
+  }
+  NoteFailed(FailWaiting(context_.Refusal()));
+  return false;
+}
+
+void WritePipeline::BeginPause() {
+  pause_.OnHold(replica_.config().epoch);
+  if (queue_.HasWaiting()) pause_.OnWriteWaits(context_.Now());
+}
+
+void WritePipeline::EndPauseIfReady() {
+  if (replica_.ReadyLeader()) pause_.OnResume(context_.Now(), replica_.config().epoch);
+}
+
+void WritePipeline::ResumeIfPaused() {
+  if (!pause_.holding() || !replica_.ReadyLeader()) return;
+  pause_.OnResume(context_.Now(), replica_.config().epoch);
+  ScheduleProposals();
+}
+
+}  // namespace decree::node

@@ -1,0 +1,99 @@
+// The write path of a shard's leader: admits commands, proposes them in batches stamped with
+// replicated time, and answers them once their slot is applied.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "consensus/replica.h"
+#include "kv/state/state_machine.h"
+#include "server/node/common/host_watch.h"
+#include "server/node/replica/context/purge_budget.h"
+#include "server/node/replica/context/replica_context.h"
+#include "server/node/replica/write/hint_collector.h"
+#include "server/node/replica/write/leader_clock.h"
+#include "server/node/replica/write/switch_pause.h"
+#include "server/node/replica/write/write_queue.h"
+
+namespace decree::node {
+
+// A leader whose disk stalls for this many maximum election timeouts transfers leadership.
+inline constexpr int kStallElectionTimeouts = 4;
+
+class WritePipeline {
+ public:
+  WritePipeline(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
+                store::Engine& engine, const store::StateMachine& machine, ReadWatchdog& watchdog);
+  WritePipeline(const WritePipeline&) = delete;
+  WritePipeline& operator=(const WritePipeline&) = delete;
+
+  void Write(PendingWrite&& write);
+  // Proposes one batch of waiting writes, unless a posted task is about to. True if it did.
+  bool ProposeBacklog() {
+    return queue_.HasWaiting() && !proposals_scheduled_ && ProposeOneBatch();
+  }
+  // Answers the writes in the slots of `run`, which was applied between the two instants.
+  // Returns those that met a lock, unanswered.
+  std::vector<PendingWrite> OnApplied(const AppliedRun& run, Instant started, Instant ended);
+  // True if the engine has refused writes for so long that another replica should lead.
+  bool CheckStall();
+  bool HasWaiting() const { return queue_.HasWaiting(); }
+  std::uint64_t operations() const { return operations_; }
+
+  // ---- replicated time ----
+  LeaderClock& clock() { return clock_; }
+  // Returns when ProposeExpiryIfDue should next be called.
+  Instant ScheduleExpiry();
+  void ProposeExpiryIfDue();
+
+  // ---- leadership and closing ----
+  void OnElected();
+  // Fails all proposed writes. Waiting writes are refused too, unless an election is about to end:
+  // then they stay queued and the result is true.
+  bool OnNotLeader();
+  WriteSteps FailWaiting(const RpcResponse& answer);
+  void FailProposed(const RpcResponse& answer) { queue_.FailOpen(answer); }
+
+  // ---- the write pause of a cutover ----
+  void BeginPause();
+  // Ends a pause if this replica can take writes again.
+  void EndPauseIfReady();
+  // The same, and schedules the writes that waited.
+  void ResumeIfPaused();
+  // Writes will resume on another replica.
+  void AbandonPause() { pause_.OnLost(); }
+  const SwitchPause& pause() const { return pause_; }
+
+ private:
+  bool WaitsForElection() const;
+  void ScheduleProposals();
+  void ScheduleProposalsAfterSending();
+  void ProposeWaiting();
+  std::size_t BatchLimit() const;
+  bool ProposeOneBatch();
+  std::optional<PayloadHeader> HeaderOf(std::size_t commands, WallMs time_ms, bool with_hints);
+  bool HasMemoryForBatch();
+  void NoteSteps(Slot slot, Instant chosen, Instant applied);
+  void NoteFailed(const WriteSteps& steps);
+
+  const ReplicaContext& context_;
+  HostLoop& loop_;
+  consensus::Replica& replica_;
+  const store::Engine& engine_;
+  const store::StateMachine& machine_;
+  const store::KvMachine* const kv_;  // null in the placement group
+
+  WriteQueue queue_;
+  std::optional<HintCollector> hints_;  // none in the placement group
+  PurgePacer purges_;
+  bool proposals_scheduled_ = false;
+  LeaderClock clock_;
+  Instant expiry_at_ = kNever;
+  std::optional<Instant> stalled_since_;  // the first write refused in this stall
+  std::optional<Instant> waits_for_memory_since_;
+  SwitchPause pause_;
+  std::uint64_t operations_ = 0;
+};
+
+}  // namespace decree::node

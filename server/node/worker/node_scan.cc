@@ -1,0 +1,148 @@
+#include "server/node/worker/node_scan.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "kv/api/limits.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "server/node/worker/node_shared.h"
+#include "server/node/worker/scan_merge.h"
+
+namespace decree::node {
+namespace {
+
+// What one request of a count reads, in all of its shards together. It must end well before the
+// caller gives up on the attempt.
+constexpr std::size_t kCountedRowsPerRequest = std::size_t{1} << 17;
+constexpr std::size_t kCountedBytesPerRequest = std::size_t{32} << 20;
+
+// Lives on the worker of the first shard; only ScanOnWorker runs elsewhere.
+class NodeScan : public std::enable_shared_from_this<NodeScan> {
+ public:
+  NodeScan(NodeShared& node, ScanShardsRequest request, RpcReply reply)
+      : node_(node),
+        home_(node.WorkerOf(request.shards.front().shard)),
+        request_(std::move(request)),
+        merge_(request_),
+        reply_(std::move(reply)) {}
+
+  void Start() {
+    const std::size_t shards = request_.shards.size();
+    store::PageBounds bounds = Bounds();
+    if (request_.count_only) {
+      bounds.max_rows = kCountedRowsPerRequest / shards;
+      bounds.max_bytes = kCountedBytesPerRequest / shards;
+    } else if (shards > 1) {
+      bounds.max_bytes = 2 * bounds.max_bytes / shards;  // shares are uneven
+      bounds.may_exceed = false;
+    }
+    pending_ = shards;
+    // A follower refuses the first shard at once, and the others are not read in vain.
+    for (std::size_t i = 0; i < shards && reply_; ++i) Scan(i, bounds);
+  }
+
+ private:
+  store::PageBounds Bounds() const {
+    return {.prefix = request_.prefix,
+            .max_rows = request_.max_rows_per_shard,
+            .max_bytes = request_.max_bytes,
+            .keys_only = request_.keys_only,
+            .reverse = request_.reverse};
+  }
+
+  void Scan(std::size_t index, store::PageBounds bounds) {
+    const ShardPosition& position = request_.shards[index];
+    const auto self = shared_from_this();
+    const ScanOrder order{request_.reverse};
+    bounds.start = order.reverse ? request_.start : order.Later(request_.start, position.start);
+    ShardScan scan{
+        .bounds = bounds, .count_only = request_.count_only, .consistency = request_.consistency};
+    scan.end = {self, order.reverse ? &order.Later(request_.end, position.start) : &request_.end};
+    scan.page = std::make_shared<ShardPage>();
+    scan.owner = self;
+    RpcReply done = [self, index, page = scan.page](RpcResponse response) {
+      self->OnPage(index, std::move(response), *page);
+    };
+    Worker& worker = node_.WorkerOf(position.shard);
+    if (&worker == &home_) {
+      scan.cut = {self, &merge_.end()};
+      return ScanOnWorker(worker, position.shard, std::move(scan), std::move(done));
+    }
+    scan.cut = std::make_shared<const std::string>(merge_.end());
+    RpcReply post = [home = &home_.executor(), done = std::move(done)](RpcResponse response) {
+      home->Post([done, response = std::move(response)] { done(response); });
+    };
+    worker.executor().Post([&worker, shard = position.shard, scan = std::move(scan),
+                            post = std::move(post)]() mutable {
+      ScanOnWorker(worker, shard, std::move(scan), std::move(post));
+    });
+  }
+
+  static void ScanOnWorker(Worker& worker, ShardId shard, ShardScan&& scan, RpcReply&& reply) {
+    if (const auto host = worker.FindShard(shard)) {
+      return host->Scan(std::move(scan), std::move(reply));
+    }
+    RpcResponse absent;
+    absent.code = Errc::kStaleMap;
+    reply(std::move(absent));
+  }
+
+  void OnPage(std::size_t index, RpcResponse response, ShardPage& read) {
+    if (!reply_) return;
+    const bool served = response.code == Errc::kOk;
+    if (index == 0 && !served) return std::exchange(reply_, nullptr)(std::move(response));
+    if (!served) SOMETIMES(scan_shard_not_served);
+    ShardPage page = served ? std::move(read) : ShardPage{};
+    page.code = response.code;
+    page.leader = response.leader;
+    page.epoch = response.epoch;
+    merge_.Add(index, std::move(page));
+    if (index == 0) response_ = std::move(response);
+    DECREE_CHECK(pending_ > 0);
+    if (--pending_ == 0) RereadOrRespond();
+  }
+
+  void RereadOrRespond() {
+    if (const auto index = request_.count_only ? std::nullopt : merge_.NextToReread()) {
+      SOMETIMES(scan_rereads_a_shard);
+      pending_ = 1;
+      // Posted, as this runs inside a replica's reply.
+      return home_.executor().Post(
+          [self = shared_from_this(), index = *index] { self->Scan(index, self->Bounds()); });
+    }
+    response_.body = Encode(merge_.TakeResult());
+    std::exchange(reply_, nullptr)(std::move(response_));
+  }
+
+  NodeShared& node_;
+  Worker& home_;
+  const ScanShardsRequest request_;
+  ScanMerge merge_;
+  std::size_t pending_ = 0;
+  RpcResponse response_;  // of the first shard
+  RpcReply reply_;        // null once it has run
+};
+
+Result<ScanShardsRequest> ParseScanShards(const RpcRequest& request) {
+  Result<ScanShardsRequest> scan = Decode<ScanShardsRequest>(request.body);
+  if (!scan) return Error(Errc::kInvalidArgument, "malformed request body");
+  if (const Status limits = CheckLimits(*scan); !limits) return limits.error();
+  if (scan->shards.front().shard == request.shard) return scan;
+  return Error(Errc::kInvalidArgument,
+               "the first shard of a scan must be the requested shard " + ToString(request.shard));
+}
+
+}  // namespace
+
+void ScanShards(NodeShared& node, const RpcRequest& request, RpcReply reply) {
+  Result<ScanShardsRequest> scan = ParseScanShards(request);
+  if (scan) return std::make_shared<NodeScan>(node, *std::move(scan), std::move(reply))->Start();
+  RpcResponse refusal;
+  refusal.code = scan.error().code();
+  refusal.detail = scan.error().detail();
+  reply(std::move(refusal));
+}
+
+}  // namespace decree::node

@@ -1,0 +1,269 @@
+#include "server/node/worker/snapshot_server.h"
+
+#include <algorithm>
+
+#include "kv/base/frame.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+namespace {
+
+constexpr Duration kIdle = 60s;
+constexpr Duration kLongestWait = 1s;  // well below the time-out of a call
+constexpr std::uint32_t kMaxChunk = 4u << 20;
+constexpr std::size_t kMostLent = 8;  // at a time, of a worker: frozen files keep their disk full
+constexpr std::size_t kMostFencedFreezes = 64;  // in progress, of a worker
+
+RpcResponse Refuse(const Error& error) {
+  RpcResponse response;
+  response.code = error.code();
+  response.detail = error.detail();
+  return response;
+}
+
+std::string Checksummed(std::string_view bytes) {
+  std::uint64_t hash = Hash64(bytes);
+  std::string out;
+  out.reserve(sizeof hash + bytes.size());
+  for (std::size_t i = 0; i < sizeof hash; ++i, hash >>= 8) out.push_back(static_cast<char>(hash));
+  out.append(bytes);
+  return out;
+}
+
+RpcResponse Lent(std::uint64_t id, const store::SnapshotSource* source, NodeId node) {
+  FrozenShard frozen{id, {}};
+  for (std::size_t i = 0; source != nullptr && i < source->files().size(); ++i) {
+    const store::SnapshotFile& file = source->files()[i];
+    frozen.files.push_back({file.name, file.bytes, file.checksum});
+  }
+  return {.served_by = node, .body = Encode(frozen)};
+}
+
+// On one of the disk's threads.
+RpcResponse ReadChunk(const store::SnapshotSource& source, const SnapshotRead& read) {
+  const Result<std::string> bytes = source.Read(read.file, read.offset, read.size);
+  if (!bytes) return Refuse(bytes.error());
+  RpcResponse response;
+  response.body = Checksummed(*bytes);
+  return response;
+}
+
+// On one of the disk's threads.
+RpcResponse ReadAll(const store::SnapshotSource& source, SnapshotInfo info) {
+  for (const store::SnapshotFile& file : info.files) {
+    Result<std::string> bytes = source.Read(file.name, 0, file.bytes);
+    if (!bytes) return Refuse(bytes.error());
+    info.contents.push_back(*std::move(bytes));
+  }
+  RpcResponse response;
+  response.body = Encode(info);
+  return response;
+}
+
+}  // namespace
+
+void SnapshotServer::Open(ShardHost& host, const SnapshotOpen& open, HostEnv& env, RpcReply reply) {
+  host.ApplyWaiting();
+  if (host.facts().applied < open.at_least) {
+    return reply(Refuse(Error(Errc::kUnavailable, "the rows of this replica are behind")));
+  }
+  if (!open.here && env.config().snapshots_from_followers) {
+    if (const auto other = host.FindSource(open.reader, open.avoid)) {
+      return Refer(host, *other, open.reader, env, reply);
+    }
+  }
+  const consensus::Config& config = host.replica().config();
+  const consensus::Member* reader = config.Find(open.reader);
+  SnapshotInfo info;
+  info.at_least = host.facts().applied;
+  info.reader_votes = config.IsVoter(open.reader);
+  const bool same_node = reader != nullptr && reader->node == env.node();
+  host.OpenSnapshot(open.reader, [this, &env, key = host.key(), disk = &host.disk(), info,
+                                  same_node, chunks = open.chunks, reply = std::move(reply)](
+                                     Result<ShardHost::SnapshotFiles> files) mutable {
+    if (!files) return reply(Refuse(files.error()));
+    if (same_node) info.directory = (*files)->directory();
+    info.files = (*files)->files();
+    OnFrozen({key, disk, *std::move(files), {}}, std::move(info), chunks, env, std::move(reply));
+  });
+}
+
+void SnapshotServer::Refer(ShardHost& host, const FitSource& other, ReplicaId reader, HostEnv& env,
+                           const RpcReply& reply) {
+  SOMETIMES(snapshot_from_a_follower);
+  SnapshotInfo info;
+  info.instead = other.member;
+  info.at_least = other.slot;
+  Keep({host.key(), &host.disk(), host.PinLog(reader, other.slot), {}}, std::move(info), env,
+       reply);
+}
+
+void SnapshotServer::OnFrozen(OpenSnapshot snapshot, SnapshotInfo info, bool chunks, HostEnv& env,
+                              RpcReply reply) {
+  std::uint64_t bytes = 0;
+  for (const store::SnapshotFile& file : info.files) bytes += file.bytes;
+  const Lane lane = info.reader_votes ? Lane::kVoter : Lane::kUsual;
+  MoveGate& gate = env.move_gate(*snapshot.disk);
+  const bool small =
+      !chunks && info.directory.empty() && bytes <= env.config().inline_snapshot_bytes;
+  if (!small || !gate.Take(env.executor().Now(), bytes, lane, Duration::zero())) {
+    return Keep(std::move(snapshot), std::move(info), env, reply);
+  }
+  SOMETIMES(snapshot_went_with_the_answer);
+  store::Disk* disk = snapshot.disk;
+  disk->RunPaced(PriorityOf(lane), [source = std::move(snapshot.source), executor = &env.executor(),
+                                    info = std::move(info), reply = std::move(reply)]() mutable {
+    auto response = std::make_shared<RpcResponse>(ReadAll(*source, std::move(info)));
+    source.reset();
+    executor->Post([response, reply = std::move(reply)] { reply(std::move(*response)); });
+  });
+}
+
+void SnapshotServer::Keep(OpenSnapshot snapshot, SnapshotInfo info, HostEnv& env,
+                          const RpcReply& reply) {
+  info.id = Hold(std::move(snapshot), env.executor());
+  RpcResponse response;
+  response.body = Encode(info);
+  reply(std::move(response));
+}
+
+std::uint64_t SnapshotServer::Hold(OpenSnapshot snapshot, Executor& executor) {
+  snapshot.last_used = executor.Now();
+  open_[++last_id_] = std::move(snapshot);
+  WatchIdle(executor);
+  return last_id_;
+}
+
+void SnapshotServer::Close(std::uint64_t id) { open_.erase(id); }
+
+void SnapshotServer::WatchIdle(Executor& executor) {
+  if (watching_ || open_.empty()) return;
+  watching_ = true;
+  executor.RunAt(executor.Now() + kIdle / 2, [this, &executor] {
+    watching_ = false;
+    const Instant oldest = executor.Now() - kIdle;
+    std::erase_if(open_, [oldest](const auto& item) { return item.second.last_used < oldest; });
+    WatchIdle(executor);
+  });
+}
+
+void SnapshotServer::Read(const SnapshotRead& read, HostEnv& env, RpcReply reply) {
+  const auto open = open_.find(read.id);
+  if (open == open_.end() || !open->second.source) {
+    return reply(Refuse(Error(Errc::kNotFound, "the snapshot is gone")));
+  }
+  if (read.size > kMaxChunk) return reply(Refuse(Errc::kTooLarge));
+  Executor& executor = env.executor();
+  open->second.last_used = executor.Now();
+  const auto wait =
+      env.move_gate(*open->second.disk).Take(executor.Now(), read.size, read.lane, kLongestWait);
+  if (!wait) {
+    SOMETIMES(snapshot_source_is_busy);
+    return reply(Refuse(Error(Errc::kBusy, "the source disk is at its transfer rate limit")));
+  }
+  if (*wait == Duration::zero()) return ReadNow(read, executor, std::move(reply));
+  executor.RunAt(executor.Now() + *wait, [this, read, &executor, reply = std::move(reply)] {
+    ReadNow(read, executor, reply);
+  });
+}
+
+void SnapshotServer::ReadNow(const SnapshotRead& read, Executor& executor, RpcReply reply) {
+  const auto open = open_.find(read.id);
+  if (open == open_.end()) return reply(Refuse(Error(Errc::kNotFound, "the snapshot is gone")));
+  auto job = [source = open->second.source, read, &executor, reply = std::move(reply)] {
+    auto response = std::make_shared<RpcResponse>(ReadChunk(*source, read));
+    executor.Post([response, reply] { reply(std::move(*response)); });
+  };
+  open->second.disk->RunPaced(PriorityOf(read.lane), std::move(job));
+}
+
+// ---- for backups ----
+
+// An opening flushes the rows: it takes the turn of a chunk, so that openings without end do no
+// more than moves may. Behind a fence, which takes the right to write, transactions wait for the
+// openings of all shards: those are not throttled, and are limited for each replica.
+bool SnapshotServer::MayLend(ShardHost& host, HostEnv& env) {
+  const bool fenced = host.fenced();
+  const auto lent = static_cast<std::size_t>(std::ranges::count_if(open_, [&](const auto& item) {
+    return fenced ? item.second.key == host.key() : !item.second.fenced;
+  }));
+  if (fenced) return lent < kMostLent && lending_ < kMostFencedFreezes;
+  MoveGate& gate = env.move_gate(host.disk());
+  return lent + lending_ < kMostLent &&
+         gate.Take(env.executor().Now(), gate.ChunkBytes(Lane::kUsual), Lane::kUsual, kLongestWait);
+}
+
+void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env, RpcReply reply) {
+  const bool cuts = !open.cut.empty();
+  if (cuts && open.cut.front() != kNewCut) {
+    return OpenCut(host, open.cut.front(), env, std::move(reply));
+  }
+  host.ApplyWaiting();
+  if (host.facts().applied < open.at_least) {
+    return reply(
+        Refuse(Error(Errc::kBusy, "replica has applied slot " + ToString(host.facts().applied) +
+                                      " but the backup needs slot " + ToString(open.at_least) +
+                                      "; retry later")));
+  }
+  if (cuts && !host.fenced()) {
+    return reply(Refuse(Error(Errc::kUnavailable, "the backup's fence has expired")));
+  }
+  Executor& executor = env.executor();
+  if (!MayLend(host, env)) {
+    return reply(
+        Refuse(Error(Errc::kBusy, "too many backups and moves on this node; retry later")));
+  }
+  // A client does not notice that a node has started anew: the numbers of its former life mean
+  // nothing now.
+  if (last_id_ == 0) last_id_ = executor.RandomWord() >> 8;
+  if (cuts) {
+    const std::uint64_t id =
+        Hold({host.key(), &host.disk(), nullptr, {}, true, host.TakeCut(cut_memory_)}, executor);
+    return reply(Lent(id, nullptr, env.node()));
+  }
+  ++lending_;
+  host.OpenSnapshot(ReplicaId{},
+                    [this, &env, key = host.key(), disk = &host.disk(), fenced = host.fenced(),
+                     reply = std::move(reply)](const Result<ShardHost::SnapshotFiles>& files) {
+                      --lending_;
+                      if (!files) return reply(Refuse(files.error()));
+                      const auto id = Hold({key, disk, *files, {}, fenced}, env.executor());
+                      reply(Lent(id, files->get(), env.node()));
+                    });
+}
+
+// Not throttled, because a cut takes more memory the longer it waits.
+void SnapshotServer::OpenCut(ShardHost& host, std::uint64_t id, HostEnv& env, RpcReply reply) {
+  const RpcResponse gone = Refuse(Error(Errc::kNotFound, "the cut is gone"));
+  const auto open = open_.find(id);
+  if (open == open_.end() || !open->second.cut) return reply(gone);
+  open->second.last_used = env.executor().Now();
+  host.OpenCut(std::move(open->second.cut), [this, &env, id, gone, reply = std::move(reply)](
+                                                const Result<ShardHost::SnapshotFiles>& files) {
+    const auto opened = open_.find(id);
+    if (!files || opened == open_.end()) return reply(files ? gone : Refuse(files.error()));
+    opened->second.source = *files;
+    reply(Lent(id, files->get(), env.node()));
+  });
+}
+
+void SnapshotServer::ReadLent(const BackupRead& read, HostEnv& env, RpcReply reply) {
+  const auto open = open_.find(read.id);
+  if (open != open_.end() && read.file.empty()) {
+    open->second.last_used = env.executor().Now();
+    return reply({});
+  }
+  const std::uint32_t size =
+      open == open_.end() ? 0 : env.move_gate(*open->second.disk).ChunkBytes(Lane::kUsual);
+  Read({read.id, read.file, read.offset, size, Lane::kUsual}, env, std::move(reply));
+}
+
+void SnapshotServer::DropReplica(ReplicaKey key) {
+  std::erase_if(open_, [&](const auto& item) { return item.second.key == key; });
+}
+
+void SnapshotServer::DropDisk(const store::Disk& disk) {
+  std::erase_if(open_, [&](const auto& item) { return item.second.disk == &disk; });
+}
+
+}  // namespace decree::node

@@ -1,0 +1,592 @@
+#include "server/node/worker/worker.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "kv/api/bulk.h"
+#include "kv/api/limits.h"
+#include "kv/base/mark.h"
+#include "server/node/common/timed_reply.h"
+#include "server/node/worker/node_scan.h"
+#include "server/node/worker/node_shared.h"
+#include "server/node/worker/placement_machine.h"
+#include "server/node/worker/request_checks.h"
+
+namespace decree::node {
+namespace {
+
+// Wake-ups are rounded up to this, so that the heartbeats of all shards leave in one frame a peer.
+constexpr std::int64_t kWakeGridNs = 5'000'000;
+
+// Shards whose leader may be lost wake at most so fast on the average: 1,000 a second.
+constexpr Duration kWakeSpread = 1ms;
+// The first requests between two reports are timed, beyond those one of so many.
+constexpr std::uint64_t kAllTimed = 64;
+constexpr std::uint64_t kSampled = 16;
+
+// Per disk: one replica is read while the worker replays another. More would only delay the jobs of
+// those that are already open, which share the disk's threads.
+constexpr std::size_t kConcurrentLoads = 2;
+
+Duration TimeoutOf(const RpcRequest& request) {
+  constexpr std::uint64_t kMaxTimeoutMs = std::uint64_t{1} << 40;  // fits into a Duration
+  return milliseconds(std::min(request.timeout_ms, kMaxTimeoutMs));
+}
+
+// Whether the command is a batch that changes nothing, and whose answer need not be stored.
+bool NeedsNoLog(const CommandView& command) {
+  return command.kind == CommandKind::kBatch && command.session.client == 0 && !command.once &&
+         std::ranges::none_of(command.ops, Writes, &BatchOpView::kind);
+}
+
+RpcResponse Reject(Errc code, std::string detail = {}) {
+  RpcResponse response;
+  response.code = code;
+  response.detail = std::move(detail);
+  return response;
+}
+
+// Decodes a body and runs the handler, or refuses what does not decode.
+template <class Body, class Handler>
+void With(const RpcRequest& request, RpcReply& reply, Handler&& handler) {
+  Result<Body> body = Decode<Body>(request.body);
+  if (!body) return reply(Reject(Errc::kInvalidArgument, "malformed request body"));
+  handler(std::move(*body), std::move(reply));
+}
+
+// Answers the request if its check has failed.
+bool Passes(const Status& check, const RpcReply& reply) {
+  if (!check) reply(Reject(check.error().code(), check.error().detail()));
+  return static_cast<bool>(check);
+}
+
+// Calls that name frozen files by a number: those of peers and those of clients. False: another
+// one.
+bool ServeOpenFiles(const RpcRequest& request, RpcReply& reply, SnapshotServer& snapshots,
+                    SnapshotServer& backups, HostEnv& env) {
+  const auto close = [](SnapshotServer& server) {
+    return [&server](const auto& closed, const RpcReply& r) {
+      server.Close(closed.id);
+      r(RpcResponse{});
+    };
+  };
+  switch (request.method) {
+    case Method::kSnapshotRead:
+      With<SnapshotRead>(request, reply, [&](const SnapshotRead& read, RpcReply&& r) {
+        snapshots.Read(read, env, std::move(r));
+      });
+      return true;
+    case Method::kBackupRead:
+      With<BackupRead>(request, reply, [&](const BackupRead& read, RpcReply&& r) {
+        backups.ReadLent(read, env, std::move(r));
+      });
+      return true;
+    case Method::kSnapshotClose:
+      With<SnapshotClose>(request, reply, close(snapshots));
+      return true;
+    case Method::kBackupClose:
+      With<BackupClose>(request, reply, close(backups));
+      return true;
+    default:
+      return false;
+  }
+}
+
+// It copies what it needs of the config, because a disk's jobs can outlive the node.
+MachineFactory FactoryOf(ShardId shard, const NodeConfig& config) {
+  if (shard == kPlacementShard) return PlacementMachine::Open;
+  return [sessions = config.sessions, history = config.history, verify = config.verify_heads,
+          head_bytes = config.memory.head_cache_bytes](
+             store::Engine& engine,
+             const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
+    auto machine = store::KvMachine::OpenWith(sessions, engine, genesis, history);
+    if (!machine) return machine.error();
+    if (verify) (*machine)->VerifyHeads();
+    if (head_bytes) (*machine)->LimitHeads(*head_bytes);
+    return std::unique_ptr<store::StateMachine>(std::move(*machine));
+  };
+}
+
+}  // namespace
+
+// The node's own callers reach other nodes over the transport and this one by a post.
+class Worker::NodeCourier : public Courier {
+ public:
+  explicit NodeCourier(Worker& worker) : worker_(&worker) {}
+  // The Caller has a timer of its own for each attempt: calls that stay here need no second one.
+  void Call(NodeId to, RpcRequest request, RpcReply reply) override {
+    if (!to || to == worker_->node()) {
+      return worker_->CallHere(std::move(request), std::move(reply));
+    }
+    worker_->Call(to, Channel::kControl, std::move(request), std::move(reply));
+  }
+
+ private:
+  Worker* worker_;
+};
+
+Worker::Worker(NodeShared& node, Executor& executor, WorkerListener& listener)
+    : node_(&node),
+      executor_(&executor),
+      listener_(&listener),
+      slow_log_(node.config.slow_request, node.config.log),
+      admission_(*this, node.config),
+      coordinators_(*this, admission_),
+      log_batcher_(executor),
+      flush_scheduler_(node.config.memory),
+      courier_(std::make_unique<NodeCourier>(*this)),
+      caller_(std::make_unique<Caller>(executor, *courier_)) {}
+
+Worker::~Worker() { CloseAll(); }
+
+NodeId Worker::node() const { return node_->node(); }
+const NodeConfig& Worker::config() const { return node_->config; }
+KeptLog& Worker::kept_log() { return node_->kept_log; }
+FormatLevel Worker::format_level() const { return node_->format_level.load(); }
+MoveGate& Worker::move_gate(const store::Disk& disk) { return node_->move_gates.at(&disk); }
+std::shared_ptr<SpaceLedger> Worker::space_ledger(const store::Disk& disk) {
+  return node_->space_ledgers.at(&disk);
+}
+ReadDoor* Worker::read_door(ShardId shard) { return node_->read_doors.Find(shard); }
+std::uint64_t Worker::map_version() const {
+  return node_->map_version.load(std::memory_order_relaxed);
+}
+
+// ---- replicas ----
+
+void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
+                         std::shared_ptr<SpacePromise> room,
+                         std::shared_ptr<store::Staging> received,
+                         std::function<void(Status)> done) {
+  if (hosts_.count(key)) return done({});
+  Task load = [this, life = std::weak_ptr(life_), executor = executor_, disk = &disk, key, genesis,
+               factory = FactoryOf(key.shard, config()), room = std::move(room),
+               received = std::move(received), done = std::move(done)]() mutable {
+    if (life.expired()) return;  // the node is gone, and only its disks still end
+    auto rows = received ? ShardHost::Install(*disk, key, *received) : disk->OpenRows(key);
+    received.reset();
+    auto stored = std::make_shared<Result<ShardHost::Stored>>(
+        ShardHost::Load(*disk, key, genesis, factory, std::move(rows)));
+    executor->Post([this, life, disk, key, room, done, stored] {
+      if (life.expired()) return;
+      done(OnRowsOpened(*disk, key, room, std::move(*stored)));
+      loads_.at(disk).Finish();
+    });
+  };
+  ConcurrencyLimit& loads = loads_.try_emplace(&disk, kConcurrentLoads).first->second;
+  loads.Start([&disk, load = std::move(load)]() mutable { disk.RunInBackground(std::move(load)); });
+}
+
+Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key,
+                            const std::shared_ptr<SpacePromise>& room,
+                            Result<ShardHost::Stored> stored) {
+  if (closed_) return Error(Errc::kShuttingDown, "this node is stopping");
+  if (closed_disks_.contains(&disk)) {
+    return Error(Errc::kUnavailable, "disk " + disk.path() + " is out of service");
+  }
+  if (hosts_.count(key)) return {};
+  if (!stored) return stored.error();
+  auto host = ShardHost::Open(*this, disk, key, *std::move(stored));
+  if (!host) return host.error();
+  if (room) (*host)->TakeRoom(room);
+  hosts_[key] = *host;
+  (*host)->Start();
+  return {};
+}
+
+void Worker::CloseReplica(ReplicaKey key) {
+  const auto found = hosts_.find(key);
+  if (found == hosts_.end()) return;
+  snapshots_.DropReplica(key);
+  const std::shared_ptr<ShardHost> host = std::move(found->second);
+  hosts_.erase(found);
+  wakes_.erase({host->tick_at(), key});
+  host->Close();
+  HostChanged(*host);
+}
+
+void Worker::CloseAll() {
+  closed_ = true;
+  coordinators_.Close();
+  admission_.RefuseWaiting();
+  snapshots_.Clear();
+  backups_.Clear();
+  for (auto& [key, host] : hosts_) host->Close();
+  hosts_.clear();
+  wakes_.clear();
+}
+
+void Worker::CloseDisk(const store::Disk& disk) {
+  closed_disks_.insert(&disk);
+  backups_.DropDisk(disk);
+  std::vector<ReplicaKey> gone;
+  for (const auto& [key, host] : hosts_) {
+    if (&host->disk() == &disk) gone.push_back(key);
+  }
+  for (const ReplicaKey& key : gone) CloseReplica(key);
+}
+
+std::shared_ptr<ShardHost> Worker::Find(ReplicaKey key) const {
+  const auto found = hosts_.find(key);
+  return found == hosts_.end() || found->second->closed() ? nullptr : found->second;
+}
+
+std::shared_ptr<ShardHost> Worker::FindShard(ShardId shard) const {
+  std::shared_ptr<ShardHost> best;
+  for (auto it = hosts_.lower_bound({shard, ReplicaId{}});
+       it != hosts_.end() && it->first.shard == shard; ++it) {
+    if (it->second->closed()) continue;
+    // Of two replicas (a move between disks) the leader; else the older, which is the voter.
+    if (!best || it->second->replica().role() == consensus::Role::kLeader) best = it->second;
+  }
+  return best;
+}
+
+void Worker::ForEach(const std::function<void(ShardHost&)>& visit) const {
+  for (const auto& [key, host] : hosts_) {
+    if (!host->closed()) visit(*host);
+  }
+}
+
+void Worker::NoteChanged(ShardHost& host) {
+  if (!host.SetChanged(true)) changed_.push_back(host.key());
+}
+
+std::vector<ReplicaKey> Worker::TakeChanged() {
+  for (const ReplicaKey& key : changed_) {
+    const auto found = hosts_.find(key);
+    if (found != hosts_.end()) found->second->SetChanged(false);
+  }
+  return std::exchange(changed_, {});
+}
+
+// ---- consensus traffic ----
+
+void Worker::Deliver(std::vector<consensus::Envelope> envelopes) {
+  executor_->Post([this, batch = std::move(envelopes)]() mutable { Receive(std::move(batch)); });
+}
+
+void Worker::Receive(std::vector<consensus::Envelope>&& envelopes) {
+  for (consensus::Envelope& envelope : envelopes) {
+    // Messages never create replicas: one for an unknown or removed id is dropped.
+    const auto host = Find({envelope.shard, envelope.to.id});
+    if (!host) SOMETIMES(message_for_an_unknown_replica);
+    if (!host || !space_gate().AdmitReplication(*host, envelope.message)) continue;
+    host->Receive(std::move(envelope));
+  }
+}
+
+void Worker::Send(consensus::Envelope envelope) {
+  outbox_.push_back(std::move(envelope));
+  if (flush_posted_) return;
+  flush_posted_ = true;
+  executor_->PostLast([this] { FlushOutbox(); });
+}
+
+void Worker::FlushOutbox() {
+  flush_posted_ = false;
+  std::vector<consensus::Envelope> remote = std::exchange(outbox_, {});
+  if (closed_) return;
+  outbox_.reserve(remote.size());
+  const auto stays = [here = node()](const auto& envelope) { return envelope.to.node == here; };
+  std::vector<consensus::Envelope> local;
+  std::ranges::copy_if(remote, std::back_inserter(local), stays);
+  std::erase_if(remote, stays);
+  if (!remote.empty()) node_->transport->Send(std::move(remote));
+  if (!local.empty()) Deliver(std::move(local));  // the same shard, so the same worker
+}
+
+// ---- timers ----
+
+// An earlier appointment stays, and finds nothing to do: a busy shard puts its own off with every
+// message. One that falls asleep has none.
+void Worker::Wake(ShardHost& host, Instant when) {
+  NoteChanged(host);  // a host calls this after every event
+  if (when != kNever) when.ns += kWakeGridNs - 1 - (when.ns + kWakeGridNs - 1) % kWakeGridNs;
+  Instant& tick_at = host.tick_at();
+  if (tick_at == when || (tick_at < when && when != kNever)) return;
+  wakes_.erase({std::exchange(tick_at, when), host.key()});
+  if (when == kNever) return;
+  wakes_.emplace(when, host.key());
+  ArmTimer(when);
+}
+
+void Worker::ArmTimer(Instant when) {
+  if (when >= timer_) return;
+  timer_ = when;
+  executor_->RunAt(when, [this, when] {
+    if (timer_ == when) timer_ = kNever;
+    OnTimer();
+  });
+}
+
+void Worker::OnTimer() {
+  const Instant now = executor_->Now();
+  std::vector<ReplicaKey> due;
+  while (!wakes_.empty() && wakes_.begin()->first <= now) {
+    due.push_back(wakes_.begin()->second);
+    hosts_.at(due.back())->tick_at() = kNever;
+    wakes_.erase(wakes_.begin());
+  }
+  // Each once a turn: one that asks for a moment already past must not starve the others.
+  for (const ReplicaKey& key : due) {
+    if (const auto host = Find(key)) host->Tick();
+  }
+  if (!wakes_.empty()) ArmTimer(wakes_.begin()->first);
+}
+
+// All at once, their elections would keep each other from being held in time.
+void Worker::WakeSleepersOf(NodeId leader) {
+  std::vector<ReplicaKey> sleepers;
+  for (const auto& [key, host] : hosts_) {
+    const auto known = host->replica().leader();
+    const bool sleeps = !host->closed() && host->replica().asleep();
+    if (sleeps && known && known->node == leader && waking_.insert(key).second) {
+      sleepers.push_back(key);
+    }
+  }
+  const Duration spread =
+      config().consensus.election_max + kWakeSpread * static_cast<std::int64_t>(sleepers.size());
+  for (const ReplicaKey& key : sleepers) {
+    SOMETIMES(sleeper_woken_for_a_lost_node);
+    const auto word = executor_->RandomWord() % static_cast<std::uint64_t>(spread.count());
+    executor_->RunAt(executor_->Now() + Duration(static_cast<std::int64_t>(word)), [this, key] {
+      waking_.erase(key);
+      if (const auto host = Find(key)) host->WakeUp();
+    });
+  }
+}
+
+// ---- calls ----
+
+void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) {
+  if (closed_) {
+    executor_->Post(
+        [reply = std::move(reply)] { reply(Reject(Errc::kUnavailable, "this node is stopping")); });
+    return;
+  }
+  if (to && to != node()) {
+    node_->transport->Call(*executor_, to, channel, std::move(request), std::move(reply));
+    return;
+  }
+  // The transport answers in time in any case, and so does this node to itself.
+  const auto timeout = milliseconds(request.timeout_ms);
+  CallHere(std::move(request), TimedReply(*executor_, timeout, std::move(reply)));
+}
+
+void Worker::CallShard(ShardId shard, Method method, std::string body, Duration timeout,
+                       std::function<void(Result<CommandResult>)> done) {
+  caller_->Start(ShardCall(shard, method, std::move(body), timeout),
+                 [done = std::move(done)](OperationResult&& result) {
+                   if (result.code == Errc::kOk) return done(std::move(result.command));
+                   done(Error(result.code, std::move(result.detail)));
+                 });
+}
+
+void Worker::CallHere(RpcRequest request, RpcReply reply) {
+  RpcReply here = [executor = executor_, reply = std::move(reply)](RpcResponse response) mutable {
+    executor->Post([reply = std::move(reply), response = std::move(response)]() mutable {
+      reply(std::move(response));
+    });
+  };
+  node_->WorkerOf(request.shard).Dispatch(node(), std::move(request), std::move(here));
+}
+
+void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
+  if (listener_->Handles(request.method)) {
+    return listener_->OnRequest(from, std::move(request), std::move(reply));
+  }
+  executor_->Post([this, arrived = executor_->Now(), request = std::move(request),
+                   reply = std::move(reply)]() mutable {
+    const bool timed = CountRequest(request.method, arrived);
+    if (request.method == Method::kWrite) {
+      return HandleWrite(std::move(request), {std::move(reply), arrived, timed});
+    }
+    if (timed) TimeRead(arrived, reply);
+    Handle(std::move(request), std::move(reply));
+  });
+}
+
+// True: the request is sampled for the latency histograms.
+bool Worker::CountRequest(Method method, Instant arrived) {
+  const bool reads = method == Method::kRead || method == Method::kReadMany ||
+                     method == Method::kScan || method == Method::kScanShards ||
+                     method == Method::kReadBatch;
+  if (!reads && method != Method::kWrite) return false;
+  purge_budget_.OnClientRequest(arrived);
+  SampleDelay(arrived);
+  const bool scans = method == Method::kScan || method == Method::kScanShards;  // as bulk work does
+  if (reads && !scans) node_->foreground.Note(arrived);
+  std::uint64_t& asked = reads ? times_.reads_asked : times_.writes_asked;
+  return ++asked <= kAllTimed || asked % kSampled == 0;
+}
+
+// A timer is late by as much as a request would have waited for this thread.
+void Worker::SampleDelay(Instant now) {
+  constexpr Duration kInterval = 20ms;
+  if (std::exchange(sampling_delay_, true)) return;
+  executor_->RunAt(now + kInterval, [this, due = now + kInterval] {
+    sampling_delay_ = false;
+    const Duration delay = executor_->Now() - due;
+    times_.worker_delays.Record(delay);
+    if (closed_) return;
+    for (store::Disk* disk : node_->disks) disk->OnWorkerDelay(delay);
+  });
+}
+
+void Worker::OnForegroundWrite(Instant now) {
+  node_->foreground.Note(now);
+  purge_budget_.OnClientRequest(now);
+}
+
+void Worker::ReportOtherClients(RpcReply& reply) {
+  reply = [this, inner = std::move(reply)](RpcResponse response) {
+    const bool active = response.code == Errc::kOk && node_->foreground.IsRecent(executor_->Now());
+    if (active) response.detail = kOtherClientsActive;
+    inner(std::move(response));
+  };
+}
+
+// Refusals are not counted: they are quick, whatever the load.
+void Worker::TimeRead(Instant arrived, RpcReply& reply) {
+  reply = [this, arrived, inner = std::move(reply)](RpcResponse response) {
+    const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
+    if (served) times_.reads.Record(executor_->Now() - arrived);
+    inner(std::move(response));
+  };
+}
+
+// Null: this node has no replica of the shard, and the request was answered.
+std::shared_ptr<ShardHost> Worker::HostFor(ShardId shard, const RpcReply& reply) {
+  auto host = FindShard(shard);
+  if (host) {
+    NoteChanged(*host);
+    return host;
+  }
+  SOMETIMES(request_for_an_absent_replica);
+  RpcResponse response = Reject(Errc::kStaleMap, "this node has no replica of the shard");
+  response.map_version = map_version();
+  reply(std::move(response));
+  return nullptr;
+}
+
+void Worker::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
+  const auto host = HostFor(request.shard, reply.callback);
+  if (!host) return;
+  Result<EncodedCommand> command = EncodedCommand::Parse(std::move(request.body));
+  if (!command) return reply.Send(Reject(Errc::kInvalidArgument, "malformed request body"));
+  const CommandView& view = **command;
+  const Status check = CheckRequest(view, request.shard, caller_->map().get(), format_level());
+  if (!Passes(check, reply.callback)) return;
+  const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
+  const Duration timeout = TimeoutOf(request);
+  if (NeedsNoLog(view)) {
+    txn::ReadBatch read{.ops = Decode<Command>(command->bytes())->ops};
+    return host->ReadBatch(std::move(read), std::move(reply.callback), timeout);
+  }
+  reply.timeout = timeout;
+  if (IsBulk(view)) ReportOtherClients(reply.callback);
+  PendingWrite write{*std::move(command), std::move(reply)};
+  if (crosses_shards) return coordinators_.Start(*host, timeout, std::move(write));
+  admission_.Write(*host, timeout, std::move(write));
+}
+
+void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
+  if (request.method == Method::kReplicaStatus) return HandleStatus(request, reply);
+  if (request.method == Method::kCompact) return HandleCompact(request, reply);
+  if (ServeOpenFiles(request, reply, snapshots_, backups_, *this)) return;
+  const auto host = HostFor(request.shard, reply);
+  if (!host) return;
+  switch (request.method) {
+    case Method::kRead:
+      return With<ReadRequest>(request, reply, [&](ReadRequest&& read, RpcReply&& r) {
+        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
+        host->Read(std::move(read), std::move(r), TimeoutOf(request));
+      });
+    case Method::kReadMany:
+      return With<ReadManyRequest>(request, reply, [&](ReadManyRequest&& read, RpcReply&& r) {
+        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
+        host->ReadMany(std::move(read), std::move(r), TimeoutOf(request));
+      });
+    case Method::kReadBatch:
+      return With<txn::ReadBatch>(request, reply, [&](txn::ReadBatch&& read, RpcReply&& r) {
+        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
+        host->ReadBatch(std::move(read), std::move(r), TimeoutOf(request));
+      });
+    case Method::kScan:
+      return With<ScanRequest>(request, reply, [&](ScanRequest&& scan, RpcReply&& r) {
+        if (!Passes(CheckLimits(scan), r)) return;
+        host->Scan(std::move(scan), std::move(r));
+      });
+    case Method::kScanShards:
+      return ScanShards(*node_, request, std::move(reply));
+    case Method::kWatch:
+      return With<WatchRequest>(request, reply, [&](WatchRequest&& watch, RpcReply&& r) {
+        if (!Passes(CheckLimits(watch), r)) return;
+        host->Watch(std::move(watch), std::move(r));
+      });
+    case Method::kBackupSlot:
+      return host->ReadSlot(std::move(reply));
+    case Method::kBackupOpen:
+      return With<BackupOpen>(request, reply, [&](BackupOpen&& open, RpcReply&& r) {
+        if (request.shard == kPlacementShard) return r(Reject(Errc::kInvalidArgument));
+        backups_.Lend(*host, open, *this, std::move(r));
+      });
+    case Method::kChangeMembers:
+      return With<ChangeMembers>(request, reply, [&](ChangeMembers&& change, RpcReply&& r) {
+        host->Change(std::move(change), std::move(r));
+      });
+    case Method::kSnapshotOpen:
+      return With<SnapshotOpen>(request, reply, [&](SnapshotOpen&& open, RpcReply&& r) {
+        const auto source = Find(open.key);
+        if (!source) return r(Reject(Errc::kNotFound, "no such replica on this node"));
+        snapshots_.Open(*source, open, *this, std::move(r));
+      });
+    default:
+      reply(Reject(Errc::kInvalidArgument,
+                   "unknown method " + std::to_string(static_cast<unsigned>(request.method))));
+  }
+}
+
+void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {
+  Result<StatusRequest> status = Decode<StatusRequest>(request.body);
+  if (!status) return reply(Reject(Errc::kInvalidArgument, "malformed request body"));
+  const auto host = status->key.replica ? Find(status->key) : FindShard(status->key.shard);
+  rebalance::ReplicaStatus answer;
+  // Whoever asks for one replica has plans for the shard, and waits for word of a leader.
+  if (host && status->key.replica) host->WakeUp();
+  if (host && status->pace) host->SetFetchPace(*status->pace);
+  if (host) answer = host->Describe();
+  listener_->OnStatusRequest(status->key, std::move(answer), reply);
+}
+
+void Worker::HandleCompact(const RpcRequest& request, RpcReply& reply) {
+  With<CompactRequest>(request, reply, [this](const CompactRequest& compact, const RpcReply& r) {
+    const auto host = Find(compact.key);
+    if (!host) return r(Reject(Errc::kStaleMap, "no such replica on this node"));
+    RpcResponse response;
+    response.body = Encode(host->Compact(compact.id));
+    r(std::move(response));
+  });
+}
+
+// ---- what hosts tell ----
+
+void Worker::HostChanged(ShardHost& host) {
+  NoteChanged(host);
+  if (host.key().shard == kPlacementShard) listener_->OnPlacementChanged();
+}
+
+void Worker::ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) {
+  NoteChanged(host);
+  listener_->OnSnapshotReceived(host.disk(), host.key(), std::move(rows));
+}
+
+void Worker::HostFailed(ShardHost& host, const Error& error) {
+  NoteChanged(host);
+  listener_->OnReplicaFailed(host.disk(), host.key(), error);
+}
+
+}  // namespace decree::node

@@ -1,0 +1,35 @@
+// Receives the requests and events that a Worker cannot handle alone because they concern the whole
+// node. The control plane calls workers directly; workers reach it only through this interface.
+#pragma once
+
+#include <memory>
+
+#include "kv/api/rpc.h"
+#include "kv/engine/disk.h"
+#include "server/node/common/node_rpc.h"
+
+namespace decree::node {
+
+// All workers share one listener. Unless noted, a method may be called from any thread and must not
+// call back into the worker before it returns: the replica that caused the event is still running.
+class WorkerListener {
+ public:
+  virtual ~WorkerListener() = default;
+
+  // True for methods that address the node rather than a replica. These go to OnRequest.
+  virtual bool Handles(Method method) const = 0;
+  virtual void OnRequest(NodeId from, RpcRequest request, RpcReply reply) = 0;
+  // A worker knows only its open replicas. The listener completes `status` and sends the reply.
+  virtual void OnStatusRequest(ReplicaKey key, rebalance::ReplicaStatus status, RpcReply reply) = 0;
+
+  // A local replica of the placement group closed, or changed its leadership, epoch or applied
+  // state. Called on kControlWorker only; the listener may use that worker before it returns.
+  virtual void OnPlacementChanged() = 0;
+  // The replica has closed and must be reopened with `snapshot` in place of its data.
+  virtual void OnSnapshotReceived(store::Disk& disk, ReplicaKey key,
+                                  std::shared_ptr<store::Staging> snapshot) = 0;
+  // The replica has stopped on a storage error. kBusy is temporary; any other error fails the disk.
+  virtual void OnReplicaFailed(store::Disk& disk, ReplicaKey key, const Error& error) = 0;
+};
+
+}  // namespace decree::node

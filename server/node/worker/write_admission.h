@@ -1,0 +1,43 @@
+// Decides whether and when a client's write reaches its shard: sheds load, bounds the bytes being
+// replicated (WriteGate) and checks for disk space (SpaceGate). One worker's.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+
+#include "server/node/common/node_config.h"
+#include "server/node/replica/write/pending_write.h"
+#include "server/node/worker/space_gate.h"
+#include "server/node/worker/write_gate.h"
+
+namespace decree::node {
+
+class WriteAdmission final : private WriteObserver {
+ public:
+  WriteAdmission(Worker& worker, const NodeConfig& config);
+  WriteAdmission(const WriteAdmission&) = delete;
+  WriteAdmission& operator=(const WriteAdmission&) = delete;
+
+  // Passes the write to the host, now or later, or answers it. `timeout` is the caller's.
+  void Write(ShardHost& host, Duration timeout, PendingWrite&& write);
+  void RefuseWaiting() { gate_.TurnAllAway(); }
+  SpaceGate& space_gate() { return space_gate_; }
+
+ private:
+  void WaitForGate(Duration timeout, PendingWrite&& write);
+  void OnWriteEnded(const WriteReply& reply, Errc code) override;
+  bool OnLockWait(WriteReply& reply) override;
+  void Leave(const WriteReply& reply);
+
+  Worker& worker_;
+  WriteGate gate_;
+  SpaceGate space_gate_;
+  // A write that has waited for a lock says nothing about load, and counts in neither of these.
+  std::size_t in_progress_ = 0;
+  Duration last_latency_{};  // of a successful write
+  const std::size_t max_lock_waiter_bytes_;
+  std::size_t lock_waiter_bytes_ = 0;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace decree::node

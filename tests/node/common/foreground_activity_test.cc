@@ -1,0 +1,33 @@
+// What whole nodes tell a bulk writer about other clients.
+#include "server/node/common/foreground_activity.h"
+
+#include "kv/api/bulk.h"
+#include "tests/node/node_world.h"
+
+namespace decree::node {
+namespace {
+
+TEST(ForegroundActivityTest, OnlyBulkWritesLearnOfOthersAndOnlyOfRecentForegroundRequests) {
+  NodeWorld world;
+  WorldNode& node = world.Add("a:1");
+  node.config.shards = 1;
+  node.Start();
+  ASSERT_TRUE(world.RunUntilReady());
+  const auto told = [&](std::uint64_t version = kBulkVersion) {
+    const Command put{.key = "k", .condition = {.version = version}};
+    const RpcResponse response = world.Ask(node, Method::kWrite, ShardId{0}, Encode(put));
+    EXPECT_EQ(response.code, Errc::kOk);
+    return response.detail == kOtherClientsActive;
+  };
+  ASSERT_EQ(world.Put(node, "k", "v").code, Errc::kOk);
+  EXPECT_TRUE(told());
+  EXPECT_FALSE(told(0)) << "an ordinary write";
+  world.clock().RunFor(ForegroundActivity::kMemory);
+  EXPECT_FALSE(told());
+  EXPECT_FALSE(told()) << "bulk writes do not count";
+  ASSERT_EQ(world.Get(node, "k").code, Errc::kOk);
+  EXPECT_TRUE(told());
+}
+
+}  // namespace
+}  // namespace decree::node
