@@ -14,7 +14,8 @@ namespace decree::bench {
 
 class FloorStore {
  public:
-  // Writes the keys of large_rows/load.lua unless the last one exists, and reads all into the cache.
+  // Writes the keys of large_rows/load.lua unless the last one exists, and reads all into the
+  // cache.
   FloorStore(const std::string& directory, std::uint64_t keys, std::size_t value_bytes);
   ~FloorStore();
   FloorStore(const FloorStore&) = delete;

@@ -1,6 +1,7 @@
 // The baseline of large.py's row "floor": the least work that keeps three durable RocksDB replicas
-// behind HTTP. One thread leads forever, and two follow over loopback. A put reads the old row, as a
-// versioned write must. There are no shards, elections, sessions or recovery: this is not a store.
+// behind HTTP. One thread leads forever, and two follow over loopback. A put reads the old row, as
+// a versioned write must. There are no shards, elections, sessions or recovery: this is not a
+// store.
 //
 //   decree-bench-floor DIRECTORY PORT KEYS VALUE_BYTES
 #include <rocksdb/write_batch.h>
@@ -43,8 +44,8 @@ void ReceiveAll(int socket, void* into, std::size_t bytes) {
 }
 
 int Listen(int port) {
-  const sockaddr_in address{AF_INET, htons(static_cast<std::uint16_t>(port)),
-                            {htonl(INADDR_LOOPBACK)}};
+  const sockaddr_in address{
+      AF_INET, htons(static_cast<std::uint16_t>(port)), {htonl(INADDR_LOOPBACK)}};
   const int listener = socket(AF_INET, SOCK_STREAM, 0);
   if (listener < 0) Abort("failed to create a socket");
   const int on = 1;  // accepted sockets inherit TCP_NODELAY

@@ -3,7 +3,7 @@
 #pragma once
 
 // clang-format off
-#define DECREE_BUG_LIST(BUG) \
+#define DECREE_BUG_LIST(BUG)                                                                      \
   BUG(REPLY_BEFORE_FSYNC, "consensus", "consensus/durability.cc",                                 \
       "a reply leaves before what it reveals is durable (P7)")                                    \
   BUG(PROMISE_NOT_PERSISTED, "consensus", "consensus/durability.cc",                              \
@@ -52,15 +52,15 @@
       "a read counts answers to rounds that began before it")                                     \
   BUG(READ_BEFORE_BARRIER, "reads", "consensus/reads.cc",                                         \
       "a new leader reads before its own barrier is chosen")                                      \
-  BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/read/read_queue.cc",                  \
+  BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/read/read_queue.cc",             \
       "a removed replica answers reads of clients with a stale map")                              \
   BUG(COUNT_KEEPS_LAST_PAGE, "reads", "kv/routing/key_scan.cc",                                   \
       "a count forgets the earlier pages")                                                        \
   BUG(REVERSE_SCAN_IGNORES_AFTER, "reads", "kv/routing/key_scan.cc",                              \
       "a reverse scan with an end starts there again on every page")                              \
-  BUG(INTERRUPTED_READ_IS_ABSENT, "reads", "server/node/replica/read/read_executor.cc",                \
+  BUG(INTERRUPTED_READ_IS_ABSENT, "reads", "server/node/replica/read/read_executor.cc",           \
       "a read that a move or a snapshot install interrupts finds no key (S1)")                    \
-  BUG(SCAN_SKIPS_DROPPED_ROWS, "reads", "server/node/worker/scan_merge.cc",                         \
+  BUG(SCAN_SKIPS_DROPPED_ROWS, "reads", "server/node/worker/scan_merge.cc",                       \
       "a shard's page continues after the rows that the merge dropped")                           \
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \
       "a leader that hands over keeps its lease")                                                 \
@@ -74,13 +74,13 @@
       "a grantor promises to others while its grant lasts")                                       \
   BUG(LEASE_FROM_ANSWER, "lease", "consensus/lease.cc",                                           \
       "a lease is counted from the answer that grants it, not from the question")                 \
-  BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/common/read_door.cc",                           \
+  BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/common/read_door.cc",                            \
       "who reads past the worker goes on when the lease was given up")                            \
   BUG(LOCK_VALID_FROM_ANSWER, "lease", "kv/routing/lock_lease.cc",                                \
       "a lock's validity is counted from the answer to a renewal, not from the request")          \
   BUG(FAILED_SYNC_IGNORED, "log", "server/node/replica/shard_host.cc",                            \
       "a replica goes on after a failed fsync as if it had succeeded (P8)")                       \
-  BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/replica/storage/log_truncator.cc",                         \
+  BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/replica/storage/log_truncator.cc",                 \
       "the log is trimmed above the durable rows (P10)")                                          \
   BUG(TRIM_ONE_TOO_MANY, "log", "kv/wal/log_merge.cc",                                            \
       "a trim of the log takes the slot above with it")                                           \
@@ -100,17 +100,17 @@
       "a retry is told that its own first try failed its condition")                              \
   BUG(EXPIRED_SESSION_EXECUTES, "session", "kv/state/kv_apply.cc",                                \
       "a command of an expired session runs")                                                     \
-  BUG(CAS_AT_PROPOSE, "session", "server/node/replica/write/write_pipeline.cc",                         \
+  BUG(CAS_AT_PROPOSE, "session", "server/node/replica/write/write_pipeline.cc",                   \
       "a condition is decided when it is proposed, not when it is applied")                       \
   BUG(DELETE_FORGETS_VERSION, "session", "kv/state/kv_apply.cc",                                  \
       "a key that was deleted begins again at its first version")                                 \
-  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/write/write_pipeline.cc",                \
+  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/write/write_pipeline.cc",          \
       "a write that may be chosen later is answered as not done")                                 \
   BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller_sessions.cc",                       \
       "a write that may have run goes again under another session when its own is lost")          \
   BUG(IDEMPOTENCY_KEY_FORGOTTEN, "session", "kv/state/idempotency.cc",                            \
       "a write that is sent again under its idempotency key runs again")                          \
-  BUG(FULL_DISK_REFUSES_REPEAT, "session", "server/node/worker/space_gate.cc",                           \
+  BUG(FULL_DISK_REFUSES_REPEAT, "session", "server/node/worker/space_gate.cc",                    \
       "a write that was applied is refused for space when its idempotency key is repeated")       \
   BUG(ROW_TAKEN_FOR_FRESH, "session", "kv/state/kv_apply.cc",                                     \
       "a row is written as if its key had none: deleted soon, the old one comes back")            \
@@ -185,7 +185,7 @@
       "a slot that was applied with a wrong value leaves the apply hash right")                   \
   BUG(SENDER_TRUSTED, "move", "rebalance/move/move.cc",                                           \
       "a target that equals its sender passes although most voters differ")                       \
-  BUG(HASH_BEGUN_AT_LEVEL_2, "placement", "server/node/replica/write/write_pipeline.cc",                \
+  BUG(HASH_BEGUN_AT_LEVEL_2, "placement", "server/node/replica/write/write_pipeline.cc",          \
       "a leader begins the apply hash before the format level allows it (F2)")                    \
   BUG(SOURCE_DESTROYED_EARLY, "move", "rebalance/move/move.cc",                                   \
       "the old replica is destroyed before EpochStart is chosen (step 10)")                       \
@@ -200,7 +200,7 @@
       "a node joins although it does not support the format level (F3)")                          \
   BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/placement/format_upgrader.cc",       \
       "the format level rises although a node did not respond (F3)")                              \
-  BUG(HINTS_SENT_AT_LEVEL_1, "placement", "server/node/replica/write/write_pipeline.cc",                \
+  BUG(HINTS_SENT_AT_LEVEL_1, "placement", "server/node/replica/write/write_pipeline.cc",          \
       "a leader sends hints before the format level allows them (F2)")                            \
   BUG(STAMP_NOT_SAVED, "placement", "server/node/control/restore_guard.cc",                       \
       "peers hear of a disk's stamp that is not durable")                                         \

@@ -66,9 +66,12 @@ void RowBuffer::Keep(RowWrite&& write) const {
 }
 
 Status RowBuffer::HandOn() const {
-  if (bytes_ == 0) return {};
-  const std::lock_guard lock(mutex_);
   RowBatch batch;
+  if (deferred_) deferred_(batch);
+  if (bytes_ == 0 && batch.empty()) return {};
+  const std::lock_guard lock(mutex_);
+  for (RowWrite& row : batch) Keep(std::move(row));
+  batch.clear();
   batch.reserve(rows_.size());
   for (auto& [key, row] : rows_) batch.push_back({key, std::move(row.value), row.fresh});
   constexpr std::size_t kKeptRoom = 256;  // rows

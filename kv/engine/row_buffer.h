@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -26,6 +27,9 @@ class RowBuffer : public Engine {
   RowBuffer(std::unique_ptr<Engine> engine, std::uint64_t limit);
   void SetLimit(std::uint64_t limit) { limit_ = limit; }  // from the writer's thread
   ~RowBuffer() override;
+  // `source` adds rows that belong to the last Write, whenever the buffer hands on. Until then, Get
+  // returns their earlier values.
+  void DeferRows(std::function<void(RowBatch&)> source) { deferred_ = std::move(source); }
 
   // Of the rows as they are now. From the writer's thread.
   std::shared_ptr<RowCut> TakeCut(RowCutOptions options);
@@ -60,6 +64,7 @@ class RowBuffer : public Engine {
 
   const std::unique_ptr<Engine> engine_;
   std::uint64_t limit_;
+  std::function<void(RowBatch&)> deferred_;
   std::vector<std::weak_ptr<RowCut>> cuts_;
   // Of rows_, which other threads look into. Held until what was handed on can be read there.
   mutable std::mutex mutex_;

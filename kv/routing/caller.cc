@@ -115,16 +115,12 @@ void Caller::Impl::Wire() {
                                            const auto self = weak.lock();
                                            if (self) self->OnMap(std::move(newer));
                                          });
-  alarms = std::make_shared<Alarms>(executor, [weak](std::uint64_t id) {
-    if (const auto self = weak.lock()) self->OnAlarm(id);
-  });
 }
 
 // Answers what is pending. A callback may call into the Caller once more: it finds it closed.
 void Caller::Impl::Close() {
   const auto self = shared_from_this();
   closed = true;
-  alarms->Stop();
   while (!ops.empty()) {
     CallerOp& op = ops.begin()->second;
     Fail(op, Error(Errc::kCancelled, "the client is closing"));
@@ -136,7 +132,7 @@ Instant Caller::Impl::DeadlineOf(const CallerOp& op) const {
   return executor.Now() + std::min(op.operation.timeout, kLongestTimeout);
 }
 
-std::uint64_t Caller::Impl::Start(Operation operation, OperationCallback done, bool bulk) {
+std::uint64_t Caller::Impl::Start(Operation&& operation, OperationCallback done, bool bulk) {
   const std::uint64_t id = ++last_id;
   CallerOp& op = ops[id];
   op.id = id;
@@ -175,7 +171,7 @@ std::uint64_t Caller::Impl::Start(Operation operation, OperationCallback done, b
 void Caller::Impl::Refuse(CallerOp& op, Errc code, std::string detail) {
   op.phase = CallerPhase::kRefused;
   op.last = Error(code, std::move(detail));
-  alarms->Clear(op.id);
+  op.alarm.Cancel();
   executor.Post([weak = weak_from_this(), id = op.id] {
     const auto self = weak.lock();
     CallerOp* refused = self ? self->Find(id) : nullptr;
@@ -255,7 +251,6 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   if (op.located) result.shard = pool.shard;
   result.attempts = op.attempt;
   result.redirects = op.redirects;
-  alarms->Clear(op.id);
   Dequeue(op);
   const bool bulk = op.bulk;
   if (op.phase == CallerPhase::kPaced) paced.erase(op.id);
@@ -283,10 +278,12 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
 }
 
 void Caller::Impl::SetAlarm(CallerOp& op, Instant when) {
-  alarms->Set(op.id, std::min(when, op.deadline));
+  if (op.phase != CallerPhase::kPaced) when = std::min(when, op.deadline);
+  op.alarm.Set(executor, when, [this, id = op.id] { OnAlarm(id); });
 }
 
 void Caller::Impl::OnAlarm(std::uint64_t id) {
+  const auto self = shared_from_this();
   CallerOp* op = Find(id);
   if (op == nullptr) return;
   if (op->phase == CallerPhase::kPaced) return StartPaced();

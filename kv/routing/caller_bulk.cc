@@ -17,7 +17,7 @@ void Caller::Impl::StartPaced() {
     DECREE_CHECK(op.phase == CallerPhase::kPaced);
     const Instant now = executor.Now();
     const Instant start = pacer.NextStart();
-    if (now < start) return alarms->Set(op.id, start);
+    if (now < start) return SetAlarm(op, start);
     paced.erase(paced.begin());
     op.phase = CallerPhase::kNeedsMap;
     op.deadline = DeadlineOf(op);

@@ -43,7 +43,7 @@ void CallerDelete::Report(OperationResult& result) const {
 
 void Caller::Impl::StartDelete(CallerOp& op) {
   op.phase = CallerPhase::kDeleting;
-  alarms->Clear(op.id);
+  op.alarm.Cancel();
   op.deletion = std::make_unique<CallerDelete>();
   KeyRange& range = op.deletion->range;
   range = *op.operation.range;

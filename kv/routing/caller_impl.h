@@ -25,7 +25,6 @@
 #include <vector>
 
 #include "kv/api/transaction.h"
-#include "kv/routing/alarms.h"
 #include "kv/routing/bulk_pacer.h"
 #include "kv/routing/caller.h"
 #include "kv/routing/key_scan.h"
@@ -191,6 +190,7 @@ struct CallerOp {
   std::size_t bytes = 0;
   CallerPhase phase = CallerPhase::kNeedsMap;
   Instant deadline;
+  Timer alarm;
   std::shared_ptr<CallerSession> session;  // writes, once they have a sequence
   std::uint64_t sequence = 0;
   std::unique_ptr<CallerScan> scan;        // in phase kScanning
@@ -249,7 +249,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   void Close();
 
   // ---- start and end (caller.cc) ----
-  std::uint64_t Start(Operation operation, OperationCallback done, bool bulk = false);
+  std::uint64_t Start(Operation&& operation, OperationCallback done, bool bulk = false);
   Instant DeadlineOf(const CallerOp& op) const;  // if it starts now
   void Cancel(std::uint64_t id);
   CallerOp* Find(std::uint64_t id);
@@ -261,7 +261,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   // Ends the operation. Calls back last; the operation and even the Caller may be gone afterwards.
   void Finish(CallerOp& op, OperationResult result);
   void OnAlarm(std::uint64_t id);
-  void SetAlarm(CallerOp& op, Instant when);  // not later than the deadline
+  void SetAlarm(CallerOp& op, Instant when);  // not later than the deadline, once that runs
 
   // ---- attempts (caller_attempts.cc) ----
   void Advance(CallerOp& op);  // the next step, whatever it needs first
@@ -335,7 +335,6 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   bool closed = false;
   std::shared_ptr<const ShardMap> map;
   std::shared_ptr<MapFetcher> fetcher;
-  std::shared_ptr<Alarms> alarms;
   std::unordered_map<std::uint64_t, CallerOp> ops;
   std::uint64_t last_id = 0;
   std::uint64_t op_bytes = 0;

@@ -34,7 +34,7 @@ std::uint64_t VotersKey(const ShardEntry& entry) {
 
 void Caller::Impl::StartScan(CallerOp& op) {
   op.phase = CallerPhase::kScanning;
-  alarms->Clear(op.id);
+  op.alarm.Cancel();
   const bool count_only = op.operation.kind == OperationKind::kCount;
   KeyRange range = *op.operation.range;
   if (count_only) {

@@ -277,17 +277,21 @@ RowBatch KvApply::TakeBatch() {
   if (facts_.apply_hash) {
     const auto hashed = std::span(rows_.writes()).subspan(unhashed_writes_);
     facts_.apply_hash = ExtendApplyHash(*facts_.apply_hash, hashed);
-    rows_.Put(std::string(kApplyHashKey), Encode(*facts_.apply_hash));
   }
-  sessions_.WriteHeaders(rows_);
   answers_.WriteSize(rows_);
   history_.WriteFacts(rows_);
   facts_.sessions = sessions_.count();
   facts_.session_bytes = sessions_.bytes();
-  RowBatch batch = rows_.Take();
-  if (DECREE_BUG_APPLIED_NOT_IN_BATCH && facts_.applied.value % 2 == 0) return batch;
-  batch.push_back(FactsRow(facts_));
-  return batch;
+  return rows_.Take();
+}
+
+void AddSummaryRows(const MachineFacts& facts, SessionHeaders& headers, RowBatch& batch) {
+  if (facts.apply_hash) batch.push_back({std::string(kApplyHashKey), Encode(*facts.apply_hash)});
+  for (const auto& [client, header] : std::exchange(headers, {})) {
+    batch.push_back({SessionKey(client), header ? std::optional(Encode(*header)) : std::nullopt});
+  }
+  if (DECREE_BUG_APPLIED_NOT_IN_BATCH && facts.applied.value % 2 == 0) return;
+  batch.push_back(FactsRow(facts));
 }
 
 }  // namespace decree::store

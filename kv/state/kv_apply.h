@@ -29,6 +29,9 @@ inline std::size_t PurgeLimit(const std::optional<PayloadHeader>& header) {
                 : kPurgedKeysPerSlot;
 }
 
+// The rows that nearly every slot changes. Empties `headers`.
+void AddSummaryRows(const MachineFacts& facts, SessionHeaders& headers, RowBatch& batch);
+
 class KvApply final : private txn::KeyStore {
  public:
   KvApply(const Engine& engine, const MachineFacts& facts, SessionTable& sessions,
@@ -45,7 +48,7 @@ class KvApply final : private txn::KeyStore {
 
   void VerifyHeads() { verify_heads_ = true; }  // as in KvMachine
   Result<AppliedSlot> ApplyDecree(const consensus::ChosenDecree& chosen);
-  RowBatch TakeBatch();  // with the facts row
+  RowBatch TakeBatch();  // without the rows of AddSummaryRows
 
   const MachineFacts& facts() const { return facts_; }
   const Removals& removals() const { return removals_; }

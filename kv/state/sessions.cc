@@ -126,14 +126,10 @@ void SessionTable::ExpireIdle(WallMs now, RowOverlay& rows) {
   }
 }
 
-void SessionTable::WriteHeaders(RowOverlay& rows) {
+void SessionTable::TakeHeaders(SessionHeaders& headers) {
   for (const std::uint64_t client : touched_) {
     const auto at = sessions_.find(client);
-    if (at == sessions_.end()) {
-      rows.Delete(SessionKey(client));
-    } else {
-      rows.Put(SessionKey(client), Encode(at->second.header));
-    }
+    headers[client] = at == sessions_.end() ? std::nullopt : std::optional(at->second.header);
   }
   touched_.clear();
 }

@@ -5,7 +5,7 @@
 // themselves.
 //
 // The table in memory mirrors the rows "s" and "r" (kv_rows.h), without the results themselves: a
-// put costs no read for its session, one small row for its result and one header row a batch.
+// put costs no read for its session, and one small row for its result.
 #pragma once
 
 #include <boost/container/flat_map.hpp>
@@ -18,6 +18,7 @@
 
 #include "decree/result.h"
 #include "kv/api/command.h"
+#include "kv/base/flat_map.h"
 #include "kv/engine/row_overlay.h"
 #include "kv/state/idempotency.h"
 #include "kv/state/kv_rows.h"
@@ -39,6 +40,9 @@ struct ApplyMoment {
   WallMs time_ms = 0;
 };
 
+// By client. None: the session has ended.
+using SessionHeaders = FlatMap<std::uint64_t, std::optional<SessionHeader>>;
+
 class SessionTable {
  public:
   explicit SessionTable(SessionLimits limits = {}) : limits_(limits) {}
@@ -58,8 +62,8 @@ class SessionTable {
   // Ends sessions that were idle too long, a bounded number of them: the rest count as unknown
   // already.
   void ExpireIdle(WallMs now, RowOverlay& rows);
-  // Writes the headers of the sessions used since the last call.
-  void WriteHeaders(RowOverlay& rows);
+  // Adds the headers of the sessions used since the last call.
+  void TakeHeaders(SessionHeaders& headers);
 
   std::size_t count() const { return sessions_.size(); }
   std::uint64_t bytes() const { return bytes_; }

@@ -7,7 +7,9 @@
 
 #include "kv/api/payload.h"
 #include "kv/base/bug.h"
+#include "kv/base/check.h"
 #include "kv/base/unknown_format.h"
+#include "kv/engine/row_buffer.h"
 #include "kv/state/earliest_expiry.h"
 #include "kv/state/kv_apply.h"
 #include "kv/state/kv_reads.h"
@@ -68,6 +70,11 @@ struct KvMachine::Impl {
   std::atomic<bool> has_locks{false};  // changes after the rows, and before any answer
 
   txn::ShardState transactions{};
+
+  // Copies as of the last write, because the buffer may hand on in the middle of an Apply.
+  SessionHeaders unwritten_headers{};
+  bool defers_summary = false;
+  bool summary_unwritten = false;
 
   bool verify_heads = false;
   std::string loaded_ranges{};  // the first keys of those that the last Prefetch with any found
@@ -173,8 +180,13 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
     if (!slot) return slot.error();
     applied.push_back(std::move(*slot));
   }
+  RowBatch batch = apply.TakeBatch();
+  if (!impl_->defers_summary) {
+    impl_->sessions.TakeHeaders(impl_->unwritten_headers);
+    AddSummaryRows(apply.facts(), impl_->unwritten_headers, batch);
+  }
   ++impl_->turn;
-  const Status written = impl_->engine.Write(apply.TakeBatch());
+  const Status written = impl_->engine.Write(std::move(batch));
   if (written) {
     impl_->read_time_ms = apply.facts().time_ms;
     impl_->read_offset_ms = apply.facts().clock_offset_ms;
@@ -184,6 +196,8 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   ++impl_->turn;
   if (!written) return written.error();
   impl_->facts = apply.facts();
+  impl_->sessions.TakeHeaders(impl_->unwritten_headers);
+  impl_->summary_unwritten = impl_->defers_summary;
   if (const std::optional<WallMs> from = BeginExpirySearch()) {
     impl_->key_expiry.EndSearch(FindExpiry(*impl_->engine.View(), *from, ReadMode::kNonBlocking));
   }
@@ -194,6 +208,15 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   impl_->behind = false;
   impl_->UpdateNextExpiry();
   return applied;
+}
+
+void KvMachine::DeferSummaryRows(RowBuffer& buffer) {
+  DECREE_CHECK(&buffer == &impl_->engine);
+  impl_->defers_summary = true;
+  buffer.DeferRows([impl = impl_.get()](RowBatch& batch) {
+    if (!std::exchange(impl->summary_unwritten, false)) return;
+    AddSummaryRows(impl->facts, impl->unwritten_headers, batch);
+  });
 }
 
 ColdRows KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {

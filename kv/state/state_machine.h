@@ -28,6 +28,8 @@
 
 namespace decree::store {
 
+class RowBuffer;
+
 inline constexpr std::size_t kPurgedKeysPerSlot = 512;  // bounds the work of one batch
 
 // Results of the commands of one slot, in their order; empty for decrees without commands.
@@ -98,6 +100,9 @@ class KvMachine : public StateMachine {
   Result<std::vector<AppliedSlot>> Apply(
       const std::vector<consensus::ChosenDecree>& decrees) override;
   const MachineFacts& facts() const override;
+  // From now on the facts and the session headers become rows only when the engine, which must be
+  // this buffer, hands on. It must not do so once the machine is gone.
+  void DeferSummaryRows(RowBuffer& buffer);
   // Nothing is written for a while: it gives back memory that only speed needs.
   void Rest();
 

@@ -63,11 +63,6 @@ void Worker::PostLast(Task task) {
   last_.push_back(std::move(task));
 }
 
-void Worker::RunAt(Instant when, Task task) {
-  timed_.push_back({when, next_order_++, std::move(task)});
-  std::push_heap(timed_.begin(), timed_.end(), Later);
-}
-
 // False: there was nothing.
 bool Worker::RunMailbox() {
   {
@@ -89,31 +84,31 @@ void Worker::RunBatch() {
 
 // What posts lead to is run in the same turn. True: more wait.
 bool Worker::RunPosts() {
-  int rounds = 0;
-  while (rounds < kRounds && RunMailbox()) ++rounds;
-  // One of them may fill an outbox, which must be written before this thread waits for a sync.
+  for (int round = 0; round < kRounds; ++round) {
+    if (RunMailbox()) continue;
+    if (last_.empty()) return false;
+    RunLast();
+  }
+  RunLast();
+  return true;
+}
+
+// One of them may fill an outbox, which must be written before this thread waits for a sync.
+void Worker::RunLast() {
   while (!last_.empty()) {
     batch_.swap(last_);
     RunBatch();
   }
-  return rounds == kRounds;
 }
 
 void Worker::RunDue() {
-  if (timed_.empty()) return;
   const Instant now = Now();
-  while (!timed_.empty() && timed_.front().when <= now && !stopping()) {
-    std::pop_heap(timed_.begin(), timed_.end(), Later);
-    Task task = std::move(timed_.back().task);
-    timed_.pop_back();
-    task();
-  }
+  while (timers_.first() <= now && !stopping()) timers_.RunFirst();
 }
 
 // Until a post, a timer, or something at a socket, which it handles.
 std::size_t Worker::Sleep() {
-  Duration wait = std::chrono::hours(1);
-  if (!timed_.empty()) wait = std::min(wait, timed_.front().when - Now());
+  const Duration wait = std::min<Duration>(std::chrono::hours(1), timers_.first() - Now());
   if (wait <= Duration{0} || !last_.empty()) return 0;
   {
     std::lock_guard lock(mutex_);
@@ -154,8 +149,9 @@ void Worker::Loop() {
     wake_up_.emplace(io_, descriptor);
     AwaitWakeUp();
     while (!stopping()) {
-      const bool more = RunPosts();
+      bool more = RunPosts();
       RunDue();
+      more = more || !last_.empty();
       std::size_t handled = more || !spare_.empty() ? 0 : Sleep();
       while (handled < kHandlers && io_.poll_one() > 0) ++handled;
       if (!UseSpareTime(!more && handled == 0)) continue;
@@ -194,7 +190,7 @@ void Worker::DropTasks() {
   batch_.clear();
   last_.clear();
   spare_.Drop();
-  timed_.clear();
+  timers_.Clear();
 }
 
 }  // namespace decree::net

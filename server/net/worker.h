@@ -24,7 +24,8 @@ class Worker final : public Executor {
 
   void Post(Task task) override;
   void PostLast(Task task) override;
-  void RunAt(Instant when, Task task) override;
+  TimerId RunAt(Instant when, Task task) override { return timers_.Add(when, std::move(task)); }
+  void Cancel(TimerId timer) override { timers_.Cancel(timer); }
   Instant Now() override;
   WallMs WallNow() override;
   std::uint64_t RandomWord() override { return random_.Next(); }
@@ -41,18 +42,11 @@ class Worker final : public Executor {
   asio::io_context& io() { return io_; }
 
  private:
-  struct Timed {
-    Instant when;
-    std::uint64_t order;  // of equal instants: first come, first run
-    Task task;
-  };
-  static bool Later(const Timed& a, const Timed& b) {
-    return a.when != b.when ? a.when > b.when : a.order > b.order;
-  }
   void Loop();
   void AwaitWakeUp();
   bool RunPosts();
   bool RunMailbox();
+  void RunLast();
   void RunBatch();
   void RunDue();
   std::size_t Sleep();
@@ -67,8 +61,7 @@ class Worker final : public Executor {
   // Asio's lock: the loop often preempts the poster, and then waits until the poster runs again.
   std::optional<asio::posix::stream_descriptor> wake_up_;
   std::uint64_t wake_up_count_ = 0;  // only a buffer to read into
-  std::vector<Timed> timed_;  // a heap, earliest first
-  std::uint64_t next_order_ = 0;
+  TimerQueue timers_;
   Random random_;
 
   std::mutex mutex_;

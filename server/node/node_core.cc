@@ -92,9 +92,15 @@ void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 
 Caller& NodeCore::caller(std::size_t worker) { return impl_->workers[worker]->caller(); }
 
-std::uint64_t NodeCore::Operate(std::size_t worker, Operation operation, OperationCallback done) {
+std::uint64_t NodeCore::Operate(std::size_t worker, Operation&& operation, OperationCallback done) {
   caller(worker).OfferFormatLevel(impl_->workers[worker]->format_level());
   return caller(worker).Start(std::move(operation), std::move(done));
+}
+
+std::optional<OperationResult> NodeCore::TryRead(std::size_t worker, const Operation& operation) {
+  const bool is_get = operation.kind == OperationKind::kGet;
+  if (!is_get || operation.consistency != Consistency::kLinearizable) return std::nullopt;
+  return impl_->workers[worker]->TryRead(operation.key);
 }
 
 void NodeCore::Cancel(std::size_t worker, std::uint64_t operation) {

@@ -56,7 +56,8 @@ class NodeCore final : public NodeDoor {
   // Use from that worker only. The caller's operations are answered through any leader in the
   // cluster.
   Caller& caller(std::size_t worker);
-  std::uint64_t Operate(std::size_t worker, Operation operation, OperationCallback done) override;
+  std::uint64_t Operate(std::size_t worker, Operation&& operation, OperationCallback done) override;
+  std::optional<OperationResult> TryRead(std::size_t worker, const Operation& operation) override;
   void Cancel(std::size_t worker, std::uint64_t operation) override;
   void CountShards(std::size_t worker, Duration timeout,
                    std::function<void(Result<std::uint32_t>)> done) override;

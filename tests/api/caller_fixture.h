@@ -21,15 +21,16 @@ class VirtualExecutor : public Executor {
  public:
   explicit VirtualExecutor(std::uint64_t seed = 1) : random_(seed) {}
   void Post(Task task) override { RunAt(now_, std::move(task)); }
-  void RunAt(Instant when, Task task) override {
-    tasks_.emplace(std::pair(std::max(when, now_), ++last_), std::move(task));
+  TimerId RunAt(Instant when, Task task) override {
+    return tasks_.Add(std::max(when, now_), std::move(task));
   }
+  void Cancel(TimerId timer) override { tasks_.Cancel(timer); }
   Instant Now() override { return now_; }
   WallMs WallNow() override { return static_cast<WallMs>(now_.ns / 1'000'000); }
   std::uint64_t RandomWord() override { return random_.Next(); }
 
   void RunUntil(Instant end) {
-    while (!tasks_.empty() && tasks_.begin()->first.first <= end) RunOne();
+    while (tasks_.first() <= end) RunOne();
     now_ = std::max(now_, end);
   }
   void RunFor(Duration duration) { RunUntil(now_ + duration); }
@@ -38,15 +39,13 @@ class VirtualExecutor : public Executor {
 
  private:
   void RunOne() {
-    auto node = tasks_.extract(tasks_.begin());
-    now_ = node.key().first;
+    now_ = tasks_.first();
     ++steps_;
-    node.mapped()();
+    tasks_.RunFirst();
   }
 
   Instant now_{};
-  std::map<std::pair<Instant, std::uint64_t>, Task> tasks_;
-  std::uint64_t last_ = 0;
+  TimerQueue tasks_;
   std::uint64_t steps_ = 0;
   Random random_;
 };

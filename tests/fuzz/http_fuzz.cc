@@ -152,7 +152,7 @@ class Routes {
     const Framing framing{head, request.keep_alive, request.http10,
                           "Sun, 06 Nov 1994 08:49:37 GMT"};
     auto status = std::make_shared<int>(0);
-    routes_.Handle(0, request, [status, framing](const HttpResponse& response) {
+    routes_.Handle(0, HttpRequest(request), [status, framing](const HttpResponse& response) {
       DECREE_CHECK(*status == 0);
       *status = response.status;
       CheckAnswer(response, framing);

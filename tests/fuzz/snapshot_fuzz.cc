@@ -16,28 +16,14 @@ namespace {
 
 using namespace node;
 
+struct Surroundings : WithNodeResources {
+  VirtualExecutor clock;
+};
+
 // The other side, as the input tells it; it keeps what was asked of it.
-class Source : public HostEnv {
+class Source : public Surroundings, public HostEnv {
  public:
-  Executor& executor() override { return executor_; }
-  NodeId node() const override { return NodeId{1}; }
-  const NodeConfig& config() const override { return config_; }
-  std::uint64_t map_version() const override { return 1; }
-  KeptLog& kept_log() override { return kept_log_; }
-  FormatLevel format_level() const override { return kNewestFormatLevel; }
-  const ClusterClock& cluster_clock() const override { return cluster_clock_; }
-  PurgeBudget& purge_budget() override { return purges_; }
-  FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
-  LogBatcher& log_batcher() override { return log_batcher_; }
-  HostTimes& times() override { return times_; }
-  SlowLog& slow_log() override { return slow_log_; }
-  node::MoveGate& move_gate(const store::Disk&) override { return gate_; }
-  std::shared_ptr<SpaceLedger> space_ledger(const store::Disk&) override { return ledger_; }
-  void Send(consensus::Envelope) override {}
-  void Wake(ShardHost&, Instant) override {}
-  void HostChanged(ShardHost&) override {}
-  void ReplaceRows(ShardHost&, std::unique_ptr<store::Staging>) override {}
-  void HostFailed(ShardHost&, const Error&) override {}
+  Source() : HostEnv(state, clock) { state.node_id = 1; }
   void CallShard(ShardId, Method, std::string, Duration,
                  std::function<void(Result<CommandResult>)>) override {
     DECREE_CHECK(false);  // a snapshot's receiver calls no other shard
@@ -46,7 +32,7 @@ class Source : public HostEnv {
     DECREE_CHECK(channel == Channel::kBulk);
     asked.push_back({std::move(request), std::move(reply)});
   }
-  void RunAWhile() { executor_.RunFor(1s); }
+  void RunAWhile() { clock.RunFor(1s); }
 
   struct Asked {
     RpcRequest request;
@@ -54,18 +40,6 @@ class Source : public HostEnv {
   };
   std::deque<Asked> asked;
   const std::shared_ptr<SpaceLedger> ledger_ = std::make_shared<SpaceLedger>();
-
- private:
-  VirtualExecutor executor_;
-  NodeConfig config_;
-  KeptLog kept_log_;
-  ClusterClock cluster_clock_;
-  PurgeBudget purges_;
-  FlushScheduler flush_scheduler_{config_.memory};
-  LogBatcher log_batcher_{executor_};
-  HostTimes times_;
-  SlowLog slow_log_{1s, nullptr};
-  node::MoveGate gate_;
 };
 
 std::string Checksummed(std::string_view bytes) { return Number(Hash64(bytes), 8).append(bytes); }
@@ -73,6 +47,7 @@ std::string Checksummed(std::string_view bytes) { return Number(Hash64(bytes), 8
 class Exchange {
  public:
   explicit Exchange(std::string_view input) : pieces_(input) {
+    source_.AddDisk(disk_);
     SnapshotFetch fetch(source_, disk_, {ShardId{3}, ReplicaId{9}}, {{ReplicaId{2}, NodeId{2}}, {}},
                         {}, std::make_shared<SpacePromise>(source_.ledger_),
                         [this](Result<std::unique_ptr<store::Staging>> result) {

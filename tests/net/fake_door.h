@@ -67,7 +67,8 @@ class FakeDoor : public NodeDoor {
   void Figures(std::function<void(const node::NodeFigures&)> done) override { done(figures); }
   NodeId id() const override { return node; }
   bool ready() const override { return is_ready; }
-  std::uint64_t Operate(std::size_t worker, Operation operation, OperationCallback done) override {
+  std::uint64_t Operate(std::size_t worker, Operation&& operation,
+                        OperationCallback done) override {
     const std::uint64_t number = ++operations;
     if (on_operate) {
       on_operate(worker, std::move(operation), std::move(done));

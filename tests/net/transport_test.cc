@@ -106,17 +106,6 @@ TEST(TransportTest, ALinkThatGoesDownIsToldToTheNode) {
   });
 }
 
-TEST(TransportTest, EnvelopesToThisNodeItselfAreDelivered) {
-  Net a(7, 1);
-  a.peers().Send({Beat(1, 1, 9)});
-  ASSERT_TRUE(a.door.monitor.Wait([&] { return a.door.envelopes.size() == 1; }));
-}
-
-TEST(TransportTest, ACallToThisNodeItselfIsAnswered) {
-  Net a(7, 1);
-  EXPECT_EQ(a.Call(1, Ask("self")).body, "echo:self");
-}
-
 TEST(TransportTest, ACallToAnUnknownNodeIsUnavailable) {
   Net a(7, 1);
   EXPECT_EQ(a.Call(9, Ask("x")).code, Errc::kUnavailable);

@@ -28,8 +28,9 @@ class LifeExecutor : public Executor {
   LifeExecutor(VirtualExecutor& clock, std::shared_ptr<bool> alive)
       : clock_(&clock), alive_(std::move(alive)) {}
   void Post(Task task) override { RunAt(clock_->Now(), std::move(task)); }
-  void RunAt(Instant when, Task task) override {
-    clock_->RunAt(when, [alive = alive_, task = std::move(task)] {
+  void Cancel(TimerId timer) override { clock_->Cancel(timer); }
+  TimerId RunAt(Instant when, Task task) override {
+    return clock_->RunAt(when, [alive = alive_, task = std::move(task)] {
       if (*alive) task();
     });
   }

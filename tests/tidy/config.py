@@ -55,11 +55,10 @@ EDGES = {
     "tests": {"*"},
 }
 
-# Dependencies inside a layer that point one way: (files, headers they must not reach, what to do).
-ONE_WAY_INCLUDES = [
-    (["server/node/worker*", "server/node/replica/*", "server/node/snapshot/*"],
-     "server/node/control/*", "report through WorkerListener or HostEnv"),
-]
+# The folders of server/node, lowest first. A file includes only its own folder and earlier ones.
+NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
+    "common", "clock", "replica/context", "replica/write", "snapshot", "txn", "replica/storage",
+    "replica/read", "replica/membership", "replica", "worker", "placement", "admin", "control", "")]
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
@@ -69,7 +68,7 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
 EDGE_FILES = ["kv/base/host_process*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
-              "kv/engine/row_cut*", "server/node/replica/read_door*"]
+              "kv/engine/row_cut*", "server/node/common/read_door*"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).
 SYSTEM_INCLUDES = [
@@ -238,7 +237,7 @@ COVERED_BY = {
         ("tests/node/admin/admin_service_test.cc", "plans shown and run"),
     "server/node/admin/admin_settings.cc":
         ("tests/node/admin/admin_service_test.cc", "settings, problems"),
-    "server/node/admin/shard_check.cc":
+    "server/node/placement/shard_check.cc":
         ("tests/node/admin/admin_service_test.cc", "CheckCompares..."),
     # A shard's host is tested through its front; a snapshot's two ends through each other.
     "server/node/replica/membership/member_change.cc":
@@ -278,6 +277,7 @@ COVERED_BY = {
     "server/node/control/placement_desk.cc":
         ("tests/node/control/control_test.cc", "the placement leader"),
     "server/node/control/reporter.cc": ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
-    "server/node/worker/write_admission.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
+    "server/node/worker/write_admission.cc":
+        ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
     "server/node/worker/worker.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
 }

@@ -38,19 +38,16 @@ def include_edges(tree):
 
 
 def one_way_includes(tree):
-    """Workers and replicas do not include the control plane, even through another header."""
-    for sources, forbidden, advice in config.ONE_WAY_INCLUDES:
-        pending = [p for p in tree.paths(*CXX) if any(fnmatch(p, s) for s in sources)]
-        origin = {path: path for path in pending}
-        while pending:
-            path = pending.pop()
-            for include in cxx.includes(tree.files[path]):
-                target = _resolve(tree, include.path)
-                if target and fnmatch(target, forbidden):
-                    yield path, include.line, f"{origin[path]} depends on {target}: {advice}"
-                elif target and target not in origin:
-                    origin[target] = origin[path]
-                    pending.append(target)
+    """The folders of server/node include each other in one direction."""
+    rank = {folder: number for number, folder in enumerate(config.NODE_FOLDERS)}
+    for path in tree.paths(*CXX, under="server/node/"):
+        folder = os.path.dirname(path)
+        if folder not in rank:
+            yield path, 1, "its folder has no place in NODE_FOLDERS of tests/tidy/config.py"
+            continue
+        for include in cxx.includes(tree.files[path]):
+            if rank.get(os.path.dirname(include.path), -1) > rank[folder]:
+                yield path, include.line, f"{folder} must not include {include.path}"
 
 
 def include_form(tree):

@@ -23,13 +23,11 @@ def _scenarios(cell, left_out=0):
 
 # (rule, files, part of the finding expected; None: nothing may be found)
 CASES = [
-    *((rules.one_way_includes, {f"server/node/{name}": _USES_CONTROL, _CONTROL: ""},
-       f"{name} depends on {_CONTROL}")
-      for name in ("worker.h", "worker.cc", "replica/a.cc", "snapshot/a.h")),
-    (rules.one_way_includes, {"server/node/worker/worker.cc": '#include "server/node/a.h"\n',
-                              "server/node/a.h": _USES_CONTROL, _CONTROL: ""},
-     "a.h:1: server/node/worker/worker.cc depends on"),
-    (rules.one_way_includes, {"server/node/node_core.cc": _USES_CONTROL, "server/node/worker/worker.h": "",
+    *((rules.one_way_includes, {f"server/node/{folder}/a.h": _USES_CONTROL, _CONTROL: ""},
+       f"{folder} must not include {_CONTROL}")
+      for folder in ("worker", "replica", "replica/write", "snapshot", "placement", "admin")),
+    (rules.one_way_includes, {"server/node/new/a.cc": ""}, "has no place in NODE_FOLDERS"),
+    (rules.one_way_includes, {"server/node/node_core.cc": _USES_CONTROL,
                               _CONTROL: '#include "server/node/worker/worker.h"\n'}, None),
     (rules.include_edges, {"consensus/a.cc": '#include "server/node/b.h"\n', "server/node/b.h": ""},
      "consensus must not include node"),

@@ -33,15 +33,16 @@ IoLoop::~IoLoop() {
 
 void IoLoop::Post(Task task) { boost::asio::post(io_, std::move(task)); }
 
-void IoLoop::RunAt(Instant when, Task task) {
-  if (stopping_) return;
-  timers_.push({when, next_order_++, std::make_shared<Task>(std::move(task))});
+TimerId IoLoop::RunAt(Instant when, Task task) {
+  if (stopping_) return {};
+  const TimerId timer = timers_.Add(when, std::move(task));
   if (when < armed_) Arm();
+  return timer;
 }
 
 void IoLoop::Arm() {
-  armed_ = timers_.empty() ? kNever : timers_.top().when;
-  if (timers_.empty()) return;
+  armed_ = timers_.first();
+  if (armed_ == kNever) return;
   // Re-arming aborts the wait before; the timer counts no suspend, so RunDue looks at the clock
   // again.
   timer_.expires_after(std::max(armed_ - Now(), Duration::zero()));
@@ -52,11 +53,7 @@ void IoLoop::Arm() {
 
 void IoLoop::RunDue() {
   const Instant now = Now();
-  while (!timers_.empty() && timers_.top().when <= now) {
-    const std::shared_ptr<Task> task = timers_.top().task;
-    timers_.pop();
-    (*task)();
-  }
+  while (timers_.first() <= now) timers_.RunFirst();
   Arm();
 }
 
@@ -74,7 +71,7 @@ WallMs IoLoop::WallNow() {
 void IoLoop::Stop() {
   auto stop = [self = shared_from_this()] {
     self->stopping_ = true;
-    self->timers_ = {};
+    self->timers_.Clear();
     self->timer_.cancel();
     self->work_.reset();
   };

@@ -9,9 +9,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <memory>
-#include <queue>
 #include <thread>
-#include <vector>
 
 #include "kv/base/executor.h"
 #include "kv/base/random.h"
@@ -24,7 +22,8 @@ class IoLoop : public Executor, public std::enable_shared_from_this<IoLoop> {
   ~IoLoop() override;
 
   void Post(Task task) override;
-  void RunAt(Instant when, Task task) override;
+  TimerId RunAt(Instant when, Task task) override;
+  void Cancel(TimerId timer) override { timers_.Cancel(timer); }
   Instant Now() override;
   WallMs WallNow() override;
   std::uint64_t RandomWord() override { return random_.Next(); }
@@ -36,15 +35,6 @@ class IoLoop : public Executor, public std::enable_shared_from_this<IoLoop> {
   void Stop();
 
  private:
-  struct Timer {
-    Instant when;
-    std::uint64_t order = 0;
-    std::shared_ptr<Task> task;
-    bool operator<(const Timer& other) const {  // std::priority_queue keeps the largest on top
-      return std::tie(other.when, other.order) < std::tie(when, order);
-    }
-  };
-
   IoLoop();
   void Arm();
   void RunDue();
@@ -54,8 +44,7 @@ class IoLoop : public Executor, public std::enable_shared_from_this<IoLoop> {
   boost::asio::steady_timer timer_;
   Instant armed_ = kNever;
   bool stopping_ = false;
-  std::uint64_t next_order_ = 0;
-  std::priority_queue<Timer> timers_;
+  TimerQueue timers_;
   Random random_;
   std::atomic<std::thread::id> thread_id_{};
   std::thread thread_;

@@ -143,7 +143,9 @@ class RocksView : public RowView {
 }  // namespace
 
 StoredRow GetRocksRow(const RocksDatabase& database, std::string_view key, ReadMode mode) {
-  return GetRow(database, rocksdb::ReadOptions(), key, mode);
+  rocksdb::ReadOptions options;
+  options.ignore_range_deletions = true;  // Decree writes none
+  return GetRow(database, options, key, mode);
 }
 
 std::unique_ptr<RowView> NewRocksView(std::shared_ptr<RocksDatabase> database) {

@@ -95,6 +95,8 @@ std::string_view StatusText(int status) {
 }
 
 void HttpResponse::AddField(std::string_view name, std::string_view value) {
+  constexpr std::size_t kUsualFieldBytes = 120;
+  if (fields.empty()) fields.reserve(kUsualFieldBytes);
   fields.append(name).append(": ").append(value).append("\r\n");
 }
 

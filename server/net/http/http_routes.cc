@@ -146,13 +146,11 @@ HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
   }
 }
 
-std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest request, HttpDone done) {
+std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, HttpDone done) {
   const auto target = ParseTarget(request.target);
   const std::string_view path = target ? std::string_view(target->path) : std::string_view();
   if (target && !WrongPort(request.part, path)) {
-    if (path.starts_with(kKvPrefix)) {
-      return Key(worker, std::move(request), Signing(std::move(done)));
-    }
+    if (path.starts_with(kKvPrefix)) return Key(worker, request, *target, std::move(done));
     if (path == kScanPath) return Scan(worker, request, *target, Signing(std::move(done)));
     if (path == kBatchPath) return Batch(worker, request, *target, Signing(std::move(done)));
   }
@@ -186,53 +184,58 @@ void HttpRoutes::Route(std::size_t worker, HttpRequest& request, const Result<Ta
 
 // Every answer about data names a node: the one that held the shard, else this one, which refused
 // before it asked anybody, or gathered what several hold.
+HttpResponse HttpRoutes::Signed(HttpResponse response) const {
+  if (response.fields.find("Decree-Node: ") == std::string::npos) {
+    response.AddField("Decree-Node", ToString(door_.id()));
+  }
+  return response;
+}
+
 HttpDone HttpRoutes::Signing(HttpDone done) const {
   return [this, done = std::move(done)](HttpResponse response) {
-    if (response.fields.find("Decree-Node: ") == std::string::npos) {
-      response.AddField("Decree-Node", ToString(door_.id()));
-    }
-    done(std::move(response));
+    done(Signed(std::move(response)));
   };
 }
 
-std::uint64_t HttpRoutes::Key(std::size_t worker, HttpRequest request, HttpDone done) {
-  if (!IsKvVerb(request)) return Refuse(done, MethodNotAllowed(request.method, kKvAllow));
-  if (request.too_large)
-    return Refuse(done, ErrorResponse(Errc::kTooLarge, "the value exceeds the limit of 1 MiB"));
+std::uint64_t HttpRoutes::Key(std::size_t worker, HttpRequest& request, const Target& target,
+                              HttpDone&& done) {
+  const auto refuse = [&](HttpResponse why) { return Refuse(done, Signed(std::move(why))); };
+  if (!IsKvVerb(request)) return refuse(MethodNotAllowed(request.method, kKvAllow));
+  if (request.too_large) {
+    return refuse(ErrorResponse(Errc::kTooLarge, "the value exceeds the limit of 1 MiB"));
+  }
   if (request.verb == Verb::kPut && !request.has_length) {
-    return Refuse(
-        done, ToResponse({411, ErrcName(Errc::kInvalidArgument), "PUT needs a Content-Length"}));
+    return refuse(
+        ToResponse({411, ErrcName(Errc::kInvalidArgument), "PUT needs a Content-Length"}));
   }
-  const auto target = ParseTarget(request.target);
-  auto kv = ParseKvRequest(request, *target);
-  if (!kv) {
-    // 400 for a key that is too long, too: 413 is for bodies.
-    return Refuse(done, ToResponse({400, ErrcName(kv.error().code()), kv.error().detail()}));
+  Operation operation;
+  auto kv = ParseKvRequest(request, target, &operation);
+  // 400 for a key that is too long, too: 413 is for bodies.
+  if (!kv) return refuse(ToResponse({400, ErrcName(kv.error().code()), kv.error().detail()}));
+  if (!operation.key.starts_with(request.only_prefix)) {
+    return refuse(OutsideThePrefix(request.only_prefix));
   }
-  if (!kv->operation.key.starts_with(request.only_prefix)) {
-    return Refuse(done, OutsideThePrefix(request.only_prefix));
-  }
-  return RunKey(worker, std::move(*kv), std::move(done));
+  return RunKey(worker, *std::move(kv), std::move(operation), std::move(done));
 }
 
-std::uint64_t HttpRoutes::RunKey(std::size_t worker, KvRequest kv, HttpDone done) {
+std::uint64_t HttpRoutes::RunKey(std::size_t worker, KvRequest&& kv, Operation&& operation,
+                                 HttpDone&& done) {
   Executor& executor = runtime_.executor(worker);
-  const Instant begun = executor.Now();
-  Operation operation = std::exchange(kv.operation, Operation{});
-  kv.operation.kind = operation.kind;
-  if (kv.if_match) kv.operation = operation;  // for NextListedVersion
-  return Operate(door_, worker, std::move(operation),
-                 [this, worker, begun, &executor, kv = std::move(kv),
-                  done = std::move(done)](OperationResult result) {
-                   HttpMetrics& metrics = metrics_.at(worker);
-                   const bool read = kv.operation.kind == OperationKind::kGet;
-                   (read ? metrics.reads : metrics.writes).Record(executor.Now() - begun);
-                   const auto next = NextListedVersion(kv, result);
-                   if (!next) return done(KvResponse(kv, std::move(result)));
-                   KvRequest again = kv;
-                   again.operation.condition.version = *next;
-                   RunKey(worker, std::move(again), done);
-                 });
+  auto respond = [this, worker, begun = executor.Now(), &executor, kv = std::move(kv),
+                  done = std::move(done)](OperationResult&& result) mutable {
+    HttpMetrics& metrics = metrics_.at(worker);
+    (kv.kind == OperationKind::kGet ? metrics.reads : metrics.writes)
+        .Record(executor.Now() - begun);
+    const auto next = NextListedVersion(kv, result);
+    if (!next) return done(Signed(KvResponse(kv, std::move(result))));
+    kv.listed_write->condition.version = *next;
+    Operation again = *kv.listed_write;
+    RunKey(worker, std::move(kv), std::move(again), std::move(done));
+  };
+  std::optional<OperationResult> leased = door_.TryRead(worker, operation);
+  if (!leased) return Operate(door_, worker, std::move(operation), std::move(respond));
+  respond(*std::move(leased));
+  return 0;
 }
 
 std::uint64_t HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, const Target& target,

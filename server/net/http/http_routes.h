@@ -25,14 +25,15 @@ class HttpRoutes {
 
   // On that worker; `done` comes on it too, perhaps inside the call. Returns a number for Cancel if
   // the request can take longer than the default timeout; otherwise 0.
-  std::uint64_t Handle(std::size_t worker, HttpRequest request, HttpDone done);
+  std::uint64_t Handle(std::size_t worker, HttpRequest&& request, HttpDone done);
   void Cancel(std::size_t worker, std::uint64_t operation) { door_.Cancel(worker, operation); }
   MetricsPage& metrics() { return metrics_; }
 
  private:
   void Route(std::size_t worker, HttpRequest& request, const Result<Target>& target, HttpDone done);
-  std::uint64_t Key(std::size_t worker, HttpRequest request, HttpDone done);
-  std::uint64_t RunKey(std::size_t worker, KvRequest kv, HttpDone done);
+  std::uint64_t Key(std::size_t worker, HttpRequest& request, const Target& target,
+                    HttpDone&& done);
+  std::uint64_t RunKey(std::size_t worker, KvRequest&& kv, Operation&& operation, HttpDone&& done);
   std::uint64_t Scan(std::size_t worker, const HttpRequest& request, const Target& target,
                      HttpDone done);
   void Watch(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
@@ -41,6 +42,7 @@ class HttpRoutes {
   void Events(std::size_t worker, const HttpRequest& request, const Target& target,
               const HttpDone& done);
   void Admin(std::size_t worker, HttpRequest& request, const Target& target, const HttpDone& done);
+  HttpResponse Signed(HttpResponse response) const;
   HttpDone Signing(HttpDone done) const;
 
   Runtime& runtime_;

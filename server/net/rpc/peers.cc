@@ -1,5 +1,6 @@
 #include "server/net/rpc/peers.h"
 
+#include <algorithm>
 #include <map>
 #include <mutex>
 #include <span>
@@ -45,8 +46,6 @@ struct Peers::Impl {
   std::shared_ptr<Peer> FindAddress(const std::string& address);
   std::shared_ptr<Peer> Make(NodeId node, const std::string& address, std::size_t spread,
                              std::function<void()> on_down = {});
-  void DeliverHere(std::vector<Envelope> envelopes);
-  void CallHere(Executor& on, RpcRequest request, RpcReply reply);
 
   Runtime& runtime;
   const LogSink log;
@@ -96,29 +95,6 @@ std::shared_ptr<Peer> Peers::Impl::FindAddress(const std::string& address) {
   return by_address[address] = Make(NodeId{}, address, by_address.size());
 }
 
-void Peers::Impl::DeliverHere(std::vector<Envelope> envelopes) {
-  if (door == nullptr || envelopes.empty()) return;
-  std::map<std::size_t, std::vector<Envelope>> by_worker;
-  for (Envelope& envelope : envelopes) {
-    by_worker[envelope.shard.value % runtime.size()].push_back(std::move(envelope));
-  }
-  for (auto& [worker, batch] : by_worker) {
-    runtime.executor(worker).Post(
-        [door = door, batch = std::move(batch)]() mutable { door->OnEnvelopes(std::move(batch)); });
-  }
-}
-
-void Peers::Impl::CallHere(Executor& on, RpcRequest request, RpcReply reply) {
-  const std::size_t worker = request.shard.value % runtime.size();
-  auto back = [&on, reply = std::move(reply)](RpcResponse response) {
-    on.Post([reply, response = std::move(response)]() mutable { reply(std::move(response)); });
-  };
-  runtime.executor(worker).Post(
-      [this, request = std::move(request), back = std::move(back)]() mutable {
-        door->OnRequest(NodeId{identity.node.load()}, std::move(request), std::move(back));
-      });
-}
-
 Peers::Peers(Runtime& runtime, LogSink log, const Guard* guard, const PeerTuning& tuning)
     : impl_(std::make_shared<Impl>(runtime, std::move(log), guard, tuning)) {}
 
@@ -146,30 +122,23 @@ void Peers::Shutdown() {
 }
 
 void Peers::Send(std::vector<Envelope> envelopes) {
-  const NodeId here{impl_->identity.node.load()};
-  std::vector<Envelope> local;
-  std::map<NodeId, std::vector<const Envelope*>> by_node;
-  for (Envelope& envelope : envelopes) {
-    if (envelope.to.node == here) {
-      local.push_back(std::move(envelope));
-    } else {
-      std::vector<const Envelope*>& group = by_node[envelope.to.node];
-      group.reserve(envelopes.size());
-      group.push_back(&envelope);
+  std::vector<const Envelope*> all;
+  all.reserve(envelopes.size());
+  for (const Envelope& envelope : envelopes) all.push_back(&envelope);
+  // By node, and then by address, which keeps the order.
+  std::ranges::sort(all, {}, [](const Envelope* each) { return std::pair(each->to.node, each); });
+  for (auto first = all.begin(); first != all.end();) {
+    const NodeId node = (*first)->to.node;
+    const auto end =
+        std::find_if(first, all.end(), [node](const auto* each) { return each->to.node != node; });
+    if (const auto peer = impl_->Find(node, Channel::kControl)) {
+      peer->Send([&](std::string& out) { AppendEnvelopes(out, {first, end}, impl_->log); });
     }
-  }
-  impl_->DeliverHere(std::move(local));
-  for (const auto& group : by_node) {
-    if (const auto peer = impl_->Find(group.first, Channel::kControl)) {
-      peer->Send([&](std::string& out) { AppendEnvelopes(out, group.second, impl_->log); });
-    }
+    first = end;
   }
 }
 
 void Peers::Call(Executor& on, NodeId to, Channel channel, RpcRequest request, RpcReply reply) {
-  if (to && to.value == impl_->identity.node.load() && impl_->door != nullptr) {
-    return impl_->CallHere(on, std::move(request), std::move(reply));
-  }
   if (const auto peer = impl_->Find(to, channel)) {
     return peer->Call(on, request, std::move(reply));
   }

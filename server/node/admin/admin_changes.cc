@@ -119,14 +119,6 @@ Result<rebalance::StartMove> Impl::ReadMove(const json::object& fields) const {
   return Placed(std::move(start));
 }
 
-std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const ReplicaPlace& place) {
-  std::string why = port.state()->WhyGone(place);
-  if (why.empty() && leader.Silent(place.node)) {
-    why = "node " + ToString(place.node) + " is not responding";
-  }
-  return rebalance::DisplayText(why);
-}
-
 // A Seal names voters that are there. Of those that are not, each is replaced first; if `source` is
 // one of them, this is how.
 std::string Impl::WhyNotWhole(const ShardEntry& entry, ReplicaId source) const {

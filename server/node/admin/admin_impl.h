@@ -13,7 +13,7 @@
 #include "server/node/admin/admin_service.h"
 #include "server/node/admin/admin_target.h"
 #include "server/node/admin/cluster_compaction.h"
-#include "server/node/admin/shard_check.h"
+#include "server/node/placement/shard_check.h"
 #include "server/node/placement/format_upgrader.h"
 
 namespace decree::node {
@@ -37,9 +37,6 @@ struct AdminCall {
   void FailAfter(const CommandResult& result, bool repeatable) const;
   Result<boost::json::object> Json() const;
 };
-
-// Why a replica there will not answer soon; empty: it may.
-std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const ReplicaPlace& place);
 
 struct AdminService::Impl {
   PlacementPort& port;

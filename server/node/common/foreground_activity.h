@@ -11,7 +11,7 @@ namespace decree::node {
 
 class ForegroundActivity {
  public:
-  // Longer than followers defer applying.
+  // Longer than followers take to hear that a write is chosen.
   static constexpr Duration kMemory = 100ms;
 
   void Note(Instant now) {

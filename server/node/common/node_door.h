@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "consensus/messages.h"
@@ -39,8 +40,13 @@ class NodeDoor {
   virtual std::int64_t CertificateEnds() const { return 0; }
 
   // On that worker only; the answer comes on it, never inside the call. The number is for Cancel.
-  virtual std::uint64_t Operate(std::size_t worker, Operation operation,
+  virtual std::uint64_t Operate(std::size_t worker, Operation&& operation,
                                 OperationCallback done) = 0;
+  // Answers a linearizable get at once, if that worker holds the lease and the row is in memory and
+  // not locked. On that worker only.
+  virtual std::optional<OperationResult> TryRead(std::size_t /*worker*/, const Operation&) {
+    return std::nullopt;
+  }
   // How many shards the cluster has, from the map; fetched if there is none yet. On that worker
   // only; the answer comes on it, perhaps inside the call.
   virtual void CountShards(std::size_t worker, Duration timeout,

@@ -23,7 +23,7 @@ class Transport {
  public:
   virtual ~Transport() = default;
 
-  // Fire and forget, to to.node of each envelope; batched to one write a peer and turn. Any thread.
+  // Fire and forget, to other nodes: to.node of each envelope. One write a peer. Any thread.
   virtual void Send(std::vector<consensus::Envelope> envelopes) = 0;
   // Calls a node. The reply runs on `on`, exactly once, never inside this call; without an answer
   // in request.timeout_ms its code is kUnavailable (never sent) or kOutcomeUnknown. Any thread.

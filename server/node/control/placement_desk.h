@@ -9,7 +9,7 @@
 
 #include "kv/api/rpc.h"
 #include "server/node/admin/admin_service.h"
-#include "server/node/admin/background_check.h"
+#include "server/node/placement/background_check.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/placement/ended_moves.h"

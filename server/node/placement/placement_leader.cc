@@ -506,4 +506,12 @@ void PlacementLeader::TransferBy(const rebalance::PlannedTransfer& transfer, Ins
   leader ? Transfer(transfer, again) : again(false);
 }
 
+std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const ReplicaPlace& place) {
+  std::string why = port.state()->WhyGone(place);
+  if (why.empty() && leader.Silent(place.node)) {
+    why = "node " + ToString(place.node) + " is not responding";
+  }
+  return rebalance::DisplayText(why);
+}
+
 }  // namespace decree::node

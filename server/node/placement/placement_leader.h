@@ -112,4 +112,7 @@ class PlacementLeader {
   std::map<ShardId, double> lasting_ops_;  // a second, over some half a minute
 };
 
+// Why a replica there will not answer soon; empty: it may.
+std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const ReplicaPlace& place);
+
 }  // namespace decree::node

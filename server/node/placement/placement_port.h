@@ -15,6 +15,7 @@
 #include "rebalance/placement/placement.h"
 #include "server/node/clock/clock_monitor.h"
 #include "server/node/common/node_config.h"
+#include "server/node/common/node_figures.h"
 
 namespace decree::node {
 

@@ -8,7 +8,7 @@
 #include <map>
 #include <utility>
 
-#include "server/node/admin/background_check.h"
+#include "server/node/placement/background_check.h"
 #include "server/node/placement/disk_history.h"
 
 namespace decree::node {

@@ -12,6 +12,14 @@
 namespace decree::node {
 namespace {
 
+// Ticks are rounded up to this, so that the heartbeats of all shards leave in one frame a peer.
+constexpr std::int64_t kTickGridNs = 5'000'000;
+
+Instant OnTickGrid(Instant when) {
+  if (when != kNever) when.ns += kTickGridNs - 1 - (when.ns + kTickGridNs - 1) % kTickGridNs;
+  return when;
+}
+
 // Usually 256 KiB: room for the results that overloaded clients acknowledge late, of which each
 // would cost the engine two more writes. A worker with few replicas gives each up to 1 MiB, because
 // they have all of its requests in flight. More would make handing the rows on a noticeable pause.
@@ -22,24 +30,25 @@ std::uint64_t RowBufferBytes(HostEnv& env) {
 
 }  // namespace
 
-ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
+ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, ReplicaKey key,
                      std::unique_ptr<store::RowBuffer> engine,
                      std::unique_ptr<store::StateMachine> machine,
                      std::unique_ptr<consensus::Replica> replica)
-    : disk_(&disk),
+    : driver_(driver),
+      disk_(&disk),
       engine_(std::move(engine)),
       machine_(std::move(machine)),
       kv_(dynamic_cast<store::KvMachine*>(machine_.get())),
       replica_(std::move(replica)),
       context_(env, key, *replica_),
       leadership_(context_, *replica_),
-      watchdog_(kStallElectionTimeouts * env.config().consensus.election_max),
+      watchdog_(*this, kStallElectionTimeouts * env.config().consensus.election_max),
       writes_(context_, *this, *replica_, *engine_, *machine_, watchdog_),
       recovery_(context_, *replica_, kv_, writes_),
       locks_(context_, *this, *replica_, kv_, writes_, recovery_),
       applier_(context_, *this, *this, *replica_, *engine_, *machine_, watchdog_),
       executor_(context_, *engine_, kv_, watchdog_),
-      reads_(context_, *this, *replica_, kv_, applier_, locks_, executor_),
+      reads_(context_, *this, *replica_, kv_, locks_, executor_),
       membership_(context_, *this, *replica_, *machine_, writes_),
       digests_(context_, disk, *engine_),
       sender_(context_, *replica_, *engine_, *machine_),
@@ -47,7 +56,9 @@ ShardHost::ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
       compactions_(*engine_),
       requested_compaction_(context_, *engine_),
       receiver_(context_, *this, *replica_, disk),
-      watches_(context_, *this, kv_, leadership_, writes_) {}
+      watches_(context_, *this, kv_, leadership_, writes_) {
+  if (kv_) kv_->DeferSummaryRows(*engine_);
+}
 
 ShardHost::~ShardHost() = default;
 
@@ -63,7 +74,8 @@ Result<ShardHost::Stored> ShardHost::Load(store::Disk& disk, ReplicaKey key,
   return Stored{std::move(buffer), *std::move(machine), *std::move(log)};
 }
 
-Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
+Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& driver,
+                                                   store::Disk& disk, ReplicaKey key,
                                                    Stored stored) {
   stored.rows->SetLimit(RowBufferBytes(env));
   consensus::Recovered& recovered = stored.log;
@@ -77,11 +89,8 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, store::Disk& di
   auto replica =
       std::make_unique<consensus::Replica>(key.replica, std::move(recovered), options,
                                            env.executor().RandomWord(), env.executor().Now());
-  std::shared_ptr<ShardHost> host(new ShardHost(env, disk, key, std::move(stored.rows),
+  std::shared_ptr<ShardHost> host(new ShardHost(env, driver, disk, key, std::move(stored.rows),
                                                 std::move(stored.machine), std::move(replica)));
-  host->context_.SetOwner(host);
-  LogBatcher::Listener* const listener = host.get();
-  host->as_log_listener_ = std::shared_ptr<LogBatcher::Listener>(host, listener);
   const Status whole = host->CheckRows(trimmed, watermark);
   if (!whole) return whole.error();
   host->truncator_.Open();
@@ -110,21 +119,71 @@ ShardHost::Rows ShardHost::Install(store::Disk& disk, ReplicaKey key, store::Sta
   return SnapshotReceiver::Install(disk, key, received);
 }
 
-void ShardHost::Tick() {
-  if (closed()) return;
-  const Instant now = Now();
-  replica_->Tick(now);
-  writes_.ProposeExpiryIfDue();
-  recovery_.RunIfDue();
-  locks_.RunIfDue();
-  membership_.Step();
-  compactions_.CompactIfDue(now);
-  if (watchdog_.CheckStall(now) || writes_.CheckStall()) GiveUpLeadership();
-  watches_.Serve();
-  Pump();
+void ShardHost::Mark() {
+  if (!std::exchange(marked_, true)) driver_.Mark(weak_from_this());
+}
+
+void ShardHost::Request(bool Requests::*request) {
+  requests_.*request = true;
+  Mark();
+}
+
+// An earlier tick stays, and finds nothing to do: a busy shard puts its own off with every message.
+void ShardHost::WakeAt(Instant when) {
+  if (when >= tick_at_ || OnTickGrid(when) >= tick_at_ || closed()) return;
+  tick_at_ = OnTickGrid(when);
+  timer_.Set(env().executor(), tick_at_, [this] {
+    tick_at_ = kNever;
+    Request(&Requests::tick);
+  });
 }
 
 void ShardHost::Receive(consensus::Envelope&& envelope) {
+  inbox_.push_back(std::move(envelope));
+  Mark();
+}
+
+void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
+                            const Status& status) {
+  if (!status && !DECREE_BUG_FAILED_SYNC_IGNORED)
+    return Fail(status.error());  // P8: nothing more is sent
+  SendAll(after);
+  persisted_ = id;
+  Mark();
+}
+
+// What has arrived is heard before a timer judges the silence. One batch is proposed per pass, so
+// that the followers work on it while the leader prepares the next.
+void ShardHost::Drive() {
+  DECREE_CHECK(marked_ && !driving_);
+  driving_ = true;
+  if (persisted_ != 0) {
+    replica_->Persisted(Now(), std::exchange(persisted_, 0));
+    CarryOutAll();
+  }
+  for (consensus::Envelope& envelope : inbox_) Step(envelope);
+  inbox_.clear();
+  marked_ = false;  // what follows may be too late for a request that it makes itself
+  const Requests requests = std::exchange(requests_, {});
+  if (requests.wake_up && !closed()) {
+    replica_->Wake(Now());
+    CarryOutAll();
+  }
+  const bool expiry_due = requests.tick && !closed() && Tick();
+  if (requests.hand_over) HandOver();
+  if (!closed()) locks_.Pass();
+  while (!closed() && (applier_.ApplyReady() || reads_.StartRound() || membership_.Step())) {
+    CarryOutAll();
+  }
+  if (!closed() && (writes_.HasWaiting() || expiry_due) && writes_.ProposeBatch()) {
+    CarryOutAll();
+    if (writes_.HasWaiting()) Mark();
+  }
+  if (!closed()) ScheduleDeadlines(requests.tick);
+  driving_ = false;
+}
+
+void ShardHost::Step(consensus::Envelope& envelope) {
   if (closed() || sender_.ShouldIsolate() || !truncator_.Admit(envelope.message)) return;
   const auto* heartbeat = std::get_if<consensus::Heartbeat>(&envelope.message);
   const WallMs leader_time = heartbeat ? heartbeat->time_ms : 0;
@@ -132,39 +191,60 @@ void ShardHost::Receive(consensus::Envelope&& envelope) {
   if (leader_time != 0 && replica_->leader() == envelope.from) {
     writes_.clock().OnLeaderTime(leader_time);
   }
-  Pump();
+  CarryOutAll();
 }
 
-void ShardHost::Pump() {
-  if (closed() || pumping_) return;
-  pumping_ = true;
-  applier_.ApplyIfDue();
-  Instant wake = kNever;
+// True: a batch is due even if no write waits.
+bool ShardHost::Tick() {
+  const Instant now = Now();
+  replica_->Tick(now);
+  CarryOutAll();
+  if (closed()) return false;
+  recovery_.RunIfDue();
+  locks_.RunIfDue();
+  compactions_.CompactIfDue(now);
+  if (watchdog_.CheckStall(now) || writes_.CheckStall()) HandOver();
+  watches_.Serve();
+  return writes_.IsExpiryDue();
+}
+
+// The other parts call WakeAt themselves.
+void ShardHost::ScheduleDeadlines(bool ticked) {
+  if (ticked) WakeAt(std::min(watchdog_.deadline(), locks_.deadline()));
+  if (std::exchange(state_changed_, false) || ticked) {
+    WakeAt(std::min({compactions_.deadline(), recovery_.deadline(), writes_.ScheduleExpiry()}));
+  }
+  if (kv_ && replica_->asleep()) kv_->Rest();
+  if (env().config().watch == nullptr || requests_.tick) return;
+  const Instant first = std::min({membership_.deadline(), watches_.deadline(), watchdog_.deadline(),
+                                  compactions_.deadline(), leadership_.deadline(),
+                                  recovery_.deadline(), locks_.deadline()});
+  DECREE_CHECK(tick_at_ <= OnTickGrid(first));
+}
+
+void ShardHost::CarryOutAll() {
+  DECREE_CHECK(driving_);
   for (bool busy = true; busy && !closed();) {
     consensus::Output output = replica_->TakeOutput();
     if (env().config().watch) env().config().watch->Stepped(key(), *replica_, output);
     reads_.PublishLease();
-    wake = output.wake_at;
+    const Instant wake_at = output.wake_at;
     busy = CarryOut(std::move(output));
-    if (!closed()) busy |= membership_.Step();
-    if (!closed()) busy |= writes_.ProposeBacklog();
+    if (!busy) WakeAt(std::min(wake_at, leadership_.deadline()));
   }
-  pumping_ = false;
-  if (closed()) return;
-  if (kv_ && replica_->asleep()) kv_->Rest();
-  wake = std::min({wake, membership_.deadline(), watches_.deadline(), applier_.deadline(),
-                   watchdog_.deadline(), compactions_.deadline(), leadership_.deadline(),
-                   recovery_.deadline(), locks_.deadline()});
-  env().Wake(*this, std::min(wake, writes_.ScheduleExpiry()));
 }
 
 // The order is demanded by consensus/output.h. True: the replica may have been told something
 // meanwhile; writing and sending tell it nothing.
 bool ShardHost::CarryOut(consensus::Output&& output) {
-  DECREE_CHECK(pumping_);
   const Slot applied = replica_->applied();
   const bool wait_ended = leadership_.FollowElection();
-  PersistOutput(output);
+  if (output.persist) {
+    driver_.Append(*this, *std::move(output.persist), std::move(output.send_after_persist));
+  } else {
+    // The core holds back what reveals unpersisted state; what comes without a write may leave.
+    SendAll(output.send_after_persist);
+  }
   SendAll(output.send);
   if (!output.chosen.empty()) applier_.OnChosen(std::move(output.chosen));
   if (output.leadership_changed) {
@@ -182,32 +262,13 @@ bool ShardHost::CarryOut(consensus::Output&& output) {
          output.snapshot || wait_ended;
 }
 
-void ShardHost::PersistOutput(consensus::Output& output) {
-  if (!output.persist) {
-    // The core holds back what reveals unpersisted state; what comes without a write may leave.
-    SendAll(output.send_after_persist);
-    return;
-  }
-  env().log_batcher().Append(disk_->log(), {key(), std::move(*output.persist)},
-                             std::move(output.send_after_persist), as_log_listener_);
-}
-
-void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
-                            const Status& status) {
-  if (!status && !DECREE_BUG_FAILED_SYNC_IGNORED)
-    return Fail(status.error());  // P8: nothing more is sent
-  SendAll(after);
-  replica_->Persisted(Now(), id);
-  Pump();
-}
-
 void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
   for (consensus::Outgoing& outgoing : messages) {
     auto* heartbeat = std::get_if<consensus::Heartbeat>(&outgoing.message);
     if (heartbeat != nullptr && leadership_.leads()) {
       heartbeat->time_ms = writes_.clock().HeartbeatTime();
     }
-    env().Send({key().shard, Self(), outgoing.to, std::move(outgoing.message)});
+    driver_.Send({key().shard, Self(), outgoing.to, std::move(outgoing.message)});
   }
   messages.clear();
 }
@@ -227,13 +288,16 @@ void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant end
 }
 
 void ShardHost::OnAppliedSlotAdvanced() {
+  state_changed_ = true;
+  if (!driving_) Request(&Requests::tick);  // the replica may have output now
   watches_.Serve();
-  if (!kv_) env().HostChanged(*this);
+  if (!kv_) driver_.owner().HostChanged(*this);
   engine_->SetLimit(RowBufferBytes(env()));
   truncator_.MaybeFlush();
 }
 
 void ShardHost::OnLeadershipChange() {
+  state_changed_ = true;
   const bool leads = replica_->role() == consensus::Role::kLeader;
   if (leads && !leadership_.leads()) {
     ++env().times().elections_won;
@@ -249,19 +313,18 @@ void ShardHost::OnLeadershipChange() {
     if (!writes_wait) writes_.AbandonPause();
   }
   leadership_.Update(leads);
-  env().HostChanged(*this);
+  driver_.owner().HostChanged(*this);
 }
 
 void ShardHost::OnClusterClockMoved() {
   if (closed() || !leadership_.leads()) return;
   writes_.clock().OnClusterClockMoved();
-  Pump();
+  state_changed_ = true;
+  Mark();
 }
 
 void ShardHost::WakeUp() {
-  if (closed() || !replica_->asleep()) return;
-  replica_->Wake(Now());
-  Pump();
+  if (replica_->asleep()) Request(&Requests::wake_up);
 }
 
 // The leader of a sleeping shard may have died unnoticed. Waking makes sure that the client is
@@ -273,13 +336,12 @@ RpcResponse ShardHost::Redirect() {
 }
 
 // No writes are taken during a transfer, so a new one starts only after the previous one has ended.
-void ShardHost::GiveUpLeadership() {
+void ShardHost::HandOver() {
   if (closed() || replica_->role() != consensus::Role::kLeader || replica_->HandingOver()) return;
-  WakeUp();  // peers that respond become candidates for the next attempt
+  replica_->Wake(Now());  // peers that respond become candidates for the next attempt
   const ReplicaId target = leadership_.PickSuccessor();
-  if (!target) return;
-  replica_->TransferLeadership(Now(), target);
-  Pump();
+  if (target) replica_->TransferLeadership(Now(), target);
+  CarryOutAll();
 }
 
 // The snapshot must hold every slot that this replica has reported as chosen, because the leader
@@ -308,7 +370,7 @@ void ShardHost::OnSnapshotReceived(Slot at_least, std::unique_ptr<store::Staging
     return;
   }
   Close();
-  env().ReplaceRows(*this, std::move(staged));
+  driver_.owner().ReplaceRows(*this, std::move(staged));
 }
 
 rebalance::ReplicaStatus ShardHost::Describe() const {
@@ -343,12 +405,13 @@ rebalance::ReplicaStatus ShardHost::Describe() const {
 void ShardHost::Fail(const Error& error) {
   if (closed()) return;
   Close();
-  env().HostFailed(*this, error);
+  driver_.owner().HostFailed(*this, error);
 }
 
 void ShardHost::Close() {
   if (closed()) return;
   context_.Close();
+  timer_.Cancel();
   reads_.StopDirectReads();
   applier_.Close();
   receiver_.Close();

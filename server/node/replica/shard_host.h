@@ -1,7 +1,7 @@
-// The event loop around a Replica. Pump() takes the replica's output and carries it out in the
-// order that consensus/output.h demands, until there is none. The host persists and sends; all
-// other work belongs to the parts listed at the end of the class. Lives on one worker; no locks, no
-// Asio.
+// The event loop around a Replica. Events and requests only queue up and mark the host. Drive gives
+// them to the replica, and carries out its output in the order that consensus/output.h demands. The
+// host persists and sends; all other work belongs to the parts listed at the end of the class.
+// Lives on one worker; no locks, no Asio.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,7 @@
 #include "server/node/replica/read/read_executor.h"
 #include "server/node/replica/read/read_queue.h"
 #include "server/node/replica/read/watch_service.h"
+#include "server/node/replica/replica_driver.h"
 #include "server/node/replica/storage/applier.h"
 #include "server/node/replica/storage/compaction_trigger.h"
 #include "server/node/replica/storage/digest_runner.h"
@@ -45,7 +46,6 @@ using MachineFactory = std::function<Result<std::unique_ptr<store::StateMachine>
 
 class ShardHost final : public std::enable_shared_from_this<ShardHost>,
                         private HostLoop,
-                        private LogBatcher::Listener,
                         private Applier::Listener,
                         private SnapshotReceiver::Listener {
  public:
@@ -60,24 +60,29 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // to the log. `genesis` is the configuration before slot 1, empty for a learner shell.
   static Result<Stored> Load(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
                              const MachineFactory& factory, Rows rows);
-  static Result<std::shared_ptr<ShardHost>> Open(HostEnv& env, store::Disk& disk, ReplicaKey key,
-                                                 Stored stored);
+  static Result<std::shared_ptr<ShardHost>> Open(HostEnv& env, ReplicaDriver& driver,
+                                                 store::Disk& disk, ReplicaKey key, Stored stored);
   // On a background thread of the disk, with no host open: received rows take the place of the
   // replica's own.
   static Rows Install(store::Disk& disk, ReplicaKey key, store::Staging& received);
   ~ShardHost();
 
   // ---- events ----
-  void Start() { Tick(); }
-  void Tick();
+  void Start() { Request(&Requests::tick); }
   void Receive(consensus::Envelope&& envelope);
   // Of a replica that is asleep: its leader, or a majority, is to show itself.
   void WakeUp() override;
   // Tells the best peer to take over, unless one was told and may still do so; see leading(). Ask
   // again: a peer that does not take over is followed by the next one.
-  void GiveUpLeadership();
+  void GiveUpLeadership() { Request(&Requests::hand_over); }
   // Fails all pending requests. Nothing is sent or persisted afterwards.
   void Close();
+
+  // ---- for the ReplicaDriver ----
+  void Drive();
+  void OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
+                   const Status& status);
+  std::uint64_t& last_report() { return last_report_; }
 
   // ---- requests ----
   void Write(PendingWrite&& write) {
@@ -91,6 +96,10 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Read(ReadRequest&& request, RpcReply&& reply, Duration timeout = kDefaultTimeout) {
     membership_.OnRequest(request.key);
     reads_.Read(std::move(request), std::move(reply), timeout);
+  }
+  std::optional<Result<ReadResult>> TryRead(const ReadRequest& request) {
+    membership_.OnRequest(request.key);
+    return reads_.TryRead(request);
   }
   void Scan(ScanRequest&& request, RpcReply&& reply) {
     reads_.Scan(std::move(request), std::move(reply));
@@ -113,7 +122,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   }
 
   // ---- storage and snapshots; the parts' headers give the contracts ----
-  // Applying may be deferred or wait for the disk. Call this before copying the rows.
+  // Applying may wait for the disk. Call this before copying the rows.
   void ApplyWaiting() { applier_.ApplyWaiting(); }
   void Flush() { truncator_.Flush(); }
   void ReleaseLog() { truncator_.ReleaseLog(); }
@@ -142,18 +151,21 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   bool leading() const { return !closed() && replica_->ReadyLeader(); }
   WallMs Time() { return writes_.clock().Time(); }  // replicated; leading only
   void OnClusterClockMoved();
-  bool closed() const override { return context_.closed(); }
+  bool closed() const { return context_.closed(); }
   std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
-  // For the worker's list of replicas that may have changed. Returns the previous value.
-  bool SetChanged(bool changed) { return std::exchange(changed_, changed); }
-  // For the worker's timer queue: when it will call Tick.
-  Instant& tick_at() { return tick_at_; }
   rebalance::ReplicaStatus Describe() const;
   RpcResponse Refusal() const { return context_.Refusal(); }
   RpcResponse Redirect() override;
 
  private:
-  ShardHost(HostEnv& env, store::Disk& disk, ReplicaKey key,
+  // For the next Drive.
+  struct Requests {
+    bool tick = false;
+    bool wake_up = false;
+    bool hand_over = false;
+  };
+
+  ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, ReplicaKey key,
             std::unique_ptr<store::RowBuffer> engine, std::unique_ptr<store::StateMachine> machine,
             std::unique_ptr<consensus::Replica> replica);
 
@@ -162,11 +174,15 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   consensus::Member Self() const { return {key().replica, env().node()}; }
   Status CheckRows(Slot trimmed, Slot watermark) const;
 
-  void Pump() override;
+  void Mark() override;
+  void Request(bool Requests::*request);
+  void WakeAt(Instant when) override;
+  void Step(consensus::Envelope& envelope);
+  bool Tick();
+  void HandOver();
+  void ScheduleDeadlines(bool ticked);
+  void CarryOutAll();
   bool CarryOut(consensus::Output&& output);
-  void PersistOutput(consensus::Output& output);
-  void OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
-                   const Status& status) override;
   void SendAll(std::vector<consensus::Outgoing>& messages);
   void OnLeadershipChange();
 
@@ -176,16 +192,22 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void OnAppliedSlotAdvanced() override;
   void OnSnapshotReceived(Slot at_least, std::unique_ptr<store::Staging> staged) override;
 
+  ReplicaDriver& driver_;
   store::Disk* const disk_;
   const std::unique_ptr<store::RowBuffer> engine_;
   const std::unique_ptr<store::StateMachine> machine_;
   store::KvMachine* const kv_;  // machine_, if this is a numbered shard
   const std::unique_ptr<consensus::Replica> replica_;
   ReplicaContext context_;
-  bool pumping_ = false;
-  bool changed_ = false;
+  bool marked_ = false;
+  bool driving_ = false;
+  bool state_changed_ = false;  // applied slot or leadership, since ScheduleDeadlines
+  Requests requests_;
+  consensus::PersistId persisted_ = 0;  // the last record, unless the replica has been told
+  std::vector<consensus::Envelope> inbox_;
   Instant tick_at_ = kNever;
-  std::weak_ptr<LogBatcher::Listener> as_log_listener_;
+  std::uint64_t last_report_ = 0;
+  Timer timer_;
 
   // Each part refers only to members declared above it.
   LeadershipTracker leadership_;

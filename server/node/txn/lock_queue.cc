@@ -120,6 +120,7 @@ void LockQueue::Add(txn::Age age, Waiter waiter) {
   }
   ++context_.env().times().lock_waits;
   waiters_.emplace(Place{age, ++last_number_}, std::move(waiter));
+  loop_.WakeAt(deadline());
   SchedulePass();
 }
 
@@ -133,14 +134,13 @@ void LockQueue::RunIfDue() {
   SchedulePass();
 }
 
-// In a later task, because a host that is answering takes no write.
 void LockQueue::SchedulePass() {
-  if (std::exchange(pass_scheduled_, true)) return;
-  context_.OnWorker([this] { Pass(); })();
+  pass_scheduled_ = true;
+  loop_.Mark();
 }
 
 void LockQueue::Pass() {
-  pass_scheduled_ = false;
+  if (!std::exchange(pass_scheduled_, false)) return;
   const Instant now = context_.Now();
   const txn::LockTable& locks = kv_->transactions().locks();
   txn::WaitOrder order(locks, writes_.clock().Time());
@@ -174,7 +174,6 @@ void LockQueue::Pass() {
     std::erase_if(former_ages_, [now](const auto& entry) { return entry.second.until <= now; });
   }
   for (const Place& place : expired) Expire(place);
-  if (!context_.closed()) loop_.Pump();
 }
 
 void LockQueue::Expire(Place place) {

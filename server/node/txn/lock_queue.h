@@ -41,6 +41,8 @@ class LockQueue {
 
   void OnApplied();
   void RunIfDue();
+  // Lets the waiters proceed whose keys are free, if anything has changed.
+  void Pass();
   Instant deadline() const { return waiters_.empty() ? kNever : next_pass_; }
   void FailAll(const RpcResponse& answer);
 
@@ -65,7 +67,6 @@ class LockQueue {
   void Expire(Place place);
   void Add(txn::Age age, Waiter waiter);
   void SchedulePass();
-  void Pass();
   void Proceed(Place place);
 
   const ReplicaContext& context_;

@@ -151,11 +151,10 @@ std::optional<Error> CoordinatorService::FindUnresponsive(const txn::Coordinator
       Executor& executor = worker_.executor();
       const txn::Resolve probe{{executor.RandomWord(), executor.RandomWord()}, std::nullopt};
       Send({txn::Call::Kind::kStep, shard, Encode(txn::StepCommand(probe))}, kMaxLifetime,
-           [this, alive = std::weak_ptr(alive_), probed = shard](const txn::Answer&) {
-             if (alive.expired()) return;
+           scope_.Guard([this, probed = shard](const txn::Answer&) {
              const auto found = unresponsive_.find(probed);
              if (found != unresponsive_.end()) found->second.probing = false;
-           });
+           }));
     }
     return Error(Errc::kUnavailable, "shard " + ToString(shard) + ": " + state.reason);
   }
@@ -211,9 +210,7 @@ void CoordinatorService::StartRound(Id id, std::vector<txn::Call> calls) {
   transaction.pending = calls.size();
   for (std::size_t i = 0; i < calls.size(); ++i) {
     Send(std::move(calls[i]), timeout,
-         [this, alive = std::weak_ptr(alive_), id, i](txn::Answer answer) {
-           if (!alive.expired()) OnAnswer(id, i, std::move(answer));
-         });
+         scope_.Guard([this, id, i](txn::Answer answer) { OnAnswer(id, i, std::move(answer)); }));
   }
 }
 
@@ -225,18 +222,18 @@ void CoordinatorService::Send(txn::Call call, Duration timeout,
   }
   const Method method = call.kind == txn::Call::Kind::kRead ? Method::kReadBatch : Method::kWrite;
   worker_.CallShard(call.shard, method, std::move(call.body), timeout,
-                    [this, alive = std::weak_ptr(alive_), shard = call.shard,
-                     sent = worker_.executor().Now(), done = std::move(done)](txn::Answer answer) {
-                      if (!alive.expired()) NoteResponse(shard, sent, answer);
+                    scope_.Guard([this, shard = call.shard, sent = worker_.executor().Now(),
+                                  done = std::move(done)](txn::Answer answer) {
+                      NoteResponse(shard, sent, answer);
                       done(std::move(answer));
-                    });
+                    }));
 }
 
 // Directly at the local replica, because a Caller could send it twice.
 void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout,
                                        std::function<void(txn::Answer)> done) {
   Executor& executor = worker_.executor();
-  // In a later task, because a host that is answering takes no write.
+  // In a later task, because a refusal comes inside this call.
   const RpcReply reply = [&executor, done = std::move(done)](const RpcResponse& response) mutable {
     executor.Post([done = std::move(done), answer = DecideAnswer(response)]() mutable {
       done(std::move(answer));
@@ -279,9 +276,7 @@ bool CoordinatorService::BeginAttemptLater(Id id) {
       std::min<Duration>(250us * (1U << std::min(transaction.attempts, 10U)), kMaxRetryPause);
   const Instant retry_at = now + longest * static_cast<int>(executor.RandomWord() % 128) / 128;
   if (retry_at >= transaction.give_up_at) return false;
-  executor.RunAt(retry_at, [this, alive = std::weak_ptr(alive_), id] {
-    if (!alive.expired()) BeginAttempt(id);
-  });
+  executor.RunAt(retry_at, scope_.Guard([this, id] { BeginAttempt(id); }));
   return true;
 }
 

@@ -12,6 +12,7 @@
 #include <tuple>
 #include <vector>
 
+#include "kv/base/scope.h"
 #include "kv/txn/coordinator.h"
 #include "server/node/replica/write/pending_write.h"
 
@@ -87,7 +88,7 @@ class CoordinatorService {
   std::size_t small_answer_bytes_ = 0;
   std::size_t large_answer_bytes_ = 0;
   Id last_id_ = 0;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Scope scope_;
 };
 
 }  // namespace decree::node

@@ -96,19 +96,13 @@ void SpaceGate::Refuse(ShardHost& host, PendingWrite&& write, std::string detail
   if (!write.command->once || DECREE_BUG_FULL_DISK_REFUSES_REPEAT) {
     return write.reply.Send(std::move(refusal));
   }
-  host.ReadSlot([executor = &worker_.executor(), weak = host.weak_from_this(),
-                 write = std::move(write), refusal = std::move(refusal)](RpcResponse read) mutable {
-    if (read.code != Errc::kOk) return write.reply.Send(std::move(read));
-    const auto leader = weak.lock();
-    if (leader && !MayRememberAnswer(*leader, *write.command->once)) {
-      return write.reply.Send(std::move(refusal));
-    }
-    // A host that is answering takes no write.
-    executor->Post([weak, write = std::move(write)]() mutable {
-      if (const auto open = weak.lock()) return open->Write(std::move(write));
-      write.reply.Send({.code = Errc::kUnavailable, .detail = "the replica is closing"});
-    });
-  });
+  host.ReadSlot(
+      [&host, write = std::move(write), refusal = std::move(refusal)](RpcResponse read) mutable {
+        if (read.code != Errc::kOk) return write.reply.Send(std::move(read));
+        if (!MayRememberAnswer(host, *write.command->once))
+          return write.reply.Send(std::move(refusal));
+        host.Write(std::move(write));
+      });
 }
 
 // If the shard needs this vote, what was proposed before the leader knew has to be accepted, or no

@@ -17,9 +17,6 @@
 namespace decree::node {
 namespace {
 
-// Wake-ups are rounded up to this, so that the heartbeats of all shards leave in one frame a peer.
-constexpr std::int64_t kWakeGridNs = 5'000'000;
-
 // Shards whose leader may be lost wake at most so fast on the average: 1,000 a second.
 constexpr Duration kWakeSpread = 1ms;
 // The first requests between two reports are timed, beyond those one of so many.
@@ -128,31 +125,16 @@ class Worker::NodeCourier : public Courier {
 };
 
 Worker::Worker(NodeShared& node, Executor& executor, WorkerListener& listener)
-    : node_(&node),
-      executor_(&executor),
+    : HostEnv(node, executor),
+      node_(&node),
       listener_(&listener),
-      slow_log_(node.config.slow_request, node.config.log),
+      driver_(executor, *this),
       admission_(*this, node.config),
       coordinators_(*this, admission_),
-      log_batcher_(executor),
-      flush_scheduler_(node.config.memory),
       courier_(std::make_unique<NodeCourier>(*this)),
       caller_(std::make_unique<Caller>(executor, *courier_)) {}
 
 Worker::~Worker() { CloseAll(); }
-
-NodeId Worker::node() const { return node_->node(); }
-const NodeConfig& Worker::config() const { return node_->config; }
-KeptLog& Worker::kept_log() { return node_->kept_log; }
-FormatLevel Worker::format_level() const { return node_->format_level.load(); }
-MoveGate& Worker::move_gate(const store::Disk& disk) { return node_->move_gates.at(&disk); }
-std::shared_ptr<SpaceLedger> Worker::space_ledger(const store::Disk& disk) {
-  return node_->space_ledgers.at(&disk);
-}
-ReadDoor* Worker::read_door(ShardId shard) { return node_->read_doors.Find(shard); }
-std::uint64_t Worker::map_version() const {
-  return node_->map_version.load(std::memory_order_relaxed);
-}
 
 // ---- replicas ----
 
@@ -161,20 +143,21 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
                          std::shared_ptr<store::Staging> received,
                          std::function<void(Status)> done) {
   if (hosts_.count(key)) return done({});
-  Task load = [this, life = std::weak_ptr(life_), executor = executor_, disk = &disk, key, genesis,
-               factory = FactoryOf(key.shard, config()), room = std::move(room),
-               received = std::move(received), done = std::move(done)]() mutable {
-    if (life.expired()) return;  // the node is gone, and only its disks still end
+  auto opened = scope_.Guard([this, disk = &disk, key, room = std::move(room),
+                              done = std::move(done)](Result<ShardHost::Stored>&& stored) {
+    done(OnRowsOpened(*disk, key, room, std::move(stored)));
+    loads_.at(disk).Finish();
+  });
+  // Skipped if the node is gone, and only its disks still end.
+  Task load = scope_.Guard([executor = &executor(), disk = &disk, key, genesis,
+                            factory = FactoryOf(key.shard, config()), opened = std::move(opened),
+                            received = std::move(received)]() mutable {
     auto rows = received ? ShardHost::Install(*disk, key, *received) : disk->OpenRows(key);
     received.reset();
     auto stored = std::make_shared<Result<ShardHost::Stored>>(
         ShardHost::Load(*disk, key, genesis, factory, std::move(rows)));
-    executor->Post([this, life, disk, key, room, done, stored] {
-      if (life.expired()) return;
-      done(OnRowsOpened(*disk, key, room, std::move(*stored)));
-      loads_.at(disk).Finish();
-    });
-  };
+    executor->Post([opened, stored]() mutable { opened(std::move(*stored)); });
+  });
   ConcurrencyLimit& loads = loads_.try_emplace(&disk, kConcurrentLoads).first->second;
   loads.Start([&disk, load = std::move(load)]() mutable { disk.RunInBackground(std::move(load)); });
 }
@@ -188,7 +171,7 @@ Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key,
   }
   if (hosts_.count(key)) return {};
   if (!stored) return stored.error();
-  auto host = ShardHost::Open(*this, disk, key, *std::move(stored));
+  auto host = ShardHost::Open(*this, driver_, disk, key, *std::move(stored));
   if (!host) return host.error();
   if (room) (*host)->TakeRoom(room);
   hosts_[key] = *host;
@@ -202,7 +185,6 @@ void Worker::CloseReplica(ReplicaKey key) {
   snapshots_.DropReplica(key);
   const std::shared_ptr<ShardHost> host = std::move(found->second);
   hosts_.erase(found);
-  wakes_.erase({host->tick_at(), key});
   host->Close();
   HostChanged(*host);
 }
@@ -215,7 +197,6 @@ void Worker::CloseAll() {
   backups_.Clear();
   for (auto& [key, host] : hosts_) host->Close();
   hosts_.clear();
-  wakes_.clear();
 }
 
 void Worker::CloseDisk(const store::Disk& disk) {
@@ -250,22 +231,10 @@ void Worker::ForEach(const std::function<void(ShardHost&)>& visit) const {
   }
 }
 
-void Worker::NoteChanged(ShardHost& host) {
-  if (!host.SetChanged(true)) changed_.push_back(host.key());
-}
-
-std::vector<ReplicaKey> Worker::TakeChanged() {
-  for (const ReplicaKey& key : changed_) {
-    const auto found = hosts_.find(key);
-    if (found != hosts_.end()) found->second->SetChanged(false);
-  }
-  return std::exchange(changed_, {});
-}
-
 // ---- consensus traffic ----
 
 void Worker::Deliver(std::vector<consensus::Envelope> envelopes) {
-  executor_->Post([this, batch = std::move(envelopes)]() mutable { Receive(std::move(batch)); });
+  executor().Post([this, batch = std::move(envelopes)]() mutable { Receive(std::move(batch)); });
 }
 
 void Worker::Receive(std::vector<consensus::Envelope>&& envelopes) {
@@ -278,63 +247,14 @@ void Worker::Receive(std::vector<consensus::Envelope>&& envelopes) {
   }
 }
 
-void Worker::Send(consensus::Envelope envelope) {
-  outbox_.push_back(std::move(envelope));
-  if (flush_posted_) return;
-  flush_posted_ = true;
-  executor_->PostLast([this] { FlushOutbox(); });
-}
-
-void Worker::FlushOutbox() {
-  flush_posted_ = false;
-  std::vector<consensus::Envelope> remote = std::exchange(outbox_, {});
+void Worker::Send(std::vector<consensus::Envelope> envelopes) {
   if (closed_) return;
-  outbox_.reserve(remote.size());
   const auto stays = [here = node()](const auto& envelope) { return envelope.to.node == here; };
   std::vector<consensus::Envelope> local;
-  std::ranges::copy_if(remote, std::back_inserter(local), stays);
-  std::erase_if(remote, stays);
-  if (!remote.empty()) node_->transport->Send(std::move(remote));
+  std::ranges::copy_if(envelopes, std::back_inserter(local), stays);
+  std::erase_if(envelopes, stays);
+  if (!envelopes.empty()) node_->transport->Send(std::move(envelopes));
   if (!local.empty()) Deliver(std::move(local));  // the same shard, so the same worker
-}
-
-// ---- timers ----
-
-// An earlier appointment stays, and finds nothing to do: a busy shard puts its own off with every
-// message. One that falls asleep has none.
-void Worker::Wake(ShardHost& host, Instant when) {
-  NoteChanged(host);  // a host calls this after every event
-  if (when != kNever) when.ns += kWakeGridNs - 1 - (when.ns + kWakeGridNs - 1) % kWakeGridNs;
-  Instant& tick_at = host.tick_at();
-  if (tick_at == when || (tick_at < when && when != kNever)) return;
-  wakes_.erase({std::exchange(tick_at, when), host.key()});
-  if (when == kNever) return;
-  wakes_.emplace(when, host.key());
-  ArmTimer(when);
-}
-
-void Worker::ArmTimer(Instant when) {
-  if (when >= timer_) return;
-  timer_ = when;
-  executor_->RunAt(when, [this, when] {
-    if (timer_ == when) timer_ = kNever;
-    OnTimer();
-  });
-}
-
-void Worker::OnTimer() {
-  const Instant now = executor_->Now();
-  std::vector<ReplicaKey> due;
-  while (!wakes_.empty() && wakes_.begin()->first <= now) {
-    due.push_back(wakes_.begin()->second);
-    hosts_.at(due.back())->tick_at() = kNever;
-    wakes_.erase(wakes_.begin());
-  }
-  // Each once a turn: one that asks for a moment already past must not starve the others.
-  for (const ReplicaKey& key : due) {
-    if (const auto host = Find(key)) host->Tick();
-  }
-  if (!wakes_.empty()) ArmTimer(wakes_.begin()->first);
 }
 
 // All at once, their elections would keep each other from being held in time.
@@ -351,8 +271,8 @@ void Worker::WakeSleepersOf(NodeId leader) {
       config().consensus.election_max + kWakeSpread * static_cast<std::int64_t>(sleepers.size());
   for (const ReplicaKey& key : sleepers) {
     SOMETIMES(sleeper_woken_for_a_lost_node);
-    const auto word = executor_->RandomWord() % static_cast<std::uint64_t>(spread.count());
-    executor_->RunAt(executor_->Now() + Duration(static_cast<std::int64_t>(word)), [this, key] {
+    const auto word = executor().RandomWord() % static_cast<std::uint64_t>(spread.count());
+    executor().RunAt(executor().Now() + Duration(static_cast<std::int64_t>(word)), [this, key] {
       waking_.erase(key);
       if (const auto host = Find(key)) host->WakeUp();
     });
@@ -363,17 +283,17 @@ void Worker::WakeSleepersOf(NodeId leader) {
 
 void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) {
   if (closed_) {
-    executor_->Post(
+    executor().Post(
         [reply = std::move(reply)] { reply(Reject(Errc::kUnavailable, "this node is stopping")); });
     return;
   }
   if (to && to != node()) {
-    node_->transport->Call(*executor_, to, channel, std::move(request), std::move(reply));
+    node_->transport->Call(executor(), to, channel, std::move(request), std::move(reply));
     return;
   }
   // The transport answers in time in any case, and so does this node to itself.
   const auto timeout = milliseconds(request.timeout_ms);
-  CallHere(std::move(request), TimedReply(*executor_, timeout, std::move(reply)));
+  CallHere(std::move(request), TimedReply(executor(), timeout, std::move(reply)));
 }
 
 void Worker::CallShard(ShardId shard, Method method, std::string body, Duration timeout,
@@ -386,7 +306,7 @@ void Worker::CallShard(ShardId shard, Method method, std::string body, Duration 
 }
 
 void Worker::CallHere(RpcRequest request, RpcReply reply) {
-  RpcReply here = [executor = executor_, reply = std::move(reply)](RpcResponse response) mutable {
+  RpcReply here = [executor = &executor(), reply = std::move(reply)](RpcResponse response) mutable {
     executor->Post([reply = std::move(reply), response = std::move(response)]() mutable {
       reply(std::move(response));
     });
@@ -398,7 +318,7 @@ void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
   if (listener_->Handles(request.method)) {
     return listener_->OnRequest(from, std::move(request), std::move(reply));
   }
-  executor_->Post([this, arrived = executor_->Now(), request = std::move(request),
+  executor().Post([this, arrived = executor().Now(), request = std::move(request),
                    reply = std::move(reply)]() mutable {
     const bool timed = CountRequest(request.method, arrived);
     if (request.method == Method::kWrite) {
@@ -415,11 +335,11 @@ bool Worker::CountRequest(Method method, Instant arrived) {
                      method == Method::kScan || method == Method::kScanShards ||
                      method == Method::kReadBatch;
   if (!reads && method != Method::kWrite) return false;
-  purge_budget_.OnClientRequest(arrived);
+  purge_budget().OnClientRequest(arrived);
   SampleDelay(arrived);
   const bool scans = method == Method::kScan || method == Method::kScanShards;  // as bulk work does
   if (reads && !scans) node_->foreground.Note(arrived);
-  std::uint64_t& asked = reads ? times_.reads_asked : times_.writes_asked;
+  std::uint64_t& asked = reads ? times().reads_asked : times().writes_asked;
   return ++asked <= kAllTimed || asked % kSampled == 0;
 }
 
@@ -427,23 +347,40 @@ bool Worker::CountRequest(Method method, Instant arrived) {
 void Worker::SampleDelay(Instant now) {
   constexpr Duration kInterval = 20ms;
   if (std::exchange(sampling_delay_, true)) return;
-  executor_->RunAt(now + kInterval, [this, due = now + kInterval] {
+  executor().RunAt(now + kInterval, [this, due = now + kInterval] {
     sampling_delay_ = false;
-    const Duration delay = executor_->Now() - due;
-    times_.worker_delays.Record(delay);
+    const Duration delay = executor().Now() - due;
+    times().worker_delays.Record(delay);
     if (closed_) return;
     for (store::Disk* disk : node_->disks) disk->OnWorkerDelay(delay);
   });
 }
 
-void Worker::OnForegroundWrite(Instant now) {
-  node_->foreground.Note(now);
-  purge_budget_.OnClientRequest(now);
+std::optional<OperationResult> Worker::TryRead(const std::string& key) {
+  const auto map = caller_->map();
+  const std::shared_ptr<ShardHost> host = map ? FindShard(map->Locate(key)) : nullptr;
+  if (!host) return std::nullopt;
+  const Instant arrived = executor().Now();
+  std::optional<Result<ReadResult>> row = host->TryRead({key, Consistency::kLinearizable});
+  if (!row) return std::nullopt;
+  driver_.NoteChanged(*host);
+  if (CountRequest(Method::kRead, arrived)) times().reads.Record(executor().Now() - arrived);
+  std::optional<OperationResult> result(std::in_place);
+  if (*row) {
+    result->read = **std::move(row);
+  } else {
+    result->code = row->error().code();
+  }
+  result->shard = host->key().shard;
+  result->epoch = host->replica().config().epoch;
+  result->node = node();
+  result->attempts = 1;
+  return result;
 }
 
 void Worker::ReportOtherClients(RpcReply& reply) {
   reply = [this, inner = std::move(reply)](RpcResponse response) {
-    const bool active = response.code == Errc::kOk && node_->foreground.IsRecent(executor_->Now());
+    const bool active = response.code == Errc::kOk && node_->foreground.IsRecent(executor().Now());
     if (active) response.detail = kOtherClientsActive;
     inner(std::move(response));
   };
@@ -453,7 +390,7 @@ void Worker::ReportOtherClients(RpcReply& reply) {
 void Worker::TimeRead(Instant arrived, RpcReply& reply) {
   reply = [this, arrived, inner = std::move(reply)](RpcResponse response) {
     const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
-    if (served) times_.reads.Record(executor_->Now() - arrived);
+    if (served) times().reads.Record(executor().Now() - arrived);
     inner(std::move(response));
   };
 }
@@ -462,7 +399,7 @@ void Worker::TimeRead(Instant arrived, RpcReply& reply) {
 std::shared_ptr<ShardHost> Worker::HostFor(ShardId shard, const RpcReply& reply) {
   auto host = FindShard(shard);
   if (host) {
-    NoteChanged(*host);
+    driver_.NoteChanged(*host);
     return host;
   }
   SOMETIMES(request_for_an_absent_replica);
@@ -575,17 +512,17 @@ void Worker::HandleCompact(const RpcRequest& request, RpcReply& reply) {
 // ---- what hosts tell ----
 
 void Worker::HostChanged(ShardHost& host) {
-  NoteChanged(host);
+  driver_.NoteChanged(host);
   if (host.key().shard == kPlacementShard) listener_->OnPlacementChanged();
 }
 
 void Worker::ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) {
-  NoteChanged(host);
+  driver_.NoteChanged(host);
   listener_->OnSnapshotReceived(host.disk(), host.key(), std::move(rows));
 }
 
 void Worker::HostFailed(ShardHost& host, const Error& error) {
-  NoteChanged(host);
+  driver_.NoteChanged(host);
   listener_->OnReplicaFailed(host.disk(), host.key(), error);
 }
 

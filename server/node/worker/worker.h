@@ -1,5 +1,5 @@
-// One worker of a node: the hosts of its shards, the door to them, and what leaves at the end of a
-// turn. Everything runs on its executor unless it says "any thread".
+// One worker of a node: the hosts of its shards, and the routing of requests to them.
+// Everything runs on its executor unless it says "any thread".
 #pragma once
 
 #include <boost/container/flat_map.hpp>
@@ -24,14 +24,13 @@ namespace decree::node {
 
 struct NodeShared;
 
-class Worker : public HostEnv {
+class Worker final : public HostEnv, private HostOwner {
  public:
   // All three outlive the worker.
   Worker(NodeShared& node, Executor& executor, WorkerListener& listener);
   ~Worker() override;
 
   // ---- any thread ----
-  Executor& executor() override { return *executor_; }
   void Deliver(std::vector<consensus::Envelope> envelopes);
   void Dispatch(NodeId from, RpcRequest request, RpcReply reply);
 
@@ -51,40 +50,25 @@ class Worker : public HostEnv {
   void ForEach(const std::function<void(ShardHost&)>& visit) const;
   // Replicas that sleep under a leader there may have lost it: they wake, staggered.
   void WakeSleepersOf(NodeId leader);
-  void SetClusterClock(ClusterClock clock) { cluster_clock_ = std::move(clock); }
+  std::optional<OperationResult> TryRead(const std::string& key);  // see NodeDoor
   Caller& caller() { return *caller_; }
   SpaceGate& space_gate() { return admission_.space_gate(); }
-  HostTimes TakeTimes() { return std::exchange(times_, HostTimes()); }  // since the last call
+  HostTimes TakeTimes() { return std::exchange(times(), HostTimes()); }  // since the last call
   // The replicas that opened, closed or did anything since the last call, in no particular order.
-  std::vector<ReplicaKey> TakeChanged();
+  std::vector<ReplicaKey> TakeChanged() { return driver_.TakeChanged(); }
 
   // ---- HostEnv ----
-  NodeId node() const override;
-  const NodeConfig& config() const override;
-  std::uint64_t map_version() const override;
-  KeptLog& kept_log() override;
-  FormatLevel format_level() const override;
-  const ClusterClock& cluster_clock() const override { return cluster_clock_; }
-  PurgeBudget& purge_budget() override { return purge_budget_; }
-  FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
-  LogBatcher& log_batcher() override { return log_batcher_; }
-  HostTimes& times() override { return times_; }
-  SlowLog& slow_log() override { return slow_log_; }
-  MoveGate& move_gate(const store::Disk& disk) override;
-  std::shared_ptr<SpaceLedger> space_ledger(const store::Disk& disk) override;
-  ReadDoor* read_door(ShardId shard) override;
-  void OnForegroundWrite(Instant now) override;
-  void Send(consensus::Envelope envelope) override;
   void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) override;
   void CallShard(ShardId shard, Method method, std::string body, Duration timeout,
                  std::function<void(Result<CommandResult>)> done) override;
-  void Wake(ShardHost& host, Instant when) override;
-  void HostChanged(ShardHost& host) override;
-  void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) override;
-  void HostFailed(ShardHost& host, const Error& error) override;
 
  private:
   class NodeCourier;
+
+  void Send(std::vector<consensus::Envelope> envelopes) override;
+  void HostChanged(ShardHost& host) override;
+  void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) override;
+  void HostFailed(ShardHost& host, const Error& error) override;
 
   Status OnRowsOpened(store::Disk& disk, ReplicaKey key, const std::shared_ptr<SpacePromise>& room,
                       Result<ShardHost::Stored> stored);
@@ -98,35 +82,20 @@ class Worker : public HostEnv {
   void TimeRead(Instant arrived, RpcReply& reply);
   std::shared_ptr<ShardHost> HostFor(ShardId shard, const RpcReply& reply);
   void HandleStatus(const RpcRequest& request, const RpcReply& reply);
-  void NoteChanged(ShardHost& host);
   void HandleCompact(const RpcRequest& request, RpcReply& reply);
-  void FlushOutbox();
-  void ArmTimer(Instant when);
-  void OnTimer();
 
   NodeShared* node_;
-  Executor* executor_;
   WorkerListener* listener_;
+  ReplicaDriver driver_;
   boost::container::flat_map<ReplicaKey, std::shared_ptr<ShardHost>> hosts_;
-  std::set<std::pair<Instant, ReplicaKey>> wakes_;
   std::set<ReplicaKey> waking_;  // that WakeSleepersOf has not woken yet
-  Instant timer_ = kNever;
-  std::vector<consensus::Envelope> outbox_;
-  bool flush_posted_ = false;
   bool sampling_delay_ = false;
   bool closed_ = false;
   std::set<const store::Disk*> closed_disks_;
   std::map<const store::Disk*, ConcurrencyLimit> loads_;  // of replicas that are being opened
-  const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);  // of this object
-  HostTimes times_;
-  std::vector<ReplicaKey> changed_;
-  ClusterClock cluster_clock_;
-  PurgeBudget purge_budget_;
-  SlowLog slow_log_;
+  Scope scope_;
   WriteAdmission admission_;
   CoordinatorService coordinators_;
-  LogBatcher log_batcher_;
-  FlushScheduler flush_scheduler_;
   SnapshotServer snapshots_;
   std::unique_ptr<NodeCourier> courier_;
   std::unique_ptr<Caller> caller_;

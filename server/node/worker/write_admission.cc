@@ -11,9 +11,6 @@
 namespace decree::node {
 namespace {
 
-// With fewer writes in progress, high latency means distant replicas rather than overload.
-constexpr std::size_t kFewWrites = 512;
-
 RpcResponse Overloaded() {
   return {.code = Errc::kBusy, .detail = "this node is overloaded; retry later"};
 }
@@ -22,26 +19,29 @@ RpcResponse Overloaded() {
 
 WriteAdmission::WriteAdmission(Worker& worker, const NodeConfig& config)
     : worker_(worker),
-      gate_(config.consensus.election_min / 4, config.memory.waiting_write_bytes),
+      gate_(config.consensus.election_min / 4),
       space_gate_(worker),
+      budget_(config.memory.waiting_write_bytes + WriteGate::kOverdraft),
       max_lock_waiter_bytes_(config.memory.waiting_write_bytes / 2) {}
 
-// Under overload, writes would outlast their timeouts and all work would be wasted. So new ones are
-// refused while latency exceeds half of the timeout. A follower only redirects, and refuses none.
+// A follower only redirects, and refuses none.
 void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& write) {
   const bool leads = host.replica().role() == consensus::Role::kLeader;
-  const bool overloaded = in_progress_ >= kFewWrites && last_latency_ > timeout / 2;
   // Fences and steps without operations release what others wait for.
   const CommandView& command = *write.command;
   const bool exempt = command.kind == CommandKind::kMark || command.kind == CommandKind::kFence ||
                       (command.kind == CommandKind::kTransactionStep && command.ops.empty());
-  if (leads && overloaded && !exempt) {
+  const ShardId shard = host.key().shard;
+  const std::size_t bytes = SizeBound(command);
+  const std::size_t held = sizeof write + std::max(bytes, write.command.bytes().size());
+  if (leads && !exempt && !budget_.Admits(shard, held, timeout)) {
     return write.reply.Send(Overloaded());
   }
-  ++in_progress_;
+  budget_.Take(shard, held);
   write.reply.observer = this;
-  write.reply.shard = host.key().shard;
-  if (leads && !exempt && gate_.Concerns(write.reply.shard, SizeBound(*write.command))) {
+  write.reply.shard = shard;
+  write.reply.budget_bytes = held;
+  if (leads && !exempt && gate_.Concerns(shard, bytes)) {
     return WaitForGate(timeout, std::move(write));
   }
   space_gate_.Write(host, std::move(write));
@@ -67,7 +67,7 @@ void WriteAdmission::WaitForGate(Duration timeout, PendingWrite&& write) {
 void WriteAdmission::OnWriteEnded(const WriteReply& reply, Errc code) {
   if (code == Errc::kOk) {
     const Duration latency = worker_.executor().Now() - reply.arrived;
-    if (!reply.waited_for_lock) last_latency_ = latency;
+    if (!reply.waited_for_lock) budget_.OnSucceeded(latency);
     if (reply.timed) worker_.times().writes.Record(latency);
   }
   if (!reply.waited_for_lock) return Leave(reply);
@@ -86,16 +86,14 @@ bool WriteAdmission::OnLockWait(WriteReply& reply) {
 }
 
 void WriteAdmission::Leave(const WriteReply& reply) {
-  DECREE_CHECK(in_progress_ > 0);
-  --in_progress_;
+  budget_.Release(reply.shard, reply.budget_bytes);
   if (reply.gate_bytes == 0) return;
   Executor& executor = worker_.executor();
   gate_.Leave(reply.shard, reply.gate_bytes, executor.Now() - reply.gate_entered);
   if (!gate_.HasWaiting()) return;
-  // In a later task, because a host that is answering takes no write.
-  executor.Post([this, shard = reply.shard, alive = std::weak_ptr(alive_)] {
-    if (!alive.expired()) gate_.Admit(shard, worker_.executor().Now());
-  });
+  // In a later task, because the gate may be turning this write away.
+  executor.Post(
+      scope_.Guard([this, shard = reply.shard] { gate_.Admit(shard, worker_.executor().Now()); }));
 }
 
 }  // namespace decree::node

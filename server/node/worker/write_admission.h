@@ -1,13 +1,14 @@
-// Decides whether and when a client's write reaches its shard: sheds load, bounds the bytes being
-// replicated (WriteGate) and checks for disk space (SpaceGate). One worker's.
+// Decides whether and when a client's write reaches its shard: sheds load (WriteBudget), paces the
+// bytes being replicated (WriteGate) and checks for disk space (SpaceGate). One worker's.
 #pragma once
 
 #include <cstddef>
-#include <memory>
 
+#include "kv/base/scope.h"
 #include "server/node/common/node_config.h"
 #include "server/node/replica/write/pending_write.h"
 #include "server/node/worker/space_gate.h"
+#include "server/node/worker/write_budget.h"
 #include "server/node/worker/write_gate.h"
 
 namespace decree::node {
@@ -32,12 +33,10 @@ class WriteAdmission final : private WriteObserver {
   Worker& worker_;
   WriteGate gate_;
   SpaceGate space_gate_;
-  // A write that has waited for a lock says nothing about load, and counts in neither of these.
-  std::size_t in_progress_ = 0;
-  Duration last_latency_{};  // of a successful write
+  WriteBudget budget_;  // a write that has waited for a lock says nothing about load, and leaves it
   const std::size_t max_lock_waiter_bytes_;
   std::size_t lock_waiter_bytes_ = 0;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Scope scope_;
 };
 
 }  // namespace decree::node

@@ -7,11 +7,6 @@
 namespace decree::node {
 
 void WriteGate::Enter(ShardId shard, std::size_t bytes, Instant latest, Turn turn) {
-  if (waiting_ + bytes > max_waiting_bytes_) {
-    const auto lane = lanes_.find(shard);
-    const bool room = lane == lanes_.end() ? HasRoom({}) : HasRoom(lane->second);
-    if (!room || HasWaiting(shard) || !starved_.empty()) return turn(false);
-  }
   waiting_ += bytes;
   lanes_[shard].waiting.push_back({bytes, latest, std::move(turn)});
 }

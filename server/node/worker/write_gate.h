@@ -23,14 +23,12 @@ class WriteGate {
   static constexpr std::size_t kLeast = std::size_t{1} << 20;
   static constexpr std::size_t kMost = std::size_t{32} << 20;
   static constexpr std::size_t kOverdraft = std::size_t{8} << 20;
-  static constexpr std::size_t kMostWaiting = std::size_t{128} << 20;
 
   // Called once. True: the write goes on, and calls Leave at its end. False: it is turned away.
   using Turn = std::function<void(bool)>;
 
   // `wanted`: what a write shall take at most once it is through.
-  explicit WriteGate(Duration wanted, std::size_t max_waiting_bytes = kMostWaiting)
-      : wanted_(wanted), max_waiting_bytes_(max_waiting_bytes) {}
+  explicit WriteGate(Duration wanted) : wanted_(wanted) {}
 
   // Small writes need not enter, unless they would overtake.
   bool Concerns(ShardId shard, std::size_t bytes) const {
@@ -63,7 +61,6 @@ class WriteGate {
   void DropIfIdle(ShardId shard, const Lane& lane);
 
   const Duration wanted_;
-  const std::size_t max_waiting_bytes_;
   std::size_t bound_ = 2 * kLeast;
   std::size_t inside_ = 0;
   std::size_t waiting_ = 0;

@@ -12,7 +12,11 @@ namespace {
 class ClockMonitorTest : public testing::Test, public Executor {
  protected:
   void Post(Task task) override { task(); }
-  void RunAt(Instant when, Task task) override { tick_ = {when, std::move(task)}; }
+  TimerId RunAt(Instant when, Task task) override {
+    tick_ = {when, std::move(task)};
+    return {};
+  }
+  void Cancel(TimerId /*timer*/) override { tick_ = {}; }
   Instant Now() override { return now_; }
   WallMs WallNow() override { return 1'700'000'000'000 + static_cast<WallMs>(now_.ns / 1'000'000); }
   std::uint64_t RandomWord() override { return 4; }

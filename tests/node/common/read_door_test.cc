@@ -16,7 +16,7 @@ namespace decree::node {
 namespace {
 
 std::string ReadAt(HostNode& node, std::string_view key) {
-  const auto row = node.door.Read(key, node.executor());
+  const auto row = node.read_door(HostCluster::kShard)->Read(key, node.executor());
   if (!row) return "shut";
   return *row ? (*row)->value : std::string(ErrcName(row->error().code()));
 }
@@ -32,7 +32,7 @@ TEST(ReadDoor, TheLeaderAnswersAndNobodyElse) {
     if (node.get() == &leader) continue;
     EXPECT_EQ(ReadAt(*node, "a"), "shut") << "node " << id.value;
   }
-  EXPECT_EQ(leader.door.reads(), 2u);
+  EXPECT_EQ(leader.read_door(HostCluster::kShard)->reads(), 2u);
 }
 
 TEST(ReadDoor, AReplicaWithoutPeersNeedsNoLease) {

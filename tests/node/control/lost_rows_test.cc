@@ -18,7 +18,7 @@ Result<std::shared_ptr<ShardHost>> TryOpen(HostCluster& cluster, store::Disk& di
   auto stored = ShardHost::Load(disk, key, cluster.Genesis(1),
                                 MachineFactory(store::KvMachine::Open), disk.OpenRows(key));
   if (!stored) return stored.error();
-  return ShardHost::Open(cluster.node(1), disk, key, *std::move(stored));
+  return ShardHost::Open(cluster.node(1), cluster.node(1).driver, disk, key, *std::move(stored));
 }
 
 void ExpectRefused(const Result<std::shared_ptr<ShardHost>>& opened, const std::string& directory) {

@@ -39,7 +39,7 @@ TEST_F(HintCollectorTest, FollowersApplyWithoutReading) {
 }
 
 TEST_F(HintCollectorTest, AtTheFirstFormatLevelEveryReplicaReads) {
-  cluster_.NodeOf(*leader_).config_.format_level = kFirstFormatLevel;
+  cluster_.NodeOf(*leader_).SetFormatLevel(kFirstFormatLevel);
   EXPECT_TRUE(Verdict(cluster_.Put("a", "1")).created);
   EXPECT_FALSE(FollowerKeepsUp());
 }

@@ -6,7 +6,6 @@
 
 #include <map>
 #include <memory>
-#include <queue>
 #include <utility>
 #include <vector>
 
@@ -19,80 +18,66 @@ namespace decree::node {
 class VirtualExecutor : public Executor {
  public:
   void Post(Task task) override { RunAt(now_, std::move(task)); }
-  void RunAt(Instant when, Task task) override {
-    tasks_.push({std::max(when, now_), ++sequence_, std::make_shared<Task>(std::move(task))});
+  TimerId RunAt(Instant when, Task task) override {
+    return tasks_.Add(std::max(when, now_), std::move(task));
   }
+  void Cancel(TimerId timer) override { tasks_.Cancel(timer); }
   Instant Now() override { return now_; }
   WallMs WallNow() override { return 1'700'000'000'000 + now_.ns / 1'000'000 + wall_jump_ms; }
   std::uint64_t RandomWord() override { return random_.Next(); }
 
   bool RunOne() {
-    if (tasks_.empty()) return false;
-    const Entry next = tasks_.top();
-    tasks_.pop();
-    now_ = next.when;
-    (*next.task)();
+    if (tasks_.size() == 0) return false;
+    now_ = tasks_.first();
+    tasks_.RunFirst();
     return true;
   }
   // Runs until the condition holds; false after `limit` of virtual time.
   bool RunUntil(const std::function<bool()>& condition, Duration limit = 20s) {
     const Instant end = now_ + limit;
     while (!condition()) {
-      if (tasks_.empty() || tasks_.top().when > end) return false;
+      if (tasks_.first() > end) return false;
       RunOne();
     }
     return true;
   }
   void RunFor(Duration time) {
     const Instant end = now_ + time;
-    while (!tasks_.empty() && tasks_.top().when <= end) RunOne();
+    while (tasks_.first() <= end) RunOne();
     now_ = end;
   }
 
   std::int64_t wall_jump_ms = 0;
 
  private:
-  struct Entry {
-    Instant when;
-    std::uint64_t sequence;
-    std::shared_ptr<Task> task;
-    bool operator<(const Entry& other) const {
-      return std::pair(when, sequence) > std::pair(other.when, other.sequence);
-    }
-  };
-  std::priority_queue<Entry> tasks_;
-  std::uint64_t sequence_ = 0;
+  TimerQueue tasks_;
   Instant now_{1'000'000'000};
   Random random_{7};
 };
 
 class HostCluster;
 
-class HostNode : public HostEnv {
+// A base class, so that it is there before HostEnv.
+struct WithNodeResources {
+  WithNodeResources() { state.format_level = kNewestFormatLevel; }
+  void AddDisk(const store::Disk& disk) {
+    state.move_gates[&disk];
+    state.space_ledgers.try_emplace(&disk, std::make_shared<SpaceLedger>());
+  }
+  NodeResources state;
+};
+
+class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
  public:
   HostNode(HostCluster& cluster, NodeId id);
-  Executor& executor() override;
-  NodeId node() const override { return id_; }
-  const NodeConfig& config() const override { return config_; }
-  std::uint64_t map_version() const override { return 1; }
-  KeptLog& kept_log() override { return kept_log_; }
-  FormatLevel format_level() const override { return config_.format_level; }
-  const ClusterClock& cluster_clock() const override { return cluster_clock_; }
-  PurgeBudget& purge_budget() override { return purges; }
-  FlushScheduler& flush_scheduler() override { return flush_scheduler_; }
-  LogBatcher& log_batcher() override { return log_batcher_; }
-  HostTimes& times() override { return times_; }
-  SlowLog& slow_log() override { return slow_log_; }
-  MoveGate& move_gate(const store::Disk&) override { return gate; }
-  std::shared_ptr<SpaceLedger> space_ledger(const store::Disk&) override { return ledger; }
-  ReadDoor* read_door(ShardId) override { return &door; }
-  void Send(consensus::Envelope envelope) override;
+  void SetFormatLevel(FormatLevel level) { state.format_level = level; }
+  MoveGate& gate() { return move_gate(*disk); }
+  void Send(std::vector<consensus::Envelope> envelopes) override;
   void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) override;
   void CallShard(ShardId shard, Method, std::string body, Duration,
                  std::function<void(Result<CommandResult>)> done) override {
     shard_calls.push_back({shard, *Decode<Command>(body), std::move(done)});
   }
-  void Wake(ShardHost& host, Instant when) override;
   void HostChanged(ShardHost&) override {}
   void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) override;
   void HostFailed(ShardHost&, const Error& error) override { failure = error; }
@@ -108,16 +93,12 @@ class HostNode : public HostEnv {
     std::function<void(Result<CommandResult>)> done;
   };
   std::vector<OtherShardCall> shard_calls;  // for the test to answer
-  ReadDoor door;  // of its one replica
+  ReplicaDriver driver{executor(), *this};
   std::shared_ptr<ShardHost> host;
   std::unique_ptr<store::MemDisk> disk;
-  NodeConfig config_;
+  NodeConfig& config_ = state.config;
   MachineFactory factory =
       MachineFactory(store::KvMachine::Open);  // of replicas opened from now on
-  MoveGate gate;
-  ClusterClock cluster_clock_;
-  PurgeBudget purges;
-  const std::shared_ptr<SpaceLedger> ledger = std::make_shared<SpaceLedger>();
   std::optional<Error> failure;
   bool cut_off = false;
   bool deaf = false;                // hears nothing, but is heard
@@ -139,12 +120,6 @@ class HostNode : public HostEnv {
   HostCluster* cluster_;
   NodeId id_;
   SnapshotServer snapshots_;
-  KeptLog kept_log_;
-  FlushScheduler flush_scheduler_{config_.memory};
-  LogBatcher log_batcher_{executor()};
-  HostTimes times_;
-  SlowLog slow_log_{1s, nullptr};
-  Instant wake_ = kNever;
 };
 
 class HostCluster {
@@ -270,8 +245,13 @@ inline std::string ValueOf(const RpcResponse& response) {
   return Decode<ReadResult>(response.body)->value;
 }
 
-inline HostNode::HostNode(HostCluster& cluster, NodeId id) : cluster_(&cluster), id_(id) {
+inline HostNode::HostNode(HostCluster& cluster, NodeId id)
+    : HostEnv(state, cluster.executor()), cluster_(&cluster), id_(id) {
+  state.node_id = id.value;
+  state.map_version = 1;
+  state.read_doors.Make(HostCluster::kShard.value + 1);
   disk = std::make_unique<store::MemDisk>(DiskOptions());
+  AddDisk(*disk);
   config_.inline_snapshot_bytes = 0;
   config_.snapshots_from_followers = false;
 }
@@ -290,19 +270,18 @@ inline store::MemDiskOptions HostNode::DiskOptions() {
   return options;
 }
 
-inline Executor& HostNode::executor() { return cluster_->executor(); }
-
-inline void HostNode::Send(consensus::Envelope envelope) {
+inline void HostNode::Send(std::vector<consensus::Envelope> envelopes) {
   if (cut_off) return;
-  if (cluster_->on_send) cluster_->on_send(envelope);
-  auto shared = std::make_shared<consensus::Envelope>(std::move(envelope));
-  cluster_->executor().Post([cluster = cluster_, shared] {
-    const auto to = cluster->nodes().find(shared->to.node);
-    if (to == cluster->nodes().end() || !to->second->host) return;
-    if (to->second->cut_off || to->second->deaf) return;
-    if (to->second->host->key().replica != shared->to.id) return;
-    to->second->host->Receive(std::move(*shared));
-  });
+  for (consensus::Envelope& envelope : envelopes) {
+    if (cluster_->on_send) cluster_->on_send(envelope);
+    executor().Post([cluster = cluster_, sent = std::move(envelope)]() mutable {
+      const auto to = cluster->nodes().find(sent.to.node);
+      if (to == cluster->nodes().end() || !to->second->host) return;
+      if (to->second->cut_off || to->second->deaf) return;
+      if (to->second->host->key().replica != sent.to.id) return;
+      to->second->host->Receive(std::move(sent));
+    });
+  }
 }
 
 inline void HostNode::Call(NodeId to, Channel, RpcRequest request, RpcReply reply) {
@@ -314,9 +293,10 @@ inline void HostNode::Call(NodeId to, Channel, RpcRequest request, RpcReply repl
         target.chunks_to_lose -= lost ? 1 : 0;
         if (target.deaf || lost) {
           const auto late = cluster->executor().Now() + milliseconds(request.timeout_ms);
-          return cluster->executor().RunAt(late, [reply] {
+          cluster->executor().RunAt(late, [reply] {
             reply({Errc::kOutcomeUnknown, "no answer", {}, {}, {}, 0, {}});
           });
+          return;
         }
         target.Handle(request, [cluster, reply](RpcResponse response) {
           cluster->executor().Post([reply, response] { reply(response); });
@@ -343,15 +323,6 @@ inline void HostNode::Handle(const RpcRequest& request, RpcReply reply) {
   }
 }
 
-inline void HostNode::Wake(ShardHost& woken, Instant when) {
-  wake_ = when;
-  if (when == kNever) return;
-  executor().RunAt(when, [this, when, weak = woken.weak_from_this()] {
-    const auto alive = weak.lock();
-    if (alive && wake_ == when) alive->Tick();
-  });
-}
-
 // As Control and Worker do it: behind the records of the former life.
 inline void HostNode::ReplaceRows(ShardHost& closed, std::unique_ptr<store::Staging> rows) {
   const ReplicaKey key = closed.key();
@@ -376,7 +347,7 @@ inline void HostNode::Open(ReplicaId replica, const consensus::Config& genesis,
   const ReplicaKey key{HostCluster::kShard, replica};
   auto stored = ShardHost::Load(*disk, key, genesis, factory, std::move(rows));
   ASSERT_TRUE(stored) << stored.error().ToString();
-  auto opened = ShardHost::Open(*this, *disk, key, *std::move(stored));
+  auto opened = ShardHost::Open(*this, driver, *disk, key, *std::move(stored));
   ASSERT_TRUE(opened) << opened.error().ToString();
   host = *opened;
   host->Start();
@@ -388,6 +359,7 @@ inline void HostNode::Crash() {
   auto reborn = disk->Crash(DiskOptions());
   host.reset();
   disk = std::move(reborn);
+  AddDisk(*disk);
 }
 
 }  // namespace decree::node

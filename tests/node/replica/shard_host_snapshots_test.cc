@@ -53,7 +53,7 @@ class ShardHostSnapshotsTest : public testing::Test {
     Open(0);
     for (int i = 0; i < 2; ++i) Put(1500);  // versions of one length, so that sizes stay
     const std::uint64_t bytes = Source().host->facts().data_bytes;
-    Source().gate.SetRate(bytes / 10);
+    Source().gate().SetRate(bytes / 10);
     cluster_.AddLearner(4);
     EXPECT_TRUE(cluster_.executor().RunUntil(
         [&] { return cluster_.node(4).host->Describe().snapshot_bytes_done > bytes / 2; }, 60s));
@@ -311,7 +311,7 @@ TEST_F(ShardHostSnapshotsTest, RowsTravelAtTheRateOfTheGates) {
   Put(600);
   HostNode& target = cluster_.node(4);
   const std::uint64_t bytes = Source().host->facts().data_bytes;
-  target.gate.SetRate(bytes / 20);  // some twenty seconds
+  target.gate().SetRate(bytes / 20);  // some twenty seconds
   cluster_.AddLearner(4);
   AwaitFrozen();
   cluster_.executor().RunFor(10s);
@@ -346,8 +346,8 @@ TEST_F(ShardHostSnapshotsTest, ASourceWhoseDiskCarriesEnoughIsAskedAgain) {
   Put(600);
   HostNode& source = Source();
   const std::uint64_t bytes = source.host->facts().data_bytes;
-  source.gate.SetRate(bytes / 5);
-  source.gate.Take(cluster_.executor().Now(), bytes, Lane::kUsual,
+  source.gate().SetRate(bytes / 5);
+  source.gate().Take(cluster_.executor().Now(), bytes, Lane::kUsual,
                    Duration::max());  // five seconds
   cluster_.AddLearner(4);
   cluster_.executor().RunFor(3s);
@@ -488,8 +488,8 @@ TEST_F(ShardHostSnapshotsTest, SmallRowsWaitForTheirTurnLikeOthers) {
   for (auto& [id, node] : cluster_.nodes()) node->config_.inline_snapshot_bytes = 1 << 20;
   Open(0);
   Put(300);
-  Source().gate.SetRate(4096);
-  Source().gate.Take(cluster_.executor().Now(), 4096, Lane::kUsual, Duration::max());
+  Source().gate().SetRate(4096);
+  Source().gate().Take(cluster_.executor().Now(), 4096, Lane::kUsual, Duration::max());
   cluster_.AddLearner(4);
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }, 600s));
   EXPECT_GT(Source().snapshots_read, 0) << "in chunks";
@@ -500,11 +500,11 @@ TEST_F(ShardHostSnapshotsTest, SmallRowsWaitForTheirTurnLikeOthers) {
 TEST_F(ShardHostSnapshotsTest, ASourceThatWasRestartedIsNotAskedForEverythingAgain) {
   const std::uint64_t bytes = LearnerTakesHalf();
   HostNode& source = Source();
-  const std::uint64_t taken = source.gate.taken();
+  const std::uint64_t taken = source.gate().taken();
   source.ForgetSnapshots();
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }, 60s));
   EXPECT_EQ(source.snapshots_opened, 2);
-  EXPECT_LT(source.gate.taken() - taken, bytes * 3 / 4) << "what had come did not come again";
+  EXPECT_LT(source.gate().taken() - taken, bytes * 3 / 4) << "what had come did not come again";
 }
 
 TEST_F(ShardHostSnapshotsTest, WhatHasChangedMeanwhileIsFetchedAnew) {

@@ -17,7 +17,7 @@ using BatchSizes = std::vector<std::size_t>;
 class WritePipelineTest : public ::testing::TestWithParam<FormatLevel> {
  protected:
   WritePipelineTest() : cluster_(3) {
-    for (auto& [id, node] : cluster_.nodes()) node->config_.format_level = GetParam();
+    for (auto& [id, node] : cluster_.nodes()) node->SetFormatLevel(GetParam());
     cluster_.OpenVoters(3);
     leader_ = cluster_.AwaitLeader();
     EXPECT_EQ(cluster_.Put("first", "v").code, Errc::kOk);

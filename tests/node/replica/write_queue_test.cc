@@ -36,8 +36,8 @@ store::AppliedSlot Applied(Slot slot, std::size_t results) {
 TEST(WriteQueueTest, AnswersEachWriteOfABatchInOrder) {
   WriteQueue queue;
   Replies replies;
-  ASSERT_TRUE(queue.Push(replies.For(Put("a"))));
-  ASSERT_TRUE(queue.Push(replies.For(Put("b"))));
+  queue.Push(replies.For(Put("a")));
+  queue.Push(replies.For(Put("b")));
   EXPECT_EQ(queue.NextBatch().commands, 2u);
   const Blob payload = std::make_shared<const std::string>("batch");
   queue.Opened(2, Slot{5}, payload, kThen);
@@ -124,13 +124,9 @@ TEST(WriteQueueTest, CountsTheExpectedValueOfACas) {
     command.condition = {ConditionKind::kValueIs, 0, std::string(kMaxValueBytes, 'e')};
     return command;
   };
-  std::size_t taken = 0;
-  while (queue.Push(replies.For(cas()))) ++taken;
-  EXPECT_LE(taken * kMaxValueBytes, WriteQueue::kMaxWaitingBytes);
+  queue.Push(replies.For(cas()));
+  queue.Push(replies.For(cas()));
   EXPECT_EQ(queue.NextBatch().commands, 1u);
-  EXPECT_FALSE(queue.Push(replies.For(cas()))) << "a batch counts until it is proposed";
-  queue.Opened(1, Slot{5}, nullptr, kThen);
-  EXPECT_TRUE(queue.Push(replies.For(cas())));
 }
 
 TEST(WriteQueueTest, NoBatchIsLargerThanItsBoundOrItsOnlyCommand) {
@@ -157,18 +153,13 @@ TEST(WriteQueueTest, NoBatchIsLargerThanItsBoundOrItsOnlyCommand) {
   }
 }
 
-TEST(WriteQueueTest, RefusesWhatDoesNotFitAndLosesNothing) {
+TEST(WriteQueueTest, RefusesAllThatWaitsAndLosesNothing) {
   WriteQueue queue;
   Replies replies;
-  std::size_t taken = 0;
-  while (queue.Push(replies.For(Put("k", 1'000'000)))) ++taken;
-  EXPECT_LE(taken * 1'000'000, WriteQueue::kMaxWaitingBytes);
-  EXPECT_GE((taken + 1) * 1'000'100, WriteQueue::kMaxWaitingBytes);
-  RpcResponse answer;
-  answer.code = Errc::kNotLeader;
-  queue.FailWaiting(answer);
-  EXPECT_EQ(replies.answers.size(), taken);
-  EXPECT_TRUE(queue.Push(replies.For(Put("k", 1'000'000))));
+  for (int i = 0; i < 3; ++i) queue.Push(replies.For(Put("k", 1'000'000)));
+  queue.FailWaiting({.code = Errc::kNotLeader});
+  EXPECT_EQ(replies.answers.size(), 3U);
+  EXPECT_EQ(queue.NextBatchBytes(), 0U);
 }
 
 TEST(WriteQueueTest, LostLeadershipLeavesOpenBatchesUnknown) {

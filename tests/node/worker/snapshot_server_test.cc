@@ -87,7 +87,7 @@ TEST_F(LentFilesTest, FilesAreReadToTheirEndInThePiecesOfMoves) {
   HostNode& source = Source();
   const auto frozen = Decode<FrozenShard>(Lend(source).body);
   ASSERT_TRUE(frozen && !frozen->files.empty());
-  source.gate.SetRate(8 << 10);  // pieces of 4 KiB
+  source.gate().SetRate(8 << 10);  // pieces of 4 KiB
   std::size_t largest = 0;
   for (const FrozenFile& file : frozen->files) {
     std::string bytes;
@@ -124,12 +124,12 @@ TEST_F(LentFilesTest, FilesThatAreKeptAliveStayWithoutUsingTheTransferRate) {
   HostNode& source = Source();
   const auto frozen = Decode<FrozenShard>(Lend(source).body);
   ASSERT_TRUE(frozen && !frozen->files.empty());
-  const std::uint64_t taken = source.gate.taken();
+  const std::uint64_t taken = source.gate().taken();
   for (int i = 0; i < 10; ++i) {
     cluster_.executor().RunFor(15s);
     ASSERT_EQ(Read(source, frozen->id, "", 0).code, Errc::kOk);
   }
-  EXPECT_EQ(source.gate.taken(), taken);
+  EXPECT_EQ(source.gate().taken(), taken);
   EXPECT_EQ(Read(source, frozen->id, frozen->files[0].name, 0).code, Errc::kOk);
 }
 

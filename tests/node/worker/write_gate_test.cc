@@ -73,7 +73,7 @@ TEST_F(WriteGateTest, ManyShardsStayWithinTheBoundsAndTakeTurns) {
   }
   const std::size_t at_once = (2 * WriteGate::kLeast + WriteGate::kOverdraft) / kWrite;
   EXPECT_EQ(entered.size(), at_once);
-  EXPECT_EQ(away_, kShards - at_once - WriteGate::kMostWaiting / kWrite);
+  EXPECT_EQ(away_, 0u);
   std::uint32_t served = 0;
   for (; !entered.empty(); entered.pop_front()) {
     ASSERT_LE(entered.size(), at_once);
@@ -85,12 +85,10 @@ TEST_F(WriteGateTest, ManyShardsStayWithinTheBoundsAndTakeTurns) {
   EXPECT_FALSE(gate_.HasWaiting());
 }
 
-TEST_F(WriteGateTest, WhoIsLateOrOneTooManyIsTurnedAway) {
+TEST_F(WriteGateTest, WhoIsLateIsTurnedAway) {
   Ask(40, Instant{} + 1s);
   gate_.Admit({}, Instant{} + 2s);
   EXPECT_EQ(away_, 8u);
-  Ask(WriteGate::kMostWaiting / kWrite + 1);
-  EXPECT_EQ(away_, 9u);
   EXPECT_EQ(inside_, 32u);
 }
 

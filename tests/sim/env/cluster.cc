@@ -117,6 +117,7 @@ void Cluster::Start(MachineId at, Operation operation, OperationCallback done) {
   node::NodeCore* core = &machine.core();
   machine.worker(worker).Post(
       [core, worker, operation = std::move(operation), done = std::move(done)] {
+        if (auto leased = core->TryRead(worker, operation)) return done(*std::move(leased));
         core->caller(worker).Start(operation, done);
       });
 }

@@ -47,11 +47,13 @@ std::uint64_t SimExecutor::RandomWord() {
   return word;
 }
 
-void SimExecutor::RunAt(Instant when, Task task) {
-  if (!life_->alive) return;
+TimerId SimExecutor::RunAt(Instant when, Task task) {
+  if (!life_->alive) return {};
+  const TimerId timer = timers_->Add(when, std::move(task));
   const Nanos late = world_.Between(0, 20 * kMicros);
   world_.At(std::max(clock_.WorldTime(when), world_.now()) + late, EventKind::kTimer, life_, actor_,
-            std::move(task));
+            [timers = timers_, timer] { timers->Run(timer); });
+  return timer;
 }
 
 }  // namespace decree::sim

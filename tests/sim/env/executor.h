@@ -36,7 +36,8 @@ class SimExecutor : public Executor {
   SimExecutor(World& world, std::shared_ptr<Life> life, const Clock& clock, const Hops& hops);
 
   void Post(Task task) override;
-  void RunAt(Instant when, Task task) override;
+  TimerId RunAt(Instant when, Task task) override;
+  void Cancel(TimerId timer) override { timers_->Cancel(timer); }
   Instant Now() override { return clock_.At(world_.now()); }
   WallMs WallNow() override { return clock_.WallAt(world_.now()); }
   std::uint64_t RandomWord() override;
@@ -50,6 +51,7 @@ class SimExecutor : public Executor {
   Random random_;
   std::map<ActorId, Nanos> last_from_;
   Nanos stalled_until_ = 0;
+  const std::shared_ptr<TimerQueue> timers_ = std::make_shared<TimerQueue>();
 };
 
 }  // namespace decree::sim

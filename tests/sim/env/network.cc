@@ -76,7 +76,7 @@ void Network::Send(MachineId to, Frame frame) {
   if (!local && frame.kind == FrameKind::kEnvelopes) Remember(to, frame);
   if (!local && (!Reachable(frame.from, to) || world_.random().Chance(options_.loss))) return;
   if (IsLate(to, frame)) return Postpone(to, std::move(frame));
-  // A connection doubles nothing; envelopes alone are fire and forget (server/node/common/transport.h).
+  // A connection doubles nothing; envelopes alone are fire and forget (see node::Transport).
   const bool doubled = !local && world_.random().Chance(options_.duplicate);
   const int copies = doubled && frame.kind == FrameKind::kEnvelopes ? 2 : 1;
   const auto size = static_cast<Nanos>(frame.bytes.size() / 1024);

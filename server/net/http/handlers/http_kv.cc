@@ -62,7 +62,7 @@ HttpResponse ReadResponse(const KvRequest& request, OperationResult& result) {
 
 HttpResponse WriteResponse(const KvRequest& request, const CommandResult& command) {
   HttpResponse response;
-  if (request.operation.kind == OperationKind::kDelete) {
+  if (request.kind == OperationKind::kDelete) {
     response.status = 204;
     return response;
   }
@@ -159,58 +159,58 @@ Status SetIdempotencyKey(HttpRequest& request, Operation* operation) {
   return {};
 }
 
-Result<KvRequest> ParseKvRequest(HttpRequest& request, const Target& target) {
+Result<KvRequest> ParseKvRequest(HttpRequest& request, const Target& target, Operation* operation) {
   KvRequest kv;
-  Operation& operation = kv.operation;
-  operation.kind = KindOf(request.verb);
+  kv.kind = operation->kind = KindOf(request.verb);
   auto key = ParseKey(target.path.substr(kKvPrefix.size()));
   if (!key) return key.error();
-  operation.key = std::move(*key);
-  const Status parameters = SetParameters(target, &operation);
+  operation->key = std::move(*key);
+  const Status parameters = SetParameters(target, operation);
   if (!parameters) return parameters.error();
-  if (operation.kind == OperationKind::kGet) {
+  if (operation->kind == OperationKind::kGet) {
     kv.if_match = std::move(request.if_match);
     kv.if_none_match = std::move(request.if_none_match);
     return kv;
   }
   auto condition = ParseCondition(request.if_match, request.if_none_match);
   if (!condition) return condition.error();
-  if (operation.kind == OperationKind::kDelete && condition->kind == ConditionKind::kAbsent) {
+  if (operation->kind == OperationKind::kDelete && condition->kind == ConditionKind::kAbsent) {
     return Error(Errc::kInvalidArgument, "DELETE does not accept If-None-Match; use If-Match");
   }
-  if (const Status key = SetIdempotencyKey(request, &operation); !key) return key.error();
+  if (const Status key = SetIdempotencyKey(request, operation); !key) return key.error();
   if (request.if_match && IsTagList(*request.if_match)) {
     // The idempotency key would remember the 412 of the first version that is tried.
-    if (!operation.idempotency_key.empty()) {
+    if (!operation->idempotency_key.empty()) {
       return Error(Errc::kInvalidArgument, "with an Idempotency-Key, If-Match takes one version");
     }
     kv.if_match = std::move(request.if_match);
   }
-  operation.condition = std::move(*condition);
-  operation.value = std::move(request.body);
+  operation->condition = std::move(*condition);
+  operation->value = std::move(request.body);
+  if (kv.if_match) kv.listed_write = std::make_shared<Operation>(*operation);
   return kv;
 }
 
 std::optional<std::uint64_t> NextListedVersion(const KvRequest& request,
                                                const OperationResult& result) {
   const Errc code = result.code != Errc::kOk ? result.code : result.command.code;
-  if (code != Errc::kPreconditionFailed || !request.if_match) return std::nullopt;
+  if (code != Errc::kPreconditionFailed || !request.listed_write) return std::nullopt;
   const std::uint64_t current = result.command.version;
-  const bool untried = current > request.operation.condition.version;
+  const bool untried = current > request.listed_write->condition.version;
   if (!untried || !NamesVersion(*request.if_match, current, false)) return std::nullopt;
   return current;
 }
 
-HttpResponse KvResponse(const KvRequest& request, OperationResult result) {
+HttpResponse KvResponse(const KvRequest& request, OperationResult&& result) {
   Errc code = result.code != Errc::kOk ? result.code : result.command.code;
-  const bool deleted = request.operation.kind == OperationKind::kDelete && code == Errc::kNotFound;
+  const bool deleted = request.kind == OperationKind::kDelete && code == Errc::kNotFound;
   if (deleted) code = Errc::kOk;
   HttpResponse response;
   if (code != Errc::kOk) {
     response = ErrorResponse(code, DetailOf(code, result));
     const bool has_current = code == Errc::kPreconditionFailed && result.command.version != 0;
     if (has_current) response.AddField("ETag", Tag(result.command.version));
-  } else if (request.operation.kind == OperationKind::kGet) {
+  } else if (request.kind == OperationKind::kGet) {
     response = ReadResponse(request, result);
   } else {
     response = WriteResponse(request, result.command);

@@ -31,14 +31,16 @@ class ReadBound {
   ReadOptions options_;
 };
 
-// The operation a request asks for, or why it is none (kInvalidArgument, kTooLarge).
+// What the response needs to know of its request.
 struct KvRequest {
-  Operation operation;
+  OperationKind kind = OperationKind::kGet;
   // Of GET and HEAD: compared with what was read. Of a write: set only if it is a list.
   std::optional<std::string> if_match;
   std::optional<std::string> if_none_match;
+  std::shared_ptr<Operation> listed_write;  // with such a list: the write as it was last tried
 };
-Result<KvRequest> ParseKvRequest(HttpRequest& request, const Target& target);
+// Sets the operation that a request asks for, or says why it is none (kInvalidArgument, kTooLarge).
+Result<KvRequest> ParseKvRequest(HttpRequest& request, const Target& target, Operation* operation);
 
 // A condition in the log names one version. If a write with a list in If-Match failed, but the
 // key's current version is in the list, this returns that version, with which to try again.
@@ -64,6 +66,6 @@ class Places {
 // What to tell people of an error: the reason that came with it, else what the code means.
 std::string DetailOf(Errc code, const OperationResult& result);
 
-HttpResponse KvResponse(const KvRequest& request, OperationResult result);
+HttpResponse KvResponse(const KvRequest& request, OperationResult&& result);
 
 }  // namespace decree::net

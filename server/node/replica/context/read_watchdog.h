@@ -6,15 +6,18 @@
 
 #include "kv/base/check.h"
 #include "kv/base/time.h"
+#include "server/node/replica/context/replica_context.h"
 
 namespace decree::node {
 
 class ReadWatchdog {
  public:
-  explicit ReadWatchdog(Duration timeout) : timeout_(timeout) {}
+  ReadWatchdog(HostLoop& loop, Duration timeout) : loop_(loop), timeout_(timeout) {}
 
   void OnStarted(Instant now) {
-    if (pending_++ == 0) deadline_ = now + timeout_;
+    if (pending_++ > 0) return;
+    deadline_ = now + timeout_;
+    loop_.WakeAt(deadline_);
   }
   void OnFinished(Instant now) {
     DECREE_CHECK(pending_ > 0);
@@ -29,6 +32,7 @@ class ReadWatchdog {
   Instant deadline() const { return deadline_; }  // for CheckStall
 
  private:
+  HostLoop& loop_;
   const Duration timeout_;
   std::size_t pending_ = 0;
   Instant deadline_ = kNever;

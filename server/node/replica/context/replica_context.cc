@@ -1,14 +1,8 @@
 #include "server/node/replica/context/replica_context.h"
 
-#include "kv/base/check.h"
 #include "kv/base/mark.h"
 
 namespace decree::node {
-
-void ReplicaContext::SetOwner(const std::shared_ptr<const void>& owner) {
-  DECREE_CHECK(owner && self_.expired());
-  self_ = std::shared_ptr<const ReplicaContext>(owner, this);
-}
 
 RpcResponse ReplicaContext::AnswerFrame() const {
   RpcResponse response;

@@ -2,12 +2,12 @@
 // still open. Parts hold it by const reference; only the host changes it.
 #pragma once
 
-#include <memory>
 #include <utility>
 
 #include "consensus/replica.h"
 #include "decree/result.h"
 #include "kv/api/rpc.h"
+#include "kv/base/scope.h"
 #include "server/node/replica/context/host_env.h"
 
 namespace decree::node {
@@ -19,14 +19,12 @@ class ReplicaContext {
   ReplicaContext(const ReplicaContext&) = delete;
   ReplicaContext& operator=(const ReplicaContext&) = delete;
 
-  // `owner` contains this context and the parts. Call once, before any callback is created.
-  void SetOwner(const std::shared_ptr<const void>& owner);
   void Close() { closed_ = true; }
 
   HostEnv& env() const { return env_; }
   const NodeConfig& config() const { return env_.config(); }
   const ReplicaKey& key() const { return key_; }
-  // A reply or a call to the HostLoop may close the host before it returns.
+  // HostLoop::Fail closes the host before it returns.
   bool closed() const { return closed_; }
   Instant Now() const { return env_.executor().Now(); }
 
@@ -35,13 +33,12 @@ class ReplicaContext {
   RpcResponse Busy(const char* detail) const;
 
   // Wraps a callback that is called on this worker. `step` is skipped if the host is closed or
-  // destroyed, and the host stays alive while it runs, so it may capture a part's `this`.
+  // destroyed, so it may capture a part's `this`.
   template <class Step>
   auto Guard(Step step) const {
-    return [weak = self_, step = std::move(step)](auto&&... given) mutable {
-      const auto self = weak.lock();
-      if (self && !self->closed_) step(std::forward<decltype(given)>(given)...);
-    };
+    return scope_.Guard([this, step = std::move(step)](auto&&... given) mutable {
+      if (!closed_) step(std::forward<decltype(given)>(given)...);
+    });
   }
 
   // Like Guard, for a callback that is called once, on any thread: it posts `step` to this worker.
@@ -54,26 +51,29 @@ class ReplicaContext {
     };
   }
 
-  // Runs a guarded `step` after the worker has sent its messages and served its sockets and timers.
-  // A plain post would run before those.
+  // Runs a guarded `step` after the worker has sent its messages and before it serves its sockets,
+  // so that a pass that the step asks for comes after those. A plain post would run before both.
   template <class Step>
   void InNextTurn(Step step) const {
-    env_.executor().PostLast(OnWorker(std::move(step)));
+    env_.executor().RunAt(Now(), Guard(std::move(step)));
   }
 
  private:
   HostEnv& env_;
   const ReplicaKey key_;
   const consensus::Replica& replica_;
-  std::weak_ptr<const ReplicaContext> self_;  // shares the owner's reference count
+  Scope scope_;
   bool closed_ = false;
 };
 
 // The calls that a part of a ShardHost may make back into its event loop.
 class HostLoop {
  public:
-  // Carries out the replica's pending output. Does nothing when called from within a pump.
-  virtual void Pump() = 0;
+  // Has the host driven at the end of this turn.
+  virtual void Mark() = 0;
+  // Has the host tick at or soon after the instant. A tick uses up all such requests, so a part
+  // whose deadline is still ahead must then ask again.
+  virtual void WakeAt(Instant when) = 0;
   // Wakes the replica if it is asleep.
   virtual void WakeUp() = 0;
   // Wakes the replica and returns the response that sends a client to the leader.

@@ -9,6 +9,8 @@ namespace decree::node {
 // The placement group never sleeps: it notices lost nodes, and wakes others for them. Its
 // heartbeats are most of an idle node's work, so they go out half as often if the timeouts allow.
 inline consensus::Options OptionsOfShard(ShardId shard, consensus::Options options) {
+  if (const char* x = std::getenv("X_ANNOUNCE"))
+    options.announce_after = milliseconds(std::atoi(x));  // XXX
   if (shard != kPlacementShard) return options;
   options.sleep_after = {};
   const bool keeps_lease = !options.leases || 4 * options.heartbeat <= options.lease;

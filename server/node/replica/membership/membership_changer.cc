@@ -19,14 +19,12 @@ void MembershipChanger::Start(ChangeMembers&& change, RpcReply&& reply) {
   if (change.kind == ChangeKind::kTransferLeader && successor != nullptr) {
     warming_ = warmer_.Warm(successor->node, [this] {
       warming_ = false;
-      Step();
-      loop_.Pump();
+      loop_.Mark();
     });
   }
   change_.emplace(std::move(change), std::move(reply), context_.Now(),
                   MaxElectionWait(context_.config().consensus));
-  Step();
-  loop_.Pump();
+  loop_.Mark();
 }
 
 bool MembershipChanger::Step() {
@@ -36,11 +34,12 @@ bool MembershipChanger::Step() {
   const MemberChange::Progress progress = change_->Step(replica_, context_.Now());
   if (progress == MemberChange::Progress::kFinished) {
     change_.reset();
-    writes_.ResumeIfPaused();
+    writes_.EndPauseIfReady();
     return true;
   }
   DECREE_CHECK(!held || change_->holds_writes());  // a hold lasts until the change ends
   if (!held && change_->holds_writes()) writes_.BeginPause();
+  loop_.WakeAt(deadline());
   return progress == MemberChange::Progress::kMoved;
 }
 

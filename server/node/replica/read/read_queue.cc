@@ -1,5 +1,6 @@
 #include "server/node/replica/read/read_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/api/backup.h"
@@ -8,6 +9,9 @@
 
 namespace decree::node {
 namespace {
+
+// Reads under a lease bypass the replica, which has to see one now and then to stay awake.
+constexpr Duration kRoundInterval = 250ms;
 
 txn::AccessSet ReadSetOf(const ReadRequest& request) { return {.keys = {{request.key}}}; }
 
@@ -46,19 +50,29 @@ void ReadQueue::ExecuteUnlocked(const Request& request, RpcReply&& reply, Durati
 }
 
 template <class Request>
-void ReadQueue::Submit(Consistency consistency, Request request, RpcReply&& reply,
+void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& reply,
                        Duration timeout) {
-  const bool linearizable = consistency == Consistency::kLinearizable || !replica_.config().epoch;
-  Query query = [this, linearizable, timeout, request = std::move(request)](RpcReply&& to) {
-    linearizable ? ExecuteUnlocked(request, std::move(to), timeout)
-                 : executor_.Execute(request, std::move(to));
+  if (consistency != Consistency::kLinearizable && replica_.config().epoch) {
+    return executor_.Execute(request, std::move(reply));
+  }
+  if (HoldsLease()) return ExecuteUnlocked(request, std::move(reply), timeout);
+  auto query = [this, timeout, request = std::forward<Request>(request)](RpcReply&& to) {
+    ExecuteUnlocked(request, std::move(to), timeout);
   };
-  if (linearizable) return Enqueue(std::move(query), std::move(reply));
-  const Instant arrived = context_.Now();
-  applier_.ApplyReady();  // as fresh as this replica can be without waiting for the disk
-  Execute(true, query, std::move(reply));
-  loop_.Pump();  // applying may have released other reads
-  context_.env().slow_log().NoteRead(context_.key().shard, {arrived, arrived, context_.Now()});
+  Enqueue(std::move(query), std::move(reply));
+}
+
+// The rows change only on this thread, so it does not matter if the lease ends during the read.
+bool ReadQueue::HoldsLease() const {
+  return context_.Now() < std::min(lease_until_, next_round_at_);
+}
+
+std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
+  if (!HoldsLease() || !locks_.idle()) return std::nullopt;
+  Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);
+  if (!result && result.error() != Errc::kNotFound) return std::nullopt;
+  ++operations_;
+  return result;
 }
 
 void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply, Duration timeout) {
@@ -115,7 +129,7 @@ void ReadQueue::Enqueue(Query query, RpcReply&& reply) {
   }
   if (replica_.role() != consensus::Role::kLeader) return reply(loop_.Redirect());
   waiting_.push_back({std::move(query), std::move(reply), context_.Now()});
-  if (waiting_.size() == 1) context_.OnWorker([this] { StartRound(); })();
+  loop_.Mark();
 }
 
 void ReadQueue::ResubmitHeld() {
@@ -128,15 +142,16 @@ void ReadQueue::ResubmitHeld() {
   }
 }
 
-// All reads of a turn share a round, which starts after every one of them has arrived.
-void ReadQueue::StartRound() {
-  DECREE_CHECK(!waiting_.empty());
+bool ReadQueue::StartRound() {
+  if (waiting_.empty()) return false;
   rounds_[++last_round_] = std::exchange(waiting_, {});
   if (HostWatch* watch = context_.config().watch) {
     watch->ReadAsked(context_.key(), replica_, last_round_);
   }
-  replica_.RequestRead(context_.Now(), last_round_);
-  loop_.Pump();
+  const Instant now = context_.Now();
+  next_round_at_ = now + kRoundInterval;
+  replica_.RequestRead(now, last_round_);
+  return true;
 }
 
 void ReadQueue::OnRoundsDecided(const std::vector<consensus::ReadReady>& ready) {
@@ -166,18 +181,19 @@ void ReadQueue::Execute(bool allowed, const Query& query, RpcReply&& reply) cons
 // Writes that earlier leaders acknowledged may be chosen here but not yet applied. In a new ballot,
 // direct reads start only once they are.
 void ReadQueue::PublishLease() {
-  ReadDoor* door = kv_ ? context_.env().read_door(context_.key().shard) : nullptr;
-  if (!door) return;
-  const std::optional<Instant> until = replica_.ReadsUntil();
-  if (!until) return door->Shut(*kv_);
-  const consensus::Ballot& ballot = replica_.promised();
-  if (ballot != published_ballot_) door->Shut(*kv_);
-  if (ballot != published_ballot_ && kv_->facts().applied != replica_.chosen()) return;
-  published_ballot_ = ballot;
-  door->Open(*kv_, *until);
+  std::optional<Instant> until = kv_ ? replica_.ReadsUntil() : std::nullopt;
+  const bool new_ballot = until && replica_.promised() != published_ballot_;
+  if (new_ballot && kv_->facts().applied != replica_.chosen()) until.reset();
+  if (!until && lease_until_ == Instant{}) return;
+  lease_until_ = until.value_or(Instant{});
+  if (until) published_ballot_ = replica_.promised();
+  ReadDoor* door = context_.env().read_door(context_.key().shard);
+  if (door && (new_ballot || !until)) door->Shut(*kv_);
+  if (door && until) door->Open(*kv_, *until);
 }
 
 void ReadQueue::StopDirectReads() {
+  lease_until_ = {};
   ReadDoor* door = kv_ ? context_.env().read_door(context_.key().shard) : nullptr;
   if (door) door->Leave(*kv_);
 }

@@ -1,12 +1,13 @@
-// The read path of a shard. A linearizable read waits for a round in which the replica confirms its
-// leadership, by lease or quorum, and then for the locks on its keys; a stale read does not. Either
-// then goes to the ReadExecutor. The queue also publishes the lease to threads that read directly
-// (read_door.h).
+// The read path of a shard. A linearizable read needs a lease, or waits for a round in which a
+// quorum confirms the leader, and then waits for the locks on its keys; a stale read does neither.
+// Either then goes to the ReadExecutor. The queue also publishes the lease to threads that read
+// directly (read_door.h).
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "consensus/replica.h"
@@ -14,7 +15,6 @@
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/read/read_executor.h"
-#include "server/node/replica/storage/applier.h"
 #include "server/node/txn/lock_queue.h"
 
 namespace decree::node {
@@ -23,12 +23,11 @@ class ReadQueue {
  public:
   // `kv` is null in the placement group, which refuses these reads.
   ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-            const store::KvMachine* kv, Applier& applier, LockQueue& locks, ReadExecutor& executor)
+            const store::KvMachine* kv, LockQueue& locks, ReadExecutor& executor)
       : context_(context),
         loop_(loop),
         replica_(replica),
         kv_(kv),
-        applier_(applier),
         locks_(locks),
         executor_(executor) {}
   ReadQueue(const ReadQueue&) = delete;
@@ -41,6 +40,10 @@ class ReadQueue {
   void Scan(ScanRequest&& request, RpcReply&& reply);
   void Scan(ShardScan&& scan, RpcReply&& reply);
   void ReadSlot(RpcReply&& reply);
+  // Nullopt: the read would have to wait, for a round, a lock or the disk.
+  std::optional<Result<ReadResult>> TryRead(const ReadRequest& request);
+  // One round for all reads that have arrived since the last. False: there are none.
+  bool StartRound();
   void OnRoundsDecided(const std::vector<consensus::ReadReady>& ready);
   // Runs or redirects the reads that were held during an election.
   void ResubmitHeld();
@@ -61,27 +64,28 @@ class ReadQueue {
   };
 
   template <class Request>
-  void Submit(Consistency consistency, Request request, RpcReply&& reply,
+  void Submit(Consistency consistency, Request&& request, RpcReply&& reply,
               Duration timeout = kDefaultTimeout);
   template <class Request>
   void ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout);
   void Enqueue(Query query, RpcReply&& reply);
-  void StartRound();
+  bool HoldsLease() const;
   void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
 
   const ReplicaContext& context_;
   HostLoop& loop_;
   consensus::Replica& replica_;
   const store::KvMachine* const kv_;
-  Applier& applier_;
   LockQueue& locks_;
   ReadExecutor& executor_;
 
-  std::vector<PendingRead> waiting_;  // for the next round; non-empty while StartRound is posted
+  std::vector<PendingRead> waiting_;                              // for the next round
   std::map<consensus::ReadId, std::vector<PendingRead>> rounds_;  // requested, not yet decided
   std::vector<PendingRead> held_;                                 // while HostLoop::AwaitsLeader
   consensus::ReadId last_round_ = 0;
   consensus::Ballot published_ballot_;  // the last one in which direct reads were allowed
+  Instant lease_until_;                 // as published
+  Instant next_round_at_;               // even under a lease
   std::uint64_t operations_ = 0;
 };
 

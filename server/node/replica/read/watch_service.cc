@@ -13,7 +13,6 @@ void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
   NotePrefix(request.prefix);
   watchers_.Add(std::move(request), std::move(reply), context_.Now());
   Serve();
-  loop_.Pump();
 }
 
 void WatchService::Serve() {
@@ -21,13 +20,13 @@ void WatchService::Serve() {
   DECREE_CHECK(kv_ != nullptr);
   RenewHistory();
   watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now());
+  loop_.WakeAt(deadline());
   // One large value can be due to hundreds of watchers. The worker's other tasks run in between.
   if (!watchers_.paused() || std::exchange(resuming_, true)) return;
   context_.InNextTurn([this] {
     resuming_ = false;
     watchers_.Resume();
     Serve();
-    loop_.Pump();
   });
 }
 

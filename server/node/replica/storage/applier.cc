@@ -17,9 +17,6 @@ namespace {
 constexpr std::size_t kMaxRun = 32;
 constexpr std::size_t kMaxRunBytes = std::size_t{256} << 10;
 constexpr std::size_t kPrefetchSlots = 256;
-// A follower defers applying for at most this long, and for at most this many slots.
-constexpr Duration kApplyLater = 40ms;
-constexpr std::size_t kAppliedTogether = 32;
 // No further slot is prefetched while this many reads are pending, so that a replica that catches
 // up does not put its whole backlog in front of client reads.
 constexpr std::size_t kMaxPrefetchReads = 64;
@@ -36,33 +33,20 @@ bool HoldsTouch(const consensus::Decree& decree) {
 
 }  // namespace
 
-// Membership decrees and marks are never deferred, because a move or a check waits for them. A
-// leader does not let them wait for the disk either: its barrier is among them, and it relies on
-// having applied all slots of earlier leaders once it is ready.
+// A leader does not let membership decrees wait for the disk: its barrier is among them, and it
+// relies on having applied all slots of earlier leaders once it is ready.
 void Applier::OnChosen(std::vector<consensus::ChosenDecree>&& chosen) {
   bool only_commands = true;
-  bool marks = false;
   for (consensus::ChosenDecree& decree : chosen) {
     DECREE_CHECK(unapplied_.empty() || decree.slot == unapplied_.back().chosen.slot.Next());
-    const bool mark = store::HoldsMark(decree.decree);
-    marks = marks || mark;
     only_commands = only_commands && decree.decree.kind == consensus::DecreeKind::kCommandBatch;
     unapplied_bytes_ += consensus::SizeOf(decree.decree);
-    const bool ends_run = mark || HoldsTouch(decree.decree);
+    const bool ends_run = store::HoldsMark(decree.decree) || HoldsTouch(decree.decree);
     unapplied_.push_back({std::move(decree), ends_run});
   }
-  const consensus::Role role = replica_.role();
-  if (!kv_ || (role == consensus::Role::kLeader && !only_commands)) return ApplyWaiting();
-  const bool later = role == consensus::Role::kFollower && only_commands && !marks;
-  if (!later || unapplied_.size() >= kAppliedTogether) return ApplyReady();
-  Prefetch();
-  if (apply_at_ == kNever && !unapplied_.empty()) apply_at_ = context_.Now() + kApplyLater;
-}
-
-void Applier::ApplyIfDue() {
-  if (apply_at_ == kNever) return;
-  DECREE_CHECK(!unapplied_.empty());
-  if (apply_at_ <= context_.Now()) ApplyReady();
+  const bool leads = replica_.role() == consensus::Role::kLeader;
+  if (!kv_ || (leads && !only_commands)) return ApplyWaiting();
+  ApplyReady();
 }
 
 void Applier::ApplyWaiting() {
@@ -77,10 +61,10 @@ void Applier::ApplyReadyWithoutYielding() {
   ApplyReady();
 }
 
-void Applier::ApplyReady() {
+bool Applier::ApplyReady() {
   // A reply may call back into the host. The loop below picks up whatever that adds.
-  if (std::exchange(applying_, true)) return;
-  apply_at_ = kNever;
+  if (unapplied_.empty() || std::exchange(applying_, true)) return false;
+  const Slot first = unapplied_.front().chosen.slot;
   while (!unapplied_.empty()) {
     Prefetch();
     // A disk that cannot keep up must slow the replica down, or the backlog would fill the memory.
@@ -97,8 +81,8 @@ void Applier::ApplyReady() {
     ApplyRun(run);
     if (full && IsReady(0) && run.back().slot >= no_yield_through_) Yield();
   }
-  apply_at_ = unapplied_.empty() ? kNever : context_.Now();
   applying_ = false;
+  return machine_.facts().applied >= first;
 }
 
 void Applier::Yield() {
@@ -106,7 +90,7 @@ void Applier::Yield() {
   SOMETIMES(apply_yields);
   context_.InNextTurn([this] {
     yielding_ = false;
-    loop_.Pump();
+    loop_.Mark();
   });
 }
 
@@ -152,7 +136,7 @@ void Applier::OnRead(Slot slot) {
     --waiting.pending_reads;
   }
   Prefetch();
-  if (IsReady(0)) loop_.Pump();
+  if (IsReady(0)) loop_.Mark();
 }
 
 bool Applier::IsReady(std::size_t index) const {
@@ -203,7 +187,7 @@ void Applier::SearchExpiry() {
   auto done = context_.OnWorker([this](const Result<WallMs>& found) {
     if (!found && !store::WouldBlock(found)) return loop_.Fail(found.error());
     kv_->EndExpirySearch(found);
-    loop_.Pump();
+    loop_.WakeAt(context_.Now());  // to schedule the expiry anew
   });
   engine_.ReadInBackground([from = *from, done](const store::RowView& view) mutable {
     done(store::FindExpiry(view, from, store::ReadMode::kBlocking));
@@ -215,7 +199,6 @@ void Applier::Close() {
   unapplied_.clear();  // the log still has them
   unapplied_bytes_ = 0;
   prefetched_ = 0;
-  apply_at_ = kNever;
 }
 
 }  // namespace decree::node

@@ -1,5 +1,4 @@
-// Applies chosen decrees to the state machine in slot order. A leader applies at once, because
-// clients are waiting. A follower collects slots briefly and applies them in one row batch.
+// Applies chosen decrees to the state machine in slot order, as soon as they can be.
 //
 // Applying a write needs the old row's metadata, which the leader usually sends along. Whatever a
 // slot still needs from disk, the read threads fetch, and only this shard's apply waits. A backlog
@@ -44,16 +43,15 @@ class Applier {
         watchdog_(watchdog),
         no_yield_through_(replica.chosen()) {}
 
-  // These five close the host if the state machine fails.
+  // These four close the host if the state machine fails.
   void OnChosen(std::vector<consensus::ChosenDecree>&& chosen);
-  // Applies the waiting slots up to the first one that needs a disk read, or until it yields.
-  void ApplyReady();
+  // Applies the waiting slots up to the first one that needs a disk read, or until it yields. True
+  // if it applied any.
+  bool ApplyReady();
   void ApplyReadyWithoutYielding();
   // Applies all waiting slots, and blocks on the disk if it has to.
   void ApplyWaiting();
-  void ApplyIfDue();
 
-  Instant deadline() const { return IsReady(0) ? apply_at_ : kNever; }  // for ApplyIfDue
   std::size_t unapplied_bytes() const { return unapplied_bytes_; }
   void Close();
 
@@ -89,7 +87,6 @@ class Applier {
   std::size_t prefetched_ = 0;     // this many at the front have had their reads started
   std::size_t pending_reads_ = 0;  // also of slots that were applied without them
   Slot blocking_through_;          // slots up to here do not wait for their reads
-  Instant apply_at_ = kNever;      // set only while decrees wait
   bool applying_ = false;
   bool yielding_ = false;
 };

@@ -31,9 +31,8 @@ std::size_t ReplicatedBytes(const consensus::Message& message) {
 }  // namespace
 
 void LogTruncator::Open() {
-  const auto resume = [this] { context_.OnWorker([this] { loop_.Pump(); })(); };
-  context_.env().flush_scheduler().Add(
-      context_.key(), {context_.Guard([this] { Flush(); }), context_.Guard(resume)});
+  context_.env().flush_scheduler().Add(context_.key(), {context_.Guard([this] { Flush(); }),
+                                                        context_.Guard([this] { loop_.Mark(); })});
 }
 
 void LogTruncator::Close() {
@@ -78,8 +77,9 @@ void LogTruncator::Flush() {
     DECREE_CHECK(flushing_ && bytes <= unflushed_bytes_);
     flushing_ = false;
     if (!status && status.error() == Errc::kBusy) {  // too many open files
-      return context_.env().executor().RunAt(context_.Now() + kFlushRetryDelay,
-                                             context_.Guard([this] { MaybeFlush(); }));
+      context_.env().executor().RunAt(context_.Now() + kFlushRetryDelay,
+                                      context_.Guard([this] { MaybeFlush(); }));
+      return;
     }
     if (!status) return loop_.Fail(status.error());
     unflushed_bytes_ -= bytes;

@@ -35,9 +35,10 @@ struct WriteReply {
   Instant arrived;
   bool timed = false;                 // sampled for the latency histogram
   WriteObserver* observer = nullptr;  // of an admitted write
-  // What the write holds of the WriteGate, and since when. 0 bytes: nothing. After a wait for a
-  // lock, the bytes count as lock waiters' instead.
+  // What the write holds of the WriteBudget, and of the WriteGate since when. After a wait for a
+  // lock it holds neither, and `gate_bytes` count as lock waiters' instead.
   ShardId shard = {};
+  std::size_t budget_bytes = 0;
   std::size_t gate_bytes = 0;
   Instant gate_entered = {};
   Duration timeout = kDefaultTimeout;  // how long its sender waits

@@ -54,7 +54,7 @@ WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
       kv_(dynamic_cast<const store::KvMachine*>(&machine)),
       purges_(context.env().purge_budget()),
       clock_(context, replica, machine) {
-  if (kv_) hints_.emplace(context, engine, *kv_, watchdog, [this] { ScheduleProposals(); });
+  if (kv_) hints_.emplace(context, engine, *kv_, watchdog, [&loop] { loop.Mark(); });
 }
 
 void WritePipeline::Write(PendingWrite&& write) {
@@ -75,11 +75,8 @@ void WritePipeline::Write(PendingWrite&& write) {
   }
   stalled_since_.reset();
   if (kv_) write.touched_bytes = TouchedBytes(*write.command, *kv_);
-  if (!queue_.Push(std::move(write))) {
-    // NOLINTNEXTLINE(bugprone-use-after-move): a failed Push leaves its argument intact.
-    return write.reply.Send(context_.Busy("too many writes are waiting for this shard"));
-  }
-  ScheduleProposals();
+  queue_.Push(std::move(write));
+  loop_.Mark();
 }
 
 // After a cutover they wait for the whole campaign, because this replica usually wins it.
@@ -102,27 +99,6 @@ bool WritePipeline::CheckStall() {
   return true;
 }
 
-// Proposing in a later task lets all writes of this turn share a batch.
-void WritePipeline::ScheduleProposals() {
-  if (proposals_scheduled_) return;
-  proposals_scheduled_ = true;
-  context_.OnWorker([this] { ProposeWaiting(); })();
-}
-
-// Messages leave at the end of a turn, so the next batch is prepared only after that.
-void WritePipeline::ScheduleProposalsAfterSending() {
-  if (std::exchange(proposals_scheduled_, true)) return;
-  context_.env().executor().PostLast(context_.OnWorker([this] { ProposeWaiting(); }));
-}
-
-void WritePipeline::ProposeWaiting() {
-  DECREE_CHECK(proposals_scheduled_);
-  proposals_scheduled_ = false;
-  while (ProposeBacklog()) {
-  }
-  loop_.Pump();
-}
-
 // A burst is divided among the free slots of the pipeline, so that the followers work on one batch
 // while the leader prepares the next. As a single batch, it would keep one node busy at a time.
 std::size_t WritePipeline::BatchLimit() const {
@@ -132,8 +108,7 @@ std::size_t WritePipeline::BatchLimit() const {
                     WriteQueue::kMaxBatchCommands);
 }
 
-// False: nothing was proposed; waiting writes go out when a slot is chosen or leadership settles.
-bool WritePipeline::ProposeOneBatch() {
+bool WritePipeline::ProposeBatch() {
   if (!replica_.ReadyLeader() || !clock_.Start()) return false;
   const bool with_header = hints_ && (context_.env().format_level() >= kFormatLevel2 ||
                                       DECREE_BUG_HINTS_SENT_AT_LEVEL_1);
@@ -157,7 +132,6 @@ bool WritePipeline::ProposeOneBatch() {
   if (with_header) hints_->Pop(commands);
   clock_.OnProposed(time_ms);
   queue_.Opened(commands, result.slot, std::move(payload), now);
-  if (commands == limit && queue_.HasWaiting()) ScheduleProposalsAfterSending();
   return true;
 }
 
@@ -182,7 +156,7 @@ WriteSteps WritePipeline::FailWaiting(const RpcResponse& answer) {
   return queue_.FailWaiting(answer);
 }
 
-// After a refusal, the scheduler has the host pump again when memory is free.
+// After a refusal, the scheduler marks the host when memory is free.
 bool WritePipeline::HasMemoryForBatch() {
   if (context_.env().flush_scheduler().AdmitProposal(context_.key(), queue_.NextBatchBytes())) {
     waits_for_memory_since_.reset();
@@ -243,12 +217,12 @@ Instant WritePipeline::ScheduleExpiry() {
 
 // Keys and sessions expire when an applied batch carries a later time. If there are no writes, the
 // leader proposes an empty batch.
-void WritePipeline::ProposeExpiryIfDue() {
-  if (context_.Now() < expiry_at_) return;
+bool WritePipeline::IsExpiryDue() {
+  if (context_.Now() < expiry_at_) return false;
   expiry_at_ = kNever;
-  if (!replica_.ReadyLeader() || replica_.inflight() > 0 || queue_.HasWaiting()) return;
+  if (!replica_.ReadyLeader() || replica_.inflight() > 0) return false;
   const WallMs due = kv_ ? kv_->NextExpiry() : 0;
-  if (clock_.MustStoreOffset() || (due != 0 && clock_.Time() > due)) ProposeOneBatch();
+  return clock_.MustStoreOffset() || (due != 0 && clock_.Time() > due);
 }
 
 void WritePipeline::OnElected() {
@@ -277,12 +251,6 @@ void WritePipeline::BeginPause() {
 
 void WritePipeline::EndPauseIfReady() {
   if (replica_.ReadyLeader()) pause_.OnResume(context_.Now(), replica_.config().epoch);
-}
-
-void WritePipeline::ResumeIfPaused() {
-  if (!pause_.holding() || !replica_.ReadyLeader()) return;
-  pause_.OnResume(context_.Now(), replica_.config().epoch);
-  ScheduleProposals();
 }
 
 }  // namespace decree::node

@@ -29,10 +29,9 @@ class WritePipeline {
   WritePipeline& operator=(const WritePipeline&) = delete;
 
   void Write(PendingWrite&& write);
-  // Proposes one batch of waiting writes, unless a posted task is about to. True if it did.
-  bool ProposeBacklog() {
-    return queue_.HasWaiting() && !proposals_scheduled_ && ProposeOneBatch();
-  }
+  // Proposes one batch of waiting writes. False: they go out when a slot is chosen, their hints are
+  // read or leadership settles.
+  bool ProposeBatch();
   // Answers the writes in the slots of `run`, which was applied between the two instants.
   // Returns those that met a lock, unanswered.
   std::vector<PendingWrite> OnApplied(const AppliedRun& run, Instant started, Instant ended);
@@ -43,9 +42,9 @@ class WritePipeline {
 
   // ---- replicated time ----
   LeaderClock& clock() { return clock_; }
-  // Returns when ProposeExpiryIfDue should next be called.
+  // Returns when IsExpiryDue should next be asked.
   Instant ScheduleExpiry();
-  void ProposeExpiryIfDue();
+  bool IsExpiryDue();  // then propose an empty batch
 
   // ---- leadership and closing ----
   void OnElected();
@@ -59,19 +58,13 @@ class WritePipeline {
   void BeginPause();
   // Ends a pause if this replica can take writes again.
   void EndPauseIfReady();
-  // The same, and schedules the writes that waited.
-  void ResumeIfPaused();
   // Writes will resume on another replica.
   void AbandonPause() { pause_.OnLost(); }
   const SwitchPause& pause() const { return pause_; }
 
  private:
   bool WaitsForElection() const;
-  void ScheduleProposals();
-  void ScheduleProposalsAfterSending();
-  void ProposeWaiting();
   std::size_t BatchLimit() const;
-  bool ProposeOneBatch();
   std::optional<PayloadHeader> HeaderOf(std::size_t commands, WallMs time_ms, bool with_hints);
   bool HasMemoryForBatch();
   void NoteSteps(Slot slot, Instant chosen, Instant applied);
@@ -87,7 +80,6 @@ class WritePipeline {
   WriteQueue queue_;
   std::optional<HintCollector> hints_;  // none in the placement group
   PurgePacer purges_;
-  bool proposals_scheduled_ = false;
   LeaderClock clock_;
   Instant expiry_at_ = kNever;
   std::optional<Instant> stalled_since_;  // the first write refused in this stall

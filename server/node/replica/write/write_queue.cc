@@ -16,12 +16,9 @@ std::size_t QueuedBytes(const PendingWrite& write) {
 
 }  // namespace
 
-bool WriteQueue::Push(PendingWrite&& write) {
-  const std::size_t bytes = QueuedBytes(write);
-  if (waiting_bytes_ + bytes > kMaxWaitingBytes) return false;
-  waiting_bytes_ += bytes;
+void WriteQueue::Push(PendingWrite&& write) {
+  waiting_bytes_ += QueuedBytes(write);
   waiting_.push_back(std::move(write));
-  return true;
 }
 
 WriteQueue::BatchSize WriteQueue::NextBatch(std::size_t max_commands) const {

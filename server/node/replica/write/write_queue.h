@@ -19,13 +19,10 @@ namespace decree::node {
 
 class WriteQueue {
  public:
-  // Bytes of waiting commands above which new ones are refused with kBusy.
-  static constexpr std::size_t kMaxWaitingBytes = std::size_t{32} << 20;
   static constexpr std::size_t kMaxBatchBytes = std::size_t{1} << 20;
   static constexpr std::size_t kMaxBatchCommands = 1024;
 
-  // False: the queue is full; nothing was taken.
-  bool Push(PendingWrite&& write);
+  void Push(PendingWrite&& write);
   bool HasWaiting() const { return !waiting_.empty(); }
   std::size_t waiting() const { return waiting_.size(); }
   const EncodedCommand& At(std::size_t index) const { return waiting_[index].command; }

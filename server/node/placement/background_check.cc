@@ -1,4 +1,4 @@
-#include "server/node/admin/background_check.h"
+#include "server/node/placement/background_check.h"
 
 #include <algorithm>
 #include <set>
@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "kv/base/period.h"
-#include "server/node/admin/admin_impl.h"
 #include "server/node/replica/storage/digest_runner.h"
 
 namespace decree::node {

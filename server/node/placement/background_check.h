@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
-#include "server/node/admin/shard_check.h"
 #include "server/node/placement/placement_leader.h"
+#include "server/node/placement/shard_check.h"
 
 namespace decree::node {
 

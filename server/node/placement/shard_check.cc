@@ -1,4 +1,4 @@
-#include "server/node/admin/shard_check.h"
+#include "server/node/placement/shard_check.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/node/admin/background_check.h"
+#include "server/node/placement/background_check.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,46 @@
+// What all workers of a node share. Any thread.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "server/node/common/foreground_activity.h"
+#include "server/node/common/move_gate.h"
+#include "server/node/common/node_config.h"
+#include "server/node/common/read_door.h"
+#include "server/node/common/space_ledger.h"
+
+namespace decree::node {
+
+// How much of their logs the shards hold in memory below rows that are durable already, for members
+// that lag and for snapshots on their way: one budget for all of them (P10).
+class KeptLog {
+ public:
+  // A shard that kept `before` bytes keeps `now`.
+  void Change(std::size_t before, std::size_t now) { bytes_ += now - before; }  // wraps around
+  std::size_t bytes() const { return bytes_; }
+
+ private:
+  std::atomic<std::size_t> bytes_{0};
+};
+
+struct NodeResources {
+  NodeConfig config;
+
+  // Written by the control plane.
+  std::atomic<std::uint32_t> node_id{0};
+  std::atomic<std::uint64_t> map_version{0};
+  std::atomic<FormatLevel> format_level{kFirstFormatLevel};  // never above the cluster's
+
+  KeptLog kept_log;
+  ForegroundActivity foreground;
+  std::map<const store::Disk*, MoveGate> move_gates;  // has all disks before any worker runs
+  SpaceLedgers space_ledgers;                         // likewise
+  ReadDoors read_doors;
+
+  NodeId node() const { return NodeId{node_id.load(std::memory_order_acquire)}; }
+};
+
+}  // namespace decree::node

@@ -1,0 +1,79 @@
+// Drives the replicas of one worker, like etcd's Ready loop. An event only marks its replica. At
+// the end of the turn, one pass drives each marked replica, and then hands all their records to
+// each log in one call and all their messages to the network in another.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "consensus/output.h"
+#include "kv/base/executor.h"
+#include "kv/base/scope.h"
+#include "kv/engine/disk.h"
+
+namespace decree::node {
+
+class ShardHost;
+
+// The worker, as its hosts see it.
+class HostOwner {
+ public:
+  virtual void Send(std::vector<consensus::Envelope> envelopes) = 0;
+  // Leadership, epoch or (placement) applied state changed.
+  virtual void HostChanged(ShardHost& host) = 0;
+  // The host has closed, and must be opened again over the rows of a snapshot.
+  virtual void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) = 0;
+  // The disk refused a write: the host has stopped for good (P8).
+  virtual void HostFailed(ShardHost& host, const Error& error) = 0;
+
+ protected:
+  ~HostOwner() = default;
+};
+
+class ReplicaDriver {
+ public:
+  ReplicaDriver(Executor& executor, HostOwner& owner) : executor_(executor), owner_(owner) {}
+
+  HostOwner& owner() const { return owner_; }
+
+  // The next pass calls ShardHost::Drive. A host that marks itself during a pass is driven again
+  // once the messages of that pass have left.
+  void Mark(std::weak_ptr<ShardHost> host);
+  void Send(consensus::Envelope&& envelope) { outbox_.push_back(std::move(envelope)); }
+  // Within a pass. `after` are the messages that wait for the record.
+  void Append(ShardHost& host, consensus::Persist&& record,
+              std::vector<consensus::Outgoing>&& after);
+
+  void NoteChanged(ShardHost& host);
+  // The replicas that were driven or noted since the last call, in no particular order.
+  std::vector<ReplicaKey> TakeChanged();
+
+ private:
+  struct Waiter {
+    std::weak_ptr<ShardHost> host;
+    consensus::PersistId id;
+    std::vector<consensus::Outgoing> after;
+  };
+  struct LogBatch {
+    store::Log* log;
+    std::vector<store::LogEntry> entries;
+    std::vector<Waiter> waiters;  // one per entry
+  };
+
+  void SchedulePass();
+  void Pass();
+  void Write(LogBatch& batch);
+
+  Executor& executor_;
+  HostOwner& owner_;
+  std::vector<std::weak_ptr<ShardHost>> marked_;
+  std::vector<std::weak_ptr<ShardHost>> driving_;  // empty outside a pass
+  std::vector<consensus::Envelope> outbox_;
+  std::vector<LogBatch> log_batches_;
+  std::vector<ReplicaKey> changed_;
+  std::uint64_t report_ = 1;  // the number of the next TakeChanged
+  Scope scope_;
+};
+
+}  // namespace decree::node
