@@ -1,8 +1,8 @@
 // Turns decree://host:port,host:port/?timeout=500ms into ClientOptions.
-#include <charconv>
 #include <cmath>
 
 #include "decree/client.h"
+#include "kv/base/duration_text.h"
 #include "kv/base/url.h"
 
 namespace decree {
@@ -15,16 +15,10 @@ Error Bad(std::string_view what, std::string_view text) {
   return Error(Errc::kInvalidArgument, std::string(what) + ": '" + std::string(text) + "'");
 }
 
-bool IsPort(std::string_view text) {
-  unsigned port = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), port);
-  return code == std::errc{} && end == text.data() + text.size() && port >= 1 && port <= 65535;
-}
-
 // host, host:port, [v6], [v6]:port -> host:port
 Result<std::string> ParseEndpoint(std::string_view text) {
   const auto parsed = url::ParseHostPort(text);
-  if (!parsed || (parsed->port && !IsPort(*parsed->port))) {
+  if (!parsed || (parsed->port && url::ParseAddress(text).value_or(url::Address{}).port == 0)) {
     return Bad(
         "invalid endpoint (expected host:port or [IPv6]:port, with a port of 1..65535 and no "
         "http://)",
@@ -73,18 +67,8 @@ Status SetOption(const url::Parameter& parameter, ClientOptions& options) {
 }  // namespace
 
 Result<std::chrono::milliseconds> ParseDuration(std::string_view text) {
-  double number = 0;
-  const auto [end, code] =
-      std::from_chars(text.data(), text.data() + text.size(), number, std::chars_format::fixed);
-  const std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
-  double factor = 0;
-  if (unit == "ms") factor = 1;
-  if (unit == "s") factor = 1000;
-  if (unit == "m") factor = 60'000;
-  if (unit == "h") factor = 3'600'000;
-  if (unit == "d") factor = 86'400'000;
-  const double ms = std::round(number * factor);
-  if (code != std::errc{} || !(ms >= 1) || ms > 1e12) {
+  const double ms = std::round(ParseMilliseconds(text).value_or(0));
+  if (ms < 1 || ms > 1e12) {
     return Bad("invalid duration (expected a positive value such as 500ms, 2s, 10m, 1h or 7d)",
                text);
   }

@@ -9,11 +9,11 @@
 #include <boost/url/grammar/delim_rule.hpp>
 #include <boost/url/grammar/digit_chars.hpp>
 #include <boost/url/grammar/lut_chars.hpp>
-#include <boost/url/grammar/optional_rule.hpp>
 #include <boost/url/grammar/parse.hpp>
 #include <boost/url/grammar/token_rule.hpp>
 #include <boost/url/grammar/tuple_rule.hpp>
 #include <boost/url/pct_string_view.hpp>
+#include <charconv>
 
 #include "kv/base/check.h"
 
@@ -35,9 +35,6 @@ constexpr auto kHttpQueryRule = Until("#");
 constexpr auto kParameterRule = Until("&");
 constexpr auto kParameterNameRule = Until("=");
 constexpr auto kEndpointRule = Until(",");
-constexpr auto kHostNameRule = Until(":");
-constexpr auto kIpLiteralRule = grammar::tuple_rule(
-    grammar::delim_rule('['), grammar::optional_rule(Until("]")), grammar::delim_rule(']'));
 constexpr auto kPortRule =
     grammar::tuple_rule(grammar::delim_rule(':'), grammar::token_rule(grammar::digit_chars));
 
@@ -76,6 +73,17 @@ std::string_view ConsumeField(std::string_view& text, const Rule& rule, char del
   DECREE_CHECK(text.front() == delimiter);
   text.remove_prefix(1);
   return field;
+}
+
+bool IsBracketed(std::string_view host) { return host.starts_with('[') && host.ends_with(']'); }
+
+// A host may contain a colon only between brackets.
+std::optional<HostPort> SplitHostPort(std::string_view text) {
+  const std::string_view host = IsBracketed(text) ? text : text.substr(0, text.rfind(':'));
+  text.remove_prefix(host.size());
+  const std::string_view port = Consume(text, kPortRule);
+  if (!text.empty() || (!IsBracketed(host) && host.find(':') != host.npos)) return std::nullopt;
+  return HostPort{host, port.empty() ? std::nullopt : std::optional(port.substr(1))};
 }
 
 std::optional<std::string> DecodeEscapes(std::string_view text, bool plus_is_space) {
@@ -132,13 +140,20 @@ std::vector<std::string_view> SplitAuthority(std::string_view authority) {
 }
 
 std::optional<HostPort> ParseHostPort(std::string_view text) {
-  HostPort parsed;
-  parsed.host =
-      text.starts_with('[') ? Consume(text, kIpLiteralRule) : Consume(text, kHostNameRule);
-  const std::string_view port = Consume(text, kPortRule);
-  if (!text.empty()) return std::nullopt;
-  if (!port.empty()) parsed.port = port.substr(1);
-  return parsed;
+  const auto parsed = SplitHostPort(text);
+  if (!parsed || !text.starts_with('[')) return parsed;
+  return text.find(']') == parsed->host.size() - 1 ? parsed : std::nullopt;
+}
+
+std::optional<Address> ParseAddress(std::string_view text) {
+  const auto parsed = SplitHostPort(text);
+  if (!parsed || !parsed->port) return std::nullopt;
+  const std::string_view host = parsed->host;
+  const std::string_view port = *parsed->port;
+  Address address{std::string(IsBracketed(host) ? host.substr(1, host.size() - 2) : host), 0};
+  const auto number = std::from_chars(port.data(), port.data() + port.size(), address.port);
+  if (number.ec != std::errc()) return std::nullopt;
+  return address;
 }
 
 std::optional<std::string> PercentDecode(std::string_view text) {

@@ -5,6 +5,7 @@
 // validates escapes. All returned views point into the argument or to static storage.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,6 +47,14 @@ struct HostPort {
 };
 // host [":" port], or nullopt.
 std::optional<HostPort> ParseHostPort(std::string_view text);
+
+struct Address {
+  std::string host;  // may be empty; without brackets
+  std::uint16_t port = 0;
+};
+// host ":" port with a port of 0..65535, or nullopt. Unlike ParseHostPort, it takes a stray bracket
+// as part of the name, as the options of a node always have.
+std::optional<Address> ParseAddress(std::string_view text);
 
 // Replaces each %XX with its byte. Nullopt if a '%' lacks its two hexadecimal digits.
 std::optional<std::string> PercentDecode(std::string_view text);

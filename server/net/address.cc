@@ -5,38 +5,19 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <cstring>
 #include <memory>
 #include <vector>
 
+#include "kv/base/url.h"
 #include "server/net/asio.h"
 
 namespace decree::net {
-namespace {
-
-Error Malformed(std::string_view text) {
-  return {Errc::kInvalidArgument, std::string("'").append(text).append("' is not HOST:PORT")};
-}
-
-}  // namespace
 
 Result<HostPort> ParseHostPort(std::string_view text) {
-  const std::size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos) return Malformed(text);
-  std::string_view host = text.substr(0, colon);
-  const std::string_view digits = text.substr(colon + 1);
-  if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
-    return Malformed(text);  // a v6 address without brackets: where would it end?
-  }
-  HostPort address{std::string(host), 0};
-  const auto [end, error] =
-      std::from_chars(digits.data(), digits.data() + digits.size(), address.port);
-  const bool whole = error == std::errc() && end == digits.data() + digits.size();
-  if (host.empty() || digits.empty() || !whole) return Malformed(text);
-  return address;
+  const auto address = url::ParseAddress(text);
+  if (address && !address->host.empty()) return HostPort{address->host, address->port};
+  return Error(Errc::kInvalidArgument, std::string("'").append(text).append("' is not HOST:PORT"));
 }
 
 std::string ToString(const HostPort& address) {

@@ -58,8 +58,24 @@ TEST(UrlTest, APortIsDigitsAfterTheHost) {
   EXPECT_EQ(ParseHostPort("[::1]:080").value().host, "[::1]");
   EXPECT_EQ(ParseHostPort("[::1]:080").value().port, "080");
   EXPECT_FALSE(ParseHostPort("1.2.3.4.example").value().port);
-  for (const char* text : {"a:", "a:1x", "a:+1", "::1", "[::1", "[::1]1"}) {
+  for (const char* text : {"a:", "a:1x", "a:+1", "::1", "[::1", "[::1]1", "[a:1", "[a]b]:1"}) {
     EXPECT_FALSE(ParseHostPort(text)) << text;
+  }
+}
+
+std::string HostAndPort(std::string_view text) {
+  const auto address = ParseAddress(text);
+  return address ? address->host + " " + std::to_string(address->port) : "invalid";
+}
+
+TEST(UrlTest, AnAddressHasAHostWithoutBracketsAndAPort) {
+  EXPECT_EQ(HostAndPort("[::1]:4780"), "::1 4780");
+  EXPECT_EQ(HostAndPort("node1.example:065535"), "node1.example 65535");
+  EXPECT_EQ(HostAndPort("a:0"), "a 0");
+  EXPECT_EQ(HostAndPort("[a:1"), "[a 1");
+  EXPECT_EQ(HostAndPort("[a]b]:1"), "a]b 1");
+  for (const char* text : {"", "-", "[::1]", "a:", "a:65536", "a:-1", "::1:80", "[a:b]c:1"}) {
+    EXPECT_EQ(HostAndPort(text), "invalid") << text;
   }
 }
 

@@ -1,6 +1,5 @@
 #include <gtest/gtest.h>
 
-#include "client/src/transport/address.h"
 #include "decree/client.h"
 
 namespace decree {
@@ -70,6 +69,13 @@ TEST(DurationTest, RefusesZeroNegativeBareAndEndless) {
   }
 }
 
+TEST(DurationTest, RoundsBeforeItChecksTheRange) {
+  EXPECT_EQ(*ParseDuration("0.5ms"), milliseconds(1));
+  EXPECT_FALSE(ParseDuration("0.4ms"));
+  EXPECT_EQ(*ParseDuration("1000000000s"), milliseconds(1'000'000'000'000));
+  EXPECT_FALSE(ParseDuration("1000000001s"));
+}
+
 TEST(ConnectTest, RefusesOptionsThatMakeNoSense) {
   EXPECT_EQ(Client::Connect(ClientOptions{}).error(), Errc::kInvalidArgument);
   ClientOptions options;
@@ -78,13 +84,6 @@ TEST(ConnectTest, RefusesOptionsThatMakeNoSense) {
   options.endpoints = {"127.0.0.1:1"};
   options.timeout = milliseconds(0);
   EXPECT_EQ(Client::Connect(options).error(), Errc::kInvalidArgument);
-}
-
-TEST(AddressTest, HasAHostWithoutBracketsAndAPort) {
-  EXPECT_EQ(client::HostOf("[::1]:4780"), "::1");
-  EXPECT_EQ(client::PortOf("[::1]:4780"), 4780);
-  EXPECT_EQ(client::HostOf("node1.example:4740"), "node1.example");
-  EXPECT_EQ(client::PortOf("-"), 0) << "there is none";
 }
 
 }  // namespace

@@ -74,6 +74,13 @@ TEST(DurationTest, RefusesWhatIsNone) {
   }
 }
 
+TEST(DurationTest, RangesFromAWholeMillisecondToTenYears) {
+  EXPECT_EQ(ParseDuration("0.5ms"), std::nullopt);
+  EXPECT_EQ(ParseDuration("1.5ms"), 2ms);
+  EXPECT_EQ(ParseDuration("3660d"), std::chrono::days(3660));
+  EXPECT_EQ(ParseDuration("3661d"), std::nullopt);
+}
+
 TEST(KeyTest, HasOneTo1024Bytes) {
   EXPECT_EQ(ParseKey("a").value(), "a");
   EXPECT_EQ(ParseKey("").error(), Errc::kInvalidArgument);

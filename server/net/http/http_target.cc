@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "decree/types.h"
+#include "kv/base/duration_text.h"
 #include "kv/base/url.h"
 
 namespace decree::net {
@@ -100,21 +101,9 @@ std::string WithoutParameter(const Target& target, std::string_view name) {
 }
 
 std::optional<Duration> ParseDuration(std::string_view text) {
-  const std::size_t unit_at = text.find_first_not_of("0123456789.");
-  if (unit_at == std::string_view::npos || unit_at == 0) return std::nullopt;
-  double number = 0;
-  const char* end = text.data() + unit_at;
-  const auto parsed = std::from_chars(text.data(), end, number, std::chars_format::fixed);
-  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
-  const std::string_view unit = text.substr(unit_at);
-  const double ms = unit == "ms"  ? 1
-                    : unit == "s" ? 1000
-                    : unit == "m" ? 60'000
-                    : unit == "h" ? 3'600'000
-                    : unit == "d" ? 86'400'000
-                                  : 0;
-  if (number * ms < 1 || number * ms > kMaxDurationMs) return std::nullopt;
-  return milliseconds(std::llround(number * ms));
+  const double ms = ParseMilliseconds(text).value_or(0);
+  if (ms < 1 || ms > kMaxDurationMs) return std::nullopt;
+  return milliseconds(std::llround(ms));
 }
 
 Result<std::string> ParseKey(std::string_view encoded) {

@@ -1,0 +1,21 @@
+#include "kv/base/duration_text.h"
+
+#include <gtest/gtest.h>
+
+namespace decree {
+namespace {
+
+TEST(DurationTextTest, KeepsFractions) {
+  EXPECT_EQ(ParseMilliseconds("0.25ms"), 0.25);
+  EXPECT_EQ(ParseMilliseconds(".5s"), 500.0);
+  EXPECT_EQ(ParseMilliseconds("2.m"), 120'000.0);
+}
+
+TEST(DurationTextTest, RejectsOtherText) {
+  for (const char* text : {"", "s", "1", "-1s", "+1s", "1e3s", "1.2.3s", "1 s", "infs", "nanms"}) {
+    EXPECT_EQ(ParseMilliseconds(text), std::nullopt) << text;
+  }
+}
+
+}  // namespace
+}  // namespace decree
