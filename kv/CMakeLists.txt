@@ -12,7 +12,7 @@ endif()
 file(GLOB api_sources CONFIGURE_DEPENDS api/*.cc routing/*.cc)
 decree_library(decree_api SOURCES ${api_sources} DEPS decree_base)
 
-# Dialling and TLS for the connections of nodes and clients; its users compile Asio's part of TLS.
+# Dialling, framing and TLS for the connections of nodes and clients.
 file(GLOB trust_sources CONFIGURE_DEPENDS auth/*.cc dial/*.cc)
 decree_library(decree_trust EDGE SOURCES ${trust_sources}
   DEPS decree_base OpenSSL::SSL Threads::Threads)

@@ -94,22 +94,13 @@ class Wire {
            tls_->next_layer().available(ignored) == 0;
   }
 
-  // After Close, before the buffer of the last read is used for anything else: with TLS, a read
-  // that was cancelled may still put bytes into it.
-  void Keep(std::string read_into) {
-    if (tls_) tls_->kept = std::move(read_into);
-  }
-
   void Close() {
     ErrorCode ignored;
     socket().close(ignored);
   }
 
  private:
-  struct Tls : boost::asio::ssl::stream<Socket> {
-    using boost::asio::ssl::stream<Socket>::stream;
-    std::string kept;
-  };
+  using Tls = boost::asio::ssl::stream<Socket>;
 
   // What is under way uses the session after the wire was closed, replaced or destroyed. An end
   // without a farewell is an end like any other: frames and requests say themselves how long they

@@ -1,4 +1,4 @@
-#include "server/net/rpc/frame_link.h"
+#include "kv/dial/frame_link.h"
 
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -7,14 +7,23 @@
 #include <cstring>
 #include <utility>
 
-namespace decree::net {
+namespace decree {
 namespace {
+
+namespace asio = boost::asio;
+using boost::asio::ip::tcp;
 
 constexpr std::size_t kFirstBuffer = std::size_t{16} << 10;   // an idle link stays small
 constexpr std::size_t kUsualBuffer = std::size_t{128} << 10;  // a busy one reads in large pieces
 constexpr std::size_t kLargestBuffer = kFrameHeaderBytes + kMaxFramePayload;
 constexpr std::size_t kKeptWriteBuffer = std::size_t{1} << 20;
-constexpr Duration kUserTimeout = 5s;  // a peer that vanished must not be waited for
+
+// Compares texts because a node has two copies of Asio's error categories: server/net compiles one,
+// and this library takes the other from the headers.
+bool IsEndOfStream(const Wire::ErrorCode& error) {
+  return error.message() == Wire::ErrorCode(asio::error::eof).message() ||
+         error.message() == Wire::ErrorCode(asio::ssl::error::stream_truncated).message();
+}
 
 }  // namespace
 
@@ -32,12 +41,7 @@ FrameLink::FrameLink(Wire wire, std::shared_ptr<Owner> owner, Outbox& outbox)
       owner_(std::move(owner)),
       outbox_(outbox),
       buffer_(std::make_unique_for_overwrite<char[]>(kFirstBuffer)),
-      size_(kFirstBuffer) {
-  boost::system::error_code error;
-  const auto remote = wire_.socket().remote_endpoint(error);
-  if (!error) remote_ = remote.address().to_string() + ":" + std::to_string(remote.port());
-  TuneSocket(wire_.socket(), kUserTimeout);
-}
+      size_(kFirstBuffer) {}
 
 void FrameLink::Start(std::string first) {
   writing_ = std::move(first);
@@ -61,6 +65,7 @@ void FrameLink::Write() {
   wire_.AsyncWrite(asio::buffer(writing_) + sent,
                    [self = shared_from_this()](boost::system::error_code error, std::size_t) {
                      self->write_busy_ = false;
+                     self->write_error_ = error;
                      if (error) return self->Fail("write: " + error.message());
                      self->ShrinkWriting();
                      self->Kick();
@@ -80,9 +85,9 @@ void FrameLink::Read() {
       asio::buffer(buffer_.get() + end_, size_ - end_),
       [self = shared_from_this()](boost::system::error_code error, std::size_t size) {
         self->read_busy_ = false;
-        if (error == asio::error::eof) return self->Fail("closed by the remote side");
-        if (error) return self->Fail("read: " + error.message());
-        self->OnRead(size);
+        self->read_error_ = error;
+        if (!error) return self->OnRead(size);
+        self->Fail(IsEndOfStream(error) ? "closed by the remote side" : "read: " + error.message());
       });
 }
 
@@ -134,7 +139,7 @@ bool FrameLink::ParseAll() {
   while (!closed_ && owner->MayRead()) {
     Frame frame;
     std::size_t consumed = 0;
-    const FrameState state = ParseFrame({buffer_.get() + begin_, end_ - begin_}, &frame, &consumed);
+    const FrameState state = ParseFrame(unparsed(), &frame, &consumed);
     drained = state == FrameState::kIncomplete;
     if (drained) break;
     if (state == FrameState::kBad) {
@@ -153,6 +158,12 @@ void FrameLink::Resume() {
   if (closed_ || read_busy_ || parsing_) return;
   const auto self = shared_from_this();  // the owner may let go of it while frames are handled
   ParseAndRead();
+}
+
+std::string FrameLink::remote() {
+  boost::system::error_code error;
+  const auto remote = wire_.socket().remote_endpoint(error);
+  return error ? "" : remote.address().to_string() + ":" + std::to_string(remote.port());
 }
 
 Duration FrameLink::RoundTrip() {
@@ -179,4 +190,4 @@ void FrameLink::Fail(const std::string& reason) {
   owner->OnClosed(reason);
 }
 
-}  // namespace decree::net
+}  // namespace decree

@@ -1,21 +1,22 @@
 // One connection that carries frames: one buffered reader that parses all that a read brought, one
-// writer that sends all that waited. Lives on one worker; its owner decides what frames mean.
+// writer that sends all that waited. Nodes and clients use it on one thread; its owner decides what
+// frames mean.
 #pragma once
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "kv/auth/wire.h"
 #include "kv/base/frame.h"
-#include "server/net/asio.h"
-#include "server/net/rpc/outbox.h"
-#include "server/net/worker.h"
+#include "kv/base/time.h"
+#include "kv/dial/outbox.h"
 
-namespace decree::net {
+namespace decree {
 
 class FrameLink : public std::enable_shared_from_this<FrameLink> {
  public:
-  // All calls come on the link's worker.
+  // All calls come on the link's thread.
   class Owner {
    public:
     virtual ~Owner() = default;
@@ -38,8 +39,13 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   bool writing() const { return write_busy_; }
   bool has_part() const { return begin_ != end_; }              // of a frame
   bool NothingToRead() const { return wire_.NothingToRead(); }  // by now
-  std::string remote() const { return remote_; }
+  std::string remote();  // "address:port", or empty once the connection has ended
   Duration RoundTrip();  // from what the kernel has seen of the connection; 0: nothing yet
+
+  // For an owner that words OnClosed itself. Without either error, the unparsed bytes are no frame.
+  Wire::ErrorCode read_error() const { return read_error_; }
+  Wire::ErrorCode write_error() const { return write_error_; }
+  std::string_view unparsed() const { return {buffer_.get() + begin_, end_ - begin_}; }
 
  private:
   void Read();
@@ -54,7 +60,8 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   Wire wire_;
   std::shared_ptr<Owner> owner_;
   Outbox& outbox_;  // the owner's
-  std::string remote_;
+  Wire::ErrorCode read_error_;
+  Wire::ErrorCode write_error_;
   std::unique_ptr<char[]> buffer_;
   std::size_t largest_frame_ = kFrameHeaderBytes + kMaxFramePayload;
   std::size_t size_ = 0;   // of the buffer
@@ -69,6 +76,6 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
 };
 
 // Small writes must not wait, and whoever acknowledges nothing for so long is taken for gone.
-void TuneSocket(tcp::socket& socket, Duration user_timeout);
+void TuneSocket(Wire::Socket& socket, Duration user_timeout = 5s);
 
-}  // namespace decree::net
+}  // namespace decree

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-namespace decree::net {
+namespace decree {
 
 class Outbox {
  public:
@@ -96,4 +96,4 @@ class Outbox {
   bool awake_ = false;
 };
 
-}  // namespace decree::net
+}  // namespace decree

@@ -1,6 +1,8 @@
-#include "server/net/rpc/frame_link.h"
+#include "kv/dial/frame_link.h"
 
 #include <gtest/gtest.h>
+
+#include "server/net/asio.h"
 
 namespace decree::net {
 namespace {
@@ -39,6 +41,28 @@ TEST(FrameLinkTest, BufferedFramesAreHandledWithoutFurtherInputAfterAPause) {
   EXPECT_EQ(owner->frames, 3);
   link->Close();
   io.run();
+}
+
+class RecordingOwner : public FrameLink::Owner {
+ public:
+  void OnFrame(const Frame& /*frame*/) override {}
+  void OnClosed(const std::string& reason) override { why = reason; }
+
+  std::string why;
+};
+
+// The link and this program compile Asio differently, as the link and a node do.
+TEST(FrameLinkTest, TheEndOfTheStreamIsRecognized) {
+  asio::io_context io;
+  tcp::acceptor listener(io, {asio::ip::address_v4::loopback(), 0});
+  tcp::socket client(io);
+  client.connect(listener.local_endpoint());
+  client.shutdown(tcp::socket::shutdown_send);
+  const auto owner = std::make_shared<RecordingOwner>();
+  Outbox outbox(1024);
+  std::make_shared<FrameLink>(Wire(listener.accept()), owner, outbox)->Start("hello");
+  io.run();
+  EXPECT_EQ(owner->why, "closed by the remote side");
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ EDGES = {
     "base": {"public"},
     "api": {"public", "base"},
     "trust": {"public", "base"},
-    "dial": {"public", "base"},
+    "dial": {"public", "base", "trust"},
     "consensus": {"public", "base"},
     "txn": {"public", "base", "api"},
     "store": {"public", "base", "api", "txn", "consensus"},
@@ -267,7 +267,9 @@ COVERED_BY = {
     "server/node/control/cluster_search.cc": ("tests/node/control/boot_test.cc", "coming back"),
     "server/node/control/control_dispatcher.cc":
         ("tests/node/control/control_test.cc", "requests and failures of whole nodes"),
-    "server/node/control/control_replicas.cc":
+    "server/node/control/placement_service.cc":
+        ("tests/node/control/control_test.cc", "joins, reports and administration"),
+    "server/node/control/replica_manager.cc":
         ("tests/node/control/control_test.cc", "replicas come and go"),
     "server/node/control/log_relief.cc":
         ("tests/sim/scenarios/scenario_test.cc", "a cold shard and its disk's log"),

@@ -1,9 +1,8 @@
 #include "client/src/transport/link.h"
 
 #include <algorithm>
-#include <cstring>
 
-#include "client/src/transport/address.h"
+#include "kv/api/call_frame.h"
 #include "kv/api/hello.h"
 #include "kv/api/relay.h"
 #include "kv/auth/token.h"
@@ -13,10 +12,6 @@
 namespace decree::client {
 namespace {
 
-using boost::asio::ip::tcp;
-using ErrorCode = boost::system::error_code;
-
-constexpr std::size_t kReadChunk = 64 * 1024;
 constexpr Duration kSweepEvery = 20ms;
 // A connection on which calls time out and nothing else is heard is taken for dead after this.
 constexpr Duration kGiveUpAfter = 2s;
@@ -40,9 +35,9 @@ Link::Link(IoLoop& loop, std::shared_ptr<LinkShared> shared, std::string address
     : loop_(loop),
       shared_(std::move(shared)),
       address_(std::move(address)),
+      target_(url::ParseAddress(address_).value_or(url::Address{address_, 0})),
       options_(options),
       dialer_(loop, loop.io(), shared_->resolver, options.connect_timeout),
-      wire_(tcp::socket(loop.io())),
       backoff_(options.backoff_first) {}
 
 std::uint64_t Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
@@ -50,7 +45,7 @@ std::uint64_t Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
     return Refuse(std::move(reply), Errc::kTooLarge,
                   "the request exceeds the frame limit of 16 MiB");
   }
-  if (out_.size() > options_.max_queued_bytes) {
+  if (outbox_.size() > options_.max_queued_bytes) {
     return Refuse(std::move(reply), Errc::kUnavailable,
                   "the send queue to " + address_ + " is full");
   }
@@ -106,10 +101,8 @@ std::uint64_t Link::Refuse(RpcReply reply, Errc code, const std::string& why) {
 
 void Link::Close() {
   if (state_ == State::kClosed) return;
+  HangUp();
   state_ = State::kClosed;
-  ++generation_;
-  dialer_.Cancel();
-  wire_.Close();
   AnswerAll(Errc::kUnavailable, "the client is closing");
 }
 
@@ -120,115 +113,82 @@ void Link::Dial() {
 }
 
 void Link::Connect() {
-  ++generation_;
   state_ = State::kConnecting;
-  wire_.Keep(std::exchange(in_, {}));
-  held_ = 0;
-  wire_ = Wire(tcp::socket(loop_.io()));
-  out_.clear();
-  dialer_.Dial(HostOf(address_), PortOf(address_),
+  dialer_.Dial(target_.host, target_.port,
                [this](Result<Dialer::Socket> socket) { OnDialled(std::move(socket)); });
 }
 
 void Link::OnDialled(Result<Dialer::Socket> socket) {
-  const auto self = shared_from_this();  // a reply may release the link
   if (!socket) {
     return Fail(Errc::kUnavailable,
                 "cannot connect to " + address_ + ": " + socket.error().detail());
   }
-  wire_ = Wire(std::move(*socket));
-  loop_.RunAt(loop_.Now() + options_.connect_timeout, Guard([](Link& link) {
-                if (link.open()) return;
-                link.Fail(Errc::kUnavailable, "timed out connecting to " + link.address_);
-              }));
+  wire_.emplace(std::move(*socket));
+  loop_.RunAt(loop_.Now() + options_.connect_timeout, handshakes_.Guard([this] {
+    if (!open()) Fail(Errc::kUnavailable, "timed out connecting to " + address_);
+  }));
   shared_->keys.tls ? Secure() : OnConnected();
 }
 
 void Link::Secure() {
-  wire_.StartTls(shared_->keys.tls->NewDialled(HostOf(address_)), false,
-                 Guard([](Link& link, const ErrorCode& code) {
-                   if (!code) return link.OnConnected();
-                   link.Fail(Errc::kUnavailable, "TLS handshake failed with " + link.address_ +
-                                                     ": " + link.wire_.WhyNot(code));
-                 }));
+  const auto done = [this](const Wire::ErrorCode& code) {
+    if (!code) return OnConnected();
+    Fail(Errc::kUnavailable, "TLS handshake failed with " + address_ + ": " + wire_->WhyNot(code));
+  };
+  wire_->StartTls(shared_->keys.tls->NewDialled(target_.host), false, handshakes_.Guard(done));
 }
 
 void Link::OnConnected() {
   state_ = State::kGreeting;
-  ErrorCode ignored;
-  wire_.socket().set_option(tcp::no_delay(true), ignored);
+  Wire::ErrorCode ignored;
+  wire_->socket().set_option(boost::asio::ip::tcp::no_delay(true), ignored);
   Hello hello;
   hello.cluster = shared_->cluster;
-  AppendFrame(out_, static_cast<std::uint16_t>(FrameType::kHello), Encode(hello));
-  if (!shared_->keys.token.empty()) AppendFrame(out_, kTokenFrame, shared_->keys.token);
-  ScheduleFlush();
-  Read();
+  std::string greeting = EncodeFrame(FrameType::kHello, hello);
+  if (!shared_->keys.token.empty()) AppendFrame(greeting, kTokenFrame, shared_->keys.token);
+  frames_ = std::make_shared<FrameLink>(std::move(*wire_), shared_from_this(), outbox_);
+  wire_.reset();
+  frames_->Start(std::move(greeting));
+  frames_->OpenOutbox();
 }
 
 // ---- receiving ----
 
-void Link::Read() {
-  if (in_.size() < held_ + kReadChunk) in_.resize(held_ + kReadChunk);
-  wire_.AsyncReadSome(boost::asio::buffer(in_) + held_,
-                      Guard([](Link& link, const ErrorCode& code, std::size_t size) {
-                        link.held_ += size;
-                        if (code) return link.OnEnd(code);
-                        if (link.OnBytes()) link.Read();
-                      }));
+void Link::OnFrame(const Frame& frame) {
+  silent_since_ = kNever;  // before a reply chooses the link for its next call
+  const auto type = static_cast<FrameType>(frame.type);
+  if (type == FrameType::kHello && !open()) return OnHello(frame.payload);
+  if (type == FrameType::kResponse && open()) return OnResponse(frame.payload);
+  OnForeignBytes();
 }
 
-// A crowded node hangs up on whoever asks nothing. That is no failure: the next call connects.
-void Link::OnEnd(const ErrorCode& code) {
+void Link::OnClosed(const std::string& /*reason*/) {
+  if (const Wire::ErrorCode code = frames_->write_error()) {
+    return Fail(Errc::kUnavailable, "cannot write to " + address_ + ": " + code.message());
+  }
+  const Wire::ErrorCode code = frames_->read_error();
+  if (!code) return OnForeignBytes();
+  // A crowded node hangs up on whoever asks nothing. That is no failure: the next call connects.
   if (open() && pending_.empty()) return HangUp();
   Fail(Errc::kUnavailable, "the connection to " + address_ + " ended: " + code.message());
 }
 
-// False: the link failed or was closed on the way, by bad bytes or by a reply's owner.
-bool Link::OnBytes() {
-  const std::uint64_t generation = generation_;
-  silent_since_ = kNever;
-  std::size_t done = 0;
-  while (true) {
-    Frame frame;
-    std::size_t consumed = 0;
-    const FrameState state = ParseFrame({in_.data() + done, held_ - done}, &frame, &consumed);
-    if (state == FrameState::kIncomplete) break;
-    if (state == FrameState::kBad || !OnFrame(frame.type, frame.payload)) {
-      if (generation == generation_) {
-        const bool http = std::string_view(in_.data(), held_).starts_with("HTTP/");
-        Fail(Errc::kUnavailable, address_ + " does not speak Decree's protocol" +
-                                     (http ? ": it is an HTTP port, not a node's --listen port"
-                                           : "; check that it is a node's --listen port"));
-      }
-      return false;
-    }
-    if (generation != generation_) return false;
-    done += consumed;
-  }
-  held_ -= done;
-  if (done != 0) std::memmove(in_.data(), in_.data() + done, held_);
-  return true;
+void Link::OnForeignBytes() {
+  const bool http = frames_->unparsed().starts_with("HTTP/");
+  Fail(Errc::kUnavailable, address_ + " does not speak Decree's protocol" +
+                               (http ? ": it is an HTTP port, not a node's --listen port"
+                                     : "; check that it is a node's --listen port"));
 }
 
-bool Link::OnFrame(std::uint16_t type, std::string_view payload) {
-  const auto frame = static_cast<FrameType>(type);
-  if (state_ == State::kGreeting) return frame == FrameType::kHello && OnHello(payload);
-  return frame == FrameType::kResponse && OnResponse(payload);
-}
-
-bool Link::OnHello(std::string_view payload) {
+void Link::OnHello(std::string_view payload) {
   const auto hello = Decode<Hello>(payload);
-  if (!hello) return false;
+  if (!hello) return OnForeignBytes();
   const auto protocol = CommonProtocol({}, *hello);
-  if (!protocol) {
-    Fail(Errc::kUnavailable, address_ + ": " + protocol.error().detail());
-    return false;
-  }
+  if (!protocol) return Fail(Errc::kUnavailable, address_ + ": " + protocol.error().detail());
   if (hello->cluster && shared_->cluster && hello->cluster != shared_->cluster) {
-    Fail(shared_->has_map ? Errc::kUnavailable : Errc::kWrongCluster,
-         address_ + " belongs to cluster " + ToString(hello->cluster) + ", not to " +
-             ToString(shared_->cluster));
-    return false;
+    return Fail(shared_->has_map ? Errc::kUnavailable : Errc::kWrongCluster,
+                address_ + " belongs to cluster " + ToString(hello->cluster) + ", not to " +
+                    ToString(shared_->cluster));
   }
   if (hello->cluster) shared_->cluster = hello->cluster;
   state_ = State::kOpen;
@@ -238,24 +198,20 @@ bool Link::OnHello(std::string_view payload) {
   for (const auto& [id, pending] : pending_) ids.push_back(id);
   std::sort(ids.begin(), ids.end());
   for (const std::uint64_t id : ids) Send(id, pending_.at(id));
-  return true;
 }
 
-bool Link::OnResponse(std::string_view payload) {
-  Reader reader(payload);
-  const std::uint64_t id = reader.Varint();
+void Link::OnResponse(std::string_view payload) {
+  std::uint64_t id = 0;
   RpcResponse response;
-  Get(reader, response);
-  if (!reader.done()) return false;
+  if (!ParseCallFrame(payload, &id, &response)) return OnForeignBytes();
   // Not its Hello: one that is full says Hello too before it hangs up.
   backoff_ = options_.backoff_first;
   failed_ = false;
   const auto found = pending_.find(id);
-  if (found == pending_.end()) return true;  // its caller was answered already: too late
+  if (found == pending_.end()) return;  // its caller was answered already: too late
   const Pending pending = std::move(found->second);
   pending_.erase(found);
   pending.reply(std::move(response));
-  return true;
 }
 
 // ---- sending ----
@@ -264,39 +220,14 @@ void Link::Send(std::uint64_t id, Pending& pending) {
   if (pending.sent) return;
   pending.sent = true;
   pending.request.timeout_ms = MillisLeft(pending.deadline, loop_.Now());
-  const std::size_t begin = BeginFrame(out_);
-  Writer writer(out_);
-  writer.Varint(id);
-  AppendEncoded(out_, RelayedTo(pending.relay_to, std::move(pending.request)));
-  FinishFrame(out_, begin, static_cast<std::uint16_t>(FrameType::kRequest));
-  pending.request = {};
-  ScheduleFlush();
-}
-
-void Link::ScheduleFlush() {
-  if (flush_scheduled_) return;
-  flush_scheduled_ = true;
+  const RpcRequest request = RelayedTo(pending.relay_to, std::move(pending.request));
+  const Outbox::Appended appended = outbox_.Append(
+      [&](std::string& out) { AppendCallFrame(out, FrameType::kRequest, id, request); });
+  DECREE_CHECK(appended.size != 0);  // Call has refused what no frame holds
+  if (!appended.wake) return;
   loop_.Post([self = shared_from_this()] {
-    self->flush_scheduled_ = false;
-    self->Flush();
+    if (self->frames_) self->frames_->Kick();
   });
-}
-
-void Link::Flush() {
-  const bool connected = state_ == State::kGreeting || state_ == State::kOpen;
-  if (!connected || !writing_.empty() || out_.empty()) return;
-  writing_.swap(out_);
-  const std::size_t sent = wire_.TryWrite(writing_);
-  if (sent == writing_.size()) return writing_.clear();
-  const auto written = [self = shared_from_this(), generation = generation_](const ErrorCode& code,
-                                                                             std::size_t) {
-    self->writing_.clear();  // of an earlier connection too: the buffer is free again
-    if (code && self->generation_ == generation) {
-      self->Fail(Errc::kUnavailable, "cannot write to " + self->address_ + ": " + code.message());
-    }
-    self->Flush();
-  };
-  wire_.AsyncWrite(boost::asio::buffer(writing_) + sent, written);
 }
 
 // ---- failing ----
@@ -339,15 +270,19 @@ void Link::EndSilence() {
 }
 
 void Link::HangUp() {
-  ++generation_;
   state_ = State::kIdle;
   dialer_.Cancel();
-  wire_.Close();
+  handshakes_.Cancel();
+  if (wire_) wire_->Close();
+  wire_.reset();
+  if (frames_) std::exchange(frames_, nullptr)->Close();
+  outbox_.Drop();
   silent_since_ = kNever;
 }
 
 void Link::Fail(Errc code, const std::string& why) {
   if (state_ == State::kClosed) return;
+  const auto self = shared_from_this();  // a reply may release the link
   HangUp();
   failed_ = true;
   failure_ = why;

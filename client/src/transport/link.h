@@ -3,11 +3,9 @@
 // backoff. What is queued in one turn of the loop goes out as one write. On the loop's thread only.
 #pragma once
 
-#include <boost/asio/ip/tcp.hpp>
-#include <concepts>
 #include <cstdint>
-#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,9 +13,11 @@
 #include "client/src/transport/io_loop.h"
 #include "client/src/transport/keys.h"
 #include "kv/api/rpc.h"
-#include "kv/auth/wire.h"
 #include "kv/base/flat_map.h"
+#include "kv/base/scope.h"
+#include "kv/base/url.h"
 #include "kv/dial/dialer.h"
+#include "kv/dial/frame_link.h"
 
 namespace decree::client {
 
@@ -37,7 +37,7 @@ struct LinkShared {
   std::shared_ptr<Resolver> resolver = std::make_shared<Resolver>();
 };
 
-class Link : public std::enable_shared_from_this<Link> {
+class Link final : public FrameLink::Owner, public std::enable_shared_from_this<Link> {
  public:
   Link(IoLoop& loop, std::shared_ptr<LinkShared> shared, std::string address,
        LinkOptions options = {});
@@ -85,40 +85,33 @@ class Link : public std::enable_shared_from_this<Link> {
   void OnDialled(Result<Dialer::Socket> socket);
   void Secure();
   void OnConnected();
-  void Read();
-  void OnEnd(const boost::system::error_code& code);
-  bool OnBytes();
-  bool OnFrame(std::uint16_t type, std::string_view payload);
-  bool OnHello(std::string_view payload);
-  bool OnResponse(std::string_view payload);
+  void OnFrame(const Frame& frame) override;
+  void OnReadDone() override { silent_since_ = kNever; }
+  void OnClosed(const std::string& reason) override;
+  void OnForeignBytes();
+  void OnHello(std::string_view payload);
+  void OnResponse(std::string_view payload);
   void Send(std::uint64_t id, Pending& pending);
-  void ScheduleFlush();
-  void Flush();
   void Sweep();
   void EndLate();
   void EndSilence();
   void HangUp();
   void Fail(Errc code, const std::string& why);
   void AnswerAll(Errc unsent, const std::string& why);
-  // Handlers of an earlier connection find a newer generation and do nothing.
-  template <class F>
-  auto Guard(F f) {
-    return [ self = shared_from_this(), generation = generation_, f = std::move(f) ](
-        auto&&... args) requires std::invocable<const F&, Link&, decltype(args)...> {
-      if (self->generation_ == generation) f(*self, std::forward<decltype(args)>(args)...);
-    };
-  }
 
   IoLoop& loop_;
   const std::shared_ptr<LinkShared> shared_;
   const std::string address_;
+  const url::Address target_;
   const LinkOptions options_;
   State state_ = State::kIdle;
-  std::uint64_t generation_ = 0;
   std::uint64_t protocol_ = 0;
   NodeId node_;
   Dialer dialer_;
-  Wire wire_;
+  Scope handshakes_;          // of the current connection
+  std::optional<Wire> wire_;  // until frames_ takes it
+  Outbox outbox_{SIZE_MAX};   // Call applies the limit
+  std::shared_ptr<FrameLink> frames_;
   Instant next_attempt_{};
   Duration backoff_;
   bool failed_ = false;  // since a call was answered: nobody is kept waiting for the next try
@@ -128,11 +121,6 @@ class Link : public std::enable_shared_from_this<Link> {
   FlatMap<std::uint64_t, Pending> pending_;
   bool sweeping_ = false;
   Instant next_late_ = kNever;  // no deadline is earlier
-  std::string in_;
-  std::size_t held_ = 0;  // of in_: the rest is room for more
-  std::string out_;       // gathers while the write before is under way
-  std::string writing_;
-  bool flush_scheduled_ = false;
 };
 
 }  // namespace decree::client

@@ -45,8 +45,8 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
 // to whichever node greets first.
 void RemoteCourier::DialOthersLater(Link& link, std::uint64_t call, Duration delay) {
   if (!link.IsWaiting(call)) return;
-  loop_.RunAt(loop_.Now() + delay, [this, alive = std::weak_ptr(alive_), &link, call] {
-    if (alive.expired() || !link.IsWaiting(call)) return;
+  loop_.RunAt(loop_.Now() + delay, scope_.Guard([this, &link, call] {
+    if (!link.IsWaiting(call)) return;
     for (const std::string& address : Candidates()) {
       Link& other = LinkTo(address);
       other.Dial();
@@ -56,7 +56,7 @@ void RemoteCourier::DialOthersLater(Link& link, std::uint64_t call, Duration del
       return;
     }
     DialOthersLater(link, call, kGreetingCheckInterval);
-  });
+  }));
 }
 
 void RemoteCourier::CallNode(NodeId node, const std::string& address, RpcRequest request,
@@ -74,10 +74,10 @@ void RemoteCourier::CallNode(NodeId node, const std::string& address, RpcRequest
     return direct.failed() ? Probe(node, address) : ProbeLater(node, address);
   }
   direct.Dial();
-  auto relayed = [this, alive = std::weak_ptr(alive_), node,
-                  reply = std::move(reply)](RpcResponse response) {
+  auto relayed = [on_lost = scope_.Guard([this, node] { relays_[node].works = false; }),
+                  reply = std::move(reply)](RpcResponse response) mutable {
     const bool lost = response.code == Errc::kUnavailable || response.code == Errc::kOutcomeUnknown;
-    if (lost && !response.served_by && !alive.expired()) relays_[node].works = false;
+    if (lost && !response.served_by) on_lost();
     reply(std::move(response));
   };
   relay->Call(std::move(request), std::move(relayed), node);
@@ -85,11 +85,10 @@ void RemoteCourier::CallNode(NodeId node, const std::string& address, RpcRequest
 
 void RemoteCourier::ProbeLater(NodeId node, const std::string& address) {
   if (std::exchange(relays_[node].timer_set, true)) return;
-  loop_.RunAt(loop_.Now() + kDirectHeadStart, [this, alive = std::weak_ptr(alive_), node, address] {
-    if (alive.expired()) return;
+  loop_.RunAt(loop_.Now() + kDirectHeadStart, scope_.Guard([this, node, address] {
     relays_[node].timer_set = false;
     if (!LinkTo(address).open()) Probe(node, address);
-  });
+  }));
 }
 
 void RemoteCourier::Probe(NodeId node, const std::string& address) {
@@ -99,9 +98,9 @@ void RemoteCourier::Probe(NodeId node, const std::string& address) {
   Link* const relay = RelayEndpoint();
   if (!relay) return;
   state.next_probe = kNever;
-  auto probed = [this, alive = std::weak_ptr(alive_), node, address](const RpcResponse& response) {
-    if (!alive.expired()) OnProbe(node, address, response.code == Errc::kOk);
-  };
+  auto probed = scope_.Guard([this, node, address](const RpcResponse& response) {
+    OnProbe(node, address, response.code == Errc::kOk);
+  });
   relay->Call({Method::kGetMap, {}, kProbeTimeoutMs, {}}, std::move(probed), node);
 }
 
@@ -136,7 +135,7 @@ Link* RemoteCourier::RelayEndpoint() {
 
 void RemoteCourier::Close() {
   closed_ = true;
-  alive_.reset();
+  scope_.Cancel();
   const auto links = links_;  // replies may come back here
   for (const auto& [address, link] : links) link->Close();
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/src/transport/link.h"
+#include "kv/base/scope.h"
 #include "kv/routing/caller.h"
 
 namespace decree::client {
@@ -56,8 +57,7 @@ class RemoteCourier : public Courier {
   std::size_t next_endpoint_ = 0;
   std::map<NodeId, RelayState> relays_;
   bool closed_ = false;
-  // Until Close. Timers and late replies may outlive the courier.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Scope scope_;  // until Close: timers and late replies may outlive the courier
 };
 
 }  // namespace decree::client

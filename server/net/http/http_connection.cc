@@ -6,11 +6,11 @@
 #include <cstring>
 #include <utility>
 
+#include "kv/dial/frame_link.h"
 #include "server/net/auth/access.h"
 #include "server/net/http/handlers/http_batch.h"
 #include "server/net/http/handlers/http_scan.h"
 #include "server/net/http/handlers/http_watch.h"
-#include "server/net/rpc/frame_link.h"
 
 namespace decree::net {
 namespace {

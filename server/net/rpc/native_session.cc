@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "kv/api/call_frame.h"
 #include "kv/api/command.h"
 #include "kv/api/relay.h"
 #include "server/net/auth/access.h"
@@ -71,6 +72,7 @@ void NativeSession::Start(const NativeTuning& tuning) {
     const auto self = weak.lock();
     return self && self->Leave();
   });
+  TuneSocket(wire_->socket());
   link_ = std::make_shared<FrameLink>(std::move(*wire_), shared_from_this(), outbox_);
   wire_.reset();
   if (access_ && access_->role == Role::kNone) link_->LimitFrames(kStrangersFrame);

@@ -10,10 +10,10 @@
 
 #include "consensus/messages.h"
 #include "kv/base/log_sink.h"
+#include "kv/dial/frame_link.h"
 #include "server/net/acceptor_impl.h"
 #include "server/net/door.h"
 #include "server/net/request_memory.h"
-#include "server/net/rpc/frame_link.h"
 #include "server/net/rpc/native_listener.h"
 
 namespace decree::net {

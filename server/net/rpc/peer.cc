@@ -194,6 +194,7 @@ void Peer::Secure(const TlsContext& tls, const std::string& host, std::uint64_t 
 void Peer::OnConnected() {
   Wire wire = std::move(*std::exchange(dialling_, nullptr));
   state_ = State::kGreeting;
+  TuneSocket(wire.socket());
   link_ = std::make_shared<FrameLink>(std::move(wire), shared_from_this(), outbox_);
   const Hello hello = identity_.ToPeerHello();
   said_node_ = hello.node.value;

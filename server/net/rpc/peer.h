@@ -11,14 +11,16 @@
 #include <string>
 #include <unordered_map>
 
-#include "kv/api/rpc.h"
+#include "kv/api/call_frame.h"
 #include "kv/base/log_sink.h"
 #include "kv/dial/dialer.h"
+#include "kv/dial/frame_link.h"
 #include "server/net/address.h"
+#include "server/net/asio.h"
 #include "server/net/auth/guard.h"
 #include "server/net/door.h"
-#include "server/net/rpc/frame_link.h"
 #include "server/net/rpc/peer_tuning.h"
+#include "server/net/worker.h"
 #include "server/node/common/node_figures.h"
 
 namespace decree::net {
@@ -124,36 +126,5 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   std::shared_ptr<FrameLink> link_;
   std::shared_ptr<Wire> dialling_;
 };
-
-// A frame with a call in it: varint id, then the encoded body (RpcRequest or RpcResponse).
-template <class Body>
-bool AppendCallFrame(std::string& out, FrameType type, std::uint64_t id, const Body& body) {
-  const std::size_t begin = BeginFrame(out);
-  Writer(out).Varint(id);
-  AppendEncoded(out, body);
-  if (out.size() - begin - kFrameHeaderBytes > kMaxFramePayload) {
-    out.resize(begin);
-    return false;
-  }
-  FinishFrame(out, begin, static_cast<std::uint16_t>(type));
-  return true;
-}
-
-template <class Body>
-bool ParseCallFrame(std::string_view payload, std::uint64_t* id, Body* body) {
-  Reader reader(payload);
-  *id = reader.Varint();
-  Get(reader, *body);
-  return reader.done();
-}
-
-template <class Body>
-std::string EncodeFrame(FrameType type, const Body& body) {
-  std::string out;
-  const std::size_t begin = BeginFrame(out);
-  AppendEncoded(out, body);
-  FinishFrame(out, begin, static_cast<std::uint16_t>(type));
-  return out;
-}
 
 }  // namespace decree::net
