@@ -49,7 +49,8 @@ def make_parser() -> argparse.ArgumentParser:
                         help="worker threads of every node (default: 1)")
     parser.add_argument("--rows", type=lambda text: text.split(","), default=DEFAULT_ROWS,
                         metavar="A,B",
-                        help=f"any of {', '.join(ROWS)} (default: all but scale and sustained)")
+                        help=f"any of {', '.join(ROWS)} (default: all but "
+                             f"{', '.join(name for name in ROWS if name not in DEFAULT_ROWS)})")
     parser.add_argument("--no-peers", action="store_true", help="leave out the other systems")
     parser.add_argument("--valkey", type=Path, metavar="DIR",
                         help="directory of valkey-server, if it is not on PATH")

@@ -1,15 +1,14 @@
 #!/usr/bin/env python3
-"""Measure the performance targets that large.py leaves out, and report whether they are met:
+"""Run large.py's rows micro, amplification, calm and failover, and report on their targets:
 bench/table.py [--build build] [--runs 3] [--seconds 4] [--kills 10] [--all] [--json FILE]"""
 import argparse
+import collections
 import json
-import os
 import statistics
-import subprocess
 import sys
-import tempfile
 
-import calm
+from large_rows import failover, idle, small
+from large_rows.subject import standalone
 
 _OF_A_ROW = ("ops_per_s", "p50_ms", "p99_ms", "cpu_us_per_op")
 # Scripts select rows of the JSON report by label, so it keeps the labels of earlier releases.
@@ -22,98 +21,44 @@ _JSON_LABELS = {
 }
 
 
-def _program(build, name, *arguments):
-    """What the program reports as JSON."""
-    with tempfile.NamedTemporaryFile(suffix=".json") as report:
-        flag = "--benchmark_out=" if name == "decree-bench-micro" else "--json="
-        subprocess.run([os.path.join(build, name), *arguments, flag + report.name], timeout=1200,
-                       check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                       env={k: v for k, v in os.environ.items() if k != "DECREE_ENDPOINTS"})
-        return json.load(report)
+def measure(options):
+    """The machine, the micro benchmarks' ratios, and a list by name with one figure of each run."""
+    subject, ratios, of = standalone(options.build), [], collections.defaultdict(list)
+    steps = ["micro"] * options.runs + ["amplification", "calm"] + ["untargeted"] * options.all
+    workloads = {"amplification": [small.KIB_PUTS], "untargeted": small.OTHERS}
+    for number, step in enumerate(steps, 1):
+        print(f"{number} of {len(steps)}: {step}", file=sys.stderr, flush=True)
+        if step == "micro":
+            rates = small.micro_rates(subject)
+            ratios.append([figure.value for figure in small.micro_ratios(rates)])
+            for name, rate in rates.items():
+                of[f"{name} ops_per_s"].append(rate)
+                of[f"{name} us"].append(1e6 / max(1e-9, rate))
+        elif step == "calm":
+            calm, killed = idle.calm_report(subject, 1024), failover.report(subject, options.kills)
+            for figure in ("cpu_percent_of_a_core", "resident_mib", "ready_after_s"):
+                of[f"idle {figure}"] = [calm[figure]]
+            of["killed median"], of["killed worst"] = [killed["median_s"]], [killed["worst_s"]]
+        for workload in workloads.get(step, []):
+            machine, runs = small.serve(subject, workload, options.seconds, options.runs)
+            for name, run in runs:
+                for figure in _OF_A_ROW:
+                    of[f"{name} {figure}"].append(run[figure])
+                if step == "amplification":
+                    of["disk"].append(small.amplification(run))
+    return machine, ratios, dict(of)
 
 
-class Figures:
-    """All that was measured, by name: a list with one figure of each run."""
-
-    def __init__(self, options):
-        self.options = options
-        self.build = os.path.abspath(options.build)
-        self.machine = {}
-        self.of = {}
-        self.works = {}  # the names of rows, in their order
-
-    def note(self, name, value):
-        self.of.setdefault(name, []).append(value)
-
-    def note_row(self, name, row):
-        self.works[name] = None
-        for figure in _OF_A_ROW:
-            self.note(f"{name} {figure}", row[figure])
-
-    def measure(self):
-        steps = [self._micro] * self.options.runs + [self._amplification, self._calm]
-        steps += [self._untargeted] * self.options.all
-        for number, step in enumerate(steps, 1):
-            print(f"{number} of {len(steps)}: {step.__name__[1:]}", file=sys.stderr, flush=True)
-            step()
-
-    def _micro(self):
-        report = _program(self.build, "decree-bench-micro", "--benchmark_out_format=json",
-                          "--benchmark_filter=ChosenOnDisk|Embedded|RocksAlone")
-        for one in report["benchmarks"]:
-            name = one["name"].replace("/process_time", "").replace("/real_time", "")
-            self.note(f"{name} ops_per_s", one.get("items_per_second", 0))
-            self.note(f"{name} us", 1e6 / max(1e-9, one.get("items_per_second", 0)))
-
-    def _serve(self, names, *arguments):
-        """`decree bench` on its usual 50,000 keys: a row for each of its results."""
-        how = ("--runs", str(self.options.runs), "--seconds", str(self.options.seconds))
-        told = _program(self.build, "decree", "bench", *arguments, "--in-flight", "64", *how)
-        self.machine, results = told["machine"], told["results"]
-        for name, result in zip(names, results):
-            for run in result["runs"]:
-                cpu = run["server_cpu_us_per_op"]
-                self.note_row(name, {**run, **run["all"], "cpu_us_per_op": cpu})
-        return results
-
-    def _amplification(self):
-        told = self._serve(["put of 1024 B"], "put", "--value-bytes", "1024")[0]
-        self.of["disk"] = [run["disk_bytes_per_byte_put"] / 3 for run in told["runs"]]
-
-    def _untargeted(self):
-        self._serve(["put of 128 B"], "put", "--value-bytes", "128")
-        self._serve([f"YCSB {letter}" for letter in "ABCDEF"], "ycsb", *"abcdef")
-
-    def _calm(self):
-        idle = calm.idle(self.build, 1024)
-        for figure in ("cpu_percent_of_a_core", "resident_mib", "ready_after_s"):
-            self.note(f"idle {figure}", idle[figure])
-        killed = calm.failover(self.build, self.options.kills)
-        self.note("killed median", killed["median_s"])
-        self.note("killed worst", killed["worst_s"])
-
-    def ratio(self, name, other):
-        """Run by run, as both were measured side by side."""
-        return [ours / theirs for ours, theirs in zip(self.of[name], self.of[other])]
-
-    def groups_apart(self, under_way):
-        return self.ratio(*(f"ChosenOnDisk/groups:{groups}/under_way:{under_way}/batched:1 "
-                            "ops_per_s" for groups in (64, 1)))
-
-
-def rows(figures):
+def rows(ratios, of, kills):
     """(work, figure, wanted, its values); wanted is (">=" or "<=", number)."""
-    of, ratio = figures.of, figures.ratio
+    put, get, few, many = zip(*ratios)
     return [
         ("embedded, one replica, durable", "put, 64 in flight, times RocksDB's 64 synced threads",
-         (">=", 1), ratio("EmbeddedPut/in_flight:64 ops_per_s",
-                          "RocksAlone/SyncedPut/threads:64 ops_per_s")),
-        ("", "cached get, times RocksDB's time", ("<=", 2),
-         ratio("EmbeddedBlockingGet us", "RocksAlone/Get us")),
-        ("consensus only, batched", "64 groups, times 1 group, 64 in flight", (">=", 1),
-         figures.groups_apart(64)),
-        ("", "64 groups, times 1 group, 1,024 in flight", (">=", 1), figures.groups_apart(1024)),
-        (f"leader killed, {figures.options.kills} times", "write outage, median, s",
+         (">=", 1), put),
+        ("", "cached get, times RocksDB's time", ("<=", 2), get),
+        ("consensus only, batched", "64 groups, times 1 group, 64 in flight", (">=", 1), few),
+        ("", "64 groups, times 1 group, 1,024 in flight", (">=", 1), many),
+        (f"leader killed, {kills} times", "write outage, median, s",
          ("<=", 0.5), of["killed median"]),
         ("", "worst, s", ("<=", 1), of["killed worst"]),
         ("1,024 idle shards per node", "% of a core", ("<=", 1), of["idle cpu_percent_of_a_core"]),
@@ -132,12 +77,12 @@ def main():
     parser.add_argument("--all", action="store_true",
                         help="Also measure small values and YCSB.")
     parser.add_argument("--json", help="Write the report to this file.")
-    figures = Figures(parser.parse_args())
-    figures.measure()
+    options = parser.parse_args()
+    machine, ratios, of = measure(options)
     told = []
     print("| workload | figure | target | median | min | max | met |\n"
           "| --- | --- | --: | --: | --: | --: | --- |")
-    for work, figure, (sign, wanted), values in rows(figures):
+    for work, figure, (sign, wanted), values in rows(ratios, of, options.kills):
         median = statistics.median(values)
         met = median >= wanted if sign == ">=" else median <= wanted
         told.append({"work": _JSON_LABELS.get(work, work) or told[-1]["work"],
@@ -148,13 +93,12 @@ def main():
         print(f"| {work} | {figure} | {sign} {wanted:,} | {' | '.join(cells)} "
               f"| {'yes' if met else '**no**'} |")
     print("\n| workload | ops/s | p50 ms | p99 ms | CPU us |\n| --- | --: | --: | --: | --: |")
-    for work in figures.works:
-        ops, p50, p99, cpu = (statistics.median(figures.of[f"{work} {one}"]) for one in _OF_A_ROW)
+    for work in [name.removesuffix(" p50_ms") for name in of if name.endswith(" p50_ms")]:
+        ops, p50, p99, cpu = (statistics.median(of[f"{work} {one}"]) for one in _OF_A_ROW)
         print(f"| {work} | {ops:,.0f} | {p50:.2f} | {p99:.2f} | {cpu:.1f} |")
-    if figures.options.json:
-        with open(figures.options.json, "w", encoding="utf-8") as file:
-            json.dump({"benchmark": "table", "machine": figures.machine, "rows": told,
-                       "figures": figures.of}, file)
+    if options.json:
+        with open(options.json, "w", encoding="utf-8") as file:
+            json.dump({"benchmark": "table", "machine": machine, "rows": told, "figures": of}, file)
 
 
 if __name__ == "__main__":

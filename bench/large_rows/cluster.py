@@ -1,5 +1,4 @@
-"""Nodes in one directory, with table reads that can be slowed down."""
-import os
+"""What benchmarks add to a cluster of the harness: reopening, settling and slow reads."""
 import re
 import shutil
 import struct
@@ -8,7 +7,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from .node import Node, wait_until
+from . import harness
+from .node import Node, process_cpu_seconds, resident_mib, wait_until
 
 _REBALANCE_TIMEOUT_S = 4 * 3600
 
@@ -20,30 +20,26 @@ class Cluster:
                  slow_reads_library: Path | None = None) -> None:
         self.nodes: list[Node] = []
         self._directory = directory
-        self._command = list(command)
         self._control = directory / "slow-reads"
-        self._environment = dict(os.environ)
         if slow_reads_library:
             self._control.write_bytes(bytes(16))
-            self._environment |= {"LD_PRELOAD": str(slow_reads_library),
-                                  "DECREE_SLOW_READS": str(self._control)}
+            command = ["env", f"LD_PRELOAD={slow_reads_library}",
+                       f"DECREE_SLOW_READS={self._control}", *command]
+        self._cluster = harness.Cluster("", directory, command)
 
     def close(self) -> None:
-        while self.nodes:
-            self.nodes.pop().close()
+        self._cluster.close()
+        self.nodes.clear()
 
     @property
     def entry(self) -> Node:
         """The node that receives the load."""
         return self.nodes[0]
 
-    def start(self, node: Node, *flags: str) -> None:
-        node.start([*self._command, *flags], self._environment)
-
     def start_existing(self) -> None:
         for ports_file in sorted(self._directory.glob("ports*.json")):
-            self.nodes.append(Node(self._directory, int(ports_file.stem.removeprefix("ports"))))
-            self.start(self.nodes[-1])
+            self.nodes.append(Node(self._cluster, int(ports_file.stem.removeprefix("ports"))))
+            self.nodes[-1].start()
         # An interrupted run may have left the balancer off, or a fourth node.
         wait_until("the cluster is healthy", self.is_healthy)
         self.set_balancer(True)
@@ -54,9 +50,9 @@ class Cluster:
     def add_node(self, *flags: str) -> Node:
         """The first node creates the cluster, and later ones join it."""
         join = ["--join", self.entry.rpc] if self.nodes else []
-        node = Node(self._directory, max((n.number + 1 for n in self.nodes), default=0))
+        node = Node(self._cluster, max((n.number + 1 for n in self.nodes), default=0))
         self.nodes.append(node)
-        self.start(node, *join, *flags)
+        node.start(*join, *flags)
         return node
 
     def grow_to_three(self, timeout_s: float = 300) -> None:
@@ -87,7 +83,7 @@ class Cluster:
     def remove_drained(self, node: Node) -> None:
         self.entry.admin(f"nodes/{node.id}:remove", "POST", {})
         self.nodes.remove(node)
-        node.close()
+        node.kill()
         node.ports_file.unlink()
         shutil.rmtree(node.data)
 
@@ -144,8 +140,8 @@ class Cluster:
         return int(struct.unpack("qq", self._control.read_bytes())[1])
 
     def cpu_seconds(self) -> float:
-        return sum(node.cpu_seconds() for node in self.nodes)
+        return sum(process_cpu_seconds(node.pid) for node in self.nodes)
 
     def peak_rss_mib(self) -> float:
         """Of the node that used the most."""
-        return max(node.peak_rss_mib() for node in self.nodes)
+        return max(resident_mib(node.pid, "VmHWM") for node in self.nodes)

@@ -1,8 +1,6 @@
 """An empty embedded store with default options, measured by bench/micro/open_bench.cc."""
 import json
-import os
 import statistics
-import subprocess
 from collections.abc import Iterator
 
 from .report import Figure, at_most
@@ -32,13 +30,7 @@ def figures(output: str) -> Iterator[Figure]:
 
 
 def measure(subject: Subject) -> Iterator[Figure]:
-    program = subject.build / "decree-bench-micro"
-    if not program.exists():
-        raise RuntimeError("this build has no decree-bench-micro")
-    with subject.scratch() as directory:
-        output = subprocess.check_output(
-            [program, "--benchmark_filter=OpenEmpty",
-             f"--benchmark_repetitions={3 * subject.sizes.rounds}",
-             "--benchmark_enable_random_interleaving", "--benchmark_format=json"],
-            env=os.environ | {"TMPDIR": str(directory)}, text=True)
-    yield from figures(output)
+    yield from figures(subject.run(
+        "decree-bench-micro", "--benchmark_filter=OpenEmpty", "--benchmark_format=json",
+        f"--benchmark_repetitions={3 * subject.sizes.rounds}",
+        "--benchmark_enable_random_interleaving"))

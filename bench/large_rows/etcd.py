@@ -1,6 +1,5 @@
 """Three etcd members that hold the same keys as a Decree cluster."""
 import contextlib
-import http.client
 import json
 import os
 import shutil
@@ -11,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from . import records
+from . import harness, records
 from .peer import Peer
 
 _TRANSACTION_PUTS = 500
@@ -52,13 +51,10 @@ def _commit(port: int, request: bytes) -> bool:
 
 
 def _post(port: int, path: str, body: bytes) -> Any:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as link:
-        link.request("POST", f"/v3/{path}", body)
-        response = link.getresponse()
-        content = response.read()
-    if response.status != 200:
-        raise OSError(f"etcd {path}: {response.status} {content[:300]!r}")
-    return json.loads(content)
+    answer = harness.http_call(port, "POST", f"/v3/{path}", body, timeout=120)
+    if answer.status != 200:
+        raise OSError(f"etcd {path}: {answer}")
+    return answer.json()
 
 
 class Etcd(Peer):

@@ -1,16 +1,19 @@
-"""Clusters of many idle shards, with a flushed key in every replica."""
+"""Clusters of many idle shards: with a flushed key in every replica, or almost empty."""
 import contextlib
 import math
 import time
 from collections.abc import Iterator
+from typing import Any
 
 from . import records, wrk
 from .cluster import Cluster
-from .node import wait_until
+from .failover import restart_s
+from .node import process_cpu_seconds, resident_mib, wait_until
 from .report import Figure, at_most
 from .subject import Subject
 
 _OPEN_FILES = 20_000
+_CPU_TARGET = at_most(0.5)
 _SLEEP_AFTER_S = 10  # the default of --sleep-after-ms
 
 
@@ -42,19 +45,49 @@ def _await_closed_databases(cluster: Cluster, shards: int) -> None:
         time.sleep(4)
 
 
+def _cpu_percent(pids: list[int], seconds: int) -> list[float]:
+    """Of a core, for each process."""
+    before = [process_cpu_seconds(pid) for pid in pids]
+    time.sleep(seconds)
+    return [100 * (process_cpu_seconds(pid) - start) / seconds for pid, start in zip(pids, before)]
+
+
 def idle_cpu(subject: Subject) -> Iterator[Figure]:
-    shards, seconds = subject.sizes.idle_shards, subject.sizes.idle_s
+    shards = subject.sizes.idle_shards
     with _flushed_cluster(subject, shards) as cluster:
         time.sleep(_SLEEP_AFTER_S + 2)
         _await_closed_databases(cluster, shards)
-        before = [node.cpu_seconds() for node in cluster.nodes]
-        time.sleep(seconds)
-        percent = [100 * (node.cpu_seconds() - start) / seconds
-                   for node, start in zip(cluster.nodes, before)]
+        percent = _cpu_percent([node.pid for node in cluster.nodes], subject.sizes.idle_s)
         name = f"{shards:,} idle shards"
-        yield Figure(f"{name}: CPU of the busiest node, % of a core", max(percent), at_most(0.5))
+        yield Figure(f"{name}: CPU of the busiest node, % of a core", max(percent), _CPU_TARGET)
         yield Figure(f"{name}: CPU per node, % of a core", sum(percent) / len(percent))
         yield Figure(f"{name}: peak RSS, MiB", cluster.peak_rss_mib())
+
+
+def calm_report(subject: Subject, shards: int) -> dict[str, Any]:
+    """A cluster with 64 keys, in the JSON format of bench/calm.py."""
+    with subject.harness_cluster() as cluster:
+        nodes = [cluster.new_node("--shards", str(shards)).start(300), cluster.join(),
+                 cluster.join()]
+        cluster.wait_healthy(900)
+        for number in range(64):
+            nodes[0].call("PUT", f"/v1/kv/k{number}", b"v")
+        time.sleep(subject.sizes.calm_s)
+        pids = [node.process.pid for node in nodes]
+        percent, mib = _cpu_percent(pids, subject.sizes.idle_s), max(map(resident_mib, pids))
+        nodes[2].terminate()
+        return {"shards": shards, "cpu_percent_of_a_core": max(percent),
+                "cpu_percent_of_each": percent, "resident_mib": mib,
+                "ready_after_s": restart_s(nodes[2])}
+
+
+def calm(subject: Subject) -> Iterator[Figure]:
+    report = calm_report(subject, subject.sizes.idle_shards)
+    name = f"{report['shards']:,} idle shards, 64 keys"
+    yield Figure(f"{name}: CPU of the busiest node, % of a core", report["cpu_percent_of_a_core"],
+                 _CPU_TARGET)
+    yield Figure(f"{name}: RSS, MiB", report["resident_mib"], at_most(256))
+    yield Figure(f"{name}: restart to ready, s", report["ready_after_s"], at_most(5))
 
 
 def many_shards(subject: Subject) -> Iterator[Figure]:

@@ -1,8 +1,11 @@
 """Loads that run until they are stopped, and are measured in consecutive intervals."""
+import contextlib
 import json
 import subprocess
+import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple, Protocol
 
@@ -97,3 +100,21 @@ def measure(load: Load, warm_up_s: float, seconds: float) -> Interval:
     finally:
         load.close()
     return measured._replace(failed=warm_up.failed + measured.failed)
+
+
+@contextlib.contextmanager
+def repeating(action: Callable[[int], object], pause_s: float, threads: int = 1) -> Iterator[None]:
+    """Each thread pauses and calls `action` with its number, until the `with` block ends."""
+    stop = threading.Event()
+
+    def run(number: int) -> None:
+        while not stop.wait(pause_s):
+            action(number)
+
+    with ThreadPoolExecutor(threads) as pool:
+        try:
+            runs = pool.map(run, range(threads))
+            yield
+        finally:
+            stop.set()
+        list(runs)  # raises what a thread raised

@@ -1,8 +1,16 @@
--- A load for wrk. Arguments: put, timed-put, get, mixed, scan, transfer, counters, counter-N,
--- etcd-put, etcd-get, etcd-transfer or a fixed URL path; the number of keys; the size of a value; a
--- seed.
+-- A load for wrk. Arguments: put, timed-put, prepared-put, get, mixed, scan, transfer, counters,
+-- counter-N, etcd-put, etcd-get, etcd-transfer or a fixed URL path; the number of keys; the size of
+-- a value; a seed. WRK_ADDRESSES may name one HOST:PORT per thread.
 local kind, keys
-local values = {}
+local values, prepared = {}, {}
+
+local next_address, threads = (os.getenv("WRK_ADDRESSES") or ""):gmatch("([^,]+):(%d+)"), 0
+function setup(thread)
+  local host, port = next_address()
+  if host then thread.addr = wrk.lookup(host, port)[1] end
+  thread:set("thread_number", threads)
+  threads = threads + 1
+end
 
 -- Prints the successful requests of each Unix second when the next one begins.
 local second, successes = os.time(), 0
@@ -33,7 +41,11 @@ end
 
 function init(args)
   kind, keys = args[1], tonumber(args[2])
-  math.randomseed(tonumber(args[4]))
+  math.randomseed(tonumber(args[4]) + thread_number)
+  -- Formatting each request only once leaves wrk the CPU time for thousands of connections.
+  for i = 1, kind == "prepared-put" and keys or 0 do
+    prepared[i] = wrk.format("PUT", "/v1/kv/k" .. i - 1, nil, ("x"):rep(tonumber(args[3])))
+  end
   -- wrk parses responses only if this function exists, which would slow the other loads.
   if kind == "timed-put" then kind, response = "put", count_response end
   if kind ~= "put" and kind ~= "mixed" and kind ~= "etcd-put" then return end
@@ -67,6 +79,7 @@ local function counted_record()
 end
 
 function request()
+  if kind == "prepared-put" then return prepared[math.random(keys)] end
   if kind:sub(1, 7) == "counter" then return counted_record() end
   if kind == "transfer" or kind == "etcd-transfer" then return transfer() end
   if kind:sub(1, 1) == "/" then return wrk.format("GET", kind) end

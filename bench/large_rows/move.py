@@ -1,8 +1,4 @@
 """An idle, unthrottled move, measured by `decree bench move`."""
-import json
-import os
-import shlex
-import subprocess
 from collections.abc import Iterator
 
 from .report import Figure, at_least
@@ -11,14 +7,8 @@ from .subject import Subject
 
 def measure(subject: Subject) -> Iterator[Figure]:
     sizes = subject.sizes
-    with subject.scratch() as directory:
-        decreed = directory / "decreed"
-        decreed.write_text(f'#!/bin/sh\nexec {shlex.join(subject.decreed())} "$@"\n')
-        decreed.chmod(0o755)
-        report = json.loads(subprocess.check_output(
-            [subject.build / "decree", "-o", "json", "bench", "move", "--decreed", decreed,
-             "--mib", str(sizes.move_mib), "--moves", str(2 * sizes.rounds - 1)],
-            env=os.environ | {"TMPDIR": str(directory)}))
+    report = subject.bench("move", "--mib", str(sizes.move_mib),
+                           "--moves", str(2 * sizes.rounds - 1))
     yield Figure("idle move: cp and sync, MiB/s", report["copy_mib_per_s"])
     yield Figure("idle move: speed up to catch-up / cp and sync",
                  report["up_to_catch_up"]["of_copy"], at_least(0.6))

@@ -1,21 +1,20 @@
 """The server processes of another system, on loopback."""
-import socket
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
-from .node import process_cpu_seconds, reserve_port, wait_until
+from . import harness
+from .node import process_cpu_seconds, wait_until
 
 
 class Peer:
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
-        self._reservations: list[socket.socket] = []
+        self._harness = harness.Cluster("", directory)  # holds the ports
 
     def reserve(self, port: int = 0) -> int:
-        self._reservations.append(reserve_port(port))
-        return int(self._reservations[-1].getsockname()[1])
+        return int(self._harness.free_port(port))
 
     def spawn(self, name: str, *command: str) -> None:
         """The process runs in a subdirectory of that name."""
@@ -47,5 +46,4 @@ class Peer:
 
     def close(self) -> None:
         self.kill()
-        for reservation in self._reservations:
-            reservation.close()
+        self._harness.close()

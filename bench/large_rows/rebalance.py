@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from . import intervals, valkey, wrk
+from . import harness, intervals, valkey, wrk
 from .cluster import Cluster
 from .memory import rss_target
 from .node import wait_until
@@ -38,7 +38,7 @@ def run_step(cluster: Cluster, action: Callable[[], None]) -> Outcome:
     cluster.set_balancer(True)
     action()
     # The leader transfers that follow belong to the step, but under load they need not end.
-    with contextlib.suppress(RuntimeError):
+    with contextlib.suppress(harness.Failure):
         wait_until("the leaders are balanced", cluster.is_balanced, _TRANSFERS_S, every=0.25)
     cluster.set_balancer(False)  # Nothing may move during a control interval.
     wait_until("the last move has ended", cluster.is_healthy, every=0.25)

@@ -48,7 +48,7 @@ def measure(subject: Subject) -> Iterator[Figure]:
     for target in targets:
         _write(cluster, target, value)
     started = time.monotonic()
-    cluster.start(node)
+    node.start()
     for target in targets:
         wait_until(f"the restarted node serves {target}",
                    functools.partial(_serves, node, node.id, target, value), every=0.02)

@@ -1,13 +1,16 @@
 """The list of rows, and the order in which builds take turns with them."""
 import functools
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from . import (bulk, contention, embedded, expiry, floor, http_rates, idle, memory, move, native,
-               overload, rates, rebalance, restart, space, tail, tombstones)
+from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
+               idle, memory, move, native, overload, rates, rebalance, restart, small, space, tail,
+               tenfold, tombstones)
 from .report import Figure, Report, number
 from .subject import Step, Subject
+
+_EXPECTED_ERRORS = (RuntimeError, OSError, harness.Failure)
 
 
 class PeerStep(NamedTuple):
@@ -23,17 +26,22 @@ class Row(NamedTuple):
     first: tuple[Step, ...] = ()  # before the rounds
     last: tuple[Step, ...] = ()
     quiet_s: int = 3  # how long a step waits at most for the compactions of the previous one
+    default: bool = True  # runs without --rows
 
     @property
     def peers(self) -> set[str]:
         return {step.system for step in self.steps if isinstance(step, PeerStep)}
 
 
-def _beside_etcd(comparisons: Sequence[http_rates.Comparison]) -> tuple[Step | PeerStep, ...]:
+def _beside(system: str, pairs: Iterable[tuple[Step, Step]]) -> tuple[Step | PeerStep, ...]:
     steps: list[Step | PeerStep] = []
-    for comparison in comparisons:
-        steps += [PeerStep("etcd", comparison.measure_etcd), comparison.measure]
+    for theirs, ours in pairs:
+        steps += [PeerStep(system, theirs), ours]
     return tuple(steps)
+
+
+def _beside_etcd(comparisons: Sequence[http_rates.Comparison]) -> tuple[Step | PeerStep, ...]:
+    return _beside("etcd", [(one.measure_etcd, one.measure) for one in comparisons])
 
 
 # Rows that disturb the filled cluster come after those that are sensitive to it.
@@ -41,8 +49,7 @@ ROWS = {
     "get": Row((rates.get, rates.slow_get), filled=True, max_rounds=None),
     "scan": Row((rates.scan, rates.slow_scan), filled=True, max_rounds=None),
     "http": Row(_beside_etcd(http_rates.FILLED), filled=True, max_rounds=None),
-    "floor": Row(tuple(step for case in floor.CASES
-                       for step in (PeerStep("floor", case.measure_floor), case.measure)),
+    "floor": Row(_beside("floor", [(case.measure_floor, case.measure) for case in floor.CASES]),
                  filled=True, max_rounds=None),
     "latency": Row((native.single_put_filled,), filled=True, max_rounds=None),
     "put": Row((rates.hot_put, rates.put, rates.slow_put), filled=True, max_rounds=None),
@@ -50,14 +57,14 @@ ROWS = {
     "import": Row((rates.import_existing,), filled=True, max_rounds=2),
     "restart": Row((restart.measure,), filled=True, max_rounds=2),
     "scale": Row((rebalance.FILLED.measure,), filled=True, max_rounds=None,
-                 first=(rebalance.FILLED.find_peak,)),
+                 first=(rebalance.FILLED.find_peak,), default=False),
     "tail": Row((tail.FILLED.measure,), filled=True, max_rounds=None),
     "tail-half": Row((tail.HALF_PEAK.measure,), filled=True, max_rounds=None,
                      first=(tail.HALF_PEAK.find_peak,)),
     "tail-idle": Row((tail.move_without_load,), filled=True, max_rounds=None),
     "tail-backup": Row((tail.backup,), filled=True, max_rounds=None),
     "tail-compact": Row((tail.compact,), filled=True, max_rounds=None),
-    "sustained": Row((tail.sustained_puts,), filled=True, max_rounds=None),
+    "sustained": Row((tail.sustained_puts,), filled=True, max_rounds=None, default=False),
     "memory": Row((memory.measure,)),
     "http-small": Row(_beside_etcd(http_rates.SMALL), max_rounds=None),
     "http-txn": Row(_beside_etcd(http_rates.TRANSFERS), max_rounds=None),
@@ -89,8 +96,18 @@ ROWS = {
     "embedded": Row((embedded.measure,)),
     "idle": Row((idle.idle_cpu,)),
     "shards": Row((idle.many_shards,)),
+    "calm": Row((idle.calm,), default=False),
+    "failover": Row((failover.measure,), default=False),
+    "micro": Row((small.micro,), max_rounds=None, default=False),
+    "amplification": Row((functools.partial(small.measure, [small.KIB_PUTS]),), max_rounds=None,
+                         default=False),
+    "ycsb": Row((functools.partial(small.measure, small.OTHERS),), max_rounds=None, default=False),
+    "tenfold": Row((tenfold.measure,), default=False),
+    "crowds": Row((tenfold.measure_crowds,), default=False),
+    "far": Row((distance.far,), max_rounds=None, default=False),
+    "far-moves": Row((distance.moves,), max_rounds=None, default=False),
 }
-DEFAULT_ROWS = [name for name in ROWS if name not in ("scale", "sustained")]
+DEFAULT_ROWS = [name for name, row in ROWS.items() if row.default]
 
 
 def _start_and_warm_up(subject: Subject) -> Iterator[Figure]:
@@ -169,7 +186,7 @@ class Runner:
                 self._report.add(subject.name, figure)
                 self._print(subject, f"{figure.name} = {number(figure.value)}")
         except Exception as error:  # The remaining rows are worth running whatever went wrong.
-            reason = str(error) if isinstance(error, (RuntimeError, OSError)) else repr(error)
+            reason = str(error) if isinstance(error, _EXPECTED_ERRORS) else repr(error)
             self._report.fail(subject.name, name, reason)
             self._print(subject, f"{name} FAILED: {reason}")
             return False

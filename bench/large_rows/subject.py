@@ -1,17 +1,20 @@
 """A build under measurement, with its filled cluster and its temporary ones."""
 import contextlib
+import json
+import os
+import shlex
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, TypeVar, cast
 
-from . import intervals, records, wrk
+from . import harness, intervals, records, wrk
 from .cluster import Cluster
 from .peer import Peer
-from .report import Figure
+from .report import CURRENT, Figure
 
 Servers = TypeVar("Servers", bound=Cluster | Peer)
 
@@ -45,13 +48,20 @@ class Sizes:
     idle_shards: int = 1024
     idle_s: int = 10
     many_shards: int = 4096
+    calm_s: int = 30  # until leaders are spread and shards sleep
+    kills: int = 10
+    tenfold_s: float = 60
+    idle_connections: tuple[int, ...] = (5000, 10_000)
+    far_settle_s: int = 32  # Old round trips count for 12 s, and an idle planner looks every 10 s.
+    far_phase_s: int = 5
 
 
 TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000, memory_phase_s=1,
              large_values=16, removed_keys=2000, space_keys=20_000, space_shards=1, space_wait_s=2,
              shards=8, idle_shards=128, idle_s=1, many_shards=128, warm_up_s=0.2, control_s=1,
              rebalance_keys=2000, native_keys=500, shard_counts=(1, 2, 4, 8), move_mib=4,
-             sustained_s=2, bulk_keys=4000, overwritten_mib=1, overwrite_wait_s=1)
+             sustained_s=2, bulk_keys=4000, overwritten_mib=1, overwrite_wait_s=1, calm_s=1,
+             kills=1, tenfold_s=2, idle_connections=(50,), far_settle_s=1, far_phase_s=1)
 
 
 class Build(NamedTuple):
@@ -138,6 +148,29 @@ class Subject:
     def cli(self, cluster: Cluster, *arguments: str) -> list[str]:
         return [str(self.build / "decree"), "--endpoints", cluster.entry.rpc, *arguments]
 
+    def run(self, program: str, *arguments: str) -> str:
+        """The output of a program of the build that brings its own store or cluster."""
+        if not (self.build / program).exists():
+            raise RuntimeError(f"this build has no {program}")
+        environment = {k: v for k, v in os.environ.items() if k != "DECREE_ENDPOINTS"}
+        with self.scratch() as directory:
+            done = subprocess.run([self.build / program, *arguments], capture_output=True,
+                                  text=True, env=environment | {"TMPDIR": str(directory)},
+                                  timeout=1200)
+        if done.returncode != 0:
+            raise RuntimeError(f"{program} exited with status {done.returncode}: "
+                               f"{done.stderr[-300:].strip()}")
+        return done.stdout
+
+    def bench(self, *arguments: str) -> Any:
+        """The report of `decree bench` on a cluster of its own."""
+        with self.scratch() as directory:
+            decreed = directory / "decreed"
+            decreed.write_text(f'#!/bin/sh\nexec {shlex.join(self.decreed())} "$@"\n')
+            decreed.chmod(0o755)
+            return json.loads(self.run("decree", "-o", "json", "bench", *arguments,
+                                       "--decreed", str(decreed)))
+
     def fill(self, cluster: Cluster, chunks: Iterable[bytes], in_flight: int = 2048) -> float:
         """Imports as fast as possible, and returns the seconds that it took."""
         return records.run_import(self.cli(cluster, "--timeout", "60s", "import", "--in-flight",
@@ -197,6 +230,17 @@ class Subject:
                 Cluster(directory, [*wrapper, *self.decreed(), *flags])) as cluster:
             cluster.add_node("--shards", str(shards))
             yield cluster
+
+    def harness_cluster(self) -> Any:
+        """No nodes yet. For rows that count failed requests, at which a `Node` would raise."""
+        folder = tempfile.mkdtemp(prefix="scratch-", dir=self.directory)
+        return harness.Cluster(self.build, folder, self.decreed())
+
+
+def standalone(build: str, flags: Sequence[str] = ()) -> Subject:
+    """For the commands that run a few rows outside large.py, in the temporary directory."""
+    return Subject(CURRENT, Build(Path(build).absolute(), flags=flags), Path(tempfile.gettempdir()),
+                   Sizes(), Tools(Path(), Path()), None)
 
 
 Step = Callable[[Subject], Iterator[Figure]]

@@ -1,4 +1,5 @@
 """HTTP load from wrk."""
+import os
 import random
 import re
 import signal
@@ -16,6 +17,7 @@ class Result(NamedTuple):
     p50_ms: float
     p99_ms: float
     per_second: dict[int, int]  # successful requests by Unix second; only for "timed-put"
+    seconds: float
 
 
 def parse(output: str) -> Result:
@@ -26,19 +28,22 @@ def parse(output: str) -> Result:
     seconds = re.findall(r"(?m)^second (\d+) (\d+)$", output)
     return Result(requests, (requests - rejected) / float(total[2]), rejected + broken,
                   int(total[5]) / 1000, int(total[6]) / 1000,
-                  {int(second): int(count) for second, count in seconds})
+                  {int(second): int(count) for second, count in seconds}, float(total[2]))
 
 
 class Load:
-    """Starts at once. load.lua lists the kinds."""
+    """Starts at once. load.lua lists the kinds. Each of several addresses, with commas between
+    them, gets a thread."""
 
     def __init__(self, address: str, kind: str, connections: int, seconds: int, keys: int = 1,
                  value_bytes: int = 256) -> None:
+        addresses = address.split(",")
         self._process = subprocess.Popen(
-            ["wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout", "10s",
-             "-s", str(Path(__file__).with_name("load.lua")), f"http://{address}",
+            ["wrk", f"-t{len(addresses)}", f"-c{connections}", f"-d{seconds}s", "--timeout", "10s",
+             "-s", str(Path(__file__).with_name("load.lua")), f"http://{addresses[0]}",
              "--", kind, str(keys), str(value_bytes), str(random.getrandbits(31))],
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            env=os.environ | {"WRK_ADDRESSES": address})
 
     def __enter__(self) -> "Load":
         return self

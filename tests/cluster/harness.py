@@ -1,4 +1,5 @@
 """Processes of a cluster under test: on kernel ports, in fresh folders, ended by their pid."""
+import contextlib
 import ctypes
 import http.client
 import json
@@ -29,13 +30,13 @@ def expect(condition, text):
         raise Failure(text)
 
 
-def wait_until(what, condition, seconds, every=0.1):
+def wait_until(what, condition, seconds=300, every=0.1, retry_on=()):
     """Asks until the answer is true (and returns it), or fails naming what was waited for."""
     deadline = time.monotonic() + seconds
     while True:
-        answer = condition()
-        if answer:
-            return answer
+        with contextlib.suppress(*retry_on):
+            if answer := condition():
+                return answer
         if time.monotonic() > deadline:
             raise Failure(f"after {seconds} s still not: {what}")
         time.sleep(every)
@@ -95,7 +96,7 @@ class Node:
         self.environment = {}  # beside our own
 
     def command(self):
-        return [self.program, "--data", self.folder,
+        return [*(self.cluster.decreed or [self.program]), "--data", self.folder,
                 "--listen", f"{self.host}:{self.rpc}", "--http", f"{self.host}:{self.http}",
                 "--ports-file", self.ports_path, *self.flags]
 
@@ -192,9 +193,10 @@ class Node:
 class Cluster:
     """A test's processes and folders; everything is gone when it ends."""
 
-    def __init__(self, build):
+    def __init__(self, build, folder=None, decreed=None):
         self.build = build
-        self.folder = tempfile.mkdtemp(prefix="decree-cluster-")
+        self.folder = folder or tempfile.mkdtemp(prefix="decree-cluster-")
+        self.decreed = decreed  # a command that replaces the program of every node
         self.nodes = []
         self.tls = None  # of HTTPS
         self.cli_flags = []
@@ -205,19 +207,23 @@ class Cluster:
         return self
 
     def __exit__(self, *_):
+        self.close()
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def close(self):
+        """Ends the processes and keeps the folder."""
         for node in self.nodes:
             node.kill()
         for held in self._held_ports:
             held.close()
-        shutil.rmtree(self.folder, ignore_errors=True)
 
-    def free_port(self):
+    def free_port(self, port=0):
         """A port of the kernel's that is ours until the test ends, also while its node is down: on
         one that is bound, but not listened on, a node may listen, and the kernel gives it to nobody
         else."""
         held = socket.socket()
         held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        held.bind(("127.0.0.1", 0))
+        held.bind(("127.0.0.1", port))
         self._held_ports.append(held)
         return held.getsockname()[1]
 

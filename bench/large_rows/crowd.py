@@ -1,4 +1,4 @@
-"""Who stands beside the load of overload.py: connections that ask for little or nothing, and a
+"""Who stands beside the load of tenfold.py: connections that ask for little or nothing, and a
 visitor, who asks for something on a connection of his own again and again."""
 import collections
 import http.client
@@ -7,7 +7,6 @@ import math
 import socket
 import time
 
-import calm  # noqa: F401  puts the next two on the import path
 from harness import http_call
 from load import Threads
 
