@@ -193,10 +193,10 @@
       "a rollback destroys the target before RemoveLearner is chosen (step 13)")                  \
   BUG(TOMBSTONE_FORGOTTEN, "move", "server/node/control/catalogs.cc",                             \
       "a destroyed replica leaves no tombstone (step 12)")                                        \
-  BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/control.cc",                       \
+  BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/map_cache.cc",                     \
       "a node takes an older shard map for its own")                                              \
   BUG(OLD_NODE_JOINS, "placement",                                                                \
-      "rebalance/placement/placement_format.cc server/node/control/control.cc",                   \
+      "rebalance/placement/placement_format.cc server/node/control/placement_service.cc",         \
       "a node joins although it does not support the format level (F3)")                          \
   BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/placement/format_upgrader.cc",       \
       "the format level rises although a node did not respond (F3)")                              \

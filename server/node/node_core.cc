@@ -5,19 +5,13 @@
 
 #include "kv/base/check.h"
 #include "server/node/control/control.h"
-#include "server/node/control/control_context.h"
-#include "server/node/control/control_dispatcher.h"
-#include "server/node/control/strict_readiness.h"
 
 namespace decree::node {
 
 struct NodeCore::Impl : ControlContext {
   using ControlContext::ControlContext;
 
-  ControlDispatcher dispatcher{*this};
-  StrictReadiness all_voters_ready{*this, ReadinessScope::kAllVoters};
-  StrictReadiness this_node_ready{*this, ReadinessScope::kThisNode};
-  std::unique_ptr<Control> owned_control;
+  std::unique_ptr<Control> control;
 };
 
 NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport& transport,
@@ -29,20 +23,15 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
   for (const store::Disk* disk : disks) impl_->move_gates[disk];
   impl_->space_ledgers = MakeLedgers(disks);
   impl_->disks = std::move(disks);
-  for (std::size_t i = 0; i < workers.size(); ++i) {
-    impl_->workers.push_back(std::make_unique<Worker>(*impl_, *workers[i], impl_->dispatcher));
+  impl_->control = std::make_unique<Control>(*impl_);
+  for (Executor* worker : workers) {
+    impl_->workers.push_back(std::make_unique<Worker>(*impl_, *worker, impl_->control->listener()));
   }
   DECREE_CHECK(&impl_->control_worker().executor() == &impl_->control_executor());
-  impl_->owned_control = std::make_unique<Control>(*impl_);
-  impl_->control = impl_->owned_control.get();
 }
 
 // Workers first: closing a replica answers pending requests, some of them the control plane's.
-NodeCore::~NodeCore() {
-  impl_->workers.clear();
-  impl_->control = nullptr;
-  impl_->owned_control.reset();
-}
+NodeCore::~NodeCore() { impl_->workers.clear(); }
 
 void NodeCore::Start(std::function<void(Status)> ready) {
   impl_->control_executor().Post(
@@ -83,9 +72,8 @@ void NodeCore::Figures(std::function<void(const NodeFigures&)> done) {
 
 void NodeCore::CheckStrictReadiness(ReadinessScope scope,
                                     const std::function<void(const Status&)>& done) {
-  StrictReadiness& readiness =
-      scope == ReadinessScope::kAllVoters ? impl_->all_voters_ready : impl_->this_node_ready;
-  impl_->control_executor().Post([&readiness, done] { readiness.Check(done); });
+  impl_->control_executor().Post(
+      [impl = impl_.get(), scope, done] { impl->control->CheckReadiness(scope, done); });
 }
 
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }

@@ -36,7 +36,7 @@ def admin_routes():
 
 def node_routes():
     """What the asked node answers, or another one for it."""
-    assert 'target.action == "inspect"' in source("server/node/control/control.cc")
+    assert 'target.action == "inspect"' in source("server/node/control/placement_service.cc")
     yield "GET", "/v1/admin/nodes/{id}:inspect"
 
 

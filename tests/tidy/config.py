@@ -189,8 +189,6 @@ COVERED_BY = {
     "kv/fs/reserved_files.cc": ("tests/store/file_reserve_test.cc", "what draws on the reserve"),
     "server/node/worker/space_gate.cc":
         ("tests/sim/scenarios/scenario_full_disk_test.cc", "full disks of whole nodes"),
-    "server/node/placement/full_disks.cc":
-        ("tests/sim/scenarios/scenario_full_disk_test.cc", "full disks of whole nodes"),
     "kv/fs/files.cc": ("tests/store/file_disk_test.cc", "what the disk stands on"),
     "kv/fs/posix_file.cc": ("tests/store/shard_log_test.cc", "what the log stands on"),
     "kv/wal/log_appender.cc": ("tests/store/shard_log_test.cc", "part of the log"),

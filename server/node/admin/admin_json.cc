@@ -12,7 +12,6 @@
 #include "rebalance/placement/pending_repairs.h"
 #include "rebalance/placement/zones.h"
 #include "server/node/clock/clock_alarms.h"
-#include "server/node/placement/full_disks.h"
 
 namespace decree::node {
 namespace {

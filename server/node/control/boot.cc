@@ -6,7 +6,6 @@
 #include "kv/base/histogram.h"
 #include "kv/base/mark.h"
 #include "rebalance/placement/display_text.h"
-#include "server/node/control/control.h"
 
 namespace decree::node {
 namespace {
@@ -40,7 +39,8 @@ Status Clear(Catalog& catalog) {
 
 }  // namespace
 
-rebalance::NodeRecord DescribeNode(const ControlContext& node, NodeId id) {
+rebalance::NodeRecord DescribeNode(const ControlContext& node, const Catalogs& catalogs,
+                                   NodeId id) {
   rebalance::NodeRecord record;
   record.id = id;
   record.name = node.config.name;
@@ -48,7 +48,7 @@ rebalance::NodeRecord DescribeNode(const ControlContext& node, NodeId id) {
   record.http = node.config.advertise_http;
   record.zone = node.config.zone;
   for (const store::Disk* disk : node.disks) {
-    const bool failed = node.control && node.control->DiskFailed(*disk);
+    const bool failed = catalogs.Failed(*disk);
     record.disks.push_back({disk->incarnation(), disk->path(), disk->space().capacity_bytes,
                             failed ? rebalance::DiskState::kFailed : rebalance::DiskState::kOk});
   }
@@ -80,7 +80,7 @@ void Boot::OnEachDisk(const std::function<Status(Catalog&)>& step) {
     const Status done = step(*catalog);
     if (done) continue;
     lost_disk_ = done.error();
-    node_->control->OnDiskFailed(catalog->disk(), done.error());
+    catalogs_->Fail(catalog->disk(), done.error());
   }
 }
 
@@ -228,7 +228,7 @@ void Boot::Gather() {
 void Boot::Join(std::size_t next, bool with_level) {
   if (node_->stopping) return Finish(Error(Errc::kShuttingDown, "stopped while joining"));
   const auto& join = node_->config.join;
-  const WithLevel<JoinRequest> call{{DescribeNode(*node_, NodeId{}), ClusterId{}},
+  const WithLevel<JoinRequest> call{{DescribeNode(*node_, *catalogs_, NodeId{}), ClusterId{}},
                                     node_->config.newest_format_level};
   RpcRequest request{Method::kJoin, kPlacementShard, 2000,
                      with_level ? Encode(call) : Encode(call.body)};
@@ -263,15 +263,13 @@ void Boot::OnRefusal(std::size_t asked, const RpcResponse& response) {
   if (refusals_.insert(refusal).second) {
     node_->Log(LogLevel::kInfo, "waiting to join: " + refusal);
   }
-  Executor& executor = node_->control_executor();
-  if (join_by_ && executor.Now() >= *join_by_) {
+  if (join_by_ && node_->control_executor().Now() >= *join_by_) {
     return Finish(Error(Errc::kUnavailable, "failed to join the cluster within " +
                                                 FormatDuration(node_->config.join_timeout.count()) +
                                                 " (" + refusal + "); check the join addresses"));
   }
   SOMETIMES(boot_join_asked_again);
-  executor.RunAt(executor.Now() + kJoinPause,
-                 [self = shared_from_this(), asked] { self->Join(asked + 1); });
+  node_->RunAfter(kJoinPause, [self = shared_from_this(), asked] { self->Join(asked + 1); });
 }
 
 }  // namespace decree::node

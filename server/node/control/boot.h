@@ -55,6 +55,6 @@ class Boot : public std::enable_shared_from_this<Boot> {
 };
 
 // The record this node registers under; `id` 0 before it has one.
-rebalance::NodeRecord DescribeNode(const ControlContext& node, NodeId id);
+rebalance::NodeRecord DescribeNode(const ControlContext& node, const Catalogs& catalogs, NodeId id);
 
 }  // namespace decree::node

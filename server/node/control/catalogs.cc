@@ -31,8 +31,9 @@ Status MarkRemoved(Catalog& catalog, ReplicaKey key) {
 
 }  // namespace
 
-Catalogs::Catalogs(const std::vector<store::Disk*>& disks, std::function<void(Task)> post)
-    : post_(std::move(post)) {
+Catalogs::Catalogs(const std::vector<store::Disk*>& disks, std::function<void(Task)> post,
+                   OnFailed on_failed)
+    : post_(std::move(post)), on_failed_(std::move(on_failed)) {
   for (store::Disk* disk : disks) all_.emplace_back(*disk);
 }
 

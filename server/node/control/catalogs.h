@@ -21,9 +21,15 @@ struct Resident {
 class Catalogs {
  public:
   // `post` runs a task on worker 0. The disks' threads call it, even after this object is gone.
-  Catalogs(const std::vector<store::Disk*>& disks, std::function<void(Task)> post);
+  using OnFailed = std::function<void(store::Disk&, const Error&)>;
+  Catalogs(const std::vector<store::Disk*>& disks, std::function<void(Task)> post,
+           OnFailed on_failed = {});
 
   bool TakeOut(const store::Disk& disk);  // false: it was out already
+  // Takes the disk out, and calls `on_failed` the first time.
+  void Fail(store::Disk& disk, const Error& error) {
+    if (TakeOut(disk) && on_failed_) on_failed_(disk, error);
+  }
   bool Failed(const store::Disk& disk) const { return failed_.count(&disk) > 0; }
   bool AllWork() const { return failed_.empty(); }
   std::vector<Catalog*> Working();
@@ -70,6 +76,7 @@ class Catalogs {
   void SaveTombstones(ReplicaKey key, Catalog* home, Buried done);
 
   const std::function<void(Task)> post_;
+  const OnFailed on_failed_;
   std::vector<Catalog> all_;
   std::set<const store::Disk*> failed_;
   std::set<ReplicaKey> changing_;

@@ -5,7 +5,6 @@
 
 #include "kv/base/mark.h"
 #include "kv/base/period.h"
-#include "server/node/control/control.h"
 
 namespace decree::node {
 namespace {
@@ -18,24 +17,23 @@ constexpr std::uint64_t kAnswerMs = 1000;
 
 void ClusterSearch::Start() {
   started_ = node_->control_executor().Now();
-  ++generation_;
+  scope_.Cancel();
   for (const std::string& address : node_->config.join) Ask(address);  // a stranger is logged
-  const auto map = node_->control->map();
+  const auto map = maps_.map();
   for (std::size_t i = 0; map && i < map->nodes.size(); ++i) AskNode(map->nodes[i].node);
-  Tick(generation_);
+  Tick();
 }
 
 bool ClusterSearch::Lost() const {
-  if (!node_->control->map()) return true;
-  const Instant heard = std::max(started_, node_->control->link().answered_at());
+  if (!maps_.map()) return true;
+  const Instant heard = std::max(started_, link_.answered_at());
   return node_->control_executor().Now() - heard > kPatience;
 }
 
-void ClusterSearch::Tick(std::uint64_t generation) {
-  if (generation != generation_ || node_->stopping) return;
+void ClusterSearch::Tick() {
+  if (node_->stopping) return;
   const bool lost = Lost();
-  const bool others = !node_->config.join.empty() ||
-                      (node_->control->map() && node_->control->map()->nodes.size() > 1);
+  const bool others = !node_->config.join.empty() || (maps_.map() && maps_.map()->nodes.size() > 1);
   if (lost && !lost_ && others) {
     SOMETIMES(cluster_searched_at_join_addresses);
     node_->Log(LogLevel::kInfo,
@@ -49,34 +47,31 @@ void ClusterSearch::Tick(std::uint64_t generation) {
     if (!lost && !found.instead_of.empty() && !Reaches(node)) Ask(found.instead_of);
   }
   Executor& executor = node_->control_executor();
-  executor.RunAt(NextPeriod(executor.Now(), kEvery), [this, generation] { Tick(generation); });
+  executor.RunAt(NextPeriod(executor.Now(), kEvery), scope_.Guard([this] { Tick(); }));
 }
 
 RpcRequest ClusterSearch::Call() const {
   SearchCall call{node_->config.advertise_rpc, std::nullopt};
-  if (node_->control->map()) call.map = *node_->control->map();
+  if (maps_.map()) call.map = *maps_.map();
   return {Method::kGetMap, kPlacementShard, kAnswerMs, Encode(call)};
 }
 
 void ClusterSearch::Ask(const std::string& address) {
-  node_->transport->CallAddress(node_->control_executor(), address, Call(),
-                                [this, address, generation = generation_](RpcResponse response) {
-                                  if (generation == generation_) OnAnswer(address, response);
-                                });
+  const auto reply = [this, address](const RpcResponse& response) { OnAnswer(address, response); };
+  node_->transport->CallAddress(node_->control_executor(), address, Call(), scope_.Guard(reply));
 }
 
 void ClusterSearch::AskNextNode() {
-  const auto& map = node_->control->map();
+  const auto& map = maps_.map();
   if (!map || map->nodes.empty()) return;
   AskNode(map->nodes[next_node_++ % map->nodes.size()].node);
 }
 
 void ClusterSearch::AskNode(NodeId node) {
   if (node == node_->node()) return;
-  node_->transport->Call(node_->control_executor(), node, Channel::kControl, Call(),
-                         [this, generation = generation_](const RpcResponse& response) {
-                           if (generation == generation_) OnAnswer({}, response);
-                         });
+  node_->transport->Call(
+      node_->control_executor(), node, Channel::kControl, Call(),
+      scope_.Guard([this](const RpcResponse& response) { OnAnswer({}, response); }));
 }
 
 // `address`: where the answer came from, if it is not known from the map.
@@ -85,24 +80,18 @@ void ClusterSearch::OnAnswer(const std::string& address, const RpcResponse& resp
   Result<ShardMap> map = Decode<ShardMap>(response.body);
   if (!map || map->cluster != node_->cluster()) return;
   const NodeId who = response.served_by;
-  node_->control->OfferMap(std::move(*map));
+  maps_.Offer(std::move(*map));
   if (who && who != node_->node()) OnAnswerFrom(who, address);
-}
-
-std::string ClusterSearch::PlaceOf(NodeId node) const {
-  const auto& map = node_->control->map();
-  const NodeAddress* said = map ? map->Address(node) : nullptr;
-  return said ? said->rpc : std::string();
 }
 
 std::string ClusterSearch::WhereWeLook(NodeId node) const {
   const auto found = found_.find(node);
-  return found == found_.end() ? PlaceOf(node) : found->second.at;
+  return found == found_.end() ? maps_.AddressOf(node) : found->second.at;
 }
 
 // It answered lately where we look for it; they are asked one after the other.
 bool ClusterSearch::Reaches(NodeId node) const {
-  const auto& map = node_->control->map();
+  const auto& map = maps_.map();
   const auto round = kEvery * static_cast<std::int64_t>(map ? map->nodes.size() : 0);
   const auto last = answered_.find(node);
   return last != answered_.end() &&
@@ -110,7 +99,7 @@ bool ClusterSearch::Reaches(NodeId node) const {
 }
 
 void ClusterSearch::OnAnswerFrom(NodeId node, const std::string& address) {
-  const std::string said = PlaceOf(node);
+  const std::string said = maps_.AddressOf(node);
   const bool where_we_look = address.empty() || address == WhereWeLook(node);
   if (!where_we_look && address != said && Reaches(node)) return;
   answered_[node] = node_->control_executor().Now();
@@ -120,16 +109,17 @@ void ClusterSearch::OnAnswerFrom(NodeId node, const std::string& address) {
   } else {
     found_[node] = {address, said};
   }
-  node_->control->SetAddresses();
+  SetAddresses();
 }
 
 void ClusterSearch::OnTold(NodeId node, const std::string& address) {
   if (node == node_->node() || address.empty()) return;
   if (address == WhereWeLook(node)) return;
-  if (address == PlaceOf(node) || !Reaches(node)) Ask(address);
+  if (address == maps_.AddressOf(node) || !Reaches(node)) Ask(address);
 }
 
-std::map<NodeId, std::string> ClusterSearch::Addresses(const ShardMap* map) {
+void ClusterSearch::SetAddresses() {
+  const auto map = maps_.map();
   std::map<NodeId, std::string> addresses;
   for (std::size_t i = 0; map && i < map->nodes.size(); ++i) {
     addresses[map->nodes[i].node] = map->nodes[i].rpc;
@@ -139,7 +129,7 @@ std::map<NodeId, std::string> ClusterSearch::Addresses(const ShardMap* map) {
     return said != addresses.end() && said->second != item.second.instead_of;
   });
   for (const auto& [node, found] : found_) addresses[node] = found.at;
-  return addresses;
+  node_->transport->SetAddresses(std::move(addresses));
 }
 
 }  // namespace decree::node

@@ -7,24 +7,24 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <string>
 
-#include "kv/api/shard_map.h"
-#include "server/node/control/control_context.h"
+#include "kv/base/scope.h"
+#include "server/node/control/placement_link.h"
 
 namespace decree::node {
 
 class ClusterSearch {
  public:
-  explicit ClusterSearch(ControlContext& node) : node_(&node) {}
+  ClusterSearch(ControlContext& node, MapCache& maps, const PlacementLink& link)
+      : node_(&node), maps_(maps), link_(link) {}
 
   void Start();
-  void Stop() { ++generation_; }
-  // Where the nodes are: what the map says, unless a node answered elsewhere since its entry
-  // changed.
-  std::map<NodeId, std::string> Addresses(const ShardMap* map);
+  void Stop() { scope_.Cancel(); }
+  // Tells the transport where the nodes are: what the map says, unless a node answered elsewhere
+  // since its entry changed.
+  void SetAddresses();
   void OnTold(NodeId node, const std::string& address);  // by the node itself
 
  private:
@@ -33,20 +33,21 @@ class ClusterSearch {
     std::string instead_of;  // the map's word at that time
   };
 
-  void Tick(std::uint64_t generation);
+  void Tick();
   bool Lost() const;
   RpcRequest Call() const;
   void Ask(const std::string& address);
   void AskNextNode();
   void AskNode(NodeId node);
-  std::string PlaceOf(NodeId node) const;  // as the map says; empty: it does not know the node
   std::string WhereWeLook(NodeId node) const;
   bool Reaches(NodeId node) const;
   void OnAnswerFrom(NodeId node, const std::string& address);
   void OnAnswer(const std::string& address, const RpcResponse& response);
 
   ControlContext* node_;
-  std::uint64_t generation_ = 0;
+  MapCache& maps_;
+  const PlacementLink& link_;
+  Scope scope_;
   Instant started_;
   bool lost_ = false;
   std::size_t next_node_ = 0;  // of the map

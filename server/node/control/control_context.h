@@ -1,15 +1,15 @@
 // The node as the control plane sees it: the state shared with the workers, plus the executor that
-// the control plane runs on and the Control that owns its parts. Workers see only NodeShared.
+// the control plane runs on. Workers see only NodeShared.
 #pragma once
 
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "kv/base/executor.h"
 #include "server/node/worker/node_shared.h"
 
 namespace decree::node {
-
-class Control;
 
 class ControlContext : public NodeShared {
  public:
@@ -18,18 +18,39 @@ class ControlContext : public NodeShared {
 
   // Any thread. Stays valid while the workers are destroyed, which answers their pending requests.
   Executor& control_executor() const { return *control_executor_; }
+  // Any thread. Runs a copy of `step` on each worker.
+  template <class Step>
+  void PostToWorkers(const Step& step) const {
+    for (const auto& worker : workers) {
+      worker->executor().Post([worker = worker.get(), step] { step(*worker); });
+    }
+  }
 
   // ---- on the control executor only ----
+  void RunAfter(Duration delay, Task task) const {
+    control_executor_->RunAt(control_executor_->Now() + delay, std::move(task));
+  }
   Worker& control_worker() { return WorkerOf(kPlacementShard); }
   // The local replica of the placement group, preferring one that leads; null if there is none.
   std::shared_ptr<ShardHost> FindPlacementHost() {
     return control_worker().FindShard(kPlacementShard);
   }
-
-  Control* control = nullptr;  // owned by NodeCore; null until it is constructed
+  bool LeadsPlacement() {
+    const auto host = stopping ? nullptr : FindPlacementHost();
+    return host && host->leading();
+  }
 
  private:
   Executor* control_executor_;
 };
+
+inline RpcResponse Success(std::string body, NodeId served_by = {}) {
+  return {Errc::kOk, {}, {}, served_by, {}, 0, std::move(body)};
+}
+inline RpcResponse Refusal(Errc code, std::string detail = {}) {
+  return {code, std::move(detail), {}, {}, {}, 0, {}};
+}
+inline RpcResponse Refusal(const Error& error) { return Refusal(error.code(), error.detail()); }
+inline RpcResponse Malformed() { return Refusal(Errc::kInvalidArgument, "malformed request body"); }
 
 }  // namespace decree::node

@@ -1,17 +1,34 @@
-// Passes requests and events from the workers' threads to Control, on the control executor.
+// Passes requests and events from the workers' threads to the parts of the control plane that
+// handle them, on the control executor.
 #pragma once
 
 #include <memory>
+#include <utility>
 
+#include "server/node/control/cluster_search.h"
+#include "server/node/control/format_keeper.h"
+#include "server/node/control/placement_service.h"
+#include "server/node/control/replica_manager.h"
 #include "server/node/worker/worker_listener.h"
 
 namespace decree::node {
 
-class ControlContext;
-
 class ControlDispatcher final : public WorkerListener {
  public:
-  explicit ControlDispatcher(ControlContext& node) : node_(&node) {}
+  struct Handlers {
+    MapCache& maps;
+    ReplicaManager& replicas;
+    PlacementService& placement;
+    RestoreGuard& restores;
+    const DuplicateCheck& duplicates;
+    ClusterSearch& search;
+    ClockMonitor& clocks;
+    FormatKeeper& format;
+    Task placement_changed;
+  };
+
+  ControlDispatcher(ControlContext& node, Handlers handlers)
+      : node_(&node), to_(std::move(handlers)) {}
 
   bool Handles(Method method) const override;
   void OnRequest(NodeId from, RpcRequest request, RpcReply reply) override;
@@ -22,7 +39,11 @@ class ControlDispatcher final : public WorkerListener {
   void OnReplicaFailed(store::Disk& disk, ReplicaKey key, const Error& error) override;
 
  private:
+  void Handle(NodeId from, RpcRequest&& request, RpcReply&& reply);
+  void HandleMap(NodeId from, const RpcRequest& request, const RpcReply& reply);
+
   ControlContext* node_;
+  const Handlers to_;
 };
 
 }  // namespace decree::node

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "server/node/control/control.h"
+#include "server/node/control/boot.h"
 
 namespace decree::node {
 namespace {
@@ -27,9 +27,9 @@ void DuplicateCheck::CheckSelf(Done done) {
   const RpcRequest request{Method::kGetMap, kPlacementShard, kDuplicateProbeMs, {}};
   const RpcReply reply = [this](const RpcResponse& response) { OnMap(response); };
   std::set<std::string> addresses(node_.config.join.begin(), node_.config.join.end());
-  const std::string registered = RegisteredAddress();
+  const std::string registered = maps_.AddressOf(node_.node());
   if (!registered.empty() && registered != node_.config.advertise_rpc) addresses.insert(registered);
-  if (const auto map = node_.control->map()) {
+  if (const auto map = maps_.map()) {
     for (const NodeAddress& peer : map->nodes) {
       if (peer.node == node_.node()) continue;
       ++pending_maps_;
@@ -43,28 +43,20 @@ void DuplicateCheck::CheckSelf(Done done) {
   if (pending_maps_ == 0) ProbeRegisteredAddress();
 }
 
-std::string DuplicateCheck::RegisteredAddress() const {
-  const auto map = node_.control->map();
-  const NodeAddress* address = map ? map->Address(node_.node()) : nullptr;
-  return address != nullptr ? address->rpc : std::string();
-}
-
 // A copy of a one-node cluster is an independent cluster, and must not adopt the original's map.
 void DuplicateCheck::OnMap(const RpcResponse& response) {
   DECREE_CHECK(pending_maps_ > 0);
   if (node_.stopping) return;
   Result<ShardMap> map = Decode<ShardMap>(response.body);
-  if (response.code == Errc::kOk && map && map->nodes.size() > 1) {
-    node_.control->OfferMap(*std::move(map));
-  }
+  if (response.code == Errc::kOk && map && map->nodes.size() > 1) maps_.Offer(*std::move(map));
   if (--pending_maps_ == 0) ProbeRegisteredAddress();
 }
 
 // An unchanged address is probed too: a cloned machine may advertise the address of the original.
 void DuplicateCheck::ProbeRegisteredAddress() {
-  rebalance::NodeRecord self = DescribeNode(node_, node_.node());
-  self.rpc = RegisteredAddress();
-  if (self.rpc.empty() || node_.control->map()->nodes.size() == 1) return done_({});
+  rebalance::NodeRecord self = DescribeNode(node_, catalogs_, node_.node());
+  self.rpc = maps_.AddressOf(node_.node());
+  if (self.rpc.empty() || maps_.map()->nodes.size() == 1) return done_({});
   nonce_ = "probe " + std::to_string(node_.control_executor().RandomWord());
   Probe(self, nonce_, [this, self](const GatherAnswer* other) {
     if (!node_.stopping) done_(other != nullptr ? Status(AlreadyRunning(self)) : Status());

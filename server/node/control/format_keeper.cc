@@ -28,14 +28,7 @@ void FormatKeeper::Use(FormatLevel level) {
 
 void FormatKeeper::Handle(const RpcRequest& request, RpcReply reply) {
   const auto answer = [this, reply = std::move(reply)](const Status& raised) {
-    RpcResponse response;
-    if (raised) {
-      response.body = Encode(node_.config.newest_format_level);
-    } else {
-      response.code = raised.error().code();
-      response.detail = raised.error().detail();
-    }
-    reply(std::move(response));
+    reply(raised ? Success(Encode(node_.config.newest_format_level)) : Refusal(raised.error()));
   };
   const Result<RaiseFormat> raise = Decode<RaiseFormat>(request.body);
   raise ? Raise(*raise, answer) : answer(Error(Errc::kInvalidArgument, "malformed request body"));

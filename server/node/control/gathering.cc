@@ -63,8 +63,7 @@ void Gathering::OnRound() {
   const bool lowest = std::min_element(present_.begin(), present_.end(), Lower) == present_.begin();
   if (enough && lowest) return done_(Outcome{true, level_});
   LogProgress();
-  Executor& executor = node_->control_executor();
-  executor.RunAt(executor.Now() + kGatherPause, [self = shared_from_this()] { self->Run(); });
+  node_->RunAfter(kGatherPause, [self = shared_from_this()] { self->Run(); });
 }
 
 void Gathering::LogProgress() {

@@ -5,7 +5,6 @@
 
 #include "kv/base/mark.h"
 #include "kv/base/period.h"
-#include "server/node/control/control.h"
 
 namespace decree::node {
 namespace {
@@ -18,16 +17,16 @@ constexpr Duration kUsualFlushWithin = 1s;
 
 }  // namespace
 
-void LogRelief::Tick(std::uint64_t generation) {
-  if (generation != generation_ || node_->stopping) return;
+void LogRelief::Tick() {
+  if (node_->stopping) return;
   Duration pause = kIdlePause;
   for (store::Disk* disk : node_->disks) {
-    if (node_->control->DiskFailed(*disk)) continue;
+    if (catalogs_.Failed(*disk)) continue;
     if (RelieveUnderPressure(*disk)) pause = std::min(pause, kPressurePause);
     if (Relieve(*disk)) pause = kBusyPause;
   }
   Executor& executor = node_->control_executor();
-  executor.RunAt(NextPeriod(executor.Now(), pause), [this, generation] { Tick(generation); });
+  executor.RunAt(NextPeriod(executor.Now(), pause), [this] { Tick(); });
 }
 
 // One replica after another would be too slow for a log budget of a few MiB.
@@ -39,15 +38,13 @@ bool LogRelief::RelieveUnderPressure(store::Disk& disk) {
   Instant& ask_at = ask_all_at_[&disk];
   const bool ask = pinned && now >= ask_at;
   if (ask || !pinned) ask_at = ask ? now + kAskAllPause : now;
-  for (const auto& worker : node_->workers) {
-    worker->executor().Post([worker = worker.get(), &disk, ask] {
-      worker->space_gate().Refresh(disk);
-      if (!ask) return;
-      worker->ForEach([&disk](ShardHost& host) {
-        if (&host.disk() == &disk) host.ReleaseLog();
-      });
+  node_->PostToWorkers([&disk, ask](Worker& worker) {
+    worker.space_gate().Refresh(disk);
+    if (!ask) return;
+    worker.ForEach([&disk](ShardHost& host) {
+      if (&host.disk() == &disk) host.ReleaseLog();
     });
-  }
+  });
   return true;
 }
 

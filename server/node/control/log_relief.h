@@ -6,23 +6,23 @@
 #include <cstdint>
 #include <map>
 
+#include "server/node/control/catalogs.h"
 #include "server/node/control/control_context.h"
 
 namespace decree::node {
 
 class LogRelief {
  public:
-  explicit LogRelief(ControlContext& node) : node_(&node) {}
-  void Start() { Tick(++generation_); }
-  void Stop() { ++generation_; }
+  LogRelief(ControlContext& node, const Catalogs& catalogs) : node_(&node), catalogs_(catalogs) {}
+  void Start() { Tick(); }  // runs until the node stops
 
  private:
-  void Tick(std::uint64_t generation);
+  void Tick();
   bool Relieve(store::Disk& disk);  // whether there may be more to do at once
   bool RelieveUnderPressure(store::Disk& disk);  // false: the disk has enough space
 
   ControlContext* node_;
-  std::uint64_t generation_ = 0;
+  const Catalogs& catalogs_;
   // A disk names the same replica until its flush has ended; a closed one for good.
   struct Asked {
     ReplicaKey replica;

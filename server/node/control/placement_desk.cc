@@ -4,25 +4,24 @@
 #include <utility>
 
 #include "kv/api/limits.h"
-#include "server/node/control/control.h"
-#include "server/node/control/control_context.h"
 #include "server/node/worker/placement_machine.h"
 
 namespace decree::node {
 
-PlacementDesk::PlacementDesk(ControlContext& node)
+PlacementDesk::PlacementDesk(ControlContext& node, const RestoreGuard& restores,
+                             const ClockMonitor& clocks, Relay& relay)
     : node_(&node),
+      restores_(restores),
+      clocks_(clocks),
+      relay_(relay),
       leader_(*this),
       mover_(
           *this, [this](NodeId node) { return leader_.Silent(node); }, node.config.catch_up_gap,
           [this](MoveId move) { return leader_.TurnOf(move); }),
       upgrader_(*this),
       check_(*this, leader_),
-      replacer_(*this, leader_, check_,
-                [this]() -> const auto& { return node_->control->restores().reports(); }),
+      replacer_(*this, leader_, check_, [this]() -> const auto& { return restores_.reports(); }),
       admin_(*this, leader_, mover_, upgrader_) {}
-
-PlacementDesk::~PlacementDesk() = default;
 
 // Two replicas may live here (a move between disks): the one that leads, if any, decides.
 void PlacementDesk::OnHost() {
@@ -77,16 +76,30 @@ std::vector<NodeId> PlacementDesk::Suspects() const {
   return leading_ ? leader_.Suspects() : std::vector<NodeId>();
 }
 
+std::string PlacementDesk::EncodeShortage(const rebalance::PlacementState& state) const {
+  const std::vector<FullDisk> full_disks = FindFullDisks(leader_);
+  if (full_disks.empty()) return {};
+  SpaceShortage shortage;
+  for (const FullDisk& full : full_disks) shortage.full_disks.push_back(full.disk);
+  for (const auto& [id, node] : state.nodes()) {
+    for (const rebalance::DiskRecord& disk : node.disks) {
+      const bool usable = state.WhyGone({.node = id, .disk = disk.incarnation}).empty();
+      if (!usable) shortage.unusable_disks.push_back(disk.incarnation);
+    }
+  }
+  for (const auto& [id, report] : restores_.reports()) {
+    for (const StaleReplica& stale : report.stale) shortage.stale_replicas.push_back(stale.key);
+  }
+  std::ranges::sort(shortage.stale_replicas);
+  return Encode(shortage);
+}
+
 std::optional<NodeFigures::Placement> PlacementDesk::Figures() {
   if (!leading_ || !state() || leader_.AwaitsFirstReports()) return std::nullopt;
   NodeFigures::Placement figures{admin_.CountCluster(), state()->ActiveMoves().size(),
                                  admin_.CountAlarms(), leader_.plan_times()};
   figures.comparisons = check_.comparisons();
   return figures;
-}
-
-bool PlacementDesk::IsStale(ShardId shard, const ReplicaPlace& place) {
-  return node_->control->restores().IsStale(place.node, {shard, place.replica});
 }
 
 double PlacementDesk::RequestsPerSecond(NodeId node) {
@@ -109,12 +122,6 @@ ReplicaFindings PlacementDesk::Findings() {
   return findings;
 }
 
-void PlacementDesk::Admin(AdminRequest request, std::function<void(AdminResponse)> done) {
-  admin_.Handle(std::move(request), std::move(done));
-}
-
-Executor& PlacementDesk::executor() { return node_->control_executor(); }
-NodeId PlacementDesk::self() const { return node_->node(); }
 WallMs PlacementDesk::Time() {
   const auto host = node_->FindPlacementHost();
   return host && host->leading() ? host->Time() : executor().WallNow();
@@ -124,10 +131,6 @@ std::int64_t PlacementDesk::ClockOffset() {
   const auto host = node_->FindPlacementHost();
   return host && !host->closed() ? host->facts().clock_offset_ms : 0;
 }
-
-ClockReport PlacementDesk::Clocks() { return node_->control->clocks().Report(); }
-
-const NodeConfig& PlacementDesk::config() const { return node_->config; }
 
 const rebalance::PlacementState* PlacementDesk::state() {
   const auto host = node_->FindPlacementHost();
@@ -149,25 +152,10 @@ void PlacementDesk::Propose(rebalance::PlacementChange change,
     executor->Post([done, result] { done(result); });
   };
   // A name, an address or a reason that somebody made up may have any size.
-  if (const Status limits = CheckLimits(command); !limits) {
-    RpcResponse refusal;
-    refusal.code = limits.error().code();
-    refusal.detail = limits.error().detail();
-    return reply(std::move(refusal));
-  }
+  if (const Status limits = CheckLimits(command); !limits) return reply(Refusal(limits.error()));
   const auto host = node_->FindPlacementHost();
-  if (!host) {
-    RpcResponse refusal;
-    refusal.code = Errc::kNotLeader;
-    return reply(std::move(refusal));
-  }
+  if (!host) return reply(Refusal(Errc::kNotLeader));
   host->Write(command, std::move(reply));
 }
-
-void PlacementDesk::CallNode(NodeId to, RpcRequest request, RpcReply reply) {
-  node_->control->relay().Call(to, std::move(request), std::move(reply));
-}
-
-void PlacementDesk::Log(LogLevel level, std::string_view line) { node_->Log(level, line); }
 
 }  // namespace decree::node

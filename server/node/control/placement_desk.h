@@ -5,16 +5,19 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "kv/api/rpc.h"
 #include "server/node/admin/admin_service.h"
-#include "server/node/placement/background_check.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/node_rpc.h"
+#include "server/node/control/relay.h"
+#include "server/node/control/restore_guard.h"
+#include "server/node/placement/background_check.h"
 #include "server/node/placement/ended_moves.h"
 #include "server/node/placement/format_upgrader.h"
-#include "server/node/placement/full_disks.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "server/node/placement/placement_port.h"
@@ -24,12 +27,10 @@
 
 namespace decree::node {
 
-class ControlContext;
-
 class PlacementDesk : public PlacementPort {
  public:
-  explicit PlacementDesk(ControlContext& node);
-  ~PlacementDesk() override;
+  PlacementDesk(ControlContext& node, const RestoreGuard& restores, const ClockMonitor& clocks,
+                Relay& relay);
 
   // A placement replica of this node changed: leadership, applied state, or it closed.
   void OnHost();
@@ -37,25 +38,31 @@ class PlacementDesk : public PlacementPort {
   Result<NodeReport> DecodeReport(const RpcRequest& request, FormatLevel* used);
   void OnReport(NodeReport report, FormatLevel used);
   std::vector<NodeId> Suspects() const;  // that should be up and have not reported for a while
-  std::vector<FullDisk> FullDisks() const { return FindFullDisks(leader_); }
+  std::string EncodeShortage(const rebalance::PlacementState& state) const;  // empty: no full disk
   // None if this node does not lead the placement group.
   std::optional<NodeFigures::Placement> Figures();
   const MoveCounts& ended_moves() const { return ended_moves_.counts(); }
-  void Admin(AdminRequest request, std::function<void(AdminResponse)> done);
+  void Admin(AdminRequest request, std::function<void(AdminResponse)> done) {
+    admin_.Handle(std::move(request), std::move(done));
+  }
   void Stop();
 
   // ---- PlacementPort ----
-  Executor& executor() override;
-  NodeId self() const override;
+  Executor& executor() override { return node_->control_executor(); }
+  NodeId self() const override { return node_->node(); }
   WallMs Time() override;
   std::int64_t ClockOffset() override;
-  ClockReport Clocks() override;
-  const NodeConfig& config() const override;
+  ClockReport Clocks() override { return clocks_.Report(); }
+  const NodeConfig& config() const override { return node_->config; }
   const rebalance::PlacementState* state() override;
   void Propose(rebalance::PlacementChange change, std::function<void(CommandResult)> done) override;
-  void CallNode(NodeId to, RpcRequest request, RpcReply reply) override;
-  void Log(LogLevel level, std::string_view line) override;
-  bool IsStale(ShardId shard, const ReplicaPlace& place) override;
+  void CallNode(NodeId to, RpcRequest request, RpcReply reply) override {
+    relay_.Call(to, std::move(request), std::move(reply));
+  }
+  void Log(LogLevel level, std::string_view line) override { node_->Log(level, line); }
+  bool IsStale(ShardId shard, const ReplicaPlace& place) override {
+    return restores_.IsStale(place.node, {shard, place.replica});
+  }
   void OnChecked(const CheckedShard& checked) override { check_.OnChecked(checked); }
   void OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer) override {
     mover_.OnHandedOver(shard, from, answer);
@@ -65,6 +72,9 @@ class PlacementDesk : public PlacementPort {
 
  private:
   ControlContext* node_;
+  const RestoreGuard& restores_;
+  const ClockMonitor& clocks_;
+  Relay& relay_;
   bool leading_ = false;
   PlacementLeader leader_;
   MoveDriver mover_;

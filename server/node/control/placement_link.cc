@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "kv/base/mark.h"
-#include "server/node/control/control.h"
 
 namespace decree::node {
 namespace {
@@ -40,23 +39,19 @@ void PlacementLink::Call(RpcRequest request, Repeat repeat, RpcReply reply, bool
 
 NodeId PlacementLink::NextCandidate() {
   if (leader_) return leader_;
-  if (!map_ || map_->placement.replicas.empty()) return node_->node();
+  const auto map = maps_.map();
+  if (!map || map->placement.replicas.empty()) return node_->node();
   // After a recovery (last_resort.h) no map names the leader until it has reported to itself.
   const auto own = node_->FindPlacementHost();
-  if (own && own->leading() && own->replica().config().epoch > map_->placement.epoch) {
+  if (own && own->leading() && own->replica().config().epoch > map->placement.epoch) {
     return node_->node();
   }
-  const auto& replicas = map_->placement.replicas;
+  const auto& replicas = map->placement.replicas;
   return replicas[rotation_++ % replicas.size()].node;
 }
 
 void PlacementLink::Try(const std::shared_ptr<Attempt>& attempt) {
-  if (node_->stopping) {
-    RpcResponse stopped;
-    stopped.code = Errc::kUnavailable;
-    stopped.detail = "this node is stopping";
-    return attempt->Answer(std::move(stopped));
-  }
+  if (node_->stopping) return attempt->Answer(Refusal(Errc::kUnavailable, "this node is stopping"));
   const NodeId candidate = NextCandidate();
   ++attempt->asked;
   Duration patience = attempt->deadline - node_->control_executor().Now();
@@ -65,10 +60,9 @@ void PlacementLink::Try(const std::shared_ptr<Attempt>& attempt) {
   request.shard = kPlacementShard;
   request.timeout_ms = static_cast<std::uint64_t>(
       std::max<std::int64_t>(1, std::chrono::duration_cast<milliseconds>(patience).count()));
-  node_->control->relay().Call(candidate, std::move(request),
-                               [this, attempt, candidate](RpcResponse response) {
-                                 OnAnswer(attempt, candidate, std::move(response));
-                               });
+  relay_.Call(candidate, std::move(request), [this, attempt, candidate](RpcResponse response) {
+    OnAnswer(attempt, candidate, std::move(response));
+  });
 }
 
 void PlacementLink::OnAnswer(const std::shared_ptr<Attempt>& attempt, NodeId asked,
@@ -94,7 +88,7 @@ void PlacementLink::OnAnswer(const std::shared_ptr<Attempt>& attempt, NodeId ask
     return attempt->Answer(std::move(response));
   }
   if (hinted && attempt->asked % 4 != 0) return Try(attempt);
-  executor.RunAt(executor.Now() + kLeaderRetryPause, [this, attempt] { Try(attempt); });
+  node_->RunAfter(kLeaderRetryPause, [this, attempt] { Try(attempt); });
 }
 
 }  // namespace decree::node

@@ -5,8 +5,7 @@
 #include <memory>
 
 #include "kv/api/rpc.h"
-#include "kv/api/shard_map.h"
-#include "server/node/control/control_context.h"
+#include "server/node/control/relay.h"
 
 namespace decree::node {
 
@@ -19,9 +18,9 @@ enum class Repeat : std::uint8_t {
 
 class PlacementLink {
  public:
-  explicit PlacementLink(ControlContext& node) : node_(&node) {}
+  PlacementLink(ControlContext& node, const MapCache& maps, Relay& relay)
+      : node_(&node), maps_(maps), relay_(relay) {}
 
-  void OfferMap(std::shared_ptr<const ShardMap> map) { map_ = std::move(map); }
   NodeId leader() const { return leader_; }
   // When the leader last answered one of these calls.
   Instant answered_at() const { return answered_at_; }
@@ -35,7 +34,8 @@ class PlacementLink {
   NodeId NextCandidate();
 
   ControlContext* node_;
-  std::shared_ptr<const ShardMap> map_;
+  const MapCache& maps_;
+  Relay& relay_;
   NodeId leader_;
   Instant answered_at_;
   std::size_t rotation_ = 0;

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "kv/base/mark.h"
-#include "server/node/control/control_context.h"
 
 namespace decree::node {
 namespace {
@@ -17,8 +16,8 @@ constexpr Duration kStraightAgain = 10s;
 // again. 0: there is nobody.
 NodeId Relay::SomebodyElse(NodeId than) {
   std::vector<NodeId> others;
-  if (map_) {
-    for (const NodeAddress& address : map_->nodes) {
+  if (const auto map = maps_.map()) {
+    for (const NodeAddress& address : map->nodes) {
       if (address.node != than && address.node != node_->node()) others.push_back(address.node);
     }
   }
@@ -61,11 +60,6 @@ void Relay::OnAnswer(NodeId to, NodeId through, const RpcResponse& response) {
   } else {
     ways_[to] = {other, node_->control_executor().Now()};
   }
-}
-
-void Relay::CarryOn(RelayedCall call, RpcReply reply) {
-  node_->control_worker().Call(call.to, Channel::kControl, std::move(call.request),
-                               std::move(reply));
 }
 
 }  // namespace decree::node

@@ -8,27 +8,21 @@
 #pragma once
 
 #include <map>
-#include <memory>
 
 #include "kv/api/rpc.h"
-#include "kv/api/shard_map.h"
 #include "server/node/common/node_rpc.h"
+#include "server/node/control/map_cache.h"
 
 namespace decree::node {
 
-class ControlContext;
-
 class Relay {
  public:
-  explicit Relay(ControlContext& node) : node_(&node) {}
+  Relay(ControlContext& node, const MapCache& maps) : node_(&node), maps_(maps) {}
 
-  void OfferMap(std::shared_ptr<const ShardMap> map) { map_ = std::move(map); }
   // As Worker::Call on the control channel, straight or through another node. After silence the
   // next call to that node takes the other way; a way round that has served for a while is left
   // for a try of the straight one.
   void Call(NodeId to, RpcRequest request, RpcReply reply);
-  // For another node: the answer is the one of that call.
-  void CarryOn(RelayedCall call, RpcReply reply);
 
  private:
   struct Way {
@@ -39,7 +33,7 @@ class Relay {
   void OnAnswer(NodeId to, NodeId through, const RpcResponse& response);
 
   ControlContext* node_;
-  std::shared_ptr<const ShardMap> map_;
+  const MapCache& maps_;
   std::map<NodeId, Way> ways_;  // that are not straight
 };
 

@@ -5,7 +5,6 @@
 
 #include "kv/base/period.h"
 #include "server/node/control/boot.h"
-#include "server/node/control/control.h"
 
 namespace decree::node {
 
@@ -13,51 +12,51 @@ struct Reporter::Collection {
   NodeReport report;
   HostTimes times;
   std::size_t missing = 0;
+  std::function<void(NodeReport&&)> submit;
 };
 
 void Reporter::Start() {
   for (const auto& worker : node_->workers) surveys_[worker.get()];
-  Tick(++generation_);
+  Tick();
 }
 
-void Reporter::Tick(std::uint64_t generation) {
-  if (generation != generation_ || node_->stopping) return;
-  Collect(generation);
+void Reporter::Tick() {
+  if (node_->stopping) return;
+  Collect();
   Executor& executor = node_->control_executor();
   const Duration every = node_->config.report_every;
   // Rates measured over much less than a period would be mostly noise.
-  executor.RunAt(NextPeriod(executor.Now() + every / 2, every),
-                 [this, generation] { Tick(generation); });
+  executor.RunAt(NextPeriod(executor.Now() + every / 2, every), scope_.Guard([this] { Tick(); }));
 }
 
-void Reporter::Collect(std::uint64_t generation) {
+void Reporter::Collect() {
   auto collection = std::make_shared<Collection>();
   collection->missing = node_->workers.size();
-  collection->report.node = DescribeNode(*node_, node_->node());
+  collection->submit = scope_.Guard([this](NodeReport&& report) { Submit(std::move(report)); });
+  collection->report.node = DescribeNode(*node_, catalogs_, node_->node());
   collection->report.admin_http = node_->config.advertise_admin_http;
   collection->report.guarded = node_->config.guarded;
   for (const store::Disk* disk : node_->disks) {
     const store::DiskSpace space = disk->space();
-    collection->report.disks.push_back({disk->incarnation(), space.capacity_bytes,
-                                        ReportedUsedBytes(space),
-                                        node_->control->DiskFailed(*disk)});
+    const bool full = space.pressure >= store::SpacePressure::kFull;  // see FindFullDisks
+    const std::uint64_t used = full ? space.capacity_bytes : space.used_bytes;
+    collection->report.disks.push_back(
+        {disk->incarnation(), space.capacity_bytes, used, catalogs_.Failed(*disk)});
   }
-  for (const auto& worker : node_->workers) {
-    worker->executor().Post([this, generation, collection, worker = worker.get()] {
-      auto replicas = std::make_shared<ReplicaSurvey::Changes>(surveys_.at(worker).Take(*worker));
-      auto times = std::make_shared<HostTimes>(worker->TakeTimes());
-      node_->control_executor().Post([this, generation, collection, replicas, times] {
-        MergeReplicas(replicas_, replicas->changed, replicas->removed);
-        collection->times.Merge(*times);
-        if (--collection->missing > 0) return;
-        collection->report.replicas = replicas_;
-        times_.Merge(collection->times);
-        figures_ = Sum(collection->report);
-        collection->report.latencies = MeasureLatencies();
-        Submit(generation, std::move(collection->report));
-      });
+  node_->PostToWorkers([this, collection](Worker& worker) {
+    auto replicas = std::make_shared<ReplicaSurvey::Changes>(surveys_.at(&worker).Take(worker));
+    auto times = std::make_shared<HostTimes>(worker.TakeTimes());
+    node_->control_executor().Post([this, collection, replicas, times] {
+      MergeReplicas(replicas_, replicas->changed, replicas->removed);
+      collection->times.Merge(*times);
+      if (--collection->missing > 0) return;
+      collection->report.replicas = replicas_;
+      times_.Merge(collection->times);
+      figures_ = Sum(collection->report);
+      collection->report.latencies = MeasureLatencies();
+      collection->submit(std::move(collection->report));
     });
-  }
+  });
 }
 
 NodeFigures Reporter::Sum(const NodeReport& report) const {
@@ -84,7 +83,7 @@ NodeFigures Reporter::Sum(const NodeReport& report) const {
 
 NodeLatencies Reporter::MeasureLatencies() {
   NodeLatencies latencies;
-  for (const auto& [peer, round_trip] : node_->control->clocks().RoundTrips()) {
+  for (const auto& [peer, round_trip] : clocks_.RoundTrips()) {
     latencies.peers.push_back({peer, static_cast<std::uint64_t>(round_trip / 1us)});
   }
   for (std::size_t i = 0; i < figures_.disks.size(); ++i) {
@@ -103,13 +102,13 @@ NodeLatencies Reporter::MeasureLatencies() {
   return latencies;
 }
 
-void Reporter::Submit(std::uint64_t generation, NodeReport&& report) {
-  if (generation != generation_ || node_->stopping) return;
+void Reporter::Submit(NodeReport&& report) {
+  if (node_->stopping) return;
   std::uint64_t applied = 0;
   for (const ReplicaReport& replica : report.replicas) applied += replica.applied.value;
-  node_->control->restores().Tick(applied);
+  restores_.Tick(applied);
   report.map_version = node_->map_version;
-  report.tokens = node_->control->tokens().version();
+  report.tokens = tokens_.version();
   if (node_->format_level < kFormatLevel2) {
     return Send(Method::kReport, Encode(report), [this](const auto& answer) { OnAnswer(answer); });
   }
@@ -131,27 +130,35 @@ void Reporter::SendChanges(const ReportChanges& changes) {
 
 void Reporter::Send(Method method, std::string body, RpcReply reply) {
   const auto timeout = static_cast<std::uint64_t>(node_->config.report_every / milliseconds(1));
-  node_->control->link().Call({method, kPlacementShard, timeout, std::move(body)},
-                              Repeat::kUnanswered, std::move(reply));
+  link_.Call({method, kPlacementShard, timeout, std::move(body)}, Repeat::kUnanswered,
+             std::move(reply));
 }
 
 void Reporter::OnAnswer(const RpcResponse& response) {
-  if (response.code == Errc::kLocked) return node_->control->OnDuplicate(response.detail);
+  if (response.code == Errc::kLocked) return on_duplicate_(response.detail);
   if (response.code != Errc::kOk || node_->stopping) return;
   Result<ReportAnswer> answer = Decode<ReportAnswer>(response.body);
-  if (answer && answer->map) node_->control->OfferMap(std::move(*answer->map));
+  if (answer && answer->map) maps_.Offer(std::move(*answer->map));
   if (!answer) return;
-  if (answer->removed) return node_->control->OnRemoved(!heard_);
-  if (answer->tokens) node_->control->tokens().Offer(std::move(*answer->tokens));
+  if (answer->removed) return OnRemoved();
+  if (answer->tokens) tokens_.Offer(std::move(*answer->tokens));
   heard_ = true;
   for (auto& [disk, gate] : node_->move_gates) gate.SetRate(answer->move_rate_bytes_per_s);
   for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
   const Result<SpaceShortage> shortage = Decode<SpaceShortage>(response.detail);
   const ClusterSpace space{shortage ? *shortage : SpaceShortage{}, answer->silent};
   if (std::exchange(cluster_space_, space) == space) return;
-  for (const auto& worker : node_->workers) {
-    worker->executor().Post([&gate = worker->space_gate(), space] { gate.SetClusterSpace(space); });
-  }
+  node_->PostToWorkers([space](Worker& worker) { worker.space_gate().SetClusterSpace(space); });
+}
+
+// Its copies live on elsewhere, and nobody counts on what it would still take.
+void Reporter::OnRemoved() {
+  if (node_->stopping || std::exchange(removed_, true) || !node_->config.on_removed) return;
+  node_->serving = false;
+  node_->config.on_removed("node " + ToString(node_->node()) +
+                               " was removed from its cluster; to join as a new node, start it "
+                               "with an empty data directory",
+                           /*before_start=*/!heard_);
 }
 
 }  // namespace decree::node

@@ -3,41 +3,69 @@
 // Worker 0; collects from the other workers by posts.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
+#include "kv/base/scope.h"
+#include "server/node/clock/clock_monitor.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/control/control_context.h"
+#include "server/node/control/placement_link.h"
 #include "server/node/control/replica_survey.h"
+#include "server/node/control/restore_guard.h"
 #include "server/node/control/slow_disk_detector.h"
+#include "server/node/control/token_keeper.h"
 #include "server/node/placement/report_changes.h"
 
 namespace decree::node {
 
 class Reporter {
  public:
-  explicit Reporter(ControlContext& node) : node_(&node) {}
+  // The placement leader found another process that runs as this node.
+  using OnDuplicate = std::function<void(const std::string& reason)>;
+
+  Reporter(ControlContext& node, const Catalogs& catalogs, MapCache& maps, TokenKeeper& tokens,
+           RestoreGuard& restores, const ClockMonitor& clocks, PlacementLink& link,
+           OnDuplicate on_duplicate)
+      : node_(&node),
+        catalogs_(catalogs),
+        maps_(maps),
+        tokens_(tokens),
+        restores_(restores),
+        clocks_(clocks),
+        link_(link),
+        on_duplicate_(std::move(on_duplicate)) {}
   void Start();
-  void Stop() { ++generation_; }
+  void Stop() { scope_.Cancel(); }
   const NodeFigures& figures() const { return figures_; }
 
  private:
   struct Collection;
-  void Tick(std::uint64_t generation);
-  void Collect(std::uint64_t generation);
-  void Submit(std::uint64_t generation, NodeReport&& report);
+  void Tick();
+  void Collect();
+  void Submit(NodeReport&& report);
   void SendChanges(const ReportChanges& changes);
   void Send(Method method, std::string body, RpcReply reply);
   void OnAnswer(const RpcResponse& response);
+  void OnRemoved();
   NodeFigures Sum(const NodeReport& report) const;
   NodeLatencies MeasureLatencies();  // after figures_ were set
 
   ControlContext* node_;
-  std::uint64_t generation_ = 0;
+  const Catalogs& catalogs_;
+  MapCache& maps_;
+  TokenKeeper& tokens_;
+  RestoreGuard& restores_;
+  const ClockMonitor& clocks_;
+  PlacementLink& link_;
+  const OnDuplicate on_duplicate_;
+  Scope scope_;
   // Only that worker touches its element.
   std::map<const Worker*, ReplicaSurvey> surveys_;
   std::vector<ReplicaReport> replicas_;  // of all workers, in key order
@@ -48,6 +76,7 @@ class Reporter {
   std::map<Incarnation, SlowDiskDetector> slow_disks_;
   std::set<Incarnation> warned_disks_;
   bool heard_ = false;  // a placement leader has answered, and knew this node for a member
+  bool removed_ = false;
 };
 
 }  // namespace decree::node

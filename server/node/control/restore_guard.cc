@@ -5,7 +5,6 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
-#include "server/node/control/control.h"
 
 namespace decree::node {
 namespace {
@@ -18,7 +17,7 @@ void RestoreGuard::Load() {
   for (Catalog* catalog : catalogs_.Working()) {
     Result<DiskHistory> history = catalog->LoadHistory();
     if (!history) {
-      node_.control->OnDiskFailed(catalog->disk(), history.error());
+      catalogs_.Fail(catalog->disk(), history.error());
       continue;
     }
     for (const auto& [peer, stamps] : history->witnessed) {
@@ -35,7 +34,7 @@ void RestoreGuard::Load() {
 // Asks at any format level: the snapshot may predate the upgrade.
 void RestoreGuard::AskPeers(std::function<void()> done) {
   DECREE_CHECK(!active_);
-  if (const auto map = node_.control->map()) {
+  if (const auto map = maps_.map()) {
     for (const NodeAddress& peer : map->nodes) {
       if (peer.node != node_.node() && !peers_.contains(peer.node)) Call(peer.node);
     }
@@ -84,7 +83,7 @@ void RestoreGuard::Tick(std::uint64_t progress) {
 // ---- peers ----
 
 void RestoreGuard::TellPeers() {
-  const auto map = node_.control->map();
+  const auto map = maps_.map();
   if (!map || node_.stopping) return;
   for (const NodeAddress& address : map->nodes) {
     if (address.node == node_.node()) continue;
@@ -102,7 +101,7 @@ HistoryExchange RestoreGuard::Describe(NodeId peer) const {
   // What looks restored at another address may be a copy. Its runs would become evidence against
   // the original, so they wait until the placement leader has accepted the address. A report
   // without runs counts as unconfirmed.
-  const auto map = node_.control->map();
+  const auto map = maps_.map();
   const NodeAddress* registered = map ? map->Address(node_.node()) : nullptr;
   const bool accepted = registered != nullptr && registered->rpc == node_.config.advertise_rpc;
   for (const auto& [id, disk] : disks_) {
@@ -188,7 +187,7 @@ void RestoreGuard::Judge(DiskState& disk) {
   store::Disk& store = disk.catalog->disk();
   if (evidence.empty() || catalogs_.Failed(store)) return;
   const Result<std::vector<ReplicaShell>> shells = disk.catalog->LoadShells();
-  if (!shells) return node_.control->OnDiskFailed(store, shells.error());
+  if (!shells) return catalogs_.Fail(store, shells.error());
   if (node_.config.watch != nullptr) node_.config.watch->DiskRestored(store.incarnation());
   node_.Log(LogLevel::kError, "data directory " + store.path() +
                                   " went back in time: another node has seen a newer state of it. "
@@ -209,7 +208,7 @@ void RestoreGuard::Judge(DiskState& disk) {
 }
 
 void RestoreGuard::Review() {
-  if (const auto map = node_.control->map()) {
+  if (const auto map = maps_.map()) {
     const bool new_map = std::exchange(searched_map_, map->version) != map->version;
     for (auto& [id, disk] : disks_) {
       if (!disk.history.restored || catalogs_.Failed(disk.catalog->disk())) continue;
@@ -286,10 +285,10 @@ void RestoreGuard::Publish() {
   ++version_;
   for (const StaleReplica& replica : report.stale) {
     if (std::ranges::binary_search(before.stale, replica.key, {}, &StaleReplica::key)) continue;
-    node_.control->SuspendReplica(replica.key);
+    on_stale_(replica.key, true);
   }
   for (const StaleReplica& replica : before.stale) {
-    if (!IsStale(node_.node(), replica.key)) node_.control->ResumeReplica(replica.key);
+    if (!IsStale(node_.node(), replica.key)) on_stale_(replica.key, false);
   }
 }
 
@@ -297,7 +296,7 @@ void RestoreGuard::Publish() {
 void RestoreGuard::OnRowsReplaced(ReplicaKey key) const {
   const auto restored = std::ranges::find_if(
       reports_, [](const auto& report) { return !report.second.warning.empty(); });
-  const auto map = node_.control->map();
+  const auto map = maps_.map();
   const ShardEntry* shard = map ? map->Find(key.shard) : nullptr;
   if (restored == reports_.end() || shard == nullptr) return;
   const auto place = std::ranges::find(shard->replicas, key.replica, &ReplicaPlace::replica);
@@ -318,7 +317,7 @@ bool RestoreGuard::IsStale(NodeId node, ReplicaKey key) const {
 void RestoreGuard::Save(DiskState& disk) {
   const store::Disk& store = disk.catalog->disk();
   if (!Stores() || !disk.dirty || disk.saving || catalogs_.Failed(store)) return;
-  if (const auto map = node_.control->map(); map && map->version >= newest_map_) {
+  if (const auto map = maps_.map(); map && map->version >= newest_map_) {
     std::erase_if(witnessed_, [&](const auto& peer) { return !map->Address(peer.first); });
   }
   disk.history.witnessed = witnessed_;
@@ -333,7 +332,7 @@ void RestoreGuard::Save(DiskState& disk) {
     disk.dirty |= !saved;
     if (node_.stopping) return;
     if (!saved && saved.error() != Errc::kNoSpace && saved.error() != Errc::kBusy) {
-      return node_.control->OnDiskFailed(disk.catalog->disk(), saved.error());
+      return catalogs_.Fail(disk.catalog->disk(), saved.error());
     }
     if (!saved || std::exchange(disk.durable, runs) == runs) return;
     ++version_;

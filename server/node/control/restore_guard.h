@@ -7,11 +7,11 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/node/common/node_rpc.h"
-#include "server/node/control/catalogs.h"
-#include "server/node/control/control_context.h"
+#include "server/node/control/map_cache.h"
 #include "server/node/placement/disk_history.h"
 
 namespace decree::node {
@@ -26,7 +26,11 @@ struct HistoryCall {
 
 class RestoreGuard {
  public:
-  RestoreGuard(ControlContext& node, Catalogs& catalogs) : node_(node), catalogs_(catalogs) {}
+  // A replica of this node has become stale and must close, or is stale no longer.
+  using OnStale = std::function<void(ReplicaKey, bool stale)>;
+
+  RestoreGuard(ControlContext& node, Catalogs& catalogs, const MapCache& maps, OnStale on_stale)
+      : node_(node), catalogs_(catalogs), maps_(maps), on_stale_(std::move(on_stale)) {}
 
   // ---- start, in this order ----
   void Load();
@@ -79,6 +83,8 @@ class RestoreGuard {
 
   ControlContext& node_;
   Catalogs& catalogs_;
+  const MapCache& maps_;
+  const OnStale on_stale_;
   std::map<Incarnation, DiskState> disks_;
   std::map<NodeId, PeerState> peers_;
   std::map<NodeId, DiskStamps> witnessed_;

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "server/node/control/control.h"
 
 namespace decree::node {
 namespace {
@@ -52,7 +51,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
     if (!node_->serving || node_->stopping) return Fail("this node is starting or stopping");
     const AdminRequest cluster{"GET", "/v1/admin/cluster", {}};
     ++calls_;
-    node_->control->link().Call(
+    owner_->link_.Call(
         {Method::kAdmin, kPlacementShard, kReadinessCallTimeoutMs, Encode(cluster)},
         Repeat::kUnanswered,
         [self = shared_from_this()](const RpcResponse& response) { self->OnCluster(response); });
@@ -70,7 +69,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
   void OnCluster(const RpcResponse& response) {
     const std::optional<std::size_t> voters = ParseVoterTarget(response);
     if (!voters) return Fail("no response from the placement group leader");
-    const std::shared_ptr<const ShardMap> map = node_->control->map();
+    const std::shared_ptr<const ShardMap> map = owner_->maps_.map();
     AddShard(*map, kPlacementShard, std::min(*voters, kMaxPlacementVoters));
     for (std::uint32_t i = 0; i < map->shards.size(); ++i) AddShard(*map, ShardId{i}, *voters);
     if (!ended_) AskReplicas();
@@ -146,8 +145,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
     const std::optional<std::string> lag = FindLag();
     if (!lag) return End({});
     if (executor.Now() >= *catch_up_by_) return Fail(*lag);
-    executor.RunAt(executor.Now() + kReadinessPollInterval,
-                   [self = shared_from_this()] { self->AskReplicas(); });
+    node_->RunAfter(kReadinessPollInterval, [self = shared_from_this()] { self->AskReplicas(); });
   }
 
   std::optional<std::string> FindLag() const {

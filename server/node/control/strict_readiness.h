@@ -10,16 +10,17 @@
 #include "decree/result.h"
 #include "kv/base/time.h"
 #include "server/node/common/node_door.h"
+#include "server/node/control/placement_link.h"
 
 namespace decree::node {
-
-class ControlContext;
 
 class StrictReadiness {
  public:
   using Done = std::function<void(const Status&)>;
 
-  StrictReadiness(ControlContext& node, ReadinessScope scope) : node_(&node), scope_(scope) {}
+  StrictReadiness(ControlContext& node, const MapCache& maps, PlacementLink& link,
+                  ReadinessScope scope)
+      : node_(&node), maps_(maps), link_(link), scope_(scope) {}
 
   // The answer comes from a round of questions that starts after this call. An error is
   // kUnavailable, with the first reason that was found.
@@ -32,6 +33,8 @@ class StrictReadiness {
   void OnRoundEnded(const Status& status, std::size_t calls);
 
   ControlContext* node_;
+  const MapCache& maps_;
+  PlacementLink& link_;
   const ReadinessScope scope_;
   std::vector<Done> waiting_;  // for the next round
   std::vector<Done> served_;   // by the running round

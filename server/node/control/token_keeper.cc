@@ -2,15 +2,13 @@
 
 #include <utility>
 
-#include "server/node/control/control.h"
-
 namespace decree::node {
 
 void TokenKeeper::Start(rebalance::TokenList told) {
   for (Catalog* catalog : catalogs_->Working()) {
     Result<std::optional<rebalance::TokenList>> kept = catalog->LoadTokens();
     if (!kept) {
-      node_->control->OnDiskFailed(catalog->disk(), kept.error());
+      catalogs_->Fail(catalog->disk(), kept.error());
     } else if (*kept && (*kept)->version > known_.version) {
       known_ = *std::move(*kept);
     }
@@ -41,7 +39,7 @@ void TokenKeeper::Save() {
         if (node_->stopping) return;
         for (const auto& [catalog, saved] : outcomes) {
           if (saved || saved.error() == Errc::kBusy) continue;  // a restart fetches the newer list
-          node_->control->OnDiskFailed(catalog->disk(), saved.error());
+          catalogs_->Fail(catalog->disk(), saved.error());
         }
       });
 }

@@ -59,18 +59,19 @@ void BackgroundCheck::Start() {
   next_pass_at_ = Now() + std::min(kFirstPassAfter, port_.config().compare_every);
   left_in_pass_ = 0;
   cursor_ = port_.executor().RandomWord() >> 1;
-  Tick(++generation_);
+  scope_.Cancel();
+  Tick();
 }
 
 void BackgroundCheck::Stop() {
-  ++generation_;
+  scope_.Cancel();
   results_.clear();
   current_.reset();
   checks_.CancelAll();
 }
 
-void BackgroundCheck::Tick(std::uint64_t generation) {
-  if (generation != generation_) return;
+void BackgroundCheck::Tick() {
+  Task next = scope_.Guard([this] { Tick(); });  // first, because the work may call Stop
   if (const rebalance::PlacementState* state = port_.state()) {
     RecordResults();
     if (current_ && state->Shard(*current_)->active_move) checks_.Cancel(*current_);
@@ -78,7 +79,7 @@ void BackgroundCheck::Tick(std::uint64_t generation) {
     const bool enabled = port_.config().compare_every > Duration::zero();
     if (enabled && !current_ && Now() >= resume_at_ && !state->Moving()) CompareNext();
   }
-  port_.executor().RunAt(NextPeriod(Now(), kCheckTick), [this, generation] { Tick(generation); });
+  port_.executor().RunAt(NextPeriod(Now(), kCheckTick), std::move(next));
 }
 
 // ---- results ----
@@ -149,11 +150,10 @@ void BackgroundCheck::CompareNext() {
   const auto shards = static_cast<std::int64_t>(port_.state()->shards().size());
   const Duration pause = std::max(std::min(kBetweenShards, port_.config().compare_every / shards),
                                   TimeAtMeanRate(BytesOf(*current_)));
-  Compare(*current_, [this, pause, generation = generation_](bool /*equal*/) {
-    if (generation != generation_) return;
+  Compare(*current_, scope_.Guard([this, pause](bool /*equal*/) {
     current_.reset();
     resume_at_ = Now() + pause;
-  });
+  }));
 }
 
 // These need not wait for their turn: a shard that differed before its members changed, and one

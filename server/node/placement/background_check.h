@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "kv/base/scope.h"
 #include "server/node/placement/placement_leader.h"
 #include "server/node/placement/shard_check.h"
 
@@ -30,7 +31,7 @@ class BackgroundCheck {
   std::uint64_t comparisons() const { return comparisons_; }  // since the process started
 
  private:
-  void Tick(std::uint64_t generation);
+  void Tick();
   void RecordResults();
   void CompareNext();
   std::optional<ShardId> FindSuspect();
@@ -42,7 +43,7 @@ class BackgroundCheck {
   PlacementPort& port_;
   const PlacementLeader& leader_;
   ShardChecks checks_;
-  std::uint64_t generation_ = 0;
+  Scope scope_;  // of one leadership
   std::uint64_t comparisons_ = 0;
   // Results that the placement state does not hold yet, or cannot at format level 1. Empty: equal.
   std::map<ShardId, std::string> results_;

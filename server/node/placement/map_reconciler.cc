@@ -9,7 +9,7 @@
 namespace decree::node {
 
 void MapReconciler::Reset() {
-  ++generation_;
+  scope_.Cancel();
   started_ = port_.executor().Now();
   updating_.clear();
   agreed_with_.clear();
@@ -67,10 +67,8 @@ bool MapReconciler::FollowLogs(const NodeReport& report) {
     agrees = false;
     if (!updating_.insert(shard).second) continue;
     RpcRequest request{Method::kReplicaStatus, shard, 1000, Encode(StatusRequest{replica.key})};
-    port_.CallNode(report.node.id, std::move(request),
-                   [this, generation = generation_, shard](const RpcResponse& response) {
-                     if (generation == generation_) FollowLog(shard, response);
-                   });
+    const auto follow = [this, shard](const RpcResponse& response) { FollowLog(shard, response); };
+    port_.CallNode(report.node.id, std::move(request), scope_.Guard(follow));
   }
   return agrees;
 }
@@ -121,9 +119,7 @@ void MapReconciler::FollowLog(ShardId shard, const RpcResponse& response) {
             "the membership of shard " + ToString(shard) +
                 " changed outside a move; updating the shard map to match its log");
   port_.Propose(rebalance::FollowLog{shard, std::move(members)},
-                [this, generation = generation_, shard](const CommandResult&) {
-                  if (generation == generation_) updating_.erase(shard);
-                });
+                scope_.Guard([this, shard](const CommandResult&) { updating_.erase(shard); }));
 }
 
 }  // namespace decree::node

@@ -8,6 +8,7 @@
 #include <set>
 #include <tuple>
 
+#include "kv/base/scope.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/placement/placement_port.h"
 
@@ -43,7 +44,7 @@ class MapReconciler {
   PlacementPort& port_;
   const std::map<NodeId, ReceivedReport>& reports_;
   Instant started_;
-  std::uint64_t generation_ = 0;
+  Scope scope_;  // of one leadership
   std::set<ShardId> updating_;
   std::map<NodeId, StateVersion> agreed_with_;  // for the nodes whose last report agreed
 };

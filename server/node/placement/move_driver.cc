@@ -67,7 +67,6 @@ Duration HandOverPause(const RpcResponse& response) {
 struct MoveDriver::Task {
   explicit Task(Instant now) : stage_began(now), stall(now) {}
   MoveId id;
-  std::uint64_t generation = 0;
   rebalance::MoveView view;
   std::size_t missing = 0;
   rebalance::Stage stage = rebalance::Stage::kIntent;
@@ -91,22 +90,22 @@ struct MoveDriver::Task {
 void MoveDriver::Start() {
   if (running_) return;
   running_ = true;
-  Tick(++generation_);
+  tasks_.clear();
+  Tick();
 }
 
 void MoveDriver::Stop() {
   running_ = false;
-  ++generation_;
+  scope_.Cancel();
   tasks_.clear();
   spacing_ = {};
   drain_pauses_.clear();
 }
 
-void MoveDriver::Tick(std::uint64_t generation) {
-  if (generation != generation_) return;
+void MoveDriver::Tick() {
+  auto next = scope_.Guard([this] { Tick(); });  // first, because the work may call Stop
   Kick();
-  port_->executor().RunAt(NextPeriod(port_->executor().Now(), kScanEvery),
-                          [this, generation] { Tick(generation); });
+  port_->executor().RunAt(NextPeriod(port_->executor().Now(), kScanEvery), std::move(next));
 }
 
 void MoveDriver::Kick() {
@@ -122,7 +121,6 @@ void MoveDriver::Kick() {
     const Instant start = StartTime(*move);
     auto task = std::make_shared<Task>(start);
     task->id = move->id;
-    task->generation = generation_;
     if (move->stage != rebalance::Stage::kIntent) SOMETIMES(move_taken_up_by_a_new_leader);
     tasks_[move->id] = task;
     if (start <= port_->executor().Now()) {
@@ -159,7 +157,8 @@ void MoveDriver::OnHandedOver(ShardId shard, NodeId from, const RpcResponse& ans
 
 const rebalance::MoveRecord* MoveDriver::Record(const TaskPtr& task) const {
   const rebalance::PlacementState* state = port_->state();
-  if (task->generation != generation_ || !state) return nullptr;
+  const auto current = tasks_.find(task->id);
+  if (current == tasks_.end() || current->second != task || !state) return nullptr;
   const auto move = state->moves().find(task->id);
   const bool active = move != state->moves().end() && !rebalance::IsFinal(move->second.stage);
   return active ? &move->second : nullptr;
@@ -210,9 +209,8 @@ void MoveDriver::Ask(const TaskPtr& task, const ReplicaPlace& place) {
   StatusRequest status{{move.shard, place.replica}};
   if (place.replica == move.target.replica) status.pace = PaceOf(move);
   RpcRequest request{Method::kReplicaStatus, move.shard, kStatusTimeoutMs, Encode(status)};
-  port_->CallNode(place.node, std::move(request), [this, task, place](RpcResponse response) {
-    if (task->generation == generation_) OnStatus(task, place, response);
-  });
+  port_->CallNode(place.node, std::move(request),
+                  [this, task, place](RpcResponse response) { OnStatus(task, place, response); });
 }
 
 void MoveDriver::OnStatus(const TaskPtr& task, const ReplicaPlace& place,

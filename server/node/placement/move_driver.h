@@ -13,6 +13,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/base/scope.h"
 #include "rebalance/move/move.h"
 #include "rebalance/planner/planner.h"
 #include "server/node/common/node_rpc.h"
@@ -56,7 +57,7 @@ class MoveDriver {
   struct Task;
   using TaskPtr = std::shared_ptr<Task>;
 
-  void Tick(std::uint64_t generation);
+  void Tick();
   const rebalance::MoveRecord* Record(const TaskPtr& task) const;  // null: ended, or not ours
   std::string WhyGone(const ReplicaPlace& place) const;
   Instant StartTime(const rebalance::MoveRecord& move);
@@ -88,7 +89,7 @@ class MoveDriver {
   std::function<rebalance::Turn(MoveId)> turn_;
   std::uint64_t catch_up_gap_;
   bool running_ = false;
-  std::uint64_t generation_ = 0;
+  Scope scope_;  // of one leadership
   std::map<MoveId, TaskPtr> tasks_;
   MoveSpacing spacing_;
   std::map<std::pair<ShardId, NodeId>, Duration> drain_pauses_;  // until the replica's cutover

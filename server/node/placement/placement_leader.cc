@@ -5,6 +5,7 @@
 
 #include "kv/base/mark.h"
 #include "kv/base/period.h"
+#include "rebalance/placement/display_text.h"
 
 namespace decree::node {
 namespace {
@@ -89,12 +90,13 @@ void PlacementLeader::Start() {
   lasting_ops_.clear();
   turns_.clear();
   turns_for_ = {};
-  Tick(++generation_);
+  scope_.Cancel();
+  Tick();
 }
 
 void PlacementLeader::Stop() {
   running_ = false;
-  ++generation_;
+  scope_.Cancel();
   reconciler_.Reset();
   heard_.clear();
   placed_.clear();
@@ -107,8 +109,8 @@ bool PlacementLeader::IsPlaced(ShardId shard) const {
   return placed != placed_.end() && port_->executor().Now() - placed->second < kPlacedFor;
 }
 
-void PlacementLeader::Tick(std::uint64_t generation) {
-  if (generation != generation_) return;
+void PlacementLeader::Tick() {
+  Task next = scope_.Guard([this] { Tick(); });  // first, because the work may call Stop
   if (port_->state()) {
     NoteNewNodes();
     ForgetRemovedNodes();
@@ -116,8 +118,7 @@ void PlacementLeader::Tick(std::uint64_t generation) {
     FinishDrains();
     StartMoves();
   }
-  port_->executor().RunAt(NextPeriod(port_->executor().Now(), kTick),
-                          [this, generation] { Tick(generation); });
+  port_->executor().RunAt(NextPeriod(port_->executor().Now(), kTick), std::move(next));
 }
 
 // ---- who is there ----
@@ -453,9 +454,7 @@ void PlacementLeader::StartOne(const rebalance::PlannedMove& move) {
   const bool optional = move.start.cause == rebalance::MoveCause::kBalance;
   if (optional && port_->Findings().differing.contains(move.start.shard)) return;  // keeps evidence
   ++proposing_moves_;
-  port_->Propose(move.start, [this, generation = generation_](CommandResult) {
-    if (generation == generation_) --proposing_moves_;
-  });
+  port_->Propose(move.start, scope_.Guard([this](const CommandResult&) { --proposing_moves_; }));
 }
 
 // Leaders are evened out by handing over; an attempt that fails is planned again.
@@ -465,8 +464,7 @@ void PlacementLeader::Transfer(const rebalance::PlannedTransfer& transfer,
   if (!shard) return;
   const ChangeMembers change{
       ChangeKind::kTransferLeader, {}, shard->entry.epoch, {transfer.to_replica, transfer.to}};
-  auto then = [this, life = generation_, transfer, done = std::move(done)](RpcResponse response) {
-    if (life != generation_) return;
+  auto then = [this, transfer, done = std::move(done)](const RpcResponse& response) {
     const bool handed = response.code == Errc::kOk;
     const rebalance::NoteTransfer note{transfer.shard, transfer.from, transfer.to, transfer.reason};
     if (handed) port_->Propose(note, [](const CommandResult&) {});
@@ -474,16 +472,15 @@ void PlacementLeader::Transfer(const rebalance::PlannedTransfer& transfer,
     if (done) done(handed);
   };
   port_->CallNode(transfer.from, {Method::kChangeMembers, transfer.shard, 1000, Encode(change)},
-                  std::move(then));
+                  scope_.Guard(std::move(then)));
 }
 
 void PlacementLeader::HandOver(const std::vector<rebalance::PlannedTransfer>& transfers) {
   Instant at = port_->executor().Now();
   if (!transfers.empty()) load_transfers_at_ = at;
   for (const rebalance::PlannedTransfer& transfer : transfers) {
-    port_->executor().RunAt(at, [this, transfer, generation = generation_, at] {
-      if (generation == generation_) TransferBy(transfer, at + kApprovedTransfer);
-    });
+    port_->executor().RunAt(
+        at, scope_.Guard([this, transfer, at] { TransferBy(transfer, at + kApprovedTransfer); }));
     at = at + kBetweenApproved;
   }
 }
@@ -495,13 +492,11 @@ void PlacementLeader::TransferBy(const rebalance::PlannedTransfer& transfer, Ins
       transfer.cause != rebalance::TransferCause::kLeaves && IsPlaced(transfer.shard);
   const bool outdated = placed || (leader && leader != transfer.from);
   if (outdated || port_->executor().Now() >= deadline) return;
-  const auto again = [this, transfer, deadline, generation = generation_](bool handed) {
+  const auto again = [this, transfer, deadline](bool handed) {
     if (handed) return;
     Executor& executor = port_->executor();
     executor.RunAt(executor.Now() + port_->config().report_every,
-                   [this, transfer, deadline, generation] {
-                     if (generation == generation_) TransferBy(transfer, deadline);
-                   });
+                   scope_.Guard([this, transfer, deadline] { TransferBy(transfer, deadline); }));
   };
   leader ? Transfer(transfer, again) : again(false);
 }
@@ -512,6 +507,21 @@ std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const Re
     why = "node " + ToString(place.node) + " is not responding";
   }
   return rebalance::DisplayText(why);
+}
+
+std::vector<FullDisk> FindFullDisks(const PlacementLeader& leader) {
+  std::vector<FullDisk> full;
+  for (const auto& [node, heard] : leader.heard()) {
+    for (const DiskReport& disk : heard.report.disks) {
+      const bool is_full = disk.capacity_bytes != 0 && disk.used_bytes >= disk.capacity_bytes;
+      if (!is_full || disk.failed || !leader.Alive(node)) continue;
+      const auto& records = heard.report.node.disks;
+      const auto record =
+          std::ranges::find(records, disk.incarnation, &rebalance::DiskRecord::incarnation);
+      full.push_back({node, disk.incarnation, record == records.end() ? "" : record->path});
+    }
+  }
+  return full;
 }
 
 }  // namespace decree::node

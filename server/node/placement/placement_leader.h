@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/scope.h"
 #include "rebalance/planner/planner.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/placement/map_reconciler.h"
@@ -62,7 +63,7 @@ class PlacementLeader {
   std::string DrainObstacle(NodeId node) const;
 
  private:
-  void Tick(std::uint64_t generation);
+  void Tick();
   void CheckLiveness();
   void CheckRegistration(const NodeReport& report);
   void RememberLeaders(const Heard& heard);
@@ -86,7 +87,7 @@ class PlacementLeader {
   PlacementPort* port_;
   bool running_ = false;
   Instant started_;
-  std::uint64_t generation_ = 0;
+  Scope scope_;  // of one leadership
   std::map<NodeId, Heard> heard_;
   MapReconciler reconciler_;
   std::map<ShardId, Instant> led_;          // the last report of a leader that heard_ no longer has
@@ -114,5 +115,15 @@ class PlacementLeader {
 
 // Why a replica there will not answer soon; empty: it may.
 std::string WhyGone(PlacementPort& port, const PlacementLeader& leader, const ReplicaPlace& place);
+
+struct FullDisk {
+  NodeId node;
+  Incarnation disk;
+  std::string path;
+};
+// Of the nodes that are alive. This uses fields that release 0.1.0 already has: a node reports a
+// full disk as completely used, and the placement leader lists such disks in the `detail` of its
+// answer to each report (SpaceShortage), which that release ignores.
+std::vector<FullDisk> FindFullDisks(const PlacementLeader& leader);
 
 }  // namespace decree::node

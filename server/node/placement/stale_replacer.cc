@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "kv/base/period.h"
 
@@ -16,14 +17,19 @@ constexpr std::uint64_t kDestroyStaleMs = 3000;
 
 }  // namespace
 
+void StaleReplacer::Start() {
+  scope_.Cancel();
+  Tick();
+}
+
 void StaleReplacer::Stop() {
-  ++generation_;
+  scope_.Cancel();
   pending_.clear();
   retries_.clear();
 }
 
-void StaleReplacer::Tick(std::uint64_t generation) {
-  if (generation != generation_) return;
+void StaleReplacer::Tick() {
+  Task next = scope_.Guard([this] { Tick(); });  // first, because the work may call Stop
   bool busy = false;
   for (const auto& [node, report] : reports_()) {
     if (port_.state() == nullptr || !leader_.Alive(node)) continue;
@@ -34,7 +40,7 @@ void StaleReplacer::Tick(std::uint64_t generation) {
   if (!busy) retries_.clear();
   Executor& executor = port_.executor();
   executor.RunAt(NextPeriod(executor.Now(), busy ? kReplacerBusyTick : kReplacerIdleTick),
-                 [this, generation] { Tick(generation); });
+                 std::move(next));
 }
 
 void StaleReplacer::Step(NodeId node, ReplicaKey key) {
@@ -91,14 +97,14 @@ void StaleReplacer::Replace(ShardId shard, const ReplicaPlace& place) {
       place.disk,
       rebalance::MoveCause::kRepair,
       "node " + ToString(place.node) + " was restored from an old snapshot"};
-  check_.Compare(shard, [this, move, place, generation = generation_,
-                         end = Begin(shard, place.disk)](bool equal) {
+  auto then = [this, move, place, end = Begin(shard, place.disk)](bool equal) {
     const rebalance::PlacementState* state = port_.state();
-    const bool wanted = generation == generation_ && state != nullptr && state->settings().repair &&
-                        port_.IsStale(move.shard, place);
+    const bool wanted =
+        state != nullptr && state->settings().repair && port_.IsStale(move.shard, place);
     if (!equal || !wanted) return end();
     port_.Propose(move, [end](const CommandResult&) { end(); });
-  });
+  };
+  check_.Compare(shard, scope_.Guard(std::move(then)));
 }
 
 // As MapReconciler::RemoveOrphans, which sees only open replicas. A recovered placement group may
@@ -112,9 +118,7 @@ void StaleReplacer::Destroy(NodeId node, ReplicaKey key) {
 // Marks the shard as busy until the returned function is called.
 std::function<void()> StaleReplacer::Begin(ShardId shard, Incarnation disk) {
   pending_[shard] = disk;
-  return [this, shard, generation = generation_] {
-    if (generation == generation_) pending_.erase(shard);
-  };
+  return scope_.Guard([this, shard] { pending_.erase(shard); });
 }
 
 void StaleReplacer::AddFindings(ReplicaFindings& findings) const {

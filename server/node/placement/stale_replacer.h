@@ -3,11 +3,11 @@
 // A shard whose other replicas differ is left as it is. Control executor only.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <utility>
 
+#include "kv/base/scope.h"
 #include "server/node/placement/background_check.h"
 #include "server/node/placement/disk_history.h"
 
@@ -21,7 +21,7 @@ class StaleReplacer {
                 Reports reports)
       : port_(port), leader_(leader), check_(check), reports_(std::move(reports)) {}
 
-  void Start() { Tick(++generation_); }
+  void Start();
   void Stop();
   void AddFindings(ReplicaFindings& findings) const;
 
@@ -31,7 +31,7 @@ class StaleReplacer {
     Duration pause{};
   };
 
-  void Tick(std::uint64_t generation);
+  void Tick();
   void Step(NodeId node, ReplicaKey key);
   bool HasCapacity(Incarnation disk) const;
   void CancelBlockedMove(const rebalance::MoveRecord& move);
@@ -43,7 +43,7 @@ class StaleReplacer {
   const PlacementLeader& leader_;
   BackgroundCheck& check_;
   const Reports reports_;
-  std::uint64_t generation_ = 0;
+  Scope scope_;                             // of one leadership
   std::map<ShardId, Incarnation> pending_;  // a request is in flight; for a replacement, its disk
   std::map<ReplicaKey, Retry> retries_;
 };

@@ -1,10 +1,11 @@
-#include "server/node/control/map_saver.h"
+#include "server/node/control/map_cache.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
-#include "server/node/control/control.h"
+#include "kv/base/mark.h"
 
 namespace decree::node {
 namespace {
@@ -13,19 +14,32 @@ constexpr Duration kMapSaveDelay = 1s;
 
 }  // namespace
 
-void MapSaver::Offer(std::shared_ptr<const ShardMap> map) {
+void MapCache::Offer(ShardMap map) {
+  if (map_ && map.version < map_->version) SOMETIMES(control_older_map_offered);
+  if (map_ && map.version == map_->version) return;
+  if (map_ && map.version < map_->version && !DECREE_BUG_MAP_VERSION_BACKWARDS) return;
+  if (map.cluster != node_.cluster()) return;
   const bool only_shards =
-      map_ && map->nodes == map_->nodes && Encode(map->placement) == Encode(map_->placement);
-  map_ = std::move(map);
+      map_ && map.nodes == map_->nodes && Encode(map.placement) == Encode(map_->placement);
+  map_ = std::make_shared<const ShardMap>(std::move(map));
+  node_.map_version = map_->version;
+  node_.read_doors.Make(static_cast<std::uint32_t>(map_->shards.size()));
+  if (node_.config.watch) node_.config.watch->MapChanged(node_.node(), map_->version);
+  on_changed_(*map_);
+  node_.PostToWorkers([map = map_](Worker& worker) { worker.caller().OfferMap(map); });
   if (only_shards) return SaveLater();
   for (Catalog* catalog : catalogs_.Working()) Save(*catalog);
 }
 
+std::string MapCache::AddressOf(NodeId node) const {
+  const NodeAddress* address = map_ ? map_->Address(node) : nullptr;
+  return address != nullptr ? address->rpc : std::string();
+}
+
 // A disk that is still saving is skipped, so that maps do not pile up behind a sync that hangs.
-void MapSaver::SaveLater() {
+void MapCache::SaveLater() {
   if (std::exchange(timer_set_, true)) return;
-  Executor& control = node_.control_executor();
-  control.RunAt(control.Now() + kMapSaveDelay, [this] {
+  node_.RunAfter(kMapSaveDelay, [this] {
     timer_set_ = false;
     if (node_.stopping) return;
     for (Catalog* catalog : catalogs_.Working()) {
@@ -36,7 +50,7 @@ void MapSaver::SaveLater() {
   });
 }
 
-void MapSaver::Save(Catalog& catalog) {
+void MapCache::Save(Catalog& catalog) {
   DiskState& disk = disks_[&catalog];
   disk.version = map_->version;
   ++disk.unfinished;
@@ -46,15 +60,13 @@ void MapSaver::Save(Catalog& catalog) {
 }
 
 // After kBusy the disk keeps its older map until the next one comes.
-void MapSaver::OnWritten(Catalog& catalog, const Status& written) {
+void MapCache::OnWritten(Catalog& catalog, const Status& written) {
   DiskState& disk = disks_.at(&catalog);
   DECREE_CHECK(disk.unfinished > 0);
   --disk.unfinished;
   disk.attempted = true;
   if (node_.stopping) return;
-  if (!written && written.error() != Errc::kBusy) {
-    node_.control->OnDiskFailed(catalog.disk(), written.error());
-  }
+  if (!written && written.error() != Errc::kBusy) catalogs_.Fail(catalog.disk(), written.error());
   const auto attempted = [this](const Catalog* each) { return disks_[each].attempted; };
   if (saved_ || !std::ranges::all_of(catalogs_.Working(), attempted)) return;
   saved_ = true;

@@ -1,5 +1,5 @@
 // When the shard map of a whole node reaches its disks.
-#include "server/node/control/map_saver.h"
+#include "server/node/control/map_cache.h"
 
 #include "server/node/control/cluster_search.h"
 #include "tests/node/node_world.h"
@@ -7,7 +7,7 @@
 namespace decree::node {
 namespace {
 
-class MapSaverTest : public ::testing::Test {
+class MapCacheTest : public ::testing::Test {
  protected:
   void Start() {
     node_.Start();
@@ -31,7 +31,7 @@ class MapSaverTest : public ::testing::Test {
   ShardMap map_;
 };
 
-TEST_F(MapSaverTest, ANodeServesOnlyWhenEveryDiskHasAMap) {
+TEST_F(MapCacheTest, ANodeServesOnlyWhenEveryDiskHasAMap) {
   node_.disk(1).HoldMetadataJobs(true);
   node_.Start();
   world_.clock().RunFor(5s);
@@ -41,7 +41,7 @@ TEST_F(MapSaverTest, ANodeServesOnlyWhenEveryDiskHasAMap) {
   EXPECT_TRUE(world_.RunUntilReady());
 }
 
-TEST_F(MapSaverTest, AddressesAreSavedAtOnceAndShardsLater) {
+TEST_F(MapCacheTest, AddressesAreSavedAtOnceAndShardsLater) {
   Start();
   map_.nodes.push_back({NodeId{7}, "b:1", ""});
   const std::uint64_t with_address = OfferNext();
@@ -53,7 +53,7 @@ TEST_F(MapSaverTest, AddressesAreSavedAtOnceAndShardsLater) {
   EXPECT_EQ(SavedVersion(0), last);
 }
 
-TEST_F(MapSaverTest, MapsDoNotPileUpBehindAHangingSync) {
+TEST_F(MapCacheTest, MapsDoNotPileUpBehindAHangingSync) {
   Start();
   node_.disk(1).HoldMetadataJobs(true);
   const std::uint64_t first = OfferNext();
