@@ -4,6 +4,7 @@
 
 #include "kv/api/limits.h"
 #include "kv/base/random.h"
+#include "kv/engine/row_buffer.h"
 #include "kv/state/kv_apply.h"
 #include "tests/store/machine_fixture.h"
 
@@ -265,6 +266,36 @@ TEST_F(StateMachineTest, ReopenedMachineGoesOnWhereTheRowsAre) {
   EXPECT_EQ(Encode(facts()), Encode(before));
   EXPECT_EQ(machine().NextExpiry(), time_ms() + 1000);
   EXPECT_GT(Do(PutCommand("k2", "v")).version, before.last_version);
+}
+
+// Expiries make the buffer hand on in the middle of a slot, and its limit at the end of one.
+TEST_F(StateMachineTest, DeferredRowsReachTheEngineWithTheSlotThatTheyDescribe) {
+  MemDisk disk{MemDiskOptions{}};
+  const auto plain_rows = disk.OpenRows(Key(0, 1)).value();
+  auto opened = disk.OpenRows(Key(0, 2)).value();
+  const Engine& below = *opened;
+  RowBuffer buffer(std::move(opened), 1500);
+  const SessionLimits two_sessions{.sessions = 2};
+  const auto plain = KvMachine::OpenWith(two_sessions, *plain_rows, GenesisConfig()).value();
+  const auto deferring = KvMachine::OpenWith(two_sessions, buffer, GenesisConfig()).value();
+  deferring->DeferSummaryRows(buffer);
+  std::vector<std::string> rows_at{""};
+  Random random(1);
+  for (std::uint64_t slot = 1; slot <= 300; ++slot) {
+    Command command = PutCommand(std::to_string(random.Below(9)), "v", random.Below(4) * 100);
+    command.session = {1 + random.Below(3), slot, slot - 1};
+    const Command open{CommandKind::kOpenSession, {command.session.client}};
+    const PayloadHeader header{.purge_limit = 9, .hashed = true};
+    consensus::Decree decree{.kind = consensus::DecreeKind::kCommandBatch};
+    decree.payload =
+        std::make_shared<const std::string>(EncodePayload(header, {slot * 10, {open, command}}));
+    ASSERT_TRUE(plain->Apply({{Slot{slot}, decree}}) && deferring->Apply({{Slot{slot}, decree}}));
+    rows_at.push_back(Dump(*plain_rows->View()));
+    const Slot stored = ReadFacts(below)->value_or(MachineFacts{}).applied;
+    ASSERT_LT(stored, Slot{slot});
+    ASSERT_EQ(Dump(*below.View()), rows_at[stored.value]);
+  }
+  EXPECT_EQ(Dump(*buffer.View()), rows_at.back());
 }
 
 TEST_F(StateMachineTest, FactsRowHoldsWhatRecoveryGoesBy) {

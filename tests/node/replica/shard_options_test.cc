@@ -13,5 +13,10 @@ TEST(ShardOptionsTest, OnlyThePlacementGroupHalvesItsHeartbeatsAndOnlyIfTheTimeo
   EXPECT_EQ(OptionsOfShard(kPlacementShard, {.leases = false, .lease = 100ms}).heartbeat, 100ms);
 }
 
+TEST(ShardOptionsTest, OnlyThePlacementGroupAnnouncesCommandsBetweenHeartbeats) {
+  EXPECT_EQ(OptionsOfShard(ShardId{0}, {}).announce_after, 50ms);
+  EXPECT_EQ(OptionsOfShard(kPlacementShard, {}).announce_after, 10ms);
+}
+
 }  // namespace
 }  // namespace decree::node

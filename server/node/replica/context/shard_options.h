@@ -1,6 +1,8 @@
 // The consensus options of one shard, derived from those of the node.
 #pragma once
 
+#include <algorithm>
+
 #include "consensus/replica.h"
 #include "kv/base/ids.h"
 
@@ -9,9 +11,11 @@ namespace decree::node {
 // The placement group never sleeps: it notices lost nodes, and wakes others for them. Its
 // heartbeats are most of an idle node's work, so they go out half as often if the timeouts allow.
 inline consensus::Options OptionsOfShard(ShardId shard, consensus::Options options) {
-  if (const char* x = std::getenv("X_ANNOUNCE"))
-    options.announce_after = milliseconds(std::atoi(x));  // XXX
-  if (shard != kPlacementShard) return options;
+  if (shard != kPlacementShard) {
+    // Otherwise most puts to a node with many shards would cost two more messages.
+    options.announce_after = std::max(options.announce_after, options.heartbeat);
+    return options;
+  }
   options.sleep_after = {};
   const bool keeps_lease = !options.leases || 4 * options.heartbeat <= options.lease;
   if (keeps_lease && 5 * options.heartbeat <= options.election_min) options.heartbeat *= 2;

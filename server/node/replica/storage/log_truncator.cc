@@ -43,14 +43,15 @@ void LogTruncator::Close() {
 bool LogTruncator::Admit(const consensus::Message& message) {
   const std::size_t bytes = ReplicatedBytes(message);
   if (bytes == 0 || context_.key().shard == kPlacementShard) return true;
-  ReportUsage();  // slots that wait for a disk read have not been reported yet
+  // Slots that wait for a disk read have not been reported yet.
+  if (applier_.unapplied_bytes() > 0) ReportUsage(engine_.UnflushedBytes());
   return context_.env().flush_scheduler().AdmitReplication(context_.key(), bytes);
 }
 
-void LogTruncator::ReportUsage() {
+void LogTruncator::ReportUsage(std::uint64_t row_bytes) {
   if (context_.closed()) return;
   const bool dirty = flushed_ < machine_.facts().applied;
-  const std::uint64_t applied = dirty ? engine_.UnflushedBytes() + unflushed_bytes_ : 0;
+  const std::uint64_t applied = dirty ? row_bytes + unflushed_bytes_ : 0;
   context_.env().flush_scheduler().Update(
       context_.key(), {applied + applier_.unapplied_bytes(), flushing_ ? 0 : applied});
 }
@@ -64,8 +65,9 @@ void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
 // The log below the durable rows does not count, because a flush cannot shorten it.
 void LogTruncator::MaybeFlush() {
   const std::uint64_t limit = context_.config().flush_bytes;
-  if (engine_.UnflushedBytes() > limit || unflushed_bytes_ > limit) Flush();
-  ReportUsage();
+  const std::uint64_t row_bytes = engine_.UnflushedBytes();
+  if (row_bytes > limit || unflushed_bytes_ > limit) Flush();
+  ReportUsage(row_bytes);
 }
 
 void LogTruncator::Flush() {

@@ -46,7 +46,7 @@ class LogTruncator {
   void Close();
 
  private:
-  void ReportUsage();
+  void ReportUsage(std::uint64_t row_bytes);
   void OnFlushed(Slot applied);
   void TrimLog();
   void TrimTo(Slot slot);
