@@ -47,6 +47,23 @@ TEST_F(HttpWireTest, PipelinedReadsRunSideBySideAndAreAnsweredInOrder) {
   for (std::size_t i = 0; i < 5; ++i) EXPECT_EQ(answers[i].body, std::string(1, char('a' + i)));
 }
 
+TEST_F(HttpWireTest, APipelineThatIsAnsweredAtOnceLetsOtherTasksRun) {
+  constexpr std::size_t kGets = 4000;
+  const auto served_before = std::make_shared<std::promise<std::uint64_t>>();
+  door.on_operate = [&, served_before](std::size_t worker, const Operation&, auto done) {
+    if (door.operations == 1) {
+      runtime_.executor(worker).Post([&, served_before] {
+        served_before->set_value(door.operations);
+      });
+    }
+    done({});
+  };
+  std::string bytes;
+  for (std::size_t i = 0; i < kGets; ++i) bytes += Get("k");
+  ASSERT_EQ(Exchange(bytes, kGets).size(), kGets);
+  EXPECT_LE(served_before->get_future().get(), 64U * 32U);  // handlers of a turn, and gets of each
+}
+
 TEST_F(HttpWireTest, APageOfAnotherSiteChangesNothing) {
   const auto ask = [this](const std::string& bytes) {
     const auto answers = Exchange(bytes, 1);

@@ -79,11 +79,12 @@ void HttpConnection::Pump() {
   Read();
 }
 
+// Gets that are answered at once free their slots. The rest then waits until those are written.
 void HttpConnection::Parse() {
-  for (;;) {
+  for (std::size_t dispatched = 0;;) {
     MoveAnswers();
     if (held_) {
-      if (!MayDispatch() || !ReserveForResponse()) return;
+      if (++dispatched > kPipeline || !MayDispatch() || !ReserveForResponse()) return;
       Dispatch();
       continue;
     }
@@ -464,8 +465,7 @@ void HttpConnection::Read() {
 
 void HttpConnection::MakeRoom() {
   const std::size_t held = end_ - begin_;
-  const bool full = end_ == buffer_.size();
-  if ((full || held == buffer_.size()) && buffer_.size() < kLargestHttpBuffer) {
+  if (end_ == buffer_.size() && buffer_.size() < kLargestHttpBuffer) {
     std::vector<char> next(buffer_.size() * 2);
     std::memcpy(next.data(), buffer_.data() + begin_, held);
     buffer_.swap(next);

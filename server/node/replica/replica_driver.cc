@@ -27,7 +27,7 @@ void ReplicaDriver::Append(ShardHost& host, consensus::Persist&& record,
     batch->entries.reserve(driving_.size());
     batch->waiters.reserve(driving_.size());
   }
-  batch->waiters.push_back({host.weak_from_this(), record.id, std::move(after)});
+  batch->waiters.push_back({host.weak_from_this(), {record.id, std::move(after)}});
   batch->entries.push_back({host.key(), std::move(record)});
 }
 
@@ -54,7 +54,7 @@ void ReplicaDriver::Write(LogBatch& batch) {
     executor->Post([waiters = std::move(waiters), status = std::move(status)]() mutable {
       for (Waiter& waiter : waiters) {
         const std::shared_ptr<ShardHost> host = waiter.host.lock();
-        if (host && !host->closed()) host->OnPersisted(waiter.id, waiter.after, status);
+        if (host && !host->closed()) host->OnPersisted(std::move(waiter.record), status);
       }
     });
   };

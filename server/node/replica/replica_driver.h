@@ -16,6 +16,11 @@ namespace decree::node {
 
 class ShardHost;
 
+struct LoggedRecord {
+  consensus::PersistId id = 0;
+  std::vector<consensus::Outgoing> after;  // the messages that wait for it to be durable
+};
+
 // The worker, as its hosts see it.
 class HostOwner {
  public:
@@ -40,8 +45,8 @@ class ReplicaDriver {
   // The next pass calls ShardHost::Drive. A host that marks itself during a pass is driven again
   // once the messages of that pass have left.
   void Mark(std::weak_ptr<ShardHost> host);
+  // These two only within a pass.
   void Send(consensus::Envelope&& envelope) { outbox_.push_back(std::move(envelope)); }
-  // Within a pass. `after` are the messages that wait for the record.
   void Append(ShardHost& host, consensus::Persist&& record,
               std::vector<consensus::Outgoing>&& after);
 
@@ -52,8 +57,7 @@ class ReplicaDriver {
  private:
   struct Waiter {
     std::weak_ptr<ShardHost> host;
-    consensus::PersistId id;
-    std::vector<consensus::Outgoing> after;
+    LoggedRecord record;
   };
   struct LogBatch {
     store::Log* log;

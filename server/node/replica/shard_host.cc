@@ -143,12 +143,10 @@ void ShardHost::Receive(consensus::Envelope&& envelope) {
   Mark();
 }
 
-void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
-                            const Status& status) {
+void ShardHost::OnPersisted(LoggedRecord&& record, const Status& status) {
   if (!status && !DECREE_BUG_FAILED_SYNC_IGNORED)
     return Fail(status.error());  // P8: nothing more is sent
-  SendAll(after);
-  persisted_ = id;
+  persisted_.push_back(std::move(record));
   Mark();
 }
 
@@ -157,10 +155,13 @@ void ShardHost::OnPersisted(consensus::PersistId id, std::vector<consensus::Outg
 void ShardHost::Drive() {
   DECREE_CHECK(marked_ && !driving_);
   driving_ = true;
-  if (persisted_ != 0) {
-    replica_->Persisted(Now(), std::exchange(persisted_, 0));
+  for (LoggedRecord& record : persisted_) {
+    if (closed()) break;
+    SendAll(record.after);
+    replica_->Persisted(Now(), record.id);
     CarryOutAll();
   }
+  persisted_.clear();
   for (consensus::Envelope& envelope : inbox_) Step(envelope);
   inbox_.clear();
   marked_ = false;  // what follows may be too late for a request that it makes itself

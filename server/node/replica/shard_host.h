@@ -80,8 +80,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
 
   // ---- for the ReplicaDriver ----
   void Drive();
-  void OnPersisted(consensus::PersistId id, std::vector<consensus::Outgoing>& after,
-                   const Status& status);
+  void OnPersisted(LoggedRecord&& record, const Status& status);
   std::uint64_t& last_report() { return last_report_; }
 
   // ---- requests ----
@@ -203,7 +202,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   bool driving_ = false;
   bool state_changed_ = false;  // applied slot or leadership, since ScheduleDeadlines
   Requests requests_;
-  consensus::PersistId persisted_ = 0;  // the last record, unless the replica has been told
+  std::vector<LoggedRecord> persisted_;
   std::vector<consensus::Envelope> inbox_;
   Instant tick_at_ = kNever;
   std::uint64_t last_report_ = 0;

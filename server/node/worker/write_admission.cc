@@ -24,7 +24,7 @@ WriteAdmission::WriteAdmission(Worker& worker, const NodeConfig& config)
       budget_(config.memory.waiting_write_bytes + WriteGate::kOverdraft),
       max_lock_waiter_bytes_(config.memory.waiting_write_bytes / 2) {}
 
-// A follower only redirects, and refuses none.
+// A replica that knows another leader only redirects. One that knows none may queue the write.
 void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& write) {
   const bool leads = host.replica().role() == consensus::Role::kLeader;
   // Fences and steps without operations release what others wait for.
@@ -34,7 +34,8 @@ void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& wri
   const ShardId shard = host.key().shard;
   const std::size_t bytes = SizeBound(command);
   const std::size_t held = sizeof write + std::max(bytes, write.command.bytes().size());
-  if (leads && !exempt && !budget_.Admits(shard, held, timeout)) {
+  const bool redirects = !leads && host.replica().leader().has_value();
+  if (!redirects && !exempt && !budget_.Admits(shard, held, timeout)) {
     return write.reply.Send(Overloaded());
   }
   budget_.Take(shard, held);

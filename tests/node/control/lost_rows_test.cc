@@ -18,6 +18,7 @@ Result<std::shared_ptr<ShardHost>> TryOpen(HostCluster& cluster, store::Disk& di
   auto stored = ShardHost::Load(disk, key, cluster.Genesis(1),
                                 MachineFactory(store::KvMachine::Open), disk.OpenRows(key));
   if (!stored) return stored.error();
+  cluster.node(1).AddDisk(disk);
   return ShardHost::Open(cluster.node(1), cluster.node(1).driver, disk, key, *std::move(stored));
 }
 

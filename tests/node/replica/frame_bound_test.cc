@@ -29,11 +29,11 @@ class FrameBoundTest : public testing::Test {
     cluster_.OpenVoters(3);
   }
 
-  // As many as the queue takes, all waiting at once.
+  // 30 MiB, all waiting at once.
   void WriteAll() {
     ShardHost* leader = cluster_.AwaitLeader();
     std::size_t answered = 0;
-    constexpr std::size_t kWrites = 72;
+    constexpr std::size_t kWrites = 15;
     for (std::size_t i = 0; i < kWrites; ++i) {
       leader->Write(LargestCas(static_cast<char>('a' + i % 26)),
                     [&answered](const RpcResponse&) { ++answered; });

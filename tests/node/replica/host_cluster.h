@@ -70,6 +70,7 @@ struct WithNodeResources {
 class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
  public:
   HostNode(HostCluster& cluster, NodeId id);
+  using WithNodeResources::AddDisk;
   void SetFormatLevel(FormatLevel level) { state.format_level = level; }
   MoveGate& gate() { return move_gate(*disk); }
   void Send(std::vector<consensus::Envelope> envelopes) override;

@@ -325,8 +325,8 @@ TEST_F(ShardHostSnapshotsTest, RowsTravelAtTheRateOfTheGates) {
 TEST_F(ShardHostSnapshotsTest, TheRowsOfAVoterWaitForNoMove) {
   Open(0);
   for (auto& [id, node] : cluster_.nodes()) {
-    node->gate.SetRate(1);
-    node->gate.Take(cluster_.executor().Now(), 1000, Lane::kUsual, Duration::max());
+    node->gate().SetRate(1);
+    node->gate().Take(cluster_.executor().Now(), 1000, Lane::kUsual, Duration::max());
   }
   HostNode& lagging = VoterTakesASnapshot();
   ASSERT_TRUE(
@@ -458,7 +458,7 @@ TEST_F(FollowerSnapshotsTest, FollowersThatSendNoRowsAreReplacedByTheLeader) {
 }
 
 TEST_F(FollowerSnapshotsTest, AFollowerThatGoesSilentIsLeftForTheOtherOne) {
-  for (auto& [id, node] : cluster_.nodes()) node->gate.SetRate(4096);
+  for (auto& [id, node] : cluster_.nodes()) node->gate().SetRate(4096);
   cluster_.AddLearner(4);
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return !Serving().empty(); }));
   HostNode* first = Serving()[0];
@@ -466,7 +466,7 @@ TEST_F(FollowerSnapshotsTest, AFollowerThatGoesSilentIsLeftForTheOtherOne) {
   const std::uint64_t done = cluster_.node(4).host->Describe().snapshot_bytes_done;
   EXPECT_GT(done, 0u);
   first->deaf = true;
-  for (auto& [id, node] : cluster_.nodes()) node->gate.SetRate(0);
+  for (auto& [id, node] : cluster_.nodes()) node->gate().SetRate(0);
   ASSERT_TRUE(CaughtUp());
   EXPECT_EQ(first->snapshots_opened, 1);
 }

@@ -128,6 +128,7 @@ TEST_F(SleepingHostTest, ARequestAtAFollowerFindsOutThatTheLeaderIsGone) {
     Errc code = Errc::kOk;
     ask([&](const RpcResponse& response) { code = response.code; });
     EXPECT_EQ(code, Errc::kNotLeader);
+    cluster_.executor().RunFor(0ms);
     EXPECT_FALSE(follower.host->replica().asleep());
     cluster_.executor().RunFor(3s);  // its leader was there, and all sleep again
   }
@@ -143,6 +144,7 @@ TEST_F(SleepingHostTest, AStaleReadWakesNobody) {
   ReadRequest read{"k"};
   read.consistency = Consistency::kStale;
   follower.host->Read(std::move(read), [](const RpcResponse&) {});
+  cluster_.executor().RunFor(0ms);
   EXPECT_TRUE(follower.host->replica().asleep());
 }
 
@@ -150,10 +152,12 @@ TEST_F(SleepingHostTest, AStaleReadWakesNobody) {
 TEST_F(SleepingHostTest, ASleepingLeaderIsHandedOverToWhoeverAnswers) {
   ShardHost* leader = cluster_.Leader();
   leader->GiveUpLeadership();
+  cluster_.executor().RunOne();
   EXPECT_FALSE(leader->replica().asleep());
   EXPECT_FALSE(leader->replica().HandingOver()) << "who is there?";
   cluster_.executor().RunFor(10ms);
   leader->GiveUpLeadership();
+  cluster_.executor().RunOne();
   EXPECT_TRUE(leader->replica().HandingOver());
   cluster_.executor().RunFor(100ms);
   EXPECT_NE(cluster_.Leader(), leader);

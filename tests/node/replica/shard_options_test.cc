@@ -15,6 +15,7 @@ TEST(ShardOptionsTest, OnlyThePlacementGroupHalvesItsHeartbeatsAndOnlyIfTheTimeo
 
 TEST(ShardOptionsTest, OnlyThePlacementGroupAnnouncesCommandsBetweenHeartbeats) {
   EXPECT_EQ(OptionsOfShard(ShardId{0}, {}).announce_after, 50ms);
+  EXPECT_EQ(OptionsOfShard(ShardId{0}, {.heartbeat = 1s}).announce_after, 50ms);
   EXPECT_EQ(OptionsOfShard(kPlacementShard, {}).announce_after, 10ms);
 }
 

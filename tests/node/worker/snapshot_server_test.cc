@@ -71,8 +71,12 @@ TEST_F(LentFilesTest, WhatAFollowerHasYetToApplyIsNoReasonToRefuse) {
   const auto waits = [&] {
     return follower.host->replica().chosen() > follower.host->facts().applied;
   };
+  // Without hints, applying a new key waits for the disk.
+  cluster_.NodeOf(*cluster_.Leader()).SetFormatLevel(kFirstFormatLevel);
+  follower.cold = true;
   for (const bool backup : {true, false}) {
-    Put(1);
+    cluster_.executor().RunFor(1s);
+    ASSERT_EQ(cluster_.Put(backup ? "one" : "another", "v").code, Errc::kOk);
     ASSERT_TRUE(cluster_.executor().RunUntil(waits)) << "it applies at once: this shows nothing";
     const Slot known = follower.host->replica().chosen();
     const SnapshotOpen open{follower.host->key(), ReplicaId{9}, true, {}, false, known};

@@ -12,8 +12,8 @@ namespace decree::node {
 // heartbeats are most of an idle node's work, so they go out half as often if the timeouts allow.
 inline consensus::Options OptionsOfShard(ShardId shard, consensus::Options options) {
   if (shard != kPlacementShard) {
-    // Otherwise most puts to a node with many shards would cost two more messages.
-    options.announce_after = std::max(options.announce_after, options.heartbeat);
+    // The default heartbeat comes first. Otherwise most puts to a node with many shards would cost two more messages.
+    options.announce_after = std::max<Duration>(options.announce_after, 50ms);
     return options;
   }
   options.sleep_after = {};

@@ -63,8 +63,10 @@ void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& re
 }
 
 // The rows change only on this thread, so it does not matter if the lease ends during the read.
+// A follower may already show what is chosen here, so that must be applied first.
 bool ReadQueue::HoldsLease() const {
-  return context_.Now() < std::min(lease_until_, next_round_at_);
+  return context_.Now() < std::min(lease_until_, next_round_at_) &&
+         replica_.applied() == replica_.chosen();
 }
 
 std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
