@@ -209,18 +209,26 @@ bool ShardHost::Tick() {
   return writes_.IsExpiryDue();
 }
 
-// The other parts call WakeAt themselves.
+Instant ShardHost::FirstDeadline() const {
+  return std::min({replica_wake_at_, membership_.deadline(), watches_.deadline(),
+                   watchdog_.deadline(), compactions_.deadline(), leadership_.deadline(),
+                   recovery_.deadline(), locks_.deadline()});
+}
+
+// All parts are asked only once the timer is used up, or dropped for sleep. Otherwise they call
+// WakeAt, except for the deadlines that follow from the applied state.
 void ShardHost::ScheduleDeadlines(bool ticked) {
-  if (ticked) WakeAt(std::min(watchdog_.deadline(), locks_.deadline()));
-  if (std::exchange(state_changed_, false) || ticked) {
+  const bool asleep = replica_->asleep();
+  if (asleep) {
+    timer_.Cancel();
+    tick_at_ = kNever;
+    if (kv_) kv_->Rest();
+  }
+  if (ticked || asleep) WakeAt(FirstDeadline());
+  if (std::exchange(state_changed_, false) || ticked || asleep) {
     WakeAt(std::min({compactions_.deadline(), recovery_.deadline(), writes_.ScheduleExpiry()}));
   }
-  if (kv_ && replica_->asleep()) kv_->Rest();
-  if (env().config().watch == nullptr || requests_.tick) return;
-  const Instant first = std::min({membership_.deadline(), watches_.deadline(), watchdog_.deadline(),
-                                  compactions_.deadline(), leadership_.deadline(),
-                                  recovery_.deadline(), locks_.deadline()});
-  DECREE_CHECK(tick_at_ <= OnTickGrid(first));
+  if (env().config().watch) DECREE_CHECK(requests_.tick || tick_at_ <= OnTickGrid(FirstDeadline()));
 }
 
 void ShardHost::CarryOutAll() {
@@ -229,9 +237,9 @@ void ShardHost::CarryOutAll() {
     consensus::Output output = replica_->TakeOutput();
     if (env().config().watch) env().config().watch->Stepped(key(), *replica_, output);
     reads_.PublishLease();
-    const Instant wake_at = output.wake_at;
+    replica_wake_at_ = output.wake_at;
     busy = CarryOut(std::move(output));
-    if (!busy) WakeAt(std::min(wake_at, leadership_.deadline()));
+    if (!busy) WakeAt(std::min(replica_wake_at_, leadership_.deadline()));
   }
 }
 

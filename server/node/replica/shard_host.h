@@ -179,6 +179,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Step(consensus::Envelope& envelope);
   bool Tick();
   void HandOver();
+  Instant FirstDeadline() const;
   void ScheduleDeadlines(bool ticked);
   void CarryOutAll();
   bool CarryOut(consensus::Output&& output);
@@ -204,6 +205,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   Requests requests_;
   std::vector<LoggedRecord> persisted_;
   std::vector<consensus::Envelope> inbox_;
+  Instant replica_wake_at_ = kNever;
   Instant tick_at_ = kNever;
   std::uint64_t last_report_ = 0;
   Timer timer_;

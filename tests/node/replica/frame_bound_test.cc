@@ -61,6 +61,7 @@ TEST_F(FrameBoundTest, AcceptsOfTheLargestCommandsFit) {
 
 TEST_F(FrameBoundTest, WhatALaggingMemberLearnsFits) {
   HostNode& behind = cluster_.node(cluster_.AwaitLeader()->key().replica.value % 3 + 1);
+  cluster_.executor().RunFor(100ms);  // it asks to learn only if it has made no progress lately
   behind.cut_off = true;
   WriteAll();
   behind.cut_off = false;

@@ -71,8 +71,8 @@ class HostLoop {
  public:
   // Has the host driven at the end of this turn.
   virtual void Mark() = 0;
-  // Has the host tick at or soon after the instant. A tick uses up all such requests, so a part
-  // whose deadline is still ahead must then ask again.
+  // Has the host tick at or soon after the instant. Call it whenever a part's deadline() moves
+  // closer.
   virtual void WakeAt(Instant when) = 0;
   // Wakes the replica if it is asleep.
   virtual void WakeUp() = 0;

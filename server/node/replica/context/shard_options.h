@@ -12,7 +12,8 @@ namespace decree::node {
 // heartbeats are most of an idle node's work, so they go out half as often if the timeouts allow.
 inline consensus::Options OptionsOfShard(ShardId shard, consensus::Options options) {
   if (shard != kPlacementShard) {
-    // The default heartbeat comes first. Otherwise most puts to a node with many shards would cost two more messages.
+    // The default heartbeat comes first. Otherwise most puts to a node with many shards would cost
+    // two more messages.
     options.announce_after = std::max<Duration>(options.announce_after, 50ms);
     return options;
   }
