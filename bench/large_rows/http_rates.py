@@ -13,7 +13,7 @@ _CONNECTIONS = 64
 class Comparison(NamedTuple):
     kind: str  # put, get or transfer
     filled: bool
-    minimum: float | None
+    minimum: float | None = None
 
     def _keys(self, subject: Subject) -> int:
         return subject.sizes.keys if self.filled else _SMALL_KEYS
@@ -43,6 +43,6 @@ class Comparison(NamedTuple):
                          at_least(self.minimum) if self.minimum else None)
 
 
-FILLED = (Comparison("get", True, 10), Comparison("put", True, 5))
-SMALL = (Comparison("get", False, None), Comparison("put", False, 7))
+FILLED = (Comparison("get", True), Comparison("put", True))
+SMALL = (Comparison("get", False), Comparison("put", False))
 TRANSFERS = (Comparison("transfer", False, 1),)

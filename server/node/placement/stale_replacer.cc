@@ -97,7 +97,8 @@ void StaleReplacer::Replace(ShardId shard, const ReplicaPlace& place) {
       place.disk,
       rebalance::MoveCause::kRepair,
       "node " + ToString(place.node) + " was restored from an old snapshot"};
-  auto then = [this, move, place, end = Begin(shard, place.disk)](bool equal) {
+  const auto end = Begin(shard, place.disk);
+  auto then = [this, move, place, end](bool equal) {
     const rebalance::PlacementState* state = port_.state();
     const bool wanted =
         state != nullptr && state->settings().repair && port_.IsStale(move.shard, place);

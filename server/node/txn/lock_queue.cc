@@ -107,7 +107,7 @@ txn::Age LockQueue::AgeOf(const Waiter& waiter) {
     const auto former = former_ages_.extract(HashOf(waiter.access));
     if (!former.empty() && now < former.mapped().until) return former.mapped().age;
   }
-  HostEnv& env = context_.env();
+  const HostEnv& env = context_.env();
   const std::int64_t wall_ms = env.cluster_clock().Read(now, env.executor().WallNow()).middle();
   return {AddMs(0, wall_ms - (now - waiter.arrived) / 1ms), 0};
 }

@@ -183,7 +183,8 @@ void ReadQueue::Execute(bool allowed, const Query& query, RpcReply&& reply) cons
 // Writes that earlier leaders acknowledged may be chosen here but not yet applied. In a new ballot,
 // direct reads start only once they are.
 void ReadQueue::PublishLease() {
-  std::optional<Instant> until = kv_ ? replica_.ReadsUntil() : std::nullopt;
+  if (!kv_) return;
+  std::optional<Instant> until = replica_.ReadsUntil();
   const bool new_ballot = until && replica_.promised() != published_ballot_;
   if (new_ballot && kv_->facts().applied != replica_.chosen()) until.reset();
   if (!until && lease_until_ == Instant{}) return;
