@@ -76,6 +76,10 @@
       "a lease is counted from the answer that grants it, not from the question")                 \
   BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/common/read_door.cc",                            \
       "who reads past the worker goes on when the lease was given up")                            \
+  BUG(LEASED_READ_BEFORE_APPLY, "lease", "server/node/replica/read/read_queue.cc",                \
+      "a leader reads under its lease before it has applied all chosen slots")                    \
+  BUG(INLINE_READ_IGNORES_LOCKS, "transaction", "server/node/replica/read/read_queue.cc",         \
+      "a get that is answered inline does not wait for an exclusive lock (T6)")                   \
   BUG(LOCK_VALID_FROM_ANSWER, "lease", "kv/routing/lock_lease.cc",                                \
       "a lock's validity is counted from the answer to a renewal, not from the request")          \
   BUG(FAILED_SYNC_IGNORED, "log", "server/node/replica/shard_host.cc",                            \

@@ -28,7 +28,7 @@ struct MemoryBudget {
   // Chosen writes that are not in tables yet: log entries, row buffers and memtables.
   std::uint64_t unflushed_bytes = kUnlimitedBytes;
   std::uint64_t log_tail_bytes = kUnlimitedBytes;  // the part of the retained log that always stays
-  std::uint64_t waiting_write_bytes = std::uint64_t{128} << 20;  // at the WriteGate
+  std::uint64_t waiting_write_bytes = std::uint64_t{128} << 20;  // for the WriteBudget
   // The values that batches across shards are reading, and what a get first reserves of that.
   std::uint64_t batch_answer_bytes = std::uint64_t{256} << 20;
   std::uint32_t batch_get_bytes = 16U << 10;

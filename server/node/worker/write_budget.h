@@ -1,5 +1,5 @@
-// The one limit on the client writes that a worker holds, from their arrival to their response.
-// It refuses a write if there is no memory for it, or if it would time out anyway.
+// Bounds the client writes that a worker holds, from their arrival until they are answered or wait
+// for a lock. It refuses a write if there is no memory for it, or if it would time out anyway.
 #pragma once
 
 #include <cstddef>

@@ -65,6 +65,28 @@ TEST_F(ColdRowsTest, ASlowReadDelaysNoOtherRead) {
   EXPECT_EQ(ValueOf(Await(slow)), "1");
 }
 
+TEST_F(ColdRowsTest, AGetThatMissedInlineDoesNotSearchTheMemoryAgain) {
+  Verdict(cluster_.Put("warm", "1"));
+  ASSERT_EQ(ValueOf(cluster_.Get("warm")), "1");
+  ASSERT_TRUE(leader_->host->TryRead({"warm"}).has_value());
+  ASSERT_FALSE(leader_->host->TryRead({"a"}).has_value());
+  leader_->cold = false;  // so a second search would answer at once
+  EXPECT_TRUE(StartGet("b")->has_value());
+  const Answer missed = StartGet("a");
+  EXPECT_FALSE(missed->has_value());
+  EXPECT_TRUE(StartGet("a")->has_value());
+  EXPECT_EQ(ValueOf(Await(missed)), "1");
+}
+
+TEST_F(ColdRowsTest, AGetThatMissedInlineSeesALaterWrite) {
+  Verdict(cluster_.Put("warm", "1"));
+  ASSERT_EQ(ValueOf(cluster_.Get("warm")), "1");
+  ASSERT_TRUE(leader_->host->TryRead({"warm"}).has_value());
+  ASSERT_FALSE(leader_->host->TryRead({"a"}).has_value());
+  Verdict(cluster_.Put("a", "2"));
+  EXPECT_EQ(ValueOf(Await(StartGet("a"))), "2");
+}
+
 TEST_F(ColdRowsTest, AScanAndAMultiGetSeeOneState) {
   Answer scan;
   Answer many;

@@ -1,5 +1,7 @@
 #include "tests/sim/checkers/core_checker.h"
 
+#include <algorithm>
+
 #include "kv/base/frame.h"
 #include "server/node/worker/placement_machine.h"
 #include "tests/consensus/describe.h"
@@ -31,6 +33,11 @@ void CoreChecker::Opened(ReplicaKey key, const consensus::Replica& replica) {
 void CoreChecker::Stepped(ReplicaKey key, const consensus::Replica& replica,
                           const consensus::Output& output) {
   Of(key.shard).Stepped(replica, output);
+  Shard& shard = shards_[key.shard];
+  shard.chosen = std::max(shard.chosen, replica.chosen());
+  if (replica.role() == consensus::Role::kLeader) {
+    shard.leaders[replica.config().Find(key.replica)->node] = key.replica;
+  }
   Report(key.shard);
   if (on_step) on_step(key, replica, output);
 }
@@ -43,6 +50,7 @@ void CoreChecker::Lease(ReplicaKey key, const consensus::Replica& replica,
 
 void CoreChecker::Applied(ReplicaKey key, const node::AppliedRun& run) {
   applied_.Applied(key, run);
+  shards_[key.shard].machines[key.replica] = &run.machine;
   const auto* machine = dynamic_cast<const node::PlacementMachine*>(&run.machine);
   if (machine == nullptr) return;
   placement_.Applied(key, run.machine.facts().applied, machine->state(),
@@ -93,6 +101,24 @@ void CoreChecker::Answered(const Operation& operation, const OperationResult& re
   if (!result.shard) return;
   applied_.Answered(operation, result,
                     [this](ShardId shard, Slot slot) { return Of(shard).ChosenHash(slot) != 0; });
+}
+
+void CoreChecker::AnsweredInline(const std::string& key, const OperationResult& result) {
+  const ShardId id = result.shard.value_or(kPlacementShard);
+  const Shard& shard = shards_.at(id);
+  const auto& machine =
+      dynamic_cast<const store::KvMachine&>(*shard.machines.at(shard.leaders.at(result.node)));
+  const auto fail = [&](const std::string& what) {
+    const std::string node = ToString(result.node);
+    world_.Fail("shard " + ToString(id) + ", an inline get on node " + node + what);
+  };
+  if (machine.facts().applied < shard.chosen) {
+    fail(" breaks INV-21: slot " + ToString(shard.chosen) + " was known to be chosen");
+  }
+  const txn::AccessSet read{.keys = {{key}}};
+  if (!machine.transactions().locks().Blockers(read, machine.facts().time_ms).empty()) {
+    fail(" breaks rule T6: its key is locked");
+  }
 }
 
 }  // namespace decree::sim

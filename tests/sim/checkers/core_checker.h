@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 
 #include "server/node/common/host_watch.h"
 #include "tests/sim/checkers/applied_checker.h"
@@ -37,6 +38,8 @@ class CoreChecker {
   void OnSend(const consensus::Envelope& envelope);
   void Called(const Operation& operation) { applied_.Called(operation); }
   void Answered(const Operation& operation, const OperationResult& result);
+  // INV-21 and T6 for a get that a worker has just answered without asking its replica.
+  void AnsweredInline(const std::string& key, const OperationResult& result);
 
   void TellOfWrites(std::function<void(ShardId, const DoneWrite&)> whom) {
     applied_.on_write = std::move(whom);
@@ -59,6 +62,10 @@ class CoreChecker {
   struct Shard {
     consensus::Invariants invariants{consensus::Config{}};
     std::size_t reported = 0;
+    Slot chosen;  // as far as any replica knows
+    std::map<NodeId, ReplicaId> leaders;  // the last replica that led on each node
+    // Valid for a replica that serves reads, because it has applied its barrier since it opened.
+    std::map<ReplicaId, const store::StateMachine*> machines;
   };
   consensus::Invariants& Of(ShardId shard);
   void Report(ShardId shard);

@@ -113,11 +113,18 @@ bool Cluster::WaitSettled(Nanos at_most, std::string* problem) {
 
 void Cluster::Start(MachineId at, Operation operation, OperationCallback done) {
   Machine& machine = node(at);
-  const std::size_t worker = world_.random().Below(machine.workers());
+  std::size_t worker = world_.random().Below(machine.workers());
+  // Only the worker of its shard can answer a get inline.
+  if (operation.kind == OperationKind::kGet && world_.random().Chance(0.5)) {
+    worker = node::WorkerIndexOf(ShardOf(operation.key, options_.shards), machine.workers());
+  }
   node::NodeCore* core = &machine.core();
   machine.worker(worker).Post(
-      [core, worker, operation = std::move(operation), done = std::move(done)] {
-        if (auto leased = core->TryRead(worker, operation)) return done(*std::move(leased));
+      [this, core, worker, operation = std::move(operation), done = std::move(done)] {
+        if (auto leased = core->TryRead(worker, operation)) {
+          network_.core_checker().AnsweredInline(operation.key, *leased);
+          return done(*std::move(leased));
+        }
         core->caller(worker).Start(operation, done);
       });
 }

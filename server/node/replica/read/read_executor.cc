@@ -34,11 +34,22 @@ Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
 
 }  // namespace
 
+std::optional<Result<ReadResult>> ReadExecutor::TryRead(const ReadRequest& request) {
+  Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);
+  if (result || result.error() == Errc::kNotFound) return result;
+  if (store::WouldBlock(result)) missed_key_ = request.key;
+  return std::nullopt;
+}
+
 // The background read may see a later row than `now` belongs to. Such a row had not expired when it
 // was written, which was during this read, so the answer is still linearizable.
 void ReadExecutor::Execute(const ReadRequest& request, RpcReply&& reply) {
-  const Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);
-  if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
+  if (request.key == missed_key_) {
+    missed_key_.clear();  // a second search of the memory would miss again
+  } else {
+    const Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);
+    if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
+  }
   auto done = Defer(std::move(reply));
   if (!done) return;
   engine_.GetInBackground(store::DataKey(request.key),

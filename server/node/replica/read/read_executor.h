@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "kv/api/read_many.h"
@@ -41,6 +42,8 @@ class ReadExecutor {
   ReadExecutor(const ReadExecutor&) = delete;
   ReadExecutor& operator=(const ReadExecutor&) = delete;
 
+  // Empty if the row is not in memory, or cannot be read. The caller then submits the request.
+  std::optional<Result<ReadResult>> TryRead(const ReadRequest& request);
   void Execute(const ReadRequest& request, RpcReply&& reply);
   void Execute(const ReadManyRequest& request, RpcReply&& reply);
   void Execute(const txn::ReadBatch& request, RpcReply&& reply);
@@ -68,6 +71,7 @@ class ReadExecutor {
 
   std::map<std::uint64_t, Pending> pending_;
   std::uint64_t last_id_ = 0;
+  std::string missed_key_;  // that TryRead last failed to find in memory; no key is empty
 };
 
 }  // namespace decree::node

@@ -66,14 +66,14 @@ void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& re
 // A follower may already show what is chosen here, so that must be applied first.
 bool ReadQueue::HoldsLease() const {
   return context_.Now() < std::min(lease_until_, next_round_at_) &&
-         replica_.applied() == replica_.chosen();
+         (replica_.applied() == replica_.chosen() || DECREE_BUG_LEASED_READ_BEFORE_APPLY);
 }
 
 std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
-  if (!HoldsLease() || !locks_.idle()) return std::nullopt;
-  Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);
-  if (!result && result.error() != Errc::kNotFound) return std::nullopt;
-  ++operations_;
+  if (!HoldsLease()) return std::nullopt;
+  if (!locks_.idle() && !DECREE_BUG_INLINE_READ_IGNORES_LOCKS) return std::nullopt;
+  std::optional<Result<ReadResult>> result = executor_.TryRead(request);
+  if (result) ++operations_;
   return result;
 }
 
