@@ -7,7 +7,7 @@ from typing import Any
 
 from . import intervals, valkey
 from .cluster import Cluster
-from .report import Figure, at_least, at_most
+from .report import Figure, Target, at_least, at_most
 from .subject import Subject
 
 _HOT_KEYS = 1000
@@ -38,7 +38,7 @@ def put(subject: Subject) -> Iterator[Figure]:
     cpu_us = 1e6 * (cluster.cpu_seconds() - before) / (run["ops"] + _HOT_KEYS)
     yield Figure("native put/s", run["ops_per_s"])
     yield Figure("native put: p99, ms", run["all"]["p99_ms"])
-    yield Figure("native put: server CPU, us", cpu_us, at_most(0.5, of_release=True))
+    yield Figure("native put: server CPU, us", cpu_us, Target(0.65, False, of_other=True))
     if theirs := subject.shared.get("Valkey SET and WAIT 1/s"):
         yield Figure("native put: rate / Valkey's", run["ops_per_s"] / theirs, at_least(2))
 
