@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "consensus/replica.h"
+#include "consensus/split.h"
 
 namespace decree::consensus {
 namespace {
@@ -19,31 +20,41 @@ Slot LastKept(const Replica& replica) {
   for (Slot slot = replica.chosen();; slot = slot.Next()) {
     const Vote* vote = replica.VoteAt(slot.Next());
     const bool counts = vote != nullptr && vote->ballot.epoch == replica.config().epoch &&
-                        vote->decree.kind != DecreeKind::kSeal;
+                        !EndsEpoch(vote->decree.kind);
     if (!counts) return slot;
   }
 }
 
 }  // namespace
 
-std::optional<Standing> StandingOf(ReplicaId self, Recovered recovered) {
+std::optional<Standing> StandingOf(ReplicaId self, Recovered recovered, bool is_child) {
+  const ShardId shard = recovered.shard;
   const Replica replica(self, std::move(recovered), Options{}, 0, Instant{});
-  if (!replica.config().IsVoter(self)) return std::nullopt;
+  const bool is_twin =
+      is_child && replica.config().IsLearner(self) && !replica.range().IsAfterSplitOf(shard);
+  if (!replica.config().IsVoter(self) && !is_twin) return std::nullopt;
   return Standing{replica.config().epoch, replica.chosen(), LastKept(replica), self};
 }
 
-std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of) {
+std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of,
+                                   std::vector<ShardRange> divided) {
+  const ShardId shard = recovered.shard;
   const Slot watermark = recovered.watermark;
   const Replica replica(self, std::move(recovered), Options{}, 0, Instant{});
   LoneEpoch lone;
   lone.former = replica.config();
   lone.whole = replica.chosen() >= watermark;
-  if (!lone.former.IsVoter(self) || lone.former.voters.size() == 1) return std::nullopt;
+  std::erase_if(divided, [&](const ShardRange& r) { return r.depth < replica.range().depth; });
+  const auto goes_up = [shard](const ShardRange& r) { return r.HalfOf(shard) == r.Upper(); };
+  const bool is_twin = lone.former.IsLearner(self) && std::ranges::any_of(divided, goes_up);
+  if (!is_twin && (!lone.former.IsVoter(self) || lone.former.voters.size() == 1)) {
+    return std::nullopt;
+  }
   Config config = lone.former;
   Slot slot = replica.chosen();
   const auto add = [&](const Decree& decree) {
     slot = slot.Next();
-    config = Advance(config, slot, decree);
+    config = Advance(config, slot, decree, shard);
     lone.record.chosen.push_back({slot, decree});
   };
   lone.last = LastKept(replica);
@@ -54,6 +65,11 @@ std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch he
   seal.next_voters = {*config.Find(self)};
   Decree start;
   start.kind = DecreeKind::kEpochStart;
+  const Member nobody{ReplicaId{UINT64_MAX}, seal.next_voters.front().node};
+  for (const ShardRange& range : divided) {
+    add(MakeSplit({}, range, {goes_up(range) ? seal.next_voters.front() : nobody}, {}));
+    add(start);
+  }
   const std::uint64_t behind = std::max(heard_of, config.epoch).value - config.epoch.value;
   for (std::uint64_t i = 0; i < behind + kEpochsOn; ++i) {
     if (i > 0) add(start);

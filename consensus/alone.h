@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "consensus/output.h"
 
@@ -19,8 +20,8 @@ struct Standing {
   auto operator<=>(const Standing&) const = default;
   DECREE_FIELDS(epoch, chosen, last, replica)
 };
-// None: it has no vote.
-std::optional<Standing> StandingOf(ReplicaId self, Recovered recovered);
+// None: it has no vote. In a shard that a split creates (`is_child`), a twin counts as a voter.
+std::optional<Standing> StandingOf(ReplicaId self, Recovered recovered, bool is_child = false);
 
 struct LoneEpoch {
   Config former;            // the members until now
@@ -31,7 +32,9 @@ struct LoneEpoch {
 };
 
 // None: it has no vote, or is the only voter already. `heard_of` is the latest epoch of the shard
-// that anybody knows.
-std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of = {});
+// that anybody knows. `divided` are the ranges that known Splits divided on the way to this shard,
+// in order. The replica repeats those that it lacks, so that no hash gets two owners (X10).
+std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of = {},
+                                   std::vector<ShardRange> divided = {});
 
 }  // namespace decree::consensus

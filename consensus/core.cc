@@ -18,7 +18,13 @@ struct Overloaded : Handlers... {
 
 Replica::Core::Core(ReplicaId self, Recovered recovered, const Options& options, std::uint64_t seed,
                     Instant now)
-    : self_(self), options_(options), random_(seed), now_(now), promised_(recovered.promised) {
+    : self_(self),
+      shard_(recovered.shard),
+      options_(options),
+      random_(seed),
+      now_(now),
+      promised_(recovered.promised),
+      range_(recovered.range) {
   config_ = std::move(recovered.config);
   chosen_ = applied_ = emitted_ = recovered.applied;
   log_.Trim(applied_);

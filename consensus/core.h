@@ -52,6 +52,7 @@ class Replica::Core {
   bool Ready() const;
   const Ballot& promised() const { return promised_; }
   const Config& config() const { return config_; }
+  const ShardRange& range() const { return range_; }
   Slot chosen() const { return chosen_; }
   Slot durable_chosen() const { return durable_.chosen; }
   Slot applied() const { return applied_; }
@@ -121,6 +122,7 @@ class Replica::Core {
   void AdvanceStoredChosen();
   void ApplyToConfig(Slot slot, const Decree& decree);
   void BeginEpoch(Config next);
+  bool SharesNodeWithLeader() const;
   void EmitChosen();
 
   // ---- election.cc ----
@@ -157,6 +159,7 @@ class Replica::Core {
   void OnAccepted(const Member& from, const Accepted& m);
   const char* WhyNotNow(const Decree& decree) const;
   bool CaughtUp(const Member& member) const;
+  bool TwinsHoldAll(const Decree& split) const;
   Slot ProposeSlot(const Decree& decree);
   void CountVotes();
   void FlushAccepts();
@@ -211,6 +214,7 @@ class Replica::Core {
   void ContinueTransfer();
 
   const ReplicaId self_;
+  const ShardId shard_;
   const Options options_;
   Random random_;
   Instant now_;  // of the event being handled
@@ -223,6 +227,7 @@ class Replica::Core {
 
   // The learner.
   Config config_;  // as of chosen_
+  ShardRange range_;  // likewise
   Slot chosen_;
   Slot applied_;
   Slot emitted_;  // handed to the host

@@ -13,12 +13,18 @@ namespace decree::consensus {
 enum class DecreeKind : std::uint8_t {
   kNoOp = 0,
   kCommandBatch = 1,   // payload: an encoded CommandBatch; opaque to consensus
-  kAddLearner = 2,     // move, member
-  kRemoveLearner = 3,  // move, member
+  kAddLearner = 2,     // move; member, or the twins of a split as next_learners
+  kRemoveLearner = 3,  // the same
   kSeal = 4,           // move, next_voters, next_learners: ends epoch e, begins e+1
   kEpochStart = 5,     // no fields: any two EpochStarts are the same value (Seal, step 10)
-  kMax = kEpochStart
+  // Format level 3. Ends an epoch like a Seal, with two successors: see split.h.
+  kSplit = 6,
+  kMax = kSplit
 };
+
+inline bool EndsEpoch(DecreeKind kind) {
+  return kind == DecreeKind::kSeal || kind == DecreeKind::kSplit;
+}
 
 struct Decree {
   DecreeKind kind = DecreeKind::kNoOp;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "consensus/core.h"
+#include "consensus/split.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -45,6 +46,8 @@ void Replica::Core::OnLearned(const Member& from, const Learned& m) {
   for (const Decree& decree : m.decrees) {
     if (slot > chosen_.Next()) break;
     if (slot == chosen_.Next()) LearnChosen(slot, decree);
+    // X7: what follows may be the log of the other half.
+    if (decree.kind == DecreeKind::kSplit && slot > before && !DECREE_BUG_PAGE_READ_PAST_SPLIT) break;
     slot = slot.Next();
   }
   AdvanceStoredChosen();
@@ -151,13 +154,27 @@ void Replica::Core::MarkChosen(Slot slot) {
 }
 
 void Replica::Core::ApplyToConfig(Slot slot, const Decree& decree) {
-  Config next = Advance(config_, slot, decree);
+  Config next = Advance(config_, slot, decree, shard_);
   if (next.epoch != config_.epoch) {
+    const std::optional<ShardRange> divided = DividedRange(decree);
+    if (divided) range_ = divided->HalfOf(shard_);
+    // X6: no twin has led, so the one beside the old leader stands in for it.
+    const bool is_twin = divided && range_ == divided->Upper();
+    const bool knows_leader = is_twin && LiveLeader();
+    const bool takes_over = knows_leader && next.IsVoter(self_) && SharesNodeWithLeader();
     BeginEpoch(std::move(next));
+    if (knows_leader) ScheduleEpochCampaign(true);
+    if (takes_over) SOMETIMES(consensus_twin_campaigns_at_birth);
+    if (takes_over) Campaign();
     return;
   }
   config_ = std::move(next);
   if (role_ == Role::kLeader) RefreshPeers();
+}
+
+bool Replica::Core::SharesNodeWithLeader() const {
+  const Member* self = config_.Find(self_);
+  return self != nullptr && leader_ && leader_->node == self->node;
 }
 
 // Steps 8 and 9: whoever knows the Seal stops leading; a voter of the new set may campaign from

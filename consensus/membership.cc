@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "consensus/decree.h"
+#include "consensus/split.h"
 #include "kv/base/mark.h"
 
 namespace decree::consensus {
@@ -51,11 +52,35 @@ const char* WhySealUnfit(const Config& config, const Decree& seal) {
   return nullptr;
 }
 
+const char* WhySplitUnfit(const Config& config, const Decree& split) {
+  if (!DividedRange(split)) return "a Split names no range that can be divided";
+  if (split.next_voters.size() % 2 == 0) return "a Split names an odd number of voting twins";
+  if (!split.move) return nullptr;
+  if (split.move != config.open_move) return "the move is not open";
+  const auto votes = [&](const Member& twin) { return config.IsVoter(twin.id); };
+  if (std::ranges::any_of(split.next_voters, votes) ||
+      std::ranges::any_of(split.next_learners, votes)) {
+    return "a Split names a voter as a twin";
+  }
+  return WhySealUnfit(config, split);
+}
+
+// The learners that an AddLearner or RemoveLearner names.
+std::vector<Member> LearnersOf(const Decree& decree) {
+  return decree.next_learners.empty() ? std::vector{decree.member} : decree.next_learners;
+}
+
+void EraseLearners(Config& config, const std::vector<Member>& members) {
+  std::erase_if(config.learners, [&](const Member& m) { return FindIn(members, m.id) != nullptr; });
+}
+
 const char* WhyAddUnfit(const Config& config, const Decree& add) {
   if (add.move <= config.ended_move) return "the move has ended";
   if (config.open_move && add.move < config.open_move) return "a later move is open";
-  if (!add.member.id) return "no replica is named";
-  if (config.IsVoter(add.member.id)) return "the replica is a voter already";
+  for (const Member& learner : LearnersOf(add)) {
+    if (!learner.id) return "no replica is named";
+    if (config.IsVoter(learner.id)) return "the replica is a voter already";
+  }
   return nullptr;
 }
 
@@ -70,13 +95,15 @@ Config AfterAdd(Config config, const Decree& add) {
   if (config.open_move && config.open_move < add.move) SOMETIMES(membership_open_move_superseded);
   if (config.open_move < add.move) EndMove(config, config.open_move);
   config.open_move = add.move;
-  if (!config.IsLearner(add.member.id)) InsertById(config.learners, add.member);
+  for (const Member& learner : LearnersOf(add)) {
+    if (!config.IsLearner(learner.id)) InsertById(config.learners, learner);
+  }
   return config;
 }
 
 // Ends the move even if its AddLearner never came: a late one must find it ended (Seal step 13).
 Config AfterRemove(Config config, const Decree& remove) {
-  std::erase_if(config.learners, [&](const Member& m) { return m.id == remove.member.id; });
+  EraseLearners(config, LearnersOf(remove));
   EndMove(config, remove.move);
   return config;
 }
@@ -87,6 +114,19 @@ Config AfterSeal(Config config, Slot slot, const Decree& seal) {
   config.voters = SortedById(seal.next_voters);
   config.learners = SortedById(seal.next_learners);
   EndMove(config, seal.move);
+  return config;
+}
+
+// A later learner of the child may start from rows of before the Split, so a replica's id cannot
+// tell its side.
+Config AfterSplit(Config config, Slot slot, const Decree& split, ShardId shard) {
+  const ShardRange range = *DividedRange(split);
+  if (range.HalfOf(shard) == range.Upper()) return AfterSeal(std::move(config), slot, split);
+  EraseLearners(config, split.next_voters);
+  EraseLearners(config, split.next_learners);
+  config.epoch = config.epoch.Next();
+  config.start = slot.Next();
+  EndMove(config, split.move);
   return config;
 }
 
@@ -108,12 +148,14 @@ const char* WhyUnfit(const Config& config, const Decree& decree) {
       return decree.move <= config.ended_move ? "the move has ended" : nullptr;
     case DecreeKind::kSeal:
       return WhySealUnfit(config, decree);
+    case DecreeKind::kSplit:
+      return WhySplitUnfit(config, decree);
     default:
       return nullptr;
   }
 }
 
-Config Advance(const Config& config, Slot slot, const Decree& decree) {
+Config Advance(const Config& config, Slot slot, const Decree& decree, ShardId shard) {
   if (WhyUnfit(config, decree) != nullptr) return config;
   switch (decree.kind) {
     case DecreeKind::kAddLearner:
@@ -122,6 +164,8 @@ Config Advance(const Config& config, Slot slot, const Decree& decree) {
       return AfterRemove(config, decree);
     case DecreeKind::kSeal:
       return AfterSeal(config, slot, decree);
+    case DecreeKind::kSplit:
+      return AfterSplit(config, slot, decree, shard);
     default:
       return config;
   }

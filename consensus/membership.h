@@ -39,7 +39,8 @@ struct Decree;
 const char* WhyUnfit(const Config& config, const Decree& decree);
 
 // The configuration after `decree` is chosen at `slot`. Decrees that do not fit (an ended move, an
-// unknown learner) change nothing: every replica ignores them alike.
-Config Advance(const Config& config, Slot slot, const Decree& decree);
+// unknown learner) change nothing: every replica ignores them alike. `shard` is the id that the
+// replica is stored under, which decides its side of a Split.
+Config Advance(const Config& config, Slot slot, const Decree& decree, ShardId shard = {});
 
 }  // namespace decree::consensus

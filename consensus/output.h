@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "consensus/messages.h"
+#include "kv/base/shard_range.h"
 #include "kv/base/time.h"
 
 namespace decree::consensus {
@@ -77,6 +78,8 @@ struct Recovered {
                                      // older than an installed snapshot may not be the chosen value
   std::vector<ChosenDecree> chosen;  // stored as chosen
   Slot trimmed;  // the log let go of slots <= it: rows that do not cover it are lost (P9)
+  ShardId shard = {};     // that the replica is stored under
+  ShardRange range = {};  // as of `applied`
 };
 
 }  // namespace decree::consensus

@@ -27,7 +27,7 @@ ProposeResult Replica::Core::Propose(Instant now, Decree decree) {
     SOMETIMES(consensus_pipeline_full);
     return {ProposeCode::kFull, {}, ""};
   }
-  const bool is_seal = decree.kind == DecreeKind::kSeal;
+  const bool is_seal = EndsEpoch(decree.kind);
   if (is_seal) {  // Seal step 7: in one step reads end and the Seal is proposed; nothing follows it
     PostponeReads();
     lead_.sealing = true;
@@ -45,11 +45,14 @@ ProposeResult Replica::Core::Propose(Instant now, Decree decree) {
 const char* Replica::Core::WhyNotNow(const Decree& decree) const {
   if (decree.kind == DecreeKind::kCommandBatch || decree.kind == DecreeKind::kNoOp) return nullptr;
   if (lead_.membership > chosen_) return "a membership decree is in flight";
-  if (decree.kind != DecreeKind::kSeal) return nullptr;
+  if (!EndsEpoch(decree.kind)) return nullptr;
   const bool drained = inflight() == 0 && applied_ == chosen_;
   if (!drained && !DECREE_BUG_SEAL_ABOVE_OPEN_SLOTS) {
     SOMETIMES(consensus_seal_waits_for_the_pipeline);
     return "the pipeline is not drained";
+  }
+  if (decree.kind == DecreeKind::kSplit && !DECREE_BUG_SPLIT_WITH_LAGGING_TWINS) {
+    return TwinsHoldAll(decree) ? nullptr : "the twins do not hold every chosen slot";
   }
   for (const Member& voter : decree.next_voters) {
     if (!CaughtUp(voter)) return "a voter of the new set is not caught up";
@@ -65,6 +68,20 @@ bool Replica::Core::CaughtUp(const Member& member) const {
   return peer != nullptr && peer->reported &&
          (peer->voter || peer->durable_chosen >= peer->added) &&
          peer->durable_chosen.value + kGateSlots >= chosen_.value;
+}
+
+// X5. Once the parent has moved on, only the twins have its state as of the Split. The one on this
+// node must be among them, because it campaigns first.
+bool Replica::Core::TwinsHoldAll(const Decree& split) const {
+  const NodeId here = config_.Find(self_)->node;
+  std::size_t holding = 0;
+  for (const Member& twin : split.next_voters) {
+    const Peer* peer = FindPeer(twin.id);
+    const bool holds = peer != nullptr && peer->durable_chosen >= chosen_;
+    if (!holds && twin.node == here) return false;
+    holding += holds ? 1 : 0;
+  }
+  return 2 * holding > split.next_voters.size();
 }
 
 void Replica::Core::HoldProposals() {

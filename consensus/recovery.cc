@@ -189,7 +189,7 @@ void Replica::Core::ReproposeVotes() {
     const auto voted = best.find(lead_.next);
     if (voted != best.end()) {
       SOMETIMES(consensus_vote_proposed_again);
-      lead_.sealing = voted->second.decree.kind == DecreeKind::kSeal;
+      lead_.sealing = EndsEpoch(voted->second.decree.kind);
       ProposeSlot(voted->second.decree);
     } else {
       ProposeSlot(FreshBarrier());

@@ -43,6 +43,7 @@ Role Replica::role() const { return core_->role(); }
 bool Replica::ReadyLeader() const { return core_->Ready(); }
 const Ballot& Replica::promised() const { return core_->promised(); }
 const Config& Replica::config() const { return core_->config(); }
+const ShardRange& Replica::range() const { return core_->range(); }
 Slot Replica::chosen() const { return core_->chosen(); }
 Slot Replica::durable_chosen() const { return core_->durable_chosen(); }
 Slot Replica::applied() const { return core_->applied(); }

@@ -89,6 +89,7 @@ class Replica {
   bool ReadyLeader() const;  // leader with its barrier chosen: serves reads and writes
   const Ballot& promised() const;
   const Config& config() const;  // as of chosen()
+  const ShardRange& range() const;  // as of chosen(); depth 0 before the first Split
   Slot chosen() const;
   Slot durable_chosen() const;
   Slot applied() const;

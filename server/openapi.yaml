@@ -463,6 +463,31 @@ paths:
       responses:
         '200': {description: The digest of each replica, content: {application/json: {schema: {$ref: '#/components/schemas/Check'}}}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/shards/{id}:split:
+    parameters: [{$ref: '#/components/parameters/shard'}, {$ref: '#/components/parameters/timeout'}]
+    post:
+      tags: [moves]
+      operationId: splitShard
+      summary: Split a shard in two
+      description: >-
+        Returns 409 while the shard moves or sweeps, and 422 if it cannot split, for example below
+        format level 3. Shards never merge. Absent before release 0.3.0.
+      parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                force: {type: boolean, description: Split although a client library that cannot follow was served within the last day}
+      responses:
+        '202':
+          description: The split has started, as a move of kind `split`
+          headers: {Location: {description: The move, schema: {type: string}}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/Named'}}}
+        '409': {$ref: '#/components/responses/Problem'}
+        '422': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/placement:
     get:
       tags: [cluster]
@@ -932,6 +957,8 @@ components:
         nodes_total: {type: integer}
         shards: {type: integer}
         replicas: {type: integer}
+        root_shards: {type: integer, description: 'Number of shards that the store was created with. Absent before release 0.3.0'}
+        shards_sweeping: {type: integer, description: 'Shards that are removing keys after a split. Absent before release 0.3.0'}
         shards_healthy: {type: integer}
         shards_under_replicated: {type: integer}
         shards_leaderless: {type: integer}
@@ -1024,6 +1051,8 @@ components:
         id: {$ref: '#/components/schemas/ShardId'}
         hash_start: {type: [string, 'null']}
         hash_end: {type: [string, 'null']}
+        depth: {type: [integer, 'null'], description: 'Number of leading bits that its hashes share. Absent before release 0.3.0'}
+        sweeping: {type: boolean, description: 'It is still removing keys after a split; `keys` and `bytes` include them. Absent before release 0.3.0'}
         epoch: {type: integer}
         leader: {$ref: '#/components/schemas/NullableId'}
         replicas:
@@ -1051,6 +1080,8 @@ components:
         to: {$ref: '#/components/schemas/NullableId'}
         from_disk: {$ref: '#/components/schemas/NullableId'}
         to_disk: {$ref: '#/components/schemas/NullableId'}
+        kind: {type: string, enum: [move, split], description: Absent before release 0.3.0}
+        child: {type: [integer, 'null'], description: 'The shard that a split creates. Absent before release 0.3.0'}
         stage:
           type: string
           enum: [intent, add_learner, snapshot, catch_up, verify, seal, activate, publish, clean_up, done, rolled_back]
@@ -1212,4 +1243,7 @@ components:
         switch_wait_ms: {type: integer, minimum: 1, maximum: 10000}
         move_stall_s: {type: integer, minimum: 1}
         leader_zones: {type: array, items: {type: string}, description: 'Zones that leaders prefer. If it is empty, leaders avoid nodes that are far from a quorum. Setting it returns 422 below format level 3, where it is absent, or if no node is in a zone'}
+        split: {type: string, enum: ['on', 'off'], description: 'Whether shards split automatically. This and the next two are absent below format level 3, where setting them returns 422'}
+        split_bytes: {type: integer, minimum: 1024, description: Size above which a shard splits}
+        split_ops_per_s: {type: integer, minimum: 100, description: Request rate above which a shard splits}
         move_verify: {type: string, enum: [checksums, full], description: 'How a move verifies its new replica; full reads every row again. Below format level 3 it is absent, setting it returns 422, and verification is full'}

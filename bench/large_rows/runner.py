@@ -5,8 +5,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
-               idle, memory, move, native, overload, rates, rebalance, restart, small, space, tail,
-               tenfold, tombstones)
+               idle, memory, move, native, overload, rates, rebalance, restart, small, space, split,
+               tail, tenfold, tombstones)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -104,6 +104,8 @@ ROWS = {
     "ycsb": Row((functools.partial(small.measure, small.OTHERS),), max_rounds=None, default=False),
     "tenfold": Row((tenfold.measure,), default=False),
     "crowds": Row((tenfold.measure_crowds,), default=False),
+    "split": Row((split.measure,), default=False),
+    "split-import": Row((split.measure_import,), max_rounds=None, default=False),
     "far": Row((distance.far,), max_rounds=None, default=False),
     "far-moves": Row((distance.moves,), max_rounds=None, default=False),
 }

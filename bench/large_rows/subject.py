@@ -223,7 +223,7 @@ class Subject:
             yield Path(directory)
 
     @contextlib.contextmanager
-    def temporary_cluster(self, shards: int, wrapper: Sequence[str] = (),
+    def temporary_cluster(self, shards: int | str, wrapper: Sequence[str] = (),
                           flags: Sequence[str] = ()) -> Iterator[Cluster]:
         """One node at first. `wrapper` is a command that executes decreed."""
         with self.scratch() as directory, contextlib.closing(

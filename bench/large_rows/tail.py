@@ -29,8 +29,8 @@ def _of_other(limit: float, is_minimum: bool = False) -> Target:
     return Target(limit, is_minimum, of_other=True)
 
 
-def _load(subject: Subject, cluster: Cluster, keys: int, rate: int | None,
-          put_percent: int = _PUT_PERCENT) -> intervals.Load:
+def http_load(subject: Subject, cluster: Cluster, keys: int, rate: int | None,
+              put_percent: int = _PUT_PERCENT) -> intervals.Load:
     ports = ",".join(node.http.rpartition(":")[2] for node in cluster.nodes[:3])
     workload = intervals.Workload("http", ports, keys, subject.sizes.value_bytes, put_percent)
     return intervals.NativeLoad(subject.tools.load, workload, rate=rate, in_flight=_PEAK_IN_FLIGHT)
@@ -63,7 +63,7 @@ class Moves(NamedTuple):
         """All builds are offered half of the lowest peak."""
         sizes = subject.sizes
         with locked_tables(subject.cluster):
-            load = _load(subject, subject.cluster, sizes.keys, None)
+            load = http_load(subject, subject.cluster, sizes.keys, None)
             peak = intervals.measure(load, sizes.warm_up_s, sizes.seconds).rate
         subject.shared[self.name] = min(peak, subject.shared.get(self.name, peak))
         yield Figure(f"{self.name}: peak requests/s", peak)
@@ -75,7 +75,7 @@ class Moves(NamedTuple):
         rate = round(subject.shared[self.name] / 2) if self.half_peak else sizes.rate or _RATE
         cluster.set_balancer(False)
         with locked_tables(cluster):
-            measured, outcomes = run_steps(subject, _load(subject, cluster, keys, rate),
+            measured, outcomes = run_steps(subject, http_load(subject, cluster, keys, rate),
                                            _moves(cluster))
         cluster.remove_drained(cluster.nodes[-1])
         headline = self.filled and not self.half_peak
@@ -111,7 +111,7 @@ def _beside_command(subject: Subject, name: str, limit: float, *arguments: str) 
 
     cluster.set_balancer(False)
     with locked_tables(cluster):
-        load = _load(subject, cluster, sizes.keys, sizes.rate or _RATE)
+        load = http_load(subject, cluster, sizes.keys, sizes.rate or _RATE)
         measured, outcomes = run_steps(subject, load, [lambda: timed(step)])
     yield Figure(f"{name}: failed requests", sum(one.failed for one in measured), at_most(0))
     yield Figure(f"{name}: control put p99, ms", measured[1].put_p99_ms)
@@ -131,7 +131,8 @@ def backup(subject: Subject) -> Iterator[Figure]:
 def sustained_puts(subject: Subject) -> Iterator[Figure]:
     cluster, sizes = subject.cluster, subject.sizes
     debts = []
-    with contextlib.closing(_load(subject, cluster, sizes.keys, None, put_percent=100)) as load:
+    load = http_load(subject, cluster, sizes.keys, None, put_percent=100)
+    with contextlib.closing(load):
         for _ in range(_DEBT_SAMPLES):
             time.sleep(sizes.sustained_s / _DEBT_SAMPLES)
             debts.append(cluster.metric("decree_disk_pending_compaction_bytes") / 2**20)

@@ -36,6 +36,10 @@ class ForkSafeBackend final : public ClientBackend {
     if (!Inherited()) return inner_->Admin(std::move(call), std::move(done));
     Post([done = std::move(done)] { done(InheritedHandleError()); });
   }
+  std::shared_ptr<const ShardRanges> KnownRanges() const override {
+    return Inherited() ? nullptr : inner_->KnownRanges();
+  }
+
   void CountShards(std::chrono::milliseconds timeout,
                    std::function<void(Result<std::uint32_t>)> done) override {
     if (!Inherited()) return inner_->CountShards(timeout, std::move(done));

@@ -40,7 +40,7 @@ LockWaiter::~LockWaiter() {
   }
 }
 
-// It starts with the lock's key and lies in its shard, so one watch of one shard sees both.
+// It starts with the lock's key and lies in its root shard, so one watch of that root sees both.
 Status LockWaiter::FindQueueKey() {
   if (!queue_key_.empty()) return {};
   const Result<std::uint32_t> shards = client_.ShardCount();

@@ -25,7 +25,7 @@ MultiGetJob::MultiGetJob(std::vector<std::string> keys, ReadOptions options, Don
       done_(std::move(done)),
       results_(keys_.size(), Result<Value>(Errc::kCancelled)) {}
 
-std::vector<KeyGroup> MultiGetJob::Split(std::uint32_t shards) {
+std::vector<KeyGroup> MultiGetJob::Split(const ShardRanges& ranges) {
   const Status retry = CheckRetry(options_.retry);
   KeyGroups groups(kMaxReadKeys, kMaxReadKeys * kMaxKeyBytes);
   for (std::size_t i = 0; i < keys_.size(); ++i) {
@@ -33,7 +33,7 @@ std::vector<KeyGroup> MultiGetJob::Split(std::uint32_t shards) {
     if (!key) {
       results_[i] = key.error();
     } else {
-      groups.Add(ShardOf(keys_[i], shards), i, keys_[i].size());
+      groups.Add(ranges.Locate(keys_[i]), i, keys_[i].size());
     }
   }
   return groups.Take();
@@ -51,6 +51,13 @@ Operation MultiGetJob::Ask(const KeyGroup& group) {
 
 // The answer may hold the first keys only: the others are asked for again.
 std::vector<KeyGroup> MultiGetJob::Take(const KeyGroup& group, OperationResult result) {
+  if (result.ranges) {  // X16: the shard has split
+    KeyGroups groups(kMaxReadKeys, kMaxReadKeys * kMaxKeyBytes);
+    for (const std::size_t place : group.places) {
+      groups.Add(result.ranges->Locate(keys_[place]), place, keys_[place].size());
+    }
+    return groups.Take();
+  }
   std::vector<ReadResult>& rows = result.many.rows;
   if (result.code == Errc::kOk && (rows.empty() || rows.size() > group.places.size())) {
     result.code = Errc::kCorruption;
@@ -102,7 +109,7 @@ Status MultiWriteJob::Prepare(KeyWrite&& from, Write* write) const {
                        write->op.ttl_ms);
 }
 
-std::vector<KeyGroup> MultiWriteJob::Split(std::uint32_t shards) {
+std::vector<KeyGroup> MultiWriteJob::Split(const ShardRanges& ranges) {
   KeyGroups groups(kMostWrites, kMostWriteBytes);
   std::unordered_map<std::string_view, std::size_t> latest;  // of each key so far
   for (std::size_t i = 0; i < writes_.size(); ++i) {
@@ -115,9 +122,9 @@ std::vector<KeyGroup> MultiWriteJob::Split(std::uint32_t shards) {
     if (!first) {
       writes_[std::exchange(before->second, i)].next = i;
     } else if (write.Alone()) {
-      groups.AddAlone(ShardOf(write.op.key, shards), i);
+      groups.AddAlone(ranges.Locate(write.op.key), i);
     } else {
-      groups.Add(ShardOf(write.op.key, shards), i, SizeBound(write.op));
+      groups.Add(ranges.Locate(write.op.key), i, SizeBound(write.op));
     }
   }
   asked_ = {};

@@ -16,7 +16,7 @@ class MultiGetJob : public ManyJob {
   using Done = std::function<void(std::vector<Result<Value>>)>;
   MultiGetJob(std::vector<std::string> keys, ReadOptions options, Done done);
 
-  std::vector<KeyGroup> Split(std::uint32_t shards) override;
+  std::vector<KeyGroup> Split(const ShardRanges& ranges) override;
   Operation Ask(const KeyGroup& group) override;
   std::vector<KeyGroup> Take(const KeyGroup& group, OperationResult result) override;
   void Answer() override { done_(std::move(results_)); }
@@ -35,7 +35,7 @@ class MultiWriteJob : public ManyJob {
   using Done = std::function<void(std::vector<Result<Version>>)>;
   MultiWriteJob(std::vector<KeyWrite> writes, RetryPolicy retry, Done done);
 
-  std::vector<KeyGroup> Split(std::uint32_t shards) override;
+  std::vector<KeyGroup> Split(const ShardRanges& ranges) override;
   Operation Ask(const KeyGroup& group) override;
   std::vector<KeyGroup> Take(const KeyGroup& group, OperationResult result) override;
   void Answer() override { done_(std::move(results_)); }

@@ -51,7 +51,8 @@ void ManyRun::OnShards(const Result<std::uint32_t>& count) {
 
 void ManyRun::Split(std::uint32_t shards) {
   if (std::exchange(split_, true)) return;
-  Queue(job_->Split(shards));
+  const auto known = backend_->KnownRanges();
+  Queue(job_->Split(known ? *known : ShardRanges(shards)));
 }
 
 void ManyRun::Queue(std::vector<KeyGroup> groups) {

@@ -50,7 +50,7 @@ class ManyJob {
  public:
   virtual ~ManyJob() = default;
   // Comes first, once.
-  virtual std::vector<KeyGroup> Split(std::uint32_t shards) = 0;
+  virtual std::vector<KeyGroup> Split(const ShardRanges& ranges) = 0;
   virtual Operation Ask(const KeyGroup& group) = 0;
   // Also for a group that was never asked about. What it returns comes next.
   virtual std::vector<KeyGroup> Take(const KeyGroup& group, OperationResult result) = 0;

@@ -11,6 +11,7 @@
 #include "kv/base/host_process.h"
 #include "kv/base/own_thread.h"
 #include "kv/routing/send_window.h"
+#include "kv/routing/shared_ranges.h"
 
 namespace decree::client {
 namespace {
@@ -76,6 +77,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   bool OnOwnThread() const override { return on_own_thread; }
   bool Inherited() const override { return fork_.forked(); }
   void Close() override;
+  std::shared_ptr<const ShardRanges> KnownRanges() const override { return ranges_.Get(); }
 
  private:
   const ForkDetector fork_;
@@ -94,6 +96,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   const std::shared_ptr<IoLoop> loop_;
   const std::shared_ptr<LinkShared> shared_;
   const std::shared_ptr<OperationQueue> queue_ = std::make_shared<OperationQueue>();
+  SharedRanges ranges_;
   // On the loop's thread only:
   MapFailureCourier courier_;
   std::unique_ptr<Caller> caller_;  // null once closed
@@ -111,7 +114,10 @@ void RemoteBackend::Start(std::uint64_t call, Operation operation,
         caller ? queue->StartQueued(*caller) : queue->RefuseQueued({Errc::kCancelled, kClosing});
       },
       []() -> Caller* { return nullptr; });
-  Later([batch = std::move(batch)](RemoteBackend& self) { batch->Answer(self.caller_.get()); });
+  Later([batch = std::move(batch)](RemoteBackend& self) {
+    self.ranges_.Offer(self.caller_->ranges());
+    batch->Answer(self.caller_.get());
+  });
 }
 
 void RemoteBackend::Cancel(std::uint64_t call) {
@@ -124,6 +130,7 @@ void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
       std::move(done), []() -> Result<std::uint32_t> { return Error(Errc::kCancelled, kClosing); });
   Later([timeout, once](RemoteBackend& self) {
     if (const auto map = self.caller_->map()) {
+      self.ranges_.Offer(self.caller_->ranges());
       return once->Answer(static_cast<std::uint32_t>(map->shards.size()));
     }
     self.caller_->RefreshMap(timeout, [weak = self.weak_from_this(), once](Errc code) {
@@ -137,6 +144,7 @@ void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
         }
         return once->Answer(Error(reason, std::move(why)));
       }
+      backend->ranges_.Offer(backend->caller_->ranges());
       once->Answer(static_cast<std::uint32_t>(map->shards.size()));
     });
   });

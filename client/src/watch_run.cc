@@ -110,7 +110,9 @@ void WatchRun::OnAnswer(std::uint64_t call, ShardId shard, OperationResult resul
     const std::lock_guard lock(mutex_);
     calls_.erase(call);
     if (end_) return;
-    if (result.code == Errc::kOk) {
+    if (result.ranges) {
+      watch_->Follow(shard, *result.ranges);
+    } else if (result.code == Errc::kOk) {
       const Status taken = watch_->Take(shard, std::move(result.watch));
       if (!taken) error = taken.error();
     } else if (started_ || !MayAskAgain(result.code)) {

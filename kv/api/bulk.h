@@ -23,7 +23,8 @@ inline bool IsBulk(const CommandView& command) {
 
 // Whether bulk work yields to the command. Bulk work opens sessions too.
 inline bool IsForeground(const CommandView& command) {
-  return command.kind != CommandKind::kOpenSession && !IsBulk(command);
+  return command.kind != CommandKind::kOpenSession && command.kind != CommandKind::kSweep &&
+         !IsBulk(command);
 }
 
 }  // namespace decree

@@ -32,7 +32,8 @@ enum class CommandKind : std::uint8_t {
   kCrossShardBatch = 9,   // as kBatch; the leader coordinates it, and it never reaches a log
   kTransactionStep = 10,  // `value` is a txn::Step, and `ops` are this shard's part of the batch
   kFence = 11,            // `value` is a txn::Fence
-  kMax = kFence
+  kSweep = 12,            // format level 3; see kv/api/split.h
+  kMax = kSweep
 };
 
 // Format level 3: the `value` of a kMark that asks for the apply hash, so that no row is read.

@@ -107,6 +107,7 @@ std::optional<std::int64_t> ParseCounter(std::string_view text) {
 
 // Replicas store these details in session results, so rewording one changes the storage format.
 Status CheckLimits(const CommandView& command) {
+  if (command.kind == CommandKind::kSweep) return {};  // only its shard's leader can make one
   if (command.kind == CommandKind::kTransactionStep) {
     const CommandView rest{
         .key = command.key, .condition = command.condition, .ttl_ms = command.ttl_ms};
@@ -157,6 +158,9 @@ Status CheckLimits(const ScanShardsRequest& request) {
         CheckSize("start key", request.start, kMaxKeyBytes + 1),
         CheckSize("end key", request.end, kMaxKeyBytes + 1)}) {
     if (!checked) return checked;
+  }
+  if (!request.depths.empty() && request.depths.size() != request.shards.size()) {
+    return Error(Errc::kInvalidArgument, "a scan request needs one depth for each shard");
   }
   for (const ShardPosition& position : request.shards) {
     if (Status start = CheckSize("start key", position.start, kMaxKeyBytes + 1); !start) {

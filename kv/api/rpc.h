@@ -10,6 +10,7 @@
 #include "decree/result.h"
 #include "kv/base/codec.h"
 #include "kv/base/ids.h"
+#include "kv/base/shard_range.h"
 #include "kv/base/time.h"
 
 namespace decree {
@@ -59,7 +60,8 @@ struct RpcRequest {
   ShardId shard;
   std::uint64_t timeout_ms = 2000;  // how long the caller will wait
   std::string body;
-  DECREE_FIELDS(method, shard, timeout_ms, body)
+  Trailing<Depth> depth = {};  // of the shard, as the caller knows it (kv/api/split.h)
+  DECREE_FIELDS(method, shard, timeout_ms, body, depth)
 };
 
 struct RpcResponse {

@@ -12,6 +12,7 @@
 
 #include "kv/api/command.h"
 #include "kv/base/ids.h"
+#include "kv/base/shard_range.h"
 
 namespace decree {
 
@@ -65,8 +66,11 @@ struct ScanShardsRequest {
   Consistency consistency = Consistency::kLinearizable;
   bool reverse = false;     // from `end` down to `start`
   bool count_only = false;  // the pages have no rows, and the node chooses their length
+  TrailingVector<Depth> depths = {};  // of each shard; empty: none has split
+
+  Depth DepthAt(std::size_t index) const { return depths.empty() ? 0 : depths[index]; }
   DECREE_FIELDS(shards, prefix, start, end, max_rows, max_rows_per_shard, max_bytes, keys_only,
-                consistency, reverse, count_only)
+                consistency, reverse, count_only, depths)
 };
 
 // A shard's rows from its start up to `next`, all from one view.

@@ -20,7 +20,18 @@ int LowBits(std::uint32_t count) {
 
 const ShardEntry* ShardMap::Find(ShardId shard) const {
   if (shard == kPlacementShard) return &placement;
-  return shard.value < shards.size() ? &shards[shard.value] : nullptr;
+  if (shard.value < shards.size()) return &shards[shard.value];
+  const auto child = children.find(shard);
+  return child == children.end() ? nullptr : &child->second;
+}
+
+void ShardMap::GetPrefix(Reader& reader) {
+  children.clear();
+  Reader ahead = reader;
+  if (ahead.Varint() != kChildrenMark.first || ahead.Varint() != kChildrenMark.second) return;
+  reader = ahead;
+  Get(reader, children);
+  if (children.empty() || children.rbegin()->first.value >= kMaxShards) reader.Fail();
 }
 
 const NodeAddress* ShardMap::Address(NodeId node) const {
@@ -29,23 +40,24 @@ const NodeAddress* ShardMap::Address(NodeId node) const {
   return at == nodes.end() ? nullptr : &*at;
 }
 
-ShardId ShardMap::Locate(std::string_view key) const {
-  return ShardOf(key, static_cast<std::uint32_t>(shards.size()));
+ShardRanges ShardMap::ranges() const {
+  ShardRanges ranges(static_cast<std::uint32_t>(shards.size()));
+  for (const auto& [id, entry] : children) ranges.Learn({id, BirthDepthOf(id)});
+  return ranges;
 }
 
-std::string_view HashedPart(std::string_view key) {
-  for (std::size_t open = key.find('{'); open != key.npos; open = key.find('{', open + 1)) {
-    const std::size_t close = key.find('}', open + 1);
-    if (close == key.npos) break;
-    if (close > open + 1) return key.substr(open + 1, close - open - 1);
-  }
-  return key;
+std::vector<ShardId> ShardMap::Ids() const {
+  std::vector<ShardId> ids;
+  ids.reserve(shards.size() + children.size());
+  for (std::uint32_t i = 0; i < shards.size(); ++i) ids.push_back(ShardId{i});
+  for (const auto& [id, entry] : children) ids.push_back(id);
+  return ids;
 }
 
 ShardId ShardOf(std::string_view key, std::uint32_t count) {
   const int low = LowBits(count);
   if (low == 64) return ShardId{0};
-  return ShardId{static_cast<std::uint32_t>(Hash64(HashedPart(key)) >> low)};
+  return ShardId{static_cast<std::uint32_t>(HashOfKey(key) >> low)};
 }
 
 std::uint64_t HashStart(ShardId shard, std::uint32_t count) {

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "kv/api/shard_ranges.h"
 #include "kv/base/codec.h"
 #include "kv/base/ids.h"
 
@@ -39,19 +41,30 @@ struct NodeAddress {
 struct ShardMap {
   ClusterId cluster;
   std::uint64_t version = 0;       // slot of the placement log; far more after a recovery
-  std::vector<ShardEntry> shards;  // index = shard number; size is a power of two
+  std::vector<ShardEntry> shards;  // the roots, by id; size is a power of two
   ShardEntry placement;            // where the placement group lives
   std::vector<NodeAddress> nodes;
+  std::map<ShardId, ShardEntry> children = {};  // that splits have created
   DECREE_FIELDS(cluster, version, shards, placement, nodes)
+
+  // A map is part of other messages, so it cannot grow at its end. Its children come first instead,
+  // behind a cluster and version that no map has.
+  template <class Out>
+  void PutPrefix(BasicWriter<Out>& writer) const {
+    if (!children.empty()) Put(writer, std::pair(kChildrenMark, children));
+  }
+  void GetPrefix(Reader& reader);
+  static constexpr std::pair<std::uint64_t, std::uint64_t> kChildrenMark{0, UINT64_MAX};
 
   const ShardEntry* Find(ShardId shard) const;  // placement too; null: no such shard
   const NodeAddress* Address(NodeId node) const;
-  ShardId Locate(std::string_view key) const;  // the map must have shards
+  // For these three the map must have shards.
+  ShardRanges ranges() const;
+  ShardId Locate(std::string_view key) const { return ranges().Locate(key); }
+  std::vector<ShardId> Ids() const;  // in order, without the placement group
 };
 
-// The bytes of the key that are hashed: its first non-empty {tag}, else all of it.
-std::string_view HashedPart(std::string_view key);
-// The top log2(count) bits of XXH3-64. `count` is a power of two.
+// The key's root: the top log2(count) bits of XXH3-64. `count` is a power of two.
 ShardId ShardOf(std::string_view key, std::uint32_t count);
 // First and last hash of a shard, inclusive.
 std::uint64_t HashStart(ShardId shard, std::uint32_t count);

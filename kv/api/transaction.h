@@ -60,8 +60,9 @@ struct Decision {
   AttemptId id;
   WallMs deadline_ms = 0;
   std::vector<Prepared> prepares;
+  TrailingVector<Depth> depths = {};  // of those shards (X19); empty: none had split
   bool committed() const { return !prepares.empty(); }
-  DECREE_FIELDS(id, deadline_ms, prepares)
+  DECREE_FIELDS(id, deadline_ms, prepares, depths)
 };
 
 // The detail of kBusy after a wait for a lock. Callers recognise it.
@@ -93,7 +94,8 @@ struct Decide {
   Attempt attempt;
   std::vector<Prepared> prepares;
   Positions positions;
-  CommandResult others;  // the participants' results, merged
+  // The participants' results, merged. After a success, `detail` is Decision::depths.
+  CommandResult others;
   DECREE_FIELDS(attempt, prepares, positions, others)
 };
 
@@ -169,12 +171,14 @@ enum class HomeRule : std::uint8_t {
   kCounter,
 };
 
+// X18: the home is the owner of this hash. After a split, a retry thus reaches the former home or
+// one of its halves, which has the recorded answer.
 template <class Ops>
-ShardId HomeOf(const Ops& ops, const ShardMap& map, HomeRule rule) {
-  std::pair<bool, ShardId> best;
+std::uint64_t HomeHashOf(const Ops& ops, HomeRule rule) {
+  std::pair<bool, std::uint64_t> best;
   for (const auto& op : ops) {
     const bool preferred = rule == HomeRule::kCounter && op.kind == BatchOpKind::kAdd;
-    best = std::max(best, {preferred, map.Locate(op.key)});
+    best = std::max(best, {preferred, HashOfKey(op.key)});
   }
   return best.second;
 }

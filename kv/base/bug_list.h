@@ -197,6 +197,41 @@
       "a rollback destroys the target before RemoveLearner is chosen (step 13)")                  \
   BUG(TOMBSTONE_FORGOTTEN, "move", "server/node/control/catalogs.cc",                             \
       "a destroyed replica leaves no tombstone (step 12)")                                        \
+  BUG(PAGE_READ_PAST_SPLIT, "split", "consensus/learner.cc",                                      \
+      "a twin learns the parent's slots that follow the Split (X7)")                              \
+  BUG(SPLIT_WITH_LAGGING_TWINS, "split", "consensus/proposer.cc",                                 \
+      "a Split is proposed although the twins lack earlier slots (X5)")                           \
+  BUG(LOCATE_STOPS_AT_FIRST_SPLIT, "split", "kv/api/shard_ranges.cc",                             \
+      "a key's owner is sought only one split deep (X1)")                                         \
+  BUG(DIRECT_READ_IGNORES_RANGE, "split", "kv/state/state_machine.cc",                            \
+      "a direct read serves a key of the other half (X14)")                                       \
+  BUG(CHILD_RESTARTS_VERSIONS, "split", "kv/state/kv_apply.cc",                                   \
+      "a child counts its versions from 0 (X13)")                                                 \
+  BUG(SWEEP_LEAVES_EXPIRY_ROW, "split", "kv/state/kv_apply.cc",                                   \
+      "the sweep leaves a key's expiry row (X12)")                                                \
+  BUG(SCAN_SHOWS_FOREIGN_KEYS, "split", "kv/state/kv_reads.cc",                                   \
+      "a scan returns keys of the other half (X11)")                                              \
+  BUG(RESULTS_MERGED_BY_NEW_RANGES, "split", "kv/txn/coordinator.cc",                             \
+      "a recorded commit is matched to the shards of after a split (X19)")                        \
+  BUG(REROUTED_IN_A_NEW_SESSION, "split", "kv/routing/caller_attempts.cc",                        \
+      "a write gets a new sequence number after a split (X15)")                                   \
+  BUG(HOME_IS_THE_HIGHEST_ID, "split",                                                            \
+      "kv/routing/caller_routing.cc server/node/worker/request_checks.cc",                        \
+      "a repeated batch goes to the shard with the highest id (X18)")                             \
+  BUG(SCAN_FORGETS_THE_CHILD, "split", "kv/routing/key_scan.cc",                                  \
+      "a scan continues only in the parent (X16)")                                                \
+  BUG(CHILD_WATCHED_FROM_NOW, "split", "kv/routing/key_watch.cc",                                 \
+      "a watch starts in the child from now (X17)")                                               \
+  BUG(TWINS_DESTROYED_FIRST, "split", "rebalance/move/split.cc",                                  \
+      "a rollback destroys the twins before RemoveLearner is chosen (X9)")                        \
+  BUG(HELD_WRITES_OUTLIVE_A_SPLIT, "split", "server/node/replica/write/write_pipeline.cc",        \
+      "writes that were held for a Split are proposed after it (X2)")                             \
+  BUG(HELD_READS_OUTLIVE_A_SPLIT, "split", "server/node/replica/read/read_queue.cc",              \
+      "reads that were held for a Split are served after it (X11)")                               \
+  BUG(SPLIT_IGNORES_INTENTS, "split", "server/node/replica/membership/membership_changer.cc",     \
+      "a Split is proposed while a transaction holds locks (X5)")                                 \
+  BUG(TWIN_TAKES_A_LATER_SNAPSHOT, "split", "server/node/worker/snapshot_server.cc",              \
+      "a twin installs a snapshot that its parent made after the Split (X8)")                     \
   BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/map_cache.cc",                     \
       "a node takes an older shard map for its own")                                              \
   BUG(OLD_NODE_JOINS, "placement",                                                                \

@@ -47,6 +47,18 @@ struct TrailingVector : std::vector<T> {
   using std::vector<T>::vector;
 };
 
+// The same for a single value, which is left out while it has its default.
+template <class T>
+struct Trailing {
+  T value{};
+
+  bool operator==(const Trailing&) const = default;
+  T& operator*() { return value; }
+  const T& operator*() const { return value; }
+  T* operator->() { return &value; }
+  const T* operator->() const { return &value; }
+};
+
 // The largest valid enumerator; specialise it beside the enum (decoding refuses what is above).
 template <class E>
 inline constexpr E kEnumMax = E::kMax;
@@ -161,6 +173,10 @@ struct IsTrailing : std::false_type {};
 template <class T>
 struct IsTrailing<TrailingVector<T>> : std::true_type {};
 template <class T>
+struct IsTrailingValue : std::false_type {};
+template <class T>
+struct IsTrailingValue<Trailing<T>> : std::true_type {};
+template <class T>
 struct IsBytes : std::false_type {};
 template <std::size_t N>
 struct IsBytes<std::array<unsigned char, N>> : std::true_type {};
@@ -210,11 +226,14 @@ void Put(BasicWriter<Out>& w, const T& v) {
     for (const auto& item : v) Put(w, item);
   } else if constexpr (IsTrailing<T>::value) {
     if (!v.empty()) Put(w, static_cast<const std::vector<typename T::value_type>&>(v));
+  } else if constexpr (IsTrailingValue<T>::value) {
+    if (v != T{}) Put(w, *v);
   } else if constexpr (IsVariant<T>::value) {
     w.Varint(v.index());
     std::visit([&w](const auto& alternative) { Put(w, alternative); }, v);
   } else {
     static_assert(HasFields<T>, "add DECREE_FIELDS(...) to the struct");
+    if constexpr (requires { v.PutPrefix(w); }) v.PutPrefix(w);
     std::apply([&w](const auto&... field) { (Put(w, field), ...); }, v.Tie());
   }
 }
@@ -298,6 +317,11 @@ void Get(Reader& r, T& v) {
     if (r.left() == 0) return;
     Get(r, static_cast<std::vector<typename T::value_type>&>(v));
     if (v.empty()) r.Fail();
+  } else if constexpr (IsTrailingValue<T>::value) {
+    v = {};
+    if (r.left() == 0) return;
+    Get(r, *v);
+    if (v == T{}) r.Fail();
   } else if constexpr (IsMap<T>::value) {
     v.clear();
     const std::size_t n = r.Count();
@@ -310,6 +334,7 @@ void Get(Reader& r, T& v) {
     GetVariant(r, v, static_cast<std::size_t>(r.Varint()));
   } else {
     static_assert(HasFields<T>, "add DECREE_FIELDS(...) to the struct");
+    if constexpr (requires { v.GetPrefix(r); }) v.GetPrefix(r);
     std::apply([&r](auto&... field) { (Get(r, field), ...); }, v.Tie());
   }
 }

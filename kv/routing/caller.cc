@@ -100,6 +100,8 @@ void Caller::OfferMap(std::shared_ptr<const ShardMap> map) { impl_->OnMap(std::m
 void Caller::OfferFormatLevel(FormatLevel level) { impl_->fetcher->OfferFormatLevel(level); }
 
 std::shared_ptr<const ShardMap> Caller::map() const { return impl_->map; }
+const std::shared_ptr<const ShardRanges>& Caller::ranges() const { return impl_->ranges; }
+void Caller::OfferSplit(ShardAtDepth shard, Epoch epoch) { impl_->LearnSplit(shard, epoch); }
 
 void Caller::RefreshMap(Duration timeout, std::function<void(Errc)> done) {
   impl_->fetcher->Fetch(impl_->executor.Now() + timeout, std::move(done));
@@ -247,10 +249,12 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   const OperationCallback done = std::move(op.done);
   const bool opens_session = op.opens_session;
   const SessionPoolId pool = op.session_pool();
+  const SessionPoolId bound_in = op.sequence != 0 ? op.bound_in : pool;
   const bool writes = op.IsWrite();
   if (op.located) result.shard = pool.shard;
   result.attempts = op.attempt;
   result.redirects = op.redirects;
+  if (result.code == Errc::kStaleMap) result.ranges = ranges;
   Dequeue(op);
   const bool bulk = op.bulk;
   if (op.phase == CallerPhase::kPaced) paced.erase(op.id);
@@ -273,6 +277,7 @@ void Caller::Impl::Finish(CallerOp& op, OperationResult result) {
   }
   if (opens_session) OnOpened(pool, result);
   if (writes) PumpWaiting(pool);
+  if (bound_in != pool) PumpWaiting(bound_in);
   if (bulk) StartPaced();
   if (done) done(std::move(result));
 }

@@ -82,16 +82,22 @@ struct Operation {
   Duration timeout = 2s;
   RetryPolicy retry;
   Method method = Method::kWrite;  // shard call
+  // Scan, watch, skip and shard call: the depth of `shard` that the operation is meant for. After a
+  // split it ends with kStaleMap, as does a get of many keys that are no longer together. None:
+  // whatever depth the shard has.
+  std::optional<Depth> depth = 0;
 };
 
 // A call to a shard's leader that is safe to repeat, and so needs no session. If a leader answers,
 // the result's code is kOk and its `command` is the answer (kv/api/transaction.h).
-inline Operation ShardCall(ShardId shard, Method method, std::string body, Duration timeout) {
+inline Operation ShardCall(ShardId shard, Method method, std::string body, Duration timeout,
+                           std::optional<Depth> depth = std::nullopt) {
   return {.kind = OperationKind::kShardCall,
           .value = std::move(body),
           .shard = shard,
           .timeout = timeout,
-          .method = method};
+          .method = method,
+          .depth = depth};
 }
 
 struct OperationResult {
@@ -110,6 +116,7 @@ struct OperationResult {
   NodeId node;                   // who answered or refused last; 0: nobody did
   std::uint64_t attempts = 0;    // how often it was sent
   unsigned redirects = 0;        // of these, refused because another leads or the map was stale
+  std::shared_ptr<const ShardRanges> ranges = {};  // with kStaleMap: what has become of the shard
 };
 // By reference, as a result is large and passes through several hands.
 using OperationCallback = std::function<void(OperationResult&&)>;
@@ -145,6 +152,10 @@ class Caller {
   void OfferMap(std::shared_ptr<const ShardMap> map);
   void OfferFormatLevel(FormatLevel level);     // likewise
   std::shared_ptr<const ShardMap> map() const;  // null before the first
+  // Those of the map, and the splits that shards have reported since. Null before the first map.
+  const std::shared_ptr<const ShardRanges>& ranges() const;
+  // The shard has reached that depth, by that epoch at the latest.
+  void OfferSplit(ShardAtDepth shard, Epoch epoch);
   // Fetches the map unless a fetch is on its way already; the callback gets kOk or the reason.
   void RefreshMap(Duration timeout, std::function<void(Errc)> done);
 

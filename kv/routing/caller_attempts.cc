@@ -7,6 +7,7 @@
 #include "kv/api/bulk.h"
 #include "kv/api/display_detail.h"
 #include "kv/api/no_space.h"
+#include "kv/api/split.h"
 #include "kv/api/transaction.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
@@ -191,6 +192,7 @@ Duration Caller::Impl::AttemptTimeout(const CallerOp& op) const {
 RpcRequest Caller::Impl::BuildRequest(const CallerOp& op) const {
   RpcRequest request;
   request.shard = op.operation.shard;
+  *request.depth = op.depth;
   const auto left = std::chrono::ceil<milliseconds>(op.deadline - executor.Now());
   request.timeout_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(1, left.count()));
   if (op.IsWrite() || op.reads_only) {
@@ -232,6 +234,8 @@ void Caller::Impl::OnAnswer(std::uint64_t id, std::uint64_t attempt, NodeId targ
   if (op->silent == target) op->silent = NodeId{};
   if (verdict != Verdict::kAmbiguous || !op->IsWrite()) --op->unanswered;
   op->refuser = {response.served_by, response.epoch};
+  const std::optional<ShardRange> split = RangeInRefusal(response);
+  if (split) LearnSplit({split->shard, split->depth}, response.epoch);
   if (verdict == Verdict::kFinal) return Fail(*op, FinalRefusal(*op, std::move(response)));
   op->last = Error(response.code, ReasonOf(*op, response));
   if (op->opens_session) {
@@ -244,6 +248,13 @@ void Caller::Impl::OnAnswer(std::uint64_t id, std::uint64_t attempt, NodeId targ
   if (attempt != op->attempt || op->phase != CallerPhase::kSent) {
     SOMETIMES(caller_late_refusal);
     return;
+  }
+  if (split && ranges->DepthOf(op->operation.shard) > op->depth) {
+    SOMETIMES(caller_follows_a_split);
+    fetcher->FetchInBackground();
+    op->quick = 0;
+    if (DECREE_BUG_REROUTED_IN_A_NEW_SESSION && !op->opens_session) ReleaseSequence(*op);
+    return Advance(*op);
   }
   OnRefusal(*op, target, response);
 }

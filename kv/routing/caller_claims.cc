@@ -9,9 +9,10 @@
 namespace decree {
 namespace {
 
-bool HomeDependsOnRule(const Operation& batch, const ShardMap& map) {
-  return txn::HomeOf(batch.ops, map, txn::HomeRule::kHighestShard) !=
-         txn::HomeOf(batch.ops, map, txn::HomeRule::kCounter);
+// Whether the rules give different homes, now or after some split.
+bool HomeDependsOnRule(const Operation& batch) {
+  return txn::HomeHashOf(batch.ops, txn::HomeRule::kHighestShard) !=
+         txn::HomeHashOf(batch.ops, txn::HomeRule::kCounter);
 }
 
 }  // namespace
@@ -26,8 +27,12 @@ void Caller::Impl::Claim(CallerOp& op) {
   claim.once = TokenOf(claim.operation);
   claim.once->asked = op.once->asked;
   // Only the home remembers the answer, so the first claim decides the rule for all repeats.
-  const bool by_counter = op.home_rule == txn::HomeRule::kCounter;
-  if (by_counter && HomeDependsOnRule(op.operation, *map) && !DECREE_BUG_HOME_RULE_NOT_CLAIMED) {
+  // Where both rules give one home, it is the rule of earlier releases.
+  const std::uint64_t highest = txn::HomeHashOf(op.operation.ops, txn::HomeRule::kHighestShard);
+  if (!op.home_rule_changed && ranges->OwnerOf(highest) == op.operation.shard) {
+    op.home_rule = txn::HomeRule::kHighestShard;
+  }
+  if (op.home_rule == txn::HomeRule::kCounter && !DECREE_BUG_HOME_RULE_NOT_CLAIMED) {
     ++claim.once->asked;
   }
   claim.deadline = op.deadline;
@@ -45,7 +50,7 @@ void Caller::Impl::OnClaimed(std::uint64_t id, const OperationResult& result) {
     op->claimed = true;
     return Advance(*op);
   }
-  if (result.code == Errc::kImpossible && HomeDependsOnRule(op->operation, *map) &&
+  if (result.code == Errc::kImpossible && HomeDependsOnRule(op->operation) &&
       !std::exchange(op->home_rule_changed, true)) {
     SOMETIMES(caller_claims_with_the_other_home);
     using enum txn::HomeRule;

@@ -14,11 +14,12 @@ namespace {
 constexpr std::uint32_t kDeletedKeysPerPage = 8192;
 constexpr std::size_t kDeleteBatchesAtOnce = 16;
 
-std::vector<std::vector<BatchOp>> ToDeleteBatches(std::vector<ScanRow> rows, const ShardMap& map) {
+std::vector<std::vector<BatchOp>> ToDeleteBatches(std::vector<ScanRow> rows,
+                                                  const ShardRanges& ranges) {
   std::vector<std::vector<BatchOp>> batches;
   std::map<ShardId, std::vector<BatchOp>> open;
   for (ScanRow& row : rows) {
-    std::vector<BatchOp>& batch = open[map.Locate(row.key)];
+    std::vector<BatchOp>& batch = open[ranges.Locate(row.key)];
     if (batch.size() == kMaxBatchOps) batches.push_back(std::exchange(batch, {}));
     batch.push_back({.kind = BatchOpKind::kDelete, .key = std::move(row.key)});
   }
@@ -100,7 +101,7 @@ void Caller::Impl::OnDeletePart(std::uint64_t id, OperationKind kind, OperationR
                           .epoch = result.epoch,
                           .node = result.node};
     if (!result.scan.rows.empty()) deletion.range.after = result.scan.rows.back().key;
-    deletion.waiting = ToDeleteBatches(std::move(result.scan.rows), *map);
+    deletion.waiting = ToDeleteBatches(std::move(result.scan.rows), *ranges);
   }
   ContinueDelete(*op);
 }

@@ -193,6 +193,8 @@ struct CallerOp {
   Timer alarm;
   std::shared_ptr<CallerSession> session;  // writes, once they have a sequence
   std::uint64_t sequence = 0;
+  SessionPoolId bound_in;                  // of `session`, which it keeps over a split (X15)
+  Depth depth = 0;                         // of operation.shard
   std::unique_ptr<CallerScan> scan;        // in phase kScanning
   std::unique_ptr<CallerDelete> deletion;  // in phase kDeleting
 
@@ -280,6 +282,10 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
 
   // ---- routing (caller_routing.cc) ----
   bool Locate(CallerOp& op);  // sets the shard; false: the operation ended
+  void LocateBatch(CallerOp& op);
+  void LearnSplit(ShardAtDepth shard, Epoch epoch);
+  void UpdateRanges();
+  const ShardEntry* EntryOf(ShardId shard) const;  // null: there is no such shard
   NodeId ChooseTarget(const CallerOp& op);
   std::vector<NodeId> Candidates(const CallerOp& op) const;
   void NoteAnswer(const CallerOp& op, NodeId target, const RpcResponse& response);
@@ -334,6 +340,13 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   const CallerOptions options;
   bool closed = false;
   std::shared_ptr<const ShardMap> map;
+  std::shared_ptr<const ShardRanges> ranges;  // set with the map
+  // X3: what shards have said of themselves and the map does not show yet.
+  struct HeardSplit {
+    ShardAtDepth shard;
+    Epoch epoch;
+  };
+  std::vector<HeardSplit> heard_splits;
   std::shared_ptr<MapFetcher> fetcher;
   std::unordered_map<std::uint64_t, CallerOp> ops;
   std::uint64_t last_id = 0;

@@ -2,37 +2,91 @@
 // known comes from answers; the map is a hint that gets refreshed when an answer shows that it is
 // old.
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "kv/api/transaction.h"
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
 
 namespace decree {
 
 bool Caller::Impl::Locate(CallerOp& op) {
-  if (op.opens_session) return true;
-  const OperationKind kind = op.operation.kind;
-  if (kind == OperationKind::kBatch) {
-    if (!op.located && fetcher->format_level() >= kFormatLevel3) {
-      op.home_rule = txn::HomeRule::kCounter;
-    }
-    const ShardId home = op.operation.shard = txn::HomeOf(op.operation.ops, *map, op.home_rule);
-    const auto elsewhere = [&](const BatchOp& each) { return map->Locate(each.key) != home; };
-    op.crosses_shards = std::ranges::any_of(op.operation.ops, elsewhere);
+  Operation& operation = op.operation;
+  const OperationKind kind = operation.kind;
+  bool has_split = false;
+  if (op.opens_session || kind == OperationKind::kMark) {
+    // The shard is given, at whatever depth it has.
+  } else if (kind == OperationKind::kBatch) {
+    LocateBatch(op);
   } else if (kind == OperationKind::kPut || kind == OperationKind::kDelete ||
              kind == OperationKind::kGet || kind == OperationKind::kClaim) {
-    op.operation.shard = map->Locate(op.operation.key);
+    operation.shard = ranges->Locate(operation.key);
+  } else if (kind == OperationKind::kGetMany) {
+    if (ranges->splits() > 0) operation.shard = ranges->Locate(operation.keys.front());
+    const auto elsewhere = [&](const auto& key) { return ranges->Locate(key) != operation.shard; };
+    has_split = ranges->splits() > 0 && std::ranges::any_of(operation.keys, elsewhere);
+  } else if (operation.depth) {
+    LearnSplit({operation.shard, *operation.depth}, {});
+    has_split = ranges->DepthOf(operation.shard) > *operation.depth;
   }
-  op.located = map->Find(op.operation.shard) != nullptr;
-  if (op.located) return true;
-  Refuse(op, Errc::kNotFound, "shard " + ToString(op.operation.shard) + " does not exist");
+  op.depth = ranges->DepthOf(operation.shard);
+  if (op.opens_session) return true;
+  op.located = EntryOf(operation.shard) != nullptr;
+  if (op.located && !has_split) return true;
+  const std::string name = "shard " + ToString(operation.shard);
+  op.located ? Refuse(op, Errc::kStaleMap, name + " has split")
+             : Refuse(op, Errc::kNotFound, name + " does not exist");
   return false;
+}
+
+void Caller::Impl::LocateBatch(CallerOp& op) {
+  if (!op.located && fetcher->format_level() >= kFormatLevel3) {
+    op.home_rule = txn::HomeRule::kCounter;
+  }
+  const std::vector<BatchOp>& ops = op.operation.ops;
+  ShardId home = ranges->OwnerOf(txn::HomeHashOf(ops, op.home_rule));
+  if (DECREE_BUG_HOME_IS_THE_HIGHEST_ID && op.located) {
+    for (const BatchOp& each : ops) home = std::max(home, ranges->Locate(each.key));
+  }
+  op.operation.shard = home;
+  const auto elsewhere = [&](const BatchOp& each) { return ranges->Locate(each.key) != home; };
+  op.crosses_shards = std::ranges::any_of(ops, elsewhere);
+}
+
+// A child starts on its parent's nodes, so no request has to wait for the map.
+const ShardEntry* Caller::Impl::EntryOf(ShardId shard) const {
+  if (!map) return nullptr;
+  while (map->Find(shard) == nullptr && ranges->Contains(shard)) shard = ParentOf(shard);
+  return map->Find(shard);
+}
+
+void Caller::Impl::LearnSplit(ShardAtDepth shard, Epoch epoch) {
+  if (!ranges || ranges->DepthOf(shard.id) >= shard.depth) return;
+  ShardRanges more = *ranges;
+  if (!more.Learn(shard)) return;
+  heard_splits.push_back({shard, epoch});
+  ranges = std::make_shared<const ShardRanges>(more);
+  // The twin beside the parent's leader campaigns first.
+  const ShardId child{shard.id.value % (1U << (shard.depth - 1)) + (1U << (shard.depth - 1))};
+  if (!shards[child].leader) shards[child].leader = shards[ParentOf(child)].leader;
+}
+
+// A map that knows the epoch has the last word, because unsafe recovery can discard a split.
+void Caller::Impl::UpdateRanges() {
+  std::erase_if(heard_splits, [this](const HeardSplit& heard) {
+    const ShardEntry* entry = map->Find(heard.shard.id);
+    return entry != nullptr && entry->epoch >= heard.epoch;
+  });
+  ShardRanges known = map->ranges();
+  for (const HeardSplit& heard : heard_splits) known.Learn(heard.shard);
+  if (!ranges || *ranges != known) ranges = std::make_shared<const ShardRanges>(known);
 }
 
 std::vector<NodeId> Caller::Impl::Candidates(const CallerOp& op) const {
   std::vector<NodeId> nodes;
-  const ShardEntry* entry = map ? map->Find(op.operation.shard) : nullptr;
+  const ShardEntry* entry = EntryOf(op.operation.shard);
   if (entry == nullptr) return nodes;
   const auto collect = [&](bool voters) {
     for (const ReplicaPlace& place : entry->replicas) {
@@ -112,12 +166,13 @@ void Caller::Impl::OnFetched(std::uint64_t id, Errc code) {
 }
 
 void Caller::Impl::OnMap(std::shared_ptr<const ShardMap> newer) {
-  if (!newer || newer->shards.empty() || closed) return;
+  if (!newer || !std::has_single_bit(newer->shards.size()) || closed) return;
   if (map && newer->version < map->version) SOMETIMES(caller_older_map_ignored);
   if (map && newer->version <= map->version) return;
   if (map && map->cluster && newer->cluster && map->cluster != newer->cluster) return;
   SOMETIMES(caller_map_replaced);
   map = std::move(newer);
+  UpdateRanges();
   std::vector<std::uint64_t> waiting;
   for (const auto& [id, op] : ops) {
     if (op.phase == CallerPhase::kNeedsMap) waiting.push_back(id);

@@ -35,6 +35,9 @@ std::uint64_t VotersKey(const ShardEntry& entry) {
 void Caller::Impl::StartScan(CallerOp& op) {
   op.phase = CallerPhase::kScanning;
   op.alarm.Cancel();
+  if (const auto root = op.operation.range->shard; root && root->value >= ranges->roots()) {
+    return Refuse(op, Errc::kNotFound, "shard " + ToString(*root) + " does not exist");
+  }
   const bool count_only = op.operation.kind == OperationKind::kCount;
   KeyRange range = *op.operation.range;
   if (count_only) {
@@ -47,8 +50,7 @@ void Caller::Impl::StartScan(CallerOp& op) {
     range.reverse = false;
   }
   const bool per_shard = !range.reverse && executor.Now() < per_shard_scans_until;
-  op.scan = std::make_unique<CallerScan>(
-      std::move(range), static_cast<std::uint32_t>(map->shards.size()), count_only);
+  op.scan = std::make_unique<CallerScan>(std::move(range), ranges->roots(), count_only);
   op.scan->per_shard = per_shard;
   if (!op.scan->keys.finished()) return ContinueScan(op);
   executor.Post([weak = weak_from_this(), id = op.id] {  // no callback runs inside Start
@@ -60,7 +62,7 @@ void Caller::Impl::StartScan(CallerOp& op) {
 // Without a leader to go to, shards with the same voters travel together: whichever of them gets
 // the request can serve a stale read of all, or name their leaders.
 std::optional<std::uint64_t> Caller::Impl::ScanRoute(const CallerOp& op, ShardId shard) {
-  const ShardEntry* entry = map->Find(shard);
+  const ShardEntry* entry = EntryOf(shard);
   if (op.scan->per_shard || entry == nullptr) return std::nullopt;
   const NodeId leader = shards[shard].leader;
   if (leader && op.operation.range->consistency != Consistency::kStale) return leader.value;
@@ -69,6 +71,7 @@ std::optional<std::uint64_t> Caller::Impl::ScanRoute(const CallerOp& op, ShardId
 
 void Caller::Impl::ContinueScan(CallerOp& op) {
   CallerScan& scan = *op.scan;
+  scan.keys.Follow(*ranges);
   while (auto next = scan.keys.Next([&](ShardId shard) { return ScanRoute(op, shard); })) {
     const auto request = std::make_shared<const ScanShardsRequest>(*std::move(next));
     Operation part;
@@ -76,6 +79,7 @@ void Caller::Impl::ContinueScan(CallerOp& op) {
     if (scan.per_shard) part.scan = ToScanRequest(*request);
     part.scan_shards = request;
     part.shard = request->shards.front().shard;
+    part.depth = request->DepthAt(0);
     part.consistency = request->consistency;
     part.timeout = std::max<Duration>(op.deadline - executor.Now(), 1ms);
     if (request->count_only) part.timeout = op.operation.timeout;
@@ -101,6 +105,11 @@ void Caller::Impl::OnScanPart(std::uint64_t id, OperationKind kind,
   const ShardId first = request.shards.front().shard;
   if (kind == OperationKind::kScanShards && MayBeUnknownMethod(result.code)) {
     scan.per_shard = scan.refused = true;
+    scan.keys.Retry(request);
+    return ContinueScan(*op);
+  }
+  if (result.code == Errc::kStaleMap) {
+    SOMETIMES(scan_follows_a_split);
     scan.keys.Retry(request);
     return ContinueScan(*op);
   }

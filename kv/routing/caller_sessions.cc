@@ -37,6 +37,7 @@ bool Caller::Impl::BindSession(CallerOp& op) {
   if (usable && pool.session->sequences.HasRoom()) {
     op.session = pool.session;
     op.sequence = op.session->sequences.Begin();
+    op.bound_in = op.session_pool();
     return true;
   }
   op.phase = CallerPhase::kNeedsSession;
@@ -51,8 +52,9 @@ void Caller::Impl::OpenSession(SessionPoolId id) {
   if (pool.opening || closed) return;
   if (!pool.session || pool.session->lost) {
     // A session that was lost is never opened again: a late duplicate of its commands could run.
-    const bool first =
-        !id.crosses_shards && !pool.session && pool.spares.empty() && options.client_id != 0;
+    // A child has inherited its parent's sessions, so it needs another id too.
+    const bool first = !id.crosses_shards && !pool.session && pool.spares.empty() &&
+                       options.client_id != 0 && id.shard.value < ranges->roots();
     pool.session = std::make_shared<CallerSession>();
     pool.session->client = first ? options.client_id : DrawClientId(executor);
   }
@@ -105,7 +107,7 @@ void Caller::Impl::OnSessionLost(CallerOp& op) {
     SOMETIMES(caller_outcome_lost_with_its_session);
     return Fail(op, Error(Errc::kOutcomeUnknown, "the session expired before a response arrived"));
   }
-  SessionPool& pool = session_pools[op.session_pool()];
+  SessionPool& pool = session_pools[op.bound_in];
   if (pool.session == op.session) ++pool.reopened;
   ReleaseSequence(op);
   op.quick = 0;

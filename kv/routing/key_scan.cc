@@ -80,19 +80,39 @@ KeyScan::KeyScan(KeyRange range, std::uint32_t shards, bool count_only)
       count_only_(count_only),
       start_(FirstPosition(range_)),
       cut_(range_.reverse ? range_.start : range_.end) {
-  if (range_.shard) {
-    shards_.push_back({*range_.shard, {}});
-  } else if (NamesOneShard(range_.prefix)) {
-    shards_.push_back({ShardOf(range_.prefix, shards), {}});
+  if (range_.shard || NamesOneShard(range_.prefix)) {
+    unfinished_.push_back(range_.shard.value_or(ShardOf(range_.prefix, shards)));
   } else {
-    shards_.reserve(shards);
-    for (std::uint32_t i = 0; i < shards; ++i) shards_.push_back({ShardId{i}, {}});
+    for (std::uint32_t i = 0; i < shards; ++i) unfinished_.push_back(ShardId{i});
   }
-  for (Shard& shard : shards_) {
-    shard.expected_rows = range_.limit / static_cast<double>(shards_.size());
-    unfinished_.push_back(shard.id);
-  }
+  const double share = range_.limit / static_cast<double>(unfinished_.size());
+  shards_.reserve(unfinished_.size());
+  for (const ShardId id : unfinished_) shards_.emplace(id.value, Shard{id, {}, share});
   StartRoundIfIdle();
+}
+
+void KeyScan::Follow(const ShardRanges& ranges) {
+  if (ranges.splits() == 0) return;
+  const bool has_tag = !range_.shard && NamesOneShard(range_.prefix);
+  for (const ShardId id : std::exchange(waiting_, {})) {
+    if (ranges.DepthOf(id) <= Find(id).depth) {
+      waiting_.push_back(id);
+      continue;
+    }
+    const Shard former = Find(id);
+    std::vector<ShardAtDepth> parts = ranges.Within({id, former.depth});
+    std::erase_if(parts, [&](ShardAtDepth part) {
+      if (DECREE_BUG_SCAN_FORGETS_THE_CHILD) return part.id != id;
+      return has_tag && part.id != ranges.Locate(range_.prefix);
+    });
+    for (const ShardAtDepth part : parts) {
+      const double share = former.expected_rows / static_cast<double>(parts.size());
+      shards_[part.id.value] = {part.id, former.start, share, 0, part.depth};
+      waiting_.push_back(part.id);
+    }
+    DECREE_CHECK(!parts.empty());
+    round_shards_ += parts.size() - 1;
+  }
 }
 
 // Only a whole round sets the cut. Before that, nearly every shard would seem to need more rows.
@@ -133,6 +153,8 @@ std::optional<ScanShardsRequest> KeyScan::Next(const Route& route) {
   for (const ShardId id : TakeGroup(route)) {
     const Shard& shard = Find(id);
     request.shards.push_back({id, shard.start});
+    if (shard.depth != 0) request.depths.resize(request.shards.size() - 1);
+    if (shard.depth != 0 || !request.depths.empty()) request.depths.push_back(shard.depth);
     total_rows += shard.expected_rows;
     most_rows = std::max(most_rows, shard.expected_rows);
   }

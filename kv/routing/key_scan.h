@@ -26,6 +26,8 @@
 
 #include "decree/result.h"
 #include "kv/api/scan_shards.h"
+#include "kv/api/shard_ranges.h"
+#include "kv/base/flat_map.h"
 #include "kv/base/ids.h"
 #include "kv/routing/caller.h"
 
@@ -43,15 +45,19 @@ struct KeyRange {
   bool keys_only = false;
   Consistency consistency = Consistency::kLinearizable;
   bool reverse = false;               // descending; `after` is then an upper bound
-  std::optional<ShardId> shard = {};  // only the keys of this shard
+  std::optional<ShardId> shard = {};  // only the keys of this root, however it has split
 };
 // kInvalidArgument or kTooLarge, naming the field.
 Status CheckLimits(const KeyRange& range);
 
 class KeyScan {
  public:
-  // A range that CheckLimits has passed; `shards` as in the shard map.
+  // A range that CheckLimits has passed; `shards` is the number of roots.
   KeyScan(KeyRange range, std::uint32_t shards, bool count_only = false);
+
+  // X16: replaces each shard that waits for a request by those it has split into, which all start
+  // at its position.
+  void Follow(const ShardRanges& ranges);
 
   // Shards with equal routes share a request; one without a route gets its own.
   using Route = std::function<std::optional<std::uint64_t>(ShardId)>;
@@ -74,9 +80,10 @@ class KeyScan {
     std::string start;         // where it continues; empty: at `start_`
     double expected_rows = 0;  // of its next page
     unsigned failures = 0;     // requests in a row that did not read it
+    Depth depth = 0;
   };
   bool BeforeCut(const std::string& position) const { return order_.Precedes(position, cut_); }
-  Shard& Find(ShardId id) { return shards_.size() == 1 ? shards_[0] : shards_[id.value]; }
+  Shard& Find(ShardId id) { return shards_.at(std::uint64_t{id.value}); }
   const std::string& StartOf(const Shard& shard) const {
     return shard.start.empty() ? start_ : shard.start;
   }
@@ -90,7 +97,7 @@ class KeyScan {
   const ScanOrder order_;
   const bool count_only_;
   const std::string start_;  // the position where it begins
-  std::vector<Shard> shards_;
+  FlatMap<std::uint64_t, Shard> shards_;  // by id
   std::deque<ShardId> waiting_;      // to be requested in this round
   std::vector<ShardId> unfinished_;  // for the next round, unless the cut falls below them
   std::size_t round_shards_ = 0;

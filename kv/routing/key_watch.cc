@@ -18,7 +18,7 @@ KeyWatch::KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32
   const bool one = one_shard || NamesOneShard(prefix_);
   for (std::uint32_t i = 0; i < (one ? 1 : shards); ++i) {
     shard.id = one ? ShardOf(prefix_, shards) : ShardId{i};
-    shards_.push_back(shard);
+    shards_.emplace(shard.id.value, shard);
     waiting_.push_back(shard.id);
     times_.insert(shard.time_ms);
   }
@@ -37,7 +37,7 @@ std::optional<KeyWatch::Poll> KeyWatch::Next() {
     }
     ++under_way_;
     large_under_way_ |= large;
-    Poll poll{shard.id, {prefix_, shard.from, shard.position}};
+    Poll poll{shard.id, {prefix_, shard.from, shard.position}, shard.depth};
     poll.request.max_bytes = std::max(kWatchPollBytes, shard.next_bytes);
     const std::size_t rounds = (shards_.size() + kWatchPollsAtOnce - 1) / kWatchPollsAtOnce;
     if (shard.started) {
@@ -52,6 +52,28 @@ void KeyWatch::Missed(ShardId id) {
   --under_way_;
   if (Find(id).next_bytes > kWatchPollBytes) large_under_way_ = false;
   waiting_.push_back(id);
+}
+
+void KeyWatch::Follow(ShardId id, const ShardRanges& ranges) {
+  Missed(id);
+  const Shard former = Find(id);
+  waiting_.pop_back();
+  shards_.erase(std::uint64_t{id.value});
+  times_.erase(times_.find(former.time_ms));
+  if (!former.started) --unstarted_;
+  const bool has_tag = NamesOneShard(prefix_);
+  for (const ShardAtDepth part : ranges.Within({id, former.depth})) {
+    if (has_tag && !Owns(RangeOf(part, ranges.roots()), prefix_)) continue;
+    Shard shard = former;
+    shard.id = part.id;
+    shard.depth = part.depth;
+    shard.next_bytes = 0;
+    if (DECREE_BUG_CHILD_WATCHED_FROM_NOW && part.id != id) shard.from = WatchFrom::kNow;
+    shards_.emplace(part.id.value, shard);
+    waiting_.push_back(part.id);
+    times_.insert(shard.time_ms);
+    if (!shard.started) ++unstarted_;
+  }
 }
 
 // The last event of an answer is the one that brings the shard to the answer's time: whoever
@@ -113,6 +135,7 @@ Operation ToOperation(KeyWatch::Poll poll, Duration limit) {
   Operation operation;
   operation.kind = OperationKind::kWatch;
   operation.shard = poll.shard;
+  operation.depth = poll.depth;
   operation.watch = std::move(poll.request);
   operation.timeout = std::max<Duration>(limit, 1ms);
   return operation;

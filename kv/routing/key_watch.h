@@ -21,7 +21,9 @@
 #include <vector>
 
 #include "decree/result.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/api/watch.h"
+#include "kv/base/flat_map.h"
 #include "kv/base/ids.h"
 #include "kv/routing/caller.h"
 
@@ -46,14 +48,15 @@ struct WatchItem {
 
 class KeyWatch {
  public:
-  // Only keys with the prefix; from the cursor on, or from now. `one_shard`: only in the shard of
-  // the key that equals the prefix.
+  // Only keys with the prefix; from the cursor on, or from now. `shards` is the number of roots.
+  // `one_shard`: only in the root of the key that equals the prefix.
   KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards,
            bool one_shard = false);
 
   struct Poll {
     ShardId shard;
     WatchRequest request;
+    Depth depth = 0;
   };
   // What to ask for next. Nothing: the answers to others come first, or what came has to be taken.
   std::optional<Poll> Next();
@@ -61,6 +64,8 @@ class KeyWatch {
   Status Take(ShardId shard, WatchResult result);
   // It was not answered: it will be asked again.
   void Missed(ShardId shard);
+  // X17: it ended with kStaleMap. The shards that it has split into all continue from its position.
+  void Follow(ShardId shard, const ShardRanges& ranges);
 
   // Every shard has said where it begins: what is written from now on is seen. Nothing can be taken
   // before.
@@ -77,13 +82,14 @@ class KeyWatch {
     WallMs time_ms = 0;  // what was written before it has come
     std::uint64_t next_bytes = 0;
     bool started = false;
+    Depth depth = 0;
   };
-  Shard& Find(ShardId id) { return shards_.size() == 1 ? shards_[0] : shards_[id.value]; }
+  Shard& Find(ShardId id) { return shards_.at(std::uint64_t{id.value}); }
   void MoveOn(Shard& shard, const WatchResult& result);
   WallMs Earliest() const;
 
   const std::string prefix_;
-  std::vector<Shard> shards_;
+  FlatMap<std::uint64_t, Shard> shards_;  // by id
   std::deque<ShardId> waiting_;  // to be asked
   std::size_t under_way_ = 0;
   bool large_under_way_ = false;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
@@ -173,8 +174,9 @@ WallMs History::NextExpiry() const {
 // Collects the answer to a request from one kind of rows after the other.
 class History::Page {
  public:
-  Page(const RowView& view, const WatchRequest& request, WatchResult& result)
-      : view_(view), request_(request), result_(result) {}
+  Page(const RowView& view, const WatchRequest& request, const ShardRange& range,
+       WatchResult& result)
+      : view_(view), request_(request), range_(range), result_(result) {}
 
   // Adds what the request asks for among the rows in (low, high]. False: the answer is full.
   Result<bool> Add(std::string_view row_prefix, std::uint64_t low, std::uint64_t high) {
@@ -199,7 +201,7 @@ class History::Page {
  private:
   bool Add(const Row& row) {
     const HistoryRow& event = row.event;
-    const bool asked = event.key.starts_with(request_.prefix);
+    const bool asked = event.key.starts_with(request_.prefix) && Owns(range_, event.key);
     const std::uint64_t size = EventBytes(event.key.size(), event.value.size());
     const bool full = asked && bytes_ + size > request_.max_bytes;
     if (full || read_bytes_ >= kLookedThroughAtOnce) {
@@ -238,18 +240,20 @@ class History::Page {
 
   const RowView& view_;
   const WatchRequest& request_;
+  const ShardRange range_;
   WatchResult& result_;
   std::uint64_t bytes_ = 0;  // of the events in the answer
   std::uint64_t read_bytes_ = 0;
 };
 
 Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_version, WallMs now,
-                                  const WatchRequest& request, std::uint64_t* read_bytes) const {
+                                  const WatchRequest& request, std::uint64_t* read_bytes,
+                                  const ShardRange& range) const {
   WatchResult result;
   result.after = last_version;
   result.time_ms = now;
   if (request.from == WatchFrom::kNow) return result;
-  Page page(view, request, result);
+  Page page(view, request, range, result);
   Result<bool> has_room = true;
   if (!HistoryStart{facts_.whole_after, facts_.whole_from_ms}.Covers(request)) {
     const std::optional<std::uint64_t> start = prefixes_.StartFor(request);

@@ -16,6 +16,7 @@
 
 #include "decree/result.h"
 #include "kv/api/watch.h"
+#include "kv/base/shard_range.h"
 #include "kv/engine/row_overlay.h"
 #include "kv/state/prefix_history.h"
 #include "kv/state/row_range.h"
@@ -59,7 +60,8 @@ class History {
 
   // ---- reading; `last_version` and `now` are those of the view ----
   Result<WatchResult> Read(const RowView& view, std::uint64_t last_version, WallMs now,
-                           const WatchRequest& request, std::uint64_t* read_bytes = nullptr) const;
+                           const WatchRequest& request, std::uint64_t* read_bytes = nullptr,
+                           const ShardRange& range = {}) const;
   // The keys of all events above a version.
   static Status VisitKeys(const RowView& view, std::uint64_t after,
                           const std::function<void(std::string_view)>& visit);

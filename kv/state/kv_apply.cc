@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "consensus/split.h"
 #include "kv/api/bulk.h"
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
+#include "kv/api/shard_ranges.h"
+#include "kv/api/split.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -27,10 +30,46 @@ Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) 
       if (!done) return done.error();
     }
   } else {
-    facts_.config = consensus::Advance(facts_.config, chosen.slot, chosen.decree);
+    ApplyMembership(chosen);
   }
   facts_.applied = chosen.slot;
   return applied;
+}
+
+// Both halves of a split keep all rows, sessions and versions (X13, X15).
+void KvApply::ApplyMembership(const consensus::ChosenDecree& chosen) {
+  const Epoch before = facts_.config.epoch;
+  facts_.config = consensus::Advance(facts_.config, chosen.slot, chosen.decree, shard_);
+  const std::optional<ShardRange> divided = consensus::DividedRange(chosen.decree);
+  if (!divided || facts_.config.epoch == before) return;
+  facts_.split = {divided->HalfOf(shard_), std::string()};
+  if (facts_.split.range != divided->Upper()) return;
+  if (DECREE_BUG_CHILD_RESTARTS_VERSIONS) facts_.last_version = 0;
+}
+
+// X12. The keys live on in the other half, so no version is assigned and no event recorded.
+Result<CommandResult> KvApply::Sweep(const CommandView& command) {
+  const Result<SweepStep> step = Decode<SweepStep>(command.value);
+  SplitFacts& split = facts_.split;
+  if (!step || step->depth != split.range.depth || !split.sweep_from) return CommandResult{};
+  for (std::size_t i = 0; i < command.ops.size(); ++i) {
+    const std::string_view key = command.ops[i].key;
+    if (Owns(split.range, key)) continue;
+    Result<Current> current = Load({key, true, false}, i);
+    if (!current) return current.error();
+    if (!current->head.exists) continue;
+    SOMETIMES(foreign_key_swept);
+    current->live = true;  // or Forget would report an expiry
+    if (DECREE_BUG_SWEEP_LEAVES_EXPIRY_ROW) current->head.expires_at_ms = 0;
+    Forget(key, *current);
+    ++removals_.keys;
+    removals_.bytes += key.size() + current->head.value_bytes;
+    rows_.Delete(DataKey(key));
+    heads_.Set(key, {});
+  }
+  // A step of an earlier leader may come late.
+  if (!step->next || *step->next > *split.sweep_from) split.sweep_from = step->next;
+  return CommandResult{};
 }
 
 Status KvApply::ApplyCommands(const CommandBatchView& batch,
@@ -153,6 +192,7 @@ Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* appl
     TransactionRows records(rows_, answers_, facts_.time_ms);
     return transactions_.Apply(command, {*this, records, {facts_.config.epoch, slot_}});
   }
+  if (command.kind == CommandKind::kSweep) return Sweep(command);
   if (transactions_.locks().Blocks(command, facts_.time_ms)) return txn::LockConflict();
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
     return Mutate(command);

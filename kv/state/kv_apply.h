@@ -36,7 +36,7 @@ class KvApply final : private txn::KeyStore {
  public:
   KvApply(const Engine& engine, const MachineFacts& facts, SessionTable& sessions,
           IdempotencyTable& answers, History& history, txn::ShardState& transactions,
-          RowHeads& heads, EarliestExpiry& key_expiry)
+          RowHeads& heads, EarliestExpiry& key_expiry, ShardId shard)
       : rows_(engine),
         heads_(heads),
         facts_(facts),
@@ -44,7 +44,8 @@ class KvApply final : private txn::KeyStore {
         answers_(answers),
         history_(history),
         transactions_(transactions),
-        key_expiry_(key_expiry) {}
+        key_expiry_(key_expiry),
+        shard_(shard) {}
 
   void VerifyHeads() { verify_heads_ = true; }  // as in KvMachine
   Result<AppliedSlot> ApplyDecree(const consensus::ChosenDecree& chosen);
@@ -64,6 +65,8 @@ class KvApply final : private txn::KeyStore {
   Result<CommandResult> Execute(const CommandView& command, AppliedSlot* applied);
   Result<CommandResult> Run(const CommandView& command, AppliedSlot* applied);
   Result<CommandResult> Mutate(const CommandView& command);
+  void ApplyMembership(const consensus::ChosenDecree& chosen);
+  Result<CommandResult> Sweep(const CommandView& command);
   Result<Current> Load(const KeyAccess& access, std::size_t index) const override;
   ShardTime time() const override { return facts_.time(); }
   const RowHead* KnownHead(std::string_view key, std::size_t index) const;
@@ -83,6 +86,7 @@ class KvApply final : private txn::KeyStore {
   History& history_;
   txn::ShardState& transactions_;
   EarliestExpiry& key_expiry_;
+  const ShardId shard_;
   Slot slot_;
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
   Removals removals_;

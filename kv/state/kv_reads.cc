@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/shard_ranges.h"
+#include "kv/base/bug.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::store {
@@ -43,6 +45,10 @@ std::unique_ptr<RowCursor> SeekPage(const RowView& view, const std::string& pref
     cursor->Seek(std::min(PrefixEnd(prefix), DataKey(bounds.end)));
   }
   return cursor;
+}
+
+bool IsForeign(std::string_view key, const PageBounds& bounds) {
+  return !Owns(bounds.range, key) && !DECREE_BUG_SCAN_SHOWS_FOREIGN_KEYS;
 }
 
 bool IsPastPage(std::string_view key, const PageBounds& bounds) {
@@ -116,14 +122,16 @@ Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, ShardT
     const std::size_t reserved = bounds.may_exceed ? 0 : key.size() + value.size();
     const bool full = page.rows.size() == bounds.max_rows ||
                       kept_bytes + reserved > bounds.max_bytes || read_bytes > kMaxScanBytes;
-    if ((full && !expired) || IsPastPage(key, bounds)) {
+    const bool foreign = IsForeign(key, bounds);
+    if ((foreign ? read_bytes > kMaxScanBytes : full && !expired) || IsPastPage(key, bounds)) {
       page.next = ScanOrder{bounds.reverse}.PositionOf(std::string(key));
       return page;
     }
     const bool is_long = IsLongScan(++visited, read_bytes + row->value.size());
     if (is_long && mode == ReadMode::kNonBlocking) return Errc::kBusy;
-    if (expired) continue;
+    if (expired && !foreign) continue;
     read_bytes += key.size() + row->value.size();
+    if (foreign) continue;
     page.rows.push_back({std::string(key), std::string(value), row->version,
                          ToWallTime(row->expires_at_ms, time.clock_offset_ms)});
     kept_bytes += ScanBytes(page.rows.back());
@@ -149,21 +157,46 @@ Result<ShardPage> CountPage(const RowView& view, const PageBounds& bounds, WallM
     if (!row) return row.error();
     read_bytes += key.size() + row->value.size();
     if (IsLongScan(++visited, read_bytes) && mode == ReadMode::kNonBlocking) return Errc::kBusy;
-    if (!HasExpired(row->expires_at_ms, now)) ++page.count;
+    if (!HasExpired(row->expires_at_ms, now) && !IsForeign(key, bounds)) ++page.count;
   }
   if (!cursor->status()) return cursor->status().error();
   return page;
 }
 
+// Its result names no position, so it must not end before its first row.
 Result<ScanResult> ScanPage(const RowView& view, const ScanRequest& request, WallMs now,
-                            ReadMode mode) {
-  const std::string start = request.after.empty() ? "" : request.after + '\0';
-  const PageBounds bounds{.prefix = request.prefix,
-                          .start = start,
-                          .max_rows = std::clamp<std::uint32_t>(request.limit, 1, kMaxScanRows)};
-  Result<ShardPage> page = ReadPage(view, bounds, ShardTime{now}, mode);
-  if (!page) return page.error();
-  return ScanResult{std::move(page->rows), !page->next};
+                            ReadMode mode, const ShardRange& range) {
+  std::string start = request.after.empty() ? "" : request.after + '\0';
+  while (true) {
+    const PageBounds bounds{.prefix = request.prefix,
+                            .start = start,
+                            .max_rows = std::clamp<std::uint32_t>(request.limit, 1, kMaxScanRows),
+                            .range = range};
+    Result<ShardPage> page = ReadPage(view, bounds, ShardTime{now}, mode);
+    if (!page) return page.error();
+    if (!page->rows.empty() || !page->next) return ScanResult{std::move(page->rows), !page->next};
+    start = *std::move(page->next);
+  }
+}
+
+Result<ForeignKeys> FindForeignKeys(const RowView& view, const ShardRange& range,
+                                    std::string_view from, std::size_t limit) {
+  const std::string prefix = DataKey("");
+  const std::unique_ptr<RowCursor> cursor =
+      SeekPage(view, prefix, {.start = from, .max_rows = kMaxScanRows}, ReadMode::kBlocking);
+  ForeignKeys found;
+  std::size_t read_bytes = 0;
+  for (; cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
+    const std::string_view key = cursor->key().substr(1);
+    if (found.keys.size() == limit || read_bytes > kMaxScanBytes) {
+      found.next = key;
+      return found;
+    }
+    read_bytes += key.size() + cursor->value().size();
+    if (!Owns(range, key)) found.keys.emplace_back(key);
+  }
+  if (!cursor->status()) return cursor->status().error();
+  return found;
 }
 
 }  // namespace decree::store

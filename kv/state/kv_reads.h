@@ -11,6 +11,7 @@
 #include "kv/api/read_many.h"
 #include "kv/api/scan_shards.h"
 #include "kv/api/transaction.h"
+#include "kv/base/shard_range.h"
 #include "kv/engine/engine.h"
 #include "kv/txn/batch.h"
 
@@ -39,10 +40,11 @@ struct PageBounds {
   bool may_exceed = true;  // the row that exceeds max_bytes is the last; else it is the next
   bool keys_only = false;
   bool reverse = false;  // from `end` down to `start`
+  ShardRange range = {};  // X11: other keys are passed over
 };
 
-// Reads one page. It also ends once kMaxScanBytes were read, omitted values included. A
-// non-blocking scan also fails with kBusy if the page is too long for a worker.
+// Reads one page. It also ends once kMaxScanBytes were read, omitted values and the rows of other
+// shards included. A non-blocking scan also fails with kBusy if the page is too long for a worker.
 Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, ShardTime time,
                            ReadMode mode);
 // Counts the rows of one page. Here the limits apply to what is read, expired rows included.
@@ -50,6 +52,15 @@ Result<ShardPage> CountPage(const RowView& view, const PageBounds& bounds, WallM
                             ReadMode mode);
 // ReadPage for Method::kScan.
 Result<ScanResult> ScanPage(const RowView& view, const ScanRequest& request, WallMs now,
-                            ReadMode mode);
+                            ReadMode mode, const ShardRange& range = {});
+
+// The keys from `from` on that lie outside the range, for the sweep. Blocks, and stops after
+// `limit` of them or a bounded amount of reading.
+struct ForeignKeys {
+  std::vector<std::string> keys;
+  std::optional<std::string> next;  // none: no row follows
+};
+Result<ForeignKeys> FindForeignKeys(const RowView& view, const ShardRange& range,
+                                    std::string_view from, std::size_t limit);
 
 }  // namespace decree::store

@@ -4,7 +4,7 @@
 //
 //   "mclock"                   MachineFacts::clock_offset_ms, unless it is 0
 //   "mhash"                    MachineFacts::apply_hash, once it has begun
-//   "mfacts"                   format, MachineFacts
+//   "mfacts"                   format, MachineFacts; in format 2 also SplitFacts
 //   "d" key                    format, version, expires_at_ms (0: never), value bytes to the end
 //   "e" expires_at_ms key      size of the value: which data rows expire, earliest first
 //   "s" client                 session header

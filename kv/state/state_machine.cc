@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kv/api/payload.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/unknown_format.h"
@@ -20,6 +21,24 @@
 namespace decree::store {
 namespace {
 
+// A release that cannot split must not take the keys of the other half for this shard's.
+constexpr char kSplitFactsFormat = 2;
+
+Result<MachineFacts> DecodeFacts(std::string_view row) {
+  if (row.front() == kRowFormat) return Decode<MachineFacts>(row.substr(1));
+  if (row.front() != kSplitFactsFormat) {
+    return UnknownFormat("a replica's database", static_cast<std::uint8_t>(row.front()),
+                         kSplitFactsFormat);
+  }
+  auto both = Decode<std::pair<MachineFacts, SplitFacts>>(row.substr(1));
+  if (!both) return both.error();
+  if (both->second.range.depth == 0 || both->second.range.depth > kMaxDepth) {
+    return Error(Errc::kCorruption, "the replica metadata has an impossible hash range");
+  }
+  both->first.split = std::move(both->second);
+  return std::move(both->first);
+}
+
 template <class Rows>
 Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
   const Result<std::optional<std::string>> row = rows.Get(kFactsKey);
@@ -27,11 +46,7 @@ Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
   if (!*row) return std::optional<MachineFacts>();
   const std::string_view bytes = **row;
   if (bytes.empty()) return Error(Errc::kCorruption, "the replica metadata is empty");
-  if (bytes.front() != kRowFormat) {
-    return UnknownFormat("a replica's database", static_cast<std::uint8_t>(bytes.front()),
-                         kRowFormat);
-  }
-  Result<MachineFacts> facts = Decode<MachineFacts>(bytes.substr(1));
+  Result<MachineFacts> facts = DecodeFacts(bytes);
   if (!facts) return facts.error();
   const Result<std::optional<std::string>> offset_row = rows.Get(kClockOffsetKey);
   if (!offset_row) return offset_row.error();
@@ -62,6 +77,7 @@ struct KvMachine::Impl {
   RowHeads heads;
   EarliestExpiry key_expiry;
   bool behind = false;  // a batch could not be written: what is in memory ran ahead of the rows
+  ShardId shard{};
   Removals removals{};
   // For reads on other threads: facts.time_ms, and a number that is odd while rows and time change.
   std::atomic<WallMs> read_time_ms{0};
@@ -70,6 +86,8 @@ struct KvMachine::Impl {
   std::atomic<bool> has_locks{false};  // changes after the rows, and before any answer
 
   txn::ShardState transactions{};
+  std::atomic<std::uint64_t> read_first_hash{0};  // these change only while no read counts
+  std::atomic<std::uint64_t> read_last_hash{UINT64_MAX};
 
   // Copies as of the last write, because the buffer may hand on in the middle of an Apply.
   SessionHeaders unwritten_headers{};
@@ -82,6 +100,10 @@ struct KvMachine::Impl {
 
   Status Load();
   void UpdateNextExpiry();
+  void PublishRange() {
+    read_first_hash = facts.split.range.first();
+    read_last_hash = facts.split.range.last();
+  }
   void FindColdRanges(WallMs now, std::size_t purge_limit, std::vector<RowRange>& cold);
 };
 
@@ -105,6 +127,7 @@ Status KvMachine::Impl::Load() {
   key_expiry.Set(*expiry);
   read_time_ms = facts.time_ms;
   read_offset_ms = facts.clock_offset_ms;
+  PublishRange();
   behind = false;
   UpdateNextExpiry();
   return {};
@@ -149,7 +172,8 @@ Result<std::unique_ptr<KvMachine>> KvMachine::Open(Engine& engine,
 Result<std::unique_ptr<KvMachine>> KvMachine::OpenWith(const SessionLimits& sessions,
                                                        Engine& engine,
                                                        const consensus::Config& genesis,
-                                                       const HistoryLimits& history) {
+                                                       const HistoryLimits& history,
+                                                       ShardId shard) {
   std::unique_ptr<Impl> impl(new Impl{engine,
                                       genesis,
                                       {},
@@ -158,7 +182,8 @@ Result<std::unique_ptr<KvMachine>> KvMachine::OpenWith(const SessionLimits& sess
                                       History(history),
                                       {},
                                       {},
-                                      false});
+                                      false,
+                                      shard});
   if (const Status loaded = impl->Load(); !loaded) return loaded.error();
   return std::unique_ptr<KvMachine>(new KvMachine(std::move(impl)));
 }
@@ -173,7 +198,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   applied.reserve(decrees.size());
   impl_->behind = true;  // until the batch is written
   KvApply apply(impl_->engine, impl_->facts, impl_->sessions, impl_->answers, impl_->history,
-                impl_->transactions, impl_->heads, impl_->key_expiry);
+                impl_->transactions, impl_->heads, impl_->key_expiry, impl_->shard);
   if (impl_->verify_heads) apply.VerifyHeads();
   for (const consensus::ChosenDecree& decree : decrees) {
     Result<AppliedSlot> slot = apply.ApplyDecree(decree);
@@ -195,7 +220,9 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   }
   ++impl_->turn;
   if (!written) return written.error();
+  const bool has_split = impl_->facts.split.range != apply.facts().split.range;
   impl_->facts = apply.facts();
+  if (has_split) impl_->PublishRange();
   impl_->sessions.TakeHeaders(impl_->unwritten_headers);
   impl_->summary_unwritten = impl_->defers_summary;
   if (const std::optional<WallMs> from = BeginExpirySearch()) {
@@ -282,6 +309,11 @@ Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) co
 std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) const {
   const std::uint64_t turn = impl_->turn;
   if (impl_->has_locks) return std::nullopt;
+  const std::uint64_t first = impl_->read_first_hash;
+  const std::uint64_t last = impl_->read_last_hash;
+  if ((first != 0 || last != UINT64_MAX) && !DECREE_BUG_DIRECT_READ_IGNORES_RANGE) {
+    if (const std::uint64_t hash = HashOfKey(key); hash < first || hash > last) return std::nullopt;
+  }
   Result<ReadResult> row = ToReadResult(impl_->engine.Get(DataKey(key)), {});
   if (!row || row->expires_at_ms == 0) return row;
   const WallMs now = impl_->read_time_ms;
@@ -293,13 +325,14 @@ std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) co
 }
 
 Result<ScanResult> KvMachine::Scan(const ScanRequest& request, ReadMode mode) const {
-  return ScanPage(*impl_->engine.View(), request, impl_->facts.time_ms, mode);
+  return ScanPage(*impl_->engine.View(), request, impl_->facts.time_ms, mode,
+                  impl_->facts.split.range);
 }
 
 Result<WatchResult> KvMachine::Watch(const WatchRequest& request, std::uint64_t* read_bytes) const {
   const MachineFacts& facts = impl_->facts;
   return impl_->history.Read(*impl_->engine.View(), facts.last_version, facts.time_ms, request,
-                             read_bytes);
+                             read_bytes, facts.split.range);
 }
 
 Status KvMachine::VisitEventKeys(std::uint64_t after,
@@ -349,8 +382,10 @@ RowWrite ClockOffsetRow(std::int64_t offset_ms) {
 }
 
 RowWrite FactsRow(const MachineFacts& facts) {
-  std::string row(1, kRowFormat);
+  const bool has_split = facts.split.range.depth != 0;
+  std::string row(1, has_split ? kSplitFactsFormat : kRowFormat);
   AppendEncoded(row, facts);
+  if (has_split) AppendEncoded(row, facts.split);
   return {std::string(kFactsKey), std::move(row)};
 }
 

@@ -20,6 +20,7 @@
 #include "consensus/output.h"
 #include "kv/api/command.h"
 #include "kv/api/payload.h"
+#include "kv/base/shard_range.h"
 #include "kv/engine/engine.h"
 #include "kv/state/history.h"
 #include "kv/state/row_range.h"
@@ -44,6 +45,13 @@ struct AppliedSlot {
 // there, so that the rows can be digested as of that slot.
 bool HoldsMark(const consensus::Decree& decree);
 
+struct SplitFacts {
+  ShardRange range;  // depth 0: the shard has never split
+  // Where the sweep continues. None: no key of the other half is left.
+  std::optional<std::string> sweep_from;
+  DECREE_FIELDS(range, sweep_from)
+};
+
 // Facts kept beside the data, the same on all replicas at the same slot.
 struct MachineFacts {
   Slot applied;
@@ -58,6 +66,7 @@ struct MachineFacts {
   std::int64_t clock_offset_ms = 0;
   // See apply_hash.h. It has a row of its own, from the shard's first slot at format level 3 on.
   std::optional<std::uint64_t> apply_hash = {};
+  SplitFacts split = {};  // follows the others in their row, from the first split on
   ShardTime time() const { return {time_ms, clock_offset_ms}; }
   DECREE_FIELDS(applied, config, time_ms, last_version, keys, data_bytes, session_bytes, sessions)
 };
@@ -92,10 +101,12 @@ class StateMachine {
 class KvMachine : public StateMachine {
  public:
   static Result<std::unique_ptr<KvMachine>> Open(Engine& engine, const consensus::Config& genesis);
-  // The limits must be the same on all replicas: they decide what is forgotten.
+  // The limits must be the same on all replicas: they decide what is forgotten. `shard` is the id
+  // that the replica is stored under.
   static Result<std::unique_ptr<KvMachine>> OpenWith(const SessionLimits& sessions, Engine& engine,
                                                      const consensus::Config& genesis,
-                                                     const HistoryLimits& history = {});
+                                                     const HistoryLimits& history = {},
+                                                     ShardId shard = {});
   ~KvMachine() override;
   Result<std::vector<AppliedSlot>> Apply(
       const std::vector<consensus::ChosenDecree>& decrees) override;
@@ -122,7 +133,7 @@ class KvMachine : public StateMachine {
   // Reads see everything applied. kNotFound for absent and expired keys.
   Result<ReadResult> Read(const ReadRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // The same on any thread, while the worker applies. Nothing: it cannot be told from here whether
-  // the key has expired or is locked.
+  // the key has expired, is locked, or belongs to this shard.
   std::optional<Result<ReadResult>> ReadBeside(std::string_view key) const;
   Result<ScanResult> Scan(const ScanRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // For those who watch the shard. What it answers is whole only while history() says that the

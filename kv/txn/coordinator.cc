@@ -1,6 +1,7 @@
 #include "kv/txn/coordinator.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <numeric>
 #include <span>
@@ -17,8 +18,9 @@ namespace {
 
 constexpr unsigned kOptimisticAttempts = 2;
 
-Call StepCall(ShardId shard, const Step& step, std::vector<BatchOp> ops = {}) {
-  return {Call::Kind::kStep, shard, Encode(StepCommand(step, std::move(ops)))};
+Call StepCall(ShardId shard, const Step& step, std::vector<BatchOp> ops = {},
+              std::optional<Depth> depth = std::nullopt) {
+  return {Call::Kind::kStep, shard, Encode(StepCommand(step, std::move(ops))), depth};
 }
 
 bool HasWrites(const std::vector<BatchOp>& ops) {
@@ -56,26 +58,83 @@ T DetailAs(const CommandResult& result) {
 
 }  // namespace
 
-Coordinator::Coordinator(Command batch, const ShardMap& map, const CoordinatorOptions& options)
-    : ops_(batch.ops.size()),
+Coordinator::Coordinator(Command batch, const ShardRanges& ranges,
+                         const CoordinatorOptions& options)
+    : roots_(ranges.roots()),
+      ops_(batch.ops.size()),
       session_(batch.session),
       once_(batch.once),
       keep_ms_(options.keep_ms) {
   if (options.first_value_limit) value_limits_ = FirstLimits(batch.ops, *options.first_value_limit);
   // Only the log can remember the answer for an idempotency key.
   if (!HasWrites(batch.ops) && !once_) optimistic_attempts_ = kOptimisticAttempts;
-  std::map<ShardId, Part> parts;
+  Divide(std::move(batch.ops), ranges, options.home);
+}
+
+void Coordinator::Divide(std::vector<BatchOp> ops, const ShardRanges& ranges, ShardId home) {
+  std::map<std::uint64_t, Part> parts;  // by first hash
   for (std::uint32_t i = 0; i < ops_; ++i) {
-    const ShardId shard = map.Locate(batch.ops[i].key);
-    Part& part = parts[shard];
+    const ShardId shard = ranges.Locate(ops[i].key);
+    Part& part = parts[ranges.RangeOf(shard).first()];
     part.shard = shard;
-    part.ops.push_back(std::move(batch.ops[i]));
+    part.depth = ranges.DepthOf(shard);
+    part.ops.push_back(std::move(ops[i]));
     part.positions.push_back(i);
   }
-  auto home = parts.extract(options.home);
-  DECREE_CHECK(!home.empty() && !parts.empty());
-  for (auto& [shard, part] : parts) parts_.push_back(std::move(part));
-  parts_.push_back(std::move(home.mapped()));
+  auto own = parts.extract(ranges.RangeOf(home).first());
+  DECREE_CHECK(!own.empty() && !parts.empty());
+  parts_.clear();
+  for (auto& [first, part] : parts) parts_.push_back(std::move(part));
+  parts_.push_back(std::move(own.mapped()));
+}
+
+bool Coordinator::Follow(const ShardRanges& ranges) {
+  DECREE_CHECK(phase_ == Phase::kIdle);
+  const auto has_split = [&](const Part& part) { return ranges.DepthOf(part.shard) > part.depth; };
+  if (std::ranges::none_of(parts_, has_split)) return true;
+  if (has_split(parts_.back())) return false;
+  SOMETIMES(batch_divided_anew);
+  ShardRanges known = ranges;
+  std::vector<BatchOp> ops(ops_);
+  for (Part& part : parts_) {
+    known.Learn({part.shard, part.depth});
+    for (std::size_t i = 0; i < part.ops.size(); ++i) ops[part.positions[i]] = std::move(part.ops[i]);
+  }
+  Divide(std::move(ops), known, home());
+  return true;
+}
+
+// The decision names its participants with their depths, which gives each one's keys at that time.
+// All other keys were the home's.
+std::optional<std::vector<Coordinator::Committed>> Coordinator::ParticipantsOf(
+    const Decision& decision) const {
+  const std::size_t count = decision.prepares.size();
+  if (count == 0 || (!decision.depths.empty() && decision.depths.size() != count)) return {};
+  std::vector<Committed> participants;
+  std::vector<ShardRange> ranges;
+  for (std::size_t i = 0; i < count; ++i) {
+    const Depth depth = decision.depths.empty() ? 0 : std::min(decision.depths[i], kMaxDepth);
+    participants.push_back({decision.prepares[i].shard, {}});
+    ranges.push_back(RangeOf({decision.prepares[i].shard, depth}, roots_));
+  }
+  for (const Part& part : parts_) {
+    // Ranges only shrink, so the keys of a part were together then, too.
+    const std::uint64_t hash = HashOfKey(part.ops.front().key);
+    const auto owner = std::ranges::find_if(ranges, [&](auto r) { return r.Contains(hash); });
+    if (owner == ranges.end()) {
+      if (part.shard.value % roots_ != home().value % roots_) return {};
+      continue;
+    }
+    if (&part == &parts_.back()) return {};
+    Committed& participant = participants[static_cast<std::size_t>(owner - ranges.begin())];
+    if (DECREE_BUG_RESULTS_MERGED_BY_NEW_RANGES) participant.positions.clear();
+    std::ranges::copy(part.positions, std::back_inserter(participant.positions));
+    std::ranges::sort(participant.positions);
+    participant.writes = participant.writes || HasWrites(part.ops);
+  }
+  const auto idle = [](const Committed& participant) { return participant.positions.empty(); };
+  if (std::ranges::any_of(participants, idle)) return {};
+  return participants;
 }
 
 bool Coordinator::Involves(ShardId shard) const {
@@ -108,7 +167,7 @@ Output Coordinator::Begin(const Attempt& attempt) {
   for (std::size_t i = 0; i + 1 < parts_.size(); ++i) {
     const Part& part = parts_[i];
     const Prepare prepare{attempt, part.positions, keep_ms_, ValueLimitsOf(part)};
-    output.round.push_back(StepCall(part.shard, prepare, part.ops));
+    output.round.push_back(StepCall(part.shard, prepare, part.ops, part.depth));
   }
   return output;
 }
@@ -136,7 +195,7 @@ Output Coordinator::ReadRound(Phase phase) {
   Output output;
   for (const Part& part : parts_) {
     const ReadBatch read{part.ops, part.positions, phase == Phase::kRead, ValueLimitsOf(part)};
-    output.round.push_back({Call::Kind::kRead, part.shard, Encode(read)});
+    output.round.push_back({Call::Kind::kRead, part.shard, Encode(read), part.depth});
   }
   return output;
 }
@@ -232,19 +291,23 @@ Output Coordinator::OnValidated(std::vector<Answer>& answers) {
 // The home is asked even if a prepare has failed, because it may hold an earlier answer (T10).
 Output Coordinator::OnPrepared(std::vector<Answer>& answers) {
   Decide decide{.attempt = attempt_};
+  TrailingVector<Depth> depths;
   for (std::size_t i = 0; i < answers.size(); ++i) {
     if (!answers[i] || answers[i]->code != Errc::kOk) continue;
     decide.prepares.push_back({parts_[i].shard, DetailAs<LogPosition>(*answers[i])});
+    depths.push_back(parts_[i].depth);
   }
   const bool evaluated = Collect(answers) || result_.code != Errc::kOk;
   decide.others = evaluated ? std::move(result_) : CommandResult{.code = Errc::kUnavailable};
   result_ = {};
+  const bool has_splits = std::ranges::any_of(depths, [](Depth depth) { return depth != 0; });
+  if (has_splits && decide.others.code == Errc::kOk) decide.others.detail = Encode(depths);
   if (evaluated) decide.positions = parts_.back().positions;
   Command command = StepCommand(decide, evaluated ? parts_.back().ops : std::vector<BatchOp>());
   if (!DECREE_BUG_DECISION_WITHOUT_SESSION) command.session = session_;
   command.once = once_;
   phase_ = Phase::kDecide;
-  return {.round = {{Call::Kind::kDecide, home(), Encode(command)}}};
+  return {.round = {{Call::Kind::kDecide, home(), Encode(command), home_depth()}}};
 }
 
 // Only this attempt's one Decide can commit it. If that did not, the intents can be dropped.
@@ -262,22 +325,38 @@ Output Coordinator::OnDecided(Answer& answer) {
     return End(failed ? Error(failure_code_, failure_detail_) : Contended(), std::move(aborts));
   }
   if (code != Errc::kOk) return End(std::move(answer), std::move(aborts));
-  // A client chooses its sequence numbers, so a recorded answer may be that of any other request.
-  const Result<Decision> recorded = Decode<Decision>(answer->detail);
-  const std::span participants(parts_.data(), parts_.size() - 1);
-  if (!recorded || answer->ops.size() != ops_ ||
-      !std::ranges::equal(recorded->prepares, participants, {}, &Prepared::shard, &Part::shard)) {
+  return OnCommitted(*std::move(answer), std::move(aborts));
+}
+
+// A client chooses its sequence numbers, so a recorded answer may be that of any other request.
+Output Coordinator::OnCommitted(CommandResult answer, std::vector<Call> aborts) {
+  const auto in_home_root = [this](const Part& part) {
+    return part.shard.value % roots_ == home().value % roots_;
+  };
+  const bool fits = answer.ops.size() == ops_;
+  if (fits && answer.detail.empty() && std::ranges::all_of(parts_, in_home_root)) {
+    SOMETIMES(batch_answered_from_before_a_split);  // X19: it ran within one shard
+    return End(std::move(answer), std::move(aborts));
+  }
+  const Result<Decision> decision = Decode<Decision>(answer.detail);
+  auto participants = fits && decision ? ParticipantsOf(*decision) : std::nullopt;
+  if (!participants) {
     return End(Error(Errc::kImpossible, "the sequence number was used for another request"),
                std::move(aborts));
   }
-  const Decision& decision = *recorded;
-  result_ = *std::move(answer);
+  result_ = std::move(answer);
   result_.detail.clear();
-  resolving_ = decision.id;
+  resolving_ = decision->id;
+  committed_ = *std::move(participants);
   phase_ = Phase::kResolve;
-  if (decision.id == attempt_.id) return {.round = ResolveCalls(decision)};
+  Output output;
+  for (const Committed& participant : committed_) {
+    output.round.push_back(StepCall(participant.shard, ResolveFor(*decision, participant.shard)));
+  }
+  if (decision->id == attempt_.id) return output;
   SOMETIMES(earlier_attempt_answered);
-  return {.round = ResolveCalls(decision), .detached = std::move(aborts)};
+  output.detached = std::move(aborts);
+  return output;
 }
 
 // Versions are assigned by Resolve, so the answer needs that of every participant that writes.
@@ -287,11 +366,12 @@ Output Coordinator::OnResolved(std::vector<Answer>& answers) {
   for (std::size_t i = 0; i < answers.size(); ++i) {
     const Errc code = answers[i] ? answers[i]->code : Errc::kUnavailable;
     resolved = resolved && (code == Errc::kOk || code == Errc::kNotFound);
-    if (!HasWrites(parts_[i].ops)) continue;
-    if (code == Errc::kOk && answers[i]->ops.size() == parts_[i].ops.size()) {
-      MergeResult(result_, *std::move(answers[i]), parts_[i].positions);
+    const Committed& participant = committed_[i];
+    if (!participant.writes) continue;
+    if (code == Errc::kOk && answers[i]->ops.size() == participant.positions.size()) {
+      MergeResult(result_, *std::move(answers[i]), participant.positions);
     } else {
-      missing = parts_[i].shard;
+      missing = participant.shard;
     }
   }
   Output output = End(std::move(result_));

@@ -28,7 +28,8 @@ struct Call {
   Kind kind = Kind::kStep;
   ShardId shard;
   std::string body;
-  DECREE_FIELDS(kind, shard, body)
+  std::optional<Depth> depth = {};  // of a call with keys: it is refused if the shard has split
+  DECREE_FIELDS(kind, shard, body, depth)
 };
 
 // An error stands for a call without a result.
@@ -54,9 +55,14 @@ struct CoordinatorOptions {
 class Coordinator {
  public:
   // `batch` has keys in its home and in other shards.
-  Coordinator(Command batch, const ShardMap& map, const CoordinatorOptions& options);
+  Coordinator(Command batch, const ShardRanges& ranges, const CoordinatorOptions& options);
+
+  // Between attempts: divides the batch anew if a participant has split. False: the home has, so
+  // the client must send the batch again.
+  bool Follow(const ShardRanges& ranges);
 
   ShardId home() const { return parts_.back().shard; }
+  Depth home_depth() const { return parts_.back().depth; }
   bool Involves(ShardId shard) const;
   // The most bytes of values that the shards return to the next attempt; 0 without ValueLimits.
   std::size_t MaxValueBytes() const;
@@ -72,15 +78,27 @@ class Coordinator {
   enum class Phase : std::uint8_t { kIdle, kRead, kValidate, kPrepare, kDecide, kResolve, kQuery };
   struct Part {
     ShardId shard;
+    Depth depth = 0;
     std::vector<BatchOp> ops;
     Positions positions;
   };
+  // A participant of the commit that is being resolved. It may have split since.
+  struct Committed {
+    ShardId shard;
+    Positions positions;
+    bool writes = false;
+  };
+
+  void Divide(std::vector<BatchOp> ops, const ShardRanges& ranges, ShardId home);
+  // None: the decision cannot be that of this batch.
+  std::optional<std::vector<Committed>> ParticipantsOf(const Decision& decision) const;
 
   Output ReadRound(Phase phase);
   Output OnRead(std::vector<Answer>& answers);
   Output OnValidated(std::vector<Answer>& answers);
   Output OnPrepared(std::vector<Answer>& answers);
   Output OnDecided(Answer& answer);
+  Output OnCommitted(CommandResult answer, std::vector<Call> aborts);
   Output OnResolved(std::vector<Answer>& answers);
   Output OnQueried(const Answer& answer);
   // Merges the answers into result_. False: one is missing, and failure_code_ says why.
@@ -92,7 +110,8 @@ class Coordinator {
   std::vector<Call> ResolveCalls(const Decision& decision) const;
   Output End(Answer answer, std::vector<Call> detached = {});
 
-  std::vector<Part> parts_;  // the participants by shard, then the home
+  std::vector<Part> parts_;  // the participants by range, then the home
+  std::uint32_t roots_;
   std::size_t ops_ = 0;
   SessionRef session_;
   std::optional<OnceToken> once_;
@@ -105,6 +124,7 @@ class Coordinator {
   std::vector<std::uint32_t> value_limits_;   // by position; empty: none
   std::vector<std::uint64_t> read_versions_;  // each shard's last version in the first read
   AttemptId resolving_;
+  std::vector<Committed> committed_;  // follows from `resolving_`
   Errc failure_code_ = Errc::kOk;  // of a call of this attempt
   std::string failure_detail_;
 };

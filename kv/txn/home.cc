@@ -42,6 +42,8 @@ Result<CommandResult> Home::OnDecide(const Decide& decide, const std::vector<Bat
   ExecuteWrites(ops, *own, shard.keys);
   MergeResult(result, {.ops = std::move(own->result.ops)}, decide.positions);
   Decision commit{attempt.id, attempt.deadline_ms, decide.prepares};
+  const auto depths = Decode<TrailingVector<Depth>>(decide.others.detail);
+  if (depths) commit.depths = *depths;
   DECREE_CHECK(commit.committed() && result.code == Errc::kOk);
   result.detail = Encode(commit);
   Record(std::move(commit), shard);

@@ -6,17 +6,14 @@
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "rebalance/move/move_members.h"
+#include "rebalance/move/split.h"
 
 namespace decree::rebalance {
 namespace {
 
 // Digests kept by a replica for the last few marks.
 const std::string* DigestAt(const std::optional<ReplicaStatus>& status, Slot mark) {
-  if (!status) return nullptr;
-  for (const ReplicaDigest& entry : status->digests) {
-    if (entry.slot == mark) return &entry.digest;
-  }
-  return nullptr;
+  return status ? rebalance::DigestAt(*status, mark) : nullptr;
 }
 
 // One question to NextAction. What is chosen stays chosen: the configuration of whoever knows most
@@ -87,7 +84,6 @@ class Situation {
   std::optional<Action> NotWhole(const NextMembers& next) const;
   std::optional<Action> MoveLeaderAway() const;
   Action Activate() const;
-  std::optional<std::uint64_t> SwitchPause() const;
   Action CleanUp() const;
 
   const MoveRecord& move_;
@@ -491,26 +487,8 @@ Action Situation::Activate() const {
   if (!view_.leader->epoch_started) return Wait("the new epoch has not started");
   Action action = Advance(Stage::kPublish, "the new epoch has started");
   action.advance.members = view_.leader->config;
-  action.advance.switch_pause_ms = SwitchPause();
+  action.advance.switch_pause_ms = SwitchPauseOf(move_, view_);
   return action;
-}
-
-// The new leader knows it if it held the writes itself. Else the replica that held them says how
-// long ago the first one began to wait, and the leader how long they have flowed again; both were
-// asked at about the same moment. An older switch says nothing of this one.
-std::optional<std::uint64_t> Situation::SwitchPause() const {
-  const ReplicaStatus& leader = *view_.leader;
-  if (leader.switch_epoch == leader.config.epoch) return leader.switch_pause_ms;
-  std::optional<std::uint64_t> held;
-  const auto ask = [&](const ReplicaStatus& status) {
-    if (status.held_epoch != move_.epoch || leader.serves_for_ms == 0) return;
-    const std::uint64_t pause =
-        status.held_for_ms - std::min(status.held_for_ms, leader.serves_for_ms);
-    held = std::min(held.value_or(pause), pause);
-  };
-  if (view_.source) ask(*view_.source);
-  for (const auto& [id, status] : view_.others) ask(status);
-  return held;
 }
 
 // Step 12. A source that cannot be reached holds up nobody: it is sealed out, and its tombstone is
@@ -536,8 +514,31 @@ Action Situation::CleanUp() const {
 
 }  // namespace
 
+const std::string* DigestAt(const ReplicaStatus& status, Slot mark) {
+  const auto found = std::ranges::find(status.digests, mark, &ReplicaDigest::slot);
+  return found == status.digests.end() ? nullptr : &found->digest;
+}
+
+// The new leader knows it if it held the writes itself. Else the replica that held them says how
+// long ago the first one began to wait, and the leader how long they have flowed again; both were
+// asked at about the same moment. An older switch says nothing of this one.
+std::optional<std::uint64_t> SwitchPauseOf(const MoveRecord& move, const MoveView& view) {
+  const ReplicaStatus& leader = *view.leader;
+  if (leader.switch_epoch == leader.config.epoch) return leader.switch_pause_ms;
+  std::optional<std::uint64_t> held;
+  const auto ask = [&](const ReplicaStatus& status) {
+    if (status.held_epoch != move.epoch || leader.serves_for_ms == 0) return;
+    const std::uint64_t pause =
+        status.held_for_ms - std::min(status.held_for_ms, leader.serves_for_ms);
+    held = std::min(held.value_or(pause), pause);
+  };
+  if (view.source) ask(*view.source);
+  for (const auto& [id, status] : view.others) ask(status);
+  return held;
+}
+
 Action NextAction(const MoveRecord& move, const MoveView& view) {
-  return Situation(move, view).Next();
+  return move.splits() ? NextSplitAction(move, view) : Situation(move, view).Next();
 }
 
 }  // namespace decree::rebalance

@@ -50,10 +50,11 @@ struct ReplicaStatus {
   std::vector<Slot> comparing;         // marks whose rows it is reading
   std::vector<ReplicaDigest> digests;  // of the last few marks
   std::string problem;                 // why it cannot get on (its disk is full...); empty: it can
+  Trailing<ShardRange> range = {};     // as of chosen, once a Split is
   DECREE_FIELDS(exists, tombstone, leader, leader_hint, config, chosen, durable_chosen, applied,
                 epoch_started, has_snapshot, snapshot_bytes_total, snapshot_bytes_done, data_bytes,
                 switch_pause_ms, switch_epoch, held_epoch, held_for_ms, serves_for_ms,
-                compared_bytes, comparing, digests, problem)
+                compared_bytes, comparing, digests, problem, range)
 };
 
 // A target this close to the leader's chosen slot counts as caught up (Seal, step
@@ -72,6 +73,7 @@ struct MoveView {
   NodeZones zones;
   // What the shard's other replicas say: which voter can take over, which learners are caught up.
   std::map<ReplicaId, ReplicaStatus> others;
+  std::map<ReplicaId, ReplicaStatus> twins;  // of a split
   // Why a replica will not answer soon ("node 3 is dead", its disk has failed); empty: it may.
   std::map<ReplicaId, std::string> others_gone;
   std::string source_gone;
@@ -93,6 +95,7 @@ enum class ActionKind : std::uint8_t {
   kDestroySource,  // clean-up: destroy the source replica, with tombstone
   kAdvance,        // propose `advance` to the placement group
   kCancel,         // propose CancelMove with `why`: before the Seal, the move cannot succeed
+  kDeliverSplit,   // tell the twin `to` that the Split is chosen at `slot`
 };
 struct Action {
   ActionKind kind = ActionKind::kWait;
@@ -103,6 +106,7 @@ struct Action {
   std::string why;         // for logs and tests
   std::string alarm;       // something is wrong with the shard, and somebody must look; else empty
   bool keep_rows = false;  // kCancel: the target's rows are evidence
+  Slot slot = {};
 };
 
 // What the replica says, against what the leader says.
@@ -110,6 +114,11 @@ inline bool IsCaughtUp(const ReplicaStatus& replica, const MoveView& view) {
   return replica.exists && replica.has_snapshot &&
          replica.durable_chosen.value + view.catch_up_gap >= view.leader->chosen.value;
 }
+
+// The digest that the replica reports for the mark. Null: it has none.
+const std::string* DigestAt(const ReplicaStatus& status, Slot mark);
+// How long the cutover held writes, once `view.leader` leads the next epoch. None: not known.
+std::optional<std::uint64_t> SwitchPauseOf(const MoveRecord& move, const MoveView& view);
 
 Action NextAction(const MoveRecord& move, const MoveView& view);
 

@@ -20,6 +20,10 @@ void StallWatch::Observe(const MoveRecord& move, const MoveView& view, Instant n
   if (view.target) progress |= Learned(move.target.replica, *view.target, view);
   for (const auto& [id, status] : view.others) progress |= Learned(id, status, view);
   const bool verifies = move.stage == Stage::kVerify;
+  for (const auto& [id, status] : view.twins) {
+    progress |= Learned(id, status, view);
+    progress |= Compares(id, status, verifies);
+  }
   if (view.source) progress |= Compares(move.source.replica, *view.source, verifies);
   if (view.target) progress |= Compares(move.target.replica, *view.target, verifies);
   for (const auto& [id, status] : view.others) progress |= Compares(id, status, verifies);

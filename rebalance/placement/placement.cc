@@ -63,6 +63,12 @@ void Describe(const StartMove& change, DecreeRecord& record) {
   record.shard = change.shard;
   record.reason = change.reason;
 }
+void Describe(const StartSplit& change, DecreeRecord& record) {
+  record.kind = "move_intent";
+  record.shard = change.shard;
+  record.reason = change.reason;
+}
+
 void Describe(const AdvanceMove& change, DecreeRecord& record) {
   record.kind = "move_" + std::string(StageName(change.stage));
   record.move = change.move;
@@ -83,6 +89,10 @@ void Describe(const ChangeLevel3Settings& change, DecreeRecord& record) {
     record.reason += (record.reason.empty() ? "" : ", ") + text;
   };
   if (change.move_verify) add("move_verify " + std::string(MoveVerifyName(*change.move_verify)));
+  const ChangeSplitSettings& split = *change.split;
+  if (split.automatic) add(*split.automatic ? "split on" : "split off");
+  if (split.bytes) add("split_bytes " + std::to_string(*split.bytes));
+  if (split.ops_per_s) add("split_ops_per_s " + std::to_string(*split.ops_per_s));
   if (!change.leader_zones) return;
   add(change.leader_zones->empty() ? "leader_zones cleared" : "leader_zones");
   for (const std::string& zone : *change.leader_zones) record.reason += " " + zone;
@@ -157,6 +167,7 @@ Settings Merged(Settings settings, const ChangeSettings& change) {
 // "node 1 to node 3"; disks are told where one node has both.
 std::string WayOf(const MoveRecord& move) {
   const auto name = [](const ReplicaPlace& place) { return "node " + ToString(place.node); };
+  if (move.splits()) return "split off shard " + ToString(move.split->child());
   if (move.sheds()) return "off " + name(move.source);
   if (move.fills()) return "to " + name(move.target);
   const bool same_node = move.source.node == move.target.node;
@@ -224,7 +235,8 @@ CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCo
   if (std::holds_alternative<RaiseFormatLevel>(command.change) && result.code != Errc::kOk) {
     return result;
   }
-  if (std::holds_alternative<StartMove>(command.change)) {
+  if (std::holds_alternative<StartMove>(command.change) ||
+      std::holds_alternative<StartSplit>(command.change)) {
     record.move = MoveId{result.version};
     if (const MoveRecord* move = Move(record.move))
       record.reason = WayOf(*move) + ": " + record.reason;
@@ -261,6 +273,10 @@ CommandResult PlacementState::On(const ChangeLevel3Settings& change, const Momen
   if (result.code != Errc::kOk) return result;
   if (change.move_verify) SetMoveVerify(*change.move_verify);
   if (change.leader_zones) SetLeaderZones(*change.leader_zones);
+  const SplitSettings& split = settings_.split;
+  SetSplitSettings({change.split->automatic.value_or(split.automatic),
+                    change.split->bytes.value_or(split.bytes),
+                    change.split->ops_per_s.value_or(split.ops_per_s)});
   return result;
 }
 
@@ -326,7 +342,9 @@ const ShardRecord* PlacementState::Shard(ShardId id) const {
 
 ShardRecord* PlacementState::MutableShard(ShardId id) {
   if (id == kPlacementShard) return bootstrapped() ? &placement_ : nullptr;
-  return id.value < shards_.size() ? &shards_[id.value] : nullptr;
+  if (id.value < shards_.size() && shards_[id.value].id == id) return &shards_[id.value];
+  const auto found = std::ranges::lower_bound(shards_, id, {}, &ShardRecord::id);
+  return found != shards_.end() && found->id == id ? &*found : nullptr;
 }
 
 const MoveRecord* PlacementState::Move(MoveId id) const {
@@ -355,7 +373,13 @@ ShardMap PlacementState::Map() const {
   map.cluster = cluster_;
   map.version = version_;
   map.placement = placement_.entry;
-  for (const ShardRecord& shard : shards_) map.shards.push_back(shard.entry);
+  for (const ShardRecord& shard : shards_) {
+    if (shard.id.value < ranges_.roots()) {
+      map.shards.push_back(shard.entry);
+    } else {
+      map.children.emplace(shard.id, shard.entry);
+    }
+  }
   for (const auto& [id, node] : nodes_) {
     if (node.state != NodeState::kRemoved) map.nodes.push_back({id, node.rpc, node.http});
   }

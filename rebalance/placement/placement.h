@@ -78,6 +78,7 @@ struct ShardRecord {
   ShardEntry entry;        // epoch and replicas as last published
   ReplicaId last_replica;  // highest replica id ever given out in this shard
   MoveId active_move;      // 0: none
+  ShardId id = {};         // in the key of its row
   DECREE_FIELDS(entry, last_replica, active_move)
 };
 
@@ -91,11 +92,20 @@ enum class MoveCause : std::uint8_t {
   kMax = kOperator
 };
 
+struct SplitPlan {
+  ShardRange range;                 // of the parent, before the split
+  std::vector<ReplicaPlace> twins;  // one beside each member, stored under the child's id
+
+  ShardId child() const { return range.Upper().shard; }
+  bool operator==(const SplitPlan&) const = default;
+  DECREE_FIELDS(range, twins)
+};
+
 // A move brings `target` to the shard and, if `source` is set, takes that replica away in the same
 // Seal. Without a source it fills up: the target stays a learner until enough are caught up for an
 // odd number of voters; the move that completes the set seals it (1 -> 3 is one Seal). Without a
 // target it sheds a copy too many, or one that is gone and had no vote: nothing is brought, its
-// Seal comes first.
+// Seal comes first. A split has neither: it brings twins, and its Split takes the place of the Seal.
 struct MoveRecord {
   MoveId id;
   ShardId shard;
@@ -117,11 +127,13 @@ struct MoveRecord {
   bool approved = false;   // of an approved plan
   bool keep_rows = false;  // as in CancelMove
   std::string alarm;       // copies of the shard differ, and this move went on; somebody must look
-  bool fills() const { return !source.replica; }
-  bool sheds() const { return !target.replica; }
+  Trailing<SplitPlan> split = {};  // format level 3
+  bool splits() const { return !split->twins.empty(); }
+  bool fills() const { return !source.replica && !splits(); }
+  bool sheds() const { return !target.replica && !splits(); }
   DECREE_FIELDS(id, shard, epoch, source, target, stage, cancelled, paused, cause, reason, error,
                 bytes_total, bytes_done, switch_pause_ms, digest, created_ms, finished_ms, approved,
-                keep_rows, alarm)
+                keep_rows, alarm, split)
 };
 
 struct DecreeRecord {
@@ -140,6 +152,15 @@ struct DecreeRecord {
 enum class MoveVerify : std::uint8_t { kFull, kChecksums, kMax = kChecksums };
 std::string_view MoveVerifyName(MoveVerify verify);  // "checksums"
 
+// What lets the planner split shards (X21, X25). An operator can split one regardless.
+struct SplitSettings {
+  bool automatic = false;
+  std::uint64_t bytes = std::uint64_t{2} << 30;
+  std::uint64_t ops_per_s = 10'000;
+  bool operator==(const SplitSettings&) const = default;
+  DECREE_FIELDS(automatic, bytes, ops_per_s)
+};
+
 struct Settings {
   bool rebalance = true;
   bool repair = true;
@@ -154,6 +175,7 @@ struct Settings {
   // It has a row of its own. Reaching format level 3 changes it to kChecksums.
   MoveVerify move_verify = MoveVerify::kFull;
   std::vector<std::string> leader_zones;  // has a row of its own, from format level 3 on
+  SplitSettings split;                    // likewise
   bool operator==(const Settings&) const = default;
   DECREE_FIELDS(rebalance, repair, drain, replicas, threshold_percent, move_rate_bytes_per_s,
                 moves_per_disk, dead_node_delay_s, switch_wait_ms, move_stall_s)
@@ -203,6 +225,15 @@ struct StartMove {
   bool operator==(const StartMove&) const = default;
   DECREE_FIELDS(shard, epoch, source, to, to_disk, cause, reason)
 };
+// Level 3. Like StartMove, it takes the shard's one move by compare-and-set on the epoch.
+struct StartSplit {
+  ShardId shard;
+  Epoch epoch;
+  MoveCause cause = MoveCause::kOperator;
+  std::string reason;
+  DECREE_FIELDS(shard, epoch, cause, reason)
+};
+
 // The move reached `stage`; refused unless it is a legal successor of the present one, and a repeat
 // changes nothing. kPublish, and kRolledBack of a promotion, carry what the shard's own log says
 // its members are now.
@@ -215,7 +246,8 @@ struct AdvanceMove {
   std::optional<std::uint64_t> switch_pause_ms;
   std::optional<consensus::Config> members;
   std::string alarm;  // as in MoveRecord
-  DECREE_FIELDS(move, stage, note, bytes_total, bytes_done, switch_pause_ms, members, alarm)
+  Trailing<std::optional<consensus::Config>> child = {};  // kPublish of a split
+  DECREE_FIELDS(move, stage, note, bytes_total, bytes_done, switch_pause_ms, members, alarm, child)
 };
 struct CancelMove {
   MoveId move;
@@ -252,7 +284,7 @@ struct NoteTransfer {
 // A shard is in an epoch that no move of this map has begun: a person gave its lost majority up
 // (consensus/alone.h), or that of the placement group, and the map is an old one. It follows the
 // shard's log, as it does after a move. One that is running ends by it, unless the epoch may be its
-// own: then this is refused.
+// own: then this is refused. The next child of a shard that has no move is added to the map.
 struct FollowLog {
   ShardId shard;
   ShardEntry members;
@@ -300,7 +332,8 @@ struct DropToken {
 struct BootstrapAtLevel {
   Bootstrap bootstrap;
   FormatLevel level = kFirstFormatLevel;
-  DECREE_FIELDS(bootstrap, level)
+  Trailing<bool> split = {};  // the setting, from level 3 on
+  DECREE_FIELDS(bootstrap, level, split)
 };
 // RegisterNode, for a node that joins a cluster above the first format level. Refused (kConflict)
 // if the cluster is at another level by now.
@@ -322,18 +355,27 @@ struct NoteComparison {
   std::string difference;  // empty: none
   DECREE_FIELDS(shard, difference)
 };
+struct ChangeSplitSettings {
+  std::optional<bool> automatic = {};
+  std::optional<std::uint64_t> bytes = {};
+  std::optional<std::uint64_t> ops_per_s = {};
+  bool operator==(const ChangeSplitSettings&) const = default;
+  DECREE_FIELDS(automatic, bytes, ops_per_s)
+};
+
 // ChangeSettings, together with the settings that format level 3 adds.
 struct ChangeLevel3Settings {
   ChangeSettings others;
   std::optional<MoveVerify> move_verify = {};
   std::optional<std::vector<std::string>> leader_zones = {};
-  DECREE_FIELDS(others, move_verify, leader_zones)
+  Trailing<ChangeSplitSettings> split = {};
+  DECREE_FIELDS(others, move_verify, leader_zones, split)
 };
 using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
-                 NoteComparison, ChangeLevel3Settings>;
+                 NoteComparison, ChangeLevel3Settings, StartSplit>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;
@@ -390,7 +432,11 @@ class PlacementState {
   std::vector<NodeId> Members() const;  // the nodes that are not removed, in order
   const Settings& settings() const { return settings_; }
   const std::map<NodeId, NodeRecord>& nodes() const { return nodes_; }
-  const std::vector<ShardRecord>& shards() const { return shards_; }
+  const std::vector<ShardRecord>& shards() const { return shards_; }  // by id; ids may have gaps
+  const ShardRanges& ranges() const { return ranges_; }
+  // kImpossible or kConflict if StartSplit would be refused.
+  Status CheckSplit(ShardId shard) const;
+  bool IsNextChild(ShardId id) const;  // the id that the next split of its parent creates
   const ShardRecord& placement() const { return placement_; }
   const ShardRecord* Shard(ShardId id) const;  // placement too
   const std::map<MoveId, MoveRecord>& moves() const { return moves_; }
@@ -460,6 +506,7 @@ class PlacementState {
   CommandResult On(const RaiseFormatLevel& change, const Moment& now);
   CommandResult On(const NoteComparison& change, const Moment& now);
   CommandResult On(const ChangeLevel3Settings& change, const Moment& now);
+  CommandResult On(const StartSplit& change, const Moment& now);
   CommandResult Register(const RegisterNode& change, const Moment& now);
   CommandResult Start(const StartMove& change, ShardRecord& shard, bool approved,
                       const Moment& now);
@@ -480,6 +527,10 @@ class PlacementState {
                        const consensus::Member& member) const;
   std::size_t CopiesOf(const ShardRecord& shard) const;  // one that a fill-up brings too
   void EndMove(MoveRecord& move, const Moment& now);
+  CommandResult AddMove(MoveRecord move, ShardRecord& shard, const Moment& now);
+  ShardEntry EntryOf(const MoveRecord& move, const consensus::Config& members) const;
+  ReplicaId NextReplicaOf(const ShardRecord& shard) const;
+  void AddChild(ShardId id, ShardEntry entry, const Moment& now);
   void Record(DecreeRecord record);
   void ForgetOldMoves();
 
@@ -488,6 +539,8 @@ class PlacementState {
   void SetFormatLevel(FormatLevel level);
   void SetMoveVerify(MoveVerify verify);
   void SetLeaderZones(std::vector<std::string> zones);
+  void SetSplitSettings(const SplitSettings& split);
+  void TouchRoots();
   void TouchNode(NodeId id);
   void TouchShard(ShardId id);
   void TouchMove(MoveId id);
@@ -497,7 +550,8 @@ class PlacementState {
   void TouchToken(const std::string& name, const Moment& now);
   std::optional<std::string> EncodeRow(const std::string& key) const;
   bool DecodeRow(const std::string& key, const std::string& value);
-  bool Settle();  // after all rows are decoded: derived facts; false if rows are missing
+  // After all rows are decoded: derived facts. False if rows are missing.
+  bool Settle(std::optional<std::uint32_t> roots);
 
   ClusterId cluster_;
   std::uint64_t version_ = 0;
@@ -505,6 +559,7 @@ class PlacementState {
   Settings settings_;
   std::map<NodeId, NodeRecord> nodes_;
   std::vector<ShardRecord> shards_;
+  ShardRanges ranges_;
   ShardRecord placement_;
   std::map<MoveId, MoveRecord> moves_;
   MoveId last_move_;

@@ -24,7 +24,9 @@ std::vector<NodeId> PlacementState::Members() const {
 CommandResult PlacementState::On(const BootstrapAtLevel& change, const Moment& now) {
   const bool first = !bootstrapped();
   CommandResult result = On(change.bootstrap, now);
-  if (first && bootstrapped()) SetFormatLevel(change.level);
+  if (!first || !bootstrapped()) return result;
+  SetFormatLevel(change.level);
+  SetSplitSettings({.automatic = *change.split});
   return result;
 }
 

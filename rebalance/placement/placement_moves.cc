@@ -76,9 +76,9 @@ bool IsLegalSuccessor(const MoveRecord& move, Stage next) {
     case Stage::kPublish:  // a fill-up that does not complete the set stays a learner: no Seal
       return move.stage == Stage::kActivate || (move.fills() && move.stage == Stage::kVerify);
     case Stage::kCleanUp:
-      return !move.fills() && move.stage == Stage::kPublish;
+      return move.source.replica && move.stage == Stage::kPublish;
     case Stage::kDone:
-      return move.stage == (move.fills() ? Stage::kPublish : Stage::kCleanUp);
+      return move.stage == (move.source.replica ? Stage::kCleanUp : Stage::kPublish);
     case Stage::kRolledBack:  // after the Seal there is only forward (Seal, step 13)
       return move.stage <= Stage::kSeal;
   }
@@ -149,7 +149,7 @@ Status PlacementState::ChooseTarget(const StartMove& change, const ShardRecord& 
   }
   const Result<Incarnation> disk = ChooseDisk(change, source);
   if (!disk) return disk.error();
-  move.target = {shard.last_replica.Next(), change.to, *disk, true};
+  move.target = {NextReplicaOf(shard), change.to, *disk, true};
   return {};
 }
 
@@ -221,22 +221,26 @@ CommandResult PlacementState::Start(const StartMove& change, ShardRecord& shard,
   if (change.cause == MoveCause::kDrain && leaves && !drains) {  // planned before it was ended
     return Refuse(Errc::kConflict, "node " + ToString(leaves->id) + " is not being drained");
   }
-  if (!DECREE_BUG_MOVE_ID_REUSED || !last_move_) last_move_ = last_move_.Next();
-  move.id = last_move_;
-  move.shard = change.shard;
   move.epoch = change.epoch;
   move.cause = change.cause;
   move.reason = change.reason;
-  move.created_ms = now.time_ms;
   move.approved = approved;
   if (!DECREE_BUG_REPLICA_ID_REUSED) {
     shard.last_replica = std::max(shard.last_replica, move.target.replica);
   }
+  return AddMove(std::move(move), shard, now);
+}
+
+CommandResult PlacementState::AddMove(MoveRecord move, ShardRecord& shard, const Moment& now) {
+  if (!DECREE_BUG_MOVE_ID_REUSED || !last_move_) last_move_ = last_move_.Next();
+  move.id = last_move_;
+  move.shard = shard.id;
+  move.created_ms = now.time_ms;
   shard.active_move = move.id;
   active_.insert(move.id);
   moves_.emplace(move.id, std::move(move));
   TouchMove(last_move_);
-  TouchShard(change.shard);
+  TouchShard(shard.id);
   TouchHead();
   ForgetOldMoves();
   return Accept(last_move_.value);
@@ -258,20 +262,17 @@ ReplicaPlace PlacementState::PlaceOf(const ShardRecord& shard, const MoveRecord&
                                      const consensus::Member& member) const {
   if (const ReplicaPlace* known = FindReplica(shard, member.id)) return *known;
   if (move.target.replica == member.id) return move.target;
+  for (const ReplicaPlace& twin : move.split->twins) {
+    if (twin.replica == member.id) return twin;
+  }
   for (const auto& [id, other] : moves_) {
     if (other.shard == move.shard && other.target.replica == member.id) return other.target;
   }
   return {member.id, member.node, Incarnation{}, true};
 }
 
-// The map follows the shard's own log, never the other way round.
-Status PlacementState::Publish(const MoveRecord& move, const consensus::Config& members,
-                               const Moment& now) {
-  ShardRecord& shard = *MutableShard(move.shard);
-  if (members.voters.empty() || members.epoch < shard.entry.epoch) {
-    return Error(Errc::kConflict, "the members told are older than those published");
-  }
-  if (members.epoch > move.epoch.Next()) return {};  // no move did that: FollowLog will tell
+ShardEntry PlacementState::EntryOf(const MoveRecord& move, const consensus::Config& members) const {
+  const ShardRecord& shard = *Shard(move.shard);
   ShardEntry entry;
   entry.epoch = members.epoch;
   for (const consensus::Member& voter : members.voters) {
@@ -282,6 +283,18 @@ Status PlacementState::Publish(const MoveRecord& move, const consensus::Config& 
     entry.replicas.push_back(PlaceOf(shard, move, learner));
     entry.replicas.back().voter = false;
   }
+  return entry;
+}
+
+// The map follows the shard's own log, never the other way round.
+Status PlacementState::Publish(const MoveRecord& move, const consensus::Config& members,
+                               const Moment& now) {
+  ShardRecord& shard = *MutableShard(move.shard);
+  if (members.voters.empty() || members.epoch < shard.entry.epoch) {
+    return Error(Errc::kConflict, "the members told are older than those published");
+  }
+  if (members.epoch > move.epoch.Next()) return {};  // no move did that: FollowLog will tell
+  ShardEntry entry = EntryOf(move, members);
   FollowEpoch(move, entry.epoch);
   if (entry == shard.entry) return {};
   shard.entry = std::move(entry);
@@ -292,6 +305,11 @@ Status PlacementState::Publish(const MoveRecord& move, const consensus::Config& 
 
 CommandResult PlacementState::On(const FollowLog& change, const Moment& now) {
   ShardRecord* shard = MutableShard(change.shard);
+  if (IsNextChild(change.shard) && !Shard(ParentOf(change.shard))->active_move &&
+      !change.members.replicas.empty()) {
+    AddChild(change.shard, change.members, now);
+    return Accept();
+  }
   if (!shard) return Refuse(Errc::kImpossible, "no " + ShardName(change.shard));
   MoveRecord* move = shard->active_move ? &moves_.at(shard->active_move) : nullptr;
   if (move && change.members.epoch <= move->epoch.Next()) {
@@ -348,12 +366,16 @@ CommandResult PlacementState::On(const AdvanceMove& change, const Moment& now) {
     SOMETIMES(placement_paused_move_stays);
     return Refuse(Errc::kConflict, "move " + ToString(change.move) + " is paused");
   }
-  if (change.stage == Stage::kPublish && !change.members) {
+  const std::optional<consensus::Config>& child = *change.child;
+  if (change.stage == Stage::kPublish && (!change.members || move.splits() != child.has_value())) {
     return Refuse(Errc::kInvalidArgument, "publishing needs the members");
   }
   if (change.members) {
     const Status published = Publish(move, *change.members, now);
     if (!published) return Refuse(published.error());
+  }
+  if (change.stage == Stage::kPublish && child) {
+    AddChild(move.split->child(), EntryOf(move, *child), now);  // X8: both halves in one decree
   }
   if (change.stage == Stage::kRolledBack && move.error.empty()) move.error = change.note;
   const bool verified = change.stage == Stage::kSeal ||

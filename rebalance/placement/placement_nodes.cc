@@ -99,11 +99,13 @@ CommandResult PlacementState::On(const Bootstrap& change, const Moment& now) {
     record.entry.epoch = Epoch{1};
     record.entry.replicas = {{ReplicaId{1}, NodeId{1}, BootstrapDisk(change.first, shard), true}};
     record.last_replica = ReplicaId{1};
+    record.id = shard;
     TouchShard(shard);
     return record;
   };
   for (std::uint32_t i = 0; i < change.shards; ++i) shards_.push_back(first_record(ShardId{i}));
   placement_ = first_record(kPlacementShard);
+  ranges_ = ShardRanges(change.shards);
   return Accept(1);
 }
 
@@ -209,7 +211,7 @@ bool PlacementState::HoldsReplicas(NodeId id) const {
 std::size_t PlacementState::CopiesOf(const ShardRecord& shard) const {
   const std::size_t published = shard.entry.replicas.size();
   const MoveRecord* move = Move(shard.active_move);
-  if (!move || move->source.replica) return published;
+  if (!move || !move->fills()) return published;
   const auto& replicas = shard.entry.replicas;
   const bool there = std::any_of(replicas.begin(), replicas.end(), [&](const ReplicaPlace& place) {
     return place.replica == move->target.replica;
@@ -245,7 +247,7 @@ std::string PlacementState::DrainProblem(NodeId id) const {
   };
   std::string first = problem("the placement group", kPlacementShard);
   for (std::uint32_t i = 0; i < shards_.size() && first.empty(); ++i) {
-    first = problem("shard " + std::to_string(i), ShardId{i});
+    first = problem("shard " + ToString(shards_[i].id), shards_[i].id);
   }
   return first;
 }

@@ -4,6 +4,8 @@
 //   pf                    format level; absent at the first
 //   pn + node (4 bytes)   NodeRecord
 //   ps + shard (4 bytes)  ShardRecord; the placement group's own under its shard number
+//   pr                    the number of roots, once a shard has split
+//   pl                    SplitSettings, once they were changed; from level 3 on
 //   pm + move (8 bytes)   MoveRecord
 //   pa + number (8 bytes) StartMove of an approved plan
 //   pi + name             RememberAnswer
@@ -13,6 +15,10 @@
 //   px + shard (4 bytes)  how its replicas differ; from level 2 on
 //   pz                    the setting leader_zones, once it was set; from level 3 on
 //   pd + slot (8 bytes), position (4 bytes)   DecreeRecord
+#include <algorithm>
+#include <bit>
+#include <utility>
+
 #include "rebalance/placement/refusal.h"
 
 namespace decree::rebalance {
@@ -22,6 +28,8 @@ constexpr char kTokensRow[] = "pt";
 constexpr char kFormatLevelRow[] = "pf";
 constexpr char kMoveVerifyRow[] = "pv";
 constexpr char kLeaderZonesRow[] = "pz";
+constexpr char kRootsRow[] = "pr";
+constexpr char kSplitSettingsRow[] = "pl";
 
 struct Head {
   ClusterId cluster;
@@ -86,6 +94,11 @@ void PlacementState::SetLeaderZones(std::vector<std::string> zones) {
   settings_.leader_zones = std::move(zones);
   changed_.insert(kLeaderZonesRow);
 }
+void PlacementState::SetSplitSettings(const SplitSettings& split) {
+  if (std::exchange(settings_.split, split) != split) changed_.insert(kSplitSettingsRow);
+}
+
+void PlacementState::TouchRoots() { changed_.insert(kRootsRow); }
 void PlacementState::TouchNode(NodeId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchShard(ShardId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchMove(MoveId id) { changed_.insert(RowKey(id)); }
@@ -114,6 +127,10 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(settings_.move_verify);
     case 'z':
       return Encode(settings_.leader_zones);
+    case 'l':
+      return Encode(settings_.split);
+    case 'r':
+      return Encode(ranges_.roots());
     case 'n':
       return EncodeFound(nodes_, NodeId{static_cast<std::uint32_t>(FromBigEndian(id))});
     case 's': {
@@ -158,6 +175,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kFormatLevelRow) return DecodeInto(format_level_, value);
   if (key == kMoveVerifyRow) return DecodeInto(settings_.move_verify, value);
   if (key == kLeaderZonesRow) return DecodeInto(settings_.leader_zones, value);
+  if (key == kSplitSettingsRow) return DecodeInto(settings_.split, value);
   if (key.size() < 3 || key[0] != 'p') return false;
   const std::string_view id = std::string_view(key).substr(2);
   if (key[1] == 't') return DecodeInto(tokens_[std::string(id)], value);
@@ -174,13 +192,23 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
     return DecodeInto(decrees_[{FromBigEndian(id.substr(0, 8)), position}], value);
   }
   if (key[1] != 's' || id.size() != 4) return false;
-  if (ShardId{small} == kPlacementShard) return DecodeInto(placement_, value);
-  // Rows come in key order, so shard numbers come without gaps.
-  if (small != shards_.size()) return false;
-  return DecodeInto(shards_.emplace_back(), value);
+  ShardRecord& shard = ShardId{small} == kPlacementShard ? placement_ : shards_.emplace_back();
+  if (!DecodeInto(shard, value)) return false;
+  shard.id = ShardId{small};
+  return true;
 }
 
-bool PlacementState::Settle() {
+bool PlacementState::Settle(std::optional<std::uint32_t> roots) {
+  if (!shards_.empty()) {
+    const std::uint32_t count = roots.value_or(static_cast<std::uint32_t>(shards_.size()));
+    if (!std::has_single_bit(count) || count > kMaxShards) return false;
+    ranges_ = ShardRanges(count);
+    for (const ShardRecord& shard : shards_) ranges_.Learn({shard.id, BirthDepthOf(shard.id)});
+    // Rows come in key order. Every split that an id implies must have its row.
+    if (!std::ranges::equal(ranges_.All(), shards_, {}, &ShardAtDepth::id, &ShardRecord::id)) {
+      return false;
+    }
+  }
   for (const auto& [id, move] : moves_) {
     if (!IsFinal(move.stage)) active_.insert(id);
   }
@@ -192,13 +220,14 @@ bool PlacementState::Settle() {
 Result<PlacementState> PlacementState::FromRows(
     const std::vector<std::pair<std::string, std::string>>& rows) {
   PlacementState state;
+  std::optional<std::uint32_t> roots;
   for (const auto& [key, value] : rows) {
-    if (!state.DecodeRow(key, value)) {
+    if (key == kRootsRow ? !DecodeInto(roots.emplace(), value) : !state.DecodeRow(key, value)) {
       return Error(Errc::kCorruption,
                    "malformed placement record of kind '" + key.substr(0, 2) + "'");
     }
   }
-  if (!state.Settle()) return Error(Errc::kCorruption, "the placement data is incomplete");
+  if (!state.Settle(roots)) return Error(Errc::kCorruption, "the placement data is incomplete");
   return state;
 }
 

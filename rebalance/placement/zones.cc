@@ -47,7 +47,7 @@ std::map<std::string, std::vector<ShardId>> AvoidableZoneMajorities(const Placem
       if (majority && VoterCapacity(state, voters / 2) >= voters) found[zone].push_back(id);
     }
   };
-  for (std::uint32_t i = 0; i < state.shards().size(); ++i) examine(ShardId{i}, state.shards()[i]);
+  for (const ShardRecord& shard : state.shards()) examine(shard.id, shard);
   examine(kPlacementShard, state.placement());
   return found;
 }

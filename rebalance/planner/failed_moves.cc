@@ -27,7 +27,7 @@ std::map<ShardId, FailedMoves> FailedMovesOf(const PlacementState& state) {
       shard.last_ms = move.finished_ms;
       shard.error = move.error;
     }
-    if (!move.sheds()) shard.targets.insert(move.target.disk);
+    if (move.target.replica) shard.targets.insert(move.target.disk);
     const WallMs took = std::max(move.finished_ms, move.created_ms) - move.created_ms;
     shard.longest_ms = std::max(shard.longest_ms, took);
   }

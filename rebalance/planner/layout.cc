@@ -20,9 +20,7 @@ Layout::Layout(const ClusterView& view, Plan& plan) : view_(view), plan_(plan) {
   AddDisks();
   const PlacementState& state = *view.state;
   shards_.reserve(state.shards().size() + 1);
-  for (std::uint32_t i = 0; i < state.shards().size(); ++i) {
-    AddShard(ShardId{i}, state.shards()[i]);
-  }
+  for (const ShardRecord& shard : state.shards()) AddShard(shard.id, shard);
   AddShard(kPlacementShard, state.placement());
   NoteFailedMoves();
 }
@@ -95,7 +93,7 @@ void Layout::AddShard(ShardId id, const ShardRecord& record) {
 }
 
 void Layout::ApplyMoveInFlight(ShardLayout& shard, const MoveRecord& move) {
-  if (move.cancelled) return;
+  if (move.cancelled || move.splits()) return;
   const auto with = [&](ReplicaId id) {
     return std::find_if(shard.copies.begin(), shard.copies.end(),
                         [id](const Copy& copy) { return copy.replica == id; });
@@ -140,7 +138,8 @@ void Layout::Take(ShardLayout& shard, std::size_t index) {
 }
 
 ShardLayout& Layout::Shard(ShardId id) {
-  return id == kPlacementShard ? shards_.back() : shards_[id.value];
+  if (id.value < shards_.size() && shards_[id.value].id == id) return shards_[id.value];
+  return *std::ranges::lower_bound(shards_, id, {}, &ShardLayout::id);
 }
 
 bool Layout::IsLost(const Copy& copy) const {

@@ -21,6 +21,8 @@ struct ShardLoad {
   double ops_per_s = 0;
   NodeId leader;
   std::optional<double> lasting_ops_per_s = {};  // over the last half minute; none: as now
+  bool sweeping = false;  // it may still hold keys that a split gave to another shard
+  bool hot_tag = false;   // most of its requests are for keys with one hash
 };
 
 struct ClusterView {
@@ -38,6 +40,8 @@ struct ClusterView {
   std::map<Incarnation, std::uint64_t> disk_used_bytes;
   std::map<std::pair<NodeId, NodeId>, Duration> round_trips;  // as the first one has measured it
   WallMs time_ms = 0;  // replicated time; 0: unknown, and no shard rests
+  std::size_t workers = 0;  // of all nodes that are alive
+  std::string old_client;   // the address of a recent client that cannot follow a split
 };
 
 struct PlannedMove {

@@ -35,7 +35,8 @@ class Limits {
       : view_(view), limit_(view.state->settings().moves_per_disk * kWholeMove) {
     for (const MoveRecord* move : view.state->ActiveMoves()) {
       busy_.insert(move->shard);
-      const bool brings_nothing = move->stage >= Stage::kPublish || move->paused || move->sheds();
+      const bool brings_nothing =
+          move->stage >= Stage::kPublish || move->paused || !move->target.replica;
       if (brings_nothing) continue;
       const bool asked = move->cause == MoveCause::kOperator && move->stage == Stage::kIntent;
       const bool repairs = !view.state->WhyGone(move->source).empty() && !move->fills();

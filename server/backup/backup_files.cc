@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "kv/api/shard_ranges.h"
 #include "kv/base/codec.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_reader.h"
@@ -57,10 +58,12 @@ Status VisitRows(const store::RowView& rows,
   const auto facts = store::ReadFacts(rows);
   if (!facts) return facts.error();
   const std::int64_t clock_offset_ms = *facts ? (*facts)->clock_offset_ms : 0;
+  const ShardRange range = *facts ? (*facts)->split.range : ShardRange{};
   const std::string first = store::DataKey("");
   const auto cursor = rows.NewCursor();
   for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
     if (!cursor->key().starts_with(first)) break;
+    if (!Owns(range, cursor->key().substr(first.size()))) continue;  // X11
     const Result<store::DataRow> row = store::ParseDataValue(cursor->value());
     if (!row) return row.error();
     visit({cursor->key().substr(first.size()), row->value,
@@ -102,6 +105,7 @@ Result<RowsSummary> Summarize(const std::string& shard_directory) {
   if (!*facts) return Error(Errc::kCorruption, shard_directory + ": the shard metadata is missing");
   RowsSummary summary;
   summary.slot = (*facts)->applied.value;
+  summary.range = (*facts)->split.range;
   const Status read = VisitRows(**rows, [&summary](const BackupRecord& record) {
     auto& totals = record.expires_at_ms == 0 ? summary.lasting : summary.expiring;
     totals.Add(record.key, record.value);

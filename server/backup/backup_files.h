@@ -5,6 +5,7 @@
 #include <string>
 
 #include "decree/backup.h"
+#include "kv/base/shard_range.h"
 #include "kv/fs/files.h"
 
 namespace decree::backup {
@@ -18,6 +19,11 @@ struct RowsSummary {
   std::uint64_t slot = 0;
   RecordTotals lasting;
   RecordTotals expiring;
+  ShardRange range;
+
+  bool Has(const BackupRange& wanted) const {
+    return range.depth == wanted.depth && (range.depth == 0 || range.shard.value == wanted.id);
+  }
 };
 Result<RowsSummary> Summarize(const std::string& shard_directory);
 

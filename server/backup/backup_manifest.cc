@@ -19,6 +19,7 @@ constexpr std::string_view kCheck = "check ";
 constexpr std::uint64_t kFirstFormat = 1;
 constexpr std::uint64_t kFormatWithUndo = 2;
 constexpr std::uint64_t kPartialFormat = 3;  // no release may take it for a whole backup
+constexpr std::uint64_t kSplitFormat = 4;    // the files also have rows of other shards
 constexpr std::size_t kDigits = 16;
 
 Error Damaged(const std::string& what) { return Error(Errc::kCorruption, "the manifest " + what); }
@@ -116,7 +117,10 @@ std::string ToText(const BackupManifest& manifest) {
     return std::ranges::count(shard.files, store::kUndoFile, &BackupFile::name) != 0;
   });
   const bool partial = !manifest.gaps.empty();
-  out << kHead << (partial ? kPartialFormat : has_undo ? kFormatWithUndo : kFirstFormat);
+  const bool split = std::ranges::any_of(
+      manifest.shards, [](const BackupShard& shard) { return shard.range.depth != 0; });
+  const std::uint64_t whole_format = has_undo ? kFormatWithUndo : kFirstFormat;
+  out << kHead << (split ? kSplitFormat : partial ? kPartialFormat : whole_format);
   out << "\ncluster " << ToHex(manifest.cluster) << "\nbegun "
       << manifest.begun_ms << "\nshards " << manifest.shards.size() << '\n';
   const auto list = [&out](const char* name, const std::set<std::uint32_t>& shards) {
@@ -124,7 +128,7 @@ std::string ToText(const BackupManifest& manifest) {
     for (const std::uint32_t shard : shards) out << ' ' << shard;
     out << '\n';
   };
-  if (partial) {
+  if (partial || split) {
     list("stale", manifest.gaps.stale);
     list("missing", manifest.gaps.missing);
   }
@@ -132,7 +136,9 @@ std::string ToText(const BackupManifest& manifest) {
     out << ' ' << name << ' ' << of.records << ' ' << of.Digest();
   };
   for (const BackupShard& shard : manifest.shards) {
-    out << "shard " << shard.shard << " slot " << shard.slot << " node " << shard.node;
+    out << "shard " << shard.shard;
+    if (split) out << " id " << shard.range.id << " depth " << shard.range.depth;
+    out << " slot " << shard.slot << " node " << shard.node;
     totals("lasting", shard.lasting);
     totals("expiring", shard.expiring);
     out << " files " << shard.files.size() << '\n';
@@ -150,22 +156,26 @@ Result<BackupManifest> FromText(std::string_view text) {
   if (!body->starts_with(kHead)) return Damaged("does not have a Decree backup header");
   Words words(body->substr(kHead.size()));
   std::uint64_t format = 0;
-  if (words.Number(&format).ok() && (format < kFirstFormat || format > kPartialFormat)) {
-    return UnknownFormat("the backup", format, kPartialFormat);
+  if (words.Number(&format).ok() && (format < kFirstFormat || format > kSplitFormat)) {
+    return UnknownFormat("the backup", format, kSplitFormat);
   }
   BackupManifest manifest;
   std::uint32_t shards = 0;
   words.Name("cluster").Hex(&manifest.cluster).Name("begun").Number(&manifest.begun_ms);
   words.Name("shards").Number(&shards);
-  if (format == kPartialFormat) {
+  if (format >= kPartialFormat) {
     words.Shards("stale", shards, &manifest.gaps.stale);
     words.Shards("missing", shards, &manifest.gaps.missing);
   }
   for (std::uint32_t i = 0; i < shards && words.ok(); ++i) {
     BackupShard shard;
     std::size_t files = 0;
-    words.Name("shard").Number(&shard.shard).Name("slot").Number(&shard.slot);
-    words.Name("node").Number(&shard.node);
+    words.Name("shard").Number(&shard.shard);
+    shard.range.id = shard.shard;
+    if (format == kSplitFormat) {
+      words.Name("id").Number(&shard.range.id).Name("depth").Number(&shard.range.depth);
+    }
+    words.Name("slot").Number(&shard.slot).Name("node").Number(&shard.node);
     words.Totals("lasting", &shard.lasting).Totals("expiring", &shard.expiring);
     words.Name("files").Number(&files);
     for (std::size_t file = 0; file < files && words.ok(); ++file) {

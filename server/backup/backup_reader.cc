@@ -34,6 +34,13 @@ Status VerifyFile(store::Files& files, const std::string& place, const BackupFil
 
 }  // namespace
 
+ShardGaps BackupManifest::GapsById() const {
+  ShardGaps by_id;
+  for (const std::uint32_t shard : gaps.stale) by_id.stale.insert(shards.at(shard).range.id);
+  for (const std::uint32_t shard : gaps.missing) by_id.missing.insert(shards.at(shard).range.id);
+  return by_id;
+}
+
 Result<Backup> Backup::Open(const std::string& directory) {
   Result<Backup> backup = OpenPartial(directory);
   if (!backup || backup->manifest().gaps.empty()) return backup;
@@ -72,7 +79,7 @@ Status Backup::Verify(std::uint32_t shard) const {
   const Result<backup::RowsSummary> rows = backup::Summarize(place);
   if (!rows) return rows.error();
   const bool same = rows->slot == wanted.slot && rows->lasting == wanted.lasting &&
-                    rows->expiring == wanted.expiring;
+                    rows->expiring == wanted.expiring && rows->Has(wanted.range);
   if (same) return {};
   return Error(Errc::kCorruption, place + ": the records do not match the manifest");
 }

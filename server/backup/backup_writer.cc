@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "decree/backup.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/fs/posix_file.h"
 #include "kv/fs/staged_file.h"
@@ -85,6 +86,19 @@ std::uint64_t NowMs() {
       std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
 }
 
+// X20: whether these are all shards of a store, whatever number of shards it began with.
+bool CoverEveryHashOnce(const std::vector<BackupRange>& ranges) {
+  const auto same = [](ShardAtDepth shard, const BackupRange& range) {
+    return shard.id.value == range.id && shard.depth == range.depth;
+  };
+  for (std::uint32_t roots = 1; roots <= ranges.size(); roots *= 2) {
+    ShardRanges known(roots);
+    for (const BackupRange& range : ranges) known.Learn({{range.id}, range.depth});
+    if (std::ranges::equal(known.All(), ranges, same)) return true;
+  }
+  return false;
+}
+
 bool Same(const BackupFile& a, const BackupFile& b) {
   return a.bytes == b.bytes && !a.checksum.empty() && a.checksum == b.checksum;
 }
@@ -96,6 +110,17 @@ struct BackupWriter::Impl {
     options.directory = Normal(from.directory);
   }
 
+  BackupRange RangeOf(std::uint32_t shard) const {
+    return shard < options.ranges.size() ? options.ranges[shard] : BackupRange{shard, 0};
+  }
+  // The base's copy of the same shard. Null: it has none.
+  const BackupShard* InBase(std::uint32_t shard) const {
+    if (!base) return nullptr;
+    const std::vector<BackupShard>& all = base->manifest().shards;
+    const auto found = std::ranges::find(all, RangeOf(shard).id,
+                                         [](const BackupShard& each) { return each.range.id; });
+    return found == all.end() ? nullptr : &*found;
+  }
   Result<BackupFile> Take(std::uint32_t shard, const BackupFile& file, const BackupSource& source);
   Result<bool> Keep(const std::string& path, const BackupFile& file);
   Result<bool> LinkToBase(std::uint32_t shard, const std::string& path, const BackupFile& file);
@@ -129,13 +154,14 @@ Result<bool> BackupWriter::Impl::Keep(const std::string& path, const BackupFile&
 // The base's file is read before it is trusted: its damage must not become that of two backups.
 Result<bool> BackupWriter::Impl::LinkToBase(std::uint32_t shard, const std::string& path,
                                             const BackupFile& file) {
-  if (!base || shard >= base->manifest().shards.size()) return false;
-  const std::vector<BackupFile>& known = base->manifest().shards[shard].files;
+  const BackupShard* earlier = InBase(shard);
+  if (earlier == nullptr) return false;
+  const std::vector<BackupFile>& known = earlier->files;
   const bool has = std::any_of(known.begin(), known.end(), [&file](const BackupFile& one) {
     return one.name == file.name && Same(one, file);
   });
   if (!has) return false;
-  const std::string place = backup::ShardDirectory(base->directory(), shard);
+  const std::string place = backup::ShardDirectory(base->directory(), earlier->shard);
   const auto found = backup::SumFile(*files, place, file.name);
   if (!found || !Same(*found, file)) return false;
   if (Status removed = Remove(path); !removed) return removed.error();
@@ -207,6 +233,10 @@ Status BackupWriter::Impl::DropOthers(const std::string& place,
 }
 
 Result<std::unique_ptr<BackupWriter>> BackupWriter::Begin(const BackupOptions& options) {
+  const std::vector<BackupRange>& ranges = options.ranges;
+  if (!ranges.empty() && (ranges.size() != options.shards || !CoverEveryHashOnce(ranges))) {
+    return Error(Errc::kInvalidArgument, "the ranges do not have every hash exactly once");
+  }
   auto impl = std::make_unique<Impl>(options);
   const std::string& directory = impl->options.directory;
   store::Files& files = *impl->files;
@@ -231,8 +261,8 @@ std::string BackupWriter::base() const {
 }
 
 std::uint32_t BackupWriter::NodeOfBase(std::uint32_t shard) const {
-  const bool known = impl_->base && shard < impl_->base->manifest().shards.size();
-  return known ? impl_->base->manifest().shards[shard].node : 0;
+  const BackupShard* earlier = impl_->InBase(shard);
+  return earlier != nullptr ? earlier->node : 0;
 }
 
 Status BackupWriter::CopyShard(std::uint32_t shard, const BackupSource& source) {
@@ -249,6 +279,10 @@ Status BackupWriter::CopyShard(std::uint32_t shard, const BackupSource& source) 
   if (Status dropped = impl_->DropOthers(place, copied.files); !dropped) return dropped;
   const Result<backup::RowsSummary> rows = backup::Summarize(place);
   if (!rows) return rows.error();
+  copied.range = impl_->RangeOf(shard);
+  if (!rows->Has(copied.range)) {
+    return Error(Errc::kConflict, "shard " + std::to_string(copied.range.id) + " has split");
+  }
   copied.slot = rows->slot;
   copied.lasting = rows->lasting;
   copied.expiring = rows->expiring;
@@ -271,6 +305,7 @@ Result<BackupManifest> BackupWriter::FinishPartial(const ShardGaps& gaps) {
   for (std::uint32_t shard = 0; shard < impl_->options.shards; ++shard) {
     if (gaps.missing.contains(shard)) {
       manifest.shards.emplace_back().shard = shard;
+      manifest.shards.back().range = impl_->RangeOf(shard);
       continue;
     }
     const auto done = impl_->done.find(shard);

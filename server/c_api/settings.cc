@@ -52,6 +52,11 @@ Expected ParseField(std::string_view text, NodeOptions& options) {
   return ParseValue(text, options.*Field);
 }
 
+Expected ParseShards(std::string_view text, NodeOptions& options) {
+  options.shards = kAutoShards;
+  return text == "auto" ? Expected() : ParseValue(text, options.shards);
+}
+
 struct Setting {
   std::string_view name;
   Expected (*parse)(std::string_view, NodeOptions&);
@@ -60,7 +65,7 @@ struct Setting {
 // The names are those of the fields of NodeOptions.
 constexpr Setting kSettings[] = {
     {"dirs", ParseField<&NodeOptions::dirs>},
-    {"shards", ParseField<&NodeOptions::shards>},
+    {"shards", ParseShards},
     {"replicas", ParseField<&NodeOptions::replicas>},
     {"format_level", ParseField<&NodeOptions::format_level>},
     {"workers", ParseField<&NodeOptions::workers>},

@@ -178,6 +178,11 @@ Status SetNumber(const Settings& settings, const char* name, std::uint32_t* numb
   return {};
 }
 
+Status SetShards(const Settings& settings, std::uint32_t* shards) {
+  *shards = net::kAutoShards;
+  return Text(settings, "shards") == "auto" ? Status() : SetNumber(settings, "shards", shards);
+}
+
 Status SetMillis(const Settings& settings, const char* name, Duration* duration) {
   std::uint32_t number = 0;
   const Status status = SetNumber(settings, name, &number);
@@ -277,7 +282,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
         SetNumber(settings, "lease-drift-ppm", &server.consensus.lease_drift_ppm),
         SetMillis(settings, "sleep-after-ms", &server.consensus.sleep_after),
         SetMillis(settings, "slow-request-ms", &server.slow_request),
-        SetNumber(settings, "workers", &workers), SetNumber(settings, "shards", &server.shards),
+        SetNumber(settings, "workers", &workers), SetShards(settings, &server.shards),
         SetNumber(settings, "compare-every-s", &server.compare_every_s),
         SetNumber(settings, "replicas", &server.replicas),
         SetNumber(settings, "bootstrap-expect", &server.bootstrap_expect),

@@ -75,6 +75,9 @@ Result<std::string> ScalarText(const Setting& setting, const toml::node& node,
   if (std::string_view(setting.placeholder) == "on|off" && node.is_boolean()) {
     return std::string(node.as_boolean()->get() ? "on" : "off");
   }
+  if (std::string_view(setting.placeholder) == "N|auto" && node.value<std::string>() == "auto") {
+    return std::string("auto");
+  }
   const bool wants_text = setting.kind == SettingKind::kText || setting.kind == SettingKind::kList;
   if (wants_text && node.is_string()) return node.as_string()->get();
   const char* wanted = setting.kind == SettingKind::kNumber   ? "a number"

@@ -113,9 +113,9 @@ const std::vector<Setting>& AllSettings() {
       {"memory", kText, "auto", "SIZE", "Node",
        "Memory budget, such as 512MiB or 4GiB; at least 128MiB. auto is a quarter of the RAM, and "
        "at most half of the cgroup limit."},
-      {"shards", kNumber, "64", "N", "Cluster",
-       "Number of shards in a new cluster: a power of two from 1 to 4096. Cannot be changed "
-       "later."},
+      {"shards", kNumber, "64", "N|auto", "Cluster",
+       "Number of shards in a new cluster: a power of two from 1 to 4096. auto starts with one "
+       "shard and splits shards as the store grows."},
       {"replicas", kNumber, "3", "N", "Cluster",
        "Target number of replicas per shard in a new cluster, from 1 to 5."},
       {"bootstrap-expect", kNumber, "0", "N", "Cluster",

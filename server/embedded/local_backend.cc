@@ -34,6 +34,7 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   bool Failed() const override { return gate_->failed(); }
   bool Inherited() const override { return gate_->inherited(); }
   void Close() override;
+  std::shared_ptr<const ShardRanges> KnownRanges() const override { return gate_->ranges.Get(); }
 
  private:
   // Lets go of it on a worker, where it answers that the node is stopping.
@@ -65,10 +66,11 @@ std::size_t LocalBackend::WorkerOf(const Operation& operation) const {
                      operation.kind == OperationKind::kGetMany ||
                      operation.kind == OperationKind::kShardCall;
   if (named) return operation.shard.value % calls_.size();
-  if (shards == 0) return 0;
+  if (shards == 0 || calls_.size() == 1) return 0;
   const bool batch = operation.kind == OperationKind::kBatch && !operation.ops.empty();
   const std::string& key = batch ? operation.ops.front().key : operation.key;
-  return ShardOf(key, shards).value % calls_.size();
+  const auto ranges = gate_->ranges.Get();
+  return (ranges ? ranges->Locate(key) : ShardOf(key, shards)).value % calls_.size();
 }
 
 bool LocalBackend::PostTo(std::size_t worker, std::function<void(const NodeGate::Access&)> task) {
@@ -93,6 +95,7 @@ void LocalBackend::Start(std::uint64_t call, Operation operation,
   PostTo(worker,
          [self = shared_from_this(), worker, call, shared, once](const NodeGate::Access& access) {
            Caller& caller = access.caller(worker);
+           self->gate_->ranges.Offer(caller.ranges());
            if (self->gate_->shards == 0 && caller.map()) {
              self->gate_->shards = static_cast<std::uint32_t>(caller.map()->shards.size());
            }
@@ -153,6 +156,7 @@ void LocalBackend::CountShards(std::chrono::milliseconds timeout,
       gate->Enter([&](const NodeGate::Access& inside) {
         const auto map = inside.caller(0).map();
         if (code != Errc::kOk && !map) return once->Answer(Count(Error(code)));
+        gate->ranges.Offer(inside.caller(0).ranges());
         once->Answer(Count(static_cast<std::uint32_t>(map->shards.size())));
       });
     });

@@ -15,6 +15,7 @@
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
 #include "kv/base/host_process.h"
+#include "kv/routing/shared_ranges.h"
 
 namespace decree {
 
@@ -50,6 +51,7 @@ class NodeGate {
 
   // How many shards the cluster has, once somebody has seen the map; picks the worker.
   std::atomic<std::uint32_t> shards{0};
+  SharedRanges ranges;
 
  private:
   Access access_;

@@ -35,6 +35,7 @@ net::ServerOptions ToServerOptions(NodeOptions options) {
   server.consensus.sleep_after = options.sleep_after;
   server.join = std::move(options.join);
   server.join_timeout = options.join_timeout;
+  static_assert(kAutoShards == net::kAutoShards);
   server.shards = options.shards;
   server.replicas = options.replicas;
   if (options.format_level != 0) server.format_level = options.format_level;
@@ -100,6 +101,17 @@ Result<AdminReply> Administer(Client client, std::string_view method, const std:
 Status Drop(const Result<AdminReply>& reply) {
   if (!reply) return reply.error();
   return {};
+}
+
+Result<std::uint64_t> MoveIdOf(const Result<AdminReply>& reply) {
+  if (!reply) return reply.error();
+  boost::system::error_code ignored;
+  const json::value answer = json::parse(reply->body, ignored);
+  const auto* object = answer.if_object();
+  const json::value* id = object ? object->if_contains("id") : nullptr;
+  if (!id || !id->is_number())
+    return Error(Errc::kCorruption, "the response has no move ID: " + reply->body);
+  return id->to_number<std::uint64_t>(ignored);
 }
 
 }  // namespace
@@ -181,15 +193,13 @@ Result<std::uint64_t> Node::MoveShard(std::uint32_t shard, std::uint32_t from_no
   json::object body{{"shard", shard}, {"from", from_node}, {"to", to_node}};
   if (disks.from) body["from_disk"] = *disks.from;
   if (disks.to) body["to_disk"] = *disks.to;
-  const auto reply = Administer(client(), "POST", "/v1/admin/moves", json::serialize(body));
-  if (!reply) return reply.error();
-  boost::system::error_code ignored;
-  const json::value answer = json::parse(reply->body, ignored);
-  const auto* object = answer.if_object();
-  const json::value* id = object ? object->if_contains("id") : nullptr;
-  if (!id || !id->is_number())
-    return Error(Errc::kCorruption, "the response has no move ID: " + reply->body);
-  return id->to_number<std::uint64_t>(ignored);
+  return MoveIdOf(Administer(client(), "POST", "/v1/admin/moves", json::serialize(body)));
+}
+
+Result<std::uint64_t> Node::SplitShard(std::uint32_t shard, bool force) {
+  const std::string target = "/v1/admin/shards/" + std::to_string(shard) + ":split";
+  const json::object body{{"force", force}};
+  return MoveIdOf(Administer(client(), "POST", target, json::serialize(body)));
 }
 
 Status Node::Drain(std::uint32_t node) {

@@ -177,7 +177,11 @@ Status CheckOptions(const ServerOptions& options) {
                      " is below the minimum of " + std::to_string(node::kMinMemoryBytes >> 20) +
                      " MiB");
   }
-  if (!std::has_single_bit(options.shards) || options.shards > 4096) {
+  const bool splits = options.shards == kAutoShards;
+  if (splits && options.format_level < kFormatLevel3) {
+    return BadOption("shards: auto needs format level 3");
+  }
+  if (!splits && (!std::has_single_bit(options.shards) || options.shards > kMaxShards)) {
     return BadOption("shards: " + std::to_string(options.shards) +
                      " is not a power of two from 1 to 4096");
   }
@@ -371,7 +375,7 @@ Status Server::Impl::MakeCore() {
   config.bootstrap_expect = options.bootstrap_expect;
   config.format_level = options.format_level;
   config.consensus = options.consensus;
-  config.shards = options.shards;
+  config.shards = options.shards == kAutoShards ? 0 : options.shards;
   config.replicas = options.replicas;
   config.lost_disk = lost_disk;
   config.memory = memory;

@@ -18,6 +18,8 @@
 
 namespace decree::net {
 
+inline constexpr std::uint32_t kAutoShards = UINT32_MAX;  // for ServerOptions::shards
+
 struct ServerOptions {
   std::vector<std::string> dirs;      // one directory a disk; created if absent
   std::optional<std::string> listen;  // host:port for peers and native clients; unset: no such port

@@ -78,6 +78,10 @@ void NodeCore::CheckStrictReadiness(ReadinessScope scope,
 
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 
+void NodeCore::OnOldClient(const std::string& address) {
+  impl_->old_clients.Note(address, impl_->control_executor().Now());
+}
+
 Caller& NodeCore::caller(std::size_t worker) { return impl_->workers[worker]->caller(); }
 
 std::uint64_t NodeCore::Operate(std::size_t worker, Operation&& operation, OperationCallback done) {

@@ -51,6 +51,7 @@ class NodeCore final : public NodeDoor {
   void OnRequest(NodeId from, RpcRequest request, RpcReply reply) override;
   // A link to that node, over which something was sent, went down.
   void OnLinkDown(NodeId node) override;
+  void OnOldClient(const std::string& address) override;
 
   // ---- for the doors (HTTP, embedded client) ----
   // Use from that worker only. The caller's operations are answered through any leader in the

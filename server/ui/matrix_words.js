@@ -1,6 +1,6 @@
 // What a cell of the matrix has to say.
 import {bytes, count, plural, rate} from './format.js';
-import {KINDS, isPaused, lagOf} from './model.js';
+import {KINDS, isPaused, isSplit, lagOf} from './model.js';
 
 export const title = (matrix, {shard, node}) =>
   `Shard ${matrix.shards[shard].id} on node ${matrix.nodes[node].id}`;
@@ -38,8 +38,11 @@ export function describe(matrix, cell) {
   const replica = shard.replicas.find((one) => one.node === node.id);
   const holders = shard.replicas.map((one) => one.node).join(', ');
   const leader = shard.leader === null ? 'no leader' : `leader on node ${shard.leader}`;
+  const move = matrix.moving.get(shard.id);
   return [
-    STATES[kind](shard, replica, matrix.moving.get(shard.id)),
+    STATES[kind](shard, replica, move),
+    ...(move && isSplit(move) ? [`Splitting off shard ${move.child}: ${stageName(move)}`] : []),
+    ...(shard.sweeping ? ['Removing the keys that a split gave to another shard'] : []),
     `Replicas on nodes ${holders}; ${leader}; epoch ${shard.epoch}`,
     `${plural(shard.keys, 'key')}, ${bytes(shard.bytes)}, ${rate(shard.ops_per_s)}`,
   ];

@@ -74,6 +74,8 @@ function kindOf(shard, replica, move, isLive) {
   return replica.role === 'voter' ? CODE.voter : CODE.learner;
 }
 
+export const isSplit = (move) => move.kind === 'split';
+
 // The move under way of each shard.
 export const movesByShard = (moves) =>
   new Map(moves.filter((move) => !isEnded(move)).map((move) => [move.shard, move]));

@@ -1,7 +1,7 @@
 // The table of active moves and of the last that have ended.
 import {find, list, make, mark, say, show} from './dom.js';
 import {bytes, displayText, duration, plural, shardName} from './format.js';
-import {isEnded, isPaused, isSwitched} from './model.js';
+import {isEnded, isPaused, isSplit, isSwitched} from './model.js';
 import {act} from './notices.js';
 import {stageName} from './matrix_words.js';
 import {sizeOf} from './progress.js';
@@ -29,6 +29,7 @@ function progressOf(move) {
 }
 
 function wayOf(move) {
+  if (isSplit(move)) return `split into shards ${move.shard} and ${move.child}`;
   const stays = move.from === move.to;
   const end = (node, disk) => (stays ? `node ${node}, disk ${disk}` : `node ${node}`);
   if (move.from === null) return `new replica on ${end(move.to, move.to_disk)}`;
@@ -36,7 +37,9 @@ function wayOf(move) {
   return `${end(move.from, move.from_disk)} → ${end(move.to, move.to_disk)}`;
 }
 
-function routeOf({from, to}) {
+function routeOf(move) {
+  if (isSplit(move)) return `split off ${move.child}`;
+  const {from, to} = move;
   if (from === null) return `new → ${to}`;
   return to === null ? `remove ${from}` : `${from} → ${to}`;
 }

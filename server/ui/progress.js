@@ -7,7 +7,9 @@ const BEFORE_COPY = ['intent', 'add_learner'];
 // The server knows the size of a move only once the copy has begun.
 export function sizeOf(move, shards) {
   if (move.bytes_total || move.to === null || isEnded(move)) return move.bytes_total;
-  return shards[move.shard]?.bytes ?? 0;
+  const direct = shards[move.shard];  // after a split, ids may have gaps
+  const shard = direct?.id === move.shard ? direct : shards.find(({id}) => id === move.shard);
+  return shard?.bytes ?? 0;
 }
 
 function copiedOf(move, shards) {

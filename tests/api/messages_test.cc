@@ -104,6 +104,8 @@ void Randomize(Random& random, T& value) {
     Randomize(random, value.second);
   } else if constexpr (IsVector<T>::value || IsTrailing<T>::value || IsMap<T>::value) {
     RandomizeItems(random, value);
+  } else if constexpr (IsTrailingValue<T>::value) {
+    if (random.Chance(0.5)) Randomize(random, *value);
   } else if constexpr (IsVariant<T>::value) {
     RandomizeVariant(random, value, random.Below(std::variant_size_v<T>));
   } else {

@@ -36,6 +36,19 @@ std::string Replaced(std::string text, const std::string& from, const std::strin
   return text.replace(text.find(from), from.size(), to);
 }
 
+TEST(BackupManifestTest, NamesTheRangesOnceAShardHasSplit) {
+  BackupManifest manifest = Example();
+  EXPECT_EQ(FromText(ToText(manifest))->shards[1].range, (BackupRange{1, 0}));
+  manifest.shards[0].range = {0, 1};
+  manifest.shards[1].range = {5, 3};
+  manifest.gaps.stale = {1};
+  EXPECT_TRUE(ToText(manifest).starts_with("decree backup\nformat 4\n"));
+  const auto read = FromText(ToText(manifest));
+  ASSERT_TRUE(read) << read.error().ToString();
+  EXPECT_EQ(read->shards[1].range, (BackupRange{5, 3}));
+  EXPECT_EQ(read->GapsById().stale, std::set<std::uint32_t>{5});
+}
+
 TEST(BackupManifestTest, ReadsWhatItWrote) {
   const BackupManifest manifest = Example();
   const auto read = FromText(ToText(manifest));

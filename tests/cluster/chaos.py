@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Breaks one node after the other of a real cluster, in every way that a machine can break, while
-clients write, read and run transactions, and shards move. Ends with 0 if all they were told agrees.
+clients write, read and run transactions, and shards move and split. Ends with 0 if all
+that the clients were told agrees.
 
     tests/cluster/chaos.py --build build --minutes 10     needs root: namespaces and a small tmpfs
 """
@@ -28,6 +29,7 @@ from network import Network, allowed
 NODES = 5
 ZONES = "aabbc"  # of the nodes
 SHARDS = 16
+MOST_SHARDS = 48  # up to which they split
 SHARD_MIB = 4  # that a move has to copy, in about a second
 MOVE_RATE = 4 << 20
 HEALTHY_WITHIN = 120
@@ -298,10 +300,17 @@ class Chaos:
             answer = None if self.resting.is_set() else self.admin("GET", "shards")
             if answer is None or answer.status != 200:
                 continue
-            shard = rng.choice(answer.json()["shards"])
+            shards = answer.json()["shards"]
+            shard = rng.choice(shards)
             held = [replica["node"] for replica in shard["replicas"]]
             free = [n.id for n in self.cluster.nodes if n.id and n.id not in held]
-            if held and free:
+            action = rng.random()
+            if action < 0.05 and len(shards) < MOST_SHARDS:
+                self.admin("POST", f"shards/{shard['id']}:split")
+            elif action < 0.15 and held:
+                self.admin("POST", f"shards/{shard['id']}:transfer-leader",
+                           {"to": rng.choice(held)})
+            elif held and free:
                 self.admin("POST", "moves", {"shard": shard["id"], "from": rng.choice(held),
                                              "to": rng.choice(free)})
 
@@ -383,6 +392,7 @@ def report(chaos, took):
     print("moves were struck in", ", ".join(f"{s} {n}" for s, n in chaos.struck.most_common()))
     print(f"{took / 60:.1f} minutes, {sum(chaos.survived.values())} faults survived, "
           f"{moves['done']} moves done and {moves['rolled_back']} rolled back, "
+          f"{len(chaos.cluster.shards()) - SHARDS} splits, "
           f"{judge.operations} operations checked, "
           f"{judge.unknown} of unknown outcome, longest outage of a key {outage:.2f} s ({broken}), "
           f"{chaos.bank.committed()} transfers, {chaos.bank.audits} audits, "

@@ -132,4 +132,6 @@ def test_answers_are_as_described(cluster):
     failing = b'{"ops":[{"op":"put","key":"{t}a","value":"2","if_absent":true}]}'
     judge.answer(first, "post", "/v1/batch", body=failing, status="412")
     judge.answer(first, "post", "/v1/admin/moves", body=b"{}", status="400")
+    judge.answer(first, "post", "/v1/admin/shards/{id}:split", "/v1/admin/shards/placement:split",
+                 status="422")
     judge.answer(first, "get", "/v1/admin/moves/{id}", "/v1/admin/moves/999999", status="404")

@@ -93,6 +93,8 @@ std::string Describe(const Decree& decree) {
       return "remove-learner(" + ToString(decree.member.id) + ")";
     case DecreeKind::kSeal:
       return "seal(" + Ids(decree.next_voters) + ")";
+    case DecreeKind::kSplit:
+      return "split(" + Ids(decree.next_voters) + ")";
     case DecreeKind::kEpochStart:
       return "epoch-start";
   }

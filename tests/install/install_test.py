@@ -181,6 +181,7 @@ def main():
         clients += [os.path.join(examples, name)
                     for name in ("use_client", "async_client", "leader_lock", "work_queue")]
         run(os.path.join(examples, "three_nodes"), os.path.join(work, "three"))
+        run(os.path.join(examples, "auto_shards"), os.path.join(work, "auto"))
         run(os.path.join(examples, "bank_transfer"), os.path.join(work, "bank"))
         for _ in range(2):  # a new store, and the same one again
             run(os.path.join(examples, "embed_node"), os.path.join(work, "embedded"))

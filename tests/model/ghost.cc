@@ -45,13 +45,14 @@ Config ConfigOf(Epoch epoch, const Config& genesis, const Ghost& ghost, const Va
   Config config = genesis;
   for (std::size_t slot = 1; slot < Ghost::kSlots && config.epoch < epoch; ++slot) {
     if (ghost.decided(slot) == 0) return Config{};
-    config = Advance(config, Slot{slot}, values[ghost.decided(slot)]);
+    config = Advance(config, Slot{slot}, values[ghost.decided(slot)], ghost.shard());
   }
   return config.epoch == epoch ? config : Config{};
 }
 
 std::string Ghost::Add(const Fact& fact, const Config& genesis, const Values& values) {
   if (fact.slot >= kSlots) return "";  // out of every scope
+  if (IsOfChild(fact)) return child_.front().Add(fact, genesis, values);
   switch (fact.kind) {
     case FactKind::kVote:
       return AddVote(fact, genesis, values);
@@ -67,6 +68,7 @@ std::string Ghost::Add(const Fact& fact, const Config& genesis, const Values& va
 }
 
 std::string Ghost::AboveHole(const Fact& vote) const {
+  if (IsOfChild(vote)) return child_.front().AboveHole(vote);
   if (vote.kind != FactKind::kVote || vote.slot <= 1 || vote.slot >= kSlots) return "";
   if (decided_[vote.slot - 1u] != 0) return "";
   const bool voted = std::any_of(votes_.begin(), votes_.end(), [&](const Fact& below) {
@@ -102,14 +104,23 @@ std::string Ghost::Decide(const Fact& vote, const Config& genesis, const Values&
   std::erase_if(votes_,
                 [&](const Fact& f) { return f.slot == vote.slot && f.value == vote.value; });
   const auto kind = [&](std::size_t slot) { return values[decided_[slot]].kind; };
-  if (kind(vote.slot) == DecreeKind::kSeal) {
+  if (EndsEpoch(kind(vote.slot))) {
     for (std::size_t above = vote.slot + 1u; above < kSlots; ++above) {
       if (decided_[above] != 0) return "INV-7 a Seal is chosen below chosen slots" + Where(vote);
     }
   }
-  if (vote.slot > 1 && decided_[vote.slot - 1u] != 0 && kind(vote.slot - 1u) == DecreeKind::kSeal &&
+  if (vote.slot > 1 && decided_[vote.slot - 1u] != 0 && EndsEpoch(kind(vote.slot - 1u)) &&
       kind(vote.slot) != DecreeKind::kEpochStart) {
     return "INV-7 no EpochStart after the Seal" + Where(vote);
+  }
+  if (kind(vote.slot) == DecreeKind::kSplit) {
+    Ghost child;
+    child.decided_ = decided_;
+    child.shard_ = ShardId{1};
+    child_.push_back(std::move(child));
+    for (const Member& twin : values[vote.value].next_voters) {
+      twins_ |= static_cast<std::uint8_t>(1U << twin.id.value);
+    }
   }
   return "";
 }
@@ -123,7 +134,7 @@ std::string Ghost::Key() const {
       key.push_back(static_cast<char>(part));
     }
   }
-  return key;
+  return child_.empty() ? key : key + "|" + child_.front().Key();
 }
 
 }  // namespace decree::consensus::model

@@ -59,6 +59,8 @@ class Ghost {
 
   Slot acked() const { return Slot{acked_}; }
   ValueId decided(std::size_t slot) const { return decided_[slot]; }
+  ShardId shard() const { return shard_; }
+  bool has_split() const { return !child_.empty(); }
   // What distinguishes it from others.
   std::string Key() const;
 
@@ -66,9 +68,15 @@ class Ghost {
   std::string AddVote(const Fact& vote, const Config& genesis, const Values& values);
   std::string Decide(const Fact& vote, const Config& genesis, const Values& values);
 
+  bool IsOfChild(const Fact& fact) const { return (twins_ >> fact.replica & 1) != 0; }
+
   std::array<ValueId, kSlots> decided_{};
   std::vector<Fact> votes_;  // sorted; those for the chosen value of a slot say nothing new
   std::uint8_t acked_ = 0;
+  // Once a Split is chosen, the facts of its twins go to a copy: the logs agree up to there.
+  ShardId shard_;
+  std::uint8_t twins_ = 0;  // a bit each
+  std::vector<Ghost> child_;
 };
 
 // The configuration of an epoch as the chosen decrees make it; of epoch 0 if it is not begun.

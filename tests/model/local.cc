@@ -42,13 +42,25 @@ World::World(const Scope& of) : scope(of), genesis(testing::GenesisOf(of.voters,
   options.lease = of.leases ? ModelAccess::kTick * of.lease_ticks : Duration{};
   options.lease_margin = Duration{1};
   options.lease_drift_ppm = of.drift_ppm;
+  if (!of.twins) return;
+  genesis.learners = of.decrees.back().next_voters;
+  genesis.open_move = of.decrees.back().move;
+}
+
+Recovered World::Recover(ReplicaId id, const testing::BareDisk& disk) const {
+  Recovered recovered = disk.Recover();
+  recovered.shard = ShardId{IsTwin(id) ? 1U : 0U};
+  if (scope.twins && disk.rows_config.epoch > genesis.epoch) {
+    recovered.range = ShardRange{}.HalfOf(recovered.shard);
+  }
+  return recovered;
 }
 
 Local World::Fresh(ReplicaId id) const {
   testing::BareDisk disk;
   const bool empty = scope.empty_learner && genesis.IsLearner(id);
   if (!empty) disk.rows_config = genesis;
-  Local local{Replica(id, disk.Recover(), options, 0, ModelAccess::kBegin), disk, {}};
+  Local local{Replica(id, Recover(id, disk), options, 0, ModelAccess::kBegin), disk, {}};
   local.replica.TakeOutput();
   ModelAccess::Normalise(local.replica, local.Now());
   return local;
@@ -87,6 +99,7 @@ void Step::Violate(const std::string& what) {
 }
 
 void Step::Deliver(const Member& from, const Message& message) {
+  if (world_.Separates(local.replica, from.id)) return;
   const auto* learned = std::get_if<Learned>(&message);
   Guard([&] {
     if (learned != nullptr && learned->decrees.empty()) {
@@ -104,7 +117,7 @@ void Step::OfferSnapshot() {
   for (const std::vector<std::uint64_t>& ids : {world_.scope.voters, world_.scope.learners}) {
     for (const std::uint64_t id : ids) {
       if (ReplicaId{id} != local.replica.self()) {
-        sends.push_back(Outgoing{testing::MemberOf(id), offer});
+        sends.push_back(Outgoing{world_.MemberOf({id}), offer});
       }
     }
   }
@@ -170,7 +183,7 @@ bool Step::Propose(const Decree& decree) {
   Guard([&] {
     const ProposeResult result = local.replica.Propose(now_, decree);
     taken = result.code == ProposeCode::kProposed;
-    const bool seals = taken && decree.kind == DecreeKind::kSeal;
+    const bool seals = taken && EndsEpoch(decree.kind);
     if (seals && result.slot != chosen_before_.Next() && !world_.scope.outcomes_only) {
       Violate("INV-22 proposes a Seal above slots that are not chosen");
     }
@@ -231,7 +244,8 @@ void Step::StartAgain() {
   const testing::BareDisk& disk = local.disk;
   local.writes.clear();
   local.proposed.clear();
-  local.replica = Replica(local.replica.self(), disk.Recover(), world_.options, 0, now_);
+  const ReplicaId self = local.replica.self();
+  local.replica = Replica(self, world_.Recover(self, disk), world_.options, 0, now_);
   if (local.replica.promised() < disk.promised) Violate("INV-3 a durable promise was forgotten");
   for (const auto& [slot, vote] : disk.votes) {
     if (slot <= local.replica.chosen()) continue;
@@ -363,7 +377,7 @@ void Step::TellChosen() {
       for (const std::uint64_t id : ids) {
         if (ReplicaId{id} == local.replica.self()) continue;
         Replica answering = local.replica;
-        answering.Receive(now_, testing::MemberOf(id), Learn{slot});
+        answering.Receive(now_, world_.MemberOf({id}), Learn{slot});
         Output out = answering.TakeOutput();
         for (Outgoing& answer : out.send) {
           auto* learned = std::get_if<Learned>(&answer.message);

@@ -53,6 +53,14 @@ struct World {
   Values values;
   std::vector<Config> snapshots{};  // that were offered; an offer is a Learned without decrees
   explicit World(const Scope& of);
+  bool IsTwin(ReplicaId id) const { return scope.twins && genesis.IsLearner(id); }
+  Member MemberOf(ReplicaId id) const { return *genesis.Find(id); }
+  // X7: whether the replica has learned a Split that puts it and `other` into different groups.
+  // Its host then passes no message between them.
+  bool Separates(const Replica& replica, ReplicaId other) const {
+    return replica.range().depth != 0 && IsTwin(replica.self()) != IsTwin(other);
+  }
+  Recovered Recover(ReplicaId id, const testing::BareDisk& disk) const;
   Local Fresh(ReplicaId id) const;
   Slot NumberOf(const Config& snapshot);
 };

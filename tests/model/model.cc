@@ -19,6 +19,12 @@ std::uint64_t HashOfAll(const std::vector<T>& items) {
   return Hash64({reinterpret_cast<const char*>(items.data()), items.size() * sizeof(T)}) | 1;
 }
 
+// The halves of a split count their rounds apart. No scope with twins has a third epoch.
+Ballot AmongRounds(Ballot ballot, const World& world) {
+  if (world.IsTwin(ballot.replica)) ballot.epoch = ballot.epoch.Next();
+  return ballot;
+}
+
 std::uint32_t Code(Event event) { return static_cast<std::uint32_t>(event.kind) << 28 | event.arg; }
 
 }  // namespace
@@ -26,10 +32,11 @@ std::uint32_t Code(Event event) { return static_cast<std::uint32_t>(event.kind) 
 std::uint64_t State::Fingerprint() const {
   std::uint64_t hash = 0x9E3779B97F4A7C15ull;
   const auto take = [&hash](std::uint64_t word) { hash = Mix(hash ^ word) + word; };
-  for (std::size_t i = 0; i + 1 < kReplicas; i += 2) {
+  static_assert(kReplicas % 2 == 0);
+  for (std::size_t i = 0; i < kReplicas; i += 2) {
     take(std::uint64_t{nodes[i]} << 32 | nodes[i + 1]);
   }
-  take(std::uint64_t{nodes[kReplicas - 1]} << 32 | ghost);
+  take(ghost);
   std::uint64_t words[3] = {};
   static_assert(sizeof(Left) <= sizeof words);
   static_assert(std::has_unique_object_representations_v<Left>);
@@ -246,8 +253,9 @@ Model::Number Model::Keep(const Local& before, Step step, Event event) {
   known.facts = FactsNumber(step.facts);
   known.violation = ViolationNumber(step.violation);
   std::array<std::vector<Number>, kReplicas> inboxes;
-  const Member self = testing::MemberOf(before.replica.self().value);
+  const Member self = world_.MemberOf(before.replica.self());
   for (const Outgoing& out : step.sends) {
+    if (world_.Separates(step.local.replica, out.to.id)) continue;
     for (Message& message : Shaped(out, step.local.replica, world_.scope)) {
       inboxes[IndexOf(out.to.id)].push_back(
           MessageNumber(Packet{self, out.to, std::move(message)}));
@@ -387,7 +395,7 @@ bool Model::Allowed(const State& state, std::size_t replica, const KnownStep& st
   if (campaign && campaign.round > world_.scope.rounds[campaign.epoch.value]) return false;
   switch (step.event.kind) {
     case EventKind::kCampaign:
-      return IsFree(left, campaign, replica) && InOrder(left, replica);
+      return IsFree(left, AmongRounds(campaign, world_), replica) && InOrder(left, replica);
     case EventKind::kCommand:
       return left.commands > 0;
     case EventKind::kDecree:
@@ -410,7 +418,8 @@ bool Model::Allowed(const State& state, std::size_t replica, const KnownStep& st
 void Model::Spend(State& state, std::size_t replica, const KnownStep& step) const {
   Left& left = state.left;
   if (step.campaign) {
-    if (left.OwnerOf(step.campaign) == 0) left.Own(step.campaign, replica + 1);
+    const Ballot counted = AmongRounds(step.campaign, world_);
+    if (left.OwnerOf(counted) == 0) left.Own(counted, replica + 1);
     left.campaigned |= static_cast<std::uint8_t>(1u << replica);
   }
   if (step.event.kind == EventKind::kCommand) --left.commands;
@@ -454,6 +463,7 @@ const std::string* Model::WhatIsWrong(const State& state, std::size_t acted) con
   const std::string* wrong = world_.scope.leases ? UnderALease(all, acted) : nullptr;
   if (wrong != nullptr || world_.scope.outcomes_only) return wrong;
   wrong = ReadsBesideItsSeal(*all[acted]);
+  if (wrong == nullptr) wrong = SplitsBeforeItsTwins(all, acted);
   return wrong != nullptr ? wrong : WithoutPromises(all, acted);
 }
 

@@ -17,7 +17,7 @@
 
 namespace decree::consensus::model {
 
-inline constexpr std::size_t kReplicas = 5;
+inline constexpr std::size_t kReplicas = 6;
 
 // What the scope has left, and what only the search as a whole knows.
 struct Left {

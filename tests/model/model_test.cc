@@ -70,6 +70,14 @@ TEST(ModelTest, TwoSeals) {
   EXPECT_GT(reached.third_epoch, 0u);
 }
 
+TEST(ModelTest, BothHalvesOfASplitCanAlwaysGoOn) {
+  for (const char* scope : {"split-gate", "split-2"}) {
+    Reached reached;
+    const SearchResult result = Exhaust(scope, 200, reached);
+    EXPECT_TRUE(result.exhausted) << scope << ": " << Told(result);
+  }
+}
+
 TEST(ModelTest, ACrash) {
   Reached reached;
   const SearchResult result = Exhaust("crash", 2000, reached);

@@ -32,7 +32,8 @@ std::vector<Message> Answer(HeartbeatReply m, const Scope& scope) {
   const bool of_voter = m.promised == m.ballot;
   const bool of_learner = m.promised == Ballot{};
   if (!of_learner && (!of_voter || !scope.heartbeats)) return {};
-  m.voted = m.chosen = Slot{};  // acknowledgements travel in Accepted
+  m.voted = Slot{};  // acknowledgements travel in Accepted
+  if (!scope.twins || !of_learner) m.chosen = Slot{};  // only a Split depends on it
   return {m};
 }
 
@@ -54,10 +55,10 @@ bool OwnerIsThrough(const Ballot& ballot, const Local& to, const Floor& floor) {
 }
 
 bool SaysNothingNew(const Packet& packet, const Local& to, Slot voted, std::uint64_t round,
-                    bool granted) {
+                    bool granted, Slot chosen = {}) {
   const Peer* peer = ModelAccess::PeerOf(to.replica, packet.from.id);
   return peer != nullptr && peer->reported && peer->voted >= voted && peer->acked_round >= round &&
-         (!granted || peer->granted_round >= round);
+         (!granted || peer->granted_round >= round) && peer->durable_chosen >= chosen;
 }
 
 }  // namespace
@@ -90,8 +91,8 @@ Floor FloorOf(const Local& local, const World& world) {
   if (world.scope.crashes == 0) {
     return {local.replica.promised(), local.replica.config().epoch, local.replica.chosen()};
   }
-  const Replica again(local.replica.self(), local.disk.Recover(), world.options, 0,
-                      ModelAccess::kBegin);
+  const ReplicaId self = local.replica.self();
+  const Replica again(self, world.Recover(self, local.disk), world.options, 0, ModelAccess::kBegin);
   return {again.promised(), again.config().epoch, again.chosen()};
 }
 
@@ -119,7 +120,7 @@ bool IsDead(const Packet& packet, const Local& to, const Floor& floor) {
           [&](const HeartbeatReply& m) {
             return OwnerIsThrough(m.ballot, to, floor) ||
                    (ModelAccess::MayLead(to.replica, m.ballot) &&
-                    SaysNothingNew(packet, to, m.voted, m.round, m.granted));
+                    SaysNothingNew(packet, to, m.voted, m.round, m.granted, m.chosen));
           },
           [&](const Learned& m) { return m.first <= floor.chosen; },
           [&](const TransferNow& m) { return PastBallot(m.ballot, floor); },

@@ -22,13 +22,15 @@ void NormaliseLearning(LearnState& learn, bool votes) {
   if (votes) learn.ballot = Ballot{};  // only a learner's report names it
 }
 
-// A peer's watermark only says whether it is within kGateSlots, which it always is here.
-void NormaliseLeading(Leading& lead) {
+// A peer's watermark only says whether it is within kGateSlots, which it always is here. That
+// of a twin decides on the Split.
+void NormaliseLeading(Leading& lead, const Config& config) {
   lead.next_heartbeat = Due(lead.next_heartbeat);
   lead.active_at = kLongAgo;  // nobody sleeps here (local.cc)
   if (lead.transfer) lead.transfer->deadline = kLongAgo;
   for (Peer& peer : lead.peers) {
-    peer.durable_chosen = peer.added = Slot{};
+    if (!config.open_move || !config.IsLearner(peer.member.id)) peer.durable_chosen = Slot{};
+    peer.added = Slot{};
     peer.parked_learn = Slot{};
     peer.heard_at = kLongAgo;                // a tick finds that no quorum was heard
     peer.progress_at = ModelAccess::kBegin;  // nothing is sent again: no message is ever gone
@@ -71,7 +73,7 @@ void ModelAccess::Normalise(Replica& replica, Instant now) {
   core.campaign_.deadline = core.campaign_.resend_at = kLongAgo;
   core.campaign_.base_source = Member{};
   if (core.role_ == Role::kLeader) {
-    NormaliseLeading(core.lead_);
+    NormaliseLeading(core.lead_, core.config_);
     NormaliseLease(core.lead_, now, core.now_, core.options_.lease);
   } else {
     core.heartbeat_round_ = 0;  // an answer counts only in its own ballot

@@ -52,6 +52,7 @@ const std::vector<PlantedCase>& PlantedCases() {
        .scope = "takeover",
        .bound = 1'000,
        .violation = "INV-16"},
+      {.bug = "SPLIT_WITH_LAGGING_TWINS", .scope = "split-gate", .bound = 5'000, .violation = "X5"},
       {.bug = "READ_OF_OLD_ROUND", .scope = "read", .bound = 40'000, .violation = "a stale read:"},
       {.bug = "READ_BEFORE_BARRIER",
        .scope = "read",

@@ -14,7 +14,8 @@ namespace {
 class Run {
  public:
   Run(const Model& model, const State& state, const std::set<std::size_t>& dead)
-      : genesis_(model.world().genesis),
+      : world_(model.world()),
+        genesis_(model.world().genesis),
         values_(model.world().values),
         ghost_(model.GhostOf(state)),
         limit_(20 * model.world().options.election_max) {
@@ -28,13 +29,14 @@ class Run {
   std::string Why() {
     for (auto& [id, host] : hosts_) Took(id, host);
     const Instant end = now_ + limit_;
-    while (!done_ && failure_.empty() && now_ < end) {
+    while (!Done() && failure_.empty() && now_ < end) {
       DeliverAll();
       AskLeaders();
+      DeliverSplit();
       if (queue_.empty()) PassTime();
     }
     if (!failure_.empty()) return failure_;
-    return done_ ? "" : "no new command is chosen within 20 election timeouts";
+    return Done() ? "" : "no new command is chosen within 20 election timeouts";
   }
 
  private:
@@ -45,12 +47,34 @@ class Run {
     Ballot asked_in{};
   };
 
+  bool Done() const { return done_.size() == (ghost_.has_split() ? 2 : 1); }
+
+  void Send(ReplicaId id, const Host& host, const Outgoing& out) {
+    if (world_.Separates(host.local.replica, out.to.id)) return;
+    queue_.push_back(Packet{world_.MemberOf(id), out.to, out.message});
+  }
+
+  // X8: as the driver of the move does, once any replica has told it of the Split.
+  void DeliverSplit() {
+    const auto knows = [](const auto& host) { return host.second.local.replica.range().depth != 0; };
+    const auto witness = std::ranges::find_if(hosts_, knows);
+    if (witness == hosts_.end()) return;
+    const Slot slot = witness->second.local.replica.config().start.Prev();
+    for (auto& [id, host] : hosts_) {
+      if (!world_.IsTwin(id) || host.local.replica.chosen().Next() != slot) continue;
+      const Learned split{{}, slot, slot, {world_.scope.decrees.back()}};
+      host.local.replica.Receive(now_, genesis_.voters.front(), split);
+      Took(id, host);
+    }
+  }
+
   void DeliverAll() {
     while (!queue_.empty()) {
       const Packet packet = std::move(queue_.front());
       queue_.pop_front();
       const auto host = hosts_.find(packet.to.id);
       if (host == hosts_.end()) continue;
+      if (world_.Separates(host->second.local.replica, packet.from.id)) continue;
       host->second.local.replica.Receive(now_, packet.from, packet.message);
       Took(packet.to.id, host->second);
     }
@@ -82,13 +106,12 @@ class Run {
 
   // Everything that the replica wants done, the disk being fast.
   void Took(ReplicaId id, Host& host) {
-    const Member self = testing::MemberOf(id.value);
     Output out = host.local.replica.TakeOutput();
     host.wake = out.wake_at;
     if (out.persist) {
       host.local.writes.push_back({std::move(*out.persist), std::move(out.send_after_persist)});
     }
-    for (Outgoing& m : out.send) queue_.push_back(Packet{self, m.to, std::move(m.message)});
+    for (const Outgoing& m : out.send) Send(id, host, m);
     for (const ChosenDecree& chosen : out.chosen) HandOut(id, host, chosen);
     if (!out.chosen.empty()) {
       host.local.replica.Applied(now_, out.chosen.back().slot);
@@ -102,9 +125,7 @@ class Run {
     host.local.writes.pop_front();
     host.local.disk.Write(write.record);
     for (const Vote& vote : write.record.votes) Add(VoteFact(id, vote, values_));
-    for (const Outgoing& m : write.after) {
-      queue_.push_back(Packet{testing::MemberOf(id.value), m.to, m.message});
-    }
+    for (const Outgoing& m : write.after) Send(id, host, m);
     host.local.replica.Persisted(now_, write.record.id);
     Took(id, host);
   }
@@ -112,7 +133,7 @@ class Run {
   void HandOut(ReplicaId id, const Host& host, const ChosenDecree& chosen) {
     Add(HandedFact(id, chosen, values_));
     const bool own = chosen.decree == testing::Command("after-recovery");
-    if (own && chosen.slot == host.asked) done_ = true;
+    if (own && chosen.slot == host.asked) done_.insert(world_.IsTwin(id));
   }
 
   void Add(const Fact& fact) {
@@ -120,6 +141,7 @@ class Run {
     if (failure_.empty()) failure_ = broken;
   }
 
+  const World& world_;
   const Config genesis_;
   Values values_;
   Ghost ghost_;
@@ -127,7 +149,7 @@ class Run {
   Instant now_ = ModelAccess::kBegin + 1s;
   std::map<ReplicaId, Host> hosts_;
   std::deque<Packet> queue_;
-  bool done_ = false;
+  std::set<bool> done_;  // true: in the child
   std::string failure_;
 };
 
@@ -149,8 +171,10 @@ std::string WhyNotRecovered(const Model& model, const State& state,
 
 std::string WhyNotRecovered(const Model& model, const State& state) {
   std::string why = WhyNotRecovered(model, state, {});
-  for (std::size_t i = 0; i < model.replicas() && why.empty(); ++i) {
-    why = WhyNotRecovered(model, state, {i});
+  // A twin dies with the voter on its node.
+  const std::size_t nodes = model.scope().twins ? model.scope().voters.size() : model.replicas();
+  for (std::size_t i = 0; i < nodes && why.empty(); ++i) {
+    why = WhyNotRecovered(model, state, model.scope().twins ? std::set{i, i + nodes} : std::set{i});
   }
   return why;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "consensus/split.h"
 #include "tests/consensus/bare_host.h"
 
 namespace decree::consensus::model {
@@ -331,10 +332,55 @@ std::vector<Scope> RivalScopes() {
   };
 }
 
+Scope WithTwins(Scope scope) {
+  const std::vector<Member> twins{{{4}, {1}}, {{5}, {2}}, {{6}, {3}}};
+  scope.learners = {4, 5, 6};
+  scope.twins = scope.leader_at_start = true;
+  for (Decree& remove : scope.decrees) remove.next_learners = twins;
+  scope.decrees.push_back(MakeSplit(MoveId{1}, {}, twins, {}));
+  return scope;
+}
+
+std::vector<Scope> SplitScopes() {
+  return {
+      WithTwins({.name = "split-1",
+                 .about = "a leader splits; one ballot in each half",
+                 .rounds = {0, 1, 1}}),
+      WithTwins({.name = "split-gate",
+                 .about = "a command, then a Split that has to wait for the twins",
+                 .rounds = {0, 1},
+                 .slots = 3,
+                 .commands = 1}),
+      WithTwins({.name = "split-2",
+                 .about = "a leader splits, a second one finds the Split",
+                 .rounds = {0, 2}}),
+      WithTwins({.name = "split-crash",
+                 .about = "a leader splits; one ballot in each half; any replica crashes once",
+                 .rounds = {0, 1, 1},
+                 .crashes = 1}),
+      WithTwins({.name = "split-rollback",
+                 .about = "a Split against the RemoveLearner of its move, under two leaders",
+                 .rounds = {0, 2},
+                 .slots = 3,
+                 .decrees = {RemoveLearnerOf(MoveId{1}, 0)}}),
+      WithTwins({.name = "split-trim",
+                 .about = "a leader splits; a log forgets once, and its snapshot is offered",
+                 .rounds = {0, 1, 1},
+                 .trims = 1,
+                 .snapshots = true}),
+      WithTwins({.name = "split-lease",
+                 .about = "a Split under a lease: no hash has two",
+                 .rounds = {0, 1, 1},
+                 .ticks = 1,
+                 .leases = true,
+                 .heartbeats = true}),
+  };
+}
+
 std::vector<Scope> MakeScopes() {
   std::vector<Scope> scopes = PaxosScopes();
   for (const auto& more : {ReadScopes(), LeaseScopes(), SealScopes(), SnapshotScopes(),
-                           SealedReadScopes(), EpochScopes(), RivalScopes()}) {
+                           SealedReadScopes(), EpochScopes(), RivalScopes(), SplitScopes()}) {
     scopes.insert(scopes.end(), more.begin(), more.end());
   }
   return scopes;

@@ -19,6 +19,7 @@ struct Scope {
   std::string about;
   std::vector<std::uint64_t> voters{1, 2, 3};  // A, B, X
   std::vector<std::uint64_t> learners;         // Y is 4
+  bool twins = false;  // the learners are twins: 4 is on the node of 1, and so on
   std::array<std::uint64_t, 4> rounds{};       // [epoch]: the highest round of a ballot
   std::uint64_t slots = 2;                     // the last slot that a client's decree may take
   unsigned commands = 0;                       // how many commands are proposed

@@ -12,7 +12,9 @@ std::uint8_t BitOf(ReplicaId id) { return static_cast<std::uint8_t>(1u << id.val
 
 // One that leads a later ballot beside a lease, or reads by a lease of its own.
 bool Clash(const Standing& holder, const Standing& other) {
-  return holder.lease && (other.leads > holder.lease || other.lease);
+  const bool apart = holder.range.last() < other.range.first() ||
+                     other.range.last() < holder.range.first();
+  return !apart && holder.lease && (other.leads > holder.lease || other.lease);
 }
 
 }  // namespace
@@ -22,10 +24,16 @@ Standing StandingOf(const Local& local) {
   Standing standing;
   standing.self = BitOf(replica.self());
   standing.promised = local.disk.promised;
+  standing.range = replica.range();
+  standing.durable = replica.durable_chosen();
   for (const Member& voter : replica.config().voters) standing.voters |= BitOf(voter.id);
   if (replica.role() != Role::kLeader) return standing;
   standing.leads = replica.promised();
   standing.sealing = ModelAccess::Sealing(replica);
+  const Vote* last = replica.VoteAt(ModelAccess::NextSlot(replica).Prev());
+  if (standing.sealing && last != nullptr && last->decree.kind == DecreeKind::kSplit) {
+    standing.splits_at = last->slot;
+  }
   standing.lease = ModelAccess::LeaseOf(replica, local.Now());
   return standing;
 }
@@ -42,6 +50,16 @@ const std::string* UnderALease(const Standings& all, std::size_t acted) {
 const std::string* ReadsBesideItsSeal(const Standing& leader) {
   static const std::string kKept = "INV-17 a lease is held beside an own Seal";
   return leader.sealing && leader.lease ? &kKept : nullptr;
+}
+
+const std::string* SplitsBeforeItsTwins(const Standings& all, std::size_t acted) {
+  static const std::string kEarly = "X5 a Split is proposed before the twins hold the log";
+  const Standing& leader = *all[acted];
+  if (!leader.splits_at) return nullptr;
+  const auto holds = [&](const Standing* other) {
+    return (other->self & leader.voters) == 0 && other->durable >= leader.splits_at.Prev();
+  };
+  return 2 * std::ranges::count_if(all, holds) < std::popcount(leader.voters) ? &kEarly : nullptr;
 }
 
 const std::string* WithoutPromises(const Standings& all, std::size_t acted) {

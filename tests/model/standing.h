@@ -17,6 +17,9 @@ struct Standing {
   bool sealing = false;     // leads, and proposed a Seal
   std::uint8_t self = 0;    // as in `voters`
   std::uint8_t voters = 0;  // of its epoch, a bit each
+  ShardRange range = {};
+  Slot durable = {};   // up to which it durably knows what is chosen
+  Slot splits_at = {};  // of a Split that it leads with; 0: none
 };
 
 Standing StandingOf(const Local& local);
@@ -30,6 +33,8 @@ const std::string* UnderALease(const Standings& all, std::size_t acted);
 // INV-17: a leader that proposed a Seal would still read by its lease.
 const std::string* ReadsBesideItsSeal(const Standing& leader);
 
+// X5: `acted` leads with a Split, although most twins lack an earlier slot.
+const std::string* SplitsBeforeItsTwins(const Standings& all, std::size_t acted);
 // INV-16: `acted`, a leader, leads a ballot that no majority of its voters has durably promised (or
 // a higher one).
 const std::string* WithoutPromises(const Standings& all, std::size_t acted);

@@ -167,6 +167,8 @@ class World {
     switch (action.kind) {
       case ActionKind::kWait:
         break;
+      case ActionKind::kDeliverSplit:
+        FAIL() << "a move has no twins";
       case ActionKind::kCreateTarget:
         if (!tombstones_.contains(action.to.id)) alive_.insert(action.to.id);
         break;

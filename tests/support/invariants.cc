@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "consensus/split.h"
 #include "kv/base/frame.h"
 
 namespace decree::consensus {
@@ -107,7 +108,8 @@ void Invariants::Decide(ReplicaId replica, Slot slot, const Decree& decree, Epoc
     return;
   }
   CheckSealNeighbours(replica, slot);
-  if (decree.kind == DecreeKind::kSeal) CheckSealed(replica, slot);
+  if (EndsEpoch(decree.kind)) CheckSealed(replica, slot);
+  if (decree.kind == DecreeKind::kSplit) split_ = DividedRange(decree);
   while (decided_.count(decided_to_.Next()) != 0) decided_to_ = decided_to_.Next();
   if (decided_to_.value > kKeepSlots) Forget(Slot{decided_to_.value - kKeepSlots});
 }
@@ -117,7 +119,7 @@ void Invariants::CheckSealNeighbours(ReplicaId replica, Slot slot) {
     const auto at = decided_.find(seal);
     const auto after = decided_.find(seal.Next());
     if (at == decided_.end() || after == decided_.end()) continue;
-    const bool sealed = at->second.kind == DecreeKind::kSeal;
+    const bool sealed = EndsEpoch(at->second.kind);
     const bool begun = after->second.kind == DecreeKind::kEpochStart;
     if (sealed && !begun)
       Violate(replica, "INV-7 no EpochStart after the Seal at " + ToString(seal));
@@ -255,7 +257,7 @@ void Invariants::CheckSealing(const Replica& replica, const Output& output) {
   if (!output.persist) return;
   for (const Vote& vote : output.persist->votes) {
     const bool own = vote.ballot.replica == replica.self();
-    if (!own || vote.decree.kind != DecreeKind::kSeal) continue;
+    if (!own || !EndsEpoch(vote.decree.kind)) continue;
     sealed = vote.ballot;
     CheckBelowSeal(replica.self(), vote);
   }

@@ -85,6 +85,9 @@ class Invariants {
   const Config& latest() const { return latest_; }
   std::size_t decided() const { return decided_.size(); }  // slots
 
+  // The range of a Split that was chosen since the last call. The child's replicas go on with a
+  // copy of this object.
+  std::optional<ShardRange> TakeSplit() { return std::exchange(split_, std::nullopt); }
   bool ok() const { return violations_.empty(); }
   const std::vector<std::string>& violations() const { return violations_; }
 
@@ -168,6 +171,7 @@ class Invariants {
   Instant now_;
   Slot latest_chosen_;  // by any replica, and the members as of then
   Config latest_;
+  std::optional<ShardRange> split_;
   std::set<ReplicaId> buried_;
   std::set<ReplicaId> destroyed_;
   std::set<ReplicaId> rows_put_back_;

@@ -16,12 +16,18 @@ constexpr std::chrono::milliseconds kKeepAliveInterval{15'000};  // a node waits
 
 }  // namespace
 
-BackupCut::BackupCut(client::NodeCalls& calls, std::vector<SourceChoice>& sources, bool two_steps)
-    : calls_(calls), sources_(sources), two_steps_(two_steps), frozen_(sources.size()) {
+BackupCut::BackupCut(client::NodeCalls& calls, const std::vector<ShardAtDepth>& shards,
+                     std::vector<SourceChoice>& sources, bool two_steps)
+    : calls_(calls),
+      shards_(shards),
+      sources_(sources),
+      two_steps_(two_steps),
+      frozen_(sources.size()) {
   // Files that are lost are noticed when they are read.
   keep_alive_.emplace(kKeepAliveInterval, [this] {
     [[maybe_unused]] const Status kept =
-        ForEachShard(shards(), kCutThreads, [this](std::uint32_t s) { return KeepAlive(s); });
+        ForEachShard(this->shards(), kCutThreads,
+                     [this](std::uint32_t s) { return KeepAlive(s); });
   });
 }
 
@@ -37,7 +43,7 @@ BackupCut::~BackupCut() {
 // What comes before the fence pauses nothing. It finds leaders that respond and wakes idle shards.
 // Where the fence has to wait for checkpoints, it also flushes, which is their slow part.
 Status BackupCut::Freeze(ClientBackend& backend, std::chrono::milliseconds fence_duration) {
-  if (Status ready = two_steps_ ? BackupFence::AwaitLeaders(backend, shards(), kShardOpenTimeout)
+  if (Status ready = two_steps_ ? BackupFence::AwaitLeaders(backend, shards_, kShardOpenTimeout)
                                 : OpenAll(false);
       !ready) {
     return ready;
@@ -51,7 +57,7 @@ Status BackupCut::Freeze(ClientBackend& backend, std::chrono::milliseconds fence
 // Opening reads the leader's slot, so each shard is frozen after all intents were resolved.
 Status BackupCut::FreezeBehindFence(ClientBackend& backend,
                                     std::chrono::milliseconds fence_duration) {
-  BackupFence fence(backend, shards(), fence_duration);
+  BackupFence fence(backend, shards_, fence_duration);
   if (Status drained = fence.SetAndDrain(); !drained) return drained;
   if (Status opened = OpenAll(true); !opened) return opened;
   return fence.Lift();
@@ -74,10 +80,10 @@ Status BackupCut::OpenAll(bool keep) {
     if (Interrupted()) return GivenUp();
     SourceChoice choice = sources_[shard];
     choice.cut_only = two_steps_;
-    auto files = FrozenFiles::Open(calls_, **map, ShardId{shard}, choice);
+    auto files = FrozenFiles::Open(calls_, **map, shards_[shard], choice);
     // The shard may have moved, or be electing a leader. Transactions must not wait long for it.
     if (!files) {
-      files = FrozenFiles::OpenWithin(calls_, ShardId{shard}, choice,
+      files = FrozenFiles::OpenWithin(calls_, shards_[shard], choice,
                                       keep ? kFencedOpenTimeout : kShardOpenTimeout);
     }
     if (!files) return files.error();

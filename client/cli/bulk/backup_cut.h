@@ -19,7 +19,8 @@ class BackupCut {
  public:
   // `sources` has an entry for each shard. Freeze sets each `wanted` to the node that it used.
   // `two_steps`: the cluster is at format level 3, so the fence need not wait for checkpoints.
-  BackupCut(client::NodeCalls& calls, std::vector<SourceChoice>& sources, bool two_steps);
+  BackupCut(client::NodeCalls& calls, const std::vector<ShardAtDepth>& shards,
+            std::vector<SourceChoice>& sources, bool two_steps);
   ~BackupCut();
 
   // Call once. After an error, a new cut may succeed.
@@ -38,6 +39,7 @@ class BackupCut {
   std::shared_ptr<FrozenFiles> Exchange(std::uint32_t shard, std::shared_ptr<FrozenFiles> files);
 
   client::NodeCalls& calls_;
+  const std::vector<ShardAtDepth>& shards_;
   std::vector<SourceChoice>& sources_;
   const bool two_steps_;
   std::chrono::milliseconds paused_{0};

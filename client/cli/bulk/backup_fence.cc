@@ -1,7 +1,6 @@
 #include "client/cli/bulk/backup_fence.h"
 
 #include <algorithm>
-#include <numeric>
 #include <random>
 #include <string>
 #include <thread>
@@ -31,10 +30,12 @@ Result<txn::FenceState> FenceStateOf(const OperationResult& result) {
   return Decode<txn::FenceState>(result.command.detail);
 }
 
-std::vector<std::uint32_t> FirstShards(std::uint32_t count) {
-  std::vector<std::uint32_t> shards(count);
-  std::iota(shards.begin(), shards.end(), 0);
-  return shards;
+// A fence names no depth: if a shard has split before it, opening that shard fails.
+std::vector<std::uint32_t> IdsOf(const std::vector<ShardAtDepth>& shards) {
+  std::vector<std::uint32_t> ids;
+  ids.reserve(shards.size());
+  for (const ShardAtDepth shard : shards) ids.push_back(shard.id.value);
+  return ids;
 }
 
 auto SendFence(ClientBackend& backend, const txn::Fence& fence,
@@ -74,10 +75,10 @@ Result<FenceSupport> BackupFence::Probe(ClientBackend& backend) {
 }
 
 // In short rounds, so that an interrupt is noticed.
-Status BackupFence::AwaitLeaders(ClientBackend& backend, std::uint32_t shards,
+Status BackupFence::AwaitLeaders(ClientBackend& backend, const std::vector<ShardAtDepth>& shards,
                                  std::chrono::milliseconds timeout) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
-  for (std::vector<std::uint32_t> silent = FirstShards(shards); !silent.empty();) {
+  for (std::vector<std::uint32_t> silent = IdsOf(shards); !silent.empty();) {
     if (Interrupted()) return GivenUp();
     const auto states = SendFence(backend, {NewFenceId(), 0}, silent, kLeaderRoundTimeout);
     std::erase_if(silent, [&](std::uint32_t shard) { return states.at(shard).has_value(); });
@@ -92,9 +93,9 @@ Status BackupFence::AwaitLeaders(ClientBackend& backend, std::uint32_t shards,
   return {};
 }
 
-BackupFence::BackupFence(ClientBackend& backend, std::uint32_t shards,
+BackupFence::BackupFence(ClientBackend& backend, const std::vector<ShardAtDepth>& shards,
                          std::chrono::milliseconds duration)
-    : backend_(backend), shards_(FirstShards(shards)), duration_(duration), id_(NewFenceId()) {}
+    : backend_(backend), shards_(IdsOf(shards)), duration_(duration), id_(NewFenceId()) {}
 
 BackupFence::~BackupFence() {
   renewal_.reset();  // first, or it would set the fence again
@@ -112,7 +113,7 @@ BackupFence::States BackupFence::Send(const std::vector<std::uint32_t>& shards,
 Status BackupFence::SetAndDrain() {
   renewal_.emplace(duration_ / 4, [this] { Send(shards_, duration_, duration_ / 2); });
   States states = Send(shards_, duration_, duration_);
-  for (const auto& [shard, state] : states) since_.push_back(state ? state->since : Slot());
+  for (const auto& [shard, state] : states) since_[shard] = state ? state->since : Slot();
   const auto deadline = std::chrono::steady_clock::now() + kDrainTimeout;
   std::vector<std::uint32_t> busy = shards_;
   for (auto pause = kFirstDrainPause;; pause = std::min(2 * pause, kMaxDrainPause)) {
@@ -139,7 +140,7 @@ Status BackupFence::Lift() {
 Status BackupFence::CheckHeld(const States& states) const {
   for (const auto& [shard, state] : states) {
     if (!state) return FenceError(shard, state.error().ToString());
-    if (state->since != since_[shard]) return FenceError(shard, "the fence expired");
+    if (state->since != since_.at(shard)) return FenceError(shard, "the fence expired");
   }
   return {};
 }

@@ -24,11 +24,12 @@ class BackupFence {
  public:
   // These two pause nothing.
   static Result<FenceSupport> Probe(ClientBackend& backend);
-  static Status AwaitLeaders(ClientBackend& backend, std::uint32_t shards,
+  static Status AwaitLeaders(ClientBackend& backend, const std::vector<ShardAtDepth>& shards,
                              std::chrono::milliseconds timeout);
 
   // `duration` is how long the fence outlives a backup that is killed.
-  BackupFence(ClientBackend& backend, std::uint32_t shards, std::chrono::milliseconds duration);
+  BackupFence(ClientBackend& backend, const std::vector<ShardAtDepth>& shards,
+              std::chrono::milliseconds duration);
   ~BackupFence();  // lifts the fence; where that fails, it expires
 
   // Sets the fence, keeps renewing it, and waits until no shard has an intent.
@@ -46,7 +47,7 @@ class BackupFence {
   const std::vector<std::uint32_t> shards_;
   const std::chrono::milliseconds duration_;
   const std::uint64_t id_;
-  std::vector<Slot> since_;
+  std::map<std::uint32_t, Slot> since_;
   bool lifted_ = false;
   std::optional<PeriodicJob> renewal_;
 };

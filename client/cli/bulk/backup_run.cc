@@ -29,9 +29,14 @@ std::chrono::milliseconds FenceDuration(std::uint32_t shards, int failed_cuts) {
 }  // namespace
 
 BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& backend,
-                     BackupWriter& writer, std::uint32_t shards)
-    : context_(context), calls_(calls), backend_(backend), writer_(writer), shards_(shards) {
-  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+                     BackupWriter& writer, const ShardRanges& ranges)
+    : context_(context),
+      calls_(calls),
+      backend_(backend),
+      writer_(writer),
+      ids_(ranges.All()),
+      shards_(static_cast<std::uint32_t>(ids_.size())) {
+  for (std::uint32_t shard = 0; shard < shards_; ++shard) {
     sources_.push_back({.wanted = NodeId{writer.NodeOfBase(shard)}});
   }
 }
@@ -46,10 +51,15 @@ Status BackupRun::Run(bool may_be_partial) {
   if (!copied) return Interrupted() ? Status(GivenUp()) : copied;
   progress.Finish(done_, Note());
   for (const auto& [shard, why] : refusals_) {
-    context_.err << "decree: warning: cannot copy shard " << shard << ": " << Printable(why)
-                 << '\n';
+    context_.err << "decree: warning: cannot copy shard " << ids_[shard].id.value << ": "
+                 << Printable(why) << '\n';
   }
   return {};
+}
+
+bool BackupRun::HasSplit() {
+  const auto map = calls_.FetchMap(context_.timeout());
+  return map && (*map)->Ids().size() > shards_;
 }
 
 std::string BackupRun::Note() const {
@@ -73,7 +83,7 @@ Status BackupRun::CopyAll() {
 }
 
 Status BackupRun::CopyWhatIsLeft() {
-  const Result<ShardSurvey> survey = SurveyShards(calls_);
+  const Result<ShardSurvey> survey = SurveyShards(calls_, ids_);
   if (!survey) return survey.error();
   if (survey->leaderless.empty()) return CopyAll();
   whole_transactions_ = false;
@@ -86,14 +96,14 @@ Status BackupRun::CopySurvivor(const ShardSurvey& survey, std::uint32_t shard) {
   const ShardMap& map = survey.reachable;
   for (int failures = 0; !survey.leaderless.contains(shard) && failures < kMostFailures;
        ++failures) {
-    const auto frozen = FrozenFiles::Open(calls_, map, ShardId{shard}, sources_[shard]);
+    const auto frozen = FrozenFiles::Open(calls_, map, ids_[shard], sources_[shard]);
     if (stopping()) return GivenUp();
-    if (!frozen && !FrozenFiles::CheckLeader(calls_, map, ShardId{shard})) break;
+    if (!frozen && !FrozenFiles::CheckLeader(calls_, map, ids_[shard])) break;
     if (!frozen) continue;
     const Outcome outcome = Copy(shard, **frozen);
     if (!outcome.source_failed) return outcome.status;
   }
-  return CopyNewestReplica(map.shards[shard], shard);
+  return CopyNewestReplica(*map.Find(ids_[shard].id), shard);
 }
 
 // A replica's slot is known only once it is copied. Later ones open only if they are ahead of it.
@@ -104,7 +114,7 @@ Status BackupRun::CopyNewestReplica(const ShardEntry& entry, std::uint32_t shard
   Status last;
   for (int failures = 0; !nodes.empty(); nodes.pop_front()) {
     const Slot at_least{copied ? writer_.SlotOf(shard) + 1 : 0};
-    const auto frozen = FrozenFiles::OpenStale(calls_, ShardId{shard}, nodes.front(), at_least);
+    const auto frozen = FrozenFiles::OpenStale(calls_, ids_[shard], nodes.front(), at_least);
     if (stopping()) return GivenUp();
     if (!frozen) {
       last = frozen.error();
@@ -150,13 +160,14 @@ Status BackupRun::CopyCuts() {
   const bool at_level_3 = ReadFormatLevel() >= kFormatLevel3;
   while (true) {
     // The writes between the two steps may be more than the nodes can remember.
-    BackupCut cut(calls_, sources_, at_level_3 && failed_cuts < kTriesInTwoSteps);
+    BackupCut cut(calls_, ids_, sources_, at_level_3 && failed_cuts < kTriesInTwoSteps);
     Status frozen = cut.Freeze(backend_, FenceDuration(shards_, failed_cuts));
     paused_ += cut.paused();
     if (!frozen) {
       // Before it set a fence, the cut has already waited long for a shard.
       const bool fenced = cut.paused().count() > 0;
       if (!fenced || Interrupted() || ++failed_cuts == kMostFailedCuts) return frozen;
+      if (HasSplit()) return frozen;
       std::this_thread::sleep_for(kPauseAfterFailedCut);
       continue;
     }
@@ -190,7 +201,7 @@ Status BackupRun::CopyShards(const std::function<Status(std::uint32_t)>& copy) {
 Status BackupRun::FreezeAndCopy(std::uint32_t shard) {
   for (int failures = 1;; ++failures) {
     const auto frozen =
-        FrozenFiles::OpenWithin(calls_, ShardId{shard}, sources_[shard], kShardOpenTimeout);
+        FrozenFiles::OpenWithin(calls_, ids_[shard], sources_[shard], kShardOpenTimeout);
     if (!frozen) return frozen.error();
     const Outcome outcome = Copy(shard, **frozen);
     if (!outcome.source_failed || stopping() || failures == kMostFailures) return outcome.status;

@@ -31,11 +31,14 @@ namespace decree::cli {
 class BackupRun {
  public:
   BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& backend,
-            BackupWriter& writer, std::uint32_t shards);
+            BackupWriter& writer, const ShardRanges& ranges);
 
   // Draws a progress bar meanwhile. The first error ends it; kCancelled: interrupted.
   // `may_be_partial`: shards without a quorum are no error.
   Status Run(bool may_be_partial);
+  // After Run has failed: whether a shard has split meanwhile, so that a new run may succeed.
+  bool HasSplit();
+
   const ShardGaps& gaps() const { return gaps_; }
   std::uint64_t bytes_read() const { return bytes_read_; }  // from nodes
   // False: the backup may hold a part of a transaction.
@@ -65,6 +68,7 @@ class BackupRun {
   client::NodeCalls& calls_;
   ClientBackend& backend_;
   BackupWriter& writer_;
+  const std::vector<ShardAtDepth> ids_;  // by the shard's number in the backup
   const std::uint32_t shards_;
   std::vector<SourceChoice> sources_;  // by shard
   bool whole_transactions_ = true;

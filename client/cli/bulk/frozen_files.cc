@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/cli/interrupt.h"
+#include "kv/api/split.h"
 #include "kv/base/frame.h"
 
 namespace decree::cli {
@@ -20,7 +21,12 @@ constexpr int kBusyTries = 25;  // of an opening, then another replica is asked
 constexpr int kReadTries = 3;   // of a piece that did not come, or not whole
 constexpr std::size_t kHashBytes = 8;
 
-Error ToError(const RpcResponse& response) { return Error(response.code, response.detail); }
+Error ToError(const RpcResponse& response) {
+  return Error(RangeInRefusal(response) ? Errc::kConflict : response.code, response.detail);
+}
+
+// Every node would say the same.
+bool IsFinal(const Error& error) { return error == Errc::kUnauthorized || error == Errc::kConflict; }
 
 std::vector<NodeId> NodesOf(const ShardEntry& entry) {
   std::vector<NodeId> nodes;
@@ -36,30 +42,30 @@ struct Barrier {
 };
 
 // Asks one replica after the other for the leader's slot, or whom they name.
-Result<Barrier> AskLeader(client::NodeCalls& calls, ShardId shard,
+Result<Barrier> AskLeader(client::NodeCalls& calls, ShardAtDepth shard,
                           const std::vector<NodeId>& nodes) {
-  Error last(Errc::kUnavailable, "shard " + ToString(shard) + " has no replica");
+  Error last(Errc::kUnavailable, "shard " + ToString(shard.id) + " has no replica");
   NodeId hint;
   for (std::size_t i = 0; i < 2 * nodes.size(); ++i) {
     const NodeId node = hint ? hint : nodes[i % nodes.size()];
     const RpcResponse response =
-        calls.Call(node, RpcRequest{Method::kBackupSlot, shard, kSlotMs, {}});
+        calls.Call(node, RpcRequest{Method::kBackupSlot, shard.id, kSlotMs, {}, {shard.depth}});
     const auto slot = Decode<BackupSlot>(response.body);
     if (response.code == Errc::kOk && slot) return Barrier{node, slot->slot};
     last = ToError(response);
-    if (last == Errc::kUnauthorized) return last;  // every node would say the same
+    if (IsFinal(last)) return last;
     hint = response.leader != node ? response.leader : NodeId{};
   }
   return Error(Errc::kUnavailable,
-               "shard " + ToString(shard) + " has no reachable leader: " + last.ToString());
+               "shard " + ToString(shard.id) + " has no reachable leader: " + last.ToString());
 }
 
 // A follower is a moment behind its leader.
-RpcResponse OpenOn(client::NodeCalls& calls, ShardId shard, NodeId node, const BackupOpen& open) {
+RpcResponse OpenOn(client::NodeCalls& calls, ShardAtDepth shard, NodeId node, const BackupOpen& open) {
   RpcResponse response;
   std::chrono::milliseconds pause{1};
   for (int tries = 0; tries < kBusyTries && !Interrupted(); ++tries) {
-    response = calls.Call(node, RpcRequest{Method::kBackupOpen, shard, kOpenMs, Encode(open)});
+    response = calls.Call(node, {Method::kBackupOpen, shard.id, kOpenMs, Encode(open), {shard.depth}});
     if (response.code != Errc::kBusy) break;
     std::this_thread::sleep_for(pause);
     pause = std::min(2 * pause, kFreezePause);
@@ -83,14 +89,14 @@ Result<std::string> Unpack(std::string body) {
 }  // namespace
 
 Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCalls& calls,
-                                                             ShardId shard, SourceChoice choice,
+                                                             ShardAtDepth shard, SourceChoice choice,
                                                              std::chrono::seconds timeout) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (true) {
     const auto map = calls.FetchMap(kMapTimeout);
     Result<std::unique_ptr<FrozenFiles>> frozen =
         map ? Open(calls, **map, shard, choice) : map.error();
-    if (frozen || frozen.error() == Errc::kUnauthorized) return frozen;
+    if (frozen || IsFinal(frozen.error())) return frozen;
     if (Interrupted()) return GivenUp();
     if (std::chrono::steady_clock::now() > deadline) return frozen;
     std::this_thread::sleep_for(kReopenPause);
@@ -98,10 +104,10 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCalls& 
 }
 
 Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
-                                                       const ShardMap& map, ShardId shard,
+                                                       const ShardMap& map, ShardAtDepth shard,
                                                        SourceChoice choice) {
-  const ShardEntry* entry = map.Find(shard);
-  if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard));
+  const ShardEntry* entry = map.Find(shard.id);
+  if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard.id));
   std::vector<NodeId> nodes = NodesOf(*entry);
   const auto barrier = AskLeader(calls, shard, nodes);
   if (!barrier) return barrier.error();
@@ -123,12 +129,12 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
     }
     last = ToError(response);
   }
-  return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard) +
+  return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard.id) +
                                        " on any replica: " + last.ToString());
 }
 
 Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCalls& calls,
-                                                            ShardId shard, NodeId node,
+                                                            ShardAtDepth shard, NodeId node,
                                                             Slot at_least) {
   RpcResponse response;
   // Without a quorum a replica gets no further, but a node's other backups and moves end.
@@ -142,8 +148,10 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCalls& c
   return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, *std::move(frozen)));
 }
 
-Status FrozenFiles::CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardId shard) {
-  const Result<Barrier> barrier = AskLeader(calls, shard, NodesOf(*map.Find(shard)));
+Status FrozenFiles::CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardAtDepth shard) {
+  const ShardEntry* entry = map.Find(shard.id);
+  if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard.id));
+  const Result<Barrier> barrier = AskLeader(calls, shard, NodesOf(*entry));
   return barrier ? Status() : barrier.error();
 }
 
@@ -153,7 +161,7 @@ Status FrozenFiles::OpenCut() {
   const RpcResponse response = OpenOn(calls_, shard_, node_, open);
   Result<FrozenShard> frozen = Decode<FrozenShard>(response.body);
   if (response.code != Errc::kOk || !frozen) {
-    return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard_) +
+    return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard_.id) +
                                          " on node " + ToString(node_) + ": " +
                                          ToError(response).ToString());
   }
@@ -164,11 +172,11 @@ Status FrozenFiles::OpenCut() {
 // Should nobody hear it, the node lets go of them by itself.
 FrozenFiles::~FrozenFiles() {
   calls_.Call(node_,
-              RpcRequest{Method::kBackupClose, shard_, 1000, Encode(BackupClose{frozen_.id})});
+              RpcRequest{Method::kBackupClose, shard_.id, 1000, Encode(BackupClose{frozen_.id})});
 }
 
 void FrozenFiles::KeepAlive() {
-  calls_.Call(node_, RpcRequest{Method::kBackupRead, shard_, kSlotMs,
+  calls_.Call(node_, RpcRequest{Method::kBackupRead, shard_.id, kSlotMs,
                                 Encode(BackupRead{frozen_.id, {}, 0})});
 }
 
@@ -177,7 +185,7 @@ Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t off
   for (int tries = 0; tries < kReadTries;) {
     if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
     RpcResponse response =
-        calls_.Call(node_, RpcRequest{Method::kBackupRead, shard_, kReadMs,
+        calls_.Call(node_, RpcRequest{Method::kBackupRead, shard_.id, kReadMs,
                                       Encode(BackupRead{frozen_.id, file, offset})});
     if (response.code == Errc::kBusy) {  // it carries moves; that ends, and it is alive
       std::this_thread::sleep_for(kFreezePause);
@@ -194,7 +202,7 @@ Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t off
     ++tries;
   }
   return Error(Errc::kUnavailable, "node " + ToString(node_) +
-                                       " failed to send the files of shard " + ToString(shard_) +
+                                       " failed to send the files of shard " + ToString(shard_.id) +
                                        ": " + last.ToString());
 }
 

@@ -24,18 +24,18 @@ struct SourceChoice {
 
 class FrozenFiles {
  public:
-  // On a replica that holds everything acknowledged before the call.
+  // On a replica that holds everything acknowledged before the call. kConflict: the shard has split.
   static Result<std::unique_ptr<FrozenFiles>> Open(client::NodeCalls& calls, const ShardMap& map,
-                                                   ShardId shard, SourceChoice choice);
+                                                   ShardAtDepth shard, SourceChoice choice);
   // Repeats Open with the newest map until `timeout` has passed.
-  static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCalls& calls, ShardId shard,
+  static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCalls& calls, ShardAtDepth shard,
                                                          SourceChoice choice,
                                                          std::chrono::seconds timeout);
   // On that node, which needs no quorum for it. Waits while the node is busy. kBusy: its replica
   // has not reached the slot.
-  static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCalls& calls, ShardId shard,
+  static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCalls& calls, ShardAtDepth shard,
                                                         NodeId node, Slot at_least);
-  static Status CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardId shard);
+  static Status CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardAtDepth shard);
   ~FrozenFiles();
 
   Status OpenCut();  // once, and before `files` is used
@@ -49,11 +49,11 @@ class FrozenFiles {
   void KeepAlive();
 
  private:
-  FrozenFiles(client::NodeCalls& calls, ShardId shard, NodeId node, FrozenShard frozen)
+  FrozenFiles(client::NodeCalls& calls, ShardAtDepth shard, NodeId node, FrozenShard frozen)
       : calls_(calls), shard_(shard), node_(node), frozen_(std::move(frozen)) {}
 
   client::NodeCalls& calls_;
-  const ShardId shard_;
+  const ShardAtDepth shard_;
   const NodeId node_;
   FrozenShard frozen_;
 };

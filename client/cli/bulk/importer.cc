@@ -43,7 +43,7 @@ bool NotTheRecords(const Error& error) {
 }
 
 void Importer::Put(std::uint64_t line, Record record, ClusterTime time) {
-  const std::uint32_t id = ShardOf(record.key, static_cast<std::uint32_t>(shards_.size())).value;
+  const std::uint32_t id = locator_.Locate(record.key).value;
   const std::size_t bytes = record.key.size() + record.value.size();
   std::unique_lock lock(mutex_);
   batch_ended_.wait(lock, [&] {

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -14,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/bulk/key_locator.h"
 #include "client/cli/bulk/rows.h"
 #include "decree/client.h"
 
@@ -25,14 +27,16 @@ bool NotTheRecords(const Error& error);
 class Importer {
  public:
   // `in_flight`: records that were accepted and have not ended. `timeout`: of a record, with all
-  // its tries. `unit`: what errors call the numbers that are given as lines.
+  // its tries. `unit`: what errors call the numbers that are given as lines. `backend`: that
+  // of `db`, which knows how the shards have split.
   Importer(Client& db, std::uint32_t shards, std::size_t in_flight,
-           std::chrono::milliseconds timeout, std::string unit = "line")
+           std::chrono::milliseconds timeout, std::string unit = "line",
+           std::shared_ptr<const ClientBackend> backend = nullptr)
       : db_(db),
         in_flight_(in_flight),
         timeout_(timeout),
         unit_(std::move(unit)),
-        shards_(shards) {}
+        locator_(shards, std::move(backend)) {}
   ~Importer() { Drain(); }
 
   // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
@@ -79,11 +83,12 @@ class Importer {
   const std::size_t in_flight_;
   const std::chrono::milliseconds timeout_;
   const std::string unit_;
+  const KeyLocator locator_;
   std::atomic<std::uint64_t> written_{0};
   std::atomic<std::uint64_t> failed_{0};
   std::atomic<bool> cut_off_{false};
   mutable std::mutex mutex_;
-  std::vector<Shard> shards_;
+  std::map<std::uint32_t, Shard> shards_;
   std::set<std::uint64_t> open_;          // lines under way, and those that failed
   std::unordered_set<std::string> keys_;  // under way
   std::size_t bytes_ = 0;                 // of their records

@@ -25,9 +25,9 @@ Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
     const auto timeout_ms = static_cast<std::uint64_t>(kSurveyTimeout.count());
     if (calls.Call(node, {Method::kGetMap, {}, timeout_ms, {}}).code == Errc::kOk) return {};
     const std::lock_guard lock(mutex);
-    for (ShardEntry& shard : map.shards) {
-      std::erase_if(shard.replicas, [&](const ReplicaPlace& place) { return place.node == node; });
-    }
+    const auto silent = [node](const ReplicaPlace& place) { return place.node == node; };
+    for (ShardEntry& shard : map.shards) std::erase_if(shard.replicas, silent);
+    for (auto& [id, shard] : map.children) std::erase_if(shard.replicas, silent);
     return {};
   };
   const auto nodes = static_cast<std::uint32_t>(map.nodes.size());
@@ -38,11 +38,11 @@ Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
 
 }  // namespace
 
-Result<ShardSurvey> SurveyShards(client::NodeCalls& calls) {
+Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const std::vector<ShardAtDepth>& all) {
   Result<ShardMap> map = FetchReachableMap(calls);
   if (!map) return map.error();
   ShardSurvey survey{*std::move(map), {}};
-  const auto shards = static_cast<std::uint32_t>(survey.reachable.shards.size());
+  const auto shards = static_cast<std::uint32_t>(all.size());
   for (std::uint32_t shard = 0; shard < shards; ++shard) survey.leaderless.insert(shard);
   std::mutex mutex;
   for (int round = 0; round < kSurveyRounds && !survey.leaderless.empty(); ++round) {
@@ -51,8 +51,8 @@ Result<ShardSurvey> SurveyShards(client::NodeCalls& calls) {
     const auto ask = [&](std::uint32_t shard) -> Status {
       if (Interrupted()) return GivenUp();
       if (!open.contains(shard)) return {};
-      const Status led = FrozenFiles::CheckLeader(calls, survey.reachable, ShardId{shard});
-      if (!led) return led.error() == Errc::kUnauthorized ? led : Status();
+      const Status led = FrozenFiles::CheckLeader(calls, survey.reachable, all[shard]);
+      if (!led) return led.error() == Errc::kUnavailable ? Status() : led;
       const std::lock_guard lock(mutex);
       survey.leaderless.erase(shard);
       return {};

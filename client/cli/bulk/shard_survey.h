@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <set>
+#include <vector>
 
 #include "client/src/transport/node_calls.h"
 #include "kv/api/shard_map.h"
@@ -11,10 +12,10 @@ namespace decree::cli {
 
 struct ShardSurvey {
   ShardMap reachable;  // without the replicas on nodes that do not respond
-  std::set<std::uint32_t> leaderless;
+  std::set<std::uint32_t> leaderless;  // places in `all`
 };
 
-// Blocking. Allows time for an election.
-Result<ShardSurvey> SurveyShards(client::NodeCalls& calls);
+// Blocking. Allows time for an election. kConflict: one of the shards has split.
+Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const std::vector<ShardAtDepth>& all);
 
 }  // namespace decree::cli

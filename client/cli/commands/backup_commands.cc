@@ -1,5 +1,6 @@
 // backup, backup verify
 #include <iostream>
+#include <thread>
 
 #include "client/cli/bulk/backup_run.h"
 #include "client/cli/bulk/shard_gaps.h"
@@ -10,6 +11,9 @@
 
 namespace decree::cli {
 namespace {
+
+constexpr int kLooksForSplit = 100;
+constexpr std::chrono::milliseconds kSplitLookPause{100};
 
 struct BackupArgs {
   BackupOptions options;
@@ -49,7 +53,7 @@ Sizes SizesOf(const BackupManifest& manifest) {
 }
 
 void WarnOfPartialBackup(Context& context, const BackupManifest& manifest) {
-  context.err << "decree: warning: this backup is partial: " << DescribeGaps(manifest.gaps)
+  context.err << "decree: warning: this backup is partial: " << DescribeGaps(manifest.GapsById())
               << "; it may hold a part of a transaction\n";
 }
 
@@ -67,7 +71,7 @@ int Report(Context& context, const BackupOptions& options, const BackupManifest&
                       {"whole_transactions", run.whole_transactions()},
                       {"transactions_paused_ms", run.paused().count()}};
   answer["partial"] = !manifest.gaps.empty();
-  AddGaps(answer, manifest.gaps);
+  AddGaps(answer, manifest.GapsById());
   if (!manifest.gaps.empty()) {
     WarnOfPartialBackup(context, manifest);
   } else if (!run.whole_transactions()) {
@@ -83,31 +87,50 @@ int Report(Context& context, const BackupOptions& options, const BackupManifest&
   return context.Show(answer, table);
 }
 
-int MakeBackup(Context& context, BackupOptions options, bool partial) {
-  const auto client = context.ConnectOptions();
-  if (!client) return context.Fail(client.error());
-  auto keys = client::LoadKeys(*client);
-  if (!keys) return context.Fail(keys.error());
-  client::NodeCalls calls(client->endpoints, std::move(*keys));
+// None: a shard has split meanwhile. The next run keeps the files that this one has read (X20).
+std::optional<int> CopyCluster(Context& context, client::NodeCalls& calls, ClientBackend& backend,
+                               BackupOptions options, bool partial) {
   const auto map = calls.FetchMap(context.timeout());
   if (!map) return context.Fail(map.error());
+  const ShardRanges ranges = (*map)->ranges();
   options.cluster = (*map)->cluster.value;
-  options.shards = static_cast<std::uint32_t>((*map)->shards.size());
+  options.shards = ranges.roots() + ranges.splits();
+  for (const ShardAtDepth shard : ranges.All()) {
+    options.ranges.push_back({shard.id.value, shard.depth});
+  }
   const auto fail = [&context](const Error& error) {
     return context.FailWith(ExitOf(error.code()), error.ToString(), NextStep(error));
   };
   const auto writer = BackupWriter::Begin(options);
   if (!writer) return fail(writer.error());
-  const auto backend = client::ConnectRemote(*client);
-  if (!backend) return fail(backend.error());
   const InterruptGuard guard;
-  BackupRun run(context, calls, **backend, **writer, options.shards);
-  const Status copied = run.Run(partial);
-  (*backend)->Close();
-  if (!copied) return fail(copied.error());
+  BackupRun run(context, calls, backend, **writer, ranges);
+  if (const Status copied = run.Run(partial); !copied) {
+    // A shard knows of its split a moment before the map does.
+    const int looks = copied.error() == Errc::kConflict ? kLooksForSplit : 1;
+    for (int look = 0; look < looks && !Interrupted(); ++look) {
+      if (look > 0) std::this_thread::sleep_for(kSplitLookPause);
+      if (run.HasSplit()) return std::nullopt;
+    }
+    return fail(copied.error());
+  }
   const auto manifest = (*writer)->FinishPartial(run.gaps());
   if (!manifest) return fail(manifest.error());
   return Report(context, options, *manifest, (*writer)->base(), run);
+}
+
+int MakeBackup(Context& context, const BackupOptions& options, bool partial) {
+  const auto client = context.ConnectOptions();
+  if (!client) return context.Fail(client.error());
+  auto keys = client::LoadKeys(*client);
+  if (!keys) return context.Fail(keys.error());
+  client::NodeCalls calls(client->endpoints, std::move(*keys));
+  const auto backend = client::ConnectRemote(*client);
+  if (!backend) return context.Fail(backend.error());
+  std::optional<int> exit;
+  while (!exit) exit = CopyCluster(context, calls, **backend, options, partial);
+  (*backend)->Close();
+  return *exit;
 }
 
 int Verify(Context& context, const std::string& directory) {
@@ -133,7 +156,7 @@ int Verify(Context& context, const std::string& directory) {
   progress.Finish(shards);
   const int exit = damaged.empty() ? kExitOk : kExitError;
   const std::uint64_t records = SizesOf(backup->manifest()).records;
-  const ShardGaps& gaps = backup->manifest().gaps;
+  const ShardGaps gaps = backup->manifest().GapsById();
   if (!gaps.empty()) WarnOfPartialBackup(context, backup->manifest());
   if (context.json_wanted()) {
     json::object answer{{"directory", directory},

@@ -74,10 +74,11 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
 
 int Check(Context& context, const std::string& shard) {
   if (!shard.empty()) return CheckAll(context, {shard});
-  const auto count = context.db().ShardCount();
-  if (!count) return context.Fail(count.error());
+  int exit = kExitOk;
+  const auto listed = context.AdminGet("/v1/admin/shards", &exit);
+  if (!listed) return exit;
   std::vector<std::string> shards;
-  for (std::uint32_t i = 0; i < *count; ++i) shards.push_back(std::to_string(i));
+  for (const json::value& each : List(*listed, "shards")) shards.push_back(Field(each, "id"));
   shards.emplace_back("placement");
   return CheckAll(context, shards);
 }

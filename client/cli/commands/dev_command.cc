@@ -97,7 +97,10 @@ void AddDevCommand(CLI::App& app, Context& context) {
   dev->add_option("--nodes", args->nodes, "Number of nodes.")
       ->check(CLI::Range(1, 16))
       ->capture_default_str();
-  dev->add_option("--shards", args->shards, "Number of shards; a power of two.")
+  dev->add_option("--shards", args->shards, "Number of shards: a power of two, or auto.")
+      ->transform([](const std::string& text) {
+        return text == "auto" ? std::to_string(kAutoShards) : text;
+      })
       ->capture_default_str();
   dev->add_option("--data", args->data,
                   "Keep the data in this directory instead of a temporary one.")

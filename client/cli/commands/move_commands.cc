@@ -1,4 +1,6 @@
 // move start|list|show|pause|resume|cancel
+#include "client/cli/commands/move_commands.h"
+
 #include <algorithm>
 #include <charconv>
 #include <iostream>
@@ -35,8 +37,6 @@ std::string SplitOffDisk(const std::string& text, json::object& body) {
   return text.substr(0, colon);
 }
 
-int ShowMove(Context& context, std::uint64_t id, bool watch);
-
 int MoveStart(Context& context, const MoveArgs& args) {
   json::object body{{"shard", ShardValue(args.shard)}};
   int exit = kExitOk;
@@ -48,17 +48,7 @@ int MoveStart(Context& context, const MoveArgs& args) {
   body["to"] = *to;
   const auto answer = context.Admin("POST", "/v1/admin/moves", body, &exit);
   if (!answer) return exit;
-  const std::string id = Field(*answer, "id");
-  if (context.json_wanted()) {
-    context.out << JsonText(*answer) << '\n';
-  } else if (context.format() == Format::kTable) {
-    context.out << "move " << id << " started; to follow it, run: decree move show " << id
-                << " --watch\n";
-  } else {
-    context.out << id << '\n';
-  }
-  return args.watch ? ShowMove(context, static_cast<std::uint64_t>(Number(*answer, "id")), true)
-                    : static_cast<int>(kExitOk);
+  return ReportStartedMove(context, *answer, args.watch);
 }
 
 // Active moves in their order, then finished ones, newest first. Returns how many are active.
@@ -192,6 +182,20 @@ void AddMoveShow(CLI::App* group, Context& context) {
 }
 
 }  // namespace
+
+int ReportStartedMove(Context& context, const json::value& move, bool watch) {
+  const std::string id = Field(move, "id");
+  if (context.json_wanted()) {
+    context.out << JsonText(move) << '\n';
+  } else if (context.format() == Format::kTable) {
+    context.out << "move " << id << " started; to follow it, run: decree move show " << id
+                << " --watch\n";
+  } else {
+    context.out << id << '\n';
+  }
+  return watch ? ShowMove(context, static_cast<std::uint64_t>(Number(move, "id")), true)
+               : static_cast<int>(kExitOk);
+}
 
 void AddMoveCommands(CLI::App& app, Context& context) {
   auto* move = app.add_subcommand("move", "Start, inspect, pause and cancel replica moves.");

@@ -7,6 +7,8 @@ namespace {
 
 constexpr std::size_t kBar = 16;  // characters
 
+bool IsSplit(const json::value& move) { return Field(move, "kind") == "split"; }
+
 }  // namespace
 
 std::vector<std::string> MoveColumns() {
@@ -20,7 +22,7 @@ std::vector<std::string> MoveRow(const json::value& move, Format format) {
   return {Field(move, "id"),
           Field(move, "shard"),
           EndOf(move, "from"),
-          EndOf(move, "to"),
+          IsSplit(move) ? "shard " + Field(move, "child") : EndOf(move, "to"),
           Field(move, "stage"),
           FormatBytes(Number(move, "bytes_total")),
           FormatBytes(Number(move, "bytes_done")),
@@ -49,9 +51,11 @@ bool MoveEnded(const json::value& move) {
 std::string MoveLine(const json::value& move, Format format) {
   const std::string from = EndOf(move, "from");
   const char* const no_source = format == Format::kTable ? "new replica" : "new copy";
-  std::string line = "move " + Field(move, "id") + ": shard " + Field(move, "shard") + ", " +
-                     (from == "-" ? no_source : from) + " -> " + EndOf(move, "to") + ", " +
-                     Field(move, "stage");
+  const std::string way = IsSplit(move)
+                              ? "split off shard " + Field(move, "child")
+                              : (from == "-" ? no_source : from) + " -> " + EndOf(move, "to");
+  std::string line = "move " + Field(move, "id") + ": shard " + Field(move, "shard") + ", " + way +
+                     ", " + Field(move, "stage");
   if (Number(move, "bytes_total") > 0) {
     line += ", " + FormatBytes(Number(move, "bytes_done")) + " of " +
             FormatBytes(Number(move, "bytes_total"));

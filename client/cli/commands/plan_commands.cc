@@ -123,7 +123,8 @@ void AddSwitch(CLI::App* group, Context& context, const std::string& state) {
 std::string ConvertSettingValue(const std::string& name, std::string& value) {
   if (value.find_first_not_of("0123456789") == std::string::npos) return {};
   if (value.starts_with("0x")) return {};
-  if (name.ends_with("_bytes_per_s")) {
+  if (name.ends_with("_ops_per_s")) return {};
+  if (name.ends_with("_bytes_per_s") || name.ends_with("_bytes")) {
     const auto bytes =
         ParseByteSize(value.ends_with("/s") ? value.substr(0, value.size() - 2) : value);
     if (!bytes) return "expected a size such as 10MB or 32MiB, found '" + value + "'";
@@ -157,12 +158,14 @@ void AddSet(CLI::App* group, Context& context) {
   command
       ->add_option("VALUE", *value,
                    "New value: a number, a size such as 10MB, or a duration such as 10m. "
-                   "For move_verify: checksums or full. For leader_zones: zones separated by "
-                   "commas, or '' for none.")
+                   "For split: on or off. For move_verify: checksums or full. "
+                   "For leader_zones: zones separated by commas, or '' for none.")
       ->required()
       ->transform(CLI::Validator(
           [name, word](std::string& text) {
-            if (*name == "move_verify" || *name == "leader_zones") *word = std::exchange(text, "0");
+            if (*name == "split" || *name == "move_verify" || *name == "leader_zones") {
+              *word = std::exchange(text, "0");
+            }
             return ConvertSettingValue(*name, text);
           },
           ""));

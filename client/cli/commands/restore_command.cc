@@ -3,6 +3,7 @@
 // Records that stay come first, and are compared whole: counted and digested on both sides. Those
 // with a time to live come last, and each is read back, because some may end meanwhile.
 #include <iostream>
+#include <mutex>
 
 #include "client/cli/bulk/for_each.h"
 #include "client/cli/bulk/restorer.h"
@@ -32,11 +33,14 @@ std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * 1000; }
 
 class RestoreRun {
  public:
-  RestoreRun(Context& context, const Backup& backup, std::uint32_t shards)
+  RestoreRun(Context& context, const Backup& backup, std::uint32_t shards,
+             std::shared_ptr<ClientBackend> backend)
       : context_(context),
         backup_(backup),
         shards_(shards),
         timeout_(context.patience()),
+        backend_(std::move(backend)),
+        writer_(backend_, timeout_),
         time_(ClusterTime::Ask(context.db(), timeout_)) {
     for (const BackupShard& shard : backup.manifest().shards) {
       lasting_.Add(shard.lasting);
@@ -79,6 +83,8 @@ class RestoreRun {
   const Backup& backup_;
   const std::uint32_t shards_;  // of the cluster
   const std::chrono::milliseconds timeout_;
+  const std::shared_ptr<ClientBackend> backend_;
+  Client writer_;  // over `backend_`, which thus hears of splits
   const ClusterTime time_;
   RecordTotals lasting_;
   RecordTotals expiring_;
@@ -150,23 +156,30 @@ Status RestoreRun::ExpectOnlyItsRecords() {
 
 // No call of the client library does that: nobody else has a use for it.
 Status RestoreRun::SkipVersions() {
-  const auto options = context_.ConnectOptions();
-  if (!options) return options.error();
-  const auto backend = client::ConnectRemote(*options);
-  if (!backend) return backend.error();
   Operation skip;
   skip.kind = OperationKind::kSkip;
   skip.condition.version = VersionAt(std::max(time_.NowMs(), backup_.manifest().begun_ms));
   skip.timeout = timeout_;
-  const auto start = [&](std::uint64_t shard, const std::function<void(Status)>& done) {
-    skip.shard = ShardId{static_cast<std::uint32_t>(shard)};
-    (*backend)->Start((*backend)->NewCall(), skip, [done](const OperationResult& result) {
-      done(result.code == Errc::kOk ? Status() : Status(Error(result.code, result.detail)));
-    });
-  };
-  const Status skipped = ForEach(shards_, kReadsAtOnce, start);
-  (*backend)->Close();
-  return skipped;
+  // A shard that splits later passes its versions on to both halves.
+  for (std::vector<ShardAtDepth> left = ShardRanges(shards_).All(); !left.empty();) {
+    const std::vector<ShardAtDepth> round = std::exchange(left, {});
+    std::mutex mutex;
+    const auto start = [&](std::uint64_t index, const std::function<void(Status)>& done) {
+      const ShardAtDepth shard = round[index];
+      skip.shard = shard.id;
+      skip.depth = shard.depth;
+      backend_->Start(backend_->NewCall(), skip, [&, shard, done](const OperationResult& result) {
+        if (result.ranges) {
+          const std::lock_guard lock(mutex);
+          std::ranges::copy(result.ranges->Within(shard), std::back_inserter(left));
+        }
+        const bool failed = result.code != Errc::kOk && !result.ranges;
+        done(failed ? Status(Error(result.code, result.detail)) : Status());
+      });
+    };
+    if (Status skipped = ForEach(round.size(), kReadsAtOnce, start); !skipped) return skipped;
+  }
+  return {};
 }
 
 Status RestoreRun::RemoveExpiring() {
@@ -196,7 +209,7 @@ Status RestoreRun::Write(const char* name, bool expiring) {
   const auto note = [](std::uint64_t done) {
     return FormatCount(static_cast<double>(done)) + " records";
   };
-  Restorer restorer(context_.db(), shards_, timeout_, time_);
+  Restorer restorer(writer_, KeyLocator(shards_, backend_), timeout_, time_);
   std::uint64_t read = 0;
   const Status visited = Visited(expiring, [&](const BackupRecord& record) {
     if (restorer.failed()) return;
@@ -311,7 +324,7 @@ Status RunAll(RestoreRun& run, bool resume) {
 int Restore(Context& context, const RestoreArgs& args) {
   const auto backup = Backup::OpenPartial(args.directory);
   if (!backup) return context.FailWith(ExitOf(backup.error().code()), backup.error().ToString());
-  if (const ShardGaps& gaps = backup->manifest().gaps; !gaps.empty()) {
+  if (const ShardGaps gaps = backup->manifest().GapsById(); !gaps.empty()) {
     const std::string what = args.directory + " is a partial backup: " + DescribeGaps(gaps);
     if (!args.accept_loss) {
       return context.FailWith(kExitPrecondition, what,
@@ -333,7 +346,11 @@ int Restore(Context& context, const RestoreArgs& args) {
         "restore into a new cluster, or add --resume to continue an interrupted restore");
   }
   const InterruptGuard guard;
-  RestoreRun run(context, *backup, *shards);
+  const auto options = context.ConnectOptions();
+  if (!options) return context.Fail(options.error());
+  const auto backend = client::ConnectRemote(*options);
+  if (!backend) return context.Fail(backend.error());
+  RestoreRun run(context, *backup, *shards, *backend);
   const Status done = RunAll(run, args.resume);
   if (done) return run.Report();
   return context.FailWith(ExitOf(done.error().code()), done.error().ToString(),

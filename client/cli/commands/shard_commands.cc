@@ -1,6 +1,7 @@
-// shard list|show|transfer-leader
+// shard list|show|split|transfer-leader
 #include <iostream>
 
+#include "client/cli/commands/move_commands.h"
 #include "client/cli/commands/node_names.h"
 #include "client/cli/context.h"
 
@@ -55,13 +56,35 @@ int ShardShow(Context& context, const std::string& name) {
 struct ShardArgs {
   std::string shard;
   std::string to;
+  bool watch = false;
+  bool force = false;
 };
+
+int ShardSplit(Context& context, const ShardArgs& args) {
+  int exit = kExitOk;
+  const auto move = context.Admin("POST", "/v1/admin/shards/" + args.shard + ":split",
+                                  json::object{{"force", args.force}}, &exit);
+  return move ? ReportStartedMove(context, *move, args.watch) : exit;
+}
+
+void AddShardSplit(CLI::App* group, Context& context) {
+  auto args = std::make_shared<ShardArgs>();
+  auto* split = group->add_subcommand(
+      "split", "Split a shard in two while it serves requests. This cannot be undone.");
+  split->add_option("SHARD", args->shard, "Shard number.")->required()->check(ShardNames());
+  split->add_flag("--watch", args->watch,
+                  "Show progress until the split ends. Exit with status 1 if it is rolled back.");
+  split->add_flag("--force", args->force,
+                  "Split although client libraries that cannot follow were served within a day.");
+  split->callback(
+      [&context, args] { context.run = [args](Context& c) { return ShardSplit(c, *args); }; });
+}
 
 }  // namespace
 
 void AddShardCommands(CLI::App& app, Context& context) {
   auto args = std::make_shared<ShardArgs>();
-  auto* shard = app.add_subcommand("shard", "Inspect shards and transfer leadership.");
+  auto* shard = app.add_subcommand("shard", "Inspect and split shards, and transfer leadership.");
   shard->require_subcommand(1);
   shard->add_subcommand("list", "List all shards (* leader, + learner).")->callback([&context] {
     context.run = ShardList;
@@ -72,6 +95,7 @@ void AddShardCommands(CLI::App& app, Context& context) {
       ->check(ShardNames());
   show->callback(
       [&context, args] { context.run = [args](Context& c) { return ShardShow(c, args->shard); }; });
+  AddShardSplit(shard, context);
   auto* transfer =
       shard->add_subcommand("transfer-leader", "Transfer a shard's leadership to another node.");
   transfer->add_option("SHARD", args->shard, "Shard number, or \"placement\".")

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string_view>
 
@@ -22,6 +23,7 @@ struct OperationResult;  // kv/routing/caller.h
 struct ReadResult;       // kv/api/command.h
 struct AdminCall;        // decree/client.h
 struct AdminReply;       // decree/client.h
+class ShardRanges;       // kv/api/shard_ranges.h
 
 class ClientBackend {
  public:
@@ -58,6 +60,8 @@ class ClientBackend {
   // thread that runs callbacks, for anything else. Calls made later answer kShuttingDown or
   // kCancelled.
   virtual void Close() = 0;
+  // A hint for grouping keys, at least as new as the last CountShards. Null: no split is known.
+  virtual std::shared_ptr<const ShardRanges> KnownRanges() const { return nullptr; }
 
  private:
   std::atomic<std::uint64_t> next_call_{1};

@@ -45,13 +45,21 @@ struct BackupFile {         // one of a shard's
   std::string checksum;     // XXH3-64 of the content, 16 hex digits; empty: not known yet
 };
 
+struct BackupRange {        // which of the cluster's shards
+  std::uint32_t id = 0;     // as in `decree shard list`
+  std::uint32_t depth = 0;  // of its hash range; 0: it had never split
+
+  bool operator==(const BackupRange&) const = default;  // the same keys
+};
+
 struct BackupShard {              // what a backup has of a shard
-  std::uint32_t shard = 0;        // its number
+  std::uint32_t shard = 0;        // its number in the backup; its id, unless shards had split
   std::uint64_t slot = 0;         // of its log, which all its records are as of
   std::uint32_t node = 0;         // that served it
   RecordTotals lasting;           // records without a time to live
   RecordTotals expiring;          // the others
   std::vector<BackupFile> files;  // with all its records
+  BackupRange range = {};         // in the cluster
 };
 
 struct ShardGaps {                  // what could not be saved, because shards had no quorum
@@ -65,6 +73,8 @@ struct BackupManifest {             // what a backup is of
   std::uint64_t begun_ms = 0;       // since 1970: what was acknowledged before is in the backup
   std::vector<BackupShard> shards;  // index = shard number
   ShardGaps gaps = {};              // unless empty, the backup is partial
+
+  ShardGaps GapsById() const;  // the gaps, as the cluster numbers its shards
 };
 
 // A finished backup. Thread-safe.
@@ -106,6 +116,8 @@ struct BackupOptions {    // where a backup goes, and of what it is
   bool full = false;  // link nothing
   std::uint64_t cluster = 0;
   std::uint32_t shards = 0;
+  // Of each shard, by id, once any has split. Together they must have every hash exactly once.
+  std::vector<BackupRange> ranges = {};
 };
 
 // Makes a backup. Nobody takes it for one before Finish; what an interrupted one has got is used
@@ -121,7 +133,7 @@ class BackupWriter {
   // nobody.
   std::uint32_t NodeOfBase(std::uint32_t shard) const;
   // Reads what is not there yet, checks all of it and makes it durable. Again, after a failure:
-  // what was read stays. kCorruption: what came is damaged.
+  // what was read stays. kCorruption: what came is damaged. kConflict: the shard has split.
   Status CopyShard(std::uint32_t shard, const BackupSource& source);
   std::uint64_t SlotOf(std::uint32_t shard) const;  // as it was copied last; 0: it was not
   // Once every shard was copied: from now on it is a backup.

@@ -26,6 +26,9 @@
 
 namespace decree {
 
+// For NodeOptions::shards.
+inline constexpr std::uint32_t kAutoShards = UINT32_MAX;
+
 struct NodeOptions {  // only `dirs` is needed
   // One directory a disk, created if absent; at least one. A directory belongs to one node of one
   // cluster and to one process at a time.
@@ -78,6 +81,7 @@ struct NodeOptions {  // only `dirs` is needed
   // New cluster only: number of shards (a power of two, 1..4096) and wanted copies of each. A shard
   // needs two open files; a node takes up to three quarters of the process's limit (ulimit -n) and
   // answers kImpossible where that is not enough. Raise it before Open for many shards.
+  // kAutoShards: the store starts with one shard, and splits shards as it grows.
   std::uint32_t shards = 64;
   std::uint32_t replicas = 3;
 
@@ -152,6 +156,9 @@ class Node {
   // Starts moving a replica of the shard from one node to another, live. Returns the move's id.
   Result<std::uint64_t> MoveShard(std::uint32_t shard, std::uint32_t from_node,
                                   std::uint32_t to_node, MoveDisks disks = {});
+  // Starts splitting the shard in two, live. Returns the move's id. `force`: although a client
+  // library that cannot follow a split was served within the last day.
+  Result<std::uint64_t> SplitShard(std::uint32_t shard, bool force = false);
   // Moves everything off a node, and lets it take replicas again. Returns once that is decided.
   Status Drain(std::uint32_t node);
   Status Undrain(std::uint32_t node);

@@ -166,6 +166,9 @@ void Add(Text& text, const node::HostTimes& times) {
   text.Family("decree_lock_waits_total", "counter",
               "Times that a request waited for the lock of a transaction.");
   text.Sample("decree_lock_waits_total", std::to_string(times.lock_waits));
+  text.Family("decree_swept_keys_total", "counter",
+              "Keys that leaders on this node removed because a split gave them to another shard.");
+  text.Sample("decree_swept_keys_total", std::to_string(times.swept_keys));
   text.DurationFamily("decree_commit_duration_seconds",
                       "Time from proposing a batch of writes until it is committed.",
                       times.commits);
@@ -236,6 +239,10 @@ void Add(Text& text, const node::MoveCounts& moves) {
   text.Family(name.c_str(), "counter", "Moves that ended while this node led the placement group.");
   text.Sample(name + "{outcome=\"done\"}", std::to_string(moves.done));
   text.Sample(name + "{outcome=\"rolled_back\"}", std::to_string(moves.rolled_back));
+  const std::string splits = "decree_splits_total";
+  text.Family(splits.c_str(), "counter", "Those of decree_moves_total that were splits.");
+  text.Sample(splits + "{outcome=\"done\"}", std::to_string(moves.splits_done));
+  text.Sample(splits + "{outcome=\"rolled_back\"}", std::to_string(moves.splits_rolled_back));
   text.DurationFamily("decree_move_duration_seconds", "Time from the start to the end of a move.",
                       moves.durations, kLongBounds);
   text.DurationFamily("decree_move_pause_seconds",
@@ -254,6 +261,8 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
   text.Gauge("decree_shards_under_replicated", "Shards with fewer live voters than the target.",
              cluster.shards_under_replicated);
   text.Gauge("decree_shards_leaderless", "Shards without a leader.", cluster.shards_leaderless);
+  text.Gauge("decree_shards_sweeping", "Shards that are removing keys after a split.",
+             cluster.shards_sweeping);
   text.Gauge("decree_shards_missing_copies",
              "Shards with fewer live replicas than the target, counting learners.",
              cluster.shards_missing_copies);

@@ -7,9 +7,11 @@
 #include "kv/api/call_frame.h"
 #include "kv/api/command.h"
 #include "kv/api/relay.h"
+#include "kv/api/split.h"
 #include "server/net/auth/access.h"
 #include "server/net/names.h"
 #include "server/net/rpc/client_relay.h"
+#include "server/net/rpc/old_client.h"
 #include "server/net/rpc/peer.h"
 
 namespace decree::net {
@@ -25,6 +27,7 @@ constexpr std::size_t kStrangersFrame = std::size_t{64} << 10;  // until he has 
 constexpr char kTokenUnknown[] = "the token is unknown";
 constexpr std::size_t kOutboxBytes = std::size_t{64} << 20;
 constexpr Duration kHalfFrame = 10s;  // a request whose next bytes take longer is given up
+constexpr Duration kReportOldClientEvery = 60s;
 constexpr std::size_t kSlowReaderBytes = std::size_t{8} << 20;  // unread answers: read no requests
 // Lower than over HTTP, because one connection may have kMaxUnanswered requests in progress.
 constexpr std::size_t kSmallNativeWriteBytes = std::size_t{2} << 10;
@@ -210,6 +213,11 @@ void NativeSession::OnRequest(const Frame& frame) {
     ++unanswered_;
     return Refuse(id, admitted.error().code(), admitted.error().detail());
   }
+  const bool old_client = !peer && protocol_ < kSplitProtocol && IsShardCall(request.method);
+  if (old_client && worker_.Now() - reported_old_at_ >= kReportOldClientEvery) {
+    reported_old_at_ = worker_.Now();
+    door_.OnOldClient(remote_);
+  }
   if (request.method == Method::kWatch && !draining_) {
     return OnWatch(id, std::move(request), relay_to);
   }
@@ -265,7 +273,7 @@ void NativeSession::Serve(PendingRequest pending) {
                   [self = shared_from_this(), id = pending.id, method, reads = pending.reads_values,
                    memory = std::move(pending.reservation)](const RpcResponse& response) mutable {
                     if (reads) self->read_size_.OnResponse(response.body.size());
-                    self->Reply(id, response);
+                    self->Answer(id, method, response);
                     memory.reset();
                     if (!IsBetweenNodes(method)) --self->serving_;
                   });
@@ -288,8 +296,15 @@ void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay
         if (pass.token && !self->guard_->StillAdmits(pass)) {
           return self->Refuse(id, Errc::kUnauthorized, kTokenUnknown);
         }
-        self->Reply(id, response);
+        self->Answer(id, Method::kWatch, response);
       });
+}
+
+void NativeSession::Answer(std::uint64_t id, Method method, const RpcResponse& response) {
+  if (protocol_ < kSplitProtocol) {
+    if (const auto translated = TranslateForOldClient(method, response)) return Reply(id, *translated);
+  }
+  Reply(id, response);
 }
 
 void NativeSession::Refuse(std::uint64_t id, Errc code, std::string detail) {

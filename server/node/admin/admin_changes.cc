@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "rebalance/placement/display_text.h"
+#include "rebalance/planner/split_planner.h"
 #include "server/node/admin/admin_impl.h"
 #include "server/node/common/node_rpc.h"
 
@@ -185,6 +186,31 @@ void Impl::PostMove(AdminCall&& call) {
   if (!start) return call.Fail(start.error());
   Propose(std::move(call), std::move(*start), [](const CommandResult& result) {
     AdminResponse response = AdminOk(json::object{{"id", result.version}}, 202);
+    response.location = "/v1/admin/moves/" + std::to_string(result.version);
+    return response;
+  });
+}
+
+void Impl::SplitShard(AdminCall&& call) {
+  const Result<ShardId> shard = FindShard(call.target);
+  if (!shard) return call.Fail(shard.error());
+  const Result<json::object> fields = call.Json();
+  if (!fields) return call.Fail(fields.error());
+  const json::value* force = fields->if_contains("force");
+  if (force != nullptr && !force->is_bool() && !force->is_null()) {
+    return call.Fail(
+        {Errc::kInvalidArgument, "'force' must be true or false, found " + JsonExcerpt(*force)});
+  }
+  const bool forced = force != nullptr && *force == true;
+  if (const auto obstacle = rebalance::FindSplitObstacle(leader.View(), *shard, forced)) {
+    return call.Fail({obstacle->error.code(), rebalance::DisplayText(obstacle->error.detail())});
+  }
+  const rebalance::StartSplit start{*shard, port.state()->Shard(*shard)->entry.epoch,
+                                    rebalance::MoveCause::kOperator, "asked for by an operator"};
+  Propose(std::move(call), start, [this](const CommandResult& result) {
+    const rebalance::MoveRecord* move = port.state() ? port.state()->Move({result.version}) : nullptr;
+    AdminResponse response =
+        AdminOk(move ? MoveJson(View(), *move) : json::object{{"id", result.version}}, 202);
     response.location = "/v1/admin/moves/" + std::to_string(result.version);
     return response;
   });

@@ -88,7 +88,7 @@ void AdminService::Impl::PostCompaction(AdminCall&& call) {
     if (!shard) return call.Fail(shard.error());
     shards.push_back(*shard);
   } else {
-    for (std::uint32_t i = 0; i < port.state()->shards().size(); ++i) shards.push_back(ShardId{i});
+    for (const rebalance::ShardRecord& shard : port.state()->shards()) shards.push_back(shard.id);
   }
   ClusterCompaction& compaction = RunningCompaction();
   for (const ShardId shard : shards) compaction.Include(shard);

@@ -100,6 +100,7 @@ struct AdminService::Impl {
   void TransferBy(AdminCall&& call, Instant deadline);
   void TransferLater(AdminCall&& call, Instant deadline);
   void CheckShard(AdminCall&& call);
+  void SplitShard(AdminCall&& call);
   void PostCompaction(AdminCall&& call);
   void GetCompaction(AdminCall&& call);
   ClusterCompaction& RunningCompaction();  // a new one if none runs

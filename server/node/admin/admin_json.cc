@@ -267,10 +267,11 @@ ClusterCounts CountCluster(const AdminView& view) {
     ++counts.nodes_total;
     counts.nodes_up += view.leader.Alive(id);
   }
-  for (std::uint32_t i = 0; i < view.state.shards().size(); ++i) {
-    const ShardHealth health = HealthOf(view, ShardId{i}, view.state.shards()[i].entry);
-    const bool led = health.leader || view.leader.LedLately(ShardId{i});
-    counts.shards_healthy += led && health.full() && !view.findings.differing.contains(ShardId{i});
+  for (const rebalance::ShardRecord& shard : view.state.shards()) {
+    const ShardHealth health = HealthOf(view, shard.id, shard.entry);
+    const bool led = health.leader || view.leader.LedLately(shard.id);
+    counts.shards_healthy += led && health.full() && !view.findings.differing.contains(shard.id);
+    counts.shards_sweeping += view.leader.IsSweeping(shard.id);
     counts.shards_under_replicated += !health.full();
     counts.shards_missing_copies += health.live_copies < health.copies_wanted;
     counts.shards_leaderless += !led;
@@ -285,6 +286,8 @@ json::object ClusterJson(const AdminView& view) {
           {"nodes_up", counts.nodes_up},
           {"nodes_total", counts.nodes_total},
           {"shards", view.state.shards().size()},
+          {"root_shards", view.state.ranges().roots()},
+          {"shards_sweeping", counts.shards_sweeping},
           {"replicas", view.state.settings().replicas},
           {"shards_healthy", counts.shards_healthy},
           {"shards_under_replicated", counts.shards_under_replicated},
@@ -348,11 +351,13 @@ json::object ShardJson(const AdminView& view, ShardId shard) {
     bytes = std::max(bytes, report->bytes);
     ops += report->ops_per_s;
   }
-  const auto count = static_cast<std::uint32_t>(view.state.shards().size());
   const bool numbered = shard != kPlacementShard;
+  const ShardRange range = numbered ? view.state.ranges().RangeOf(shard) : ShardRange{};
   return {{"id", ShardNumber(shard)},
-          {"hash_start", numbered ? json::value(Hex(HashStart(shard, count))) : json::value()},
-          {"hash_end", numbered ? json::value(Hex(HashEnd(shard, count))) : json::value()},
+          {"hash_start", numbered ? json::value(Hex(range.first())) : json::value()},
+          {"hash_end", numbered ? json::value(Hex(range.last())) : json::value()},
+          {"depth", numbered ? json::value(range.depth) : json::value()},
+          {"sweeping", view.leader.IsSweeping(shard)},
           {"epoch", entry.epoch.value},
           {"leader", OrNull(HealthOf(view, shard, entry).leader)},
           {"replicas", std::move(replicas)},
@@ -363,8 +368,8 @@ json::object ShardJson(const AdminView& view, ShardId shard) {
 
 json::object ShardsJson(const AdminView& view) {
   json::array shards;
-  for (std::uint32_t i = 0; i < view.state.shards().size(); ++i) {
-    shards.push_back(ShardJson(view, ShardId{i}));
+  for (const rebalance::ShardRecord& shard : view.state.shards()) {
+    shards.push_back(ShardJson(view, shard.id));
   }
   return {{"shards", std::move(shards)}};
 }
@@ -390,6 +395,8 @@ json::object MoveJson(const AdminView& view, const rebalance::MoveRecord& move) 
                       {"bytes_done", move.stage == rebalance::Stage::kDone ? total : done},
                       {"bytes_per_s", progress && !ended ? progress->bytes_per_s : 0.0},
                       {"eta_s", eta}};
+  object["kind"] = move.splits() ? "split" : "move";
+  object["child"] = move.splits() ? json::value(move.split->child().value) : json::value();
   object["lag"] = progress && !ended ? progress->lag : 0;
   object["switch_pause_ms"] =
       move.switch_pause_ms ? json::value(*move.switch_pause_ms) : json::value();

@@ -43,7 +43,7 @@ struct Route {
   bool also_in_query = false;   // the fields may be query parameters instead
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 29> kRoutes = {{
+constexpr std::array<Route, 30> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
     {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s"},
@@ -53,6 +53,7 @@ constexpr std::array<Route, 29> kRoutes = {{
     {"shards", true, "", "GET", &Impl::GetShard, true},
     {"shards", true, "transfer-leader", "POST", &Impl::TransferLeader, false, "to"},
     {"shards", true, "check", "POST", &Impl::CheckShard},
+    {"shards", true, "split", "POST", &Impl::SplitShard, true, "force"},
     {"moves", false, "", "GET", &Impl::GetMoves, false, "ended"},
     {"moves", false, "", "POST", &Impl::PostMove, false, "shard from to from_disk to_disk"},
     {"moves", true, "", "GET", &Impl::GetMove},
@@ -221,10 +222,12 @@ Result<ShardId> Impl::FindShard(const AdminTarget& target) const {
   const auto number = ParseNumber(target.item);
   const std::size_t count = port.state()->shards().size();
   if (!number) return Error(Errc::kInvalidArgument, "'" + target.item + "' is not a shard number");
-  if (*number >= count) {
-    return Error(Errc::kNotFound, "shard " + target.item +
-                                      " does not exist; shards are numbered 0 to " +
-                                      std::to_string(count - 1));
+  if (*number >= kMaxShards || !port.state()->Shard({static_cast<std::uint32_t>(*number)})) {
+    const bool has_gaps = port.state()->shards().back().id.value >= count;
+    return Error(Errc::kNotFound,
+                 "shard " + target.item + " does not exist; " +
+                     (has_gaps ? "see `decree shard list`"
+                               : "shards are numbered 0 to " + std::to_string(count - 1)));
   }
   return ShardId{static_cast<std::uint32_t>(*number)};
 }

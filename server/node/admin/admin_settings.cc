@@ -111,6 +111,21 @@ Result<std::vector<std::string>> ReadLeaderZones(const json::value& value,
 constexpr std::uint64_t kMaxRate = std::uint64_t{1} << 40;
 constexpr std::uint64_t kMaxDelay = 365ull * 24 * 3600;
 
+Status PatchSplit(const std::string& name, const json::value& value, FormatLevel level,
+                  rebalance::ChangeSplitSettings* s) {
+  constexpr std::uint64_t kMaxSplitBytes = std::uint64_t{1} << 50;
+  if (level < kFormatLevel3) {
+    return Error(Errc::kImpossible,
+                 name + " needs format level 3: upgrade all nodes, then run `decree upgrade "
+                        "finalize`");
+  }
+  if (name == "split") return ReadSwitch(name, value, &s->automatic);
+  if (name == "split_bytes") {
+    return ReadNumber<std::uint64_t>(name, value, 1024, kMaxSplitBytes, &s->bytes);
+  }
+  return ReadNumber<std::uint64_t>(name, value, 100, 1'000'000'000, &s->ops_per_s);
+}
+
 Status PatchOne(const std::string& name, const json::value& value, rebalance::ChangeSettings* s) {
   if (name == "rebalance") return ReadSwitch(name, value, &s->rebalance);
   if (name == "repair") return ReadSwitch(name, value, &s->repair);
@@ -156,6 +171,9 @@ json::object SettingsJson(const rebalance::PlacementState& state) {
   if (state.format_level() >= kFormatLevel3) {
     all["move_verify"] = rebalance::MoveVerifyName(settings.move_verify);
     all["leader_zones"] = json::array(settings.leader_zones.begin(), settings.leader_zones.end());
+    all["split"] = Switch(settings.split.automatic);
+    all["split_bytes"] = settings.split.bytes;
+    all["split_ops_per_s"] = settings.split.ops_per_s;
   }
   return all;
 }
@@ -172,11 +190,16 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
       Result<std::vector<std::string>> zones = ReadLeaderZones(value, state);
       if (!zones) return zones.error();
       change.leader_zones = *std::move(zones);
+    } else if (name == "split" || name == "split_bytes" || name == "split_ops_per_s") {
+      const Status read = PatchSplit(std::string(name), value, state.format_level(), &*change.split);
+      if (!read) return read.error();
     } else if (const Status read = PatchOne(std::string(name), value, &change.others); !read) {
       return read.error();
     }
   }
-  if (change.move_verify || change.leader_zones) return rebalance::PlacementChange(change);
+  if (change.move_verify || change.leader_zones || *change.split != rebalance::ChangeSplitSettings{}) {
+    return rebalance::PlacementChange(change);
+  }
   return rebalance::PlacementChange(change.others);
 }
 

@@ -28,7 +28,7 @@ struct NodeConfig {
   std::vector<std::string> join;  // addresses of other nodes; empty with empty data: a new cluster
   Duration join_timeout{0};       // after which a node that nobody takes in gives up; 0: never
   std::uint32_t bootstrap_expect = 0;
-  std::uint32_t shards = 64;   // new cluster only; a power of two
+  std::uint32_t shards = 64;   // new cluster only; a power of two, or 0 for one that splits
   std::uint32_t replicas = 3;  // new cluster only
   // New cluster only: the highest level to start at.
   FormatLevel format_level = kNewestFormatLevel;

@@ -27,6 +27,8 @@ class NodeDoor {
   virtual void OnEnvelopes(std::vector<consensus::Envelope> envelopes) = 0;
   virtual void OnRequest(NodeId from, RpcRequest request, RpcReply reply) = 0;
   virtual void OnLinkDown(NodeId) {}
+  // A client that cannot follow a split has sent a request (X24).
+  virtual void OnOldClient(const std::string& /*address*/) {}
   virtual void Admin(AdminRequest request, Duration timeout,
                      std::function<void(AdminResponse)> done) = 0;
   virtual void Figures(std::function<void(const NodeFigures&)> done) = 0;

@@ -28,6 +28,7 @@ struct HostTimes {
   std::uint64_t transactions = 0;  // batches across shards that were coordinated here
   std::uint64_t transaction_retries = 0;
   std::uint64_t lock_waits = 0;
+  std::uint64_t swept_keys = 0;
 
   void Merge(const HostTimes& others) {
     reads.Merge(others.reads);
@@ -41,6 +42,7 @@ struct HostTimes {
     transactions += others.transactions;
     transaction_retries += others.transaction_retries;
     lock_waits += others.lock_waits;
+    swept_keys += others.swept_keys;
   }
 };
 
@@ -71,6 +73,7 @@ struct ClusterCounts {
   std::size_t shards_healthy = 0;
   std::size_t shards_under_replicated = 0;
   std::size_t shards_leaderless = 0;
+  std::size_t shards_sweeping = 0;
   std::size_t shards_missing_copies = 0;  // those without a vote counted, too
   std::size_t shards_diverged = 0;        // their replicas differed at the last comparison
   std::size_t shards_zone_majority = 0;   // see AvoidableZoneMajorities
@@ -80,6 +83,8 @@ struct ClusterCounts {
 struct MoveCounts {
   std::uint64_t done = 0;
   std::uint64_t rolled_back = 0;
+  std::uint64_t splits_done = 0;  // of those
+  std::uint64_t splits_rolled_back = 0;
   Histogram durations;  // from the decision to the end, whichever it was
   Histogram pauses;     // how long writes waited for a switch
 };

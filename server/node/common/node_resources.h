@@ -9,6 +9,7 @@
 #include "server/node/common/foreground_activity.h"
 #include "server/node/common/move_gate.h"
 #include "server/node/common/node_config.h"
+#include "server/node/common/old_clients.h"
 #include "server/node/common/read_door.h"
 #include "server/node/common/space_ledger.h"
 
@@ -39,6 +40,7 @@ struct NodeResources {
   std::map<const store::Disk*, MoveGate> move_gates;  // has all disks before any worker runs
   SpaceLedgers space_ledgers;                         // likewise
   ReadDoors read_doors;
+  OldClients old_clients;
 
   NodeId node() const { return NodeId{node_id.load(std::memory_order_acquire)}; }
 };

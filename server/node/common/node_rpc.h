@@ -75,6 +75,14 @@ struct GatherAnswer {
   DECREE_FIELDS(cluster, gathers, token, address)
 };
 
+struct SplitReport {
+  Depth depth = 0;  // 0: the shard has never split, or this is a twin that awaits its Split
+  bool sweeping = false;
+  bool hot_tag = false;  // as a leader has sampled its requests
+  bool operator==(const SplitReport&) const = default;
+  DECREE_FIELDS(depth, sweeping, hot_tag)
+};
+
 // kReport -> ReportAnswer; every report_every, to the placement leader.
 struct ReplicaReport {
   ReplicaKey key;
@@ -87,6 +95,7 @@ struct ReplicaReport {
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;
   double ops_per_s = 0;
+  SplitReport split = {};  // travels in Level3Report
   bool operator==(const ReplicaReport&) const = default;
   DECREE_FIELDS(key, disk, leader, voter, behind, epoch, applied, keys, bytes, ops_per_s)
 };
@@ -112,6 +121,13 @@ struct NodeLatencies {
   std::vector<SlowDisk> slow_disks;
   DECREE_FIELDS(peers, slow_disks)
 };
+struct NodeSplitReport {
+  std::uint32_t workers = 0;
+  std::string old_client;  // X24: the address of one that was served within the last day
+  bool operator==(const NodeSplitReport&) const = default;
+  DECREE_FIELDS(workers, old_client)
+};
+
 struct NodeReport {
   rebalance::NodeRecord node;
   std::vector<DiskReport> disks;
@@ -122,6 +138,7 @@ struct NodeReport {
   rebalance::TokensVersion tokens;  // what this node has
   bool guarded = false;             // its doors ask who comes
   NodeLatencies latencies;          // travel in Level3Report
+  NodeSplitReport split = {};       // likewise
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 // kReportChanges -> ReportAnswer; in place of kReport from format level 2 on. Refused (kConflict)
@@ -138,7 +155,9 @@ struct Level3Report {
   ReportChanges changes;
   FormatLevel level = 0;  // that the sender uses
   NodeLatencies latencies;
-  DECREE_FIELDS(changes, level, latencies)
+  NodeSplitReport split = {};
+  std::vector<SplitReport> replica_splits = {};  // of the replicas in `changes`
+  DECREE_FIELDS(changes, level, latencies, split, replica_splits)
 };
 struct ReportAnswer {
   std::optional<ShardMap> map;  // set if newer than the reporter's
@@ -191,8 +210,17 @@ enum class ChangeKind : std::uint8_t {
   kRemoveLearner,
   kSeal,
   kTransferLeader,
-  kMax = kTransferLeader
+  kSplit,
+  kDeliverSplit,  // to the twin `member`, under the child's id; answered at once
+  kMax = kDeliverSplit
 };
+struct SplitChange {
+  ShardRange range;  // of the parent, before the split
+  Slot slot;         // kDeliverSplit: where it is chosen
+  bool operator==(const SplitChange&) const = default;
+  DECREE_FIELDS(range, slot)
+};
+
 struct ChangeMembers {
   ChangeKind kind = ChangeKind::kAddLearner;
   MoveId move;
@@ -201,7 +229,8 @@ struct ChangeMembers {
   std::vector<consensus::Member> next_voters;
   std::vector<consensus::Member> next_learners;
   std::uint64_t wait_ms = 200;  // kSeal: how long writes may be held before it is given up
-  DECREE_FIELDS(kind, move, epoch, member, next_voters, next_learners, wait_ms)
+  Trailing<SplitChange> split = {};
+  DECREE_FIELDS(kind, move, epoch, member, next_voters, next_learners, wait_ms, split)
 };
 
 // kSnapshotOpen -> SnapshotInfo: freezes the rows of a replica and names the files. A leader may
@@ -214,7 +243,9 @@ struct SnapshotOpen {
   ReplicaId avoid;      // nor ever this one: it was tried
   bool chunks = false;  // do not send the files with the answer: that did not arrive in time
   Slot at_least;        // refused (kUnavailable) if the rows hold less
-  DECREE_FIELDS(key, reader, here, avoid, chunks, at_least)
+  // X8: the reader is a twin for this child. Refused (kConflict) once it has been split off.
+  Trailing<ShardId> child = {};
+  DECREE_FIELDS(key, reader, here, avoid, chunks, at_least, child)
 };
 struct SnapshotInfo {
   std::uint64_t id = 0;  // 0: nothing stays open

@@ -3,6 +3,7 @@
 #include <thread>
 #include <utility>
 
+#include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 
@@ -58,17 +59,29 @@ std::optional<Result<ReadResult>> ReadDoor::Read(std::string_view key, Executor&
 
 void ReadDoors::Make(std::uint32_t shards) {
   if (shards_ != 0) return;
-  doors_ = std::make_unique<ReadDoor[]>(shards);
+  doors_ = std::make_unique<ReadDoor[]>(kMaxShards);
   shards_ = shards;
 }
 
 ReadDoor* ReadDoors::Find(ShardId shard) const {
-  return shard.value < shards_ ? &doors_[shard.value] : nullptr;
+  if (shards_ == 0 || shard.value >= kMaxShards) return nullptr;
+  // A lost update only costs a guess, until that shard's worker asks again.
+  if (BirthDepthOf(shard) > deepest_.load(std::memory_order_relaxed)) deepest_ = BirthDepthOf(shard);
+  return &doors_[shard.value];
 }
 
 ReadDoor* ReadDoors::Find(std::string_view key) const {
   const std::uint32_t shards = shards_;
-  return shards == 0 ? nullptr : Find(ShardOf(key, shards));
+  if (shards == 0) return nullptr;
+  ShardRange range = RangeOf({ShardOf(key, shards), 0}, shards);
+  ReadDoor* door = &doors_[range.shard.value];
+  const Depth deepest = deepest_.load(std::memory_order_relaxed);
+  if (range.depth >= deepest) return door;
+  for (const std::uint64_t hash = HashOfKey(key); range.depth < deepest;) {
+    range = range.Upper().Contains(hash) ? range.Upper() : range.Lower();
+    if (doors_[range.shard.value].has_rows()) door = &doors_[range.shard.value];
+  }
+  return door;
 }
 
 }  // namespace decree::node

@@ -33,6 +33,7 @@ class alignas(64) ReadDoor {
   // ---- any thread ----
   // Nothing: the door was not open from the beginning of the read to its end.
   std::optional<Result<ReadResult>> Read(std::string_view key, Executor& clock) const;
+  bool has_rows() const { return rows_ != nullptr; }
   std::uint64_t reads() const { return reads_.load(std::memory_order_relaxed); }  // so far
 
  private:
@@ -49,15 +50,18 @@ class alignas(64) ReadDoor {
 // Those of all shards of a node.
 class ReadDoors {
  public:
-  // Once, as soon as the number of shards is known; until then there are none.
+  // Once, as soon as the number of roots is known; until then there are none. Splits need no
+  // further call, because there is a door for every possible id.
   void Make(std::uint32_t shards);
   // Any thread. Null: there is none yet.
   ReadDoor* Find(ShardId shard) const;
+  // X14: a guess at the key's owner. The read itself checks the range.
   ReadDoor* Find(std::string_view key) const;
 
  private:
   std::unique_ptr<ReadDoor[]> doors_;
   std::atomic<std::uint32_t> shards_{0};
+  mutable std::atomic<Depth> deepest_{0};  // that a shard which was asked for is born at
 };
 
 }  // namespace decree::node

@@ -205,7 +205,7 @@ Status Boot::WriteFoundersShells(NodeId node) {
   const std::vector<Catalog*> disks = catalogs_->Working();
   std::vector<std::vector<ReplicaShell>> shells(disks.size());
   shells.front().push_back({{kPlacementShard, ReplicaId{1}}, Genesis(node), {}});
-  for (std::uint32_t shard = 0; shard < node_->config.shards; ++shard) {
+  for (std::uint32_t shard = 0; shard < std::max(node_->config.shards, 1U); ++shard) {
     shells[shard % disks.size()].push_back({{ShardId{shard}, ReplicaId{1}}, Genesis(node), {}});
   }
   Status written;

@@ -17,7 +17,7 @@ namespace decree::node {
 struct Identity {
   ClusterId cluster;
   NodeId node;
-  std::uint32_t shards = 0;    // founder only: what the Bootstrap decree will say
+  std::uint32_t shards = 0;    // founder only: as in NodeConfig
   std::uint32_t replicas = 0;  // founder only
   bool founder = false;
   bool operator==(const Identity&) const = default;

@@ -126,6 +126,7 @@ void Control::NameMissingDisks() const {
   };
   count(map->placement);
   for (const ShardEntry& shard : map->shards) count(shard);
+  for (const auto& [id, shard] : map->children) count(shard);
   if (missing == 0) return;
   node_->Log(LogLevel::kError,
              std::to_string(missing) +
@@ -162,11 +163,20 @@ void Control::FinishStart(Status status) {
 void Control::ProposeBootstrap() {
   if (bootstrap_proposed_) return;
   bootstrap_proposed_ = true;
-  rebalance::Bootstrap bootstrap{identity_.cluster, identity_.shards, identity_.replicas,
+  rebalance::Bootstrap bootstrap{identity_.cluster, std::max(identity_.shards, 1U),
+                                 identity_.replicas,
                                  DescribeNode(*node_, catalogs_, identity_.node)};
   const FormatLevel level = node_->format_level;
   rebalance::PlacementChange change = bootstrap;
-  if (level > kFirstFormatLevel) change = rebalance::BootstrapAtLevel{std::move(bootstrap), level};
+  const bool splits = identity_.shards == 0 && level >= kFormatLevel3;
+  if (identity_.shards == 0 && !splits) {
+    node_->Log(LogLevel::kWarn,
+               "automatic shards need format level 3: run `decree upgrade finalize`, then turn the "
+               "setting split on");
+  }
+  if (level > kFirstFormatLevel) {
+    change = rebalance::BootstrapAtLevel{std::move(bootstrap), level, {splits}};
+  }
   desk_.Propose(std::move(change), [this](CommandResult result) {
     bootstrap_proposed_ = result.code == Errc::kOk;  // else again when this node leads again
   });

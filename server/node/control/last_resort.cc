@@ -1,8 +1,10 @@
 #include "server/node/control/last_resort.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
+#include "consensus/replica.h"
 #include "kv/api/payload.h"
 #include "kv/state/state_machine.h"
 
@@ -25,6 +27,8 @@ Result<consensus::Recovered> ReadReplica(store::Disk& disk, const ReplicaShell& 
   if (!recovered) return recovered.error();
   recovered->config = *facts ? (*facts)->config : shell.genesis;
   recovered->applied = *facts ? (*facts)->applied : Slot{};
+  recovered->shard = shell.key.shard;
+  recovered->range = *facts ? (*facts)->split.range : ShardRange{};
   if (recovered->applied >= recovered->trimmed) return recovered;
   return RowsLost(disk, shell.key);
 }
@@ -75,6 +79,42 @@ Epoch LatestInMaps(ShardId shard, const Loss& loss) {
   return latest;
 }
 
+// Another shard's replica may be the only one to know that a selected shard has split. Damage in
+// a shard that is not selected must not stop the recovery.
+Status AddRanges(store::Disk& disk, Survey& survey) {
+  const Result<std::vector<ReplicaShell>> shells = Catalog(disk).LoadShells();
+  if (!shells) return shells.error();
+  for (const ReplicaShell& shell : *shells) {
+    if (shell.removed) continue;
+    Result<consensus::Recovered> recovered = ReadReplica(disk, shell);
+    if (!recovered) continue;
+    const consensus::Replica replica(shell.key.replica, *std::move(recovered), {}, 0, {});
+    if (replica.range().depth != 0) survey.ranges.push_back(replica.range());
+  }
+  return {};
+}
+
+// X10: a Split counts as chosen if any map or replica shows it.
+ShardRanges KnownRanges(const Loss& loss) {
+  std::size_t roots = 1;
+  for (const Survey& survey : loss.surveys) roots = std::max(roots, survey.map.shards.size());
+  ShardRanges known(static_cast<std::uint32_t>(std::bit_floor(roots)));
+  for (const Survey& survey : loss.surveys) {
+    for (const auto& [id, entry] : survey.map.children) known.Learn({id, BirthDepthOf(id)});
+    for (const ShardRange& range : survey.ranges) known.Learn({range.shard, range.depth});
+  }
+  return known;
+}
+
+std::vector<ShardRange> DividedOnTheWayTo(ShardId shard, const ShardRanges& known) {
+  std::vector<ShardRange> divided;
+  for (ShardRange range = RangeOf({shard, 0}, known.roots()); range.depth < known.DepthOf(shard);
+       range = range.HalfOf(shard)) {
+    divided.push_back(range);
+  }
+  return divided;
+}
+
 // The operator has declared this disk's state to be the truth, even if it is an old one. Other
 // survivors must not be able to stop the recovered replicas (restore_guard.h).
 Status AcceptAsCurrent(store::Disk& disk, const std::vector<LoneReplica>& lone) {
@@ -95,8 +135,11 @@ Status AddToSurvey(store::Disk& disk, const Loss& loss, Survey& survey) {
   auto map = Catalog(disk).LoadMap();
   if (!map) return map.error();
   if (*map && (*map)->version > survey.map.version) survey.map = **std::move(map);
+  if (Status added = AddRanges(disk, survey); !added) return added;
+  const std::size_t roots = survey.map.shards.size();
   return VisitReplicas(disk, loss, [&](ReplicaKey key, consensus::Recovered recovered) {
-    if (const auto standing = consensus::StandingOf(key.replica, std::move(recovered))) {
+    const bool is_child = roots > 0 && key.shard.value >= roots && key.shard != kPlacementShard;
+    if (const auto standing = consensus::StandingOf(key.replica, std::move(recovered), is_child)) {
       survey.voters[key.shard] = std::max(survey.voters[key.shard], *standing);
     }
     return Status();
@@ -115,10 +158,12 @@ std::set<NodeId> Unheard(const Loss& loss) {
 
 Result<std::vector<LoneReplica>> FindLone(store::Disk& disk, const Loss& loss) {
   std::vector<LoneReplica> found;
+  const ShardRanges known = KnownRanges(loss);
   const auto judge = [&](ReplicaKey key, consensus::Recovered recovered) -> Status {
     if (Furthest(key.shard, loss) != key.replica) return {};
     auto epoch =
-        consensus::SealAlone(key.replica, std::move(recovered), LatestInMaps(key.shard, loss));
+        consensus::SealAlone(key.replica, std::move(recovered), LatestInMaps(key.shard, loss),
+                             DividedOnTheWayTo(key.shard, known));
     if (!epoch || HasMajority(epoch->former, loss)) return {};
     if (!epoch->whole) return RowsLost(disk, key);
     DropHints(epoch->record);

@@ -21,7 +21,8 @@ struct Survey {
   NodeId node;
   ShardMap map;  // the newest that it has
   std::map<ShardId, consensus::Standing> voters;
-  DECREE_FIELDS(node, map, voters)
+  TrailingVector<ShardRange> ranges = {};  // of its replicas that have split, of all shards
+  DECREE_FIELDS(node, map, voters, ranges)
 };
 
 struct LoneReplica {

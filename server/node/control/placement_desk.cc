@@ -57,8 +57,7 @@ Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request, Format
     if (auto report = Decode<NodeReport>(request.body)) return report;
   } else if (auto longer = Decode<Level3Report>(request.body)) {
     *used = std::max(longer->level, kFormatLevel2);
-    longer->changes.report.latencies = std::move(longer->latencies);
-    return reports_.Expand(std::move(longer->changes));
+    return reports_.Expand(FromLevel3(*std::move(longer)));
   } else if (auto changes = Decode<ReportChanges>(request.body)) {
     *used = kFormatLevel2;
     return reports_.Expand(*std::move(changes));

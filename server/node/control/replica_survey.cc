@@ -39,6 +39,10 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   report.applied = host.facts().applied;
   report.keys = host.facts().keys;
   report.bytes = host.facts().data_bytes;
+  const store::SplitFacts& split = host.facts().split;
+  if (split.range.IsAfterSplitOf(host.key().shard)) {
+    report.split = {split.range.depth, split.sweep_from.has_value()};
+  }
   const std::uint64_t operations = host.operations();
   const auto known = operations_.try_emplace(host.key(), operations).first;
   // The count starts again when a replica is reopened.
@@ -47,6 +51,9 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
     report.ops_per_s =
         static_cast<double>(operations - before) / std::chrono::duration<double>(elapsed).count();
   }
+  // Only a busy shard splits for its load, and only then is the sample worth a look.
+  constexpr double kMinOpsForHotTag = 100;
+  report.split.hot_tag = report.leader && report.ops_per_s >= kMinOpsForHotTag && host.HasHotTag();
   return report;
 }
 

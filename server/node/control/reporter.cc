@@ -36,6 +36,8 @@ void Reporter::Collect() {
   collection->report.node = DescribeNode(*node_, catalogs_, node_->node());
   collection->report.admin_http = node_->config.advertise_admin_http;
   collection->report.guarded = node_->config.guarded;
+  collection->report.split = {static_cast<std::uint32_t>(node_->workers.size()),
+                              node_->old_clients.Recent(node_->control_executor().Now())};
   for (const store::Disk* disk : node_->disks) {
     const store::DiskSpace space = disk->space();
     const bool full = space.pressure >= store::SpacePressure::kFull;  // see FindFullDisks
@@ -118,9 +120,7 @@ void Reporter::Submit(NodeReport&& report) {
 
 void Reporter::SendChanges(const ReportChanges& changes) {
   const FormatLevel level = node_->format_level;
-  std::string body = level >= kFormatLevel3
-                         ? Encode(Level3Report{changes, level, changes.report.latencies})
-                         : Encode(changes);
+  std::string body = level >= kFormatLevel3 ? Encode(ToLevel3(changes, level)) : Encode(changes);
   Send(Method::kReportChanges, std::move(body),
        [this, whole = changes.base == 0](const RpcResponse& response) {
          const bool missed = response.code == Errc::kConflict && !whole && !node_->stopping;

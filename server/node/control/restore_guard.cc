@@ -238,7 +238,7 @@ void RestoreGuard::FindMissing(DiskState& disk, const ShardMap& map) {
     }
   };
   search(kPlacementShard);
-  for (std::uint32_t shard = 0; shard < map.shards.size(); ++shard) search(ShardId{shard});
+  for (const ShardId shard : map.Ids()) search(shard);
 }
 
 bool RestoreGuard::StaysStale(DiskState& disk, const StaleReplica& replica, const ShardMap& map) {

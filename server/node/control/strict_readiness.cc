@@ -71,7 +71,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
     if (!voters) return Fail("no response from the placement group leader");
     const std::shared_ptr<const ShardMap> map = owner_->maps_.map();
     AddShard(*map, kPlacementShard, std::min(*voters, kMaxPlacementVoters));
-    for (std::uint32_t i = 0; i < map->shards.size(); ++i) AddShard(*map, ShardId{i}, *voters);
+    for (const ShardId id : map->Ids()) AddShard(*map, id, *voters);
     if (!ended_) AskReplicas();
   }
 

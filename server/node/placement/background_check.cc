@@ -165,12 +165,12 @@ std::optional<ShardId> BackgroundCheck::FindSuspect() {
     const Epoch epoch = port_.state()->Shard(shard)->entry.epoch;
     if (CanCompare(shard) && std::exchange(compared_in_[shard], epoch) != epoch) return shard;
   }
-  std::vector<const ReplicaReport*> newest(port_.state()->shards().size());
+  std::map<ShardId, const ReplicaReport*> newest;
   for (const auto& [node, heard] : leader_.heard()) {
     for (const ReplicaReport& replica : heard.report.replicas) {
       const ShardId shard = replica.key.shard;
-      if (shard.value >= newest.size()) continue;
-      const ReplicaReport*& other = newest[shard.value];
+      if (!port_.state()->ranges().Contains(shard)) continue;
+      const ReplicaReport*& other = newest[shard];
       if (other == nullptr || other->applied < replica.applied) other = &replica;
       const bool same_size = other->keys == replica.keys && other->bytes == replica.bytes;
       if (other->applied != replica.applied || same_size) continue;
@@ -195,7 +195,7 @@ std::optional<ShardId> BackgroundCheck::NextOfPass() {
   while (left_in_pass_ > 0) {
     --left_in_pass_;
     const auto index = static_cast<std::uint32_t>(cursor_++ % (shards + 1));
-    const ShardId shard = index == shards ? kPlacementShard : ShardId{index};
+    const ShardId shard = index == shards ? kPlacementShard : port_.state()->shards()[index].id;
     const bool has_data = shard == kPlacementShard || BytesOf(shard) > 0 || Differs(shard);
     if (has_data && CanCompare(shard)) return shard;
   }

@@ -25,6 +25,9 @@ void EndedMoves::Look(const rebalance::PlacementState& state) {
 }
 
 void EndedMoves::Count(const rebalance::MoveRecord& move) {
+  if (move.splits()) {
+    ++(move.stage == rebalance::Stage::kDone ? counts_.splits_done : counts_.splits_rolled_back);
+  }
   ++(move.stage == rebalance::Stage::kDone ? counts_.done : counts_.rolled_back);
   const WallMs took = std::max(move.finished_ms, move.created_ms) - move.created_ms;
   counts_.durations.Record(milliseconds(took));

@@ -37,13 +37,17 @@ bool MapReconciler::RemoveOrphans(const NodeReport& report) {
   bool agrees = true;
   for (const ReplicaReport& replica : report.replicas) {
     const rebalance::ShardRecord* shard = state.Shard(replica.key.shard);
-    if (shard == nullptr || shard->active_move || replica.key.replica > shard->last_replica) {
-      continue;
+    if (shard == nullptr) {
+      agrees = false;  // the verdict also depends on the reports of other nodes
+      if (!IsLeftoverTwin(replica)) continue;
+      SOMETIMES(leftover_twin_removed);
+    } else {
+      if (shard->active_move || replica.key.replica > shard->last_replica) continue;
+      const bool known = std::ranges::any_of(shard->entry.replicas, [&](const ReplicaPlace& place) {
+        return place.replica == replica.key.replica && place.node == report.node.id;
+      });
+      if (known || replica.epoch > shard->entry.epoch) continue;
     }
-    const bool known = std::ranges::any_of(shard->entry.replicas, [&](const ReplicaPlace& place) {
-      return place.replica == replica.key.replica && place.node == report.node.id;
-    });
-    if (known || replica.epoch > shard->entry.epoch) continue;
     SOMETIMES(orphan_replica_removed);
     agrees = false;
     RpcRequest request{Method::kDestroyReplica, replica.key.shard, 3000,
@@ -53,6 +57,24 @@ bool MapReconciler::RemoveOrphans(const NodeReport& report) {
   return agrees;
 }
 
+// X9. No move brings the twin, and the parent's own log says that the child does not exist. The map
+// alone would not do, because a recovered placement group may have forgotten a split.
+bool MapReconciler::IsLeftoverTwin(const ReplicaReport& replica) const {
+  const rebalance::PlacementState& state = *port_.state();
+  if (replica.split.depth != 0 || !state.IsNextChild(replica.key.shard)) return false;
+  const rebalance::ShardRecord& parent = *state.Shard(ParentOf(replica.key.shard));
+  if (parent.active_move) return false;
+  bool confirmed = false;
+  for (const auto& [node, received] : reports_) {
+    for (const ReplicaReport& other : std::ranges::equal_range(
+             received.report.replicas, parent.id, {}, [](const auto& r) { return r.key.shard; })) {
+      if (other.split.depth > state.ranges().DepthOf(parent.id)) return false;
+      confirmed = confirmed || (other.leader && other.epoch == parent.entry.epoch);
+    }
+  }
+  return confirmed;
+}
+
 // Moves create epochs, and the map has each one before its move ends. An epoch that the map lacks
 // comes from an unsafe recovery (last_resort.h).
 bool MapReconciler::FollowLogs(const NodeReport& report) {
@@ -60,10 +82,13 @@ bool MapReconciler::FollowLogs(const NodeReport& report) {
   bool agrees = true;
   for (const ReplicaReport& replica : report.replicas) {
     const ShardId shard = replica.key.shard;
-    const rebalance::ShardRecord* known = replica.leader ? state.Shard(shard) : nullptr;
-    if (known == nullptr) continue;
-    const rebalance::MoveRecord* move = state.Move(known->active_move);
-    if (replica.epoch <= (move != nullptr ? move->epoch.Next() : known->entry.epoch)) continue;
+    if (!replica.leader) continue;
+    if (const rebalance::ShardRecord* known = state.Shard(shard)) {
+      const rebalance::MoveRecord* move = state.Move(known->active_move);
+      if (replica.epoch <= (move != nullptr ? move->epoch.Next() : known->entry.epoch)) continue;
+    } else if (!state.IsNextChild(shard) || state.Shard(ParentOf(shard))->active_move) {
+      continue;  // X10: a child that no split of this map is about to publish is adopted
+    }
     agrees = false;
     if (!updating_.insert(shard).second) continue;
     RpcRequest request{Method::kReplicaStatus, shard, 1000, Encode(StatusRequest{replica.key})};

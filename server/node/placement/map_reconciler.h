@@ -39,6 +39,7 @@ class MapReconciler {
   bool RemoveOrphans(const NodeReport& report);
   bool FollowLogs(const NodeReport& report);
   void FollowLog(ShardId shard, const RpcResponse& response);
+  bool IsLeftoverTwin(const ReplicaReport& replica) const;
   std::optional<ReplicaPlace> FindPlace(ReplicaKey key, NodeId node) const;
 
   PlacementPort& port_;

@@ -39,10 +39,31 @@ std::vector<ReplicaPlace> Witnesses(const rebalance::PlacementState& state,
   };
   add(move.source);
   add(move.target);
+  for (const ReplicaPlace& twin : move.split->twins) add(twin);
   if (const auto* shard = state.Shard(move.shard)) {
     for (const ReplicaPlace& place : shard->entry.replicas) add(place);
   }
   return places;
+}
+
+// The move's target, or the twin with that id.
+const ReplicaPlace& TargetOf(const rebalance::MoveRecord& move, ReplicaId id) {
+  const auto twin = std::ranges::find(move.split->twins, id, &ReplicaPlace::replica);
+  return twin == move.split->twins.end() ? move.target : *twin;
+}
+
+ReplicaKey KeyOf(const rebalance::MoveRecord& move, const ReplicaPlace& place) {
+  const bool is_twin = move.splits() && TargetOf(move, place.replica).replica == place.replica;
+  return {is_twin ? move.split->child() : move.shard, place.replica};
+}
+
+// The replica whose progress is that of the move: the target, or the slowest twin.
+const rebalance::ReplicaStatus* SlowestTarget(const rebalance::MoveView& view) {
+  const rebalance::ReplicaStatus* slowest = view.target ? &*view.target : nullptr;
+  for (const auto& [id, twin] : view.twins) {
+    if (slowest == nullptr || twin.durable_chosen < slowest->durable_chosen) slowest = &twin;
+  }
+  return slowest;
 }
 
 bool RestoresRedundancy(const rebalance::MoveRecord& move) {
@@ -54,6 +75,21 @@ FetchPace PaceOf(const rebalance::MoveRecord& move) {
   if (move.stage > rebalance::Stage::kSeal) return FetchPace::kUrgent;
   if (move.paused) return FetchPace::kHeld;
   return RestoresRedundancy(move) ? FetchPace::kUrgent : FetchPace::kUsual;
+}
+
+ChangeKind ChangeKindOf(rebalance::ActionKind action, const rebalance::MoveRecord& move) {
+  switch (action) {
+    case rebalance::ActionKind::kAddLearner:
+      return ChangeKind::kAddLearner;
+    case rebalance::ActionKind::kRemoveLearner:
+      return ChangeKind::kRemoveLearner;
+    case rebalance::ActionKind::kTransfer:
+      return ChangeKind::kTransferLeader;
+    case rebalance::ActionKind::kDeliverSplit:
+      return ChangeKind::kDeliverSplit;
+    default:
+      return move.splits() ? ChangeKind::kSplit : ChangeKind::kSeal;
+  }
 }
 
 Duration HandOverPause(const RpcResponse& response) {
@@ -191,7 +227,7 @@ void MoveDriver::Poll(const TaskPtr& task) {
   }
   std::vector<ReplicaPlace> witnesses = Witnesses(state, *move);
   std::erase_if(witnesses, [&](const ReplicaPlace& place) {
-    const bool stale = port_->IsStale(move->shard, place);
+    const bool stale = port_->IsStale(KeyOf(*move, place).shard, place);
     const std::string why = stale ? "the replica's disk went back in time" : WhyGone(place);
     if (why.empty()) return false;
     if (place.replica == move->source.replica) task->view.source_gone = why;
@@ -206,9 +242,9 @@ void MoveDriver::Poll(const TaskPtr& task) {
 
 void MoveDriver::Ask(const TaskPtr& task, const ReplicaPlace& place) {
   const rebalance::MoveRecord& move = *Record(task);
-  StatusRequest status{{move.shard, place.replica}};
-  if (place.replica == move.target.replica) status.pace = PaceOf(move);
-  RpcRequest request{Method::kReplicaStatus, move.shard, kStatusTimeoutMs, Encode(status)};
+  StatusRequest status{KeyOf(move, place)};
+  if (place.replica == TargetOf(move, place.replica).replica) status.pace = PaceOf(move);
+  RpcRequest request{Method::kReplicaStatus, status.key.shard, kStatusTimeoutMs, Encode(status)};
   port_->CallNode(place.node, std::move(request),
                   [this, task, place](RpcResponse response) { OnStatus(task, place, response); });
 }
@@ -220,7 +256,8 @@ void MoveDriver::OnStatus(const TaskPtr& task, const ReplicaPlace& place,
   if (move && response.code == Errc::kOk && status) {
     rebalance::MoveView& view = task->view;
     const bool newer = !view.leader || view.leader->config.epoch < status->config.epoch;
-    if (status->leader && newer) {
+    const bool is_twin = KeyOf(*move, place).shard != move->shard;
+    if (status->leader && newer && !is_twin) {
       view.leader = *status;
       view.leader_member = consensus::Member{place.replica, place.node};
     }
@@ -229,7 +266,7 @@ void MoveDriver::OnStatus(const TaskPtr& task, const ReplicaPlace& place,
     } else if (place.replica == move->target.replica) {
       view.target = std::move(*status);
     } else {
-      view.others[place.replica] = std::move(*status);
+      (is_twin ? view.twins : view.others)[place.replica] = std::move(*status);
     }
   }
   if (--task->missing == 0) Decide(task);
@@ -237,12 +274,13 @@ void MoveDriver::OnStatus(const TaskPtr& task, const ReplicaPlace& place,
 
 void MoveDriver::NoteProgress(const TaskPtr& task) {
   const rebalance::MoveView& view = task->view;
-  if (!view.target || !view.target->exists) return;
+  const rebalance::ReplicaStatus* target = SlowestTarget(view);
+  if (target == nullptr || !target->exists) return;
   MoveProgress& progress = task->progress;
-  progress.bytes_total = view.target->snapshot_bytes_total;
-  progress.bytes_done = view.target->snapshot_bytes_done;
-  if (view.leader && view.leader->chosen > view.target->durable_chosen) {
-    progress.lag = view.leader->chosen.value - view.target->durable_chosen.value;
+  progress.bytes_total = target->snapshot_bytes_total;
+  progress.bytes_done = target->snapshot_bytes_done;
+  if (view.leader && view.leader->chosen > target->durable_chosen) {
+    progress.lag = view.leader->chosen.value - target->durable_chosen.value;
   } else {
     progress.lag = 0;
   }
@@ -286,7 +324,7 @@ void MoveDriver::CheckStall(const TaskPtr& task, const rebalance::MoveRecord& mo
   Duration allowed = std::chrono::seconds(port_->state()->settings().move_stall_s);
   const Duration idle = task->stall.Idle(now);
   const std::int64_t alarms = idle / (allowed / 2);
-  std::string reason = view.target ? view.target->problem : "";
+  std::string reason = SlowestTarget(view) ? SlowestTarget(view)->problem : "";
   task->progress.problem = task->view.waits.empty() ? reason : "waits: " + task->view.waits;
   if (reason.empty()) reason = task->refusal.empty() ? task->why : task->refusal;
   reason = "no progress for " + std::to_string(idle / 1s) + " s at " +
@@ -321,6 +359,7 @@ void MoveDriver::NoteComparison(const TaskPtr& task) {
     more = more || (*status && reads(**status));
   }
   for (const auto& [id, status] : task->view.others) more = more || reads(status);
+  for (const auto& [id, status] : task->view.twins) more = more || reads(status);
   if (more) task->marked_at = port_->executor().Now();
 }
 
@@ -360,11 +399,11 @@ void MoveDriver::Execute(const TaskPtr& task, const rebalance::MoveRecord& move,
     case rebalance::ActionKind::kWait:
       return Wait(task, move);
     case rebalance::ActionKind::kCreateTarget:
-      return CreateTarget(task, move);
+      return Create(task, move, TargetOf(move, action.to.id));
     case rebalance::ActionKind::kMark:
       return Mark(task, move);
     case rebalance::ActionKind::kDestroyTarget:
-      return Destroy(task, move, move.target);
+      return Destroy(task, move, TargetOf(move, action.to.id));
     case rebalance::ActionKind::kDestroySource:
       return Destroy(task, move, move.source);
     case rebalance::ActionKind::kCancel:
@@ -428,11 +467,11 @@ void MoveDriver::PollSoon(const TaskPtr& task, bool succeeded) {
   executor.RunAt(now + pause, [this, task] { Poll(task); });
 }
 
-void MoveDriver::CreateTarget(const TaskPtr& task, const rebalance::MoveRecord& move) {
-  const CreateReplica create{
-      {move.shard, move.target.replica}, move.target.disk, move.id, LargestReplica(task)};
-  RpcRequest request{Method::kCreateReplica, move.shard, kActionTimeoutMs, Encode(create)};
-  port_->CallNode(move.target.node, std::move(request), [this, task](RpcResponse response) {
+void MoveDriver::Create(const TaskPtr& task, const rebalance::MoveRecord& move,
+                        const ReplicaPlace& place) {
+  const CreateReplica create{KeyOf(move, place), place.disk, move.id, LargestReplica(task)};
+  RpcRequest request{Method::kCreateReplica, create.key.shard, kActionTimeoutMs, Encode(create)};
+  port_->CallNode(place.node, std::move(request), [this, task](RpcResponse response) {
     const rebalance::MoveRecord* move = Record(task);
     if (!move) return;
     if (response.code != Errc::kImpossible) return OnDone(task, response);
@@ -445,8 +484,8 @@ void MoveDriver::Destroy(const TaskPtr& task, const rebalance::MoveRecord& move,
                          const ReplicaPlace& place) {
   const bool astray = !move.alarm.empty() && place.replica == move.source.replica;  // perhaps
   const bool keep = astray || (move.keep_rows && place.replica == move.target.replica);
-  const DestroyReplica destroy{{move.shard, place.replica}, move.id, keep};
-  RpcRequest request{Method::kDestroyReplica, move.shard, kActionTimeoutMs, Encode(destroy)};
+  const DestroyReplica destroy{KeyOf(move, place), move.id, keep};
+  RpcRequest request{Method::kDestroyReplica, destroy.key.shard, kActionTimeoutMs, Encode(destroy)};
   port_->CallNode(place.node, std::move(request),
                   [this, task](RpcResponse response) { OnDone(task, response); });
 }
@@ -461,6 +500,7 @@ void MoveDriver::Mark(const TaskPtr& task, const rebalance::MoveRecord& move) {
     SOMETIMES(move_verified_in_full);
   }
   RpcRequest request{Method::kWrite, move.shard, kActionTimeoutMs, Encode(command)};
+  *request.depth = port_->state()->ranges().DepthOf(move.shard);
   port_->CallNode(
       task->view.leader_member->node, std::move(request), [this, task](RpcResponse response) {
         const auto result = Decode<CommandResult>(response.body);
@@ -473,34 +513,25 @@ void MoveDriver::Mark(const TaskPtr& task, const rebalance::MoveRecord& move) {
       });
 }
 
-// AddLearner, RemoveLearner, Seal and leader transfer, all at the shard's leader.
+// AddLearner, RemoveLearner, Seal, Split and leader transfer go to the shard's leader.
 void MoveDriver::Change(const TaskPtr& task, const rebalance::MoveRecord& move,
                         const rebalance::Action& action) {
   const bool too_soon = action.kind == rebalance::ActionKind::kSeal &&
                         port_->executor().Now() < task->next_switch;  // writes held in vain
-  if (!task->view.leader_member || too_soon) return PollSoon(task, false);
+  const bool to_twin = action.kind == rebalance::ActionKind::kDeliverSplit;
+  if ((!to_twin && !task->view.leader_member) || too_soon) return PollSoon(task, false);
   ChangeMembers change;
+  change.kind = ChangeKindOf(action.kind, move);
   change.move = move.id;
-  change.epoch = task->view.leader->config.epoch;
+  change.epoch = to_twin ? move.epoch : task->view.leader->config.epoch;
   change.member = action.to;
+  change.next_voters = action.next_voters;
+  change.next_learners = action.next_learners;
   change.wait_ms = port_->state()->settings().switch_wait_ms;
-  switch (action.kind) {
-    case rebalance::ActionKind::kAddLearner:
-      change.kind = ChangeKind::kAddLearner;
-      break;
-    case rebalance::ActionKind::kRemoveLearner:
-      change.kind = ChangeKind::kRemoveLearner;
-      break;
-    case rebalance::ActionKind::kTransfer:
-      change.kind = ChangeKind::kTransferLeader;
-      break;
-    default:
-      change.kind = ChangeKind::kSeal;
-      change.next_voters = action.next_voters;
-      change.next_learners = action.next_learners;
-  }
-  RpcRequest request{Method::kChangeMembers, move.shard, kActionTimeoutMs, Encode(change)};
-  port_->CallNode(task->view.leader_member->node, std::move(request),
+  if (move.splits()) *change.split = {move.split->range, action.slot};
+  RpcRequest request{Method::kChangeMembers, to_twin ? move.split->child() : move.shard,
+                     kActionTimeoutMs, Encode(change)};
+  port_->CallNode(to_twin ? action.to.node : task->view.leader_member->node, std::move(request),
                   [this, task](RpcResponse response) { OnDone(task, response); });
 }
 

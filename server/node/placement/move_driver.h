@@ -73,7 +73,7 @@ class MoveDriver {
   void Execute(const TaskPtr& task, const rebalance::MoveRecord& move,
                const rebalance::Action& action);
   void Wait(const TaskPtr& task, const rebalance::MoveRecord& move);
-  void CreateTarget(const TaskPtr& task, const rebalance::MoveRecord& move);
+  void Create(const TaskPtr& task, const rebalance::MoveRecord& move, const ReplicaPlace& place);
   void Destroy(const TaskPtr& task, const rebalance::MoveRecord& move, const ReplicaPlace& place);
   void Mark(const TaskPtr& task, const rebalance::MoveRecord& move);
   void Change(const TaskPtr& task, const rebalance::MoveRecord& move,

@@ -88,6 +88,7 @@ void PlacementLeader::Start() {
   load_transfers_wanted_since_ = kNever;
   load_uneven_since_.reset();
   lasting_ops_.clear();
+  splits_ = {};
   turns_.clear();
   turns_for_ = {};
   scope_.Cancel();
@@ -293,6 +294,9 @@ rebalance::ClusterView PlacementLeader::View() const {
     }
     const auto heard = heard_.find(id);
     if (heard == heard_.end()) continue;
+    const NodeSplitReport& split = heard->second.report.split;
+    if (Alive(id)) view.workers += split.workers;
+    if (!split.old_client.empty()) view.old_client = split.old_client;
     for (const DiskReport& disk : heard->second.report.disks) {
       view.disk_used_bytes[disk.incarnation] = disk.used_bytes;
     }
@@ -318,6 +322,7 @@ void PlacementLeader::AddLoads(rebalance::ClusterView& view) const {
   for (const auto& [id, heard] : heard_) {
     const bool alive = Alive(id);
     for (const ReplicaReport& replica : heard.report.replicas) {
+      if (view.state->Shard(replica.key.shard) == nullptr) continue;  // a twin
       rebalance::ShardLoad& load = view.loads[replica.key.shard];
       const bool whole = alive && replica.voter;
       std::uint64_t& bytes = whole ? load.bytes : otherwise[replica.key.shard];
@@ -327,10 +332,12 @@ void PlacementLeader::AddLoads(rebalance::ClusterView& view) const {
       if (!alive || !replica.leader || replica.epoch < led[replica.key.shard]) continue;
       led[replica.key.shard] = replica.epoch;
       load.leader = id;
+      load.hot_tag = replica.split.hot_tag;
     }
   }
   for (auto& [shard, load] : view.loads) {
     if (load.bytes == 0) load.bytes = otherwise[shard];
+    load.sweeping = IsSweeping(shard);
     const auto lasting = lasting_ops_.find(shard);
     if (lasting != lasting_ops_.end()) load.lasting_ops_per_s = lasting->second;
   }
@@ -355,6 +362,18 @@ NodeId PlacementLeader::LeaderOf(ShardId shard) const {
   return leader;
 }
 
+bool PlacementLeader::IsSweeping(ShardId shard) const {
+  const Depth depth = port_->state()->ranges().DepthOf(shard);
+  const auto has_ended = [&](const auto& heard) {
+    const auto replicas = std::ranges::equal_range(heard.second.report.replicas, shard, {},
+                                                   [](const auto& r) { return r.key.shard; });
+    return std::ranges::any_of(replicas, [&](const ReplicaReport& replica) {
+      return replica.split.depth == depth && !replica.split.sweeping;
+    });
+  };
+  return depth != 0 && std::ranges::none_of(heard_, has_ended);
+}
+
 std::string PlacementLeader::DrainObstacle(NodeId node) const {
   std::string problem = port_->state()->DrainProblem(node);
   if (!problem.empty()) return problem;
@@ -367,7 +386,10 @@ rebalance::Plan PlacementLeader::Plan() const {
   rebalance::ClusterView view = View();
   const std::size_t shards = view.state->shards().size();
   view.reasons_a_shard = std::clamp<std::size_t>(kShownReasons / shards, 3, 50);
-  return rebalance::PlanToShow(view, kShownMoves);
+  rebalance::Plan plan = rebalance::PlanToShow(view, kShownMoves);
+  std::ranges::move(splits_.Advise(view, port_->executor().Now()).rejected,
+                    std::back_inserter(plan.rejected));
+  return plan;
 }
 
 void PlacementLeader::FollowLoads(const rebalance::ClusterView& view, Instant now) {
@@ -421,9 +443,26 @@ void PlacementLeader::StartMoves() {
   if (!plan.load_is_uneven) load_uneven_since_.reset();
   if (plan.load_is_uneven && !load_uneven_since_) load_uneven_since_ = now;
   HandLeadersOver(plan);
-  for (const rebalance::PlannedMove& move : rebalance::StartableNow(view, plan).start) {
-    StartOne(move);
+  const rebalance::Startable moves = rebalance::StartableNow(view, plan);
+  if (StartSplits(view, moves)) return;
+  for (const rebalance::PlannedMove& move : moves.start) StartOne(move);
+}
+
+// X25: after repairs and drains, and before balancing.
+bool PlacementLeader::StartSplits(const rebalance::ClusterView& view,
+                                  const rebalance::Startable& moves) {
+  const Instant now = port_->executor().Now();
+  splits_.Observe(view, now);
+  const auto urgent = [](const rebalance::PlannedMove& move) {
+    return move.start.cause != rebalance::MoveCause::kBalance;
+  };
+  if (std::ranges::any_of(moves.start, urgent)) return false;
+  for (const rebalance::StartSplit& split : splits_.Advise(view, now).start) {
+    if (port_->Findings().differing.contains(split.shard)) continue;
+    ++proposing_moves_;
+    port_->Propose(split, scope_.Guard([this](const CommandResult&) { --proposing_moves_; }));
   }
+  return proposing_moves_ > 0;
 }
 
 // A rate says what was, and both leaders count for a while: those that even out the load pause

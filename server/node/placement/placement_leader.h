@@ -16,6 +16,7 @@
 
 #include "kv/base/scope.h"
 #include "rebalance/planner/planner.h"
+#include "rebalance/planner/split_planner.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/placement/map_reconciler.h"
 #include "server/node/placement/placement_port.h"
@@ -55,6 +56,7 @@ class PlacementLeader {
   // Of a move that an operator asked for.
   rebalance::Turn TurnOf(MoveId move);
   NodeId LeaderOf(ShardId shard) const;  // who reported to lead it; 0: nobody that lives
+  bool IsSweeping(ShardId shard) const;  // it has split, and no replica has reported the sweep's end
   rebalance::ClusterView View() const;
   rebalance::Plan Plan() const;  // what the rules want now
   const Histogram& plan_times() const { return plan_times_; }
@@ -69,6 +71,8 @@ class PlacementLeader {
   void RememberLeaders(const Heard& heard);
   void StartMoves();
   void StartOne(const rebalance::PlannedMove& move);
+  // False: none starts, so the shards may be balanced.
+  bool StartSplits(const rebalance::ClusterView& view, const rebalance::Startable& moves);
   void HandLeadersOver(const rebalance::Plan& plan);
   void Transfer(const rebalance::PlannedTransfer& transfer, std::function<void(bool)> done);
   void TransferBy(const rebalance::PlannedTransfer& transfer, Instant deadline);
@@ -99,6 +103,7 @@ class PlacementLeader {
   // The last audit record at a plan that had nothing to do. None once a replica has changed.
   std::optional<rebalance::DecreeKey> idle_since_;
   Histogram plan_times_;
+  rebalance::SplitPlanner splits_;
   Instant load_transfers_at_;
   Instant load_transfers_wanted_since_ = kNever;  // by every plan since then
   std::optional<Instant> load_uneven_since_;           // so much that copies would move for it

@@ -64,4 +64,23 @@ Result<NodeReport> ReportDecoder::Expand(ReportChanges changes) {
   return std::move(report);
 }
 
+Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level) {
+  Level3Report report{changes, level, changes.report.latencies, changes.report.split};
+  for (const ReplicaReport& replica : changes.report.replicas) {
+    report.replica_splits.push_back(replica.split);
+  }
+  return report;
+}
+
+ReportChanges FromLevel3(Level3Report report) {
+  NodeReport& node = report.changes.report;
+  node.latencies = std::move(report.latencies);
+  node.split = std::move(report.split);
+  report.replica_splits.resize(node.replicas.size());
+  for (std::size_t i = 0; i < node.replicas.size(); ++i) {
+    node.replicas[i].split = report.replica_splits[i];
+  }
+  return std::move(report.changes);
+}
+
 }  // namespace decree::node

@@ -86,6 +86,7 @@ void ShardCheck::Mark(NodeId node) {
   Command command;
   command.kind = CommandKind::kMark;
   RpcRequest request{Method::kWrite, checked_.shard, kAttemptMs, Encode(command)};
+  if (const auto* state = port_->state()) *request.depth = state->ranges().DepthOf(checked_.shard);
   port_->CallNode(node, std::move(request),
                   [self = shared_from_this()](RpcResponse response) { self->OnMarked(response); });
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "consensus/split.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -56,7 +57,8 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       compactions_(*engine_),
       requested_compaction_(context_, *engine_),
       receiver_(context_, *this, *replica_, disk),
-      watches_(context_, *this, kv_, leadership_, writes_) {
+      watches_(context_, *this, kv_, leadership_, writes_),
+      sweeper_(context_, *this, *replica_, *engine_, *machine_, writes_) {
   if (kv_) kv_->DeferSummaryRows(*engine_);
 }
 
@@ -81,6 +83,8 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& 
   consensus::Recovered& recovered = stored.log;
   recovered.config = stored.machine->facts().config;
   recovered.applied = stored.machine->facts().applied;
+  recovered.shard = key.shard;
+  recovered.range = stored.machine->facts().split.range;
   const Slot trimmed = recovered.trimmed;
   const Slot watermark = recovered.watermark;
   Slot last_vote;
@@ -143,6 +147,16 @@ void ShardHost::Receive(consensus::Envelope&& envelope) {
   Mark();
 }
 
+// As if a member had answered a Learn.
+void ShardHost::DeliverSplit(const ChangeMembers& change) {
+  const Slot slot = change.split->slot;
+  if (replica_->chosen().Next() != slot || replica_->config().voters.empty()) return;
+  consensus::Decree split = consensus::MakeSplit(change.move, change.split->range,
+                                                 change.next_voters, change.next_learners);
+  Receive({key().shard, replica_->config().voters.front(), Self(),
+           consensus::Learned{{}, slot, slot, {std::move(split)}}});
+}
+
 void ShardHost::OnPersisted(LoggedRecord&& record, const Status& status) {
   if (!status && !DECREE_BUG_FAILED_SYNC_IGNORED)
     return Fail(status.error());  // P8: nothing more is sent
@@ -185,7 +199,8 @@ void ShardHost::Drive() {
 }
 
 void ShardHost::Step(consensus::Envelope& envelope) {
-  if (closed() || sender_.ShouldIsolate() || !truncator_.Admit(envelope.message)) return;
+  if (closed() || !context_.Hear(envelope.shard)) return;
+  if (sender_.ShouldIsolate() || !truncator_.Admit(envelope.message)) return;
   const auto* heartbeat = std::get_if<consensus::Heartbeat>(&envelope.message);
   const WallMs leader_time = heartbeat ? heartbeat->time_ms : 0;
   replica_->Receive(Now(), envelope.from, std::move(envelope.message));
@@ -204,6 +219,7 @@ bool ShardHost::Tick() {
   recovery_.RunIfDue();
   locks_.RunIfDue();
   compactions_.CompactIfDue(now);
+  sweeper_.RunIfDue();
   if (watchdog_.CheckStall(now) || writes_.CheckStall()) HandOver();
   watches_.Serve();
   return writes_.IsExpiryDue();
@@ -212,7 +228,7 @@ bool ShardHost::Tick() {
 Instant ShardHost::FirstDeadline() const {
   return std::min({replica_wake_at_, membership_.deadline(), watches_.deadline(),
                    watchdog_.deadline(), compactions_.deadline(), leadership_.deadline(),
-                   recovery_.deadline(), locks_.deadline()});
+                   recovery_.deadline(), locks_.deadline(), sweeper_.deadline()});
 }
 
 // All parts are asked only once the timer is used up, or dropped for sleep. Otherwise they call
@@ -226,7 +242,8 @@ void ShardHost::ScheduleDeadlines(bool ticked) {
   }
   if (ticked || asleep) WakeAt(FirstDeadline());
   if (std::exchange(state_changed_, false) || ticked || asleep) {
-    WakeAt(std::min({compactions_.deadline(), recovery_.deadline(), writes_.ScheduleExpiry()}));
+    WakeAt(std::min({compactions_.deadline(), recovery_.deadline(), sweeper_.deadline(),
+                     writes_.ScheduleExpiry()}));
   }
   if (env().config().watch) DECREE_CHECK(requests_.tick || tick_at_ <= OnTickGrid(FirstDeadline()));
 }
@@ -277,7 +294,7 @@ void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
     if (heartbeat != nullptr && leadership_.leads()) {
       heartbeat->time_ms = writes_.clock().HeartbeatTime();
     }
-    driver_.Send({key().shard, Self(), outgoing.to, std::move(outgoing.message)});
+    driver_.Send({context_.group(), Self(), outgoing.to, std::move(outgoing.message)});
   }
   messages.clear();
 }
@@ -388,6 +405,7 @@ rebalance::ReplicaStatus ShardHost::Describe() const {
   status.leader = replica_->ReadyLeader();
   status.leader_hint = replica_->leader();
   status.config = replica_->config();
+  *status.range = replica_->range();
   status.chosen = replica_->chosen();
   status.durable_chosen = replica_->durable_chosen();
   status.applied = replica_->applied();

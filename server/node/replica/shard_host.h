@@ -32,6 +32,7 @@
 #include "server/node/replica/storage/digest_runner.h"
 #include "server/node/replica/storage/log_truncator.h"
 #include "server/node/replica/storage/requested_compaction.h"
+#include "server/node/replica/storage/sweeper.h"
 #include "server/node/replica/write/write_pipeline.h"
 #include "server/node/snapshot/snapshot_receiver.h"
 #include "server/node/snapshot/snapshot_sender.h"
@@ -70,6 +71,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // ---- events ----
   void Start() { Request(&Requests::tick); }
   void Receive(consensus::Envelope&& envelope);
+  void DeliverSplit(const ChangeMembers& change);  // to a twin that has every slot before it
   // Of a replica that is asleep: its leader, or a majority, is to show itself.
   void WakeUp() override;
   // Tells the best peer to take over, unless one was told and may still do so; see leading(). Ask
@@ -85,6 +87,9 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
 
   // ---- requests ----
   void Write(PendingWrite&& write) {
+    if (membership_.Excludes(*write.command)) {
+      return write.reply.Send(context_.Busy("the shard is splitting; retry later"));
+    }
     membership_.OnRequest(write.command->key);
     locks_.Write(std::move(write));
   }
@@ -154,6 +159,9 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
   rebalance::ReplicaStatus Describe() const;
   RpcResponse Refusal() const { return context_.Refusal(); }
+  RpcResponse SplitRefusal() const { return context_.SplitRefusal(); }
+  Depth depth() const { return facts().split.range.depth; }  // as applied
+  bool HasHotTag() const { return membership_.HasHotTag(); }
   RpcResponse Redirect() override;
 
  private:
@@ -227,6 +235,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   RequestedCompaction requested_compaction_;
   SnapshotReceiver receiver_;
   WatchService watches_;
+  Sweeper sweeper_;
 };
 
 }  // namespace decree::node

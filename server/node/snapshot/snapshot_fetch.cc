@@ -70,6 +70,7 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   HostEnv* env;
   store::Disk* disk;
   ReplicaKey key;
+  ShardId group;  // of the source
   consensus::Member from;
   ReplicaId avoid;
   bool chunks = false;
@@ -133,6 +134,7 @@ SnapshotFetch::SnapshotFetch(HostEnv& env, store::Disk& disk, ReplicaKey key, co
   pull_->env = &env;
   pull_->disk = &disk;
   pull_->key = key;
+  pull_->group = source.group.value_or(key.shard);
   pull_->from = source.member;
   pull_->avoid = source.avoid;
   pull_->chunks = source.chunks;
@@ -178,8 +180,9 @@ std::optional<Instant> SnapshotFetch::asked_at() const { return pull_->asked_at;
 
 void SnapshotFetch::Pull::Open(bool here, Slot at_least) {
   asked_at = env->executor().Now();
-  const SnapshotOpen open{{key.shard, from.id}, key.replica, here, avoid, chunks, at_least};
-  RpcRequest request{Method::kSnapshotOpen, key.shard, kCallTimeoutMs, Encode(open)};
+  SnapshotOpen open{{group, from.id}, key.replica, here, avoid, chunks, at_least};
+  if (group != key.shard) *open.child = key.shard;
+  RpcRequest request{Method::kSnapshotOpen, group, kCallTimeoutMs, Encode(open)};
   env->Call(from.node, Channel::kBulk, std::move(request),
             [pull = shared_from_this()](RpcResponse response) { pull->OnOpened(response); });
 }
@@ -407,7 +410,7 @@ void SnapshotFetch::Pull::KeepAlive() {
 
 void SnapshotFetch::Pull::Touch(const consensus::Member& member, std::uint64_t id) {
   if (id == 0) return;
-  RpcRequest request{Method::kSnapshotRead, key.shard, 1000, Encode(SnapshotRead{id, "", 0, 0})};
+  RpcRequest request{Method::kSnapshotRead, group, 1000, Encode(SnapshotRead{id, "", 0, 0})};
   env->Call(member.node, Channel::kBulk, std::move(request), [](RpcResponse) {});
 }
 
@@ -417,7 +420,7 @@ void SnapshotFetch::Pull::SendAsk(Chunk& chunk) {
   if (!asked_at) asked_at = chunk.asked;
   const SnapshotRead read{info.id, info.files[chunk.file].name, chunk.offset, chunk.size, lane()};
   const std::uint64_t timeout_ms = PatienceMs(chunk.size, chunk_wait);
-  env->Call(from.node, Channel::kBulk, {Method::kSnapshotRead, key.shard, timeout_ms, Encode(read)},
+  env->Call(from.node, Channel::kBulk, {Method::kSnapshotRead, group, timeout_ms, Encode(read)},
             [pull = shared_from_this(), number = chunk.number,
              hurried = chunk_wait < kLongestChunkWait](RpcResponse response) {
               if (pull->done && !pull->ending) pull->OnChunk(number, hurried, std::move(response));
@@ -518,7 +521,7 @@ void SnapshotFetch::Pull::Close() {
 
 void SnapshotFetch::Pull::CloseAt(const consensus::Member& member, std::uint64_t id) {
   if (id == 0) return;  // nothing was opened
-  RpcRequest request{Method::kSnapshotClose, key.shard, 1000, Encode(SnapshotClose{id})};
+  RpcRequest request{Method::kSnapshotClose, group, 1000, Encode(SnapshotClose{id})};
   env->Call(member.node, Channel::kBulk, std::move(request), [](RpcResponse) {});
 }
 

@@ -35,6 +35,7 @@ class SnapshotFetch {
     ReplicaId avoid;           // and is not to name this one
     bool here = false;         // nor anyone else
     bool chunks = false;       // an answer that brought the files would not arrive in time
+    std::optional<ShardId> group = {};  // of its members; none: the replica's own shard
   };
 
   // `key` is the replica to fill, `room` what its disk has promised it. Dropping the fetch abandons

@@ -50,7 +50,7 @@ void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need) {
   fetch_ = std::make_unique<SnapshotFetch>(
       context_.env(), disk_, context_.key(),
       SnapshotFetch::Source{need.from, avoid_, referral_failures_ >= kMaxReferralFailures,
-                            in_chunks_},
+                            in_chunks_, context_.group()},
       std::exchange(partial_, {}), reservation_,
       [this](Result<std::unique_ptr<store::Staging>> staged) { OnFetched(std::move(staged)); });
   fetch_->SetPace(pace_);

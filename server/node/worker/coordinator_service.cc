@@ -55,6 +55,13 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
     SOMETIMES(transaction_joined_by_its_retry);
     return transactions_.at(running->second).replies.push_back(std::move(write.reply.callback));
   }
+  // The client and the replica agree on the home's range, but this worker may know an earlier or a
+  // later one.
+  Caller& caller = worker_.caller();
+  caller.OfferSplit({shard, home.depth()}, home.replica().config().epoch);
+  if (caller.ranges()->DepthOf(shard) != home.depth()) {
+    return write.reply.Send(ResponseOf(shard, Error(Errc::kUnavailable, "the shard has split")));
+  }
   const std::size_t bytes = SizeBound(batch);
   if (transactions_.size() >= kMaxTransactions || bytes_ + bytes > kMaxTransactionBytes) {
     return write.reply.Send(ResponseOf(
@@ -68,7 +75,7 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
     options.first_value_limit = worker_.config().memory.batch_get_bytes;
   }
   Transaction transaction{
-      .coordinator = {*Decode<Command>(write.command.bytes()), *worker_.caller().map(), options},
+      .coordinator = {*Decode<Command>(write.command.bytes()), *caller.ranges(), options},
       .replies = {std::move(write.reply.callback)},
       .bytes = bytes,
       .has_idempotency_key = batch.once.has_value(),
@@ -95,6 +102,11 @@ void CoordinatorService::BeginAttempt(Id id) {
   const auto home = worker_.FindShard(shard);
   if (!home || home->replica().role() != consensus::Role::kLeader) {
     Reply(transaction, ResponseOf(shard, Error(Errc::kNotLeader)));
+    return Remove(id);
+  }
+  if (home->depth() != transaction.coordinator.home_depth() ||
+      !transaction.coordinator.Follow(*worker_.caller().ranges())) {
+    Reply(transaction, ResponseOf(shard, Error(Errc::kStaleMap)));
     return Remove(id);
   }
   Executor& executor = worker_.executor();
@@ -162,7 +174,8 @@ std::optional<Error> CoordinatorService::FindUnresponsive(const txn::Coordinator
 }
 
 void CoordinatorService::NoteResponse(ShardId shard, Instant sent, const txn::Answer& answer) {
-  if (answer || answer.error() == Errc::kBusy || answer.error() == Errc::kNoSpace) {
+  if (answer || answer.error() == Errc::kBusy || answer.error() == Errc::kNoSpace ||
+      answer.error() == Errc::kStaleMap) {
     unresponsive_.erase(shard);
   } else if (worker_.executor().Now() - sent >= kUnresponsiveAfter) {
     unresponsive_[shard].reason = answer.error().detail();
@@ -221,7 +234,7 @@ void CoordinatorService::Send(txn::Call call, Duration timeout,
     return ProposeDecide(std::move(call), timeout, std::move(done));
   }
   const Method method = call.kind == txn::Call::Kind::kRead ? Method::kReadBatch : Method::kWrite;
-  worker_.CallShard(call.shard, method, std::move(call.body), timeout,
+  worker_.CallShard(ShardCall(call.shard, method, std::move(call.body), timeout, call.depth),
                     scope_.Guard([this, shard = call.shard, sent = worker_.executor().Now(),
                                   done = std::move(done)](txn::Answer answer) {
                       NoteResponse(shard, sent, answer);
@@ -243,7 +256,10 @@ void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout,
   if (!home) return reply({.code = Errc::kNotLeader});
   admission_.Write(*home, kResolveTimeout,
                    {*EncodedCommand::Parse(std::move(call.body)),
-                    {.callback = reply, .arrived = executor.Now(), .timeout = timeout}});
+                    {.callback = reply,
+                     .arrived = executor.Now(),
+                     .timeout = timeout,
+                     .depth = call.depth}});
 }
 
 void CoordinatorService::OnAnswer(Id id, std::size_t index, txn::Answer answer) {
@@ -284,6 +300,9 @@ RpcResponse CoordinatorService::ResponseOf(ShardId home, const txn::Answer& answ
   const auto host = worker_.FindShard(home);
   RpcResponse response = host ? host->Refusal() : RpcResponse{.code = Errc::kStaleMap};
   if (!answer && answer.error() == Errc::kNotLeader) return response;
+  if (!answer && answer.error() == Errc::kStaleMap && host && host->depth() != 0) {
+    return host->SplitRefusal();
+  }
   response.code = answer ? Errc::kOk : answer.error().code();
   response.detail = answer ? "" : answer.error().detail();
   response.served_by = worker_.node();

@@ -7,6 +7,7 @@
 #include "kv/api/limits.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "server/node/worker/depth_check.h"
 #include "server/node/worker/node_shared.h"
 #include "server/node/worker/scan_merge.h"
 
@@ -54,6 +55,7 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
 
   void Scan(std::size_t index, store::PageBounds bounds) {
     const ShardPosition& position = request_.shards[index];
+    const ShardAtDepth shard{position.shard, request_.DepthAt(index)};
     const auto self = shared_from_this();
     const ScanOrder order{request_.reverse};
     bounds.start = order.reverse ? request_.start : order.Later(request_.start, position.start);
@@ -68,20 +70,21 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
     Worker& worker = node_.WorkerOf(position.shard);
     if (&worker == &home_) {
       scan.cut = {self, &merge_.end()};
-      return ScanOnWorker(worker, position.shard, std::move(scan), std::move(done));
+      return ScanOnWorker(worker, shard, std::move(scan), std::move(done));
     }
     scan.cut = std::make_shared<const std::string>(merge_.end());
     RpcReply post = [home = &home_.executor(), done = std::move(done)](RpcResponse response) {
       home->Post([done, response = std::move(response)] { done(response); });
     };
-    worker.executor().Post([&worker, shard = position.shard, scan = std::move(scan),
+    worker.executor().Post([&worker, shard, scan = std::move(scan),
                             post = std::move(post)]() mutable {
       ScanOnWorker(worker, shard, std::move(scan), std::move(post));
     });
   }
 
-  static void ScanOnWorker(Worker& worker, ShardId shard, ShardScan&& scan, RpcReply&& reply) {
-    if (const auto host = worker.FindShard(shard)) {
+  static void ScanOnWorker(Worker& worker, ShardAtDepth shard, ShardScan&& scan, RpcReply&& reply) {
+    if (const auto host = worker.FindShard(shard.id)) {
+      if (auto refusal = CheckDepth(*host, shard.depth)) return reply(*std::move(refusal));
       return host->Scan(std::move(scan), std::move(reply));
     }
     RpcResponse absent;

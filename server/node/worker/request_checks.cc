@@ -5,22 +5,32 @@
 
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
+#include "kv/base/bug.h"
 
 namespace decree::node {
 namespace {
 
-Status CheckShard(std::string_view key, ShardId shard, const ShardMap* map) {
-  if (map == nullptr || map->shards.empty() || map->Locate(key) == shard) return {};
+ShardRange RangeIn(const ShardMap* map, ShardId shard, Depth depth) {
+  if (map == nullptr || map->shards.empty()) return {};
+  return RangeOf({shard, depth}, static_cast<std::uint32_t>(map->shards.size()));
+}
+
+Status CheckShard(std::string_view key, ShardId shard, const ShardMap* map, Depth depth) {
+  if (map == nullptr || map->shards.empty()) return {};
+  const ShardRange range = RangeIn(map, shard, depth);
+  if (range.shard == shard && Owns(range, key)) return {};
   return Error(Errc::kInvalidArgument, "a key belongs to shard " + ToString(map->Locate(key)) +
                                            ", not to the requested shard " + ToString(shard));
 }
 
-Status CheckHome(const CommandView& batch, ShardId shard, const ShardMap* map) {
+Status CheckHome(const CommandView& batch, ShardId shard, const ShardMap* map, Depth depth) {
   if (map == nullptr) return Error(Errc::kUnavailable, "this node has no shard map yet");
-  const auto elsewhere = [&](const BatchOpView& op) { return map->Locate(op.key) != shard; };
-  const bool is_home = txn::HomeOf(batch.ops, *map, txn::HomeRule::kHighestShard) == shard ||
-                       txn::HomeOf(batch.ops, *map, txn::HomeRule::kCounter) == shard;
-  if (is_home && std::ranges::any_of(batch.ops, elsewhere)) return {};
+  const ShardRange range = RangeIn(map, shard, depth);
+  const auto elsewhere = [&](const BatchOpView& op) { return !Owns(range, op.key); };
+  const bool is_home = range.Contains(txn::HomeHashOf(batch.ops, txn::HomeRule::kHighestShard)) ||
+                       range.Contains(txn::HomeHashOf(batch.ops, txn::HomeRule::kCounter)) ||
+                       (DECREE_BUG_HOME_IS_THE_HIGHEST_ID && depth != 0);
+  if (range.shard == shard && is_home && std::ranges::any_of(batch.ops, elsewhere)) return {};
   return Error(Errc::kInvalidArgument,
                "shard " + ToString(shard) + " is not the home of a batch across shards");
 }
@@ -40,20 +50,23 @@ Status CheckFormatLevel(const CommandView& command, FormatLevel level) {
 
 }  // namespace
 
-Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map) {
+Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map,
+                    Depth depth) {
   const Status limits = CheckLimits(read);
-  return limits ? CheckShard(read.key, shard, map) : limits;
+  return limits ? CheckShard(read.key, shard, map, depth) : limits;
 }
 
-Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* map) {
+Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* map,
+                    Depth depth) {
   Status status = CheckLimits(read);
   for (const std::string& key : read.keys) {
-    if (status) status = CheckShard(key, shard, map);
+    if (status) status = CheckShard(key, shard, map, depth);
   }
   return status;
 }
 
-Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* map) {
+Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* map,
+                    Depth depth) {
   const auto outside = [](std::uint32_t position) { return position >= kMaxBatchOps; };
   if (read.positions.size() != read.ops.size() || std::ranges::any_of(read.positions, outside) ||
       (!read.value_limits.empty() && read.value_limits.size() != read.ops.size()) ||
@@ -62,21 +75,23 @@ Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* m
   }
   Status status = CheckBatchLimits(ViewOf(read.ops));
   for (const BatchOp& op : read.ops) {
-    if (status) status = CheckShard(op.key, shard, map);
+    if (status) status = CheckShard(op.key, shard, map, depth);
   }
   return status;
 }
 
 Status CheckRequest(const CommandView& command, ShardId shard, const ShardMap* map,
-                    FormatLevel level) {
-  if (command.kind == CommandKind::kPlacement) return Error(Errc::kInvalidArgument);
+                    FormatLevel level, Depth depth) {
+  if (command.kind == CommandKind::kPlacement || command.kind == CommandKind::kSweep) {
+    return Error(Errc::kInvalidArgument);
+  }
   Status status = CheckLimits(command);
   if (status) status = CheckFormatLevel(command, level);
   if (status && command.kind == CommandKind::kCrossShardBatch) {
-    return CheckHome(command, shard, map);
+    return CheckHome(command, shard, map, depth);
   }
   VisitKeys(command, [&](const KeyAccess& access) {
-    if (status) status = CheckShard(access.key, shard, map);
+    if (status) status = CheckShard(access.key, shard, map, depth);
   });
   return status;
 }

@@ -10,13 +10,16 @@
 namespace decree::node {
 
 // The limits of kv/api/limits.h, and that every key belongs to `shard`: a key in the log of another
-// shard could never be found. `map` is null if the node has none yet.
-Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map);
-Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* map);
-Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* map);
+// shard could never be found. `map` is null if the node has none yet. `depth` is the request's.
+Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map,
+                    Depth depth = 0);
+Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* map,
+                    Depth depth = 0);
+Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* map,
+                    Depth depth = 0);
 // Also that the format level allows the command (F2). `shard` must be the home of a batch across
 // shards.
 Status CheckRequest(const CommandView& command, ShardId shard, const ShardMap* map,
-                    FormatLevel level);
+                    FormatLevel level, Depth depth = 0);
 
 }  // namespace decree::node

@@ -23,13 +23,15 @@ ScanMerge::ScanMerge(const ScanShardsRequest& request)
       max_rows_(request.max_rows),
       max_bytes_(request.max_bytes),
       end_(request.reverse ? request.start : request.end),
-      pages_(request.shards.size()) {
+      pages_(request.shards.size()),
+      reads_(request.shards.size()) {
   DECREE_CHECK(max_rows_ > 0);
 }
 
 // The first row always stays, so every request makes progress.
 void ScanMerge::Add(std::size_t index, ShardPage page) {
   DECREE_CHECK(pages_[index].rows.empty());
+  ++reads_[index];
   rows_ += page.rows.size();
   for (const ScanRow& row : page.rows) bytes_ += ScanBytes(row);
   pages_[index] = std::move(page);
@@ -61,7 +63,7 @@ std::optional<std::size_t> ScanMerge::NextToReread() const {
   for (std::size_t i = 0; i < pages_.size(); ++i) {
     const ShardPage& page = pages_[i];
     if (!page.rows.empty() || !page.next || !order_.Precedes(*page.next, end_)) continue;
-    if (first && !order_.Less(*page.next, first_next)) continue;
+    if (reads_[i] > 1 || (first && !order_.Less(*page.next, first_next))) continue;
     first = i;
     first_next = *page.next;
   }

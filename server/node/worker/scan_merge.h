@@ -20,7 +20,8 @@ class ScanMerge {
   const std::string& end() const { return end_; }
   // Sets the page of the shard at `index` of the request. It may replace a page without rows.
   void Add(std::size_t index, ShardPage page);
-  // Of the pages that have no row although their next key comes before end(), the first.
+  // Of the pages that have no row although their next key comes before end(), the first. Each
+  // only once: after a split, a whole page may have been keys of the other half.
   std::optional<std::size_t> NextToReread() const;
   ScanShardsResult TakeResult();
 
@@ -33,6 +34,7 @@ class ScanMerge {
   const std::size_t max_bytes_;
   std::string end_;
   std::vector<ShardPage> pages_;
+  std::vector<std::uint8_t> reads_;  // of each page
   std::vector<std::size_t>
       heap_;  // of the pages that have rows, the one that reaches furthest first
   std::size_t rows_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/base/bug.h"
 #include "kv/base/frame.h"
 #include "kv/base/mark.h"
 
@@ -78,10 +79,16 @@ void SnapshotServer::Open(ShardHost& host, const SnapshotOpen& open, HostEnv& en
   info.at_least = host.facts().applied;
   info.reader_votes = config.IsVoter(open.reader);
   const bool same_node = reader != nullptr && reader->node == env.node();
-  host.OpenSnapshot(open.reader, [this, &env, key = host.key(), disk = &host.disk(), info,
-                                  same_node, chunks = open.chunks, reply = std::move(reply)](
+  host.OpenSnapshot(open.reader, [this, &env, &host, key = host.key(), disk = &host.disk(), info,
+                                  same_node, chunks = open.chunks, child = *open.child,
+                                  reply = std::move(reply)](
                                      Result<ShardHost::SnapshotFiles> files) mutable {
     if (!files) return reply(Refuse(files.error()));
+    // Only now, because the checkpoint may hold slots that were applied while it was made.
+    if (child && host.depth() >= BirthDepthOf(child) && !DECREE_BUG_TWIN_TAKES_A_LATER_SNAPSHOT) {
+      SOMETIMES(snapshot_refused_to_a_twin);
+      return reply(Refuse(Error(Errc::kConflict, "the shard has split")));
+    }
     if (same_node) info.directory = (*files)->directory();
     info.files = (*files)->files();
     OnFrozen({key, disk, *std::move(files), {}}, std::move(info), chunks, env, std::move(reply));

@@ -9,6 +9,7 @@
 #include "kv/api/limits.h"
 #include "kv/base/mark.h"
 #include "server/node/common/timed_reply.h"
+#include "server/node/worker/depth_check.h"
 #include "server/node/worker/node_scan.h"
 #include "server/node/worker/node_shared.h"
 #include "server/node/worker/placement_machine.h"
@@ -26,6 +27,10 @@ constexpr std::uint64_t kSampled = 16;
 // Per disk: one replica is read while the worker replays another. More would only delay the jobs of
 // those that are already open, which share the disk's threads.
 constexpr std::size_t kConcurrentLoads = 2;
+
+// X7: a client may hear of a split a moment before this node's replicas apply it.
+constexpr Duration kMaxWaitForSplit = 20ms;
+constexpr Duration kSplitPoll = 500us;
 
 Duration TimeoutOf(const RpcRequest& request) {
   constexpr std::uint64_t kMaxTimeoutMs = std::uint64_t{1} << 40;  // fits into a Duration
@@ -94,11 +99,11 @@ bool ServeOpenFiles(const RpcRequest& request, RpcReply& reply, SnapshotServer& 
 // It copies what it needs of the config, because a disk's jobs can outlive the node.
 MachineFactory FactoryOf(ShardId shard, const NodeConfig& config) {
   if (shard == kPlacementShard) return PlacementMachine::Open;
-  return [sessions = config.sessions, history = config.history, verify = config.verify_heads,
+  return [shard, sessions = config.sessions, history = config.history, verify = config.verify_heads,
           head_bytes = config.memory.head_cache_bytes](
              store::Engine& engine,
              const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
-    auto machine = store::KvMachine::OpenWith(sessions, engine, genesis, history);
+    auto machine = store::KvMachine::OpenWith(sessions, engine, genesis, history, shard);
     if (!machine) return machine.error();
     if (verify) (*machine)->VerifyHeads();
     if (head_bytes) (*machine)->LimitHeads(*head_bytes);
@@ -242,8 +247,30 @@ void Worker::Receive(std::vector<consensus::Envelope>&& envelopes) {
     // Messages never create replicas: one for an unknown or removed id is dropped.
     const auto host = Find({envelope.shard, envelope.to.id});
     if (!host) SOMETIMES(message_for_an_unknown_replica);
+    if (!host) PassToTwin(envelope);
     if (!host || !space_gate().AdmitReplication(*host, envelope.message)) continue;
     host->Receive(std::move(envelope));
+  }
+}
+
+// X7: a parent addresses its twins like any learner, but they are stored under the child's id.
+void Worker::PassToTwin(const consensus::Envelope& envelope) {
+  const auto& ranges = caller_->ranges();
+  if (!ranges || envelope.shard == kPlacementShard || format_level() < kFormatLevel3) return;
+  std::map<Worker*, std::vector<ShardId>> children;  // any id that a split of the shard can create
+  for (std::uint32_t bit = ranges->roots(); bit < kMaxShards; bit *= 2) {
+    const ShardId child{envelope.shard.value + bit};
+    if (bit > envelope.shard.value) children[&node_->WorkerOf(child)].push_back(child);
+  }
+  for (auto& [worker, ids] : children) {
+    Task pass = [to = worker, ids = std::move(ids), envelope = envelope]() mutable {
+      for (const ShardId child : ids) {
+        const auto twin = to->Find({child, envelope.to.id});
+        if (!twin || !to->space_gate().AdmitReplication(*twin, envelope.message)) continue;
+        twin->Receive(consensus::Envelope(envelope));
+      }
+    };
+    worker == this ? pass() : worker->executor().Post(std::move(pass));
   }
 }
 
@@ -254,7 +281,10 @@ void Worker::Send(std::vector<consensus::Envelope> envelopes) {
   std::ranges::copy_if(envelopes, std::back_inserter(local), stays);
   std::erase_if(envelopes, stays);
   if (!envelopes.empty()) node_->transport->Send(std::move(envelopes));
-  if (!local.empty()) Deliver(std::move(local));  // the same shard, so the same worker
+  // A twin may live on another worker than its parent.
+  for (consensus::Envelope& envelope : local) {
+    node_->WorkerOf(envelope.shard).Deliver({std::move(envelope)});
+  }
 }
 
 // All at once, their elections would keep each other from being held in time.
@@ -298,11 +328,14 @@ void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply
 
 void Worker::CallShard(ShardId shard, Method method, std::string body, Duration timeout,
                        std::function<void(Result<CommandResult>)> done) {
-  caller_->Start(ShardCall(shard, method, std::move(body), timeout),
-                 [done = std::move(done)](OperationResult&& result) {
-                   if (result.code == Errc::kOk) return done(std::move(result.command));
-                   done(Error(result.code, std::move(result.detail)));
-                 });
+  CallShard(ShardCall(shard, method, std::move(body), timeout), std::move(done));
+}
+
+void Worker::CallShard(Operation call, std::function<void(Result<CommandResult>)> done) {
+  caller_->Start(std::move(call), [done = std::move(done)](OperationResult&& result) {
+    if (result.code == Errc::kOk) return done(std::move(result.command));
+    done(Error(result.code, std::move(result.detail)));
+  });
 }
 
 void Worker::CallHere(RpcRequest request, RpcReply reply) {
@@ -320,13 +353,29 @@ void Worker::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
   }
   executor().Post([this, arrived = executor().Now(), request = std::move(request),
                    reply = std::move(reply)]() mutable {
-    const bool timed = CountRequest(request.method, arrived);
-    if (request.method == Method::kWrite) {
-      return HandleWrite(std::move(request), {std::move(reply), arrived, timed});
-    }
-    if (timed) TimeRead(arrived, reply);
-    Handle(std::move(request), std::move(reply));
+    Serve(std::move(request), std::move(reply), arrived);
   });
+}
+
+void Worker::Serve(RpcRequest&& request, RpcReply&& reply, Instant arrived) {
+  const auto host = NamesDepth(request.method) ? FindShard(request.shard) : nullptr;
+  if (const auto refusal = host ? CheckDepth(*host, *request.depth) : std::nullopt) {
+    const Instant now = executor().Now();
+    if (refusal->code != Errc::kUnavailable || now - arrived >= kMaxWaitForSplit) {
+      return reply(*refusal);
+    }
+    executor().RunAt(now + kSplitPoll, [this, arrived, request = std::move(request),
+                                               reply = std::move(reply)]() mutable {
+      Serve(std::move(request), std::move(reply), arrived);
+    });
+    return;
+  }
+  const bool timed = CountRequest(request.method, arrived);
+  if (request.method == Method::kWrite) {
+    return HandleWrite(std::move(request), {std::move(reply), arrived, timed});
+  }
+  if (timed) TimeRead(arrived, reply);
+  Handle(std::move(request), std::move(reply));
 }
 
 // True: the request is sampled for the latency histograms.
@@ -357,8 +406,8 @@ void Worker::SampleDelay(Instant now) {
 }
 
 std::optional<OperationResult> Worker::TryRead(const std::string& key) {
-  const auto map = caller_->map();
-  const std::shared_ptr<ShardHost> host = map ? FindShard(map->Locate(key)) : nullptr;
+  const auto& ranges = caller_->ranges();
+  const std::shared_ptr<ShardHost> host = ranges ? FindShard(ranges->Locate(key)) : nullptr;
   if (!host) return std::nullopt;
   const Instant arrived = executor().Now();
   std::optional<Result<ReadResult>> row = host->TryRead({key, Consistency::kLinearizable});
@@ -415,7 +464,8 @@ void Worker::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   Result<EncodedCommand> command = EncodedCommand::Parse(std::move(request.body));
   if (!command) return reply.Send(Reject(Errc::kInvalidArgument, "malformed request body"));
   const CommandView& view = **command;
-  const Status check = CheckRequest(view, request.shard, caller_->map().get(), format_level());
+  const Status check =
+      CheckRequest(view, request.shard, caller_->map().get(), format_level(), *request.depth);
   if (!Passes(check, reply.callback)) return;
   const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
   const Duration timeout = TimeoutOf(request);
@@ -424,6 +474,7 @@ void Worker::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
     return host->ReadBatch(std::move(read), std::move(reply.callback), timeout);
   }
   reply.timeout = timeout;
+  reply.depth = *request.depth;
   if (IsBulk(view)) ReportOtherClients(reply.callback);
   PendingWrite write{*std::move(command), std::move(reply)};
   if (crosses_shards) return coordinators_.Start(*host, timeout, std::move(write));
@@ -436,20 +487,23 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
   if (ServeOpenFiles(request, reply, snapshots_, backups_, *this)) return;
   const auto host = HostFor(request.shard, reply);
   if (!host) return;
+  const auto check = [&](const auto& read) {
+    return CheckRequest(read, request.shard, caller_->map().get(), *request.depth);
+  };
   switch (request.method) {
     case Method::kRead:
       return With<ReadRequest>(request, reply, [&](ReadRequest&& read, RpcReply&& r) {
-        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
+        if (!Passes(check(read), r)) return;
         host->Read(std::move(read), std::move(r), TimeoutOf(request));
       });
     case Method::kReadMany:
       return With<ReadManyRequest>(request, reply, [&](ReadManyRequest&& read, RpcReply&& r) {
-        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
+        if (!Passes(check(read), r)) return;
         host->ReadMany(std::move(read), std::move(r), TimeoutOf(request));
       });
     case Method::kReadBatch:
       return With<txn::ReadBatch>(request, reply, [&](txn::ReadBatch&& read, RpcReply&& r) {
-        if (!Passes(CheckRequest(read, request.shard, caller_->map().get()), r)) return;
+        if (!Passes(check(read), r)) return;
         host->ReadBatch(std::move(read), std::move(r), TimeoutOf(request));
       });
     case Method::kScan:
@@ -472,9 +526,7 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
         backups_.Lend(*host, open, *this, std::move(r));
       });
     case Method::kChangeMembers:
-      return With<ChangeMembers>(request, reply, [&](ChangeMembers&& change, RpcReply&& r) {
-        host->Change(std::move(change), std::move(r));
-      });
+      return HandleChange(request, reply, *host);
     case Method::kSnapshotOpen:
       return With<SnapshotOpen>(request, reply, [&](SnapshotOpen&& open, RpcReply&& r) {
         const auto source = Find(open.key);
@@ -485,6 +537,14 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
       reply(Reject(Errc::kInvalidArgument,
                    "unknown method " + std::to_string(static_cast<unsigned>(request.method))));
   }
+}
+
+void Worker::HandleChange(const RpcRequest& request, RpcReply& reply, ShardHost& host) {
+  With<ChangeMembers>(request, reply, [&](ChangeMembers&& change, RpcReply&& r) {
+    if (change.kind != ChangeKind::kDeliverSplit) return host.Change(std::move(change), std::move(r));
+    if (const auto twin = Find({request.shard, change.member.id})) twin->DeliverSplit(change);
+    r(RpcResponse{});
+  });
 }
 
 void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {

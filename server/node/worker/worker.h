@@ -52,6 +52,8 @@ class Worker final : public HostEnv, private HostOwner {
   void WakeSleepersOf(NodeId leader);
   std::optional<OperationResult> TryRead(const std::string& key);  // see NodeDoor
   Caller& caller() { return *caller_; }
+  // A ShardCall (kv/routing/caller.h). `done` runs on this worker, never inside this call.
+  void CallShard(Operation call, std::function<void(Result<CommandResult>)> done);
   SpaceGate& space_gate() { return admission_.space_gate(); }
   HostTimes TakeTimes() { return std::exchange(times(), HostTimes()); }  // since the last call
   // The replicas that opened, closed or did anything since the last call, in no particular order.
@@ -74,6 +76,9 @@ class Worker final : public HostEnv, private HostOwner {
                       Result<ShardHost::Stored> stored);
   void CallHere(RpcRequest request, RpcReply reply);
   void Receive(std::vector<consensus::Envelope>&& envelopes);
+  void PassToTwin(const consensus::Envelope& envelope);
+  void Serve(RpcRequest&& request, RpcReply&& reply, Instant arrived);
+  void HandleChange(const RpcRequest& request, RpcReply& reply, ShardHost& host);
   bool CountRequest(Method method, Instant arrived);
   void SampleDelay(Instant now);
   void HandleWrite(RpcRequest&& request, WriteReply&& reply);

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "consensus/split.h"
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
 #include "kv/base/frame.h"
 #include "kv/engine/row_digest.h"
 #include "kv/routing/caller_impl.h"
+#include "kv/state/kv_rows.h"
 
 namespace decree::sim {
 
@@ -69,14 +71,62 @@ void AppliedChecker::Called(const Operation& operation) {
   }
 }
 
+ShardId AppliedChecker::LogOf(ShardId shard, Slot slot) const {
+  while (shard != kPlacementShard && shard.value >= ranges_.roots()) {
+    const auto born = born_at_.find(shard);
+    if (born != born_at_.end() && born->second <= slot) break;
+    shard = ParentOf(shard);
+  }
+  return shard;
+}
+
+// The first replica to apply a Split finds the parent's history complete up to it.
+void AppliedChecker::Fork(const ShardRange& divided, Slot slot) {
+  const ShardId parent = divided.shard;
+  const ShardRange child = divided.Upper();
+  if (!born_at_.emplace(child.shard, slot).second) return;
+  ranges_.Learn({child.shard, child.depth});
+  times_[child.shard] = times_[parent];
+  for (auto it = writes_.lower_bound({parent, 0}); it != writes_.end(); ++it) {
+    if (it->first.first != parent) break;
+    writes_.emplace(std::pair(child.shard, it->first.second), it->second);
+  }
+  for (const auto& [name, result] : session_results_) {
+    const auto& [shard, client, opened, sequence] = name;
+    if (shard != parent) continue;
+    session_results_.emplace(SessionCommand(child.shard, client, opened, sequence), result);
+  }
+  intents_.OnSplit(parent, child.shard, slot);
+}
+
 void AppliedChecker::Applied(ReplicaKey key, const node::AppliedRun& run) {
   for (std::size_t i = 0; i < run.decrees.size(); ++i) {
-    CompareSlot(key, run.decrees[i], run.results[i]);
+    const consensus::ChosenDecree& chosen = run.decrees[i];
+    if (const auto divided = consensus::DividedRange(chosen.decree)) Fork(*divided, chosen.slot);
+    CompareSlot({LogOf(key.shard, chosen.slot), key.replica}, chosen, run.results[i]);
   }
+  key.shard = LogOf(key.shard, run.decrees.back().slot);
   CompareMachine(key, run);
   intents_.OnRun(key.shard, run);
   const bool mark = run.results.back().has_mark;
-  if (mark || run.decrees.back().slot.value % kRowsEvery == 0) CompareRows(key, run);
+  if (!mark && run.decrees.back().slot.value % kRowsEvery != 0) return;
+  CompareRows(key, run);
+  CheckSwept(key, run);
+}
+
+void AppliedChecker::CheckSwept(ReplicaKey key, const node::AppliedRun& run) {
+  const store::SplitFacts& split = run.machine.facts().split;
+  if (split.range.depth == 0 || split.sweep_from) return;
+  const auto view = run.rows.View();
+  const auto cursor = view->NewCursor();
+  // Both kinds of rows end with the key.
+  for (const std::string& first : {store::DataKey(""), store::ExpiryKey(0, "")}) {
+    for (cursor->Seek(first); cursor->Valid() && cursor->key()[0] == first[0]; cursor->Next()) {
+      const std::string found(cursor->key().substr(first.size()));
+      if (Owns(split.range, found)) continue;
+      return Fail(key, run.decrees.back().slot, "the sweep has left a row of " + found);
+    }
+  }
 }
 
 void AppliedChecker::CompareSlot(ReplicaKey key, const consensus::ChosenDecree& decree,
@@ -99,7 +149,8 @@ void AppliedChecker::CompareSlot(ReplicaKey key, const consensus::ChosenDecree& 
 void AppliedChecker::CompareMachine(ReplicaKey key, const node::AppliedRun& run) {
   const store::MachineFacts& facts = run.machine.facts();
   const std::uint64_t hash =
-      Hash64(Encode(facts) + Encode(facts.clock_offset_ms) + Encode(facts.apply_hash)) | 1;
+      1 | Hash64(Encode(facts) + Encode(facts.clock_offset_ms) + Encode(facts.apply_hash) +
+                 Encode(facts.split));
   std::uint64_t& known = slots_[{key.shard, run.decrees.back().slot}].machine;
   if (known == 0) known = hash;
   if (known != hash) Fail(key, run.decrees.back().slot, "its machine's facts are not a peer's");
@@ -171,6 +222,10 @@ void AppliedChecker::NoteWrites(const LoggedCommand& logged) {
     const bool repeat =
         (first.session == write.session && write.session.first != 0) ||
         (first.once == write.once && command.once && first.command == write.command);
+    if (fresh && ranges_.splits() > 0 && ranges_.Locate(op.key) != logged.shard) {
+      world_.Fail("shard " + ToString(logged.shard) + " at slot " + ToString(logged.slot) +
+                  " writes " + op.key + ", which a split gave to another shard");
+    }
     if (fresh) {
       intents_.OnWrite(logged, op.key);
       NoteValue(logged, op, result, sum);
@@ -215,7 +270,8 @@ void AppliedChecker::Answered(const Operation& operation, const OperationResult&
     // The answer to a batch names only its home.
     const auto row = rows_.find(op.key);
     const bool elsewhere = operation.kind == OperationKind::kBatch && row != rows_.end();
-    const ShardId shard = elsewhere ? row->second.shard : *result.shard;
+    const ShardId named = elsewhere ? row->second.shard : *result.shard;
+    const ShardId shard = ranges_.splits() > 0 ? ranges_.Locate(op.key) : named;
     const auto write = writes_.find({shard, done.version});
     const std::string what =
         "an acknowledged write of " + op.key + ", version " + std::to_string(done.version) + ", ";

@@ -6,7 +6,9 @@
 //     version is given out once; a put or add, also of a batch, is executed no more often than
 //     clients called it, in whichever sessions, and one with an idempotency key no more than once;
 //   - no acknowledged write is lost: what a client was told is the result of a command that was
-//     applied at a chosen slot.
+//     applied at a chosen slot;
+//   - splits: a shard writes only its own keys, and has no other row once its sweep has ended. Both
+//     halves go on from what the parent had done.
 // The writes of a transaction count where its Decide or Resolve executes them (intent_checker.h).
 #pragma once
 
@@ -17,6 +19,7 @@
 #include <tuple>
 #include <utility>
 
+#include "kv/api/shard_ranges.h"
 #include "kv/routing/caller.h"
 #include "server/node/common/host_watch.h"
 #include "tests/sim/checkers/intent_checker.h"
@@ -38,6 +41,7 @@ std::uint64_t HashOfWrite(bool put, const std::string& key, const std::string& v
 class AppliedChecker {
  public:
   explicit AppliedChecker(World& world) : world_(world), intents_(world) {}
+  void SetRoots(std::uint32_t roots) { ranges_ = ShardRanges(roots); }
 
   // Of every put of one key and value all are told of here, before they begin, or none.
   void Called(const Operation& operation);
@@ -54,6 +58,9 @@ class AppliedChecker {
     return write == writes_.end() ? 0 : write->second.time_ms;
   }
 
+  WallMs TimeOf(const std::string& key, std::uint64_t version) const {
+    return TimeOf(ranges_.Locate(key), version);
+  }
   IntentChecker& intents() { return intents_; }
   const IntentChecker& intents() const { return intents_; }
 
@@ -88,6 +95,9 @@ class AppliedChecker {
   // client, the version that its opening answered, sequence
   using SessionCommand = std::tuple<ShardId, std::uint64_t, std::uint64_t, std::uint64_t>;
 
+  ShardId LogOf(ShardId shard, Slot slot) const;  // that a replica's slot belongs to
+  void Fork(const ShardRange& divided, Slot slot);
+  void CheckSwept(ReplicaKey key, const node::AppliedRun& run);
   void CompareSlot(ReplicaKey key, const consensus::ChosenDecree& decree,
                    const store::AppliedSlot& applied);
   void CompareMachine(ReplicaKey key, const node::AppliedRun& run);
@@ -103,6 +113,8 @@ class AppliedChecker {
 
   World& world_;
   IntentChecker intents_;
+  ShardRanges ranges_{kMaxShards};  // by the Splits that any replica has applied
+  std::map<ShardId, Slot> born_at_;
   std::map<std::string, Row> rows_;  // by key
   std::uint64_t slots_compared_ = 0;
   std::uint64_t rows_compared_ = 0;

@@ -8,8 +8,12 @@
 
 namespace decree::sim {
 
+ShardId CoreChecker::GroupOf(ShardId shard) const {
+  return shard == kPlacementShard || ranges_.Contains(shard) ? shard : ParentOf(shard);
+}
+
 consensus::Invariants& CoreChecker::Of(ShardId shard) {
-  consensus::Invariants& invariants = shards_[shard].invariants;
+  consensus::Invariants& invariants = shards_[GroupOf(shard)].invariants;
   invariants.At(Instant{world_.now()});
   return invariants;
 }
@@ -17,7 +21,7 @@ consensus::Invariants& CoreChecker::Of(ShardId shard) {
 void CoreChecker::RowsPutBack(ReplicaKey key) { Of(key.shard).RowsPutBack(key.replica); }
 
 void CoreChecker::Report(ShardId shard) {
-  Shard& checked = shards_[shard];
+  Shard& checked = shards_[GroupOf(shard)];
   const auto& violations = checked.invariants.violations();
   for (; checked.reported < violations.size(); ++checked.reported) {
     world_.Fail("shard " + ToString(shard) + ", " + violations[checked.reported]);
@@ -85,6 +89,15 @@ void CoreChecker::Durable(ReplicaKey key, const consensus::Persist& record) {
   world_.Trace("durable", 0, key.replica.value, Hash64(Encode(record)));
   Of(key.shard).Durable(key.replica, record);
   Report(key.shard);
+  const std::optional<ShardRange> divided = Of(key.shard).TakeSplit();
+  if (!divided) return;
+  const ShardRange upper = divided->Upper();
+  if (*divided != ranges_.RangeOf(key.shard) || !ranges_.Learn({upper.shard, upper.depth})) {
+    return world_.Fail("shard " + ToString(key.shard) + " splits a range that it does not have");
+  }
+  const Shard& parent = shards_[key.shard];
+  shards_[upper.shard].invariants = parent.invariants;
+  shards_[upper.shard].reported = parent.reported;
 }
 
 void CoreChecker::OnSend(const consensus::Envelope& envelope) {

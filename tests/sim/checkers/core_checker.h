@@ -19,6 +19,10 @@ namespace decree::sim {
 class CoreChecker {
  public:
   explicit CoreChecker(World& world) : world_(world), applied_(world), placement_(world) {}
+  void SetRoots(std::uint32_t roots) {  // before anything happens
+    ranges_ = ShardRanges(roots);
+    applied_.SetRoots(roots);
+  }
 
   // ---- as node::HostWatch; machine.h passes on what it sees ----
   void Opened(ReplicaKey key, const consensus::Replica& replica);
@@ -50,6 +54,7 @@ class CoreChecker {
 
   // ---- what is true of a shard, whoever knows it ----
   const consensus::Config& LatestConfig(ShardId shard) { return Of(shard).latest(); }
+  const ShardRanges& ranges() const { return ranges_; }  // by the Splits that are chosen
   std::uint64_t Decided(ShardId shard) const;  // slots
   const PlacementChecker& placement() const { return placement_; }
   const AppliedChecker& applied() const { return applied_; }
@@ -67,12 +72,14 @@ class CoreChecker {
     // Valid for a replica that serves reads, because it has applied its barrier since it opened.
     std::map<ReplicaId, const store::StateMachine*> machines;
   };
+  ShardId GroupOf(ShardId shard) const;  // until its Split is chosen, a twin is in its parent's
   consensus::Invariants& Of(ShardId shard);
   void Report(ShardId shard);
 
   World& world_;
   // Memberships are learned from the replicas; the first comes with the founder's genesis.
   std::map<ShardId, Shard> shards_;
+  ShardRanges ranges_{kMaxShards};
   AppliedChecker applied_;
   PlacementChecker placement_;
 };

@@ -11,7 +11,8 @@ using Statuses = std::map<MachineId, rebalance::ReplicaStatus>;
 
 void CheckEveryShardTakesAWrite(Cluster& cluster, Nanos at_most) {
   World& world = cluster.world();
-  for (std::uint32_t shard = 0; shard < cluster.options().shards; ++shard) {
+  for (const ShardAtDepth each : cluster.ranges().All()) {
+    const std::uint32_t shard = each.id.value;
     const std::vector<MachineId> members = cluster.Members();
     const MachineId at = members[shard % members.size()];
     const Nanos before = world.now();
@@ -275,8 +276,8 @@ bool CheckYoungerHolderIsAborted(Cluster& cluster) {
 }
 
 void CheckDigests(Cluster& cluster, Nanos at_most) {
-  for (std::uint32_t shard = 0; shard < cluster.options().shards; ++shard) {
-    CheckDigestsOf(cluster, ShardId{shard}, at_most);
+  for (const ShardAtDepth shard : cluster.ranges().All()) {
+    CheckDigestsOf(cluster, shard.id, at_most);
   }
 }
 

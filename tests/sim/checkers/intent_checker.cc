@@ -65,6 +65,7 @@ void IntentChecker::OnPrepare(const LoggedCommand& logged, const txn::Prepare& p
 
 std::optional<ExecutedPart> IntentChecker::OnDecide(const LoggedCommand& logged,
                                                     const txn::Decide& decide) {
+  if (logged.result.detail.empty()) return std::nullopt;  // it ran in one shard, before a split
   const txn::Decision decision = *Decode<txn::Decision>(logged.result.detail);
   if (commits_.contains(decision.id)) return std::nullopt;  // the answer of an earlier attempt
   commits_.emplace(decision.id, decision);
@@ -121,6 +122,11 @@ void IntentChecker::OnQuery(const LoggedCommand& logged, const txn::Query& query
   } else if (!commits_.contains(query.id)) {
     Fail(logged.shard, logged.slot, "T4", "a query found a commit that no Decide made");
   }
+}
+
+void IntentChecker::OnSplit(ShardId parent, ShardId child, Slot slot) {
+  if (!shards_[parent].intents.empty()) Fail(parent, slot, "X5", "it splits with an intent");
+  shards_[child] = shards_[parent];
 }
 
 void IntentChecker::OnWrite(const LoggedCommand& logged, const std::string& key) {

@@ -38,6 +38,7 @@ class IntentChecker {
   // Takes every command once, in the order of its log. Returns what a Decide or Resolve executed.
   std::optional<ExecutedPart> OnCommand(const LoggedCommand& logged);
   void OnWrite(const LoggedCommand& logged, const std::string& key);
+  void OnSplit(ShardId parent, ShardId child, Slot slot);
   // Compares the replica that is furthest ahead with the model.
   void OnRun(ShardId shard, const node::AppliedRun& run);
 

@@ -77,7 +77,7 @@ void Liveness::Choose() {
 
 std::vector<ShardId> Liveness::Shards() const {
   std::vector<ShardId> shards{kPlacementShard};
-  for (std::uint32_t i = 0; i < cluster_.options().shards; ++i) shards.push_back(ShardId{i});
+  for (const ShardAtDepth shard : cluster_.ranges().All()) shards.push_back(shard.id);
   return shards;
 }
 
@@ -110,13 +110,24 @@ std::size_t Liveness::MostToLose(ShardId shard, const consensus::Config& config)
 bool Liveness::KeepsMost(ShardId shard, const consensus::Config& config,
                          const std::set<MachineId>& broken) {
   std::size_t lost = 0;
+  std::size_t lost_twins = 0;  // they are about to be a group of their own
+  std::set<ReplicaId> twins;
+  for (const auto& [id, move] : cluster_.network().core_checker().placement().active()) {
+    if (move.shard != shard) continue;
+    for (const ReplicaPlace& twin : move.split->twins) {
+      const MachineId at = cluster_.network().MachineOf(twin.node);
+      twins.insert(twin.replica);
+      lost_twins += !IsWell({move.split->child(), twin.replica}, at, broken);
+    }
+  }
   for (const auto* members : {&config.voters, &config.learners}) {
     for (const consensus::Member& member : *members) {
+      if (twins.contains(member.id)) continue;
       lost += !IsWell({shard, member.id}, cluster_.network().MachineOf(member.node), broken);
     }
   }
   const std::size_t spare = MostToLose(shard, config);
-  return lost <= spare && (spare > 0 || !MovesOnto(shard, broken));
+  return std::max(lost, lost_twins) <= spare && (spare > 0 || !MovesOnto(shard, broken));
 }
 
 // The target of a move may become the shard's only voter, even if it is no learner yet.
@@ -124,7 +135,7 @@ bool Liveness::MovesOnto(ShardId shard, const std::set<MachineId>& machines) {
   const PlacementChecker& placement = cluster_.network().core_checker().placement();
   return std::ranges::any_of(placement.active(), [&](const auto& entry) {
     const rebalance::MoveRecord& move = entry.second;
-    return move.shard == shard && !move.sheds() &&
+    return move.shard == shard && move.target.replica &&
            machines.contains(cluster_.network().MachineOf(move.target.node));
   });
 }

@@ -23,8 +23,8 @@ void PlacementChecker::Applied(ReplicaKey key, Slot applied, const rebalance::Pl
   }
   seen.version = state.version();
   CheckMoves(seen, state);
-  for (std::uint32_t i = 0; i < state.shards().size(); ++i) {
-    CheckShard(seen, ShardId{i}, state.shards()[i].entry, members);
+  for (const rebalance::ShardRecord& shard : state.shards()) {
+    CheckShard(seen, shard.id, shard.entry, members);
   }
   CheckShard(seen, kPlacementShard, state.placement().entry, members);
   if (applied <= latest_) return;

@@ -37,8 +37,8 @@ const DoneWrite* WatchJudge::FirstOwed(const Reader& reader, ShardId shard,
 }
 
 std::string WatchJudge::Owed(const Reader& reader) const {
-  for (std::uint32_t i = 0; i < shards_; ++i) {
-    if (const DoneWrite* owed = FirstOwed(reader, ShardId{i}, UINT64_MAX)) return Words(*owed);
+  for (const auto& [shard, writes] : writes_) {
+    if (const DoneWrite* owed = FirstOwed(reader, shard, UINT64_MAX)) return Words(*owed);
   }
   return {};
 }

@@ -153,7 +153,7 @@ void WireChecker::CheckSeal(ShardId shard, Slot seal) {
   const auto at = chosen.find(seal);
   const auto next = chosen.find(seal.Next());
   if (at == chosen.end() || next == chosen.end()) return;
-  if (at->second.kind == DecreeKind::kSeal && next->second.kind != DecreeKind::kEpochStart) {
+  if (EndsEpoch(at->second.kind) && next->second.kind != DecreeKind::kEpochStart) {
     world_.Fail("shard " + ToString(shard) + ": what follows the Seal at slot " + ToString(seal) +
                 " is no EpochStart");
   }

@@ -12,6 +12,8 @@ Cluster::Cluster(World& world, ClusterOptions options)
     : world_(world), options_(std::move(options)), network_(world, options_.network) {
   // The files of RocksDB name themselves by real randomness (session ids).
   network_.options().opaque_bulk = options_.storage == Storage::kFiles;
+  network_.core_checker().SetRoots(options_.shards);
+  atlas_.SetRoots(options_.shards);
 }
 
 Machine& Cluster::Add() {
@@ -97,12 +99,13 @@ bool Cluster::WaitSettled(Nanos at_most, std::string* problem) {
       if (!facts) {
         *problem = "node " + std::to_string(*at) + " does not tell the state of the cluster";
       } else if (facts->moves_active + facts->under_replicated + facts->leaderless == 0 &&
-                 facts->nodes_up == Members().size()) {
+                 facts->sweeping == 0 && facts->nodes_up == Members().size()) {
         return true;
       } else {
         *problem = std::to_string(facts->moves_active) + " moves active, " +
                    std::to_string(facts->under_replicated) + " shards under-replicated, " +
                    std::to_string(facts->leaderless) + " leaderless, " +
+                   std::to_string(facts->sweeping) + " sweeping, " +
                    std::to_string(facts->nodes_up) + " nodes up, says node " + std::to_string(*at);
       }
     }
@@ -116,7 +119,7 @@ void Cluster::Start(MachineId at, Operation operation, OperationCallback done) {
   std::size_t worker = world_.random().Below(machine.workers());
   // Only the worker of its shard can answer a get inline.
   if (operation.kind == OperationKind::kGet && world_.random().Chance(0.5)) {
-    worker = node::WorkerIndexOf(ShardOf(operation.key, options_.shards), machine.workers());
+    worker = node::WorkerIndexOf(ranges().Locate(operation.key), machine.workers());
   }
   node::NodeCore* core = &machine.core();
   machine.worker(worker).Post(
@@ -137,7 +140,7 @@ std::optional<OperationResult> Cluster::ReadHere(MachineId at, const Operation& 
   auto row = machine.core().ReadHere(operation.key);
   if (!row) return {};
   OperationResult result;
-  result.shard = ShardOf(operation.key, options_.shards);
+  result.shard = ranges().Locate(operation.key);
   result.attempts = 1;
   if (*row) {
     result.read = std::move(**row);
@@ -204,7 +207,7 @@ std::optional<ClusterFacts> Cluster::Facts(MachineId at) {
     return json.at(name).to_number<std::uint64_t>();
   };
   return ClusterFacts{number("moves_active"), number("shards_under_replicated"),
-                      number("shards_leaderless"), number("nodes_up")};
+                      number("shards_leaderless"), number("nodes_up"), number("shards_sweeping")};
 }
 
 std::map<std::string, std::uint64_t> Cluster::MoveStages() {
@@ -246,10 +249,10 @@ std::optional<MachineId> Cluster::LeaderOf(ShardId shard) {
   return std::nullopt;
 }
 
-std::string Cluster::KeyOf(ShardId shard, const std::string& prefix) const {
+std::string Cluster::KeyOf(ShardId shard, const std::string& prefix) {
   for (int i = 0;; ++i) {
     std::string key = prefix + std::to_string(i);
-    if (ShardOf(key, options_.shards) == shard) return key;
+    if (ranges().Locate(key) == shard) return key;
   }
 }
 

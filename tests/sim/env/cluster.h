@@ -15,10 +15,15 @@
 
 namespace decree::sim {
 
+// How often the operator splits one root at most, and a margin for requests that overlap.
+inline constexpr Depth kOperatorSplits = 3;
+inline constexpr Depth kSplitMargin = 2;
+
 struct ClusterOptions {
   NetworkOptions network;
   DiskTimes disk_times;
   std::uint32_t shards = 4;
+  bool splits = false;  // the operator also splits shards
   std::uint32_t replicas = 3;
   std::string zones;  // a letter for each machine, repeated as needed; empty: none
   std::size_t workers = 1;
@@ -49,6 +54,7 @@ struct ClusterFacts {
   std::uint64_t under_replicated = 0;
   std::uint64_t leaderless = 0;
   std::uint64_t nodes_up = 0;
+  std::uint64_t sweeping = 0;
 };
 
 class Cluster {
@@ -95,8 +101,14 @@ class Cluster {
   std::optional<OperationResult> ReadHere(MachineId at, const Operation& operation);
   void StartAdmin(MachineId at, AdminRequest request, std::function<void(AdminResponse)> done);
 
+  const ShardRanges& ranges() { return network_.core_checker().ranges(); }
+  // Cells are ranges that no split divides: the keys of one always share a clock and versions.
+  std::uint32_t cells() const {
+    return options_.shards << (options_.splits ? kOperatorSplits + kSplitMargin : 0);
+  }
+  ShardId CellOf(const std::string& key) const { return ShardOf(key, cells()); }
   // Some key of the shard.
-  std::string KeyOf(ShardId shard, const std::string& prefix = "k") const;
+  std::string KeyOf(ShardId shard, const std::string& prefix = "k");
 
  private:
   World& world_;

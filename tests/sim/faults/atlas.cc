@@ -7,6 +7,11 @@ namespace decree::sim {
 // Learners come and go within an epoch: what was heard last counts.
 void Atlas::Note(ShardId shard, const consensus::Replica& replica) {
   const consensus::Config& config = replica.config();
+  if (shard != kPlacementShard && shard.value >= roots_ && !replica.range().IsAfterSplitOf(shard)) {
+    const consensus::Member* self = config.Find(replica.self());
+    if (self != nullptr) twins_[{shard, self->id}] = self->node;
+    return;
+  }
   consensus::Config& newest = newest_[shard];
   if (config.epoch >= newest.epoch) newest = config;
   consensus::Config& begun = begun_[shard];
@@ -36,6 +41,9 @@ bool Atlas::MayLose(NodeId node) const {
 }
 
 void Atlas::Lost(NodeId node) {
+  for (const auto& [twin, at] : twins_) {
+    if (at == node) lost_.insert(twin);
+  }
   ForEachMember([&](ShardId shard, const consensus::Member& member) {
     if (member.node == node) lost_.emplace(shard, member.id);
   });

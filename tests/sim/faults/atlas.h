@@ -14,6 +14,7 @@ namespace decree::sim {
 
 class Atlas {
  public:
+  void SetRoots(std::uint32_t roots) { roots_ = roots; }
   // A replica whose members may have changed.
   void Note(ShardId shard, const consensus::Replica& replica);
 
@@ -35,6 +36,8 @@ class Atlas {
   // (Seal, step 10).
   std::map<ShardId, consensus::Config> begun_;
   std::set<Copy> lost_;
+  std::uint32_t roots_ = kMaxShards;
+  std::map<Copy, NodeId> twins_;  // they become the members of a child
 };
 
 }  // namespace decree::sim

@@ -16,6 +16,11 @@ bool Votes(const consensus::Output& output, consensus::DecreeKind kind) {
                      [kind](const consensus::Vote& vote) { return vote.decree.kind == kind; });
 }
 
+bool VotesToEndEpoch(const consensus::Output& output) {
+  using consensus::DecreeKind;
+  return Votes(output, DecreeKind::kSeal) || Votes(output, DecreeKind::kSplit);
+}
+
 bool Prepares(const consensus::Output& output) {
   const auto prepares = [](const consensus::Outgoing& out) {
     return std::holds_alternative<consensus::Prepare>(out.message);
@@ -38,9 +43,9 @@ bool Faults::HasCome(Moment moment, ReplicaKey key, const consensus::Replica& re
   const bool leads = replica.role() == consensus::Role::kLeader;
   switch (moment) {
     case Moment::kSealProposed:
-      return leads && Votes(output, consensus::DecreeKind::kSeal);
+      return leads && VotesToEndEpoch(output);
     case Moment::kSealVoted:
-      return !leads && Votes(output, consensus::DecreeKind::kSeal);
+      return !leads && VotesToEndEpoch(output);
     case Moment::kEpochBegins:
       return Votes(output, consensus::DecreeKind::kEpochStart);
     case Moment::kElected:
@@ -152,7 +157,7 @@ void Faults::WatchMuted(ReplicaKey key, const consensus::Replica& replica,
   for (const auto& [number, muted] : muted_) {
     if (muted.leader.shard != key.shard || muted.leader == key || self == nullptr) continue;
     if (output.leadership_changed && silence) silence(world_.now() + 3 * kSeconds);
-    if (!Votes(output, consensus::DecreeKind::kSeal)) continue;
+    if (!VotesToEndEpoch(output)) continue;
     world_.After(0, [this, number, node = self->node] { HearOnly(number, node); });
   }
 }

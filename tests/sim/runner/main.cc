@@ -30,6 +30,7 @@ struct Arguments {
   bool pretend_death = false;
   bool trace = false;
   std::string storage;
+  bool splits = false;
   bool twice = false;
   bool verbose = false;
   bool small = false;
@@ -55,6 +56,7 @@ void AddOptions(CLI::App& app, Arguments& arguments) {
   app.add_option("--jobs", arguments.jobs, "processes at a time (default: one a core)");
   app.add_option("--faults", arguments.faults,
                  "of the faults that the seed plans only these happen: 3,7,9 or none");
+  app.add_flag("--splits", arguments.splits, "split shards in every seed, not only in some");
   app.add_option("--storage", arguments.storage,
                  "memory or files: force the tier of storage that a seed draws")
       ->check(CLI::IsMember({"memory", "files"}));
@@ -82,6 +84,7 @@ std::vector<std::string> CommonArguments(const Arguments& arguments) {
   if (!arguments.pretend.empty()) common = {"--pretend", arguments.pretend};
   if (arguments.pretend_death) common.push_back("--pretend-death");
   if (arguments.small) common.push_back("--small");
+  if (arguments.splits) common.push_back("--splits");
   if (!arguments.storage.empty()) {
     common.insert(common.end(), {"--storage", arguments.storage});
   }
@@ -93,6 +96,7 @@ RunOptions OptionsOf(const Arguments& arguments, const std::optional<FaultNumber
   return {.trace = arguments.trace,
           .small = arguments.small,
           .storage = arguments.tier(),
+          .splits = arguments.splits,
           .faults = faults};
 }
 

@@ -274,6 +274,7 @@ ClusterOptions OptionsOf(Random& random, const RunOptions& run) {
   ClusterOptions options = WithSleep(OnStorage(DrawCluster(random), run), run.seed);
   options = WithStalls(WithZones(WithCopies(std::move(options), run.seed), run.seed), run.seed);
   options = WithHistory(WithSnapshots(std::move(options), run.seed), run.seed);
+  options.splits = run.splits || Random(run.seed ^ 0x73706c697473).Chance(0.4);
   options = WithDiskReads(WithAnswers(std::move(options), run.seed), run.seed);
   options = WithUpgrade(WithAnnouncements(std::move(options), run.seed), run.seed);
   return WithSmallCaches(WithMixedLeases(std::move(options), run.seed), run.seed);
@@ -358,7 +359,7 @@ class Run {
         world_(options.seed * 2 + 1, options.trace),
         draw_(options.seed),
         cluster_(world_, OptionsOf(draw_, options)),
-        history_(world_, cluster_.options().shards),
+        history_(world_, cluster_.cells()),
         load_(cluster_, history_, LoadOf(draw_, seed_)),
         watchers_(cluster_, DrawWatchers(seed_), seed_),
         faults_(cluster_),
@@ -497,6 +498,7 @@ class Run {
                      {"grants of a lock", load_.locks_judged()},
                      {"events of watches", watchers_.judged()},
                      {"transaction steps", applied.intents().judged()},
+                     {"splits", cluster_.ranges().splits()},
                      {"younger holders aborted", holders_aborted_}});
     return compared;
   }

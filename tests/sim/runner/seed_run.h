@@ -27,6 +27,7 @@ struct RunOptions {
   bool small = false;
   // Which tier of storage; none given: as the seed draws it.
   std::optional<Storage> storage;
+  bool splits = false;  // also in a seed that does not draw them
   // Numbers of the faults that happen; none given: all that the seed plans.
   std::optional<std::set<std::uint32_t>> faults;
 };

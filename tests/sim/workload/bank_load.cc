@@ -140,9 +140,10 @@ void BankLoad::JudgeFinal(const std::vector<std::string>& values) {
 }
 
 // Shards are asked at different moments, so that transfers can fall between them.
-void BankLoad::AskEveryShard(const std::function<Operation(ShardId)>& request,
+void BankLoad::AskEveryShard(const Backup& backup,
+                             const std::function<Operation(ShardAtDepth)>& request,
                              const Continuation& done) {
-  const std::uint32_t shards = client_.cluster().options().shards;
+  const auto shards = static_cast<std::uint32_t>(backup.shards.size());
   const auto results = std::make_shared<Results>(shards);
   const auto pending = std::make_shared<std::uint32_t>(shards);
   for (std::uint32_t shard = 0; shard < shards; ++shard) {
@@ -151,7 +152,7 @@ void BankLoad::AskEveryShard(const std::function<Operation(ShardId)>& request,
       if (--*pending == 0) done(*results);
     };
     client_.After(client_.world().Between(0, 60 * kMillis),
-                  [this, answered, operation = request(ShardId{shard})] {
+                  [this, answered, operation = request(backup.shards[shard])] {
                     client_.Send(operation, answered);
                   });
   }
@@ -159,13 +160,14 @@ void BankLoad::AskEveryShard(const std::function<Operation(ShardId)>& request,
 
 void BankLoad::Fence(const Backup& backup, std::uint64_t duration_ms, const Continuation& done) {
   const std::string body = Encode(txn::FenceCommand({backup.id, duration_ms}));
-  AskEveryShard([&](ShardId shard) { return ShardCall(shard, Method::kWrite, body, {}); }, done);
+  const auto call = [&](ShardAtDepth to) { return ShardCall(to.id, Method::kWrite, body, {}); };
+  AskEveryShard(backup, call, done);
 }
 
 // Some fences are so short that they expire before the backup ends.
 void BankLoad::StartBackup() {
   if (std::exchange(backing_up_, true)) return;
-  const Backup unfenced{.id = client_.NextNumber()};
+  const Backup unfenced{.id = client_.NextNumber(), .shards = client_.cluster().ranges().All()};
   Fence(unfenced, client_.random().Between(30, 600), [this, unfenced](const Results& results) {
     Backup backup = unfenced;
     for (const txn::FenceState& state : FenceStatesOf(results)) {
@@ -181,7 +183,7 @@ void BankLoad::Drain(const Backup& backup) {
     if (states.empty() || backup.polls == kMaxDrainPolls) return Lift(backup);
     const auto drained = [](const txn::FenceState& state) { return state.intents == 0; };
     if (!std::ranges::all_of(states, drained)) {
-      return Drain({backup.id, backup.fenced_since, backup.polls + 1});
+      return Drain({backup.id, backup.fenced_since, backup.polls + 1, backup.shards});
     }
     const bool readable = client_.cluster().options().storage == Storage::kMemory;
     readable&& client_.random().Chance(0.8) ? CopyFiles(backup) : CopyPages(backup);
@@ -190,14 +192,15 @@ void BankLoad::Drain(const Backup& backup) {
 
 // One page stands for the checkpoint of a shard.
 void BankLoad::CopyPages(const Backup& backup) {
-  const auto scan_accounts = [](ShardId shard) {
+  const auto scan_accounts = [](ShardAtDepth shard) {
     Operation scan;
     scan.kind = OperationKind::kScan;
-    scan.shard = shard;
+    scan.shard = shard.id;
+    scan.depth = shard.depth;
     scan.scan.prefix = kAccountPrefix;
     return scan;
   };
-  AskEveryShard(scan_accounts, [this, backup](const Results& pages) {
+  AskEveryShard(backup, scan_accounts, [this, backup](const Results& pages) {
     Lift(backup, [this, pages](bool held) {
       Amounts balances;
       for (const OperationResult& page : pages) {
@@ -215,8 +218,8 @@ void BankLoad::CopyFiles(const Backup& backup) {
   const ClusterOptions& cluster = client_.cluster().options();
   const bool two_steps = cluster.format_level >= kFormatLevel3 && client_.random().Chance(0.8);
   Copies copies;
-  for (std::uint32_t shard = 0; shard < cluster.shards; ++shard) {
-    copies.push_back(std::make_shared<ShardCopy>(client_, ShardId{shard}, two_steps));
+  for (const ShardAtDepth shard : backup.shards) {
+    copies.push_back(std::make_shared<ShardCopy>(client_, shard, two_steps));
   }
   ForEachCopy(copies, &ShardCopy::Freeze, 60 * kMillis, [this, backup, copies] {
     Lift(backup, [this, copies](bool held) {
@@ -242,7 +245,9 @@ void BankLoad::JudgeCopies(const Copies& copies) {
   for (const std::shared_ptr<ShardCopy>& copy : copies) {
     const std::unique_ptr<store::RowView> rows = copy->Rows();
     if (!rows) return;
+    const ShardRange range = RangeOf(copy->shard(), client_.cluster().options().shards);
     for (const std::string& account : accounts_) {
+      if (!Owns(range, account)) continue;
       const std::optional<std::string> row = *rows->Get(store::DataKey(account));
       if (row) balances[account] += BalanceOf(std::string(store::ParseDataValue(*row)->value));
     }

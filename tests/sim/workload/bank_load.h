@@ -36,6 +36,7 @@ class BankLoad {
     std::uint64_t id = 0;
     std::vector<Slot> fenced_since;
     unsigned polls = 0;
+    std::vector<ShardAtDepth> shards = {};  // as of its start
   };
 
   Amounts DrawTransfer();
@@ -46,7 +47,8 @@ class BankLoad {
   void RewriteOneAccount();
   void ReadAll();
 
-  void AskEveryShard(const std::function<Operation(ShardId)>& request, const Continuation& done);
+  void AskEveryShard(const Backup& backup, const std::function<Operation(ShardAtDepth)>& request,
+                     const Continuation& done);
   void Fence(const Backup& backup, std::uint64_t duration_ms, const Continuation& done);
   void Drain(const Backup& backup);
   void CopyPages(const Backup& backup);

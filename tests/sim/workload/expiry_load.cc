@@ -14,7 +14,7 @@ void ExpiryLoad::StartAny() {
 }
 
 ShardId ExpiryLoad::ShardOfKey(const std::string& key) {
-  return ShardOf(key, client_.cluster().options().shards);
+  return client_.cluster().CellOf(key);
 }
 
 // To the judge, a touch is a put of the same value.
@@ -65,7 +65,7 @@ void ExpiryLoad::Judge(const Operation& batch, const OperationResult& result) {
     if (plain.kind == OperationKind::kGet) {
       part.read.value = result.command.values.at(i);
     } else {
-      part.command.expires_at_ms = applied.TimeOf(shard, version) + plain.ttl_ms;
+      part.command.expires_at_ms = applied.TimeOf(plain.key, version) + plain.ttl_ms;
       values_[plain.key] = plain.value;
     }
     judge_.Answered(plain, shard, part);

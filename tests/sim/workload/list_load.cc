@@ -79,7 +79,7 @@ void ListLoad::Read(const std::vector<std::string>& keys,
   Operation read = keys.size() > 1 ? BatchOfGets(keys) : Operation{.key = keys.front()};
   if (keys.size() == 1 && client_.random().Chance(0.3)) {
     read.kind = OperationKind::kScan;
-    read.shard = ShardOf(read.key, client_.cluster().options().shards);
+    AimAt(read, read.key, client_.cluster().ranges());
     read.scan.prefix = std::exchange(read.key, {});
   }
   client_.Send(read, [this, read, then, index = Begin("read")](const OperationResult& result) {

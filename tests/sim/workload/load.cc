@@ -194,7 +194,7 @@ std::vector<std::string> Load::Keys() const {
 std::vector<std::string> Load::KeysOf(ShardId shard) const {
   std::vector<std::string> keys = Keys();
   std::erase_if(keys, [&](const std::string& key) {
-    return ShardOf(key, cluster_.options().shards) != shard;
+    return cluster_.ranges().Locate(key) != shard;
   });
   return keys;
 }
@@ -269,7 +269,7 @@ Operation Load::Draw(const Client& client) {
   if (options_.many > 0 && random.Chance(options_.many)) return DrawMany();
   if (random.Chance(options_.scans)) {
     operation.kind = OperationKind::kScan;
-    operation.shard = ShardOf(operation.key, cluster_.options().shards);
+    AimAt(operation, operation.key, cluster_.ranges());
     operation.scan.prefix = "k";
     if (random.Chance(0.3))
       operation.scan.after = "k" + std::to_string(random.Below(options_.keys));
@@ -303,7 +303,7 @@ Operation Load::DrawOfPair(const Client& client) {
   const std::string tag = BatchJudge::TagOf(random.Below(kPairs));
   if (random.Chance(0.5)) {
     operation.kind = OperationKind::kScan;
-    operation.shard = ShardOf(tag, cluster_.options().shards);
+    AimAt(operation, tag, cluster_.ranges());
     operation.scan.prefix = tag;
     if (random.Chance(0.5)) ScanAllShards(operation, kMaxScanBytes, random.Chance(0.5));
     return operation;
@@ -333,10 +333,10 @@ Operation Load::DrawMany() {
     operation.keys = BatchJudge::KeysOf(operation.scan.prefix);
   } else {
     const std::string key = "k" + std::to_string(random.Below(options_.keys));
-    operation.keys = KeysOf(ShardOf(key, cluster_.options().shards));
+    operation.keys = KeysOf(cluster_.ranges().Locate(key));
     std::sort(operation.keys.begin(), operation.keys.end());
   }
-  operation.shard = ShardOf(operation.keys.front(), cluster_.options().shards);
+  operation.shard = cluster_.ranges().Locate(operation.keys.front());
   return operation;
 }
 
@@ -349,7 +349,7 @@ Operation Load::DrawBatch(const Client& client) {
   const std::string first = "k" + std::to_string(random.Below(options_.keys));
   const bool crosses = options_.crossing > 0 && random.Chance(options_.crossing);
   const double left_out = crosses ? 1 - 1.5 / static_cast<double>(options_.keys) : 0.6;
-  const ShardId shard = ShardOf(first, cluster_.options().shards);
+  const ShardId shard = cluster_.ranges().Locate(first);
   for (const std::string& key : crosses ? Keys() : KeysOf(shard)) {
     if (key != first && random.Chance(left_out)) continue;
     BatchOp op;
@@ -405,8 +405,8 @@ std::vector<std::string> Load::PageOf(const Operation& operation) const {
   std::vector<std::string> keys = operation.keys;  // of a page that names them
   if (operation.kind != OperationKind::kScan || !keys.empty()) return keys;
   for (const std::string& key : AllKeys()) {
-    const bool scanned =
-        operation.range || ShardOf(key, cluster_.options().shards) == operation.shard;
+    const ShardAtDepth shard{operation.shard, operation.depth.value_or(0)};
+    const bool scanned = operation.range || Owns(RangeOf(shard, cluster_.options().shards), key);
     const bool there = scanned && key.starts_with(operation.scan.prefix);
     if (there && key > operation.scan.after) keys.push_back(key);
   }
@@ -448,7 +448,7 @@ void Load::Send(Client& client, const Operation& operation) {
   const std::string who = client.name + (door ? "@n" + std::to_string(*door) : std::string());
   Operation judged = AsPage(operation);
   const std::uint64_t handle = NoteCall(client, judged, who);
-  const ShardId shard = ShardOf(operation.key, cluster_.options().shards);
+  const ShardId shard = cluster_.CellOf(operation.key);
   if (client.ttl) ttl_judge_.Called(operation, shard);
   client.busy = true;
   const auto done = [=, this, &client, turn = client.turn,
@@ -460,7 +460,8 @@ void Load::Send(Client& client, const Operation& operation) {
     if (client.ttl) {
       // Clients are told wall-clock times, and the judge goes by replicated time.
       const AppliedChecker& applied = cluster_.network().core_checker().applied();
-      result.command.expires_at_ms = applied.TimeOf(shard, result.command.version) + judged.ttl_ms;
+      result.command.expires_at_ms =
+          applied.TimeOf(judged.key, result.command.version) + judged.ttl_ms;
       ttl_judge_.Answered(judged, shard, result);
     }
     batch_judge_.Answered(judged, result);

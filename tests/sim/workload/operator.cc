@@ -116,7 +116,20 @@ void Operator::RunPlan(MachineId door, Random random) {
   });
 }
 
+void Operator::Split(MachineId door, Random random) {
+  constexpr std::uint32_t kMostSplits = 8;  // or a seed would take too long
+  const ShardRanges& ranges = cluster_.ranges();
+  std::vector<ShardAtDepth> shards = ranges.All();
+  std::erase_if(shards, [&](ShardAtDepth shard) {
+    return (1U << shard.depth) >= (ranges.roots() << kOperatorSplits);
+  });
+  if (shards.empty() || ranges.splits() >= kMostSplits) return;
+  Ask(door, "split", {"POST", "/v1/admin/shards/" + ToString(Pick(random, shards).id) + ":split", ""});
+}
+
 void Operator::Move(MachineId door, Random random, bool disk_to_disk) {
+  Random splits(random.state() ^ 0x73706c6974);
+  if (cluster_.options().splits && splits.Chance(0.6)) Split(door, splits);
   Random apart(random.state() ^ 0x706c616e);
   if (apart.Chance(0.1)) return RunPlan(door, apart);
   Get(door, "/v1/admin/nodes", [=, this](const json::value& nodes) {

@@ -59,6 +59,7 @@ class Operator {
            std::function<void(const AdminResponse&)> done = nullptr);
   // Asks for a plan, and lets it run a while after it was shown.
   void RunPlan(MachineId door, Random random);
+  void Split(MachineId door, Random random);
   void WithSomeMove(MachineId door, Random random, std::function<void(const std::string&)> then);
   void Resume(const std::string& move);
   void AskNode(MachineId door, std::uint64_t node, const std::string& action);

@@ -22,7 +22,7 @@ void ShardCopy::Call(MachineId at, Method method, std::string body, const RpcRep
   Machine& machine = client_.cluster().node(at);
   if (!machine.started()) return once({.code = Errc::kUnavailable});
   client_.After(kCopyCallTimeout, [once] { once({.code = Errc::kUnavailable}); });
-  machine.core().OnRequest(NodeId{}, {method, shard_, 1'000, std::move(body)},
+  machine.core().OnRequest(NodeId{}, {method, shard_.id, 1'000, std::move(body), {shard_.depth}},
                            [once, life = machine.life()](const RpcResponse& response) {
                              if (life->alive) once(response);
                            });
@@ -99,7 +99,7 @@ std::unique_ptr<store::RowView> ShardCopy::Rows() const {
   auto rows = store::Undo(store::ViewOf(checkpoint, nullptr), undo.empty() ? "" : undo.mapped());
   const auto facts = rows ? store::ReadFacts(**rows) : rows.error();
   if (facts && *facts && (*facts)->applied >= leader_slot_) return *std::move(rows);
-  client_.world().Fail("a backup of shard " + ToString(shard_) + " lacks slots of its leader");
+  client_.world().Fail("a backup of shard " + ToString(shard_.id) + " lacks slots of its leader");
   return nullptr;
 }
 

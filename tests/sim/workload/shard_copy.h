@@ -19,12 +19,13 @@ namespace decree::sim {
 class ShardCopy : public std::enable_shared_from_this<ShardCopy> {
  public:
   // `two_steps`: Freeze only takes a cut, and Read gets its files.
-  ShardCopy(TransactionClient& client, ShardId shard, bool two_steps)
+  ShardCopy(TransactionClient& client, ShardAtDepth shard, bool two_steps)
       : client_(client), shard_(shard), two_steps_(two_steps) {}
 
   // Both call `done` once, also after a failure.
   void Freeze(const Task& done);
   void Read(const Task& done);
+  const ShardAtDepth& shard() const { return shard_; }
   // Null after a failure, and if a fault has damaged the files.
   std::unique_ptr<store::RowView> Rows() const;
 
@@ -37,7 +38,7 @@ class ShardCopy : public std::enable_shared_from_this<ShardCopy> {
   void ReadFrom(std::size_t file, const Task& done);
 
   TransactionClient& client_;
-  const ShardId shard_;
+  const ShardAtDepth shard_;
   const bool two_steps_;
   MachineId answered_by_ = 0;
   Slot leader_slot_;

@@ -21,6 +21,12 @@ Operation BatchOfGets(const std::vector<std::string>& keys);
 Condition Unchanged(std::uint64_t version);
 linearizability::Outcome OutcomeOf(const OperationResult& result);
 
+// Makes a scan of one shard read the key's.
+inline void AimAt(Operation& scan, const std::string& key, const ShardRanges& ranges) {
+  scan.shard = ranges.Locate(key);
+  scan.depth = ranges.DepthOf(scan.shard);
+}
+
 class TransactionClient {
  public:
   using Done = std::function<void(const OperationResult&)>;

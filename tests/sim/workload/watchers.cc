@@ -17,10 +17,10 @@ Watchers::Watchers(Cluster& cluster, std::size_t count, std::uint64_t seed)
     : cluster_(cluster),
       world_(cluster.world()),
       random_(seed),
-      judge_(world_, cluster.options().shards) {
+      judge_(world_, cluster.cells()) {
   if (count == 0) return;
   cluster.network().core_checker().TellOfWrites(
-      [this](ShardId shard, const DoneWrite& write) { judge_.Wrote(shard, write); });
+      [this](ShardId, const DoneWrite& write) { judge_.Wrote(cluster_.CellOf(write.key), write); });
   const std::vector<std::string> prefixes = {"", "", "k", "ttl", "{pair1}"};
   for (std::size_t i = 0; i < count; ++i) {
     watchers_.push_back(std::make_unique<Watcher>());
@@ -73,7 +73,9 @@ void Watchers::Ask(Watcher& watcher) {
 }
 
 void Watchers::OnAnswer(Watcher& watcher, ShardId shard, OperationResult result) {
-  if (result.code == Errc::kOk) {
+  if (result.ranges) {
+    watcher.watch->Follow(shard, *result.ranges);
+  } else if (result.code == Errc::kOk) {
     const Status taken = watcher.watch->Take(shard, std::move(result.watch));
     if (!taken) world_.Fail(watcher.reader.name + ": " + taken.error().ToString());
   } else if (MayAskAgain(result.code)) {

@@ -16,9 +16,11 @@ Id Coordinators::Create(std::size_t client) {
     } else if (scope_.flaw != Flaw::kRetriesWithoutSession) {
       batch.session = {.client = client + 1, .sequence = 1};
     }
-    const CoordinatorOptions options{HomeOf(sender.ops, Map(), sender.home_rule), kKeepMs,
+    const ShardRanges ranges = Map().ranges();
+    const CoordinatorOptions options{ranges.OwnerOf(HomeHashOf(sender.ops, sender.home_rule)),
+                                     kKeepMs,
                                      sender.first_value_limit};
-    return Intern({client, Coordinator(std::move(batch), Map(), options)});
+    return Intern({client, Coordinator(std::move(batch), ranges, options)});
   });
 }
 

@@ -31,7 +31,7 @@ Model::Model(Scope scope) : scope_(std::move(scope)) {
   for (const BatchClient& batch : scope_.batches) {
     DECREE_CHECK(batch.attempts <= kMaxAttempts);
     requests_.push_back({{histories_.AddRequest(batch.ops)}});
-    is_home_.at(HomeOf(batch.ops, Map(), batch.home_rule).value) = true;
+    is_home_.at(Map().ranges().OwnerOf(HomeHashOf(batch.ops, batch.home_rule)).value) = true;
   }
   for (const std::vector<BatchOp>& ops : scope_.plain) {
     std::vector<Request>& requests = requests_.emplace_back();

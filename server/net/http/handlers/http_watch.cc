@@ -152,8 +152,11 @@ void HttpWatch::Ask() {
 void HttpWatch::OnAnswer(ShardId shard, OperationResult result) {
   if (ended_) return;
   calls_.erase(shard);
-  if (done_) places_.Add(shard, result);
-  if (result.code == Errc::kOk) {
+  if (done_ && !result.ranges) places_.Add(shard, result);
+  if (result.ranges) {
+    asked_since_.erase(shard);
+    watch_->Follow(shard, *result.ranges);
+  } else if (result.code == Errc::kOk) {
     asked_since_.erase(shard);
     const Status taken = watch_->Take(shard, std::move(result.watch));
     if (!taken) return Refuse(taken.error().code(), taken.error().detail());

@@ -1,8 +1,29 @@
 #include "server/node/replica/context/replica_context.h"
 
+#include "kv/api/split.h"
 #include "kv/base/mark.h"
 
 namespace decree::node {
+
+bool ReplicaContext::Hear(ShardId group) {
+  if (group == key_.shard) {
+    heard_ = Heard::kOwnGroup;
+    return true;
+  }
+  if (heard_ == Heard::kNobody) heard_ = Heard::kParent;
+  return group == this->group();
+}
+
+ShardId ReplicaContext::group() const {
+  const bool follows_parent =
+      heard_ == Heard::kParent && !replica_.range().IsAfterSplitOf(key_.shard);
+  return follows_parent ? ParentOf(key_.shard) : key_.shard;
+}
+
+RpcResponse ReplicaContext::SplitRefusal() const {
+  SOMETIMES(request_refused_after_a_split);
+  return AsSplitRefusal(AnswerFrame(), replica_.range());
+}
 
 RpcResponse ReplicaContext::AnswerFrame() const {
   RpcResponse response;

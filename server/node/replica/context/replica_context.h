@@ -20,10 +20,14 @@ class ReplicaContext {
   ReplicaContext& operator=(const ReplicaContext&) = delete;
 
   void Close() { closed_ = true; }
+  // X7. A twin hears its parent's group until it learns the Split, or hears from the child's group,
+  // which only exists after it. False: the message, which names `group`, must be dropped.
+  bool Hear(ShardId group);
 
   HostEnv& env() const { return env_; }
   const NodeConfig& config() const { return env_.config(); }
   const ReplicaKey& key() const { return key_; }
+  ShardId group() const;  // the id under which the replicas that it talks to are stored
   // HostLoop::Fail closes the host before it returns.
   bool closed() const { return closed_; }
   Instant Now() const { return env_.executor().Now(); }
@@ -31,6 +35,7 @@ class ReplicaContext {
   RpcResponse AnswerFrame() const;  // a success without a body
   RpcResponse Refusal() const;      // the response of a replica that does not lead
   RpcResponse Busy(const char* detail) const;
+  RpcResponse SplitRefusal() const;  // for a request that was admitted before a split
 
   // Wraps a callback that is called on this worker. `step` is skipped if the host is closed or
   // destroyed, so it may capture a part's `this`.
@@ -64,6 +69,8 @@ class ReplicaContext {
   const consensus::Replica& replica_;
   Scope scope_;
   bool closed_ = false;
+  enum class Heard : std::uint8_t { kNobody, kParent, kOwnGroup };
+  Heard heard_ = Heard::kNobody;
 };
 
 // The calls that a part of a ShardHost may make back into its event loop.

@@ -1,9 +1,11 @@
 #include "server/node/replica/membership/cache_warmer.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "kv/api/read_many.h"
+#include "kv/api/shard_ranges.h"
 
 namespace decree::node {
 namespace {
@@ -25,6 +27,13 @@ void CacheWarmer::Sample(std::string_view key) {
   }
 }
 
+bool CacheWarmer::HasHotTag() const {
+  if (keys_.size() < kMaxKeys) return false;
+  std::map<std::string_view, std::size_t> counts;
+  return std::ranges::any_of(
+      keys_, [&](const std::string& key) { return ++counts[HashedPart(key)] > kMaxKeys / 2; });
+}
+
 bool CacheWarmer::Warm(NodeId successor, Task done) {
   if (keys_.empty()) return false;
   ReadManyRequest read{std::exchange(keys_, {}), Consistency::kStale};
@@ -34,7 +43,8 @@ bool CacheWarmer::Warm(NodeId successor, Task done) {
       std::clamp<std::uint64_t>(kWarmUpResponseBytes / row_bytes, 1, read.keys.size()));
   const auto timeout_ms = static_cast<std::uint64_t>(kTimeout / milliseconds(1));
   context_.env().Call(successor, Channel::kBulk,
-                      {Method::kReadMany, context_.key().shard, timeout_ms, Encode(read)},
+                      {Method::kReadMany, context_.key().shard, timeout_ms, Encode(read),
+                       {facts.split.range.depth}},
                       context_.Guard([done = std::move(done)](const RpcResponse&) { done(); }));
   return true;
 }

@@ -1,5 +1,6 @@
 #include "server/node/replica/membership/member_change.h"
 
+#include "consensus/split.h"
 #include "kv/base/mark.h"
 #include "server/node/common/node_rpc.h"
 
@@ -7,9 +8,14 @@ namespace decree::node {
 namespace {
 
 consensus::Decree MakeDecree(const ChangeMembers& request) {
+  if (request.kind == ChangeKind::kSplit) {
+    return consensus::MakeSplit(request.move, request.split->range, request.next_voters,
+                                request.next_learners);
+  }
   consensus::Decree decree;
   decree.move = request.move;
   decree.member = request.member;
+  decree.next_learners = request.next_learners;
   switch (request.kind) {
     case ChangeKind::kAddLearner:
       decree.kind = consensus::DecreeKind::kAddLearner;
@@ -21,14 +27,17 @@ consensus::Decree MakeDecree(const ChangeMembers& request) {
       decree.kind = consensus::DecreeKind::kSeal;
       decree.member = {};
       decree.next_voters = request.next_voters;
-      decree.next_learners = request.next_learners;
   }
   return decree;
 }
 
+bool EndsEpoch(const ChangeMembers& request) {
+  return request.kind == ChangeKind::kSeal || request.kind == ChangeKind::kSplit;
+}
+
 Duration Patience(const ChangeMembers& request) {
   // A Seal may hold writes only this long before it is proposed; other changes hold nothing.
-  return request.kind == ChangeKind::kSeal ? milliseconds(request.wait_ms) : Duration(1s);
+  return EndsEpoch(request) ? milliseconds(request.wait_ms) : Duration(1s);
 }
 
 }  // namespace
@@ -60,10 +69,13 @@ bool MemberChange::Satisfied(const consensus::Replica& replica) const {
   const consensus::Config& config = replica.config();
   switch (request_.kind) {
     case ChangeKind::kAddLearner:
-      return config.epoch == request_.epoch && config.IsLearner(request_.member.id);
+      return config.epoch == request_.epoch &&
+             config.IsLearner(request_.next_learners.empty() ? request_.member.id
+                                                             : request_.next_learners.front().id);
     case ChangeKind::kRemoveLearner:
       return config.ended_move >= request_.move && !config.Find(request_.member.id);
     case ChangeKind::kSeal:
+    case ChangeKind::kSplit:
       return config.epoch > request_.epoch && config.ended_move == request_.move;
     default:
       return false;
@@ -87,7 +99,14 @@ MemberChange::Progress MemberChange::Step(consensus::Replica& replica, Instant n
 }
 
 MemberChange::Progress MemberChange::TryPropose(consensus::Replica& replica, Instant now) {
-  if (request_.kind == ChangeKind::kSeal && !holding_ && replica.ReadyLeader()) {
+  if (transactions_open_) {
+    // Only the log can end a transaction, so writes must flow meanwhile.
+    SOMETIMES(split_waits_for_transactions);
+    if (std::exchange(holding_, false)) replica.ResumeProposals();
+    if (now < deadline_) return Progress::kWaiting;
+    return Finish(replica, Errc::kBusy, "a transaction or a backup is under way");
+  }
+  if (EndsEpoch(request_) && !holding_ && replica.ReadyLeader()) {
     replica.HoldProposals();
     holding_ = true;
   }

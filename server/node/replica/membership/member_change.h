@@ -29,6 +29,9 @@ class MemberChange {
   void OnWriteWaits(Instant now) {
     if (transfer_asked_ && !first_wait_ && !given_up_) first_wait_ = now;
   }
+  // X5: a Split waits while the applied state has an intent or a fence. Call before each Step.
+  void SetTransactionsOpen(bool open) { transactions_open_ = open; }
+  bool splits() const { return request_.kind == ChangeKind::kSplit; }
   bool holds_writes() const { return holding_; }
   // When to look again without an event; once proposed, only events end it.
   Instant deadline() const { return proposed_ ? kNever : deadline_; }
@@ -50,6 +53,7 @@ class MemberChange {
   Duration election_wait_;
   bool proposed_ = false;
   bool holding_ = false;
+  bool transactions_open_ = false;
   bool transfer_asked_ = false;
   Slot last_chosen_;  // while this replica led
   bool stepped_down_ = false;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "server/node/replica/context/leadership_tracker.h"
@@ -27,9 +28,20 @@ void MembershipChanger::Start(ChangeMembers&& change, RpcReply&& reply) {
   loop_.Mark();
 }
 
+bool MembershipChanger::Excludes(const CommandView& command) const {
+  if (!change_ || !change_->splits() || command.kind != CommandKind::kTransactionStep) return false;
+  const Result<txn::Step> step = Decode<txn::Step>(command.value);
+  return step && std::holds_alternative<txn::Prepare>(*step);
+}
+
 bool MembershipChanger::Step() {
   if (!change_ || warming_) return false;
   if (writes_.HasWaiting()) change_->OnWriteWaits(context_.Now());
+  if (change_->splits() && kv_ != nullptr && !DECREE_BUG_SPLIT_IGNORES_INTENTS) {
+    const txn::ShardState& state = kv_->transactions();
+    const WallMs time = replica_.ReadyLeader() ? writes_.clock().Time() : kv_->facts().time_ms;
+    change_->SetTransactionsOpen(!state.locks().empty() || state.participant.IsFenced(time));
+  }
   const bool held = change_->holds_writes();
   const MemberChange::Progress progress = change_->Step(replica_, context_.Now());
   if (progress == MemberChange::Progress::kFinished) {
@@ -37,7 +49,7 @@ bool MembershipChanger::Step() {
     writes_.EndPauseIfReady();
     return true;
   }
-  DECREE_CHECK(!held || change_->holds_writes());  // a hold lasts until the change ends
+  if (held && !change_->holds_writes()) writes_.EndPauseIfReady();
   if (!held && change_->holds_writes()) writes_.BeginPause();
   loop_.WakeAt(deadline());
   return progress == MemberChange::Progress::kMoved;

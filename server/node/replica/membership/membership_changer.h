@@ -20,11 +20,15 @@ class MembershipChanger {
       : context_(context),
         loop_(loop),
         replica_(replica),
+        kv_(dynamic_cast<const store::KvMachine*>(&machine)),
         writes_(writes),
         warmer_(context, machine) {}
 
   // A client reads or writes this key.
   void OnRequest(std::string_view key) { warmer_.OnRequest(key); }
+  bool HasHotTag() const { return warmer_.HasHotTag(); }
+  // X5: no new transaction may prepare while a Split waits for the open ones.
+  bool Excludes(const CommandView& command) const;
 
   void Start(ChangeMembers&& change, RpcReply&& reply);
   // Advances the current change, if any. True: the replica may have new output.
@@ -37,6 +41,7 @@ class MembershipChanger {
   const ReplicaContext& context_;
   HostLoop& loop_;
   consensus::Replica& replica_;
+  const store::KvMachine* const kv_;  // null in the placement group
   WritePipeline& writes_;
 
   CacheWarmer warmer_;

@@ -21,8 +21,10 @@ Result<std::string> EncodeResult(const Result<T>& result) {
 }
 
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
-                             std::string_view cut, ShardTime time, store::ReadMode mode) {
+                             std::string_view cut, ShardTime time, const ShardRange& range,
+                             store::ReadMode mode) {
   store::PageBounds bounds = scan.bounds;
+  bounds.range = range;
   bounds.end = *scan.end;
   (bounds.reverse ? bounds.start : bounds.end) = cut;
   Result<ShardPage> page = scan.count_only ? store::CountPage(view, bounds, time.now, mode)
@@ -93,20 +95,22 @@ void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
   auto done = Defer(std::move(reply));
   if (!done) return;
   engine_.ReadInBackground(
-      [done = std::move(done), request, now = kv_->facts().time_ms](const store::RowView& view) {
-        done(EncodeResult(store::ScanPage(view, request, now, store::ReadMode::kBlocking)));
+      [done = std::move(done), request, now = kv_->facts().time_ms,
+       range = kv_->facts().split.range](const store::RowView& view) {
+        done(EncodeResult(store::ScanPage(view, request, now, store::ReadMode::kBlocking, range)));
       });
 }
 
 void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
   const ShardTime now = kv_->facts().time();
-  Body body = ReadPart(*engine_.View(), scan, *scan.cut, now, store::ReadMode::kNonBlocking);
+  const ShardRange range = kv_->facts().split.range;
+  Body body = ReadPart(*engine_.View(), scan, *scan.cut, now, range, store::ReadMode::kNonBlocking);
   if (!store::WouldBlock(body)) return Answer(std::move(body), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
   engine_.ReadInBackground(
-      [done = std::move(done), scan, cut = *scan.cut, now](const store::RowView& view) {
-        done(ReadPart(view, scan, cut, now, store::ReadMode::kBlocking));
+      [done = std::move(done), scan, cut = *scan.cut, now, range](const store::RowView& view) {
+        done(ReadPart(view, scan, cut, now, range, store::ReadMode::kBlocking));
       });
 }
 
@@ -130,7 +134,8 @@ std::function<void(ReadExecutor::Body)> ReadExecutor::Defer(RpcReply&& reply) {
   SOMETIMES(read_in_background);
   const Instant now = context_.Now();
   const std::uint64_t id = ++last_id_;
-  pending_.emplace_hint(pending_.end(), id, Pending{std::move(reply), now});
+  pending_.emplace_hint(pending_.end(), id,
+                        Pending{std::move(reply), now, kv_->facts().split.range.depth});
   watchdog_.OnStarted(now);
   return context_.OnWorker([this, id](Body body) { Finish(id, std::move(body)); });
 }
@@ -142,6 +147,8 @@ void ReadExecutor::Finish(std::uint64_t id, Body body) {
   const Instant now = context_.Now();
   watchdog_.OnFinished(now);
   context_.env().slow_log().NoteRead(context_.key().shard, {read.started, read.started, now});
+  // X11: a sweep may have removed the rows meanwhile.
+  if (read.depth != kv_->facts().split.range.depth) return read.reply(context_.SplitRefusal());
   Answer(std::move(body), read.reply);
 }
 

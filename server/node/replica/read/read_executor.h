@@ -57,6 +57,7 @@ class ReadExecutor {
   struct Pending {
     RpcReply reply;
     Instant started;
+    Depth depth = 0;
   };
 
   void Answer(Body body, const RpcReply& reply) const;

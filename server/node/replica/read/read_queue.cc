@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/api/backup.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 
@@ -40,13 +41,22 @@ txn::AccessSet ReadSetOf(const ShardScan& scan) {
 
 }  // namespace
 
+template <class Run>
+ReadQueue::Query ReadQueue::UnlessSplit(Run run) const {
+  return [this, depth = kv_->facts().split.range.depth, run = std::move(run)](RpcReply&& to) {
+    const bool has_split = kv_->facts().split.range.depth != depth;
+    if (has_split && !DECREE_BUG_HELD_READS_OUTLIVE_A_SPLIT) return to(context_.SplitRefusal());
+    run(std::move(to));
+  };
+}
+
 template <class Request>
 void ReadQueue::ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout) {
   if (locks_.idle()) return executor_.Execute(request, std::move(reply));
   txn::AccessSet access = ReadSetOf(request);
   if (!locks_.BlocksRead(access)) return executor_.Execute(request, std::move(reply));
   auto read = [this, request](RpcReply&& to) { executor_.Execute(request, std::move(to)); };
-  locks_.WaitToRead(std::move(access), timeout, std::move(read), std::move(reply));
+  locks_.WaitToRead(std::move(access), timeout, UnlessSplit(std::move(read)), std::move(reply));
 }
 
 template <class Request>
@@ -59,7 +69,7 @@ void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& re
   auto query = [this, timeout, request = std::forward<Request>(request)](RpcReply&& to) {
     ExecuteUnlocked(request, std::move(to), timeout);
   };
-  Enqueue(std::move(query), std::move(reply));
+  Enqueue(UnlessSplit(std::move(query)), std::move(reply));
 }
 
 // The rows change only on this thread, so it does not matter if the lease ends during the read.
@@ -70,7 +80,7 @@ bool ReadQueue::HoldsLease() const {
 }
 
 std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
-  if (!HoldsLease()) return std::nullopt;
+  if (!HoldsLease() || !Owns(kv_->facts().split.range, request.key)) return std::nullopt;
   if (!locks_.idle() && !DECREE_BUG_INLINE_READ_IGNORES_LOCKS) return std::nullopt;
   std::optional<Result<ReadResult>> result = executor_.TryRead(request);
   if (result) ++operations_;
@@ -121,7 +131,7 @@ void ReadQueue::ReadSlot(RpcReply&& reply) {
     response.body = Encode(BackupSlot{kv_->facts().applied});
     to(std::move(response));
   };
-  Enqueue(std::move(query), std::move(reply));
+  Enqueue(UnlessSplit(std::move(query)), std::move(reply));
 }
 
 void ReadQueue::Enqueue(Query query, RpcReply&& reply) {

@@ -69,6 +69,9 @@ class ReadQueue {
   template <class Request>
   void ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout);
   void Enqueue(Query query, RpcReply&& reply);
+  // The query, refused if the shard splits before it runs.
+  template <class Run>
+  Query UnlessSplit(Run run) const;
   bool HoldsLease() const;
   void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
 

@@ -10,6 +10,7 @@ namespace decree::node {
 void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   if (!leadership_.leads()) return reply(loop_.Redirect());
+  RefuseAfterSplit();
   NotePrefix(request.prefix);
   watchers_.Add(std::move(request), std::move(reply), context_.Now());
   Serve();
@@ -18,6 +19,7 @@ void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
 void WatchService::Serve() {
   if (context_.closed() || !leadership_.leads() || watchers_.empty()) return;
   DECREE_CHECK(kv_ != nullptr);
+  RefuseAfterSplit();
   RenewHistory();
   watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now());
   loop_.WakeAt(deadline());
@@ -28,6 +30,13 @@ void WatchService::Serve() {
     watchers_.Resume();
     Serve();
   });
+}
+
+// X17: an answer would move the watcher's position past events of the other half.
+void WatchService::RefuseAfterSplit() {
+  const Depth depth = kv_->facts().split.range.depth;
+  if (std::exchange(depth_, depth) == depth || watchers_.empty()) return;
+  watchers_.Refuse(context_.SplitRefusal());
 }
 
 // History is recorded for one retention period after the last request. The next batch carries this

@@ -32,6 +32,7 @@ class WatchService {
 
  private:
   bool IsWatched();
+  void RefuseAfterSplit();
   void NotePrefix(std::string_view prefix);
   void RenewHistory();
 
@@ -42,6 +43,7 @@ class WatchService {
   WritePipeline& writes_;
 
   WatchDesk watchers_;
+  Depth depth_ = 0;                 // that the waiting requests are meant for
   std::set<std::string> prefixes_;  // asked for since the last command
   bool prefix_due_ = false;         // one of them cannot wait for the next renewal
   bool resuming_ = false;           // a task is posted that resumes the watchers

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
 #include "kv/api/encoded_command.h"
@@ -43,6 +44,7 @@ struct WriteReply {
   Instant gate_entered = {};
   Duration timeout = kDefaultTimeout;  // how long its sender waits
   bool waited_for_lock = false;
+  std::optional<Depth> depth = {};  // of the shard that it is meant for; none: any
 
   // Call exactly once.
   void Send(RpcResponse response) const {

@@ -53,13 +53,17 @@ WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
       machine_(machine),
       kv_(dynamic_cast<const store::KvMachine*>(&machine)),
       purges_(context.env().purge_budget()),
-      clock_(context, replica, machine) {
+      clock_(context, replica, machine),
+      depth_(machine.facts().split.range.depth) {
   if (kv_) hints_.emplace(context, engine, *kv_, watchdog, [&loop] { loop.Mark(); });
 }
 
 void WritePipeline::Write(PendingWrite&& write) {
   const bool accepts = replica_.role() == consensus::Role::kLeader || WaitsForElection();
   if (context_.closed() || !accepts) return write.reply.Send(loop_.Redirect());
+  if (write.reply.depth && *write.reply.depth < depth_) {
+    return write.reply.Send(context_.SplitRefusal());
+  }
   ++operations_;
   if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
   if (DECREE_BUG_CAS_AT_PROPOSE && kv_) {
@@ -176,6 +180,12 @@ std::vector<PendingWrite> WritePipeline::OnApplied(const AppliedRun& run, Instan
     NoteSteps(chosen.slot, started, ended);
     std::ranges::move(queue_.Settle(chosen.slot, chosen.decree.payload, run.results[i], frame),
                       std::back_inserter(conflicts));
+  }
+  // X2. A Split ends its epoch, and a leader proposes only after it has applied all earlier epochs.
+  // So a write that passes this check is applied at the depth that it is meant for.
+  const Depth depth = machine_.facts().split.range.depth;
+  if (std::exchange(depth_, depth) != depth && !DECREE_BUG_HELD_WRITES_OUTLIVE_A_SPLIT) {
+    FailWaiting(context_.SplitRefusal());
   }
   return conflicts;
 }

@@ -81,6 +81,7 @@ class WritePipeline {
   std::optional<HintCollector> hints_;  // none in the placement group
   PurgePacer purges_;
   LeaderClock clock_;
+  Depth depth_;  // that all waiting writes are meant for
   Instant expiry_at_ = kNever;
   std::optional<Instant> stalled_since_;  // the first write refused in this stall
   std::optional<Instant> waits_for_memory_since_;

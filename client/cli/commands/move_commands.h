@@ -1,0 +1,11 @@
+// What the commands that start a move share.
+#pragma once
+
+#include "client/cli/context.h"
+
+namespace decree::cli {
+
+// Prints the move's id, and with `watch` follows it to its end. Returns the exit status.
+int ReportStartedMove(Context& context, const json::value& move, bool watch);
+
+}  // namespace decree::cli

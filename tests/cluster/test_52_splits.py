@@ -1,0 +1,147 @@
+"""Shards split while clients keep working, and the tools work on a store that has split."""
+import json
+import shutil
+import subprocess
+
+from harness import expect, wait_until
+from load import Load
+from test_23_watch import Watcher
+
+RECORDS = {f"record/{i:05}": f"value {i}" for i in range(3000)}
+
+
+def run(cluster, *arguments, status=0, **options):
+    done = cluster.cli("--timeout", "30s", *arguments, seconds=180, **options)
+    expect(done.returncode == status, f"expected exit status {status}: {done}")
+    return done
+
+
+def fill(cluster):
+    lines = "".join(f"{key}\t{value}\n" for key, value in RECORDS.items())
+    run(cluster, "import", "--format", "tsv", "-", stdin=lines.encode())
+
+
+def await_sweeps(cluster):
+    def at_rest():
+        facts = cluster.live()[0].get_json("/v1/admin/cluster")
+        return facts["shards_sweeping"] == 0 and cluster.healthy()
+    wait_until("no shard moves or sweeps", at_rest, 120)
+
+
+def split(cluster, shard, *flags):
+    """Repeats a split that is refused because a replica was busy at its last report."""
+    def has_split():
+        await_sweeps(cluster)
+        done = cluster.cli("--timeout", "30s", "shard", "split", str(shard), "--watch", *flags)
+        expect(done.returncode == 0 or b"behind" in done.stderr or b"is running" in done.stderr,
+               f"the split of shard {shard}: {done}")
+        return done.returncode == 0
+    wait_until(f"shard {shard} splits", has_split, 120)
+
+
+def expect_records(cluster, node=None):
+    done = run(cluster, "export", "--format", "tsv", "--prefix", "record/", "-", node=node)
+    lines = sorted(done.stdout.decode().splitlines())
+    expect(lines == [f"{key}\t{value}" for key, value in RECORDS.items()],
+           f"the export has {len(lines)} lines, or other ones")
+
+
+def test_one_shard_becomes_four_under_load(cluster):
+    nodes = cluster.of(3, "auto")
+    expect(nodes[0].get_json("/v1/admin/settings")["split"] == "on", "auto turns splitting on")
+    fill(cluster)
+    with Watcher(nodes, "load/") as watcher:
+        with Load(cluster) as load:
+            for shard in (0, 1, 3):
+                split(cluster, shard)
+            count = nodes[1].get_json("/v1/kv?prefix=record/&count=true")
+            expect(count == {"count": len(RECORDS)}, f"during the sweep: {count}")
+            await_sweeps(cluster)
+        load.expect_all_read_back()
+        expect(not load.unknown, f"writes of unknown outcome: {load.unknown[:3]}")
+        wait_until("the watch has every write",
+                   lambda: len(watcher.values()) >= load.acknowledged, 60)
+        expect(all(event != "reset" for event, _ in watcher.events), "the watch was reset")
+    shards = cluster.shards()
+    expect([(s["id"], s["depth"]) for s in shards] == [(0, 1), (1, 2), (3, 3), (7, 3)], str(shards))
+    keys = len(RECORDS) + len(load.possible)
+    wait_until("each key is in one shard", lambda: sum(s["keys"] for s in cluster.shards()) == keys)
+    facts = nodes[0].get_json("/v1/admin/cluster")
+    expect((facts["shards"], facts["root_shards"]) == (4, 1), str(facts))
+    splits = [m["child"] for m in nodes[0].get_json("/v1/admin/moves")["moves"]
+              if m["kind"] == "split" and m["stage"] == "done"]
+    expect(sorted(splits) == [1, 3, 7], f"the children of the moves: {splits}")
+    swept = sum(int(line.split()[1]) for node in nodes
+                for line in node.call("GET", "/metrics").body.decode().splitlines()
+                if line.startswith("decree_swept_keys_total "))
+    expect(swept > len(RECORDS), f"decree_swept_keys_total is {swept}")
+    for node in nodes:
+        node.kill()
+    for node in nodes:
+        node.start()
+    cluster.wait_healthy()
+    expect_records(cluster)
+    expect(b"4 shards" in run(cluster, "check").stdout, "the check covers every shard")
+
+
+def test_a_split_that_cannot_start_says_why(cluster):
+    node = cluster.first(2, "--format-level", "2")
+
+    def refusal(shard, body=None):
+        answer = node.call("POST", f"/v1/admin/shards/{shard}:split?timeout=20s", body, timeout=30)
+        return answer.status, answer.json()["detail"]
+
+    cluster.wait_healthy()
+    status, why = refusal(0)
+    expect(status == 422 and "upgrade finalize" in why, f"at level 2: {status} {why}")
+    run(cluster, "upgrade", "finalize")
+    expect(node.get_json("/v1/admin/settings")["split"] == "off", "finalizing turned splitting on")
+    expect(refusal(2)[0] == 404, "a shard that does not exist")
+    expect(refusal("placement")[0] == 422, "the placement group")
+    expect(refusal(0, b'{"force":"yes"}')[0] == 400, "a force that is no boolean")
+    expect(len(cluster.shards()) == 2, "a refused split changed the shards")
+    run(cluster, "rebalance", "set", "split_bytes", "1GiB")
+    run(cluster, "rebalance", "set", "split", "on")
+    settings = node.get_json("/v1/admin/settings")
+    expect((settings["split"], settings["split_bytes"]) == ("on", 1 << 30), str(settings))
+
+
+def test_a_backup_holds_each_key_once_and_restores_into_a_split_store(cluster):
+    source = cluster.first(2)
+    fill(cluster)
+    split(cluster, 1)
+    with Load(cluster):  # which slows the sweep, so that the files hold keys of the other half
+        run(cluster, "shard", "split", "0")
+        made = json.loads(run(cluster, "-o", "json", "backup", cluster.path("backup")).stdout)
+    expect(made["shards"] in (3, 4), str(made))
+    run(cluster, "backup", "verify", cluster.path("backup"))
+    before = int(source.call("GET", "/v1/kv/record/00001").etag.strip('"'))
+    source.kill()
+    target = cluster.first("auto")
+    split(cluster, 0)
+    run(cluster, "restore", cluster.path("backup"))
+    expect_records(cluster)
+    for key in list(RECORDS)[:20]:
+        version = int(target.call("GET", f"/v1/kv/{key}").etag.strip('"'))
+        expect(version > 1000 * before, f"{key} has version {version} after the restore")
+
+
+def test_unsafe_recovery_keeps_both_halves(cluster):
+    left, *lost = cluster.of(3, 1)
+    fill(cluster)
+    split(cluster, 0)
+    wait_until("the survivor holds both halves", lambda: all(
+        replica["applied"] for shard in cluster.shards() for replica in shard["replicas"]))
+    for node in lost:
+        node.kill()
+        shutil.rmtree(node.folder)
+        cluster.nodes.remove(node)
+    left.kill()
+    flags = ["--lost", ",".join(str(node.id) for node in lost), "--left", str(left.id)]
+    done = subprocess.run([*left.command(), "--recover", "all", *flags, "--accept-loss"],
+                          capture_output=True, text=True, timeout=60, check=False)
+    expect("shard 1 drops its voters" in done.stdout, f"the child is recovered: {done}")
+    left.start()
+    wait_until("both halves are served", lambda: left.call(
+        "GET", "/v1/kv?prefix=record/&count=true").status == 200, 60)
+    expect_records(cluster)

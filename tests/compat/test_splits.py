@@ -1,0 +1,58 @@
+"""After a split, a released client gets a right result or an error that says to upgrade."""
+import subprocess
+
+import release
+from harness import expect, wait_until
+from load import keys_of_every_shard, kv
+from release import run_cli
+from test_52_splits import RECORDS, expect_records, fill, split
+
+
+def _old(cluster, *arguments):
+    return cluster.cli("--timeout", "20s", *arguments, program=release.CLI)
+
+
+def _expect_told_to_upgrade(done):
+    expect(done.returncode != 0 and b"upgrade" in done.stderr, f"no clear refusal: {done}")
+
+
+def test_a_released_client_keeps_the_shards_that_have_not_split(cluster):
+    node = cluster.of(3, 2)[0]
+    fill(cluster)
+    whole, divided = sorted(keys_of_every_shard(node, 2),
+                            key=lambda key: node.call("GET", kv(key)).headers["Decree-Shard"])
+    for key in (whole, divided):
+        run_cli(cluster, "put", key, "before", program=release.CLI)
+
+    # The reports that tell of this put also tell of the old client.
+    run_cli(cluster, "put", "last", "1")
+    wait_until("every node has reported", lambda: sum(s["keys"] for s in cluster.shards()) ==
+               len(RECORDS) + 3 and all(len({r["applied"] for r in shard["replicas"]}) == 1
+                                        for shard in cluster.shards()))
+    refused = cluster.cli("shard", "split", "1")
+    expect(refused.returncode != 0 and b"--force" in refused.stderr, f"no refusal: {refused}")
+    with subprocess.Popen([release.CLI, "--endpoints", f"{node.host}:{node.rpc}", "watch"],
+                          stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as watch:
+        try:
+            split(cluster, 1, "--force")
+            errors = watch.communicate(timeout=60)[1]
+        finally:
+            watch.kill()
+    expect(watch.returncode != 0 and b"upgrade" in errors, f"the watch ended with {errors!r}")
+
+    run_cli(cluster, "put", whole, "after", program=release.CLI)
+    expect(run_cli(cluster, "get", whole, program=release.CLI).strip() == b"after", "the get")
+    for arguments in (["put", divided, "after"], ["get", divided], ["scan"],
+                      ["export", cluster.path("export")], ["backup", cluster.path("old")]):
+        _expect_told_to_upgrade(_old(cluster, *arguments))
+    expect(run_cli(cluster, "get", divided).strip() == b"before", "a refused put was applied")
+    expect_records(cluster)
+
+
+def test_a_release_refuses_the_backup_of_a_store_that_has_split(cluster):
+    cluster.first("auto")
+    fill(cluster)
+    split(cluster, 0)
+    run_cli(cluster, "backup", cluster.path("backup"))
+    done = _old(cluster, "backup", "verify", cluster.path("backup"))
+    expect(done.returncode != 0 and b"format" in done.stderr, f"the release read it: {done}")

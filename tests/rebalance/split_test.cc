@@ -1,0 +1,155 @@
+// Splits in the placement state, the driver's decisions and the planner.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "rebalance/move/move.h"
+#include "rebalance/planner/split_planner.h"
+#include "tests/rebalance/planner_fixture.h"
+
+namespace decree::rebalance {
+namespace {
+
+// One node with two shards, at format level 3.
+class SplitTest : public testing::Test, protected PlannedCluster {
+ protected:
+  SplitTest() : PlannedCluster(2, 1) {
+    Do(RaiseFormatLevel{.level = kFormatLevel3, .members = {NodeId{1}}});
+    view.workers = 1;
+  }
+
+  CommandResult Start(std::uint32_t shard) {
+    return Do(StartSplit{{shard}, state.Shard({shard})->entry.epoch});
+  }
+
+  void Split(std::uint32_t shard) {
+    const MoveRecord move = *state.Move({Start(shard).version});
+    for (const Stage stage : {Stage::kAddLearner, Stage::kSnapshot, Stage::kCatchUp, Stage::kVerify,
+                              Stage::kSeal, Stage::kActivate}) {
+      Do(AdvanceMove{.move = move.id, .stage = stage, .bytes_total = view.loads[{shard}].bytes});
+    }
+    consensus::Config parent = ConfigOf({shard});
+    parent.epoch = parent.epoch.Next();
+    consensus::Config child = parent;
+    child.voters = {{move.split->twins.front().replica, NodeId{1}}};
+    Do(AdvanceMove{.move = move.id, .stage = Stage::kPublish, .members = parent, .child = {child}});
+    EXPECT_EQ(To(move.id, Stage::kDone).code, Errc::kOk);
+  }
+
+  void TurnOn() { Do(ChangeLevel3Settings{.split = {{.automatic = true, .bytes = 2 << 20}}}); }
+
+  // What the planner says once the present view has lasted that long.
+  std::string AdviceAfter(Duration time) {
+    SplitPlanner planner;
+    planner.Observe(Look(), {});
+    const SplitAdvice advice = planner.Advise(Look(), Instant{} + time);
+    if (!advice.start.empty()) return "split " + ToString(advice.start.front().shard);
+    return advice.rejected.empty() ? "" : advice.rejected.front().rule;
+  }
+};
+
+TEST_F(SplitTest, PublishesBothHalvesAndKeepsThemInItsRows) {
+  Split(1);
+  Split(3);
+  EXPECT_EQ(state.Map().Ids(), (std::vector<ShardId>{{0}, {1}, {3}, {7}}));
+  EXPECT_EQ(state.Map().shards.size(), 2U);
+  EXPECT_EQ(state.Shard({2}), nullptr);
+  const auto loaded = PlacementState::FromRows({rows.begin(), rows.end()});
+  ASSERT_TRUE(loaded);
+  EXPECT_EQ(loaded->ranges(), state.ranges());
+  EXPECT_EQ(Encode(loaded->Map()), Encode(state.Map()));
+}
+
+TEST_F(SplitTest, TakesTheShardsOneMove) {
+  EXPECT_EQ(Do(StartSplit{{0}, Epoch{9}}).code, Errc::kConflict);
+  EXPECT_EQ(Do(StartSplit{kPlacementShard, Epoch{1}}).code, Errc::kImpossible);
+  EXPECT_EQ(Start(0).code, Errc::kOk);
+  EXPECT_EQ(Start(0).code, Errc::kConflict);
+}
+
+TEST_F(SplitTest, IsRefusedBelowLevel3AndAtTheSmallestRange) {
+  EXPECT_EQ(TestCluster(2, 1).Do(StartSplit{{0}, Epoch{1}}).code, Errc::kImpossible);
+  while (state.ranges().DepthOf({0}) < kMaxDepth && !HasFailure()) Split(0);
+  EXPECT_EQ(Start(0).code, Errc::kImpossible);
+}
+
+TEST_F(SplitTest, NoReplicaIdIsUsedTwiceUnderOneRoot) {
+  const auto twin_of = [this](const CommandResult& started) {
+    return state.Move({started.version})->split->twins.front().replica.value;
+  };
+  const CommandResult first = Start(0);
+  To({first.version}, Stage::kRolledBack);
+  Split(0);
+  EXPECT_EQ(twin_of(first), 2U);
+  EXPECT_EQ(state.Shard({2})->entry.replicas.front().replica, ReplicaId{3});
+  EXPECT_EQ(twin_of(Start(0)), 4U);
+  EXPECT_EQ(twin_of(Start(2)), 5U);
+}
+
+TEST_F(SplitTest, ARollbackDestroysTwinsOnlyOnceTheyAreRemoved) {
+  MoveRecord move = *state.Move({Start(0).version});
+  move.stage = Stage::kSeal;
+  move.cancelled = true;
+  MoveView seen;
+  seen.leader = seen.others[{1}] = {.exists = true, .leader = true, .config = ConfigOf({0})};
+  seen.twins[{2}].exists = true;
+  EXPECT_EQ(NextAction(move, seen).kind, ActionKind::kRemoveLearner);
+  seen.others[{1}].config.ended_move = move.id;
+  seen.others[{1}].chosen = Slot{5};
+  EXPECT_EQ(NextAction(move, seen).kind, ActionKind::kDestroyTarget);
+  *seen.others[{1}].range = move.split->range.Lower();
+  EXPECT_EQ(NextAction(move, seen).advance.stage, Stage::kActivate) << "the Split won the race";
+}
+
+TEST_F(SplitTest, NothingSplitsUnlessAskedFor) {
+  view.loads[{1}].bytes = std::uint64_t{1} << 36;
+  EXPECT_EQ(AdviceAfter(60min), "");
+  TurnOn();
+  EXPECT_EQ(AdviceAfter(59s), "");
+  EXPECT_EQ(AdviceAfter(1min), "split 1");
+}
+
+TEST_F(SplitTest, SplitsForLoadUnlessOneTagHasIt) {
+  TurnOn();
+  view.loads[{0}].ops_per_s = 20'000;
+  EXPECT_EQ(AdviceAfter(4min), "");
+  EXPECT_EQ(AdviceAfter(5min), "split 0");
+  view.loads[{0}].hot_tag = true;
+  EXPECT_EQ(AdviceAfter(5min), "hot_tag");
+}
+
+TEST_F(SplitTest, SplitsForIdleDisks) {
+  TurnOn();
+  EXPECT_EQ(AdviceAfter(60min), "");
+  Join(2);
+  EXPECT_EQ(AdviceAfter(9min), "");
+  EXPECT_EQ(AdviceAfter(10min), "split 0");
+}
+
+TEST_F(SplitTest, SaysWhyItDoesNotSplit) {
+  TurnOn();
+  view.loads[{0}].bytes = 4 << 20;
+  view.old_client = "10.0.0.1:5";
+  EXPECT_EQ(AdviceAfter(1min), "old_clients");
+  EXPECT_FALSE(FindSplitObstacle(Look(), {0}, true));
+  view.disk_used_bytes[Incarnation{100}] = std::uint64_t{1} << 40;
+  EXPECT_EQ(AdviceAfter(1min), "disk_full");
+  view.alive[{1}] = false;
+  EXPECT_EQ(AdviceAfter(1min), "unhealthy");
+}
+
+TEST_F(SplitTest, AShardThatStayedWholeMustDoubleFirst) {
+  TurnOn();
+  view.loads[{0}].bytes = 4 << 20;
+  Split(0);
+  EXPECT_EQ(AdviceAfter(1min), "resting");
+  view.time_ms = 3'600'000;
+  EXPECT_EQ(AdviceAfter(1min), "lopsided");
+  view.loads[{0}].bytes = 8 << 20;
+  EXPECT_EQ(AdviceAfter(1min), "split 0");
+}
+
+}  // namespace
+}  // namespace decree::rebalance
