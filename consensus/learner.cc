@@ -47,7 +47,8 @@ void Replica::Core::OnLearned(const Member& from, const Learned& m) {
     if (slot > chosen_.Next()) break;
     if (slot == chosen_.Next()) LearnChosen(slot, decree);
     // X7: what follows may be the log of the other half.
-    if (decree.kind == DecreeKind::kSplit && slot > before && !DECREE_BUG_PAGE_READ_PAST_SPLIT) break;
+    if (decree.kind == DecreeKind::kSplit && slot > before && !DECREE_BUG_PAGE_READ_PAST_SPLIT)
+      break;
     slot = slot.Next();
   }
   AdvanceStoredChosen();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "consensus/core.h"
+#include "consensus/split.h"
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 
@@ -51,6 +52,8 @@ const char* Replica::Core::WhyNotNow(const Decree& decree) const {
     SOMETIMES(consensus_seal_waits_for_the_pipeline);
     return "the pipeline is not drained";
   }
+  const std::optional<ShardRange> divided = DividedRange(decree);
+  if (divided && range_.depth != 0 && *divided != range_) return "the shard has another range";
   if (decree.kind == DecreeKind::kSplit && !DECREE_BUG_SPLIT_WITH_LAGGING_TWINS) {
     return TwinsHoldAll(decree) ? nullptr : "the twins do not hold every chosen slot";
   }

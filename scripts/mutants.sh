@@ -49,7 +49,8 @@ caught_by() {
   case $1 in
     *"a damaged move"*) echo "damaged moves" ;;
     *INV-*) grep -o 'INV-[0-9]*' <<<"$1" | head -1 ;;
-    *"breaks rule T"*) grep -o 'rule T[0-9]*' <<<"$1" | head -1 ;;
+    *"breaks rule "[TX]*) grep -o 'rule [TX][0-9]*' <<<"$1" | head -1 ;;
+    *"which a split gave"* | *"the sweep has left"*) echo "ranges of shards" ;;
     *"not strictly serializable"*) echo "serializability" ;;
     *"wrong total"* | *"wrong balance"*) echo "bank" ;;
     *"transaction records are left"*) echo "records left" ;;

@@ -957,6 +957,7 @@ components:
         nodes_total: {type: integer}
         shards: {type: integer}
         replicas: {type: integer}
+        split: {$ref: '#/components/schemas/Switch'}
         root_shards: {type: integer, description: 'Number of shards that the store was created with. Absent before release 0.3.0'}
         shards_sweeping: {type: integer, description: 'Shards that are removing keys after a split. Absent before release 0.3.0'}
         shards_healthy: {type: integer}

@@ -30,7 +30,9 @@ Status RebalanceBench::FindCluster() {
   args_.running = std::move(*options);
   args_.grow = 0;
   args_.nodes = static_cast<std::uint32_t>(Number(*cluster, "nodes_up"));
-  args_.shards = static_cast<std::uint32_t>(Number(*cluster, "shards"));
+  const auto roots = db->ShardCount();  // the load groups its keys by these
+  if (!roots) return roots.error();
+  args_.shards = *roots;
   Say("using a running cluster: " + std::to_string(args_.nodes) + " nodes, " +
       std::to_string(args_.shards) + " shards");
   return {};

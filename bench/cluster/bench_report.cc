@@ -101,8 +101,11 @@ json::object DigestsJson(const RunFigures& run, std::uint32_t shards) {
     return json::object{{"equal", figures.equal},
                         {"digests", json::array(figures.digests.begin(), figures.digests.end())}};
   };
-  return {{"shards", shards},
-          {"unequal", std::max(shards - run.before.equal, shards - run.after.equal)},
+  const auto unequal = [shards](const DigestFigures& figures) {  // splits add shards
+    return std::max<std::size_t>(shards, figures.digests.size()) - figures.equal;
+  };
+  return {{"shards", std::max<std::size_t>(shards, run.after.digests.size())},
+          {"unequal", std::max(unequal(run.before), unequal(run.after))},
           {"before", one(run.before)},
           {"after", one(run.after)}};
 }
@@ -235,7 +238,8 @@ void RebalanceBench::Print(const json::object& report) const {
                << " moves (" << FormatBytes(Number(filling, "least_bytes"))
                << ")\nhistory: " << figures_.judged << " operations, "
                << (figures_.violations == 0 ? "linearizable" : "NOT LINEARIZABLE") << "; "
-               << figures_.unresolved << " writes with unknown outcome\ndigests: " << args_.shards
+               << figures_.unresolved << " writes with unknown outcome\ndigests: "
+               << std::max<std::size_t>(args_.shards, figures_.after.digests.size())
                << " shards; replicas equal in " << figures_.before.equal << " before and "
                << figures_.after.equal << " after" << std::endl;
 }

@@ -149,7 +149,9 @@ Status ServeBench::NoteCluster() {
   const auto cluster = GetJson(*db_, "/v1/admin/cluster");
   if (!cluster) return cluster.error();
   nodes_ = static_cast<std::uint64_t>(Number(*cluster, "nodes_up"));
-  shards_ = static_cast<std::uint64_t>(Number(*cluster, "shards"));
+  const auto roots = db_->ShardCount();  // the load groups its keys by these
+  if (!roots) return roots.error();
+  shards_ = *roots;
   return {};
 }
 

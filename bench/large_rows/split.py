@@ -112,7 +112,8 @@ def _under_load(subject: Subject, cluster: Cluster) -> Iterator[Figure]:
     pauses = [move["switch_pause_ms"] or 0 for move in cluster.entry.admin("moves")["moves"]
               if move["kind"] == "split"]
     yield Figure("split: failed requests", sum(one.failed for one in measured), at_most(0))
-    yield Figure("split: watch resets", events.count(b"reset") + events.count(b"closed"), at_most(0))
+    yield Figure("split: watch resets", events.count(b"reset") + events.count(b"closed"),
+                 at_most(0))
     yield Figure("split: s until the last sweep ends", outcomes[0].seconds - sizes.space_wait_s)
     yield Figure("split: median write pause, ms", statistics.median(pauses), at_most(15))
     yield Figure("split: longest write pause, ms", max(pauses), at_most(100))

@@ -49,7 +49,8 @@ bool ShardListHas(decree::Node& node, const std::string& text) {
   return shards && shards->body.find(text) != std::string::npos;
 }
 
-// Decree would split by itself once the nodes have been idle for ten minutes. This does not wait.
+// Decree would split by itself after ten minutes with too few shards for the nodes. This does not
+// wait for that.
 bool Grow(const std::string& directory, Nodes& nodes) {
   if (!AddNode(directory, nodes) || !AddNode(directory, nodes)) return false;
   decree::Node& first = *nodes[0];

@@ -307,6 +307,8 @@ void Launch(const StatePtr& state, std::uint64_t call, WatchCall watch, Done<Wat
   StartWatch(state, call, std::move(watch), false, std::move(done));
 }
 
+std::shared_ptr<ClientBackend> BackendOf(const Client& client) { return client.state_->backend; }
+
 Result<WatchStream> WatchOneShard(const Client& client, WatchOptions options) {
   const StatePtr& state = client.state_;
   return Await<WatchStream>(state, [&](Done<WatchStream> done) {

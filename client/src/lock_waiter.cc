@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/api/shard_map.h"
+#include "kv/routing/key_watch.h"
 
 namespace decree::detail {
 namespace {
@@ -40,15 +41,11 @@ LockWaiter::~LockWaiter() {
   }
 }
 
-// It starts with the lock's key and lies in its root shard, so one watch of that root sees both.
 Status LockWaiter::FindQueueKey() {
   if (!queue_key_.empty()) return {};
   const Result<std::uint32_t> shards = client_.ShardCount();
   if (!shards) return shards.error();
-  const ShardId shard = ShardOf(key_, *shards);
-  for (unsigned number = 0; queue_key_.empty() || ShardOf(queue_key_, *shards) != shard; ++number) {
-    queue_key_ = key_ + "#waiters-" + std::to_string(number);
-  }
+  queue_key_ = QueueKeyOf(key_, *shards);
   return {};
 }
 

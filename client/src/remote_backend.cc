@@ -8,10 +8,11 @@
 #include "client/src/operation_queue.h"
 #include "client/src/transport/remote_courier.h"
 #include "decree/detail/answer_once.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/base/host_process.h"
+#include "kv/base/newest_value.h"
 #include "kv/base/own_thread.h"
 #include "kv/routing/send_window.h"
-#include "kv/routing/shared_ranges.h"
 
 namespace decree::client {
 namespace {
@@ -96,7 +97,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   const std::shared_ptr<IoLoop> loop_;
   const std::shared_ptr<LinkShared> shared_;
   const std::shared_ptr<OperationQueue> queue_ = std::make_shared<OperationQueue>();
-  SharedRanges ranges_;
+  NewestValue<ShardRanges, &ShardRanges::splits> ranges_;
   // On the loop's thread only:
   MapFailureCourier courier_;
   std::unique_ptr<Caller> caller_;  // null once closed

@@ -64,8 +64,8 @@ struct ScanShardsRequest {
   std::uint64_t max_bytes = kMaxScanBytes;  // the row that exceeds it is the last
   bool keys_only = false;
   Consistency consistency = Consistency::kLinearizable;
-  bool reverse = false;     // from `end` down to `start`
-  bool count_only = false;  // the pages have no rows, and the node chooses their length
+  bool reverse = false;               // from `end` down to `start`
+  bool count_only = false;            // the pages have no rows, and the node chooses their length
   TrailingVector<Depth> depths = {};  // of each shard; empty: none has split
 
   Depth DepthAt(std::size_t index) const { return depths.empty() ? 0 : depths[index]; }

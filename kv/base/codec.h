@@ -266,6 +266,14 @@ std::string Encode(const T& v) {
 // ---- decoding ----
 
 template <class T>
+void GetTrailing(Reader& r, Trailing<T>& v) {
+  v = {};
+  if (r.left() == 0) return;
+  Get(r, *v);
+  if (v == Trailing<T>{}) r.Fail();
+}
+
+template <class T>
 void Get(Reader& r, T& v) {
   using namespace codec_detail;
   if constexpr (std::is_enum_v<T>) {
@@ -318,10 +326,7 @@ void Get(Reader& r, T& v) {
     Get(r, static_cast<std::vector<typename T::value_type>&>(v));
     if (v.empty()) r.Fail();
   } else if constexpr (IsTrailingValue<T>::value) {
-    v = {};
-    if (r.left() == 0) return;
-    Get(r, *v);
-    if (v == T{}) r.Fail();
+    GetTrailing(r, v);
   } else if constexpr (IsMap<T>::value) {
     v.clear();
     const std::size_t n = r.Count();

@@ -103,6 +103,7 @@ void KeyScan::Follow(const ShardRanges& ranges) {
     std::vector<ShardAtDepth> parts = ranges.Within({id, former.depth});
     std::erase_if(parts, [&](ShardAtDepth part) {
       if (DECREE_BUG_SCAN_FORGETS_THE_CHILD) return part.id != id;
+      if (std::ranges::count(range_.except, part.id) != 0) return true;
       return has_tag && part.id != ranges.Locate(range_.prefix);
     });
     for (const ShardAtDepth part : parts) {

@@ -46,6 +46,7 @@ struct KeyRange {
   Consistency consistency = Consistency::kLinearizable;
   bool reverse = false;               // descending; `after` is then an upper bound
   std::optional<ShardId> shard = {};  // only the keys of this root, however it has split
+  std::vector<ShardId> except = {};   // but not of these parts of it
 };
 // kInvalidArgument or kTooLarge, naming the field.
 Status CheckLimits(const KeyRange& range);

@@ -9,6 +9,13 @@
 
 namespace decree {
 
+std::string QueueKeyOf(const std::string& lock, std::uint32_t roots) {
+  for (unsigned number = 0;; ++number) {
+    std::string queue = lock + "#waiters-" + std::to_string(number);
+    if (ShardOf(queue, roots) == ShardOf(lock, roots)) return queue;
+  }
+}
+
 KeyWatch::KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards,
                    bool one_shard)
     : prefix_(std::move(prefix)), taken_(cursor.value_or(UINT64_MAX)) {
@@ -16,6 +23,8 @@ KeyWatch::KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32
   if (cursor) shard.from = WatchFrom::kTime;
   shard.position = cursor.value_or(0);
   const bool one = one_shard || NamesOneShard(prefix_);
+  if (one) only_.push_back(prefix_);
+  if (one_shard) only_.push_back(QueueKeyOf(prefix_, shards));
   for (std::uint32_t i = 0; i < (one ? 1 : shards); ++i) {
     shard.id = one ? ShardOf(prefix_, shards) : ShardId{i};
     shards_.emplace(shard.id.value, shard);
@@ -61,9 +70,10 @@ void KeyWatch::Follow(ShardId id, const ShardRanges& ranges) {
   shards_.erase(std::uint64_t{id.value});
   times_.erase(times_.find(former.time_ms));
   if (!former.started) --unstarted_;
-  const bool has_tag = NamesOneShard(prefix_);
   for (const ShardAtDepth part : ranges.Within({id, former.depth})) {
-    if (has_tag && !Owns(RangeOf(part, ranges.roots()), prefix_)) continue;
+    const ShardRange range = RangeOf(part, ranges.roots());
+    const auto owned = [&](const std::string& key) { return Owns(range, key); };
+    if (!only_.empty() && std::ranges::none_of(only_, owned)) continue;
     Shard shard = former;
     shard.id = part.id;
     shard.depth = part.depth;

@@ -46,10 +46,13 @@ struct WatchItem {
   WallMs cursor = 0;  // where to resume, once this one and all before it were taken
 };
 
+// Where the waiters of a lock queue up: a key that starts with the lock's, in the same root.
+std::string QueueKeyOf(const std::string& lock, std::uint32_t roots);
+
 class KeyWatch {
  public:
   // Only keys with the prefix; from the cursor on, or from now. `shards` is the number of roots.
-  // `one_shard`: only in the root of the key that equals the prefix.
+  // `one_shard`: the prefix is a lock, and only the shards of it and of its queue matter.
   KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards,
            bool one_shard = false);
 
@@ -89,6 +92,7 @@ class KeyWatch {
   WallMs Earliest() const;
 
   const std::string prefix_;
+  std::vector<std::string> only_;  // keys whose shards are watched; empty: all shards are
   FlatMap<std::uint64_t, Shard> shards_;  // by id
   std::deque<ShardId> waiting_;  // to be asked
   std::size_t under_way_ = 0;

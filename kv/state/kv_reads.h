@@ -39,7 +39,7 @@ struct PageBounds {
   std::size_t max_bytes = kMaxScanBytes;
   bool may_exceed = true;  // the row that exceeds max_bytes is the last; else it is the next
   bool keys_only = false;
-  bool reverse = false;  // from `end` down to `start`
+  bool reverse = false;   // from `end` down to `start`
   ShardRange range = {};  // X11: other keys are passed over
 };
 

@@ -98,7 +98,8 @@ bool Coordinator::Follow(const ShardRanges& ranges) {
   std::vector<BatchOp> ops(ops_);
   for (Part& part : parts_) {
     known.Learn({part.shard, part.depth});
-    for (std::size_t i = 0; i < part.ops.size(); ++i) ops[part.positions[i]] = std::move(part.ops[i]);
+    for (std::size_t i = 0; i < part.ops.size(); ++i)
+      ops[part.positions[i]] = std::move(part.ops[i]);
   }
   Divide(std::move(ops), known, home());
   return true;

@@ -125,7 +125,7 @@ class Coordinator {
   std::vector<std::uint64_t> read_versions_;  // each shard's last version in the first read
   AttemptId resolving_;
   std::vector<Committed> committed_;  // follows from `resolving_`
-  Errc failure_code_ = Errc::kOk;  // of a call of this attempt
+  Errc failure_code_ = Errc::kOk;     // of a call of this attempt
   std::string failure_detail_;
 };
 

@@ -28,7 +28,9 @@ class SplitSituation {
     for (const auto* statuses : {&view.others, &view.twins}) {
       for (const auto& [id, status] : *statuses) {
         if (!status.exists) continue;
-        forked_ = forked_ || status.range->depth > plan_.range.depth;
+        const bool is_deeper = status.range->depth > plan_.range.depth;
+        forked_ = forked_ || (is_deeper && status.config.epoch > move.epoch);
+        outdated_ = outdated_ || is_deeper;
         if (newest_ == nullptr || newest_->chosen < status.chosen) newest_ = &status;
       }
     }
@@ -90,6 +92,7 @@ class SplitSituation {
   // A shard has one move at a time, so a split gives way to any repair.
   std::string Problem() const {
     if (!view_.others_gone.empty()) return view_.others_gone.begin()->second;
+    if (outdated_) return "the shard has split before, and the map lacks that child; recover it";
     if (Removed()) return "the shard's log has ended this move";
     if (newest_ != nullptr && newest_->config.epoch > move_.epoch) {
       return "the shard's members changed meanwhile";
@@ -120,7 +123,8 @@ class SplitSituation {
       }
     }
     if (move_.stage == Stage::kVerify) return Verify();
-    if (move_.stage == Stage::kSeal) return WithTwins(Act(ActionKind::kSeal, "everything is ready"));
+    if (move_.stage == Stage::kSeal)
+      return WithTwins(Act(ActionKind::kSeal, "everything is ready"));
     Action action = Advance(NextStage(), "all twins are ready");
     if (move_.stage == Stage::kSnapshot) action.advance.bytes_total = view_.leader->data_bytes;
     return action;
@@ -135,9 +139,9 @@ class SplitSituation {
       const std::string* digest = DigestAt(*Twin(twin), view_.mark);
       if (digest == nullptr) return WaitFor("no digest of " + TwinName(twin) + " yet");
       if (*digest == *expected) continue;
-      Action cancel = Act(ActionKind::kCancel, "the digests differ at slot " + ToString(view_.mark) +
-                                                   ": " + *digest + " at " + TwinName(twin) + ", " +
-                                                   *expected + " at the leader");
+      Action cancel = Act(ActionKind::kCancel,
+                          "the digests differ at slot " + ToString(view_.mark) + ": " + *digest +
+                              " at " + TwinName(twin) + ", " + *expected + " at the leader");
       cancel.alarm = cancel.why;
       cancel.keep_rows = true;
       return cancel;
@@ -147,8 +151,8 @@ class SplitSituation {
     return action;
   }
 
-  // X9: the twins may hold the only copy of the child until RemoveLearner is chosen. One that cannot
-  // be reached goes when its node reports it.
+  // X9: the twins may hold the only copy of the child until RemoveLearner is chosen. One that
+  // cannot be reached goes when its node reports it.
   Action RollBack() const {
     if (!Removed() && move_.stage > Stage::kIntent && !DECREE_BUG_TWINS_DESTROYED_FIRST) {
       if (!view_.leader) return WaitFor("no leader to take the twins away");
@@ -193,7 +197,8 @@ class SplitSituation {
       return deliver;
     }
     if (child == nullptr) return WaitFor("the child has no leader");
-    if (!view_.leader || view_.leader->config.epoch <= move_.epoch || !view_.leader->epoch_started) {
+    if (!view_.leader || view_.leader->config.epoch <= move_.epoch ||
+        !view_.leader->epoch_started) {
       return WaitFor("no leader of the new epoch");
     }
     Action action = Advance(Stage::kPublish, "both halves have started");
@@ -208,6 +213,7 @@ class SplitSituation {
   const MoveView& view_;
   const ReplicaStatus* newest_ = nullptr;  // that knows most slots
   bool forked_ = false;
+  bool outdated_ = false;  // the plan's range, which a recovered placement group may not know
 };
 
 }  // namespace

@@ -105,7 +105,8 @@ struct SplitPlan {
 // Seal. Without a source it fills up: the target stays a learner until enough are caught up for an
 // odd number of voters; the move that completes the set seals it (1 -> 3 is one Seal). Without a
 // target it sheds a copy too many, or one that is gone and had no vote: nothing is brought, its
-// Seal comes first. A split has neither: it brings twins, and its Split takes the place of the Seal.
+// Seal comes first. A split has neither: it brings twins, and its Split takes the place of the
+// Seal.
 struct MoveRecord {
   MoveId id;
   ShardId shard;
@@ -436,6 +437,7 @@ class PlacementState {
   const ShardRanges& ranges() const { return ranges_; }
   // kImpossible or kConflict if StartSplit would be refused.
   Status CheckSplit(ShardId shard) const;
+  bool IsSplitting(ShardId id) const;
   bool IsNextChild(ShardId id) const;  // the id that the next split of its parent creates
   const ShardRecord& placement() const { return placement_; }
   const ShardRecord* Shard(ShardId id) const;  // placement too

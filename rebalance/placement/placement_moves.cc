@@ -305,7 +305,7 @@ Status PlacementState::Publish(const MoveRecord& move, const consensus::Config& 
 
 CommandResult PlacementState::On(const FollowLog& change, const Moment& now) {
   ShardRecord* shard = MutableShard(change.shard);
-  if (IsNextChild(change.shard) && !Shard(ParentOf(change.shard))->active_move &&
+  if (IsNextChild(change.shard) && !IsSplitting(ParentOf(change.shard)) &&
       !change.members.replicas.empty()) {
     AddChild(change.shard, change.members, now);
     return Accept();

@@ -36,6 +36,12 @@ Status PlacementState::CheckSplit(ShardId id) const {
   return {};
 }
 
+bool PlacementState::IsSplitting(ShardId id) const {
+  const ShardRecord* shard = Shard(id);
+  const MoveRecord* move = shard != nullptr ? Move(shard->active_move) : nullptr;
+  return move != nullptr && move->splits();
+}
+
 bool PlacementState::IsNextChild(ShardId id) const {
   if (!bootstrapped() || id.value >= kMaxShards || ranges_.Contains(id)) return false;
   return ranges_.Contains(ParentOf(id)) && ranges_.RangeOf(ParentOf(id)).Upper().shard == id;

@@ -17,7 +17,7 @@ std::map<ShardId, FailedMoves> FailedMovesOf(const PlacementState& state) {
   std::set<ShardId> succeeded;
   for (auto it = state.moves().rbegin(); it != state.moves().rend(); ++it) {
     const MoveRecord& move = it->second;
-    if (!IsFinal(move.stage) || succeeded.contains(move.shard)) continue;
+    if (!IsFinal(move.stage) || move.splits() || succeeded.contains(move.shard)) continue;
     if (move.stage == Stage::kDone) {
       succeeded.insert(move.shard);
       continue;

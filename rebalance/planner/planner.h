@@ -101,6 +101,7 @@ struct WaitingMove {
 struct Startable {
   std::vector<PlannedMove> start;
   std::vector<WaitingMove> waiting;  // every other move that was planned or approved
+  bool urgent = false;               // a repair or drain starts or waits for its turn
 };
 // The moves that may start now under the per-disk limits and the one-move-a-shard rule: repairs and
 // drains of `plan`, then those of an approved plan, then balance, as the settings allow.

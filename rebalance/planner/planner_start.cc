@@ -279,7 +279,9 @@ Startable StartableNow(const ClusterView& view, const Plan& plan) {
       starter.Offer(move);
     }
   }
-  return starter.Take();
+  Startable startable = starter.Take();
+  startable.urgent = urgent;
+  return startable;
 }
 
 std::map<MoveId, Turn> WaitingTurns(const ClusterView& view) { return Limits(view).AdmitAsked(); }

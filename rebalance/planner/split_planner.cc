@@ -113,11 +113,11 @@ std::optional<SplitObstacle> FindFullDisk(const ClusterView& view, const Replica
           kFullShare * static_cast<double>(disk->capacity_bytes)) {
     return std::nullopt;
   }
-  return SplitObstacle{"disk_full",
-                       {Errc::kImpossible, "disk " + disk->path + " of node " +
-                                               ToString(place.node) +
-                                               " would be more than 85 % full with a second copy "
-                                               "of the shard; free space first"}};
+  return SplitObstacle{
+      "disk_full",
+      {Errc::kImpossible, "disk " + disk->path + " of node " + ToString(place.node) +
+                              " would be more than 85 % full with a second copy "
+                              "of the shard; free space first"}};
 }
 
 }  // namespace
@@ -131,24 +131,25 @@ std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId 
   const ShardLoad load = LoadOfShard(view, shard);
   for (const ReplicaPlace& place : view.state->Shard(shard)->entry.replicas) {
     const auto alive = view.alive.find(place.node);
-    if (alive == view.alive.end() || !alive->second || view.behind.contains({shard, place.replica})) {
-      return SplitObstacle{"unhealthy",
-                           {Errc::kImpossible, "the replica of " + name + " on node " +
-                                                   ToString(place.node) +
-                                                   " is not responding or is behind"}};
+    if (alive == view.alive.end() || !alive->second ||
+        view.behind.contains({shard, place.replica})) {
+      return SplitObstacle{
+          "unhealthy",
+          {Errc::kImpossible, "the replica of " + name + " on node " + ToString(place.node) +
+                                  " is not responding or is behind"}};
     }
     if (auto full = FindFullDisk(view, place, load.bytes)) return full;
   }
   if (load.sweeping) {
-    return SplitObstacle{
-        "sweeping", {Errc::kConflict, name + " is still removing the keys of its last split"}};
+    return SplitObstacle{"sweeping",
+                         {Errc::kConflict, name + " is still removing the keys of its last split"}};
   }
   if (force || view.old_client.empty()) return std::nullopt;
-  return SplitObstacle{"old_clients",
-                       {Errc::kImpossible,
-                        "a client library at " + view.old_client +
-                            " that cannot follow a split was served within the last day; upgrade "
-                            "it, or use --force to split regardless"}};
+  return SplitObstacle{
+      "old_clients",
+      {Errc::kImpossible, "a client library at " + view.old_client +
+                              " that cannot follow a split was served within the last day; upgrade "
+                              "it, or use --force to split regardless"}};
 }
 
 void SplitPlanner::Observe(const ClusterView& view, Instant now) {
@@ -174,7 +175,8 @@ SplitAdvice SplitPlanner::Advise(const ClusterView& view, Instant now) const {
   for (const auto& [key, since] : since_) {
     if (now - since >= HoldTimeOf(key.second)) due.push_back(key);
   }
-  std::ranges::stable_sort(due, {}, [&](auto key) { return state.ranges().RangeOf(key.first).depth; });
+  std::ranges::stable_sort(due, {},
+                           [&](auto key) { return state.ranges().RangeOf(key.first).depth; });
   std::set<Incarnation> busy_disks;
   bool splitting = false;
   for (const MoveRecord* move : state.ActiveMoves()) {

@@ -13,9 +13,10 @@
 
 #include "decree/client_backend.h"
 #include "kv/api/rpc.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/base/executor.h"
 #include "kv/base/host_process.h"
-#include "kv/routing/shared_ranges.h"
+#include "kv/base/newest_value.h"
 
 namespace decree {
 
@@ -51,7 +52,7 @@ class NodeGate {
 
   // How many shards the cluster has, once somebody has seen the map; picks the worker.
   std::atomic<std::uint32_t> shards{0};
-  SharedRanges ranges;
+  NewestValue<ShardRanges, &ShardRanges::splits> ranges;
 
  private:
   Access access_;

@@ -79,8 +79,12 @@ void NodeCore::CheckStrictReadiness(ReadinessScope scope,
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 
 void NodeCore::OnOldClient(const std::string& address) {
-  impl_->old_clients.Note(address, impl_->control_executor().Now());
+  impl_->control_executor().Post([node = impl_.get(), address] {
+    node->old_clients.Note(address, node->control_executor().Now());
+  });
 }
+
+bool NodeCore::HasSplit(ShardId shard) const { return impl_->old_clients.HasSplit(shard); }
 
 Caller& NodeCore::caller(std::size_t worker) { return impl_->workers[worker]->caller(); }
 

@@ -6,7 +6,7 @@ import {isEnded, isPaused, isSwitched} from './model.js';
 import {asked, tell} from './notices.js';
 import {load, save} from './saved.js';
 
-const SWITCHES = ['rebalance', 'repair', 'drain'];
+const SWITCHES = ['rebalance', 'repair', 'drain', 'split'];
 const CONCURRENCY = 4;
 const ATTEMPTS = 5;
 const RETRY_MS = 1000;
@@ -74,8 +74,8 @@ async function run(action, failure, success) {
 
 pauseButton.addEventListener('click', async () => {
   const agreed = await asked(
-    'Pause all moves? Automatic rebalancing, repair and draining stay off until you resume. ' +
-    'If a plan is running, its moves that have not started are dropped.', 'Pause all');
+    'Pause all moves? Automatic rebalancing, repair, draining and splits stay off until you ' +
+    'resume. If a plan is running, its moves that have not started are dropped.', 'Pause all');
   if (agreed) await run(pauseAll, 'Failed to pause all moves', 'All moves are paused.');
 });
 resumeButton.addEventListener('click', () =>

@@ -8,7 +8,7 @@ namespace {
 class CallerScansTest : public CallerTest {
  protected:
   CallerScansTest() {
-    map_ = MapOf({1, 2, 3}, 1, 6);
+    map_ = MapOf({1, 2, 3}, 1, 8);
     courier_.on_call = [this](const SeenCall& call) { return Answer(call); };
   }
 
@@ -61,18 +61,18 @@ class CallerScansTest : public CallerTest {
 };
 
 TEST_F(CallerScansTest, OnceLeadersAreKnownEachNodeGetsOneRequest) {
-  EXPECT_EQ(Scan().scan.rows.size(), 6u);
+  EXPECT_EQ(Scan().scan.rows.size(), 8u);
   EXPECT_LE(courier_.calls.size(), 4u) << "the first response names the other leaders";
   const OperationResult result = Scan();
-  EXPECT_EQ(result.scan.rows.size(), 6u);
+  EXPECT_EQ(result.scan.rows.size(), 8u);
   EXPECT_TRUE(result.scan.complete);
   EXPECT_EQ(courier_.calls.size(), 3u);
   EXPECT_EQ(result.shard, ShardId{0});
-  EXPECT_EQ(result.last_shard, ShardId{5});
+  EXPECT_EQ(result.last_shard, ShardId{7});
 }
 
 TEST_F(CallerScansTest, AStaleScanAsksOneReplicaOfShardsWithTheSameVoters) {
-  EXPECT_EQ(Scan({.consistency = Consistency::kStale}).scan.rows.size(), 6u);
+  EXPECT_EQ(Scan({.consistency = Consistency::kStale}).scan.rows.size(), 8u);
   EXPECT_EQ(courier_.calls.size(), 1u);
 }
 
@@ -87,12 +87,12 @@ TEST_F(CallerScansTest, AShardThatCannotBeReadFailsTheScanWithItsError) {
 TEST_F(CallerScansTest, NodesWithoutTheMethodAreScannedShardByShardForAWhile) {
   for (const Errc refusal : {Errc::kInvalidArgument, Errc::kUnauthorized}) {
     method_error_ = refusal;
-    EXPECT_EQ(Scan().scan.rows.size(), 6u);
-    EXPECT_EQ(Scan().scan.rows.size(), 6u);
+    EXPECT_EQ(Scan().scan.rows.size(), 8u);
+    EXPECT_EQ(Scan().scan.rows.size(), 8u);
     EXPECT_EQ(Sent(Method::kScanShards), 0u);
     method_error_ = Errc::kOk;
     executor_.RunFor(60s);
-    EXPECT_EQ(Scan().scan.rows.size(), 6u);
+    EXPECT_EQ(Scan().scan.rows.size(), 8u);
     EXPECT_EQ(Sent(Method::kScan), 0u);
   }
 }
@@ -101,7 +101,7 @@ TEST_F(CallerScansTest, AForbiddenRangeDoesNotSlowLaterScans) {
   method_error_ = scan_error_ = Errc::kUnauthorized;
   EXPECT_EQ(Scan().code, Errc::kUnauthorized);
   method_error_ = scan_error_ = Errc::kOk;
-  EXPECT_EQ(Scan().scan.rows.size(), 6u);
+  EXPECT_EQ(Scan().scan.rows.size(), 8u);
   EXPECT_EQ(Sent(Method::kScan), 0u);
 }
 

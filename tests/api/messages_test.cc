@@ -181,6 +181,12 @@ TYPED_TEST(MessagesTest, EveryTruncationIsRefused) {
   std::size_t released_size = bytes.size();  // without a TrailingVector it is a whole message too
   if constexpr (std::is_same_v<TypeParam, CommandResult>) {
     released_size -= Encode(Decode<CommandResult>(bytes).value().values).size();
+  } else if constexpr (std::is_same_v<TypeParam, RpcRequest>) {
+    released_size -= Encode(Decode<RpcRequest>(bytes).value().depth).size();
+  } else if constexpr (std::is_same_v<TypeParam, ScanShardsRequest>) {
+    released_size -= Encode(Decode<ScanShardsRequest>(bytes).value().depths).size();
+  } else if constexpr (std::is_same_v<TypeParam, node::SnapshotOpen>) {
+    released_size -= Encode(Decode<node::SnapshotOpen>(bytes).value().child).size();
   }
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     if (size == released_size) continue;

@@ -79,7 +79,8 @@ TEST(ShardRangesTest, AMapWithoutChildrenIsEncodedAsInTheReleases) {
   EXPECT_EQ(Encode(map), Encode(map.cluster) + Encode(map.version) + Encode(map.shards) +
                              Encode(map.placement) + Encode(map.nodes));
   map.children[ShardId{3}].epoch = Epoch{4};
-  const auto nested = Decode<std::pair<ShardMap, std::string>>(Encode(map) + Encode(std::string("x")));
+  const auto nested =
+      Decode<std::pair<ShardMap, std::string>>(Encode(map) + Encode(std::string("x")));
   ASSERT_TRUE(nested);
   EXPECT_EQ(nested->first.Find({3})->epoch, Epoch{4});
   EXPECT_EQ(nested->first.Find({2}), nullptr);

@@ -73,10 +73,10 @@ TEST(BackupManifestTest, EveryFlippedBitAndEveryCutIsFound) {
 }
 
 TEST(BackupManifestTest, ALaterFormatIsNoDamage) {
-  const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 4")));
+  const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 5")));
   ASSERT_FALSE(later);
   EXPECT_EQ(later.error(), Errc::kImpossible);
-  EXPECT_NE(later.error().detail().find("format 4"), std::string::npos);
+  EXPECT_NE(later.error().detail().find("format 5"), std::string::npos);
 }
 
 TEST(BackupManifestTest, APartialBackupHasAFormatThatNoReleaseReads) {

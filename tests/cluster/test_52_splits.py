@@ -145,3 +145,22 @@ def test_unsafe_recovery_keeps_both_halves(cluster):
     wait_until("both halves are served", lambda: left.call(
         "GET", "/v1/kv?prefix=record/&count=true").status == 200, 60)
     expect_records(cluster)
+
+
+def test_what_is_left_of_a_split_store_can_be_saved(cluster):
+    kept, lost = cluster.of(2, 1, "--replicas", "1")
+    kept.set(rebalance="off")
+    fill(cluster)
+    split(cluster, 0)
+    await_sweeps(cluster)
+    run(cluster, "move", "start", "1", "--from", str(kept.id), "--to", str(lost.id), "--watch")
+    left = cluster.shards()[0]["keys"]
+    lost.kill()
+    for command in (["export", "--stale", cluster.path("rest.jsonl")],
+                    ["backup", "--partial", cluster.path("rest")]):
+        done = cluster.cli("-o", "json", *command, seconds=180)
+        expect(done.returncode == 0, f"{command}: {done}")
+        saved = json.loads(done.stdout)
+        count = saved.get("written", saved.get("records"))
+        expect(saved["missing_shards"] == [1] and count == left,
+               f"{command} should save {left} keys: {saved}")

@@ -42,7 +42,7 @@ def test_a_released_client_keeps_the_shards_that_have_not_split(cluster):
 
     run_cli(cluster, "put", whole, "after", program=release.CLI)
     expect(run_cli(cluster, "get", whole, program=release.CLI).strip() == b"after", "the get")
-    for arguments in (["put", divided, "after"], ["get", divided], ["scan"],
+    for arguments in (["put", divided, "after"], ["get", divided], ["scan"], ["check"],
                       ["export", cluster.path("export")], ["backup", cluster.path("old")]):
         _expect_told_to_upgrade(_old(cluster, *arguments))
     expect(run_cli(cluster, "get", divided).strip() == b"before", "a refused put was applied")

@@ -1,8 +1,10 @@
 // What format level 3 adds to logs, calls and rows, byte for byte.
 #include <gtest/gtest.h>
 
+#include "consensus/split.h"
 #include "kv/api/backup.h"
 #include "kv/api/payload.h"
+#include "kv/api/split.h"
 #include "kv/api/transaction.h"
 #include "kv/engine/row_cut.h"
 #include "kv/state/apply_hash.h"
@@ -78,6 +80,34 @@ TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {
   const node::NodeLatencies latencies{{{NodeId{2}, 120'000}}, {{Incarnation{1}, 3'000}}};
   ExpectRecorded(file, "Level3Report",
                  Encode(node::Level3Report{{.id = 8, .base = 7}, 3, latencies}));
+}
+
+TEST(GoldenLevel3Test, SplitsHaveDecreesRowsAndCalls) {
+  GoldenFile file("splits.txt", kLevel3Folder);
+  const ShardRange range{ShardId{1}, 1, 1};
+  ExpectRecorded(file, "Split", Encode(consensus::MakeSplit(MoveId{7}, range, {{{4}, {1}}}, {})));
+  ExpectRecorded(file, "SweepStep", Encode(SweepStep{2, "next"}));
+  store::MachineFacts facts;
+  facts.split = {range.Upper(), "from"};
+  ExpectRecorded(file, "mfacts", store::FactsRow(facts).value.value_or(""));
+  ExpectRecorded(file, "Decision", Encode(txn::Decision{{1, 2}, 3, {{ShardId{3}, {}}}, {2}}));
+  ExpectRecorded(file, "RpcRequest", Encode(RpcRequest{Method::kRead, {3}, 5, "body", {2}}));
+  ShardMap map{ClusterId{7}, 9, std::vector<ShardEntry>(2), {}, {}};
+  map.children[ShardId{3}].epoch = Epoch{2};
+  ExpectRecorded(file, "ShardMap", Encode(map));
+  rebalance::NodeRecord first;
+  first.disks = {{Incarnation{1}, "/disk"}};
+  rebalance::PlacementState state;
+  state.Apply(Slot{1}, 2,
+              {NodeId{1}, rebalance::BootstrapAtLevel{{ClusterId{5}, 1, 3, first}, 3, {true}}});
+  const rebalance::PlacementChange start = rebalance::StartSplit{{0}, Epoch{1}, {}, "why"};
+  ExpectRecorded(file, "StartSplit", Encode(start));
+  state.Apply(Slot{2}, 3, {NodeId{1}, start});
+  for (const auto& [key, value] : state.TakeChangedRows()) {
+    if (key == "pl" || key.starts_with("pm")) {
+      ExpectRecorded(file, key.substr(0, 2), value.value_or(""));
+    }
+  }
 }
 
 }  // namespace

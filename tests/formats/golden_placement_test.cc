@@ -90,7 +90,7 @@ TEST(GoldenPlacementTest, CommandsSayWhatTheySaid) {
   GoldenFile file("placement_commands.txt");
   const auto changes = SomeChanges();
   constexpr std::size_t kOfLevel2 = 4;  // in golden_level_2_test.cc
-  constexpr std::size_t kOfLevel3 = 1;  // in golden_level_3_test.cc
+  constexpr std::size_t kOfLevel3 = 2;  // in golden_level_3_test.cc
   EXPECT_EQ(changes.size() + kOfLevel2 + kOfLevel3, std::variant_size_v<PlacementChange>)
       << "a command is not recorded";
   for (const auto& [name, change] : changes) {

@@ -116,7 +116,9 @@ void Step::OfferSnapshot() {
       local.disk.rows, world_.NumberOf(local.disk.rows_config), local.disk.rows, {}};
   for (const std::vector<std::uint64_t>& ids : {world_.scope.voters, world_.scope.learners}) {
     for (const std::uint64_t id : ids) {
-      if (ReplicaId{id} != local.replica.self()) {
+      const bool other_half = local.replica.range().depth != 0 &&  // X8
+                              world_.IsTwin({id}) != world_.IsTwin(local.replica.self());
+      if (ReplicaId{id} != local.replica.self() && !other_half) {
         sends.push_back(Outgoing{world_.MemberOf({id}), offer});
       }
     }
@@ -377,13 +379,15 @@ void Step::TellChosen() {
       for (const std::uint64_t id : ids) {
         if (ReplicaId{id} == local.replica.self()) continue;
         Replica answering = local.replica;
-        answering.Receive(now_, world_.MemberOf({id}), Learn{slot});
+        // X7: the slot after a Split comes in one page with it.
+        const bool follows_split = answering.range().depth != 0 && slot == answering.config().start;
+        answering.Receive(now_, world_.MemberOf({id}), Learn{follows_split ? slot.Prev() : slot});
         Output out = answering.TakeOutput();
         for (Outgoing& answer : out.send) {
           auto* learned = std::get_if<Learned>(&answer.message);
           if (learned == nullptr || learned->decrees.empty()) continue;
           learned->chosen = slot;
-          learned->decrees.resize(1);
+          learned->decrees.resize(follows_split ? 2 : 1);
           sends.push_back(std::move(answer));
         }
       }

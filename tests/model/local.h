@@ -55,10 +55,9 @@ struct World {
   explicit World(const Scope& of);
   bool IsTwin(ReplicaId id) const { return scope.twins && genesis.IsLearner(id); }
   Member MemberOf(ReplicaId id) const { return *genesis.Find(id); }
-  // X7: whether the replica has learned a Split that puts it and `other` into different groups.
-  // Its host then passes no message between them.
+  // X7: once a twin has learned the Split, its host passes no message to or from the parent.
   bool Separates(const Replica& replica, ReplicaId other) const {
-    return replica.range().depth != 0 && IsTwin(replica.self()) != IsTwin(other);
+    return replica.range().depth != 0 && IsTwin(replica.self()) && !IsTwin(other);
   }
   Recovered Recover(ReplicaId id, const testing::BareDisk& disk) const;
   Local Fresh(ReplicaId id) const;

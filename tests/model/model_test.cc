@@ -71,10 +71,11 @@ TEST(ModelTest, TwoSeals) {
 }
 
 TEST(ModelTest, BothHalvesOfASplitCanAlwaysGoOn) {
-  for (const char* scope : {"split-gate", "split-2"}) {
+  for (const char* scope : {"split-1", "split-crash"}) {
     Reached reached;
     const SearchResult result = Exhaust(scope, 200, reached);
     EXPECT_TRUE(result.exhausted) << scope << ": " << Told(result);
+    EXPECT_GT(reached.epoch_started, 0U) << scope;
   }
 }
 

@@ -122,7 +122,10 @@ bool IsDead(const Packet& packet, const Local& to, const Floor& floor) {
                    (ModelAccess::MayLead(to.replica, m.ballot) &&
                     SaysNothingNew(packet, to, m.voted, m.round, m.granted, m.chosen));
           },
-          [&](const Learned& m) { return m.first <= floor.chosen; },
+          [&](const Learned& m) {
+            return m.first.value + std::max<std::size_t>(m.decrees.size(), 1) <=
+                   floor.chosen.value + 1;
+          },
           [&](const TransferNow& m) { return PastBallot(m.ballot, floor); },
           [](const auto&) { return false; },
       },

@@ -53,6 +53,7 @@ const std::vector<PlantedCase>& PlantedCases() {
        .bound = 1'000,
        .violation = "INV-16"},
       {.bug = "SPLIT_WITH_LAGGING_TWINS", .scope = "split-gate", .bound = 5'000, .violation = "X5"},
+      {.bug = "PAGE_READ_PAST_SPLIT", .scope = "split-1", .bound = 20'000, .violation = "INV-10"},
       {.bug = "READ_OF_OLD_ROUND", .scope = "read", .bound = 40'000, .violation = "a stale read:"},
       {.bug = "READ_BEFORE_BARRIER",
        .scope = "read",

@@ -56,7 +56,9 @@ class Run {
 
   // X8: as the driver of the move does, once any replica has told it of the Split.
   void DeliverSplit() {
-    const auto knows = [](const auto& host) { return host.second.local.replica.range().depth != 0; };
+    const auto knows = [](const auto& host) {
+      return host.second.local.replica.range().depth != 0;
+    };
     const auto witness = std::ranges::find_if(hosts_, knows);
     if (witness == hosts_.end()) return;
     const Slot slot = witness->second.local.replica.config().start.Prev();

@@ -27,5 +27,14 @@ TEST(OldClientTest, IsToldToUpgradeByAShardThatHasSplit) {
   EXPECT_FALSE(TranslateForOldClient(Method::kScan, {.code = Errc::kStaleMap})) << "after a move";
 }
 
+TEST(OldClientTest, ACheckNamesItsShard) {
+  const auto checked = [](const char* target) {
+    return ShardCheckedBy({.method = Method::kAdmin, .body = Encode(AdminRequest{"POST", target})});
+  };
+  EXPECT_EQ(checked("/v1/admin/shards/12:check?timeout=1s"), ShardId{12});
+  EXPECT_EQ(checked("/v1/admin/shards/placement:check"), std::nullopt);
+  EXPECT_EQ(checked("/v1/admin/shards/12"), std::nullopt);
+}
+
 }  // namespace
 }  // namespace decree::net

@@ -311,7 +311,7 @@ TEST_F(StateMachineTest, FactsRowHoldsWhatRecoveryGoesBy) {
 
 TEST_F(StateMachineTest, RowsOfANewerDecreeAreNoDamage) {
   Do(PutCommand("k", "v"));
-  ASSERT_TRUE(engine().Write({{std::string(kFactsKey), "\x02 and nobody knows what"}}));
+  ASSERT_TRUE(engine().Write({{std::string(kFactsKey), "\x03 and nobody knows what"}}));
   const auto opened = KvMachine::OpenWith({}, engine(), GenesisConfig(), {});
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error(), Errc::kImpossible);

@@ -65,7 +65,7 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
                "rocks_test", "tests", "dial"}
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
-EDGE_FILES = ["kv/base/host_process*",
+EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
               "kv/engine/row_cut*", "server/node/common/read_door*"]
@@ -150,6 +150,12 @@ COVERED_BY = {
         ("tests/sim/scenarios/scenario_transaction_test.cc", "transactions of whole nodes"),
     "server/node/control/last_resort_locks.cc":
         ("tests/cluster/test_30_last_resort.py", "locks of a stopped node"),
+    "server/node/replica/storage/sweeper.cc":
+        ("tests/sim/scenarios/scenario_split_test.cc", "sweeps of whole nodes"),
+    "rebalance/placement/placement_splits.cc":
+        ("tests/rebalance/split_planner_test.cc", "shares its fixture"),
+    "client/cli/bulk/surviving_parts.cc":
+        ("tests/cluster/test_52_splits.py", "an export that has lost one half"),
     "server/node/replica/write/leader_clock.cc":
         ("tests/sim/scenarios/scenario_clock_test.cc", "restarts under wrong clocks"),
     # One suite runs against every kind of disk, so that files and memory keep the same contract.

@@ -32,6 +32,7 @@ class CountingBackend : public ClientBackend {
   void Post(std::function<void()> task) override { inner_->Post(std::move(task)); }
   bool OnOwnThread() const override { return inner_->OnOwnThread(); }
   bool Failed() const override { return inner_->Failed(); }
+  std::shared_ptr<const ShardRanges> KnownRanges() const override { return inner_->KnownRanges(); }
   void Close() override { inner_->Close(); }
 
  private:

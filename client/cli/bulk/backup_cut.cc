@@ -26,8 +26,7 @@ BackupCut::BackupCut(client::NodeCalls& calls, const std::vector<ShardAtDepth>& 
   // Files that are lost are noticed when they are read.
   keep_alive_.emplace(kKeepAliveInterval, [this] {
     [[maybe_unused]] const Status kept =
-        ForEachShard(this->shards(), kCutThreads,
-                     [this](std::uint32_t s) { return KeepAlive(s); });
+        ForEachShard(this->shards(), kCutThreads, [this](std::uint32_t s) { return KeepAlive(s); });
   });
 }
 

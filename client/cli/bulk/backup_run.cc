@@ -41,12 +41,12 @@ BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& 
   }
 }
 
-Status BackupRun::Run(bool may_be_partial) {
+Status BackupRun::Run(const ShardMap* reachable) {
   Progress progress(context_.err, context_.err_is_terminal, "backup", shards_);
   Status copied;
   {
     const PeriodicJob redraw(kRedraw, [&] { progress.Update(done_, Note()); });
-    copied = may_be_partial ? CopyWhatIsLeft() : CopyAll();
+    copied = reachable ? CopyWhatIsLeft(*reachable) : CopyAll();
   }
   if (!copied) return Interrupted() ? Status(GivenUp()) : copied;
   progress.Finish(done_, Note());
@@ -82,8 +82,8 @@ Status BackupRun::CopyAll() {
   return {};
 }
 
-Status BackupRun::CopyWhatIsLeft() {
-  const Result<ShardSurvey> survey = SurveyShards(calls_, ids_);
+Status BackupRun::CopyWhatIsLeft(const ShardMap& reachable) {
+  const Result<ShardSurvey> survey = SurveyShards(calls_, reachable);
   if (!survey) return survey.error();
   if (survey->leaderless.empty()) return CopyAll();
   whole_transactions_ = false;
@@ -98,6 +98,7 @@ Status BackupRun::CopySurvivor(const ShardSurvey& survey, std::uint32_t shard) {
        ++failures) {
     const auto frozen = FrozenFiles::Open(calls_, map, ids_[shard], sources_[shard]);
     if (stopping()) return GivenUp();
+    if (!frozen && frozen.error() == Errc::kConflict) return frozen.error();
     if (!frozen && !FrozenFiles::CheckLeader(calls_, map, ids_[shard])) break;
     if (!frozen) continue;
     const Outcome outcome = Copy(shard, **frozen);
@@ -116,6 +117,7 @@ Status BackupRun::CopyNewestReplica(const ShardEntry& entry, std::uint32_t shard
     const Slot at_least{copied ? writer_.SlotOf(shard) + 1 : 0};
     const auto frozen = FrozenFiles::OpenStale(calls_, ids_[shard], nodes.front(), at_least);
     if (stopping()) return GivenUp();
+    if (!frozen && frozen.error() == Errc::kConflict) return frozen.error();  // it has split
     if (!frozen) {
       last = frozen.error();
       continue;

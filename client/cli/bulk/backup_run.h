@@ -34,8 +34,8 @@ class BackupRun {
             BackupWriter& writer, const ShardRanges& ranges);
 
   // Draws a progress bar meanwhile. The first error ends it; kCancelled: interrupted.
-  // `may_be_partial`: shards without a quorum are no error.
-  Status Run(bool may_be_partial);
+  // With a map from FetchReachableMap, shards without a quorum are no error.
+  Status Run(const ShardMap* reachable);
   // After Run has failed: whether a shard has split meanwhile, so that a new run may succeed.
   bool HasSplit();
 
@@ -52,7 +52,7 @@ class BackupRun {
   };
 
   Status CopyAll();
-  Status CopyWhatIsLeft();
+  Status CopyWhatIsLeft(const ShardMap& reachable);
   Status CopySurvivor(const ShardSurvey& survey, std::uint32_t shard);
   Status CopyNewestReplica(const ShardEntry& entry, std::uint32_t shard);
   Result<FenceSupport> ProbeFences();

@@ -26,7 +26,9 @@ Error ToError(const RpcResponse& response) {
 }
 
 // Every node would say the same.
-bool IsFinal(const Error& error) { return error == Errc::kUnauthorized || error == Errc::kConflict; }
+bool IsFinal(const Error& error) {
+  return error == Errc::kUnauthorized || error == Errc::kConflict;
+}
 
 std::vector<NodeId> NodesOf(const ShardEntry& entry) {
   std::vector<NodeId> nodes;
@@ -61,11 +63,13 @@ Result<Barrier> AskLeader(client::NodeCalls& calls, ShardAtDepth shard,
 }
 
 // A follower is a moment behind its leader.
-RpcResponse OpenOn(client::NodeCalls& calls, ShardAtDepth shard, NodeId node, const BackupOpen& open) {
+RpcResponse OpenOn(client::NodeCalls& calls, ShardAtDepth shard, NodeId node,
+                   const BackupOpen& open) {
   RpcResponse response;
   std::chrono::milliseconds pause{1};
   for (int tries = 0; tries < kBusyTries && !Interrupted(); ++tries) {
-    response = calls.Call(node, {Method::kBackupOpen, shard.id, kOpenMs, Encode(open), {shard.depth}});
+    response =
+        calls.Call(node, {Method::kBackupOpen, shard.id, kOpenMs, Encode(open), {shard.depth}});
     if (response.code != Errc::kBusy) break;
     std::this_thread::sleep_for(pause);
     pause = std::min(2 * pause, kFreezePause);
@@ -89,7 +93,8 @@ Result<std::string> Unpack(std::string body) {
 }  // namespace
 
 Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCalls& calls,
-                                                             ShardAtDepth shard, SourceChoice choice,
+                                                             ShardAtDepth shard,
+                                                             SourceChoice choice,
                                                              std::chrono::seconds timeout) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (true) {

@@ -24,17 +24,19 @@ struct SourceChoice {
 
 class FrozenFiles {
  public:
-  // On a replica that holds everything acknowledged before the call. kConflict: the shard has split.
+  // On a replica that holds everything acknowledged before the call. kConflict: the shard has
+  // split.
   static Result<std::unique_ptr<FrozenFiles>> Open(client::NodeCalls& calls, const ShardMap& map,
                                                    ShardAtDepth shard, SourceChoice choice);
   // Repeats Open with the newest map until `timeout` has passed.
-  static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCalls& calls, ShardAtDepth shard,
-                                                         SourceChoice choice,
+  static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCalls& calls,
+                                                         ShardAtDepth shard, SourceChoice choice,
                                                          std::chrono::seconds timeout);
   // On that node, which needs no quorum for it. Waits while the node is busy. kBusy: its replica
   // has not reached the slot.
-  static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCalls& calls, ShardAtDepth shard,
-                                                        NodeId node, Slot at_least);
+  static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCalls& calls,
+                                                        ShardAtDepth shard, NodeId node,
+                                                        Slot at_least);
   static Status CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardAtDepth shard);
   ~FrozenFiles();
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/cli/bulk/complaints.h"
+#include "client/cli/bulk/known_ranges.h"
 #include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
 
@@ -43,7 +44,7 @@ bool NotTheRecords(const Error& error) {
 }
 
 void Importer::Put(std::uint64_t line, Record record, ClusterTime time) {
-  const std::uint32_t id = locator_.Locate(record.key).value;
+  const std::uint32_t id = LikelyShardOf(record.key, db_, roots_).value;
   const std::size_t bytes = record.key.size() + record.value.size();
   std::unique_lock lock(mutex_);
   batch_ended_.wait(lock, [&] {

@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/cli/bulk/key_locator.h"
 #include "client/cli/bulk/rows.h"
 #include "decree/client.h"
 
@@ -27,16 +26,14 @@ bool NotTheRecords(const Error& error);
 class Importer {
  public:
   // `in_flight`: records that were accepted and have not ended. `timeout`: of a record, with all
-  // its tries. `unit`: what errors call the numbers that are given as lines. `backend`: that
-  // of `db`, which knows how the shards have split.
+  // its tries. `unit`: what errors call the numbers that are given as lines.
   Importer(Client& db, std::uint32_t shards, std::size_t in_flight,
-           std::chrono::milliseconds timeout, std::string unit = "line",
-           std::shared_ptr<const ClientBackend> backend = nullptr)
+           std::chrono::milliseconds timeout, std::string unit = "line")
       : db_(db),
         in_flight_(in_flight),
         timeout_(timeout),
         unit_(std::move(unit)),
-        locator_(shards, std::move(backend)) {}
+        roots_(shards) {}
   ~Importer() { Drain(); }
 
   // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
@@ -83,7 +80,7 @@ class Importer {
   const std::size_t in_flight_;
   const std::chrono::milliseconds timeout_;
   const std::string unit_;
-  const KeyLocator locator_;
+  const std::uint32_t roots_;
   std::atomic<std::uint64_t> written_{0};
   std::atomic<std::uint64_t> failed_{0};
   std::atomic<bool> cut_off_{false};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/cli/bulk/importer.h"
+#include "client/cli/bulk/known_ranges.h"
 #include "kv/api/shard_map.h"
 
 namespace decree::cli {
@@ -16,16 +17,12 @@ constexpr int kBatchTries = 4;
 
 }  // namespace
 
-Restorer::Restorer(Client& db, KeyLocator locator, std::chrono::milliseconds timeout,
+Restorer::Restorer(Client& db, std::uint32_t shards, std::chrono::milliseconds timeout,
                    ClusterTime time)
-    : db_(db),
-      locator_(std::move(locator)),
-      timeout_(timeout),
-      time_(time),
-      window_(kBatchesInFlight) {}
+    : db_(db), shards_(shards), timeout_(timeout), time_(time), window_(kBatchesInFlight) {}
 
 void Restorer::Put(const BackupRecord& record) {
-  const std::uint32_t shard = locator_.Locate(record.key).value;
+  const std::uint32_t shard = LikelyShardOf(record.key, db_, shards_).value;
   Batch& batch = gathering_[shard];
   batch.records.push_back(
       {std::string(record.key), std::string(record.value), record.expires_at_ms});

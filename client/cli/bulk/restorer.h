@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "client/cli/bulk/cluster_time.h"
-#include "client/cli/bulk/key_locator.h"
 #include "client/cli/bulk/window.h"
 #include "decree/backup.h"
 #include "decree/client.h"
@@ -22,7 +21,7 @@ namespace decree::cli {
 
 class Restorer {
  public:
-  Restorer(Client& db, KeyLocator locator, std::chrono::milliseconds timeout,
+  Restorer(Client& db, std::uint32_t shards, std::chrono::milliseconds timeout,
            ClusterTime time = {});
   ~Restorer() { window_.Drain(); }
 
@@ -51,7 +50,7 @@ class Restorer {
   void End(const Result<std::vector<Version>>& result, std::size_t written, std::size_t expired);
 
   Client& db_;
-  const KeyLocator locator_;
+  const std::uint32_t shards_;
   const std::chrono::milliseconds timeout_;
   const ClusterTime time_;
   std::map<std::uint32_t, Batch> gathering_;  // by shard

@@ -6,6 +6,7 @@
 #include "client/cli/bulk/backup_threads.h"
 #include "client/cli/bulk/frozen_files.h"
 #include "client/cli/interrupt.h"
+#include "kv/api/split.h"
 
 namespace decree::cli {
 namespace {
@@ -14,6 +15,33 @@ constexpr std::uint32_t kSurveyThreads = 32;
 constexpr std::chrono::milliseconds kSurveyTimeout{3000};
 constexpr int kSurveyRounds = 4;
 constexpr std::chrono::seconds kSurveyPause{1};
+
+// A child starts on its parent's nodes. False: the map has every split already.
+bool AddUnpublishedChildren(client::NodeCalls& calls, ShardMap& map) {
+  ShardRanges ranges = map.ranges();
+  const std::vector<ShardAtDepth> all = ranges.All();
+  const std::string probe = Encode(ScanRequest{.limit = 1, .consistency = Consistency::kStale});
+  const auto timeout_ms = static_cast<std::uint64_t>(kSurveyTimeout.count());
+  std::mutex mutex;
+  const auto ask = [&](std::uint32_t index) -> Status {
+    const ShardAtDepth shard = all[index];
+    for (const ReplicaPlace& place : map.Find(shard.id)->replicas) {
+      const auto range = RangeInRefusal(
+          calls.Call(place.node, {Method::kScan, shard.id, timeout_ms, probe, {shard.depth}}));
+      const std::lock_guard lock(mutex);
+      if (range) ranges.Learn({range->shard, range->depth});
+    }
+    return {};
+  };
+  if (!ForEachShard(static_cast<std::uint32_t>(all.size()), kSurveyThreads, ask)) return false;
+  for (const ShardAtDepth shard : ranges.All()) {
+    if (map.Find(shard.id) == nullptr)
+      map.children.emplace(shard.id, *map.Find(ParentOf(shard.id)));
+  }
+  return ranges.All().size() > all.size();
+}
+
+}  // namespace
 
 Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
   const auto fetched = calls.FetchMap(kSurveyTimeout);
@@ -33,15 +61,14 @@ Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
   const auto nodes = static_cast<std::uint32_t>(map.nodes.size());
   const Status asked = ForEachShard(nodes, kSurveyThreads, ask);
   if (!asked) return asked.error();
+  while (AddUnpublishedChildren(calls, map)) {
+  }
   return map;
 }
 
-}  // namespace
-
-Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const std::vector<ShardAtDepth>& all) {
-  Result<ShardMap> map = FetchReachableMap(calls);
-  if (!map) return map.error();
-  ShardSurvey survey{*std::move(map), {}};
+Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const ShardMap& reachable) {
+  const std::vector<ShardAtDepth> all = reachable.ranges().All();
+  ShardSurvey survey{reachable, {}};
   const auto shards = static_cast<std::uint32_t>(all.size());
   for (std::uint32_t shard = 0; shard < shards; ++shard) survey.leaderless.insert(shard);
   std::mutex mutex;

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <set>
-#include <vector>
 
 #include "client/src/transport/node_calls.h"
 #include "kv/api/shard_map.h"
@@ -11,11 +10,15 @@
 namespace decree::cli {
 
 struct ShardSurvey {
-  ShardMap reachable;  // without the replicas on nodes that do not respond
-  std::set<std::uint32_t> leaderless;  // places in `all`
+  ShardMap reachable;                  // without the replicas on nodes that do not respond
+  std::set<std::uint32_t> leaderless;  // places in reachable.Ids()
 };
 
+// Blocking. The map without the replicas on nodes that do not respond, and with the splits that the
+// others have applied: a lost quorum may have kept those from being published.
+Result<ShardMap> FetchReachableMap(client::NodeCalls& calls);
+
 // Blocking. Allows time for an election. kConflict: one of the shards has split.
-Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const std::vector<ShardAtDepth>& all);
+Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const ShardMap& reachable);
 
 }  // namespace decree::cli

@@ -90,10 +90,12 @@ int Report(Context& context, const BackupOptions& options, const BackupManifest&
 // None: a shard has split meanwhile. The next run keeps the files that this one has read (X20).
 std::optional<int> CopyCluster(Context& context, client::NodeCalls& calls, ClientBackend& backend,
                                BackupOptions options, bool partial) {
-  const auto map = calls.FetchMap(context.timeout());
+  const auto published = calls.FetchMap(context.timeout());
+  if (!published) return context.Fail(published.error());
+  const Result<ShardMap> map = partial ? FetchReachableMap(calls) : **published;
   if (!map) return context.Fail(map.error());
-  const ShardRanges ranges = (*map)->ranges();
-  options.cluster = (*map)->cluster.value;
+  const ShardRanges ranges = map->ranges();
+  options.cluster = map->cluster.value;
   options.shards = ranges.roots() + ranges.splits();
   for (const ShardAtDepth shard : ranges.All()) {
     options.ranges.push_back({shard.id.value, shard.depth});
@@ -105,7 +107,8 @@ std::optional<int> CopyCluster(Context& context, client::NodeCalls& calls, Clien
   if (!writer) return fail(writer.error());
   const InterruptGuard guard;
   BackupRun run(context, calls, backend, **writer, ranges);
-  if (const Status copied = run.Run(partial); !copied) {
+  if (const Status copied = run.Run(partial ? &*map : nullptr); !copied) {
+    if (partial && copied.error() == Errc::kConflict) return std::nullopt;
     // A shard knows of its split a moment before the map does.
     const int looks = copied.error() == Errc::kConflict ? kLooksForSplit : 1;
     for (int look = 0; look < looks && !Interrupted(); ++look) {
@@ -147,9 +150,9 @@ int Verify(Context& context, const std::string& directory) {
     if (Interrupted()) return kExitInterrupted;
     const Status whole = backup->Verify(shard);
     if (!whole) {
-      context.FailWith(kExitError,
-                       "shard " + std::to_string(shard) + ": " + whole.error().ToString());
-      damaged.push_back(json::object{{"shard", shard}, {"problem", whole.error().ToString()}});
+      const std::uint32_t id = backup->manifest().shards[shard].range.id;
+      context.FailWith(kExitError, "shard " + std::to_string(id) + ": " + whole.error().ToString());
+      damaged.push_back(json::object{{"shard", id}, {"problem", whole.error().ToString()}});
     }
     progress.Update(shard + 1);
   }

@@ -2,6 +2,7 @@
 #include <iostream>
 #include <utility>
 
+#include "client/cli/bulk/known_ranges.h"
 #include "client/cli/commands/checker.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
@@ -74,11 +75,12 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
 
 int Check(Context& context, const std::string& shard) {
   if (!shard.empty()) return CheckAll(context, {shard});
-  int exit = kExitOk;
-  const auto listed = context.AdminGet("/v1/admin/shards", &exit);
-  if (!listed) return exit;
+  const auto count = context.db().ShardCount();
+  if (!count) return context.Fail(count.error());
   std::vector<std::string> shards;
-  for (const json::value& each : List(*listed, "shards")) shards.push_back(Field(each, "id"));
+  for (const ShardAtDepth each : KnownRanges(context.db(), *count).All()) {
+    shards.push_back(ToString(each.id));
+  }
   shards.emplace_back("placement");
   return CheckAll(context, shards);
 }

@@ -11,6 +11,7 @@
 #include "client/cli/bulk/partial_export.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/bulk/shard_gaps.h"
+#include "client/cli/bulk/surviving_parts.h"
 #include "client/cli/context.h"
 #include "client/cli/descriptor.h"
 #include "client/cli/input/record_fields.h"
@@ -64,12 +65,13 @@ class ExportRun {
   }
 
   std::uint64_t rows() const { return rows_; }  // written by this run
-  const ShardGaps& gaps() const { return gaps_; }
+  ShardGaps gaps() const { return parts_->ById(gaps_); }
 
   Status Run() {
     const auto shards = context_.db().ShardCount();
     if (!shards) return shards.error();
     shards_ = *shards;
+    parts_.emplace(context_.db(), shards_);
     if (const Status surveyed = may_be_stale_ ? Survey() : Status(); !surveyed) return surveyed;
     if (format_ == RecordFormat::kTsv) {
       context_.err << "note: TSV does not carry TTLs; jsonl and csv do\n";
@@ -85,7 +87,7 @@ class ExportRun {
     if (Status done = WriteLookedUp(); !done) return done;
     progress.Finish(*shards, Note());
     if (!gaps_.empty()) {
-      context_.err << "decree: warning: this export is partial: " << DescribeGaps(gaps_) << '\n';
+      context_.err << "decree: warning: this export is partial: " << DescribeGaps(gaps()) << '\n';
     }
     return {};
   }
@@ -117,6 +119,7 @@ class ExportRun {
     constexpr std::size_t kProbesAtOnce = 1024;
     if (Status fresh = ForEach(shards_, kProbesAtOnce, ask); !fresh || gaps_.empty()) return fresh;
     if (Status stale = ForEach(shards_, kProbesAtOnce, ask); !stale) return stale;
+    for (const std::uint32_t shard : std::set(gaps_.missing)) IsMissing(shard);
     if (gaps_.missing.size() < shards_) return {};
     return Error(Errc::kUnavailable, "no replica of any shard responds");
   }
@@ -139,11 +142,20 @@ class ExportRun {
     return true;
   }
 
+  // A shard that has split is read on without its lost parts, as long as it has others.
+  bool IsMissing(std::uint32_t shard) {
+    if (!gaps_.missing.contains(shard)) return false;
+    if (!parts_->LeaveOutLost(shard, options_.prefix, context_.timeout())) return true;
+    gaps_.missing.erase(shard);
+    gaps_.stale.insert(shard);
+    return false;
+  }
+
   Status Write(std::uint32_t shard) {
     while (!Interrupted()) {
-      if (gaps_.missing.contains(shard)) return {};
+      if (IsMissing(shard)) return {};
       options_.read = ReadOptionsOf(shard);
-      auto page = context_.db().ScanShard(shard, options_);
+      auto page = parts_->Scan(shard, options_);
       if (!page && Downgrade(shard, page.error())) continue;
       if (!page) return page.error();
       if (!page->rows.empty()) options_.after = page->rows.back().key;
@@ -189,7 +201,8 @@ class ExportRun {
       const Error error = std::ranges::find_if(values, failure)->error();
       const bool downgraded = lookup_consistency_ != ReadOptionsOf(shard).consistency;
       if (!downgraded && !Downgrade(shard, error)) return error;
-      if (gaps_.missing.contains(shard)) return {};
+      if (IsMissing(shard)) return {};
+      std::erase_if(lookup_keys_, [this](const std::string& key) { return parts_->IsLost(key); });
       lookup_consistency_ = Consistency::kStale;
       values = context_.db().MultiGet(lookup_keys_, ReadOptionsOf(shard));
     }
@@ -232,7 +245,8 @@ class ExportRun {
   const bool to_terminal_;
   const bool may_be_stale_;
   std::uint32_t shards_ = 0;
-  ShardGaps gaps_;
+  ShardGaps gaps_;  // by root
+  std::optional<SurvivingParts> parts_;
   ScanOptions options_;
   std::uint64_t rows_ = 0;
   std::vector<std::string> lookup_keys_;

@@ -170,8 +170,7 @@ class ImportRun {
     const auto backend = client::ConnectRemote(*options, /*bulk=*/true);
     if (!backend) return context_.Fail(backend.error());
     writer_.emplace(*backend, context_.patience());
-    importer_.emplace(*writer_, shards, args_.in_flight, context_.patience(), reader_.unit(),
-                      *backend);
+    importer_.emplace(*writer_, shards, args_.in_flight, context_.patience(), reader_.unit());
     const InterruptGuard guard(InterruptGuard::End::kSoon);
     Progress progress(context_.err, context_.err_is_terminal, "import", InputBytes(args_.file));
     for (std::size_t count = 0; !Interrupted() && !importer_->cut_off(); ++count) {

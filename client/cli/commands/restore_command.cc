@@ -33,14 +33,11 @@ std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * 1000; }
 
 class RestoreRun {
  public:
-  RestoreRun(Context& context, const Backup& backup, std::uint32_t shards,
-             std::shared_ptr<ClientBackend> backend)
+  RestoreRun(Context& context, const Backup& backup, std::uint32_t shards)
       : context_(context),
         backup_(backup),
         shards_(shards),
         timeout_(context.patience()),
-        backend_(std::move(backend)),
-        writer_(backend_, timeout_),
         time_(ClusterTime::Ask(context.db(), timeout_)) {
     for (const BackupShard& shard : backup.manifest().shards) {
       lasting_.Add(shard.lasting);
@@ -83,8 +80,6 @@ class RestoreRun {
   const Backup& backup_;
   const std::uint32_t shards_;  // of the cluster
   const std::chrono::milliseconds timeout_;
-  const std::shared_ptr<ClientBackend> backend_;
-  Client writer_;  // over `backend_`, which thus hears of splits
   const ClusterTime time_;
   RecordTotals lasting_;
   RecordTotals expiring_;
@@ -156,6 +151,7 @@ Status RestoreRun::ExpectOnlyItsRecords() {
 
 // No call of the client library does that: nobody else has a use for it.
 Status RestoreRun::SkipVersions() {
+  const auto backend = detail::BackendOf(context_.db());
   Operation skip;
   skip.kind = OperationKind::kSkip;
   skip.condition.version = VersionAt(std::max(time_.NowMs(), backup_.manifest().begun_ms));
@@ -168,7 +164,7 @@ Status RestoreRun::SkipVersions() {
       const ShardAtDepth shard = round[index];
       skip.shard = shard.id;
       skip.depth = shard.depth;
-      backend_->Start(backend_->NewCall(), skip, [&, shard, done](const OperationResult& result) {
+      backend->Start(backend->NewCall(), skip, [&, shard, done](const OperationResult& result) {
         if (result.ranges) {
           const std::lock_guard lock(mutex);
           std::ranges::copy(result.ranges->Within(shard), std::back_inserter(left));
@@ -209,7 +205,7 @@ Status RestoreRun::Write(const char* name, bool expiring) {
   const auto note = [](std::uint64_t done) {
     return FormatCount(static_cast<double>(done)) + " records";
   };
-  Restorer restorer(writer_, KeyLocator(shards_, backend_), timeout_, time_);
+  Restorer restorer(context_.db(), shards_, timeout_, time_);
   std::uint64_t read = 0;
   const Status visited = Visited(expiring, [&](const BackupRecord& record) {
     if (restorer.failed()) return;
@@ -346,11 +342,7 @@ int Restore(Context& context, const RestoreArgs& args) {
         "restore into a new cluster, or add --resume to continue an interrupted restore");
   }
   const InterruptGuard guard;
-  const auto options = context.ConnectOptions();
-  if (!options) return context.Fail(options.error());
-  const auto backend = client::ConnectRemote(*options);
-  if (!backend) return context.Fail(backend.error());
-  RestoreRun run(context, *backup, *shards, *backend);
+  RestoreRun run(context, *backup, *shards);
   const Status done = RunAll(run, args.resume);
   if (done) return run.Report();
   return context.FailWith(ExitOf(done.error().code()), done.error().ToString(),

@@ -164,8 +164,10 @@ struct TransactCall {
   TransactOptions options;
 };
 
-// For Lock: the keys with the prefix, in the shard of the key that equals it.
+// For Lock: the keys with the prefix, in the shards of that lock and of its queue.
 Result<WatchStream> WatchOneShard(const Client& client, WatchOptions options);
+// For the command line, which also works on the shards that splits have created.
+std::shared_ptr<ClientBackend> BackendOf(const Client& client);
 
 using StatePtr = std::shared_ptr<ClientState>;
 std::uint64_t NewCall(const StatePtr& state);
@@ -297,7 +299,8 @@ class Client {
   // a scan. The timeout is that of each request, so that any number of keys fits.
   Result<std::uint64_t> Count(ScanOptions options = {}) const;
   // The shards are numbered 0..count-1, and each can be scanned by itself, with prefix, after,
-  // limit and reverse. Scanning every shard visits every key.
+  // limit and reverse. Scanning every shard visits every key. These are the shards that the store
+  // was created with: each stands for all that it has split into, read at their own moments.
   Result<std::uint32_t> ShardCount(ReadOptions options = {}) const;
   Result<ScanPage> ScanShard(std::uint32_t shard, ScanOptions options = {}) const;
 
@@ -506,6 +509,7 @@ class Client {
   Client(std::shared_ptr<ClientBackend> backend, std::chrono::milliseconds timeout);
 
  private:
+  friend std::shared_ptr<ClientBackend> detail::BackendOf(const Client& client);
   friend Result<WatchStream> detail::WatchOneShard(const Client& client, WatchOptions options);
 
   std::shared_ptr<detail::ClientState> state_;

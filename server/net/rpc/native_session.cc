@@ -222,6 +222,8 @@ void NativeSession::OnRequest(const Frame& frame) {
     return OnWatch(id, std::move(request), relay_to);
   }
   ++unanswered_;
+  const auto checked = !peer && protocol_ < kSplitProtocol ? ShardCheckedBy(request) : std::nullopt;
+  if (checked && door_.HasSplit(*checked)) return Reply(id, RefuseOldClient(*checked));
   if (unanswered_ > kMaxUnansweredPeer && peer) {
     return Refuse(id, Errc::kBusy, "too many pending requests from this peer");
   }
@@ -302,7 +304,8 @@ void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay
 
 void NativeSession::Answer(std::uint64_t id, Method method, const RpcResponse& response) {
   if (protocol_ < kSplitProtocol) {
-    if (const auto translated = TranslateForOldClient(method, response)) return Reply(id, *translated);
+    if (const auto translated = TranslateForOldClient(method, response))
+      return Reply(id, *translated);
   }
   Reply(id, response);
 }

@@ -52,7 +52,8 @@ class NativeSession final : public FrameLink::Owner,
   void OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay_to);
   void OnConsensus(const Frame& frame);
   void Reply(std::uint64_t id, const RpcResponse& response);     // any thread
-  void Answer(std::uint64_t id, Method method, const RpcResponse& response);  // the door's; likewise
+  void Answer(std::uint64_t id, Method method,
+              const RpcResponse& response);                      // the door's; likewise
   void Refuse(std::uint64_t id, Errc code, std::string detail);  // instead of asking the door
   bool IsPeer() const;
   bool IsStranger() const;  // it may ask for nothing

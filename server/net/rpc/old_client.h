@@ -11,4 +11,9 @@ namespace decree::net {
 // The response to send in place of `response`. None: it can be sent as it is.
 std::optional<RpcResponse> TranslateForOldClient(Method method, const RpcResponse& response);
 
+// The shard whose replicas the request compares. An old `decree check` asks only for the roots, and
+// would take one half for the whole.
+std::optional<ShardId> ShardCheckedBy(const RpcRequest& request);
+RpcResponse RefuseOldClient(ShardId split);
+
 }  // namespace decree::net

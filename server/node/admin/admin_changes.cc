@@ -208,7 +208,8 @@ void Impl::SplitShard(AdminCall&& call) {
   const rebalance::StartSplit start{*shard, port.state()->Shard(*shard)->entry.epoch,
                                     rebalance::MoveCause::kOperator, "asked for by an operator"};
   Propose(std::move(call), start, [this](const CommandResult& result) {
-    const rebalance::MoveRecord* move = port.state() ? port.state()->Move({result.version}) : nullptr;
+    const rebalance::MoveRecord* move =
+        port.state() ? port.state()->Move({result.version}) : nullptr;
     AdminResponse response =
         AdminOk(move ? MoveJson(View(), *move) : json::object{{"id", result.version}}, 202);
     response.location = "/v1/admin/moves/" + std::to_string(result.version);

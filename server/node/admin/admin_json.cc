@@ -299,6 +299,7 @@ json::object ClusterJson(const AdminView& view) {
           {"repairs_pending", PendingRepairsJson(view)},
           {"moves_active", view.state.ActiveMoves().size()},
           {"rebalance", OnOff(view.state.settings().rebalance)},
+          {"split", OnOff(view.state.settings().split.automatic)},
           {"repair", OnOff(view.state.settings().repair)},
           {"drain", OnOff(view.state.settings().drain)},
           {"spread", rebalance::Spread(view.leader.View())},

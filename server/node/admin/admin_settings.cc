@@ -191,13 +191,15 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
       if (!zones) return zones.error();
       change.leader_zones = *std::move(zones);
     } else if (name == "split" || name == "split_bytes" || name == "split_ops_per_s") {
-      const Status read = PatchSplit(std::string(name), value, state.format_level(), &*change.split);
+      const Status read =
+          PatchSplit(std::string(name), value, state.format_level(), &*change.split);
       if (!read) return read.error();
     } else if (const Status read = PatchOne(std::string(name), value, &change.others); !read) {
       return read.error();
     }
   }
-  if (change.move_verify || change.leader_zones || *change.split != rebalance::ChangeSplitSettings{}) {
+  if (change.move_verify || change.leader_zones ||
+      *change.split != rebalance::ChangeSplitSettings{}) {
     return rebalance::PlacementChange(change);
   }
   return rebalance::PlacementChange(change.others);

@@ -29,6 +29,7 @@ class NodeDoor {
   virtual void OnLinkDown(NodeId) {}
   // A client that cannot follow a split has sent a request (X24).
   virtual void OnOldClient(const std::string& /*address*/) {}
+  virtual bool HasSplit(ShardId /*shard*/) const { return false; }  // as far as the map knows
   virtual void Admin(AdminRequest request, Duration timeout,
                      std::function<void(AdminResponse)> done) = 0;
   virtual void Figures(std::function<void(const NodeFigures&)> done) = 0;

@@ -66,7 +66,8 @@ void ReadDoors::Make(std::uint32_t shards) {
 ReadDoor* ReadDoors::Find(ShardId shard) const {
   if (shards_ == 0 || shard.value >= kMaxShards) return nullptr;
   // A lost update only costs a guess, until that shard's worker asks again.
-  if (BirthDepthOf(shard) > deepest_.load(std::memory_order_relaxed)) deepest_ = BirthDepthOf(shard);
+  if (BirthDepthOf(shard) > deepest_.load(std::memory_order_relaxed))
+    deepest_ = BirthDepthOf(shard);
   return &doors_[shard.value];
 }
 

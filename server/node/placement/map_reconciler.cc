@@ -86,7 +86,7 @@ bool MapReconciler::FollowLogs(const NodeReport& report) {
     if (const rebalance::ShardRecord* known = state.Shard(shard)) {
       const rebalance::MoveRecord* move = state.Move(known->active_move);
       if (replica.epoch <= (move != nullptr ? move->epoch.Next() : known->entry.epoch)) continue;
-    } else if (!state.IsNextChild(shard) || state.Shard(ParentOf(shard))->active_move) {
+    } else if (!state.IsNextChild(shard) || state.IsSplitting(ParentOf(shard))) {
       continue;  // X10: a child that no split of this map is about to publish is adopted
     }
     agrees = false;

@@ -483,7 +483,7 @@ void MoveDriver::Create(const TaskPtr& task, const rebalance::MoveRecord& move,
 void MoveDriver::Destroy(const TaskPtr& task, const rebalance::MoveRecord& move,
                          const ReplicaPlace& place) {
   const bool astray = !move.alarm.empty() && place.replica == move.source.replica;  // perhaps
-  const bool keep = astray || (move.keep_rows && place.replica == move.target.replica);
+  const bool keep = astray || (move.keep_rows && place == TargetOf(move, place.replica));
   const DestroyReplica destroy{KeyOf(move, place), move.id, keep};
   RpcRequest request{Method::kDestroyReplica, destroy.key.shard, kActionTimeoutMs, Encode(destroy)};
   port_->CallNode(place.node, std::move(request),
@@ -500,7 +500,7 @@ void MoveDriver::Mark(const TaskPtr& task, const rebalance::MoveRecord& move) {
     SOMETIMES(move_verified_in_full);
   }
   RpcRequest request{Method::kWrite, move.shard, kActionTimeoutMs, Encode(command)};
-  *request.depth = port_->state()->ranges().DepthOf(move.shard);
+  *request.depth = task->view.leader->range->depth;
   port_->CallNode(
       task->view.leader_member->node, std::move(request), [this, task](RpcResponse response) {
         const auto result = Decode<CommandResult>(response.body);

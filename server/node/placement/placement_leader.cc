@@ -453,10 +453,7 @@ bool PlacementLeader::StartSplits(const rebalance::ClusterView& view,
                                   const rebalance::Startable& moves) {
   const Instant now = port_->executor().Now();
   splits_.Observe(view, now);
-  const auto urgent = [](const rebalance::PlannedMove& move) {
-    return move.start.cause != rebalance::MoveCause::kBalance;
-  };
-  if (std::ranges::any_of(moves.start, urgent)) return false;
+  if (moves.urgent) return false;
   for (const rebalance::StartSplit& split : splits_.Advise(view, now).start) {
     if (port_->Findings().differing.contains(split.shard)) continue;
     ++proposing_moves_;

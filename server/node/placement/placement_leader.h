@@ -56,7 +56,8 @@ class PlacementLeader {
   // Of a move that an operator asked for.
   rebalance::Turn TurnOf(MoveId move);
   NodeId LeaderOf(ShardId shard) const;  // who reported to lead it; 0: nobody that lives
-  bool IsSweeping(ShardId shard) const;  // it has split, and no replica has reported the sweep's end
+  bool IsSweeping(
+      ShardId shard) const;  // it has split, and no replica has reported the sweep's end
   rebalance::ClusterView View() const;
   rebalance::Plan Plan() const;  // what the rules want now
   const Histogram& plan_times() const { return plan_times_; }

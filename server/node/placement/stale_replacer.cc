@@ -46,7 +46,15 @@ void StaleReplacer::Tick() {
 void StaleReplacer::Step(NodeId node, ReplicaKey key) {
   const rebalance::PlacementState& state = *port_.state();
   const rebalance::ShardRecord* shard = state.Shard(key.shard);
-  if (shard == nullptr || pending_.contains(key.shard) || check_.Differs(key.shard)) return;
+  if (pending_.contains(key.shard) || check_.Differs(key.shard)) return;
+  if (shard == nullptr) {
+    // The twin of a split that was rolled back, unless a recovered map has forgotten the child.
+    const bool is_leftover = state.IsNextChild(key.shard) && !state.recovered() &&
+                             !state.IsSplitting(ParentOf(key.shard)) &&
+                             key.replica <= state.Shard(ParentOf(key.shard))->last_replica;
+    if (is_leftover) Destroy(node, key);
+    return;
+  }
   const auto& places = shard->entry.replicas;
   const auto place = std::ranges::find_if(places, [&](const ReplicaPlace& member) {
     return member.replica == key.replica && member.node == node;

@@ -55,7 +55,12 @@ void TransactionRecovery::Query(const txn::Attempt& attempt) {
     const Result<txn::Decision> decision = Decode<txn::Decision>(decided ? answer->detail : "");
     const auto end = [this, attempt] { End(attempt.home, attempt.id); };
     if (!decision) return end();
-    Propose(txn::ResolveFor(*decision, context_.key().shard), end);
+    // X10: unsafe recovery can repeat a Split over an intent, whose decision names the parent.
+    ShardId named = context_.key().shard;
+    while (replica_.range().depth != 0 && named && !txn::ResolveFor(*decision, named).commit) {
+      named = ParentOf(named);
+    }
+    Propose(txn::ResolveFor(*decision, named), end);
   };
   const Command query = txn::StepCommand(txn::Query{attempt.id, attempt.deadline_ms});
   context_.env().CallShard(attempt.home, Method::kWrite, Encode(query), kRecoveryCallTimeout,

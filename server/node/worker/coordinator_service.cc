@@ -254,12 +254,10 @@ void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout,
   };
   const auto home = worker_.FindShard(call.shard);
   if (!home) return reply({.code = Errc::kNotLeader});
-  admission_.Write(*home, kResolveTimeout,
-                   {*EncodedCommand::Parse(std::move(call.body)),
-                    {.callback = reply,
-                     .arrived = executor.Now(),
-                     .timeout = timeout,
-                     .depth = call.depth}});
+  admission_.Write(
+      *home, kResolveTimeout,
+      {*EncodedCommand::Parse(std::move(call.body)),
+       {.callback = reply, .arrived = executor.Now(), .timeout = timeout, .depth = call.depth}});
 }
 
 void CoordinatorService::OnAnswer(Id id, std::size_t index, txn::Answer answer) {

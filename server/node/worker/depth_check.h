@@ -17,12 +17,14 @@ inline bool NamesDepth(Method method) {
 
 // None: the request may go on. kUnavailable: the replica has yet to apply a split.
 inline std::optional<RpcResponse> CheckDepth(const ShardHost& host, Depth depth) {
-  const bool is_twin = host.depth() != 0 && !host.facts().split.range.IsAfterSplitOf(host.key().shard);
+  const bool is_twin =
+      host.depth() != 0 && !host.facts().split.range.IsAfterSplitOf(host.key().shard);
   if (depth == host.depth() && !is_twin) return std::nullopt;
   if (depth < host.depth() && !is_twin) return host.SplitRefusal();
   RpcResponse behind = host.Refusal();
   behind.code = Errc::kUnavailable;
-  behind.detail = "this replica has not yet applied the split of shard " + ToString(host.key().shard);
+  behind.detail =
+      "this replica has not yet applied the split of shard " + ToString(host.key().shard);
   return behind;
 }
 

@@ -76,10 +76,10 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
     RpcReply post = [home = &home_.executor(), done = std::move(done)](RpcResponse response) {
       home->Post([done, response = std::move(response)] { done(response); });
     };
-    worker.executor().Post([&worker, shard, scan = std::move(scan),
-                            post = std::move(post)]() mutable {
-      ScanOnWorker(worker, shard, std::move(scan), std::move(post));
-    });
+    worker.executor().Post(
+        [&worker, shard, scan = std::move(scan), post = std::move(post)]() mutable {
+          ScanOnWorker(worker, shard, std::move(scan), std::move(post));
+        });
   }
 
   static void ScanOnWorker(Worker& worker, ShardAtDepth shard, ShardScan&& scan, RpcReply&& reply) {

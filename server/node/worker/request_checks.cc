@@ -50,14 +50,12 @@ Status CheckFormatLevel(const CommandView& command, FormatLevel level) {
 
 }  // namespace
 
-Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map,
-                    Depth depth) {
+Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map, Depth depth) {
   const Status limits = CheckLimits(read);
   return limits ? CheckShard(read.key, shard, map, depth) : limits;
 }
 
-Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* map,
-                    Depth depth) {
+Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* map, Depth depth) {
   Status status = CheckLimits(read);
   for (const std::string& key : read.keys) {
     if (status) status = CheckShard(key, shard, map, depth);
@@ -65,8 +63,7 @@ Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* 
   return status;
 }
 
-Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* map,
-                    Depth depth) {
+Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* map, Depth depth) {
   const auto outside = [](std::uint32_t position) { return position >= kMaxBatchOps; };
   if (read.positions.size() != read.ops.size() || std::ranges::any_of(read.positions, outside) ||
       (!read.value_limits.empty() && read.value_limits.size() != read.ops.size()) ||

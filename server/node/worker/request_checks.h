@@ -11,8 +11,7 @@ namespace decree::node {
 
 // The limits of kv/api/limits.h, and that every key belongs to `shard`: a key in the log of another
 // shard could never be found. `map` is null if the node has none yet. `depth` is the request's.
-Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map,
-                    Depth depth = 0);
+Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map, Depth depth = 0);
 Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* map,
                     Depth depth = 0);
 Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* map,

@@ -541,7 +541,8 @@ void Worker::Handle(RpcRequest&& request, RpcReply&& reply) {
 
 void Worker::HandleChange(const RpcRequest& request, RpcReply& reply, ShardHost& host) {
   With<ChangeMembers>(request, reply, [&](ChangeMembers&& change, RpcReply&& r) {
-    if (change.kind != ChangeKind::kDeliverSplit) return host.Change(std::move(change), std::move(r));
+    if (change.kind != ChangeKind::kDeliverSplit)
+      return host.Change(std::move(change), std::move(r));
     if (const auto twin = Find({request.shard, change.member.id})) twin->DeliverSplit(change);
     r(RpcResponse{});
   });

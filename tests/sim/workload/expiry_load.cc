@@ -13,9 +13,7 @@ void ExpiryLoad::StartAny() {
   if (!std::exchange(busy_, true)) SendBatch(kBatchesInARow);
 }
 
-ShardId ExpiryLoad::ShardOfKey(const std::string& key) {
-  return client_.cluster().CellOf(key);
-}
+ShardId ExpiryLoad::ShardOfKey(const std::string& key) { return client_.cluster().CellOf(key); }
 
 // To the judge, a touch is a put of the same value.
 Operation ExpiryLoad::AsPlain(const BatchOp& op) {

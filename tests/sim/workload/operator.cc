@@ -124,7 +124,8 @@ void Operator::Split(MachineId door, Random random) {
     return (1U << shard.depth) >= (ranges.roots() << kOperatorSplits);
   });
   if (shards.empty() || ranges.splits() >= kMostSplits) return;
-  Ask(door, "split", {"POST", "/v1/admin/shards/" + ToString(Pick(random, shards).id) + ":split", ""});
+  Ask(door, "split",
+      {"POST", "/v1/admin/shards/" + ToString(Pick(random, shards).id) + ":split", ""});
 }
 
 void Operator::Move(MachineId door, Random random, bool disk_to_disk) {

@@ -18,8 +18,7 @@ Id Coordinators::Create(std::size_t client) {
     }
     const ShardRanges ranges = Map().ranges();
     const CoordinatorOptions options{ranges.OwnerOf(HomeHashOf(sender.ops, sender.home_rule)),
-                                     kKeepMs,
-                                     sender.first_value_limit};
+                                     kKeepMs, sender.first_value_limit};
     return Intern({client, Coordinator(std::move(batch), ranges, options)});
   });
 }

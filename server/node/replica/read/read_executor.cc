@@ -94,11 +94,10 @@ void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
-  engine_.ReadInBackground(
-      [done = std::move(done), request, now = kv_->facts().time_ms,
-       range = kv_->facts().split.range](const store::RowView& view) {
-        done(EncodeResult(store::ScanPage(view, request, now, store::ReadMode::kBlocking, range)));
-      });
+  engine_.ReadInBackground([done = std::move(done), request, now = kv_->facts().time_ms,
+                            range = kv_->facts().split.range](const store::RowView& view) {
+    done(EncodeResult(store::ScanPage(view, request, now, store::ReadMode::kBlocking, range)));
+  });
 }
 
 void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {

@@ -19,8 +19,8 @@ Instant Sweeper::deadline() const {
   return due ? next_step_ : kNever;
 }
 
-// It shares the budget of expiry while clients are active. Each write pays for one more key, so that
-// a busy shard can split again before it has doubled.
+// It shares the budget of expiry while clients are active. Each write pays for one more key, so
+// that a busy shard can split again before it has doubled.
 void Sweeper::RunIfDue() {
   const Instant now = context_.Now();
   if (now < deadline()) return;
@@ -30,9 +30,10 @@ void Sweeper::RunIfDue() {
   next_step_ = keys >= kMaxBatchOps ? now : now + grant.pause;
   stepping_ = true;
   const store::SplitFacts& split = machine_.facts().split;
-  auto done = context_.OnWorker([this, depth = split.range.depth](Result<store::ForeignKeys> found) {
-    Propose(depth, std::move(found));
-  });
+  auto done =
+      context_.OnWorker([this, depth = split.range.depth](Result<store::ForeignKeys> found) {
+        Propose(depth, std::move(found));
+      });
   const std::size_t limit = std::min<std::uint64_t>(keys, kMaxBatchOps);
   engine_.ReadInBackground([done, range = split.range, from = split.sweep_from.value_or(""),
                             limit](const store::RowView& view) mutable {

@@ -1,4 +1,6 @@
 // Splits in the placement state, the driver's decisions and the planner.
+#include "rebalance/planner/split_planner.h"
+
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -6,7 +8,6 @@
 #include <vector>
 
 #include "rebalance/move/move.h"
-#include "rebalance/planner/split_planner.h"
 #include "tests/rebalance/planner_fixture.h"
 
 namespace decree::rebalance {
@@ -100,7 +101,16 @@ TEST_F(SplitTest, ARollbackDestroysTwinsOnlyOnceTheyAreRemoved) {
   seen.others[{1}].chosen = Slot{5};
   EXPECT_EQ(NextAction(move, seen).kind, ActionKind::kDestroyTarget);
   *seen.others[{1}].range = move.split->range.Lower();
+  seen.others[{1}].config.epoch = move.epoch.Next();
   EXPECT_EQ(NextAction(move, seen).advance.stage, Stage::kActivate) << "the Split won the race";
+}
+
+TEST_F(SplitTest, ASplitThatTheMapHasForgottenIsNotRepeated) {
+  const MoveRecord move = *state.Move({Start(0).version});
+  MoveView seen;
+  seen.others[{1}] = {.exists = true, .config = ConfigOf({0})};
+  *seen.others[{1}].range = move.split->range.Lower();
+  EXPECT_EQ(NextAction(move, seen).kind, ActionKind::kCancel);
 }
 
 TEST_F(SplitTest, NothingSplitsUnlessAskedFor) {
@@ -123,7 +133,7 @@ TEST_F(SplitTest, SplitsForLoadUnlessOneTagHasIt) {
 TEST_F(SplitTest, SplitsForIdleDisks) {
   TurnOn();
   EXPECT_EQ(AdviceAfter(60min), "");
-  Join(2);
+  Do(JoinAtLevel{{MakeNode(2)}, kFormatLevel3});
   EXPECT_EQ(AdviceAfter(9min), "");
   EXPECT_EQ(AdviceAfter(10min), "split 0");
 }
