@@ -70,12 +70,20 @@ def _split(cluster: Cluster, shard: int) -> None:
         raise RuntimeError(f"the split of shard {shard} failed: {state['error']}")
 
 
+def _is_quiet(cluster: Cluster) -> bool:
+    """A compaction follows each sweep within 2 s. The planner rests long enough for it."""
+    before = cluster.metric("decree_disk_background_running_seconds_total")
+    time.sleep(4)
+    return cluster.metric("decree_disk_background_running_seconds_total") - before < 0.2
+
+
 def _split_to_the_end(cluster: Cluster) -> None:
     while len(shards := cluster.shards()) < _SHARDS:
         for shard in shards:
             _split(cluster, shard["id"])
-    wait_until("the sweeps end", lambda: cluster.entry.admin("cluster")["shards_sweeping"] == 0,
-               _SWEEP_TIMEOUT_S, every=0.5)
+        wait_until("the sweeps end", lambda: cluster.entry.admin("cluster")["shards_sweeping"] == 0,
+                   _SWEEP_TIMEOUT_S, every=0.5)
+        wait_until("the compactions end", lambda: _is_quiet(cluster), _SWEEP_TIMEOUT_S)
 
 
 def _fill(subject: Subject, cluster: Cluster) -> None:
@@ -88,20 +96,19 @@ def _missing_keys(subject: Subject, cluster: Cluster) -> int:
     subprocess.run(subject.cli(cluster, "--timeout", "600s", "check"), check=True,
                    capture_output=True)
     with subprocess.Popen(subject.cli(cluster, "export", "--format", "tsv", "-"),
-                          stdout=subprocess.PIPE) as export:
+                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as export:
         assert export.stdout
         found = [int(line[3:13]) for line in export.stdout]
     return len(set(range(subject.sizes.keys)) - set(found)) + len(found) - len(set(found))
 
 
 def _under_load(subject: Subject, cluster: Cluster) -> Iterator[Figure]:
-    sizes, data = subject.sizes, cluster.entry.data
+    sizes, data = subject.sizes, cluster.entry.data / "rows"
     used = [_disk_bytes(data)]
 
     def split() -> None:
         with intervals.repeating(lambda _: used.append(_disk_bytes(data)), 1):
             _split_to_the_end(cluster)
-        time.sleep(sizes.space_wait_s)
         used.append(_disk_bytes(data))
 
     with locked_tables(cluster), _watching(cluster) as events:
@@ -109,12 +116,14 @@ def _under_load(subject: Subject, cluster: Cluster) -> Iterator[Figure]:
         measured, outcomes = run_steps(
             subject, load, [lambda: timed(split), lambda: run_step(cluster, cluster.add_and_fill)])
     control_ms = statistics.median(one.put_p99_ms for one in measured[1::2])
-    pauses = [move["switch_pause_ms"] or 0 for move in cluster.entry.admin("moves")["moves"]
-              if move["kind"] == "split"]
+    # A cutover that no write met reports 0, which would hide the pauses of the others.
+    pauses = [move["switch_pause_ms"] for move in cluster.entry.admin("moves")["moves"]
+              if move["kind"] == "split" and move["switch_pause_ms"]] or [0]
     yield Figure("split: failed requests", sum(one.failed for one in measured), at_most(0))
     yield Figure("split: watch resets", events.count(b"reset") + events.count(b"closed"),
                  at_most(0))
-    yield Figure("split: s until the last sweep ends", outcomes[0].seconds - sizes.space_wait_s)
+    yield Figure("split: s with sweeps and compactions", outcomes[0].seconds)
+    yield Figure("split: cutovers in which a write waited", sum(map(bool, pauses)))
     yield Figure("split: median write pause, ms", statistics.median(pauses), at_most(15))
     yield Figure("split: longest write pause, ms", max(pauses), at_most(100))
     yield Figure("split: control put p99, ms", control_ms)

@@ -199,12 +199,15 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
 }
 
 bool PlacementState::Settle(std::optional<std::uint32_t> roots) {
-  if (!shards_.empty()) {
-    const std::uint32_t count = roots.value_or(static_cast<std::uint32_t>(shards_.size()));
-    if (!std::has_single_bit(count) || count > kMaxShards) return false;
-    ranges_ = ShardRanges(count);
+  if (!roots && !shards_.empty()) {
+    // Rows come in key order. The planner's tools also try counts that no store can have.
+    if (shards_.back().id.value + 1 != shards_.size()) return false;
+    ranges_ = ShardRanges(std::bit_ceil(static_cast<std::uint32_t>(shards_.size())));
+  } else if (roots) {
+    if (!std::has_single_bit(*roots) || *roots > kMaxShards) return false;
+    ranges_ = ShardRanges(*roots);
     for (const ShardRecord& shard : shards_) ranges_.Learn({shard.id, BirthDepthOf(shard.id)});
-    // Rows come in key order. Every split that an id implies must have its row.
+    // Every split that an id implies must have its row.
     if (!std::ranges::equal(ranges_.All(), shards_, {}, &ShardAtDepth::id, &ShardRecord::id)) {
       return false;
     }

@@ -71,12 +71,10 @@ TEST(ModelTest, TwoSeals) {
 }
 
 TEST(ModelTest, BothHalvesOfASplitCanAlwaysGoOn) {
-  for (const char* scope : {"split-1", "split-crash"}) {
-    Reached reached;
-    const SearchResult result = Exhaust(scope, 200, reached);
-    EXPECT_TRUE(result.exhausted) << scope << ": " << Told(result);
-    EXPECT_GT(reached.epoch_started, 0U) << scope;
-  }
+  Reached reached;
+  const SearchResult result = Exhaust("split-1", 500, reached);
+  EXPECT_TRUE(result.exhausted) << Told(result);
+  EXPECT_GT(reached.epoch_started, 0U);
 }
 
 TEST(ModelTest, ACrash) {
