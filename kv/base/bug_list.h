@@ -230,8 +230,6 @@
       "reads that were held for a Split are served after it (X11)")                               \
   BUG(SPLIT_IGNORES_INTENTS, "split", "server/node/replica/membership/membership_changer.cc",     \
       "a Split is proposed while a transaction holds locks (X5)")                                 \
-  BUG(TWIN_TAKES_A_LATER_SNAPSHOT, "split", "server/node/worker/snapshot_server.cc",              \
-      "a twin installs a snapshot that its parent made after the Split (X8)")                     \
   BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/map_cache.cc",                     \
       "a node takes an older shard map for its own")                                              \
   BUG(OLD_NODE_JOINS, "placement",                                                                \

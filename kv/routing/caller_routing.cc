@@ -47,7 +47,7 @@ void Caller::Impl::LocateBatch(CallerOp& op) {
   }
   const std::vector<BatchOp>& ops = op.operation.ops;
   ShardId home = ranges->OwnerOf(txn::HomeHashOf(ops, op.home_rule));
-  if (DECREE_BUG_HOME_IS_THE_HIGHEST_ID && op.located) {
+  if (DECREE_BUG_HOME_IS_THE_HIGHEST_ID) {
     for (const BatchOp& each : ops) home = std::max(home, ranges->Locate(each.key));
   }
   op.operation.shard = home;

@@ -128,9 +128,8 @@ std::optional<std::vector<Coordinator::Committed>> Coordinator::ParticipantsOf(
     }
     if (&part == &parts_.back()) return {};
     Committed& participant = participants[static_cast<std::size_t>(owner - ranges.begin())];
-    if (DECREE_BUG_RESULTS_MERGED_BY_NEW_RANGES) participant.positions.clear();
     std::ranges::copy(part.positions, std::back_inserter(participant.positions));
-    std::ranges::sort(participant.positions);
+    if (!DECREE_BUG_RESULTS_MERGED_BY_NEW_RANGES) std::ranges::sort(participant.positions);
     participant.writes = participant.writes || HasWrites(part.ops);
   }
   const auto idle = [](const Committed& participant) { return participant.positions.empty(); };

@@ -275,5 +275,15 @@ TEST(KeyWatchTest, NothingIsMissedOverAnyNumberOfResumes) {
   }
 }
 
+TEST(KeyWatchSplitTest, ALockWaiterFollowsOnlyTheLockAndItsQueue) {
+  ShardRanges ranges(1);
+  for (std::uint32_t id = 0; id < 16; ++id) ranges.Learn({{id}, 4});
+  KeyWatch watch("lock", std::nullopt, 1, true);
+  watch.Follow(watch.Next()->shard, ranges);
+  std::set<ShardId> polled;
+  while (const auto poll = watch.Next()) polled.insert(poll->shard);
+  EXPECT_EQ(polled, (std::set{ranges.Locate("lock"), ranges.Locate(QueueKeyOf("lock", 1))}));
+}
+
 }  // namespace
 }  // namespace decree

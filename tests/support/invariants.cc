@@ -109,9 +109,19 @@ void Invariants::Decide(ReplicaId replica, Slot slot, const Decree& decree, Epoc
   }
   CheckSealNeighbours(replica, slot);
   if (EndsEpoch(decree.kind)) CheckSealed(replica, slot);
-  if (decree.kind == DecreeKind::kSplit) split_ = DividedRange(decree);
+  if (decree.kind == DecreeKind::kSplit) CheckSplit(replica, slot, decree);
   while (decided_.count(decided_to_.Next()) != 0) decided_to_ = decided_to_.Next();
   if (decided_to_.value > kKeepSlots) Forget(Slot{decided_to_.value - kKeepSlots});
+}
+
+void Invariants::CheckSplit(ReplicaId replica, Slot slot, const Decree& split) {
+  split_ = DividedRange(split);
+  const auto holds = [&](const Member& twin) {
+    return seen_[twin.id].durable_chosen >= slot.Prev();
+  };
+  const auto holders = static_cast<std::size_t>(std::ranges::count_if(split.next_voters, holds));
+  if (2 * holders > split.next_voters.size()) return;
+  Violate(replica, "a Split breaks rule X5: most twins lack slot " + ToString(slot.Prev()));
 }
 
 void Invariants::CheckSealNeighbours(ReplicaId replica, Slot slot) {

@@ -133,6 +133,7 @@ class Invariants {
 
   void Violate(ReplicaId replica, const std::string& what);
   void Decide(ReplicaId replica, Slot slot, const Decree& decree, Epoch epoch);
+  void CheckSplit(ReplicaId replica, Slot slot, const Decree& split);
   void CheckSealNeighbours(ReplicaId replica, Slot slot);
   void CheckSealed(ReplicaId replica, Slot seal);
   void CheckOwner(ReplicaId from, const Ballot& ballot);

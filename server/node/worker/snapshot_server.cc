@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/base/bug.h"
 #include "kv/base/frame.h"
 #include "kv/base/mark.h"
 
@@ -85,8 +84,7 @@ void SnapshotServer::Open(ShardHost& host, const SnapshotOpen& open, HostEnv& en
                                      Result<ShardHost::SnapshotFiles> files) mutable {
     if (!files) return reply(Refuse(files.error()));
     // Only now, because the checkpoint may hold slots that were applied while it was made.
-    if (child && host.depth() >= BirthDepthOf(child) && !DECREE_BUG_TWIN_TAKES_A_LATER_SNAPSHOT) {
-      SOMETIMES(snapshot_refused_to_a_twin);
+    if (child && host.depth() >= BirthDepthOf(child)) {
       return reply(Refuse(Error(Errc::kConflict, "the shard has split")));
     }
     if (same_node) info.directory = (*files)->directory();

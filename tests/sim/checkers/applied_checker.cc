@@ -222,7 +222,7 @@ void AppliedChecker::NoteWrites(const LoggedCommand& logged) {
     const bool repeat =
         (first.session == write.session && write.session.first != 0) ||
         (first.once == write.once && command.once && first.command == write.command);
-    if (fresh && ranges_.splits() > 0 && ranges_.Locate(op.key) != logged.shard) {
+    if (fresh && ranges_.splits() > 0 && !Owns(ranges_.RangeOf(logged.shard), op.key)) {
       world_.Fail("shard " + ToString(logged.shard) + " at slot " + ToString(logged.slot) +
                   " writes " + op.key + ", which a split gave to another shard");
     }

@@ -252,7 +252,7 @@ std::optional<MachineId> Cluster::LeaderOf(ShardId shard) {
 std::string Cluster::KeyOf(ShardId shard, const std::string& prefix) {
   for (int i = 0;; ++i) {
     std::string key = prefix + std::to_string(i);
-    if (ranges().Locate(key) == shard) return key;
+    if (Owns(ranges().RangeOf(shard), key)) return key;
   }
 }
 

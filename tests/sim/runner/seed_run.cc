@@ -149,8 +149,12 @@ LoadOptions WithRangesAndLocks(LoadOptions load, std::uint64_t seed) {
   return load;
 }
 
-LoadOptions LoadOf(Random& random, std::uint64_t seed) {
-  const LoadOptions load = WithKeyedWrites(WithBatches(DrawLoad(random), seed), seed);
+LoadOptions LoadOf(Random& random, std::uint64_t seed, bool splits) {
+  LoadOptions load = WithKeyedWrites(WithBatches(DrawLoad(random), seed), seed);
+  if (splits && Random(seed ^ 0x726570656174).Chance(0.3)) {  // batches repeated across splits
+    load.batches = load.keyed = load.crossing = 0.7;
+    load.keys = std::max<std::size_t>(load.keys, 8);
+  }
   return WithRangesAndLocks(WithTransactions(WithManyReads(load, seed), seed), seed);
 }
 
@@ -270,14 +274,23 @@ ClusterOptions WithUpgrade(ClusterOptions options, std::uint64_t seed) {
   return options;
 }
 
+// Where nothing else waits for the disk, slow reads keep foreign rows around until clients meet
+// them.
+ClusterOptions WithSplits(ClusterOptions options, const RunOptions& run) {
+  options.splits = run.splits || Random(run.seed ^ 0x73706c697473).Chance(0.4);
+  const bool reads_wait = options.disk_times.read_miss > 0 || options.storage == Storage::kFiles;
+  if (options.splits && !reads_wait) options.disk_times.max_read = 1'500 * kMillis;
+  return options;
+}
+
 ClusterOptions OptionsOf(Random& random, const RunOptions& run) {
   ClusterOptions options = WithSleep(OnStorage(DrawCluster(random), run), run.seed);
   options = WithStalls(WithZones(WithCopies(std::move(options), run.seed), run.seed), run.seed);
   options = WithHistory(WithSnapshots(std::move(options), run.seed), run.seed);
-  options.splits = run.splits || Random(run.seed ^ 0x73706c697473).Chance(0.4);
   options = WithDiskReads(WithAnswers(std::move(options), run.seed), run.seed);
   options = WithUpgrade(WithAnnouncements(std::move(options), run.seed), run.seed);
-  return WithSmallCaches(WithMixedLeases(std::move(options), run.seed), run.seed);
+  options = WithSmallCaches(WithMixedLeases(std::move(options), run.seed), run.seed);
+  return WithSplits(std::move(options), run);
 }
 
 // Swarm: a seed has some kinds of faults, not all, so that rare combinations get their turn. The
@@ -360,7 +373,7 @@ class Run {
         draw_(options.seed),
         cluster_(world_, OptionsOf(draw_, options)),
         history_(world_, cluster_.cells()),
-        load_(cluster_, history_, LoadOf(draw_, seed_)),
+        load_(cluster_, history_, LoadOf(draw_, seed_, cluster_.options().splits)),
         watchers_(cluster_, DrawWatchers(seed_), seed_),
         faults_(cluster_),
         machines_(DrawMachines(draw_, cluster_.options())),

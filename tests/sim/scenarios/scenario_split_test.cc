@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "server/node/common/node_rpc.h"
 #include "tests/sim/scenarios/scenario_fixture.h"
 
 namespace decree::sim {
@@ -33,6 +34,54 @@ TEST_F(SplitScenarioTest, ALargeShardSplitsOnlyOnceTheSettingIsOn) {
   StopLoad();
   ExpectAllIsWell();
   EXPECT_EQ(history_->counts().unknown, 0U);
+}
+
+TEST_F(SplitScenarioTest, AParentGivesNoLaterSnapshotToATwin) {
+  FormAndLoad(3);
+  const auto open_for_twin = [this] {
+    const MachineId at = AwaitLeader(0);
+    node::SnapshotOpen open{{ShardId{0}, ReplicaOn(at, 0)}, ReplicaId{99}, true};
+    *open.child = ShardId{1};
+    const auto answer = cluster_->Ask(at, {Method::kSnapshotOpen, ShardId{0}, 2000, Encode(open)});
+    return answer.value_or(RpcResponse{.code = Errc::kUnavailable}).code;
+  };
+  EXPECT_EQ(open_for_twin(), Errc::kOk);
+  cluster_->Admin(1, "POST", "/v1/admin/shards/0:split");
+  ASSERT_TRUE(WaitUntil([&] { return cluster_->LeaderOf({1}).has_value(); }, 20 * kSeconds));
+  EXPECT_EQ(open_for_twin(), Errc::kConflict);
+}
+
+// X18 and X19: the batch ran in one shard, then in two, and is repeated among four.
+TEST_F(SplitScenarioTest, ABatchThatIsRepeatedAfterSplitsGetsItsFirstAnswer) {
+  Form(3, {.shards = 1, .splits = true});
+  const auto add = [this](const char* name) {
+    Operation batch{.kind = OperationKind::kBatch, .timeout = 5s};
+    for (int i = 0; i < 16; ++i) {
+      batch.ops.push_back(
+          {.kind = BatchOpKind::kAdd, .key = "n" + std::to_string(i), .value = "1"});
+    }
+    batch.idempotency_key = name;
+    const OperationResult result = cluster_->Do(2, batch);
+    EXPECT_EQ(result.code, Errc::kOk) << name << ": " << result.detail;
+    return Encode(result.command.ops) + Encode(result.command.values);
+  };
+  const auto split = [this](int shard) {
+    const std::uint32_t before = cluster_->ranges().splits();
+    return WaitUntil(
+        [&] {
+          if (cluster_->ranges().splits() > before) return true;
+          cluster_->Admin(1, "POST", "/v1/admin/shards/" + std::to_string(shard) + ":split");
+          return false;
+        },
+        30 * kSeconds);
+  };
+  const std::string in_one = add("first");
+  ASSERT_TRUE(split(0));
+  const std::string in_two = add("second");
+  ASSERT_TRUE(split(0) && split(1));
+  EXPECT_EQ(add("first"), in_one);
+  EXPECT_EQ(add("second"), in_two);
+  EXPECT_EQ(cluster_->Get(1, "n7").read.value, "2");
 }
 
 class SplitCrashTest : public SplitScenarioTest, public testing::WithParamInterface<int> {};

@@ -11,6 +11,7 @@ namespace json = boost::json;
 
 constexpr Nanos kLookAgain = 500 * kMillis;
 constexpr Nanos kLongestLook = 5 * kSeconds;  // at a plan, before it is run
+constexpr unsigned kSplitRetries = 4;
 
 std::uint64_t Number(const json::value& object, const char* name) {
   const json::value& value = object.at(name);
@@ -116,7 +117,8 @@ void Operator::RunPlan(MachineId door, Random random) {
   });
 }
 
-void Operator::Split(MachineId door, Random random) {
+// Many are refused, because the shard moves or a replica is behind.
+void Operator::Split(MachineId door, Random random, unsigned retries) {
   constexpr std::uint32_t kMostSplits = 8;  // or a seed would take too long
   const ShardRanges& ranges = cluster_.ranges();
   std::vector<ShardAtDepth> shards = ranges.All();
@@ -124,13 +126,18 @@ void Operator::Split(MachineId door, Random random) {
     return (1U << shard.depth) >= (ranges.roots() << kOperatorSplits);
   });
   if (shards.empty() || ranges.splits() >= kMostSplits) return;
-  Ask(door, "split",
-      {"POST", "/v1/admin/shards/" + ToString(Pick(random, shards).id) + ":split", ""});
+  const std::string target = "/v1/admin/shards/" + ToString(Pick(random, shards).id) + ":split";
+  Ask(door, "split", {"POST", target, ""}, [=, this](const AdminResponse& answer) {
+    if (answer.status == 202 || retries == 0) return;
+    world_.After(kLookAgain, [=, this] {
+      if (!settling_) Split(door, random, retries - 1);
+    });
+  });
 }
 
 void Operator::Move(MachineId door, Random random, bool disk_to_disk) {
   Random splits(random.state() ^ 0x73706c6974);
-  if (cluster_.options().splits && splits.Chance(0.6)) Split(door, splits);
+  if (cluster_.options().splits && splits.Chance(0.6)) Split(door, splits, kSplitRetries);
   Random apart(random.state() ^ 0x706c616e);
   if (apart.Chance(0.1)) return RunPlan(door, apart);
   Get(door, "/v1/admin/nodes", [=, this](const json::value& nodes) {
@@ -324,6 +331,7 @@ bool Operator::BuryAll(Nanos at_most) {
 }
 
 void Operator::SettleDown(Nanos at_most) {
+  settling_ = true;
   // What was asked before would undo what follows; a machine that died answers nothing.
   world_.RunUntil([this] { return open_ == 0; }, 6 * kSeconds);
   const Nanos deadline = world_.now() + at_most;

@@ -59,7 +59,7 @@ class Operator {
            std::function<void(const AdminResponse&)> done = nullptr);
   // Asks for a plan, and lets it run a while after it was shown.
   void RunPlan(MachineId door, Random random);
-  void Split(MachineId door, Random random);
+  void Split(MachineId door, Random random, unsigned retries);
   void WithSomeMove(MachineId door, Random random, std::function<void(const std::string&)> then);
   void Resume(const std::string& move);
   void AskNode(MachineId door, std::uint64_t node, const std::string& action);
@@ -77,6 +77,7 @@ class Operator {
   std::set<NodeId> to_bury_;
   std::set<std::string> resting_;  // moves
   int open_ = 0;                   // requests without an answer
+  bool settling_ = false;
 };
 
 }  // namespace decree::sim
