@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
-using namespace std::chrono_literals;
-
 namespace {
+
+using namespace std::chrono_literals;
 
 using Nodes = std::vector<std::unique_ptr<decree::Node>>;
 
@@ -52,7 +52,9 @@ bool ShardListHas(decree::Node& node, const std::string& text) {
 // Decree would split by itself after ten minutes with too few shards for the nodes. This does not
 // wait for that.
 bool Grow(const std::string& directory, Nodes& nodes) {
-  if (!AddNode(directory, nodes) || !AddNode(directory, nodes)) return false;
+  while (nodes.size() < 3) {
+    if (!AddNode(directory, nodes)) return false;
+  }
   decree::Node& first = *nodes[0];
   // Shard 0 splits off shard 1, and later shard 2. Shard 1 splits off shard 3. A shard refuses
   // while it moves, or removes the keys of its last split.

@@ -9,6 +9,7 @@
 #include "kv/api/no_space.h"
 #include "kv/api/split.h"
 #include "kv/api/transaction.h"
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
 

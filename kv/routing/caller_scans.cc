@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/base/frame.h"
+#include "kv/base/mark.h"
 #include "kv/routing/caller_impl.h"
 
 namespace decree {

@@ -28,7 +28,7 @@ struct Call {
   Kind kind = Kind::kStep;
   ShardId shard;
   std::string body;
-  std::optional<Depth> depth = {};  // of a call with keys: it is refused if the shard has split
+  std::optional<Depth> depth;  // of a call with keys: it is refused if the shard has split
   DECREE_FIELDS(kind, shard, body, depth)
 };
 
@@ -57,7 +57,7 @@ class Coordinator {
   // `batch` has keys in its home and in other shards.
   Coordinator(Command batch, const ShardRanges& ranges, const CoordinatorOptions& options);
 
-  // Between attempts: divides the batch anew if a participant has split. False: the home has, so
+  // Between attempts: divides the batch again if a participant has split. False: the home has, so
   // the client must send the batch again.
   bool Follow(const ShardRanges& ranges);
 

@@ -29,8 +29,8 @@ Status PlacementState::CheckSplit(ShardId id) const {
                  "move " + ToString(shard->active_move) + " of " + name + " is running");
   }
   for (const ReplicaPlace& place : shard->entry.replicas) {
-    if (const std::string why = WhyGone(place); !why.empty()) {
-      return Error(Errc::kImpossible, name + " must be repaired first: " + why);
+    if (std::string why = WhyGone(place); !why.empty()) {
+      return Error(Errc::kImpossible, why.insert(0, name + " must be repaired first: "));
     }
   }
   return {};

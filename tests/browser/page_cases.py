@@ -59,7 +59,7 @@ CASES = [
     # The first node timed 1 in 10 of its reads, the second all of them.
     ("metrics", f"m.mergeBetween([[{_reads(50, 5, 0)}, {_reads(150, 15, 0)}],"
      f" [{_reads(0, 0, 0)}, {_reads(10, 0, 10)}]], 'read').map((one) => one.count)", [100, 110]),
-    ("progress", f"m.totalsOf(m.currentRun({_MOVES}), [{{bytes:400}}], [{{}}, {{bytes:300}}])",
+    ("progress", f"m.totalsOf(m.currentRun({_MOVES}), [{{bytes:400}}], [{{id:1, bytes:300}}])",
      {"moves": 4, "done": 1, "bytes": 1000, "copied": 150, "share": 0.15}),
     ("progress", f"m.queuedOf({_PLAN}, [{{shard:1,from:1,to:4}}]).map((one) => one.shard)", [2]),
     ("bytes", r"m.toEscaped(m.fromText('é\\\n\x1b\u202e'))", r"é\\\n\x1b\xe2\x80\xae"),

@@ -36,7 +36,7 @@ class BankLoad {
     std::uint64_t id = 0;
     std::vector<Slot> fenced_since;
     unsigned polls = 0;
-    std::vector<ShardAtDepth> shards = {};  // as of its start
+    std::vector<ShardAtDepth> shards;  // as of its start
   };
 
   Amounts DrawTransfer();

@@ -44,7 +44,7 @@ struct WriteReply {
   Instant gate_entered = {};
   Duration timeout = kDefaultTimeout;  // how long its sender waits
   bool waited_for_lock = false;
-  std::optional<Depth> depth = {};  // of the shard that it is meant for; none: any
+  std::optional<Depth> depth;  // of the shard that it is meant for; none: any
 
   // Call exactly once.
   void Send(RpcResponse response) const {
