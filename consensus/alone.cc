@@ -65,9 +65,9 @@ std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch he
   seal.next_voters = {*config.Find(self)};
   Decree start;
   start.kind = DecreeKind::kEpochStart;
-  const Member nobody{ReplicaId{UINT64_MAX}, seal.next_voters.front().node};
+  const Member absent{ReplicaId{UINT64_MAX}, seal.next_voters.front().node};
   for (const ShardRange& range : divided) {
-    add(MakeSplit({}, range, {goes_up(range) ? seal.next_voters.front() : nobody}, {}));
+    add(MakeSplit({}, range, {goes_up(range) ? seal.next_voters.front() : absent}, {}));
     add(start);
   }
   const std::uint64_t behind = std::max(heard_of, config.epoch).value - config.epoch.value;

@@ -164,3 +164,14 @@ def test_what_is_left_of_a_split_store_can_be_saved(cluster):
         count = saved.get("written", saved.get("records"))
         expect(saved["missing_shards"] == [1] and count == left,
                f"{command} should save {left} keys: {saved}")
+
+
+def test_auto_can_come_from_a_configuration_file_and_needs_level_3(cluster):
+    with open(cluster.path("decreed.toml"), "w", encoding="utf-8") as file:
+        file.write('shards = "auto"\n')
+    early = cluster.new_node("--config", cluster.path("decreed.toml"), "--format-level", "2")
+    done = subprocess.run(early.command(), capture_output=True, timeout=60, check=False)
+    expect(done.returncode == 2 and b"format level 3" in done.stderr, f"at level 2: {done}")
+    node = cluster.new_node("--config", cluster.path("decreed.toml")).start()
+    facts = node.get_json("/v1/admin/cluster")
+    expect((facts["shards"], facts["split"]) == (1, "on"), str(facts))
