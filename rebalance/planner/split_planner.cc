@@ -175,8 +175,8 @@ SplitAdvice SplitPlanner::Advise(const ClusterView& view, Instant now) const {
   for (const auto& [key, since] : since_) {
     if (now - since >= HoldTimeOf(key.second)) due.push_back(key);
   }
-  std::ranges::stable_sort(due, {},
-                           [&](auto key) { return state.ranges().RangeOf(key.first).depth; });
+  std::ranges::sort(
+      due, {}, [&](auto key) { return std::pair(state.ranges().RangeOf(key.first).depth, key); });
   std::set<Incarnation> busy_disks;
   bool splitting = false;
   for (const MoveRecord* move : state.ActiveMoves()) {
