@@ -36,10 +36,11 @@ def _fields(data, layout):
 
 
 class _Writer(Peer):
-    def write(self, shard, command):
+    def write(self, shard, command, depth):
         """The detail of the command's result, or None if it did not succeed here."""
         call, timeout_ms = 1, 5000
-        self._send(_REQUEST, _numbers(call, _WRITE, shard, timeout_ms) + _sized(command))
+        self._send(_REQUEST, _numbers(call, _WRITE, shard, timeout_ms) + _sized(command) +
+                   (_numbers(depth) if depth else b""))
         _, code, *_, body = _fields(self._receive(), "nnbnnnnb")
         if code != 0:
             return None
@@ -47,7 +48,7 @@ class _Writer(Peer):
         return detail if code == 0 else None
 
 
-def _write(cluster, shard, kind, value, puts=()):
+def _write(cluster, shard, kind, value, puts=(), depth=0):
     no_session, no_condition = _numbers(0, 0, 0, 0), _numbers(0, 0, 0)
     ops = [_numbers(0) + _sized(key) + _sized(text) + no_condition + _numbers(0)
            for key, text in puts]
@@ -57,15 +58,15 @@ def _write(cluster, shard, kind, value, puts=()):
     def at_the_leader():
         for node in cluster.live():
             with _Writer(node, 0, 0) as writer:
-                if detail := writer.write(shard, command):
+                if detail := writer.write(shard, command, depth):
                     return detail
         return None
     return wait_until(f"shard {shard} takes a command", at_the_leader, 30)
 
 
-def fence_state(cluster, shard):
+def fence_state(cluster, shard, depth=0):
     """By lifting a fence that is not set."""
-    return FenceState(*_fields(_write(cluster, shard, _FENCE, _numbers(1, 0)), "nnn"))
+    return FenceState(*_fields(_write(cluster, shard, _FENCE, _numbers(1, 0), depth=depth), "nnn"))
 
 
 def prepare(cluster, shard, key, home, lifetime_ms):
@@ -76,7 +77,9 @@ def prepare(cluster, shard, key, home, lifetime_ms):
 
 
 def expect_no_transaction_left(cluster, shards, seconds=30):
-    """Decisions stay until the deadline of their attempt."""
-    for shard in range(shards):
+    """Decisions stay until the deadline of their attempt. `shards`: before any split."""
+    for listed in cluster.shards():
+        shard, depth = listed["id"], listed.get("depth", 0)
+        depth = depth if 1 << depth > shards else 0
         wait_until(f"shard {shard} has no lock and no decision",
-                   lambda: fence_state(cluster, shard)[1:] == (0, 0), seconds)
+                   lambda: fence_state(cluster, shard, depth)[1:] == (0, 0), seconds)
