@@ -305,9 +305,9 @@ class Chaos:
             held = [replica["node"] for replica in shard["replicas"]]
             free = [n.id for n in self.cluster.nodes if n.id and n.id not in held]
             action = rng.random()
-            if action < 0.05 and len(shards) < MOST_SHARDS:
+            if action < 0.2 and len(shards) < MOST_SHARDS:
                 self.admin("POST", f"shards/{shard['id']}:split")
-            elif action < 0.15 and held:
+            elif action < 0.3 and held:
                 self.admin("POST", f"shards/{shard['id']}:transfer-leader",
                            {"to": rng.choice(held)})
             elif held and free:

@@ -3,6 +3,7 @@ import json
 import shutil
 import subprocess
 
+from bank_probe import expect_no_transaction_left
 from harness import expect, wait_until
 from load import Load
 from test_23_watch import Watcher
@@ -81,6 +82,7 @@ def test_one_shard_becomes_four_under_load(cluster):
         node.start()
     cluster.wait_healthy()
     expect_records(cluster)
+    expect_no_transaction_left(cluster, 1)
     expect(b"4 shards" in run(cluster, "check").stdout, "the check covers every shard")
 
 
