@@ -115,7 +115,7 @@ def _under_load(subject: Subject, cluster: Cluster) -> Iterator[Figure]:
         load = http_load(subject, cluster, sizes.keys, sizes.rate or _RATE)
         measured, outcomes = run_steps(
             subject, load, [lambda: timed(split), lambda: run_step(cluster, cluster.add_and_fill)])
-    control_ms = statistics.median(one.put_p99_ms for one in measured[1::2])
+    control_ms = measured[1].put_p99_ms  # Later controls contain the last compactions.
     # A cutover that no write met reports 0, which would hide the pauses of the others.
     pauses = [move["switch_pause_ms"] for move in cluster.entry.admin("moves")["moves"]
               if move["kind"] == "split" and move["switch_pause_ms"]] or [0]
@@ -139,7 +139,8 @@ def _compare(subject: Subject, split: Cluster, fixed: Cluster) -> Iterator[Figur
         return wrk.Load(cluster.entry.http, kind, 16 if kind == "scan" else 64, sizes.seconds,
                         sizes.keys, sizes.value_bytes).wait().rate
 
-    with locked_tables(split), locked_tables(fixed):
+    # A shard records every write for ten minutes after a watch, so both stores need one.
+    with locked_tables(split), locked_tables(fixed), _watching(split), _watching(fixed):
         for kind in ("get", "scan", "put"):
             for _ in range(min(sizes.rounds * 2 - 1, _COMPARED_ROUNDS)):
                 yield Figure(f"split: {kind}s / those of {_SHARDS} fixed shards",
