@@ -2,7 +2,8 @@
 """Measures three nodes against the performance targets, release 0.1.0, etcd and Valkey.
 
 The first row that needs millions of keys fills a cluster in DIRECTORY, and later runs reuse it.
-With --baseline or --against, the two builds take turns. docs/benchmarks.md describes the rows.
+With --baseline or --against, the two builds take turns, and only one is under load at a time.
+The modules in bench/large_rows describe the rows. A target applies to the median of the rounds.
 Needs wrk and the build of scripts/test.sh. Exits with 1 if a row fails to run on the current build.
 """
 import argparse

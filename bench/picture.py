@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The README's picture of a live rebalance, bench/rebalance.svg: picture.py [REPORT.json]
+"""Draws a live rebalance into bench/rebalance.svg: picture.py [REPORT.json]
 Without a report, which `decree bench rebalance --json` writes, it runs that command."""
 import json
 import math

@@ -1,4 +1,8 @@
-"""The rate of another writer during a delete by prefix and during an import."""
+"""The rate of another writer during a delete by prefix and during an import.
+
+Rows prefix-delete-1 and prefix-delete-64 delete 400,000 keys beside puts over that many
+connections. Row bulk covers imports and smaller deletes, and bulk-alone runs without a writer.
+"""
 import contextlib
 import subprocess
 import time

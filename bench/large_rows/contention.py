@@ -1,4 +1,9 @@
-"""Transactions that share a counter, and transactions beside a backup, on disks with slow syncs."""
+"""Transactions that share a counter, and transactions beside a backup, on disks with slow syncs.
+
+Every sync takes 5 ms longer. Row counter: 96 HTTP clients each put a record and add to a counter in
+one batch. Rows backup-128 and backup-1024: eight clients send transfers during a backup of that
+many shards.
+"""
 import contextlib
 import itertools
 import json

@@ -1,6 +1,10 @@
 """Puts over slow links: with one distant node, and while shards move between distant nodes.
 
 Each node advertises a proxy that delays what passes through it. Clients are near nodes 1 and 2.
+
+The cluster has 16 shards and default timeouts. Row far: the third node is 120 ms away, and 8
+writers use the other two once its leaders have left. Row far-moves: every round trip takes 80 ms,
+and a node joins and another is drained while 96 writers put values of 4 KiB.
 """
 import asyncio
 import collections

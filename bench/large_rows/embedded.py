@@ -1,4 +1,7 @@
-"""An empty embedded store with default options, measured by bench/micro/open_bench.cc."""
+"""An empty embedded store with default options, measured by bench/micro/open_bench.cc.
+
+Row embedded: allocated disk space, descriptors, and the time to open relative to RocksDB.
+"""
 import json
 import statistics
 from collections.abc import Iterator

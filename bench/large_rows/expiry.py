@@ -1,4 +1,9 @@
-"""The rate of other writers while many keys expire at once."""
+"""The rate of other writers while many keys expire at once.
+
+Row expiry: 150,000 keys expire in the same second, first in one shard and then across all. Puts to
+1,000 other keys are counted per second until the keys are gone, for up to 20 s. Removal is paced,
+so one shard can take longer than that. Row expiry-1 writes over one connection.
+"""
 import math
 import statistics
 import time

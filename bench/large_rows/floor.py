@@ -1,4 +1,9 @@
-"""HTTP puts and gets relative to bench/floor, the least work that three durable replicas need."""
+"""HTTP puts and gets relative to bench/floor, the least work that three durable replicas need.
+
+Row floor: wrk loads the floor program and one Decree node in turn, with the keys of the filled
+cluster. The floor has no shards, elections or sessions, writes one batch per turn and forwards
+nothing. The CPU targets refer to release 0.2.0, passed with --against.
+"""
 import contextlib
 from collections.abc import Callable, Iterator
 from typing import NamedTuple

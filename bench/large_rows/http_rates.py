@@ -1,4 +1,12 @@
-"""HTTP puts, linearizable gets and transfers, relative to etcd with the same keys."""
+"""HTTP puts, linearizable gets and transfers, relative to etcd with the same keys.
+
+Rows http (the filled cluster) and http-small (10,000 keys): wrk uses 64 connections. They go to one
+Decree node, which forwards two thirds of the requests, or to the JSON gateway of the leader of
+three etcd members. Apart from a larger quota, etcd has its default settings.
+
+Row http-txn sends transfers between 10,000 accounts in the same way. etcd cannot add to a value, so
+its transaction only writes two keys. Release 0.1.0 cannot run this row.
+"""
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,4 +1,12 @@
-"""Clusters of many idle shards: with a flushed key in every replica, or almost empty."""
+"""Clusters of many idle shards: with a flushed key in every replica, or almost empty.
+
+Row idle: the CPU time of each node over 10 s, after 1,024 shards have gone to sleep and closed
+their databases. The busiest node leads the placement group, whose heartbeats, reports and planner
+never stop.
+
+Row shards: 4,096 shards are replicated and then serve puts and gets, with a limit of 20,000 open
+files. Row calm: CPU, memory and restart time with 1,024 shards and 64 keys.
+"""
 import contextlib
 import math
 import time

@@ -1,4 +1,8 @@
-"""Peak RSS of the filled cluster under a memory budget."""
+"""Peak RSS of the filled cluster under a memory budget.
+
+Row memory: the nodes restart with each budget. Puts and gets run for 8 s each, and then for 8 s
+beside 60 scans of 1,024 values of 256 KiB. The figure is the highest peak RSS of a node.
+"""
 import re
 from collections.abc import Iterator
 

@@ -1,4 +1,7 @@
-"""An idle, unthrottled move, measured by `decree bench move`."""
+"""An idle, unthrottled move, measured by `decree bench move`.
+
+Row move: a shard of 256 MiB moves between two nodes. Its speed is compared with `cp` and sync.
+"""
 from collections.abc import Iterator
 
 from .report import Figure, at_least

@@ -1,4 +1,17 @@
-"""Puts and gets through the C++ client."""
+"""Puts and gets through the C++ client.
+
+Rows native-put and native-get: each build's own `decree bench` uses 1,000 keys, with 64 requests in
+flight and with one. CPU time is summed over the nodes. Valkey runs a primary and a replica with
+`appendfsync always`, and SET with WAIT 1 counts as one put. It thus keeps two copies, where Decree
+keeps three.
+
+Row latency has one put in flight over all keys of the filled cluster. Row large-values puts 16 KiB
+values into 50,000 keys. Both rows load every build through the client of --build.
+
+Row spread writes 50,000 keys in 1, 16, 64 and 256 shards, and the four clusters take turns. With 64
+puts in flight, many shards are slower because each put has a slot almost to itself. With 1,000, one
+shard is slower because its leader takes every request.
+"""
 import json
 import statistics
 import subprocess

@@ -1,4 +1,7 @@
-"""A slow disk under 512 connections, half of them puts, and 16 scanning clients."""
+"""A slow disk under 512 connections, half of them puts, and 16 scanning clients.
+
+Row overload: the load runs for 20 s on the filled cluster, once the balancer has settled.
+"""
 import time
 from collections.abc import Iterator
 from typing import Any

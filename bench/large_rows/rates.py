@@ -1,4 +1,13 @@
-"""Throughput of the filled cluster: puts, gets, scans and imports."""
+"""Throughput of the filled cluster: puts, gets, scans and imports.
+
+Rows get, scan and put: wrk sends uniformly random keys to one node over 64 connections, or 16 for
+scans of 50 rows. Each load runs on the local disk and on a slow one, where
+tests/cluster/slow_reads.cc adds 1 ms to each random table read. Pass a --memory that is smaller
+than the data, or the cache hides the slow disk. Hot puts write only 1,000 keys, and so avoid most
+flushes and compactions.
+
+Row import: `decree import` overwrites 200,000 random keys.
+"""
 import random
 from collections.abc import Iterator
 

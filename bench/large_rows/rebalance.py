@@ -1,4 +1,20 @@
-"""Adds a fourth node under load and drains it again, with a control interval around each step."""
+"""Adds a fourth node under load and drains it again, with a control interval around each step.
+
+Half of the requests are puts and half are gets, of uniformly random keys. Rows rebalance (60,000
+values of 1 KiB) and scale (the filled cluster) run an open loop through the native client, at half
+of the peak rate or at --rate. Latency counts from each request's due time, and the timeout is 10 s.
+Row rebalance-http uses wrk with 8 connections.
+
+The control is the mean p99 of the intervals before and after a step, with the same load and the
+balancer off. A step's seconds run from starting the node, or requesting the drain, to the end of
+its last move. A pause is a move's `switch_pause_ms`; release 0.1.0 does not count the leadership
+transfer in it.
+
+Row rebalance puts the same load on a Valkey cluster. Three primaries migrate a quarter of the slots
+to a fourth with CLUSTER MIGRATESLOTS, and get them back. Each has one replica and `appendfsync
+always`, but writes do not wait for the replica. The fourth primary has joined beforehand, so its
+time covers only the migration.
+"""
 import contextlib
 import statistics
 import time

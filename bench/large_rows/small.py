@@ -1,4 +1,8 @@
-"""Small data sets, measured by decree-bench-micro and by `decree bench` on its 50,000 keys."""
+"""Small data sets, measured by decree-bench-micro and by `decree bench` on its 50,000 keys.
+
+Rows micro, amplification and ycsb. YCSB uses the standard distributions and one value of 1,000
+bytes per record. Its scans query every shard.
+"""
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -1,4 +1,11 @@
-"""The space that is still held some time after all keys were deleted, expired or overwritten."""
+"""The space that is still held some time after all keys were deleted, expired or overwritten.
+
+Row space: the size of the table files of four shards 30 s after all 150,000 keys were deleted or
+expired, relative to their size before.
+
+Rows overwrite-64 and overwrite-256: 190 MiB of large values are overwritten ten times in that many
+shards. The figure is the size of the data directory relative to the live data.
+"""
 import contextlib
 import random
 import time

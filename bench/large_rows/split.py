@@ -1,4 +1,12 @@
-"""One shard becomes 16 under an open loop over HTTP, half puts. Then a fourth node joins."""
+"""One shard becomes 16 under an open loop over HTTP, half puts. Then a fourth node joins.
+
+Row split offers 1,000 requests/s beside one watch. It splits every shard in rounds, and waits for
+the sweeps and compactions of each round. The control is the interval before the first split. Disk
+use is that of one node's databases, including the watch's history. At the end every key is read
+back, and the rates are compared with a store that was created with 16 shards.
+
+Row split-import compares imports into `--shards auto` and into 64 shards.
+"""
 import contextlib
 import http.client
 import statistics

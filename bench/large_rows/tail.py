@@ -2,6 +2,14 @@
 
 The load is an open loop over HTTP at the first three nodes, half puts and half gets. The relative
 targets refer to release 0.2.0, passed with --against.
+
+Row tail offers 1,000 requests/s while a fourth node fills and drains, with the tables locked in the
+page cache. Row tail-half offers half of the peak rate, tail-small has 60,000 keys, and tail-idle
+times the same moves without load. Rows tail-compact and tail-backup run those commands instead of
+the moves. Row sustained sends saturated puts for --sustained-s, and samples the compaction debt.
+
+These rows need a quiet host. When the hypervisor takes 20% of the CPU time (`steal` in /proc/stat),
+the control alone has a p99 of tens of milliseconds, which flatters the ratios.
 """
 import contextlib
 import functools

@@ -1,6 +1,10 @@
 """Four kinds of tenfold overload, and a normal load beside idle and slow connections.
 
 The reports are in the JSON format of bench/overload.py.
+
+Row tenfold writes 1,000 keys at ten times the peak's concurrency or rate. Goodput counts the
+requests that are answered within their timeout, and the peak is measured before and after each
+load. Row crowds adds up to 10,000 idle or 1,000 slow connections to a normal load.
 """
 # crowd.py has no annotations.
 # mypy: allow-untyped-calls

@@ -1,4 +1,9 @@
-"""The first row of a prefix after many deletes before it, as in a queue."""
+"""The first row of a prefix after many deletes before it, as in a queue.
+
+Row deletes: in one shard, the 150,000 keys before the last key of a prefix are deleted. Latency is
+sampled each second, at that shard's leader, until the first row takes at most three times as long
+as before, for up to 12 s.
+"""
 import math
 import statistics
 import time
