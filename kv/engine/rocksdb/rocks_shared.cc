@@ -91,6 +91,9 @@ rocksdb::BlockBasedTableOptions PortableTableOptions() {
 std::shared_ptr<rocksdb::TableFactory> RowTableFactory(std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table = PortableTableOptions();
   table.block_cache = std::move(cache);
+  // Indexes and filters outside the cache would save CPU time, but escape the memory budget.
+  // Flushed blocks are not put into the cache, because a comparison of replicas would then not read
+  // them from the disk.
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.cache_usage_options.options_overrides[rocksdb::CacheEntryRole::kBlockBasedTableReader]
@@ -183,6 +186,11 @@ rocksdb::Options RocksShared::CommonOptions() const {
   return options;
 }
 
+// The case Overwrite of bench/micro/tuning_bench.cc measures the alternatives. With these options,
+// compactions write 2.5 bytes per byte of data in a shard of 20 MB. Twice the flush size halves
+// that, but a restart replays twice as much; half the size doubles it. Compacting level 0 at 8
+// tables instead of 4 also halves it, but every scan seeks in each table. Universal compaction
+// writes 2.2 bytes, but its tables take up to 2.4 times the data instead of 1.4.
 rocksdb::Options RocksShared::RowOptions() const {
   rocksdb::Options options = CommonOptions();
   options.env = row_env_.get();
@@ -191,6 +199,7 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.allow_fallocate = false;  // each flush would take 18 MiB, or all that is left
   options.listeners.push_back(counts_);
   options.table_factory = row_tables_;
+  // Turning compression off halves the CPU time, but only incompressible values gain.
   options.compression = rocksdb::kLZ4Compression;
   options.write_buffer_manager = write_buffers_;
   options.write_buffer_size = std::size_t{16} << 20;
@@ -207,6 +216,7 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.soft_pending_compaction_bytes_limit = 0;  // none
   options.hard_pending_compaction_bytes_limit = 0;
   // Each compaction of level 0, about 10 MiB, rewrites all of level 1, so that level is small.
+  // In a shard of 100 MB, a level of 128 MiB compacts 13 bytes per byte instead of 4.7.
   options.max_bytes_for_level_base = std::uint64_t{32} << 20;
   options.target_file_size_base = std::uint64_t{8} << 20;
   options.target_file_size_multiplier = 2;
@@ -216,6 +226,7 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.allow_concurrent_memtable_write = false;  // one writer
   options.enable_write_thread_adaptive_yield = false;
   options.avoid_flush_during_shutdown = true;
+  // Overwriting rows of 16 KiB writes 1.8 bytes per byte with blob files, and 4.9 without.
   options.enable_blob_files = blob_files_;
   options.min_blob_size = kMinBlobBytes;
   options.blob_file_size = std::uint64_t{32} << 20;

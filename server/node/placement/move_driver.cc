@@ -92,6 +92,10 @@ ChangeKind ChangeKindOf(rebalance::ActionKind action, const rebalance::MoveRecor
   }
 }
 
+// A move's switch_pause_ms adds two waits, each counted from the first write that waited: the
+// leadership transfer off the source, and the Seal. The transfer that begins a drain and the
+// driver's failed transfers count. An abandoned Seal and a failed transfer at the start of a drain
+// do not. A source that runs release 0.1.0 reports no wait for its transfer.
 Duration HandOverPause(const RpcResponse& response) {
   const auto answer = Decode<TransferAnswer>(response.body);
   constexpr std::uint64_t kMaxPauseUs = 3'600'000'000;  // keeps sums from overflowing

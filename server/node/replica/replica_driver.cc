@@ -1,3 +1,7 @@
+// S3: a pass proposes one batch per shard and applies a backlog in slices. It applies without that
+// bound in the placement group, for recovered slots, at a change of leader or membership, before a
+// snapshot, and when the backlog exceeds 8 MiB. Two more kinds of work are not counted: matching
+// new events to waiting watches, and skipping locked keys or deleted index entries during expiry.
 #include "server/node/replica/replica_driver.h"
 
 #include <algorithm>

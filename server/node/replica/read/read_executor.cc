@@ -1,3 +1,11 @@
+// These reads are exceptions to S1 and still block a worker: the history that a watch asks for; the
+// old value for a compare-and-swap, get, add or touch in a batch whose key was written recently;
+// the stored answer to a retried write; an idempotency key on a full disk; the stored result of a
+// repeated commit; the placement group's data; and a table that another thread is just opening.
+//
+// So do missing row heads when the backlog of unapplied slots exceeds 8 MiB, when a replica is
+// elected, when a leader changes membership, and before a snapshot. Worker 0 also waits for a sync
+// when it marks a disk as failed, and the last reader of a replaced table deletes it.
 #include "server/node/replica/read/read_executor.h"
 
 #include <utility>
