@@ -1,3 +1,11 @@
+// The budget is an estimate. These can exceed it:
+// - thousands of connections, each with tens of KiB, and a native one with its request as well;
+// - many simultaneous gets of large values, directly after gets of small values only;
+// - requests that other nodes forward, which count against the node that received them;
+// - batches across shards that get large values, below format level 3;
+// - a backup, for which each worker remembers up to 32 MiB of recently written keys;
+// - several stalled peers at once, each with its own queue;
+// - many busy replicas, each with its sessions and about 200 KiB of recently written keys.
 #include "server/node/common/memory_budget.h"
 
 #include <algorithm>
