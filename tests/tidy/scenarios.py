@@ -1,10 +1,68 @@
-"""The scenarios that every implementation must pass: each has tests that carry its number, and the
-table in docs/testing.md names them. Titles stand in the table alone, where tests are is read here.
-`tests/tidy/tidy.py --write-scenarios` writes the table's last column anew."""
+"""The scenarios that every implementation must pass. Each has tests that carry its number.
+`tests/tidy/tidy.py --scenarios` prints the titles with their tests."""
 import re
 
-DOCUMENT = "docs/testing.md"
-COUNT = 58
+SOURCE = "tests/tidy/scenarios.py"
+TITLES = {
+    1: "New leader re-proposes accepted values",
+    2: "Unannounced chosen value survives its leader",
+    3: "Highest-ballot vote wins",
+    4: "Stale leader steps down",
+    5: "Promises survive power loss",
+    6: "Vote and promise persist atomically",
+    7: "Holes become NoOps",
+    8: "No NoOp over trimmed slots",
+    9: "New watermark cannot choose old votes",
+    10: "Duplicated, reordered replies are harmless",
+    11: "Promises of different ballots never mix",
+    12: "No ballot reuse after a crash",
+    13: "Accept below a snapshot restores nothing",
+    14: "Stale snapshots are ignored; promises survive installation",
+    15: "Interrupted installation is atomic",
+    16: "No double apply after a crash",
+    17: "One failed fsync stops the replica",
+    18: "Torn tail loses nothing acknowledged",
+    19: "Corrupt replica rejoins under a new id",
+    20: "Full or slow disk ends leadership",
+    21: "Digests detect divergence",
+    22: "Progress under partial partitions",
+    23: "Send-only node deposes no leader",
+    24: "Rejoining node inflates no ballots",
+    25: "Paused leaseholder serves no stale read",
+    26: "Lease grants survive restarts",
+    27: "Wall-clock jumps and bounded drift are harmless",
+    28: "Reads wait for the barrier",
+    29: "Stale read acknowledgements do not count",
+    30: "Failed transfer restores no lease",
+    31: "Sleeping shard replaces its dead leader",
+    32: "Lagging learner is not promoted",
+    33: "Unknowingly promoted voter still participates",
+    34: "Moves survive leader crashes at every step",
+    35: "A Seal with one vote is not revived after a rival chooses later slots",
+    36: "Old-epoch lease serves no stale read",
+    37: "Removed replica cannot win elections",
+    38: "Prepare recreates no destroyed learner",
+    39: "Late create and destroy are ignored",
+    40: "Source survives until EpochStart",
+    41: "Wiped node cannot reuse its ids",
+    42: "One of two concurrent moves wins",
+    43: "Stale placement decrees are ignored",
+    44: "Snapshots carry membership and sessions",
+    45: "Retry after failover applies once",
+    46: "Retry after a move applies once",
+    47: "Expired session executes nothing",
+    48: "Stale shard map is redirected",
+    49: "Mass failure staggers elections",
+    50: "Snapshot floods cause no elections",
+    51: "No barrier above a recovered Seal",
+    52: "Votes above a Seal are void",
+    53: "A Seal completes after the only replica that knew it was chosen dies",
+    54: "Pipelined Seal cannot revive after RemoveLearner",
+    55: "Learning before voting blocks no later votes",
+    56: "Recovery completes after the only replica that knew a chosen slot promises and dies",
+    57: "No stale read across epochs or restarts",
+    58: "Learner votes never count",
+}
 # Those that real processes have to show, too.
 PROCESSES = {4, 5, 12, 15, 16, 17, 18, 20, 22, 23, 25, 26, 27, 34, 37, 38, 39, 41, 43, 45, 46, 49,
              50}
@@ -13,7 +71,6 @@ _TEST = r"(?m)^TEST(?:_F|_P)?\(\s*(\w+),\s*(\w*Scenario\w*)\)"
 _NAME = re.compile(r"Scenario(\d\d)_[A-Z]\w+")
 _PROCESS_TEST = r"(?m)^def (test_\w*scenario\w*)\("
 _PROCESS_NAME = re.compile(r"test_scenario_((?:\d\d_)+)[a-z]\w+")  # one test may show several
-_ROW = re.compile(r"(?m)^\| (\d\d) \| (.+?) \| (.*) \|$")
 
 
 def _matches(tree, suffix, pattern):
@@ -44,16 +101,10 @@ def _suites(tree):
     return suites
 
 
-def _cells(tree):
-    """Number -> links to the suites that show it."""
-    return {number: ", ".join(f"[{suite}](../{path})" for path, suite in sorted(found))
-            for number, found in _suites(tree).items()}
-
-
 def _missing(tree):
     """What has no test, in words."""
     suites = _suites(tree)
-    for number in range(1, COUNT + 1):
+    for number in TITLES:
         kinds = {path.endswith(".py") for path, _ in suites.get(number, ())}
         if False not in kinds:
             yield f"scenario {number:02} has no test named Scenario{number:02}_..."
@@ -62,27 +113,19 @@ def _missing(tree):
 
 
 def scenarios_have_tests(tree):
-    """Scenarios 01 to 58 have tests of their number, and docs/testing.md says where they are."""
+    """Every scenario has tests of its number, and every such test names a scenario."""
     for path, line, _, name, numbers in _tests(tree):
-        if not numbers or not all(1 <= number <= COUNT for number in numbers):
+        if not numbers or not all(number in TITLES for number in numbers):
             yield path, line, (f"{name}: a scenario's test is named Scenario07_WhatItShows or "
                                "test_scenario_07_what_it_shows")
     for what in _missing(tree):
-        yield DOCUMENT, 1, what
-    rows = {int(r.group(1)): r for r in _ROW.finditer(tree.files.get(DOCUMENT, ""))}
-    for number, cell in _cells(tree).items():
-        if number not in rows:
-            yield DOCUMENT, 1, f"scenario {number:02} has no row"
-        elif rows[number].group(3) != cell:
-            line = tree.files[DOCUMENT].count("\n", 0, rows[number].start()) + 1
-            yield DOCUMENT, line, (f"scenario {number:02} is shown by {cell}"
-                                   " (tests/tidy/tidy.py --write-scenarios)")
+        yield SOURCE, 1, what
 
 
-def rewritten(tree):
-    """The document with the last column as it should be."""
-    cells = _cells(tree)
-
-    def row(match):
-        return f"| {match.group(1)} | {match.group(2)} | {cells.get(int(match.group(1)), '')} |"
-    return _ROW.sub(row, tree.files[DOCUMENT])
+def index(tree):
+    """Yields the lines of the index: each title, and below it the suites that show it."""
+    suites = _suites(tree)
+    for number, title in TITLES.items():
+        yield f"{number:02} {title}"
+        for path, suite in sorted(suites.get(number, ())):
+            yield f"     {path}: {suite}"

@@ -10,15 +10,13 @@ _USES_CONTROL = f'#include "{_CONTROL}"\n'
 _FITS = "void Fits() {\n" + "  Step();\n" * 68 + "}\n"
 
 
-def _scenarios(cell, left_out=0):
+def _scenarios(left_out=0):
     """All have their tests; but for one, also those with real processes."""
     shown = scenarios.PROCESSES - {left_out}
     numbers = "".join(f"{number:02}_" for number in sorted(shown))
-    rows = [(n, cell + ", [test_b](../tests/cluster/test_b.py)" if n in shown else cell)
-            for n in range(1, 59)]
-    return {"tests/a_test.cc": "".join(f"TEST(A, Scenario{n:02}_Holds) {{}}\n" for n, _ in rows),
-            "tests/cluster/test_b.py": f"def test_scenario_{numbers}hold(cluster):\n",
-            "docs/testing.md": "".join(f"| {n:02} | Title | {links} |\n" for n, links in rows)}
+    return {"tests/a_test.cc": "".join(f"TEST(A,\n     Scenario{n:02}_Holds) {{}}\n"
+                                       for n in scenarios.TITLES),
+            "tests/cluster/test_b.py": f"def test_scenario_{numbers}hold(cluster):\n"}
 
 
 # (rule, files, part of the finding expected; None: nothing may be found)
@@ -98,16 +96,10 @@ CASES = [
      "is named Scenario07_"),
     (rules.scenarios_have_tests, {"tests/a_test.cc": "TEST(A, Scenario59_Holds) {}\n"},
      "is named Scenario07_"),
-    (rules.scenarios_have_tests, {"tests/a_test.cc": "TEST(A, Scenario07_Holds) {}\n"},
-     "scenario 07 has no row"),
-    (rules.scenarios_have_tests, {"tests/a_test.cc": "TEST(A,\n     Scenario07_Holds) {}\n",
-                                  "docs/testing.md": "| 07 | A hole | [B](b_test.cc) |\n"},
-     "scenario 07 is shown by [A](../tests/a_test.cc)"),
     (rules.scenarios_have_tests, {"tests/cluster/test_b.py": "def test_scenario_7_holds(c):\n"},
      "is named Scenario07_"),
-    (rules.scenarios_have_tests, _scenarios("[A](../tests/a_test.cc)"), None),
-    (rules.scenarios_have_tests, _scenarios("[A](../tests/a_test.cc)", 25),
-     "no test named test_scenario_25_"),
+    (rules.scenarios_have_tests, _scenarios(), None),
+    (rules.scenarios_have_tests, _scenarios(25), "no test named test_scenario_25_"),
     (rules.document_commands, {"README.md": "```sh\nscripts/gone.sh\n```\n"}, "scripts/gone.sh"),
     (rules.document_commands, {"README.md": "```sh\nbuild/gone --x\n```\n"}, "no target builds"),
     (rules.cmake_options, {"CMakeLists.txt": 'option(DECREE_A "a" ON)\noption(B "b" ON)\n'},

@@ -30,13 +30,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--root", default=os.path.dirname(os.path.dirname(here)))
     parser.add_argument("--build", help="build folder, to see which sources its targets use")
-    parser.add_argument("--write-scenarios", action="store_true",
-                        help="regenerate the table of scenarios in docs/testing.md and exit")
+    parser.add_argument("--scenarios", action="store_true",
+                        help="print the scenarios with their tests and exit")
     options = parser.parse_args()
-    if options.write_scenarios:
-        tree = read_tree(options.root)
-        with open(os.path.join(options.root, scenarios.DOCUMENT), "w", encoding="utf-8") as f:
-            f.write(scenarios.rewritten(tree))
+    if options.scenarios:
+        print("\n".join(scenarios.index(read_tree(options.root))))
         return 0
     passed, failed = self_test.run()
     held, broken = check(read_tree(options.root, options.build))
