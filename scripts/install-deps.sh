@@ -19,6 +19,8 @@ boost=  # Debian 12's default Boost is too old.
 [[ $system != "debian 12" ]] || boost=1.81
 promtool=promtool  # In Debian 12 it is part of the server's package.
 [[ $system != "debian 12" ]] || promtool=prometheus
+node=(nodejs)
+command -v npm >/dev/null || node+=(npm)  # Some builds of Node.js include it.
 
 packages=(
   g++ cmake ninja-build pkg-config ccache mold python3 python3-yaml curl
@@ -35,13 +37,12 @@ for option in "${options[@]}"; do
     --demo) development=() ;;
     --release) ;;
     --quick | --tests)
-      packages+=(wrk hey nodejs zsh iproute2 openssl git nginx etcd-server etcd-client)
+      packages+=(wrk hey "${node[@]}" zsh iproute2 openssl git nginx etcd-server etcd-client)
       packages+=(chromium chromium-driver python3-selenium)
       ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
-      packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy nodejs git)
-      command -v npm >/dev/null || packages+=(npm)  # Some builds of Node.js include it.
+      packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy "${node[@]}" git)
       ;;
     --packaging) packages+=(doxygen debootstrap git locales "$promtool") ;;
     -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;

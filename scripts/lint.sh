@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the linters on the files added after release 0.1.0. Older files are exempt, also when moved.
-#   scripts/lint.sh           all new files
+#   scripts/lint.sh           all new files, and server/openapi.yaml
 #   scripts/lint.sh FILE...   these files, given relative to the repository's root
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -12,6 +12,7 @@ if (($#)); then
 else
   require_commit "${release_commits[0.1.0]}"
   files=$(python3 -B scripts/lint/new_files.py "${release_commits[0.1.0]}")
+  files+=$'\nserver/openapi.yaml'
 fi
 passed=0
 failed=0
@@ -35,12 +36,17 @@ clang_tidy() {
     "$(build_jobs)" "$@"
 }
 
-eslint() {
-  local modules=$cache_directory/eslint-9.17.0/node_modules
-  [[ -x $modules/.bin/eslint ]] ||
-    npm install --silent --no-audit --ignore-scripts --prefix "${modules%/*}" \
-      eslint@9.17.0 @eslint/js@9.17.0 globals@15.14.0 || return
-  NODE_PATH=$modules "$modules/.bin/eslint" --config scripts/lint/eslint.config.cjs "$@"
+# npm_tool PROGRAM ARGUMENT...
+npm_tool() {
+  local modules
+  modules=$(scripts/npm-install.sh scripts/lint) || return
+  NODE_PATH=$modules "$modules/.bin/$1" "${@:2}"
+}
+
+# The strict rules are the recommended ones, with warnings as errors.
+redocly() {
+  REDOCLY_TELEMETRY=off REDOCLY_SUPPRESS_UPDATE_NOTICE=true \
+    npm_tool redocly lint --extends recommended-strict --format stylish "$@"
 }
 
 lint clang-format '\.(h|c|cc)$' clang-format-19 --dry-run --Werror
@@ -48,7 +54,8 @@ lint shellcheck '\.sh$' shellcheck --external-sources
 lint flake8 '\.py$' flake8 --max-line-length 100
 lint mypy '^(?!tests/).*\.py$' mypy --strict --follow-imports silent \
   --cache-dir "$cache_directory/mypy"
-lint eslint '\.[cm]?js$' eslint
+lint eslint '\.[cm]?js$' npm_tool eslint --config scripts/lint/eslint.config.cjs
+lint redocly '^server/openapi\.yaml$' redocly
 lint clang-tidy '\.(h|c|cc)$' clang_tidy
 echo "lint: $passed passed, $failed failed"
 ((failed == 0))
