@@ -1,5 +1,5 @@
 // The audit log: who decided what, why, and what came of it.
-import {find, list, make, mark, say} from './dom.js';
+import {find, list, make, say} from './dom.js';
 import {displayText, moment, shardName} from './format.js';
 
 const SHOWN = 100;
@@ -15,8 +15,13 @@ function reasonOf(decree) {
   return isDigest ? `replicas match, with digest ${reason}` : reason;
 }
 
+// A plan is stopped by executing an empty one.
+const kindOf = ({kind, reason}) =>
+  (kind === 'plan_execute' && reason === 'plan 0 of 0 moves' ? 'plan stop' :
+    kind.replaceAll('_', ' '));
+
 const textOf = (decree) => [
-  decree.kind.replaceAll('_', ' '), decree.shard === null ? '' : shardName(decree.shard),
+  kindOf(decree), decree.shard === null ? '' : shardName(decree.shard),
   decree.move === null ? '' : `move ${decree.move}`, `node ${decree.proposer}`,
   reasonOf(decree), displayText(decree, 'outcome')].join(' ').toLowerCase();
 
@@ -27,18 +32,20 @@ function matches(decree, wanted) {
   return at >= 0 && !(/\d$/.test(wanted) && /^\d/.test(text.slice(at + wanted.length)));
 }
 
+// Most decrees lack a shard, a reason or an outcome other than "ok", so these share one column.
 function create(decree) {
-  const {time, kind, shard, move, proposer, outcome} = decree;
+  const {time, shard, move, proposer, outcome} = decree;
   const about = [shard === null ? '' : shardName(shard), move === null ? '' : `move ${move}`];
-  const row = {outcome: make('span', {class: 'outcome'}, displayText(decree, 'outcome'))};
-  mark(row.outcome, 'data-state', outcome === 'ok' ? null : 'warn');
-  row.element = make('li', {},
-    make('time', {datetime: new Date(time).toISOString()}, moment(time)),
-    make('b', {}, kind.replaceAll('_', ' ')),
+  const parts = [
     make('span', {class: 'about'}, about.filter(Boolean).join(', ')),
-    make('span', {class: 'reason'}, reasonOf(decree)), row.outcome,
-    make('span', {class: 'by'}, `by node ${proposer}`));
-  return row;
+    make('span', {}, reasonOf(decree)),
+    make('span', {'data-state': !/^ok\b/.test(outcome) && 'warn'},
+         displayText(decree, 'outcome').replace(/^ok(: |$)/, '')),
+  ].filter((part) => part.textContent).flatMap((part) => [' · ', part]).slice(1);
+  return {element: make('li', {},
+    make('time', {datetime: new Date(time).toISOString()}, moment(time)),
+    make('b', {}, kindOf(decree)), make('p', {}, ...parts),
+    make('span', {class: 'by'}, `by node ${proposer}`))};
 }
 
 function paint() {

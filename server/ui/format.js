@@ -21,11 +21,11 @@ export function bytes(number) {
 }
 
 export const rate = (perSecond) =>
-  `${perSecond >= 99.5 || perSecond === 0 ? count(perSecond) : perSecond.toFixed(1)}/s`;
+  `${perSecond >= 99.5 ? count(perSecond) : Number(perSecond.toFixed(1))}/s`;
 
 export function duration(seconds) {
   if (seconds < 0.9995) return `${Number((seconds * 1000).toPrecision(2))} ms`;
-  if (seconds < 99.5) return `${seconds < 9.95 ? seconds.toFixed(1) : Math.round(seconds)} s`;
+  if (seconds < 99.5) return `${Number(seconds.toFixed(seconds < 9.95 ? 1 : 0))} s`;
   const minutes = Math.round(seconds / 60);
   if (minutes < 100) return `${minutes} min`;
   const hours = Math.round(minutes / 60);
@@ -41,8 +41,11 @@ export function moment(milliseconds) {
   const then = new Date(milliseconds);
   const time = then.toLocaleTimeString('en-GB');
   if (then.toDateString() === new Date().toDateString()) return time;
-  return `${then.toLocaleDateString('en-GB', {day: 'numeric', month: 'short'})} ${time}`;
+  const year = then.getFullYear() === new Date().getFullYear() ? undefined : 'numeric';
+  return `${then.toLocaleDateString('en-GB', {day: 'numeric', month: 'short', year})} ${time}`;
 }
+
+export const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
 
 export const plural = (number, one, many = `${one}s`) =>
   `${count(number)} ${number === 1 ? one : many}`;

@@ -12,9 +12,14 @@ const form = find('#editor');
 const fields = form.elements;
 let record = null;  // as from readKey; while one is loading, it has no version
 let keysChanged = null;
+let keyRead = null;
 
 export function onKeysChanged(callback) {
   keysChanged = callback;
+}
+
+export function onKeyRead(callback) {
+  keyRead = callback;
 }
 
 function showProblem(text) {
@@ -68,6 +73,7 @@ export async function editKey(key) {
     const found = await readKey(key);
     if (record !== loading) return;
     if (!found) return showRecord({key, version: ABSENT}, 'This key no longer exists.');
+    keyRead(found);
     const size = bytes(found.value.length);
     showRecord(found, `Version ${found.version} · ${size} · ${expiryOf(found)}`);
   } catch (error) {

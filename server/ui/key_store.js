@@ -12,14 +12,16 @@ async function scan(query, cursor) {
   }
 }
 
-// {keys, cursor}; the cursor is null after the last page.
+const recordOf = (item) => ({key: fieldOf(item, 'key'), value: fieldOf(item, 'value'),
+                             version: item.version, scannedExpiry: item.expires_at});
+
+// {records, cursor}; the cursor is null after the last page. The server ends a page at 4 MiB.
 export async function listKeys(prefix, cursor, limit) {
-  const page = await scan(`prefix=${toUrl(prefix)}&keys_only=true&limit=${limit}`, cursor);
-  return {keys: page.items.map((item) => fieldOf(item, 'key')),
-          cursor: page.complete ? null : page.cursor};
+  const page = await scan(`prefix=${toUrl(prefix)}&limit=${limit}`, cursor);
+  return {records: page.items.map(recordOf), cursor: page.complete ? null : page.cursor};
 }
 
-// Only the path route tells the expiry, so its answer counts only for the same version and size.
+// The path route also tells the cluster's time. Its answer counts for the same version and size.
 // `deadline` is on the page's clock, which need not agree with the cluster's.
 async function readExpiry({key, value, version}) {
   // A proxy would resolve a dot segment, and pass the token to whatever it serves at that path.
@@ -39,7 +41,7 @@ async function readExpiry({key, value, version}) {
 export async function readKey(key) {
   const [item] = (await scan(`prefix=${toUrl(key)}&limit=1`, '')).items;
   if (!item || fieldOf(item, 'key').length !== key.length) return null;
-  const record = {key, value: fieldOf(item, 'value'), version: item.version};
+  const record = recordOf(item);
   return {...record, ...await readExpiry(record)};
 }
 

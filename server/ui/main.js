@@ -1,7 +1,7 @@
 // The dashboard: switches between views, and passes what the feed brings to the visible panels.
 import {find, make, mark, say, show} from './dom.js';
 import {follow} from './feed.js';
-import {moment} from './format.js';
+import {capitalized, moment} from './format.js';
 import {answers} from './model.js';
 import {showDecrees} from './decrees.js';
 import {openKeys} from './keys.js';
@@ -23,7 +23,7 @@ const PANELS = [
   ['overview', showSummary, ['cluster', 'nodes', 'shards', 'placement']],
   ['overview', showMatrix, ['cluster', 'shards', 'nodes', 'moves']],
   ['overview', showRebalance, ['cluster', 'moves', 'shards']],
-  ['overview', showMoves, ['moves', 'shards']],
+  ['overview', showMoves, ['moves']],
   ['overview', showNodes, ['nodes', 'shards']],
   ['overview', showTraffic, ['cluster', 'nodes', 'moves']],
   ['plan', showPlan, ['cluster']],
@@ -64,7 +64,7 @@ function showTrouble(facts) {
   line.dataset.told = told;
   show(line, Boolean(trouble) && !denial);
   if (line.hidden) return line.replaceChildren();
-  const what = trouble.lost ? `${asked[0].toUpperCase()}${asked.slice(1)} is not responding.` :
+  const what = trouble.lost ? `${capitalized(asked)} is not responding.` :
     `Cluster status is unavailable: ${trouble.detail}.`;
   const since = asOf ? ` Showing data from ${moment(asOf)}.` : '';
   line.replaceChildren(`${what}${since} Retrying.`, ...(trouble.lost ? otherNodes(facts) : []));

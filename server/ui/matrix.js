@@ -1,12 +1,12 @@
 // The matrix of shards and nodes: drawn anew only when a cell, the width or the colours change.
 import {find, list, make, mark, say, show} from './dom.js';
 import {describe, title} from './matrix_words.js';
-import {KINDS, matrixOf, troubled} from './model.js';
+import {KINDS, awaitsSplitReports, matrixOf, troubled} from './model.js';
 import {cellAfter, cellAt, layoutFor, placeOf} from './matrix_layout.js';
 import {coloursOf, paintCell, paintMatrix} from './matrix_paint.js';
 import {count, plural} from './format.js';
 
-const MOST_TROUBLED = 8;
+const MOST_TROUBLED = 6;
 const NEEDED = ['shards', 'nodes', 'moves'];
 const place = find('#matrix');
 const [canvas, cursor, card] = ['canvas', '.cursor', '.card'].map((part) =>
@@ -26,7 +26,7 @@ function paint() {
   if (!matrix || width === 0) return;  // 0: another view is shown
   const colours = coloursOf(place);
   const look = JSON.stringify([width, matrix.nodes.map((node) => node.id), matrix.shards.length,
-                               band, colours, window.devicePixelRatio]);
+                               matrix.shards.at(-1).id, band, colours, window.devicePixelRatio]);
   const same = look === drawn && matrix.cells.every((kind, i) => kind === drawnCells[i]);
   if (same) return;
   if (look !== drawn) {
@@ -86,7 +86,7 @@ function paintAnew() {
   const rows = layout.labelled ? '' :
     `; each row, top to bottom: node ${matrix.nodes.map((node) => node.id).join(', ')}`;
   say(find('#shards-hint'), band ?
-    `${band.first} to ${band.first + band.count - 1} of ${all}${rows}; Escape zooms out` :
+    `${shards[0].id} to ${shards.at(-1).id} of ${all}${rows}; Escape zooms out` :
     `${all} on ${plural(matrix.nodes.length, 'node')}${rows}` +
       `${layout.bands > 1 ? '; click a row or press Enter to zoom in' : ''}`);
   show(find('#shards-all'), band !== null);
@@ -120,7 +120,8 @@ function showTroubled() {
          if (one.more) return {element: make('li'), text: null};
          const text = make('button', {onclick: () => {
            turnTo(null);
-           choose({shard: one.shard.id, node: 0});
+           // After a split, ids may have gaps.
+           choose({shard: facts.shards.findIndex(({id}) => id === one.shard.id), node: 0});
          }});
          return {element: make('li', {}, text), text};
        },
@@ -131,8 +132,17 @@ function showTroubled() {
        });
 }
 
+// A split may insert a shard before the chosen one, which must not choose its neighbour.
+function keepChosen(shards) {
+  const chosenId = matrix.shards[chosen.shard]?.id;
+  const shard = shards.findIndex(({id}) => id === chosenId) - (band?.first ?? 0);
+  chosen = {...chosen, shard: Math.max(0, Math.min(shard, (band?.count ?? Infinity) - 1))};
+}
+
 export function showMatrix(newFacts) {
+  if (awaitsSplitReports(newFacts)) return;
   const same = facts && NEEDED.every((name) => newFacts[name] === facts[name]);
+  if (facts && !same) keepChosen(newFacts.shards);
   facts = {...newFacts};
   if (!same) {
     paintAnew();

@@ -55,6 +55,9 @@ export function paintCell(context, kind, x, y, width, height, colours) {
     context.moveTo(x + 1, y + height - 1);
     context.lineTo(x + width - 1, y + 1);
     context.stroke();
+  } else if (kind === 'splitting') {
+    const half = (width - 2 * line) / 2;
+    for (const left of [x, x + width - half]) fill(context, left, y, half, height, radius);
   } else if (kind === 'lagging') {
     ring(context, x, y, width, height, radius, line);
     fill(context, x, y + height / 2, width, height / 2, 0);

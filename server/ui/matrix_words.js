@@ -1,6 +1,6 @@
 // What a cell of the matrix has to say.
 import {bytes, count, plural, rate} from './format.js';
-import {KINDS, isPaused, isSplit, lagOf} from './model.js';
+import {KINDS, isPaused, lagOf} from './model.js';
 
 export const title = (matrix, {shard, node}) =>
   `Shard ${matrix.shards[shard].id} on node ${matrix.nodes[node].id}`;
@@ -17,19 +17,15 @@ const STATES = {
   },
   outgoing: (shard, replica, move) =>
     `Outgoing${move.to === null ? ': surplus replica' : ` to node ${move.to}`}`,
+  splitting: (shard, replica, move) => `Splitting off shard ${move.child}: ${stageName(move)}`,
   lagging: (shard, replica) =>
     replica.applied === null ? 'Lagging: no status reported yet' :
       `Lagging: ${count(lagOf(shard, replica))} slots behind`,
   silent: () => 'Unreachable: the node is not responding',
 };
 
-const STAGES = {
-  intent: 'queued', add_learner: 'preparing', snapshot: 'copying', catch_up: 'catching up',
-  verify: 'verifying', seal: 'cutover', activate: 'cutover', publish: 'cutover',
-  clean_up: 'cleaning up', done: 'done', rolled_back: 'rolled back',
-};
-
-export const stageName = (move) => (isPaused(move) ? 'paused' : STAGES[move.stage] ?? move.stage);
+// The names of the API and the CLI.
+export const stageName = (move) => (isPaused(move) ? 'paused' : move.stage.replaceAll('_', ' '));
 
 export function describe(matrix, cell) {
   const shard = matrix.shards[cell.shard];
@@ -39,11 +35,11 @@ export function describe(matrix, cell) {
   const holders = shard.replicas.map((one) => one.node).join(', ');
   const leader = shard.leader === null ? 'no leader' : `leader on node ${shard.leader}`;
   const move = matrix.moving.get(shard.id);
+  const share = shard.depth ? `; 1/${2 ** shard.depth} of all hashes` : '';
   return [
     STATES[kind](shard, replica, move),
-    ...(move && isSplit(move) ? [`Splitting off shard ${move.child}: ${stageName(move)}`] : []),
-    ...(shard.sweeping ? ['Removing the keys that a split gave to another shard'] : []),
+    ...(shard.sweeping ? ['Sweeping: still holds and counts keys of the other half'] : []),
     `Replicas on nodes ${holders}; ${leader}; epoch ${shard.epoch}`,
-    `${plural(shard.keys, 'key')}, ${bytes(shard.bytes)}, ${rate(shard.ops_per_s)}`,
+    `${plural(shard.keys, 'key')}, ${bytes(shard.bytes)}, ${rate(shard.ops_per_s)}${share}`,
   ];
 }

@@ -5,6 +5,7 @@ const REPORTS_S = 3;    // reports of two nodes are of different moments
 
 export const isEnded = (move) => move.stage === 'done' || move.stage === 'rolled_back';
 export const isPaused = (move) => !isEnded(move) && move.error === 'paused by an operator';
+export const isSplit = (move) => move.kind === 'split';
 // From its switch on a move cannot go back.
 const SWITCHED = ['activate', 'publish', 'clean_up', 'done'];
 export const isSwitched = (move) => SWITCHED.includes(move.stage);
@@ -53,8 +54,8 @@ export function replicationOf({shards, nodes, cluster}) {
           lacking: counts.filter((count) => count < cluster.replicas).length};
 }
 
-export const KINDS = ['none', 'leader', 'voter', 'learner', 'incoming', 'outgoing', 'lagging',
-                      'silent'];
+export const KINDS = ['none', 'leader', 'voter', 'learner', 'incoming', 'outgoing', 'splitting',
+                      'lagging', 'silent'];
 const CODE = Object.fromEntries(KINDS.map((kind, code) => [kind, code]));
 
 export function lagOf(shard, replica) {
@@ -70,11 +71,20 @@ function kindOf(shard, replica, move, isLive) {
   }
   if (move && move.from === replica.node && move.from !== move.to) return CODE.outgoing;
   if (replica.applied === null || lagOf(shard, replica) > 0) return CODE.lagging;
+  if (move && isSplit(move)) return CODE.splitting;
   if (shard.leader === replica.node) return CODE.leader;
   return replica.role === 'voter' ? CODE.voter : CODE.learner;
 }
 
-export const isSplit = (move) => move.kind === 'split';
+// A split can end before the nodes' next reports. Until they arrive, its halves seem to have no
+// leader and too few replicas, so the page keeps showing the health from before.
+export function awaitsSplitReports({cluster, shards, moves, trouble}) {
+  const isRecent = (move) => !isEnded(move) || cluster.time - move.finished < REPORTS_S * 1000;
+  const halves = moves.filter((move) => isSplit(move) && isRecent(move) &&
+    ['publish', 'done'].includes(move.stage)).flatMap((move) => [move.shard, move.child]);
+  return !trouble && shards.some(({id, leader, replicas}) => halves.includes(id) &&
+    (leader === null || replicas.some((replica) => replica.applied === null)));
+}
 
 // The move under way of each shard.
 export const movesByShard = (moves) =>

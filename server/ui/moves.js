@@ -1,26 +1,20 @@
-// The table of active moves and of the last that have ended.
+// The active moves and the last that have ended, and the details and actions of the selected one.
 import {find, list, make, mark, say, show} from './dom.js';
 import {bytes, displayText, duration, plural, shardName} from './format.js';
 import {isEnded, isPaused, isSplit, isSwitched} from './model.js';
 import {act} from './notices.js';
 import {stageName} from './matrix_words.js';
-import {sizeOf} from './progress.js';
 
 // How far each stage is, of the whole; copying takes most of the time.
 const BEGINS = {intent: 0, add_learner: 0.02, snapshot: 0.05, catch_up: 0.8, verify: 0.85,
                 seal: 0.9, activate: 0.93, publish: 0.95, clean_up: 0.97, done: 1};
 const COPIED = 0.75;  // of the bar is for the bytes
 const MOST_ENDED = 3;
-const MOST_COLUMNS = 3;  // rows flow into columns, each with its own heading
+const HINT = 'Shard, nodes and stage of each move. Select one to inspect, pause or cancel it.';
+const [pauseButton, cancelButton] = [find('#move-pause'), find('#move-cancel')];
 
-const heading = find('#moves thead tr');
-for (let i = 1; i < MOST_COLUMNS; ++i) {
-  const copy = heading.cloneNode(true);
-  mark(copy, 'aria-hidden', 'true');
-  heading.after(copy);
-}
-
-let selected = null;  // id of the move whose details are shown below the table
+let shown = [];
+let selected = null;  // one of `shown`
 
 function progressOf(move) {
   const copied = move.bytes_total ? Math.min(1, move.bytes_done / move.bytes_total) : 0;
@@ -38,7 +32,7 @@ function wayOf(move) {
 }
 
 function routeOf(move) {
-  if (isSplit(move)) return `split off ${move.child}`;
+  if (isSplit(move)) return `split ${move.shard} + ${move.child}`;
   const {from, to} = move;
   if (from === null) return `new → ${to}`;
   return to === null ? `remove ${from}` : `${from} → ${to}`;
@@ -54,67 +48,82 @@ function figuresOf(move) {
     const took = `in ${duration((move.finished - move.created) / 1000)}`;
     return `${move.bytes_total ? `${size} ` : ''}${took}${pause}`;
   }
+  if (isSplit(move)) return '';  // it copies nothing
   if (move.stage !== 'snapshot') return move.lag > 0 ? `${plural(move.lag, 'slot')} behind` : '';
   const speed = isPaused(move) ? '' : ` at ${bytes(move.bytes_per_s)}/s`;
   return `${bytes(move.bytes_done)} of ${size}${speed}`;
 }
 
 const detailOf = (move) => [
-  `Move ${move.id} of ${shardName(move.shard)}`, wayOf(move), stageName(move), figuresOf(move),
+  `Move ${move.id} of ${shardName(move.shard)}`, wayOf(move),
+  !isPaused(move) && stageName(move), figuresOf(move),  // the error says that it is paused
   displayText(move, 'error'), `reason: ${displayText(move, 'reason')}`,
 ].filter(Boolean).join(' · ');
 
+function select(move) {
+  selected = selected?.id === move.id ? null : shown.find(({id}) => id === move.id);
+  paint();
+  if (selected) find('#move-detail').focus();  // the next Tab reaches its actions
+}
+
 function create(move) {
-  const path = `v1/admin/moves/${move.id}`;
-  const row = {
-    way: make('td'), stage: make('td', {class: 'stage'}), size: make('td', {class: 'number'}),
-    fill: make('i'), paused: false,
-    pause: make('button', {class: 'pause', onclick: () => {
-      const [verb, done] = row.paused ? ['resume', 'resumed'] : ['pause', 'paused'];
-      act(row.pause, `Failed to ${verb} move ${move.id}`, `Move ${move.id} ${done}.`, 'POST',
-          `${path}:${verb}`);
-    }}),
-    cancel: make('button', {class: 'cancel', onclick: () =>
-      act(row.cancel, `Failed to cancel move ${move.id}`, `Move ${move.id} cancelled.`,
-          'DELETE', path)}, 'Cancel'),
-  };
-  const shard = make('button', {
-    class: 'details', 'aria-label': `Details of the move of ${shardName(move.shard)}`,
-    onclick: () => {
-      selected = selected === move.id ? null : move.id;
-      say(find('#move-detail'), selected === null ? '' : row.element.title);
-    }}, String(move.shard));
-  row.bar = make('div', {class: 'bar', role: 'progressbar', 'aria-valuemin': 0,
-                         'aria-valuemax': 100}, row.fill);
-  row.element = make('tr', {'data-move': move.id}, make('td', {}, shard), row.way, row.stage,
-                     make('td', {}, row.bar), row.size,
-                     make('td', {class: 'actions'}, row.pause, row.cancel));
+  const row = {route: make('span'), stage: make('small'), fill: make('i')};
+  row.bar = make('span', {class: 'bar', role: 'progressbar', 'aria-valuemin': 0,
+                          'aria-valuemax': 100}, row.fill);
+  row.button = make('button', {onclick: () => select(move)}, make('b', {}, String(move.shard)),
+                    row.route, row.stage);
+  row.element = make('li', {'data-move': move.id, 'data-shard': move.shard}, row.button, row.bar);
   return row;
 }
 
-function update(row, move, shards) {
+function update(row, move) {
   const progress = progressOf(move);
-  row.paused = isPaused(move);
-  say(row.way, routeOf(move));
+  const name = `Move of ${shardName(move.shard)}, ${wayOf(move)}`;
+  say(row.route, routeOf(move));
   say(row.stage, stageName(move));
-  say(row.size, bytes(sizeOf(move, shards)));
-  say(row.pause, row.paused ? 'Resume' : 'Pause');
-  show(row.pause, !isEnded(move) && !isSwitched(move));
-  show(row.cancel, !isEnded(move) && !isSwitched(move));
   row.fill.style.transform = `scaleX(${progress})`;
   mark(row.bar, 'aria-valuenow', Math.round(progress * 100));
-  mark(row.bar, 'aria-label', `Move of ${shardName(move.shard)}, ${wayOf(move)}`);
+  mark(row.bar, 'aria-label', name);
+  mark(row.button, 'aria-label', `${name}, ${stageName(move)}`);
+  mark(row.button, 'aria-pressed', String(move === selected));
   mark(row.element, 'title', detailOf(move));
-  mark(row.element, 'data-state', row.paused ? 'paused' : isEnded(move) ? move.stage : 'moving');
+  mark(row.element, 'data-state',
+       isPaused(move) ? 'paused' : isEnded(move) ? move.stage : 'moving');
 }
 
-export function showMoves({moves, shards}) {
-  const ended = moves.filter(isEnded).reverse().sort((a, b) => b.finished - a.finished)
-    .slice(0, MOST_ENDED);
-  const shown = [...moves.filter((move) => !isEnded(move)), ...ended];
-  show(find('#moves table'), shown.length > 0);
-  list(find('#moves tbody'), shown, (move) => move.id, create,
-       (row, move) => update(row, move, shards));
-  const detailed = shown.find((move) => move.id === selected);
-  say(find('#move-detail'), detailed ? detailOf(detailed) : '');
+function paint() {
+  list(find('#move-list'), shown, (move) => move.id, create, update);
+  show(find('#move-footer'), shown.length > 0);
+  say(find('#move-detail'), selected ? detailOf(selected) : HINT);
+  say(pauseButton, selected && isPaused(selected) ? 'Resume' : 'Pause');
+  for (const button of [pauseButton, cancelButton]) {
+    show(button, selected !== null && !isEnded(selected) && !isSwitched(selected));
+  }
+}
+
+pauseButton.addEventListener('click', () => {
+  const {id} = selected;
+  const [verb, done] = isPaused(selected) ? ['resume', 'resumed'] : ['pause', 'paused'];
+  act(pauseButton, `Failed to ${verb} move ${id}`, `Move ${id} ${done}.`, 'POST',
+      `v1/admin/moves/${id}:${verb}`);
+});
+cancelButton.addEventListener('click', () => {
+  const {id} = selected;
+  act(cancelButton, `Failed to cancel move ${id}`, `Move ${id} cancelled.`, 'DELETE',
+      `v1/admin/moves/${id}`);
+});
+
+// Active moves by shard, as in the matrix, and then the last that have ended, newest first.
+// An order by progress would shift them under the pointer.
+export function inShownOrder(moves) {
+  const rank = ({shard}) => (shard === 'placement' ? -1 : shard);
+  const active = moves.filter((move) => !isEnded(move)).sort((a, b) => rank(a) - rank(b));
+  const ended = moves.filter(isEnded).reverse().sort((a, b) => b.finished - a.finished);
+  return [...active, ...ended.slice(0, MOST_ENDED)];
+}
+
+export function showMoves({moves}) {
+  shown = inShownOrder(moves);
+  selected = shown.find(({id}) => id === selected?.id) ?? null;
+  paint();
 }

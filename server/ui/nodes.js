@@ -1,7 +1,7 @@
 // The table of nodes: disks compared with the mean, load, process figures and the drain button.
 import {find, list, make, mark, say} from './dom.js';
 import {bytes, count, deviation, duration, plural, rate} from './format.js';
-import {disksOf} from './model.js';
+import {answers, disksOf} from './model.js';
 import {processOf} from './node_metrics.js';
 import {act, asked} from './notices.js';
 
@@ -24,11 +24,14 @@ function showLoads(cell, disks, what, format) {
   });
 }
 
+// The server gives 0 for a disk whose node it has not heard from.
 function updateUsage({element}, disk) {
-  const full = disk.capacity_bytes ? Math.round(100 * disk.used_bytes / disk.capacity_bytes) : 0;
-  say(element, disk.state === 'failed' ? 'failed' : `${full} %`);
-  mark(element, 'title',
-       `${disk.path}: ${bytes(disk.used_bytes)} of ${bytes(disk.capacity_bytes)} used`);
+  const isKnown = answers(disk.node) && disk.used_bytes > 0 && disk.capacity_bytes > 0;
+  const full = isKnown ? Math.round(100 * disk.used_bytes / disk.capacity_bytes) : null;
+  const used = isKnown ? `${bytes(disk.used_bytes)} of ${bytes(disk.capacity_bytes)} used` :
+    'usage unknown';
+  say(element, disk.state === 'failed' ? 'failed' : isKnown ? `${full} %` : '–');
+  mark(element, 'title', `${disk.path}: ${used}`);
   mark(element, 'data-state', disk.state === 'failed' || full > 85 ? 'bad' : null);
 }
 
@@ -97,8 +100,8 @@ function update(row, {node, disks, isLinked}) {
   list(row.usage, disks, (disk) => disk.key, () => ({element: make('p', {class: 'usage'})}),
        updateUsage);
   say(row.leads, count(node.leaders));
-  say(row.operations, rate(node.ops_per_s));
-  updateProcess(row, processOf(node.id));
+  say(row.operations, answers(node) ? rate(node.ops_per_s) : '–');
+  updateProcess(row, answers(node) ? processOf(node.id) : null);
   say(row.drain, isLeaving(node) ? 'Undrain' : 'Drain');
   mark(row.drain, 'aria-label', `${isLeaving(node) ? 'Undrain' : 'Drain'} node ${node.id}`);
 }

@@ -33,31 +33,37 @@ function partOf(title, items, describe, isOpen) {
 
 const percent = (share) => `${Math.round(100 * share)} %`;
 
-function sumOf({moves, more, transfers, rejected, ...total}) {
+const workOf = (moves, transfers) => [
+  moves > 0 && plural(moves, 'move'), transfers > 0 && plural(transfers, 'leader transfer'),
+].filter(Boolean).join(' and ');
+
+// Names only the figures that the plan changes.
+export function sumOf({moves, more, transfers, rejected, ...total}) {
   if (moves.length + transfers.length === 0) {
     return rejected.length ? 'No moves are possible now; see below.' : 'No moves are needed.';
   }
-  const size = total.bytes ? ` of ${bytes(total.bytes)}` : '';
-  return `${plural(moves.length + more, 'move')}${size} in about ` +
-    `${duration(Math.max(1, total.seconds))}; disk imbalance changes from ` +
-    `${percent(total.spread_before)} to ${percent(total.spread_after)}.`;
+  const [before, after] = [percent(total.spread_before), percent(total.spread_after)];
+  const copy = total.bytes === 0 ? 'No data is copied.' :
+    `Copying ${bytes(total.bytes)} takes about ${duration(Math.max(1, total.seconds))}.`;
+  const spread = before === after ? '' : ` Disk imbalance changes from ${before} to ${after}.`;
+  return `The plan has ${workOf(moves.length + more, transfers.length)}. ${copy}${spread}`;
 }
 
 function paint() {
   show(dropButton, plan !== null);
-  show(runButton, plan !== null && plan.moves.length > 0);
+  show(runButton, plan !== null && plan.moves.length + plan.transfers.length > 0);
   say(makeButton, plan ? 'Refresh plan' : 'Preview plan');
   if (!plan) return find('#plan-view').replaceChildren();
-  say(runButton, `Run ${plural(plan.moves.length, 'move')}`);
+  say(runButton, `Run ${workOf(plan.moves.length, plan.transfers.length)}`);
   const name = (item) => shardName(item.shard);
   const why = (item) => displayText(item, 'reason');
   return find('#plan-view').replaceChildren(
     make('p', {}, sumOf(plan)),
     ...partOf('Moves', plan.moves, (move) => [name(move), wayOf(move), why(move)], true),
     ...partOf('Leader transfers', plan.transfers, (one) => [name(one), wayOf(one), why(one)],
-              false),
+              plan.moves.length === 0),
     ...partOf('Skipped or deferred', plan.rejected, (one) => [name(one), one.rule, why(one)],
-              false));
+              plan.moves.length + plan.transfers.length === 0));
 }
 
 makeButton.addEventListener('click', async () => {

@@ -1,11 +1,12 @@
 // The overall progress of a rebalance. Nothing here touches the page or the network.
-import {isEnded} from './model.js';
+import {isEnded, isSplit} from './model.js';
 
 const MAX_GAP_MS = 5000;  // between moves of one rebalance
 const BEFORE_COPY = ['intent', 'add_learner'];
 
-// The server knows the size of a move only once the copy has begun.
-export function sizeOf(move, shards) {
+// The server knows the size of a move only once the copy has begun. A split copies nothing.
+function sizeOf(move, shards) {
+  if (isSplit(move)) return 0;
   if (move.bytes_total || move.to === null || isEnded(move)) return move.bytes_total;
   const direct = shards[move.shard];  // after a split, ids may have gaps
   const shard = direct?.id === move.shard ? direct : shards.find(({id}) => id === move.shard);

@@ -1,4 +1,4 @@
-// The line above the table of moves: overall progress, time left, and pausing everything.
+// The line above the list of moves: overall progress, time left, and pausing everything.
 import {change, readOnce} from './api.js';
 import {find, mark, say, show} from './dom.js';
 import {bytes, count, duration, plural} from './format.js';
@@ -82,6 +82,7 @@ function outlookOf(active, totals) {
     return 'paused';
   }
   const speed = speedOf(totals.copied);
+  if (totals.bytes === 0) return '';
   if (totals.copied >= totals.bytes) return 'finishing';
   if (speed === 0) return 'time left unknown';
   const seconds = Math.max(1, (totals.bytes - totals.copied) / speed);
@@ -96,9 +97,9 @@ function showProgress({shards}, active) {
   find('#progress i').style.transform = `scaleX(${totals.share})`;
   mark(find('#progress'), 'aria-valuenow', Math.floor(100 * totals.share));
   mark(find('#progress'), 'data-state', active.every(isPaused) && 'paused');
-  return [`${bytes(totals.copied)} of ${bytes(totals.bytes)} copied`,
+  return [totals.bytes > 0 && `${bytes(totals.copied)} of ${bytes(totals.bytes)} copied`,
           `${count(totals.done)} of ${plural(totals.moves, plan ? 'move' : 'started move')} done`,
-          `${count(active.length)} active`, outlookOf(active, totals)];
+          `${count(active.length)} active`, outlookOf(active, totals)].filter(Boolean);
 }
 
 export function showRebalance(facts) {
@@ -108,6 +109,8 @@ export function showRebalance(facts) {
   shownAt = performance.now();
   if (active.length > 0 && !facts.trouble) track(facts);
   const parts = active.length ? showProgress(facts, active) : ['No active moves'];
+  const sweeping = facts.cluster.shards_sweeping;
+  if (sweeping) parts.push(`${plural(sweeping, 'shard')} sweeping after a split`);
   const off = ['rebalance', 'repair', 'drain'].filter((name) => facts.cluster[name] === 'off');
   if (off.length) parts.push(`switched off: ${off.join(', ')}`);
   say(find('#moves-hint'), parts.join(' · '));

@@ -1,7 +1,7 @@
 // The health figures at the top of the overview, and the warnings above them.
 import {list, make, mark, say, find} from './dom.js';
-import {bytes, count, displayText, plural, shardName} from './format.js';
-import {answers, endurance, replicationOf} from './model.js';
+import {bytes, capitalized, count, displayText, duration, plural, shardName} from './format.js';
+import {answers, awaitsSplitReports, endurance, replicationOf} from './model.js';
 
 function silentNodes(nodes) {
   const silent = nodes.filter((node) => node.state !== 'removed' && !answers(node));
@@ -32,7 +32,9 @@ function figures(facts) {
      note: leaderless ? 'their writes are blocked' : 'all have a leader'},
     {name: 'Fault tolerance', value: plural(spare, 'node'), state: spare || stuck ? '' : 'warn',
      note: spare ? 'can fail safely' : 'a failure risks quorum'},
-    {name: 'Data', value: bytes(total('bytes')), note: plural(total('keys'), 'key')},
+    // Until its sweep has ended, each half of a split also counts the other's keys.
+    {name: 'Data', value: bytes(total('bytes')),
+     note: `${cluster.shards_sweeping ? 'at most ' : ''}${plural(total('keys'), 'key')}`},
   ];
 }
 
@@ -47,6 +49,16 @@ function replicaWarning(facts) {
     `replicas, and the lowest count is ${fewest}.${advice}`;
 }
 
+// A reason is what was lost, a semicolon, and the state of the repair in the CLI's terms.
+export function repairWarning({repairs_pending: repairs = []}) {
+  return repairs.map(({reason, starts_in_s: seconds}) => {
+    if (seconds === null) return `${capitalized(reason)}.`;
+    const loss = capitalized(reason.slice(0, reason.lastIndexOf(';')));
+    return seconds > 0 ? `${loss}. Repair starts in ${duration(seconds)} unless it returns.` :
+      `${loss}. Repair is due; Plan shows the remaining moves.`;
+  }).join(' ');
+}
+
 function alarmWarning({alarms}) {
   if (alarms.length === 0) return null;
   const more = alarms.length > 1 ? ` (and ${count(alarms.length - 1)} more)` : '';
@@ -55,7 +67,7 @@ function alarmWarning({alarms}) {
 }
 
 const warningsOf = (facts) => [
-  replicaWarning(facts), alarmWarning(facts.cluster),
+  repairWarning(facts.cluster), replicaWarning(facts), alarmWarning(facts.cluster),
   facts.cluster.repair === 'off' && 'Automatic repair is off: lost replicas are not replaced.',
 ].filter(Boolean);
 
@@ -79,6 +91,7 @@ const unknown = ({name}) => (name === 'Quorum' ?
   {name, value: '–', note: 'no current data'});
 
 export function showSummary(facts) {
+  if (facts.moves && awaitsSplitReports(facts)) return;
   const shown = facts.trouble ? figures(facts).map(unknown) : figures(facts);
   list(find('#summary dl'), shown, (figure) => figure.name, create, update);
   list(find('#warnings'), facts.trouble ? [] : warningsOf(facts), (_, i) => i,

@@ -2,7 +2,7 @@
 // the history.
 import {find, say} from './dom.js';
 import {drawChart} from './chart.js';
-import {duration, plural, rate} from './format.js';
+import {capitalized, duration, plural, rate} from './format.js';
 import {answers, isEnded, isPaused} from './model.js';
 import {clusterLatency} from './node_metrics.js';
 import {load, save} from './saved.js';
@@ -12,6 +12,7 @@ const MIN_STEP_S = 0.5;
 const HOLE_S = 6;  // the page was hidden, or the node away: no line across it
 const SAVE_EVERY_S = 10;
 const KINDS = ['read', 'write'];
+const QUANTILES = ['p50', 'p99'];
 
 let points = null;  // {at: Unix seconds, moving, rate, read: [p50, p99], write}, or {at, hole}
 let savedAt = 0;
@@ -46,8 +47,8 @@ export function recordTraffic({cluster, nodes, moves, trouble}) {
   save(cluster, 'traffic', points);
 }
 
-const lineOf = (kind, valueOf, dashed = false) =>
-  ({kind, dashed, values: points.map((point) => (point.hole ? null : valueOf(point)))});
+const lineOf = (kind, valueOf) =>
+  ({kind, values: points.map((point) => (point.hole ? null : valueOf(point)))});
 
 function coverageOf(nodes) {
   const [covered, live] = [clusterLatency().nodes, nodes.filter(answers).length];
@@ -55,9 +56,14 @@ function coverageOf(nodes) {
     `latency covers ${covered} of ${plural(live, 'node')}`;
 }
 
-function latencyKey(kind, now) {
-  const [p50, p99] = now?.[kind] ?? [null, null];
-  return {kind, text: `${kind} ${p50 === null ? '–' : `${duration(p50)} / ${duration(p99)}`}`};
+// Reads and writes differ by orders of magnitude, so each has its own axis.
+function latencyChart(kind, now) {
+  const textOf = (seconds) => (seconds ? duration(seconds) : '–');
+  return {
+    title: `${capitalized(kind)} latency`, logarithmic: true, format: duration,
+    lines: QUANTILES.map((name, i) => lineOf(name, (point) => point[kind][i])),
+    key: QUANTILES.map((name, i) => ({kind: name, text: `${name} ${textOf(now?.[kind]?.[i])}`})),
+  };
 }
 
 export function showTraffic({nodes, trouble}) {
@@ -72,10 +78,7 @@ export function showTraffic({nodes, trouble}) {
     lines: [lineOf('all', (point) => point.rate)],
     key: [{kind: 'all', text: trouble ? '–' : rate(now?.rate ?? 0)}],
   });
-  drawChart(find('#latency'), {
-    ...common, title: 'Latency p50 / p99', logarithmic: true, format: duration,
-    lines: KINDS.flatMap((kind) => [lineOf(kind, (point) => point[kind][0]),
-                                    lineOf(kind, (point) => point[kind][1], true)]),
-    key: KINDS.map((kind) => latencyKey(kind, now)),
-  });
+  for (const kind of KINDS) {
+    drawChart(find(`#${kind}-latency`), {...common, ...latencyChart(kind, now)});
+  }
 }

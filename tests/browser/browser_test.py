@@ -82,7 +82,6 @@ def check_a_cancelled_move(dashboard, cluster, shard):
     move = start_move(first, shard, cluster.nodes[2].id, fourth.id)
     dashboard.press_button(move, "Cancel")
     dashboard.wait_state(move, "rolled_back")
-    dashboard.press_button(move, shard)
     expect("cancelled by an operator" in dashboard.text("#move-detail"), "why")
     expect("requested by an operator" in dashboard.text("#move-detail"),
            "the reason is shown in its display form")
@@ -94,8 +93,8 @@ def check_a_move_to_its_end(dashboard, cluster, shard):
     dashboard.wait_cell(shard, target, "No replica on this node")
     move = start_move(first, shard, source, target)
     dashboard.wait("it can be paused", f"!!document.querySelector(\"#moves [data-move='{move}']\")")
-    dashboard.tab_to(f"#moves [data-move='{move}'] .pause")
-    dashboard.page.press(Keys.ENTER)
+    dashboard.tab_to(f"#moves [data-move='{move}'] button")
+    dashboard.page.press(Keys.ENTER, Keys.TAB, Keys.ENTER)
     dashboard.wait_state(move, "paused")
     dashboard.wait_cell(shard, target, "Incoming")
     dashboard.wait_cell(shard, source, "Outgoing")
@@ -136,7 +135,7 @@ def check_traffic(dashboard, cluster):
             expect(cluster.cli("get", f"{{full}}{i}").returncode == 0, "a get")
             expect(cluster.cli("put", f"k{i}", "v").returncode == 0, "a put")
         served = dashboard.text("#throughput .all")
-        return served not in ("", "0/s") and " ms / " in dashboard.text("#latency")
+        return served not in ("", "0/s") and " ms" in dashboard.text("#latency .p99")
     wait_until("requests and their times are seen", asks_and_is_seen, PATIENCE_S)
 
 

@@ -77,15 +77,25 @@ class Dashboard:
         self.page.press(Keys.HOME, 3 * Keys.UP, shard * Keys.RIGHT, (node - 1) * Keys.DOWN)
         return self.text("#matrix .card")
 
+    def cells(self, selector):
+        """The texts of the children of an element."""
+        return self.page.value(f"[...document.querySelector({json.dumps(selector)}).children]"
+                               ".map((cell) => cell.innerText)")
+
     def wait_cell(self, shard, node, part):
         wait_until(f"{part!r} is said of shard {shard} on node {node}",
                    lambda: part in self.cell(shard, node), PATIENCE_S)
 
+    def select_move(self, move):
+        if not self.text("#move-detail").startswith(f"Move {move} "):
+            self.click(f"#moves [data-move='{move}'] button")
+        self.wait_text("#move-detail", f"Move {move} ")
+
     def press_button(self, move, label):
-        """Pause, Resume or Cancel of a move, or the number of its shard, once it is there."""
-        kind = {"Pause": "pause", "Resume": "pause", "Cancel": "cancel"}.get(label, "details")
-        button = f"#moves [data-move='{move}'] .{kind}"
-        self.wait_text(button, str(label))
+        """Pause, Resume or Cancel of a move, once it is there."""
+        self.select_move(move)
+        button = "#move-cancel" if label == "Cancel" else "#move-pause"
+        self.wait_text(button, label)
         self.click(button)
 
     def tab_to(self, selector):
@@ -115,7 +125,8 @@ class Dashboard:
 
     def photograph(self, name):
         """As it looks by day, by night and on a phone, never wider than the screen."""
-        for look in ((*SCREEN, "light"), (*SCREEN, "dark"), (390, 844, "light")):
+        for look in ((*SCREEN, "light"), (*SCREEN, "dark"), (390, 844, "light"),
+                     (390, 844, "dark")):
             self.page.look(*look)
             # Two frames later the sizes and colours are drawn.
             self.page.value("new Promise(done => requestAnimationFrame(() => "

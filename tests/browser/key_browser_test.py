@@ -2,6 +2,7 @@
 """The key browser, behind a proxy and with tokens: key_browser_test.py --build build."""
 import json
 import sys
+import time
 from urllib.parse import quote
 
 from selenium.webdriver.common.keys import Keys
@@ -109,6 +110,24 @@ def check_the_search(browser, store):
     expect(browser.search("absent") == [], "no keys")
     browser.search(r"C:\Users")
     browser.wait_text("#keys-status", r"unknown escape \U")
+
+
+def check_the_list_shows_values(browser, store):
+    store.put("list/a", ("x" + "é" * 1000).encode(), "&ttl=1000d")
+    store.put("list/b", "one\ntwo")
+    expect(browser.search("list/") == ["list/a", "list/b"], "both keys")
+    expires = int(store.call("GET", "list/a").headers["Decree-Expires-At"])
+    row = browser.cells("#key-list tr")
+    expect(row[:3] == ["list/a", "x" + "é" * 49 + "…", "1.95 KiB"] and
+           time.strftime("%Y %H:%M:%S", time.localtime(expires // 1000)) in row[3], f"{row}")
+    last = "#key-list tr:last-child"
+    expect(browser.cells(last) == ["list/b", r"one\ntwo", "7 B", "–"], browser.text(last))
+    browser.click(f"{last} .value")
+    expect(browser.shown_value() == "one\ntwo", "a click anywhere in the row opens the key")
+    browser.fill("#editor textarea", "three")
+    browser.save()
+    browser.wait_text(f"{last} .value", "three")
+    browser.photograph("key-list")
 
 
 def check_markup_is_text(browser, store):
@@ -223,6 +242,7 @@ def run(cluster, photographs):
         check_the_stream_reconnects(browser, proxy)
         browser.view("keys")
         check_the_search(browser, store)
+        check_the_list_shows_values(browser, store)
         check_markup_is_text(browser, store)
         check_bytes_survive_an_edit(browser, store)
         check_a_preview_is_not_saved(browser, store)

@@ -48,7 +48,7 @@ def check_latency_covers_other_nodes(dashboard, cluster, idle):
     def is_seen():
         for i in range(20):
             cluster.nodes[0].call("PUT", f"/v1/kv/k{i}", "v")
-        return (re.search(r"write [\d.]+ m?s / ", dashboard.text("#latency")) and
+        return (re.search(r"p50 [\d.]+ m?s\s+p99 [\d.]+ m?s", dashboard.text("#write-latency")) and
                 "whole cluster" in dashboard.text("#traffic-hint"))
     wait_until("the latency of writes is shown", is_seen, PATIENCE_S)
     expect('decree_requests_total{op="write"} 0\n' in idle.call("GET", "/metrics").body.decode(),
@@ -88,10 +88,40 @@ def check_one_screen(dashboard):
     dashboard.photograph("overview")
     height = dashboard.page.value("document.documentElement.scrollHeight")
     expect(height <= SCREEN[1], f"the page is {height} pixels tall")
-    clipped = dashboard.page.value("""[...document.querySelectorAll('#moves tbody, .scroll')]
+    clipped = dashboard.page.value("""[...document.querySelectorAll('#move-list, .scroll')]
         .filter((box) => box.scrollHeight > box.clientHeight || box.scrollWidth > box.clientWidth)
         .map((box) => box.closest('section').id)""")
     expect(not clipped, f"these need scrolling: {clipped}")
+
+
+def check_the_list_of_moves(dashboard):
+    """It is compact, sorted by shard, and names the stages as the API and the CLI do."""
+    rows = dashboard.page.value("""[...document.querySelectorAll('#moves [data-state=moving]')]
+        .map((row) => ['b', 'small'].map((part) => row.querySelector(part).textContent))""")
+    shards = [int(shard) for shard, _ in rows if shard != "placement"]
+    expect(len(shards) > 20 and shards == sorted(shards), f"the order: {shards}")
+    expect("snapshot" in [stage for _, stage in rows], f"the stages: {rows}")
+    expect("Cancel" not in dashboard.text("#moves"), "no actions until a move is selected")
+    height = dashboard.page.value("document.querySelector('#moves').offsetHeight")
+    expect(height < SCREEN[1] / 4, f"the moves are {height} pixels tall")
+
+
+def check_the_log(dashboard):
+    """Pause all stops any plan, and no count has a fraction of zero."""
+    dashboard.view("log")
+    dashboard.fill("#log-filter", "plan")
+    dashboard.wait_text("#log ol", "plan stop")
+    row = dashboard.cells("#log li")
+    expect(row[1:3] == ["plan stop", "any running plan starts no more moves"], f"{row}")
+    dashboard.fill("#log-filter", "target")
+    log = dashboard.text("#log ol")
+    expect(re.search(r"has \d+ replicas \(target 48\)", log), log)
+    widths = dashboard.page.value("[...document.querySelector('#log li').children]"
+                                  ".map((cell) => cell.offsetWidth)")
+    expect(widths[2] > 0.7 * SCREEN[0], f"the text gets the room that is left: {widths}")
+    dashboard.fill("#log-filter", "")
+    dashboard.photograph("log")
+    dashboard.view("overview")
 
 
 def check_pause_all(dashboard, node):
@@ -102,6 +132,7 @@ def check_pause_all(dashboard, node):
     dashboard.wait_text("#moves-hint", "active · paused")
     expect_success(dashboard, "#pause-all")
     expect(switches(node) == ["off"] * 3, f"{switches(node)}")
+    check_the_log(dashboard)
     dashboard.page.driver.refresh()
     dashboard.wait_text("#warnings", "repair is off")
     moves = active_moves(node)
@@ -132,6 +163,7 @@ def run(cluster, photographs):
         check_charts_survive_a_reload(dashboard)
         check_the_settings(dashboard, first)
         check_one_screen(dashboard)
+        check_the_list_of_moves(dashboard)
         check_pause_all(dashboard, first)
         dashboard.expect_no_script_errors()
 

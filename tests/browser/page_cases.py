@@ -38,8 +38,46 @@ _MOVES = """[
   {id:5,shard:1,to:4,stage:'intent',created:62000,bytes_total:0,bytes_done:0}]"""
 _PLAN = """{moves:[0, 1, 2].map((shard) => ({shard,from:1,to:4})),
   rejected:[{shard:0,from:1,to:4,rule:'switched_off'},{shard:2,from:1,to:4,rule:'resting'}]}"""
+_SPLIT = "{shard:0,from:null,to:null,kind:'split',child:1,stage:'catch_up',bytes_total:500}"
+
+
+def _sum(moves, transfers, size, after):
+    return (f"m.sumOf({{moves:Array({moves}),more:0,transfers:Array({transfers}),rejected:[],"
+            f"bytes:{size},seconds:{size}/1024,spread_before:0.06,spread_after:{after}}})")
+
+
+def _repair(reason, seconds):
+    return f"m.repairWarning({{repairs_pending:[{{reason:'{reason}',starts_in_s:{seconds}}}]}})"
+
 
 CASES = [
+    ("plan", _sum(0, 3, 0, 0.061), "The plan has 3 leader transfers. No data is copied."),
+    ("plan", _sum(2, 1, 5120, 0.01), "The plan has 2 moves and 1 leader transfer. Copying 5.00 KiB"
+     " takes about 5 s. Disk imbalance changes from 6 % to 1 %."),
+    ("plan", _sum(0, 0, 0, 0.06), "No moves are needed."),
+    ("summary", _repair("disk /a;b of node 2 is missing; repair starts in 9 s", 9),
+     "Disk /a;b of node 2 is missing. Repair starts in 9 s unless it returns."),
+    ("summary", _repair("node 2 is dead; repair is due, see `decree move list`", 0),
+     "Node 2 is dead. Repair is due; Plan shows the remaining moves."),
+    ("summary", "m.repairWarning({})", ""),  # from an older node
+    # A spike does not stretch the axis, unless it is the newest value.
+    ("chart", "m.logarithmicTicks([{values: [0.003, null, 8, ...Array(30).fill(0.004)]},"
+     " {values: [0.012, 0.015]}])", [0.002, 0.01, 0.02]),
+    ("chart", "m.logarithmicTicks([{values: [...Array(30).fill(0.1), 8]}])", [0.1, 1, 10]),
+    ("chart", "m.logarithmicTicks([{values: [null]}])", [0.001, 0.005, 0.01]),
+    ("moves", "m.inShownOrder([10, 9, 'placement', 2].map((shard) =>"
+     " ({shard, stage: shard === 2 ? 'done' : 'seal'}))).map((move) => move.shard)",
+     ["placement", 9, 10, 2]),
+    ("model", _kinds(_THREE, f"[{_SPLIT}]", "dead"), "splitting splitting silent"),
+    # Only a half that has not reported is waited for, and only just after its split.
+    ("model", f"[[{_ONE_SILENT}, 1000], [{_ONE_SILENT}, 9000], [{_THREE}, 1000],"
+     f" [{{...{_ONE_SILENT}, id: 2}}, 1000]].map(([shard, time]) => m.awaitsSplitReports("
+     f"{{cluster:{{time}},shards:[shard],moves:[{{...{_SPLIT},stage:'done',finished:0}}]}}))",
+     [True, False, False, False]),
+    ("progress", f"m.totalsOf([{_SPLIT}], [], []).bytes", 0),
+    ("matrix_words", f"m.describe({{shards:[{{...{_THREE},sweeping:true}}],nodes:[{{id:1}}],"
+     "cells:[1],moving:new Map()}, {shard:0,node:0})[1]",
+     "Sweeping: still holds and counts keys of the other half"),
     ("model", f"m.spareOf({_THREE}, new Set([1, 2, 3]))", 1),
     ("model", f"m.spareOf({_THREE}, new Set([1, 3]))", 0),
     ("model", f"m.spareOf({_THREE}, new Set([3]))", -1),
@@ -82,6 +120,8 @@ CASES = [
      {"shard": 63, "node": 2}),
     ("format", "[m.bytes(999), m.bytes(31 << 20), m.duration(0.00031), m.duration(75)].join(' | ')",
      "999 B | 31.0 MiB | 0.31 ms | 75 s"),
+    ("format", "[m.rate(10), m.rate(2.54), m.duration(1), m.duration(1.26)]",
+     ["10/s", "2.5/s", "1 s", "1.3 s"]),
     ("format", "m.displayText({reason: 'stored', reason_text: 'shown'}, 'reason')", "shown"),
     ("format", "m.displayText({reason: 'stored'}, 'reason')", "stored"),  # from an older node
 ]
