@@ -16,6 +16,10 @@ info:
     the dashboard are served only there, and keys only on the data address; the wrong address
     returns 404 with the code `no_such_route`. With `decreed --allowed-hosts`, a request for another
     host name returns 403. A `Warning` header says that part of a request was ignored.
+    In a JSON request body, null means that a field is not set, and a Content-Encoding such as gzip
+    returns 415. A duration has one or more parts with the units ms, s, m, h and d, such as `500ms`
+    or `1h30m`. Web pages of the origins in `decreed --cors-origins` may use the routes with the tag
+    `data`; their OPTIONS preflight returns 204 and needs no token.
   license: {name: Apache-2.0, identifier: Apache-2.0}
 servers:
   - {url: 'http://127.0.0.1:4780', description: Default address of decreed --http}
@@ -47,6 +51,7 @@ paths:
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {application/octet-stream: {schema: {type: string, format: binary}}}
         '304': {$ref: '#/components/responses/NotModified'}
+        '404': {$ref: '#/components/responses/Problem'}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         default: {$ref: '#/components/responses/Problem'}
     put:
@@ -106,7 +111,7 @@ paths:
         - {name: start, in: query, description: Inclusive lower bound, schema: {type: string}}
         - {name: end, in: query, description: Exclusive upper bound, schema: {type: string}}
         - {name: limit, in: query, description: 'Page size, capped at 10000', schema: {type: integer, minimum: 1, default: 1000}}
-        - {name: cursor, in: query, description: Cursor from the previous page; keep the other parameters the same, schema: {type: string}}
+        - {name: cursor, in: query, description: Cursor from the previous page; keep the other parameters the same, schema: {type: [string, 'null']}}
         - {name: keys_only, in: query, description: Omit the values, schema: {type: boolean, default: false}}
         - {name: reverse, in: query, description: 'Descending key order. `start` stays the lower bound. A cursor is valid only in its own direction', schema: {type: boolean, default: false}}
         - {name: count, in: query, description: 'Return only the number of keys in the range. Not with `limit` or `cursor`', schema: {type: boolean, default: false}}
@@ -119,6 +124,7 @@ paths:
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/ScanAnswer'}}}
+        '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     delete:
       tags: [data]
@@ -174,6 +180,7 @@ paths:
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {application/problem+json: {schema: {$ref: '#/components/schemas/BatchProblem'}}}
         '413': {$ref: '#/components/responses/Problem'}
+        '415': {$ref: '#/components/responses/Problem'}
         '422': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/watch:
@@ -182,7 +189,7 @@ paths:
       operationId: watch
       summary: Stream key changes as server-sent events
       description: >-
-        Every put and delete under the prefix is delivered at least once, in order within its shard.
+        Every put and delete of a watched key is delivered at least once, in order within its shard.
         Each event has a type (`put` or `delete`), `data` (see WatchEvent) and an `id`. An expiry is
         reported as a delete, and a batch as one event per key. The response starts once all later
         writes are guaranteed to be delivered, which can take up to `timeout` (default 10 seconds).
@@ -198,6 +205,14 @@ paths:
           in: query
           schema: {type: string}
           description: 'Watch only keys with this prefix. If it contains a complete `{tag}`, only one shard is watched'
+        - {name: key, in: query, description: Watch only this key. Not with `prefix`, schema: {type: string, minLength: 1}}
+        - name: initial
+          in: query
+          schema: {type: boolean, default: false}
+          description: >-
+            First send the current values as `put` events in key order, then `event: synced`, then
+            the changes, with no gap. A watch that resumes does not get the values again. After a
+            `reset` it does, followed by another `synced`, so clear your copy on `reset`.
         - name: Last-Event-ID
           in: header
           schema: {type: string}
@@ -206,7 +221,7 @@ paths:
         - {name: timeout, in: query, description: Timeout for starting the watch, schema: {type: string, default: 10s}}
       responses:
         '200':
-          description: Event stream; ends when the client disconnects or the node stops
+          description: Event stream in UTF-8; ends when the client disconnects or the node stops
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {text/event-stream: {schema: {$ref: '#/components/schemas/WatchEvent'}}}
@@ -220,6 +235,7 @@ paths:
       summary: Check liveness
       responses:
         '200': {description: The process is running, content: {text/plain: {schema: {type: string}}}}
+        '400': {$ref: '#/components/responses/Problem'}
   /readyz:
     get:
       tags: [node]
@@ -237,6 +253,7 @@ paths:
           schema: {type: boolean, default: false}
       responses:
         '200': {description: The node is ready to serve requests, content: {text/plain: {schema: {type: string}}}}
+        '400': {$ref: '#/components/responses/Problem'}
         '503': {$ref: '#/components/responses/Problem'}
   /version:
     get:
@@ -250,6 +267,7 @@ paths:
             application/json:
               schema: {type: object, required: [program, version],
                        properties: {program: {type: string}, version: {type: string}}}
+        '401': {$ref: '#/components/responses/Problem'}
   /metrics:
     get:
       tags: [node]
@@ -257,6 +275,7 @@ paths:
       summary: Get metrics in Prometheus text format
       responses:
         '200': {description: The metrics, content: {text/plain: {schema: {type: string}}}}
+        '401': {$ref: '#/components/responses/Problem'}
   /openapi.json:
     get:
       tags: [node]
@@ -264,6 +283,7 @@ paths:
       summary: Get this OpenAPI document
       responses:
         '200': {description: OpenAPI 3.1, content: {application/json: {schema: {type: object}}}}
+        '401': {$ref: '#/components/responses/Problem'}
   /:
     get:
       tags: [node]
@@ -272,6 +292,8 @@ paths:
       summary: List the main endpoints and redirect to the dashboard
       responses:
         '308': {$ref: '#/components/responses/ToTheDashboard'}
+        '404': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
   /ui:
     get:
       tags: [node]
@@ -280,12 +302,15 @@ paths:
       summary: Redirect to the dashboard
       responses:
         '308': {$ref: '#/components/responses/ToTheDashboard'}
-  /ui/:
+        '404': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /ui/index.html:
     get:
       tags: [node]
       operationId: getUi
       security: []
       summary: Get the dashboard
+      description: The same page is served at `/ui/`.
       parameters: [{$ref: '#/components/parameters/ifNoneMatchRead'}]
       responses:
         '200':
@@ -293,6 +318,7 @@ paths:
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {text/html: {schema: {type: string}}}
         '304': {description: Not modified; If-None-Match matches the current version}
+        '404': {$ref: '#/components/responses/Problem'}
   /ui/{file}:
     parameters:
       - {name: file, in: path, required: true, description: File name such as `main.js`, schema: {type: string}}
@@ -318,6 +344,7 @@ paths:
       parameters: [{$ref: '#/components/parameters/timeout'}]
       responses:
         '200': {description: Cluster status, content: {application/json: {schema: {$ref: '#/components/schemas/Cluster'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/upgrade:finalize:
     post:
@@ -339,6 +366,7 @@ paths:
                 properties:
                   format_level: {type: integer}
                   previous_format_level: {type: integer}
+        '409': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/events:
     get:
@@ -356,6 +384,7 @@ paths:
         '200':
           description: 'Event stream; ends when the client disconnects, the node stops or its tokens change'
           content: {text/event-stream: {schema: {type: string}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/nodes:
     get:
@@ -370,6 +399,7 @@ paths:
             application/json:
               schema: {type: object, required: [nodes],
                        properties: {nodes: {type: array, items: {$ref: '#/components/schemas/Node'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/nodes/{id}:inspect:
     parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
@@ -379,6 +409,7 @@ paths:
       summary: 'Get the version, settings, recent warnings and metrics of any node'
       responses:
         '200': {description: The node, content: {application/json: {schema: {$ref: '#/components/schemas/NodeItself'}}}}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/nodes/{id}:drain:
     parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
@@ -388,7 +419,7 @@ paths:
       summary: 'Move all replicas off a node; with for_s, move only leadership away for that many seconds'
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
-        content: {application/json: {schema: {type: object, properties: {for_s: {type: integer, minimum: 1}}}}}
+        content: {application/json: {schema: {type: object, properties: {for_s: {type: [integer, 'null'], minimum: 1}}}}}
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
         '422': {$ref: '#/components/responses/Problem'}
@@ -428,6 +459,7 @@ paths:
             application/json:
               schema: {type: object, required: [shards],
                        properties: {shards: {type: array, items: {$ref: '#/components/schemas/Shard'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/shards/{id}:
     parameters: [{$ref: '#/components/parameters/shard'}, {$ref: '#/components/parameters/timeout'}]
@@ -437,6 +469,7 @@ paths:
       summary: Get a shard
       responses:
         '200': {description: The shard, content: {application/json: {schema: {$ref: '#/components/schemas/Shard'}}}}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/shards/{id}:transfer-leader:
     parameters: [{$ref: '#/components/parameters/shard'}, {$ref: '#/components/parameters/timeout'}]
@@ -462,6 +495,7 @@ paths:
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '200': {description: The digest of each replica, content: {application/json: {schema: {$ref: '#/components/schemas/Check'}}}}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/shards/{id}:split:
     parameters: [{$ref: '#/components/parameters/shard'}, {$ref: '#/components/parameters/timeout'}]
@@ -479,7 +513,7 @@ paths:
             schema:
               type: object
               properties:
-                force: {type: boolean, description: Split although a client library that cannot follow was served within the last day}
+                force: {type: [boolean, 'null'], description: Split although a client library that cannot follow was served within the last day}
       responses:
         '202':
           description: The split has started, as a move of kind `split`
@@ -496,6 +530,7 @@ paths:
       parameters: [{$ref: '#/components/parameters/timeout'}]
       responses:
         '200': {description: The group in the format of a shard, content: {application/json: {schema: {$ref: '#/components/schemas/Shard'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/compact:
     parameters: [{$ref: '#/components/parameters/timeout'}]
@@ -547,6 +582,7 @@ paths:
       summary: Get the cluster settings
       responses:
         '200': {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     patch:
       tags: [cluster]
@@ -573,6 +609,7 @@ paths:
             application/json:
               schema: {type: object, required: [tokens],
                        properties: {tokens: {type: array, items: {$ref: '#/components/schemas/Token'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/tokens/{id}:
     parameters: [{$ref: '#/components/parameters/tokenName'}, {$ref: '#/components/parameters/timeout'}]
@@ -625,6 +662,7 @@ paths:
             application/json:
               schema: {type: object, required: [decrees],
                        properties: {decrees: {type: array, items: {$ref: '#/components/schemas/Decree'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/moves:
     parameters: [{$ref: '#/components/parameters/timeout'}]
@@ -641,6 +679,7 @@ paths:
             application/json:
               schema: {type: object, required: [moves],
                        properties: {moves: {type: array, items: {$ref: '#/components/schemas/Move'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     post:
       tags: [moves]
@@ -656,10 +695,10 @@ paths:
               required: [shard, to]
               properties:
                 shard: {$ref: '#/components/schemas/ShardId'}
-                from: {$ref: '#/components/schemas/Id'}
+                from: {$ref: '#/components/schemas/NullableId'}
                 to: {$ref: '#/components/schemas/Id'}
-                from_disk: {type: integer, minimum: 0}
-                to_disk: {type: integer, minimum: 0}
+                from_disk: {type: [integer, 'null'], minimum: 0}
+                to_disk: {type: [integer, 'null'], minimum: 0}
       responses:
         '202':
           description: The move is recorded; it may be queued at the stage `intent`
@@ -676,6 +715,7 @@ paths:
       summary: Get a move
       responses:
         '200': {description: The move, content: {application/json: {schema: {$ref: '#/components/schemas/Move'}}}}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     delete:
       tags: [moves]
@@ -717,6 +757,7 @@ paths:
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '200': {description: The plan, content: {application/json: {schema: {$ref: '#/components/schemas/Plan'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     delete:
       tags: [moves]
@@ -725,6 +766,7 @@ paths:
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '200': {description: Stopped, content: {application/json: {schema: {type: object}}}}
+        '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/plan/{id}:execute:
     parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
@@ -758,7 +800,7 @@ components:
       in: path
       required: true
       description: 'Shard number, or `placement` for the placement group'
-      schema: {type: string}
+      schema: {type: [integer, string]}
     tokenName:
       name: id
       in: path
@@ -770,7 +812,7 @@ components:
       in: query
       description: Request timeout such as 500ms or 2s; at most 1h
       schema: {type: string, default: 2s}
-    ttl: {name: ttl, in: query, description: Time to live such as 30s or 7d, schema: {type: string}}
+    ttl: {name: ttl, in: query, description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d', schema: {type: string}}
     consistency:
       name: consistency
       in: query
@@ -860,10 +902,32 @@ components:
         code: {type: string}
         retryable: {type: boolean}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
-        op: {type: integer, minimum: 0, description: 'For a batch, the zero-based index of the operation that caused a 413 or 422 when it ran'}
+        op: {type: integer, minimum: 0, description: 'For a batch, the zero-based index of the operation that caused a 412, 413 or 422 when it ran'}
+        version: {type: [string, 'null'], description: 'For the 412 of a batch, the current version of the key; null if it does not exist'}
         deleted: {type: integer, minimum: 0, description: 'For a delete by prefix, the number of keys known to be deleted before the failure'}
     ScanAnswer:
-      description: 'A page, or with `count=true` a count'
+      type: object
+      description: 'A page, or with `count=true` a count. Read only the fields of the answer that you asked for'
+      # The request decides which answer comes, but OpenAPI cannot express that. Generators type a
+      # field with a default as present, so callers need not tell the two answers apart.
+      properties:
+        items:
+          type: array
+          description: Absent with `count=true`
+          default: []
+          items: &scanItem
+            type: object
+            required: [version]
+            properties:
+              key: {type: string}
+              key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
+              value: {type: string}
+              value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
+              version: {type: string}
+              expires_at: {type: integer, description: 'Expiry in Unix milliseconds, if the key has a TTL'}
+        cursor: {type: [string, 'null'], description: Absent with `count=true`, default: null}
+        complete: {type: boolean, description: Absent with `count=true`, default: true}
+        count: {type: integer, minimum: 0, description: Present only with `count=true`, default: 0}
       oneOf: [{$ref: '#/components/schemas/ScanPage'}, {$ref: '#/components/schemas/KeyCount'}]
     KeyCount:
       type: object
@@ -876,27 +940,20 @@ components:
       properties:
         items:
           type: array
-          items:
-            type: object
-            required: [version]
-            properties:
-              key: {type: string}
-              key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
-              value: {type: string}
-              value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
-              version: {type: string}
-              expires_at: {type: integer, description: 'Expiry in Unix milliseconds, if the key has a TTL'}
+          items: *scanItem
         cursor: {type: [string, 'null']}
         complete: {type: boolean}
     WatchEvent:
       type: object
-      description: The `data` of an event; empty for `reset`
+      description: The `data` of an event; empty for `reset` and `synced`
       properties:
         key: {type: string}
         key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
         value: {type: [string, 'null'], description: Null for a delete}
         value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
         version: {type: string}
+        expires_at: {type: integer, description: 'For a put, the expiry in Unix milliseconds, if the key has a TTL. A change has it from format level 3'}
+        expired: {type: boolean, description: 'True for a delete that is an expiry, from format level 3; otherwise absent'}
     Batch:
       type: object
       required: [ops]
@@ -911,14 +968,14 @@ components:
       required: [op]
       properties:
         op: {type: string, enum: [put, delete, check, get, add, touch], description: Case-insensitive}
-        key: {type: string}
-        key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
-        value: {type: string}
-        value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
-        if_version: {type: [string, integer], description: Require this version; 0 requires that the key does not exist}
-        if_absent: {type: boolean, description: Require that the key does not exist; not allowed with delete or touch, default: false}
-        ttl: {type: string, description: 'Time to live such as 30s or 7d. For a touch, `never` removes the expiry'}
-        delta: {type: [integer, string], description: 'What an add adds: a signed 64-bit integer, or the same as a decimal string'}
+        key: {type: [string, 'null']}
+        key_b64: {type: [string, 'null'], description: Base64; replaces `key` if the key is not valid UTF-8}
+        value: {type: [string, 'null']}
+        value_b64: {type: [string, 'null'], description: Base64; replaces `value` if the value is not valid UTF-8}
+        if_version: {type: [string, integer, 'null'], description: 'Require this version. 0 requires that the key does not exist, but null is no condition'}
+        if_absent: {type: [boolean, 'null'], description: Require that the key does not exist; not allowed with delete or touch}
+        ttl: {type: [string, 'null'], description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d. For a touch, `never` removes the expiry'}
+        delta: {type: [integer, string, 'null'], description: 'What an add adds: a signed 64-bit integer, or the same as a decimal string'}
     BatchResults:
       type: object
       required: [results]
@@ -1226,7 +1283,7 @@ components:
       required: [role, hash]
       properties:
         role: {$ref: '#/components/schemas/Role'}
-        prefix: {type: string, maxLength: 1024, default: ''}
+        prefix: {type: [string, 'null'], maxLength: 1024, description: Limit access to keys with this prefix}
         hash: {type: string, pattern: '^sha256:[0-9a-f]{64}$', description: SHA-256 of the token text}
     Role: {type: string, enum: [read, write, admin]}
     Settings:

@@ -2,6 +2,8 @@
 import json
 import os
 import sys
+from contextlib import closing
+from http.client import HTTPConnection
 
 from harness import expect, wait_until
 
@@ -97,6 +99,22 @@ def test_answers_about_keys_have_the_described_headers(cluster):
     judge.answer(node, "delete", "/v1/kv", "/v1/kv?prefix=n")
 
 
+def test_watch_events_are_as_described(cluster):
+    node = cluster.first(shards=4)
+    judge = Judge(node.get_json("/openapi.json"))
+    expect(node.call("PUT", "/v1/kv/a?ttl=1h30m", b"\xff").status == 201, "a put")
+    with closing(HTTPConnection(node.host, node.http, timeout=60)) as connection:
+        connection.request("GET", "/v1/watch?key=a&initial=true")
+        events = (json.loads(line[5:]) for line in connection.getresponse()
+                  if line.startswith(b"data:"))
+        seen = [next(events), next(events)]
+        expect(node.call("PUT", "/v1/kv/a?ttl=100ms", b"1").status == 200, "a put")
+        seen += [next(events), next(events)]
+    for event in seen:
+        judge.check(event, {"$ref": "#/components/schemas/WatchEvent"}, "event")
+    expect("expires_at" in seen[0] and seen[1] == {} and seen[3].get("expired"), f"{seen}")
+
+
 def test_answers_are_as_described(cluster):
     cluster.of(3, 8)
     first = cluster.nodes[0]
@@ -120,6 +138,7 @@ def test_answers_are_as_described(cluster):
     own = ("/v1/admin/tokens/{id}", "/v1/admin/tokens/app")
     judge.answer(first, "put", *own, token, status="201")
     judge.answer(first, "put", *own, token)
+    judge.answer(first, "put", *own, token.replace(b'"prefix": "a"', b'"prefix": null'))
     judge.answer(fourth, "get", "/v1/admin/tokens")
     judge.answer(first, "delete", *own)
     judge.answer(first, "delete", *own, status="404")

@@ -46,7 +46,7 @@ def door_routes():
         yield "GET", path
     for name in ("kScanPath", "kKvPrefix", "kBatchPath", "kWatchPath", "kEventsPath", "IsUi"):
         assert name in text, name
-    for path in ("/", "/ui", "/ui/"):
+    for path in ("/", "/ui", "/ui/index.html"):
         yield "GET", path
     yield "GET", "/ui/{file}"
     yield "GET", "/v1/watch"
@@ -109,6 +109,22 @@ class OpenApiTest(unittest.TestCase):
                 self.assertTrue(any(code[0] in "23" for code in operation["responses"]))
                 for code in operation["responses"]:
                     self.assertRegex(code, r"^(default|[2345]\d\d)$")
+
+    def test_no_field_of_a_request_has_a_default(self):
+        """openapi-typescript makes such a field required."""
+        def fields(schema):
+            schema = openapi.resolve(self.document, schema)
+            if "items" in schema:
+                yield from fields(schema["items"])
+            for name, field in schema.get("properties", {}).items():
+                yield name, openapi.resolve(self.document, field)
+                yield from fields(field)
+
+        found = [field for _, _, operation, _ in operations(self.document)
+                 for content in operation.get("requestBody", {}).get("content", {}).values()
+                 for field in fields(content["schema"])]
+        self.assertIn("if_absent", dict(found))
+        self.assertEqual([name for name, field in found if "default" in field], [])
 
     def test_parameters_of_paths_are_declared(self):
         for path, method, operation, shared in operations(self.document):
