@@ -12,7 +12,8 @@ from test_7_readme import (ROOT, Shell, commands_of, commands_within, follow_get
 
 GUIDE = manual("cli")  # test_27_scripts checks its table of JSON fields.
 PAGES = ("getting-started", "http-api", "cli", "import-export", "configuration", "errors",
-         "deployment", "operations", "upgrades", "backup-and-recovery", "monitoring", "security")
+         "deployment", "operations", "upgrades", "backup-and-recovery", "monitoring", "security",
+         "transactions", "cpp")
 
 # Values for the placeholders of commands within sentences.
 MEANT = {"--to NODE": "--to 2", "NODE": "1", "SHARD": "0", "ID": "1", "NAME": "app",
@@ -24,11 +25,13 @@ def test_backups(cluster):
     try:
         shell.run("build/decreed --data n1 --shards 8 &")
         shell.run("for i in $(seq 20); do build/decree put user/$i value$i; done")
-        outputs = {**shell.follow(manual("backup-and-recovery"), "## Back up"),
-                   **shell.follow(manual("backup-and-recovery"), "## Restore")}
-        whole = outputs["build/decree backup verify backups/monday"]
+        shell.follow(manual("backup-and-recovery"), "## Back up")
+        shell.follow(manual("backup-and-recovery"), "## Restore\n")
+        # In a pipe, the results are worded differently.
+        whole = shell.run("build/decree backup verify backups/monday")
         expect("20 records in 8 shards: the backup is whole" in whole, whole)
-        restored = next(out for line, out in outputs.items() if " restore " in line)
+        shell.run("build/decree --endpoints 127.0.0.1:4743 del --prefix user/")
+        restored = shell.run("build/decree --endpoints 127.0.0.1:4743 restore backups/monday")
         expect("20 records in 16 shards, read back and equal" in restored, restored)
     finally:
         shell.end()
@@ -42,11 +45,11 @@ def test_the_walk(cluster):
         outputs = shell.follow(manual("operations"))
         expect(len(shell.background) == 4, "four nodes were started")
         expect("all replicas are equal" in outputs["build/decree check"], f"{outputs}")
-        plan = next(out for line, out in outputs.items() if "plan --explain" in line)
-        expect("copies" in plan, f"the plan tells what the fourth node gets: {plan}")
+        plan = outputs["build/decree plan"]
+        expect("node 4 has 0" in plan, f"the plan tells what the fourth node gets: {plan}")
         nodes = http_call(shell.ports["4780"], "GET", "/v1/admin/nodes").json()["nodes"]
         expect([n["state"] for n in nodes] == ["up", "up", "up", "removed"], f"{nodes}")
-        expect("move_done" in outputs["build/decree log --shard 0"], f"{outputs}")
+        expect("move_done" in shell.run("build/decree log --shard 0"), "the log has the moves")
     finally:
         shell.end()
 
@@ -84,6 +87,7 @@ def test_commands_within_sentences(cluster):
         commands = [command for page in PAGES for command in commands_within(_text(page))]
         expect(len(commands) > 15, f"{commands}")
         for command in sorted(set(commands)):
+            command = re.sub(r"^decree (import|export)$", r"\g<0> FILE", command)  # only named
             for word, meant in MEANT.items():
                 command = command.replace(word, meant)
             shell.expect_known(re.sub(r"^decree ", "build/decree ", command))
@@ -95,11 +99,44 @@ def test_unsafe_recovery(cluster):
     survivor = cluster.of(3, 2)[0]
     expect(survivor.call("PUT", "/v1/kv/k?timeout=9s", b"v").status == 201, "a key is written")
     cluster.expect_equal_replicas()
-    for node in cluster.nodes:
+    for node in cluster.nodes[1:]:
         node.kill()
-    Shell(cluster).follow(manual("backup-and-recovery"), "## Unsafe recovery")
+    shell = Shell(cluster)
+    shell.environment["DECREE_ENDPOINTS"] = f"127.0.0.1:{survivor.rpc}"
+    shell.follow(manual("backup-and-recovery"), "### Save what survives")
+    expect('"key":"k","value":"v"' in shell.run("cat rescue.jsonl"), "the export")
+    survivor.kill()
+    shell.follow(manual("backup-and-recovery"), "### Recover the shards")
     survivor.start()
     wait_until("the survivor serves", lambda: survivor.call("GET", "/v1/kv/k").body == b"v", 30)
+
+
+def test_a_lost_zone(cluster):
+    shell = Shell(cluster)
+    try:
+        shell.run("build/decreed --data node1 --zone a --shards 8 &")
+        for number, zone in ((1, "b"), (2, "c")):
+            shell.run(f"build/decreed --data node{number + 1} --zone {zone} --join 127.0.0.1:4740 "
+                      f"--listen 127.0.0.1:474{number} --http 127.0.0.1:478{number} &")
+        shell.run("build/decree --timeout 20s put k v")
+        _wait_for_status(shell, nodes_up=3, shards_under_replicated=0, moves_active=0)
+        shell.background[2].kill()
+        shell.follow(manual("backup-and-recovery"), "## Recover from a lost zone")
+        _wait_for_status(shell, nodes_up=3, nodes_total=3, shards_healthy=8)
+        expect(shell.run("curl -f http://127.0.0.1:4783/v1/kv/k") == "v", "the new node serves")
+    finally:
+        shell.end()
+
+
+def test_the_transfer(cluster):
+    shell = Shell(cluster)
+    try:
+        shell.run("build/decreed --data n1 --shards 8 &")
+        *_, transfer = shell.follow(manual("transactions"))
+        expect('"status":412' in shell.run(transfer), "the versions have changed")
+        expect(shell.run("build/decree scan") == "alice\t70\nbob\t30\n", "the balances")
+    finally:
+        shell.end()
 
 
 def test_examples_of_the_reference_pages(cluster):
@@ -110,14 +147,13 @@ def test_examples_of_the_reference_pages(cluster):
     try:
         shell.run("build/decreed --data n1 --shards 8 &")
         outputs = {}
-        for page in ("http-api", "cli", "configuration", "monitoring"):
+        for page in ("http-api", "errors", "cli", "configuration", "monitoring"):
             outputs.update(shell.follow(manual(page)))
         for command, wanted in (("prefix=user/", '"key":"user/1","value":"Ada"'),
                                 ("/v1/batch", '"created":true'),
                                 ("--print-config", 'zone = "rack-1"'),
                                 ("/metrics", "decree_ready 1")):
             expect(wanted in output_of(outputs, command), f"{command}: {outputs}")
-        expect('{"key":"city/2","value":"Lima"}' in shell.run("cat cities.jsonl"), "the export")
         shell.follow(manual("import-export"))
         expect('"value":"Lima","expires_at":' in shell.run("cat cities.jsonl"), "the TTL")
         changed = json.loads(shell.run("build/decree -o json rebalance status"))
@@ -144,6 +180,14 @@ def test_the_reference_pages_are_complete(cluster):
     # From the source, because a node exports some metrics only with TLS or as placement leader.
     metrics = re.findall(r'"((?:decree|process)_[a-z_]+)', server)
     _expect_documented("monitoring", metrics, at_least=50)
+
+
+def _wait_for_status(shell, **wanted):
+    def reached():
+        return wanted.items() <= http_call(shell.ports["4780"], "GET",
+                                           "/v1/admin/cluster").json().items()
+
+    wait_until(f"the status has {wanted}", reached, 60)
 
 
 def _text(page):

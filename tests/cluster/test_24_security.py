@@ -222,9 +222,9 @@ def test_the_recipe(cluster):
     try:
         outputs = shell.follow(manual("security"))
         expect(len(shell.background) == 3, "three nodes were started")
-        got = next(out for line, out in outputs.items() if "get app/greeting" in line)
+        got = shell.run(next(line for line in outputs if "get app/greeting" in line))
         expect(got == "hello", f"{outputs}")
-        nodes = next(out for line, out in outputs.items() if "node list" in line)
+        nodes = shell.run("DECREE_TLS_CA=ca.crt DECREE_TOKEN_FILE=ops.token build/decree node list")
         expect(sum("127.0.0.1" in row for row in nodes.splitlines()) == 3, nodes)
     finally:
         shell.end()

@@ -1,15 +1,21 @@
-"""Runs the commands of the README and of getting-started.md; only ports and paths differ."""
+"""Runs the commands of the README and of getting-started.md, and checks the output that they show;
+only ports and paths differ."""
 import os
 import re
 import signal
 import ssl
 import subprocess
+import time
 
-from harness import die_with_parent, expect, http_call, wait_until
+from harness import Failure, die_with_parent, expect, http_call, wait_until
+from transcript import examples_in, run_on_terminal, shows
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 README = os.path.join(ROOT, "README.md")
 PORTS = ("4740", "4741", "4742", "4743", "4780", "4781", "4782", "4783")
+# A reader repeats the first kind of command until the cluster settles, and interrupts the other.
+REPEATED = re.compile(r"decree (status|plan|node list)|/readyz")
+ENDLESS = re.compile(r"decree dev|curl -N")
 
 
 def manual(page):
@@ -19,15 +25,15 @@ def manual(page):
 def section_of(document, heading):
     with open(document, encoding="utf-8") as f:
         text = f.read()
-    return text.split(heading)[1].split("\n## ")[0] if heading else text
+    if not heading:
+        return text
+    return re.split(f"\n#{{2,{heading.count('#')}}} ", text.split(heading)[1])[0]
 
 
 def commands_of(document, heading=""):
     """The lines of the shell blocks, all or those below a heading; one that ends in a backslash
     goes on."""
-    blocks = re.findall(r"(?ms)^```sh\n(.*?)^```", section_of(document, heading))
-    return [line for block in blocks for line in re.sub(r"\\\n *", "", block).splitlines()
-            if line.strip()]
+    return [command for command, _ in examples_in(section_of(document, heading))]
 
 
 def commands_within(text):
@@ -68,9 +74,22 @@ class Shell:
 
     def follow(self, document, heading=""):
         """Runs the shell blocks of a document or section. Returns the output of each line."""
-        lines = commands_of(document, heading)
-        expect(lines, f"no commands in {document} {heading}")
-        return {line: self.run(line) for line in lines}
+        examples = examples_in(section_of(document, heading))
+        expect(examples, f"no commands in {document} {heading}")
+        return {line: self.run(line) if shown is None or line.endswith("&")
+                else self._expect_shown(line, shown) for line, shown in examples}
+
+    def _expect_shown(self, line, shown):
+        until = shown if ENDLESS.search(line) else None
+        deadline = time.monotonic() + (60 if REPEATED.search(line) else 0)
+        while True:
+            status, output = run_on_terminal(self.translate(line), until, cwd=self.folder,
+                                             env=self.environment)
+            if (status == 0 or until) and shows(shown, output):
+                return output
+            if time.monotonic() > deadline:
+                raise Failure(f"$ {line}: status {status}\n{output}\nThe manual shows:\n{shown}")
+            time.sleep(0.2)
 
     def _start(self, command):
         port = int(re.search(r"--http \S+:(\d+)", command).group(1))
@@ -125,7 +144,7 @@ def test_quick_start_by_hand(cluster):
     try:
         outputs = shell.follow(README, "## Quick start")
         expect(outputs["curl http://127.0.0.1:4780/v1/kv/greeting"] == "hello", f"{outputs}")
-        expect(outputs["build/decree get greeting"] == "hello", f"{outputs}")
+        expect(shell.run("build/decree get greeting") == "hello", "a pipe gets the exact bytes")
     finally:
         shell.end()
 
@@ -133,11 +152,12 @@ def test_quick_start_by_hand(cluster):
 def test_getting_started(cluster):
     shell = Shell(cluster)
     try:
+        shell.follow(manual("getting-started"), "## Try a temporary cluster")
         outputs = follow_getting_started(shell)
         expect(outputs["curl http://127.0.0.1:4782/v1/kv/fruit/1"] == "apple", f"{outputs}")
         expect(outputs["build/decree get fruit/1"].strip() == "apple", f"{outputs}")
-        expect(outputs["build/decree scan --prefix fruit/"] == "fruit/1\tapple\n", f"{outputs}")
-        page = output_of(outputs, "prefix=fruit/&limit")
+        expect(shell.run("build/decree scan --prefix fruit/") == "fruit/1\tapple\n", "the scan")
+        page = output_of(outputs, "prefix=fruit/")
         expect('"key":"fruit/1","value":"apple"' in page and '"complete":true' in page, page)
         expect(len(shell.background) == 3, "three nodes were started")
     finally:
