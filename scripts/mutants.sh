@@ -4,6 +4,7 @@
 #   scripts/mutants.sh            all, up to 2,000 seeds each: 400 of seconds, then of a minute
 #   scripts/mutants.sh NAME...    some
 #   scripts/mutants.sh --quick    a handful that is caught fast: the machinery still works
+#   scripts/mutants.sh --tests    those that seeds do not reach, each found by one test instead
 #   scripts/mutants.sh --model    those of the core, found by the model checker instead
 # Options: --jobs N (default: cores), --budget SEEDS (default 2000), --first SEED (default 1),
 # --fresh (a first seed drawn anew, printed), --control SEEDS (without a bug; default 50).
@@ -19,6 +20,42 @@ budget=2000
 first=1
 control=50
 bugs=()
+
+# Each test must pass without its bug and fail with it.
+run_tests() {
+  local splits="python3 -B tests/cluster/run.py --build build-bugs --modules 52_splits -k"
+  local sim="build-bugs/tests/sim/sim_test --gtest_filter=SplitScenarioTest."
+  local planner="build-bugs/tests/rebalance/rebalance_test --gtest_filter=SplitTest."
+  local old="python3 -B tests/cluster/run.py --build build-bugs --directory tests/compat -k"
+  local -A tests=(
+    [SHALLOWER_REPLICA_SERVES]=${sim}AReplicaThatLacksTheSplitServesNoHalf
+    [TWIN_IDS_REUSED]=${planner}NoReplicaIdIsUsedTwiceUnderOneRoot
+    [TWIN_GETS_LATER_SNAPSHOT]=${sim}AParentGivesNoLaterSnapshotToATwin
+    [SURVIVOR_KEEPS_RANGE]="build-bugs/tests/consensus/consensus_test --gtest_filter=SplitTest.*"
+    [BACKUP_READS_FOREIGN_ROWS]="$splits a_backup_holds_each_key_once"
+    [FINALIZE_TURNS_SPLIT_ON]="$splits a_split_that_cannot_start"
+    [OLD_CLIENT_GETS_CHILDREN]="$old a_released_client_keeps"
+    [OLD_CLIENT_NOT_REFUSED]="$old a_released_client_keeps"
+    [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
+    [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
+  configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
+    consensus_test >&2
+  DECREE_RELEASE_BUILD=$(scripts/build-release.sh 0.2.0)
+  export DECREE_RELEASE=0.2.0 DECREE_RELEASE_BUILD
+  local bug command status=0
+  for bug in $(build-bugs/decree-sim --bugs | awk '$2 == "test" {print $1}'); do
+    read -ra command <<<"${tests[$bug]}"
+    if ! "${command[@]}" &>/dev/null; then
+      echo "$bug: **its test fails without it**" && status=1
+    elif DECREE_BUG=$bug "${command[@]}" &>/dev/null; then
+      echo "$bug: **not caught**" && status=1
+    else
+      echo "$bug: caught"
+    fi
+  done
+  return $status
+}
+
 while (($#)); do
   case $1 in
     --jobs) jobs=$2; shift ;;
@@ -30,8 +67,9 @@ while (($#)); do
       configure_and_build release build model-check-bugs >&2
       exec nice -n 10 build/model-check-bugs --bugs
       ;;
+    --tests) run_tests; exit ;;
     --quick) bugs=("${quick[@]}"); budget=200; control=10 ;;
-    -h | --help) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,11s/^# \{0,1\}//p' "$0"; exit 0 ;;
     -*) echo "unknown option $1" >&2; exit 2 ;;
     *) bugs+=("$1") ;;
   esac
@@ -40,7 +78,9 @@ done
 
 configure_and_build bugs build-bugs decree-sim >&2
 sim=build-bugs/decree-sim
-if ((${#bugs[@]} == 0)); then mapfile -t bugs < <($sim --bugs | awk '{print $1}'); fi
+if ((${#bugs[@]} == 0)); then
+  mapfile -t bugs < <($sim --bugs | awk '$2 != "test" {print $1}')
+fi
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 

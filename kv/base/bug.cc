@@ -1,5 +1,7 @@
 #include "kv/base/bug.h"
 
+#include <cstdlib>
+
 namespace decree {
 
 const std::vector<PlantedBug>& PlantedBugs() {
@@ -22,6 +24,12 @@ bool ChooseBug(std::string_view name) {
   if (name.empty()) detail::chosen_bug = detail::kNoBug;
   return name.empty();
 }
+
+// For programs that have no --bug.
+[[maybe_unused]] static const bool kChosenByEnvironment = [] {
+  const char* const name = std::getenv("DECREE_BUG");
+  return name != nullptr && ChooseBug(name);
+}();
 #else
 bool ChooseBug(std::string_view name) { return name.empty(); }
 #endif

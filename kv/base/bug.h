@@ -1,7 +1,8 @@
 // Planted bugs: each breaks one rule of the design on purpose, in one place of product code, so
 // that the simulator can show that it would notice (scripts/mutants.sh). A build has them only with
-// -DDECREE_BUGS=ON, and then at most one is awake, chosen at run time. In every other build each is
-// the constant false, and the compiler removes what it guards.
+// -DDECREE_BUGS=ON, and then at most one is awake, chosen at run time or by the environment
+// variable DECREE_BUG. In every other build each is the constant false, and the compiler removes
+// what it guards.
 //
 //   if (DECREE_BUG_REPLY_BEFORE_FSYNC) ...
 #pragma once
@@ -16,7 +17,7 @@ namespace decree {
 struct PlantedBug {
   std::string_view name;  // DECREE_BUG_<name>
   // consensus, seal, reads, lease, log, snapshot, session, transaction, batch, watch, move,
-  // placement
+  // placement, split; or test: found by the test that scripts/mutants.sh names, not by seeds
   std::string_view area;
   std::string_view where;  // the files that hold it, separated by spaces
   std::string_view what;   // the rule it breaks

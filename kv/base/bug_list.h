@@ -65,7 +65,7 @@
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \
       "a leader that hands over keeps its lease")                                                 \
   BUG(LEASE_KEPT_AT_SEAL, "lease", "consensus/lease.cc",                                          \
-      "a leader that proposed a Seal keeps its lease (step 7)")                                   \
+      "a leader that proposed a Seal or Split keeps its lease (step 7, X6)")                      \
   BUG(CLOCK_CACHED_OVER_PAUSE, "lease", "consensus/reads.cc",                                     \
       "a lease is compared with a clock that was read before a pause")                            \
   BUG(GRANT_FORGOTTEN_AT_RESTART, "lease", "consensus/lease.cc",                                  \
@@ -164,6 +164,10 @@
       "a watch goes on over events for which its prefix had no room, without a reset")            \
   BUG(CURSOR_OF_THE_LATEST, "watch", "kv/routing/key_watch.cc",                                   \
       "a watch resumes from the time of its latest shard, not of its earliest")                   \
+  BUG(INITIAL_VALUES_STALE, "watch", "kv/routing/initial_values.cc",                              \
+      "the initial values of a watch come from a replica that is behind")                         \
+  BUG(RESUMES_BEFORE_SYNCED, "watch", "kv/routing/key_watch.cc",                                  \
+      "a watch that broke off within its initial values resumes without the others")              \
   BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/snapshot/snapshot_receiver.cc",                 \
       "the session table is left out of a snapshot")                                              \
   BUG(IMPORT_KEEPS_OLD_ROWS, "snapshot",                                                          \
@@ -230,6 +234,26 @@
       "reads that were held for a Split are served after it (X11)")                               \
   BUG(SPLIT_IGNORES_INTENTS, "split", "server/node/replica/membership/membership_changer.cc",     \
       "a Split is proposed while a transaction holds locks (X5)")                                 \
+  BUG(SHALLOWER_REPLICA_SERVES, "test", "server/node/worker/depth_check.h",                       \
+      "a replica that lacks a Split serves a request for one half (X3)")                          \
+  BUG(TWIN_IDS_REUSED, "test", "rebalance/placement/placement_splits.cc",                         \
+      "a second attempt to split uses the replica ids of the first (X4)")                         \
+  BUG(TWIN_GETS_LATER_SNAPSHOT, "test", "server/node/worker/snapshot_server.cc",                  \
+      "a twin installs its parent's snapshot from after the Split (X8)")                          \
+  BUG(SURVIVOR_KEEPS_RANGE, "test", "consensus/alone.cc",                                         \
+      "a recovered replica that missed a Split keeps the whole range (X10)")                      \
+  BUG(BACKUP_READS_FOREIGN_ROWS, "test", "server/backup/backup_files.cc",                         \
+      "a backup returns keys of the other half (X20)")                                            \
+  BUG(FINALIZE_TURNS_SPLIT_ON, "test", "rebalance/placement/placement_format.cc",                 \
+      "raising the format level turns splitting on (X21)")                                        \
+  BUG(OLD_CLIENT_GETS_CHILDREN, "test", "server/net/rpc/old_client.cc",                           \
+      "an old client gets the map with all shards (X22)")                                         \
+  BUG(OLD_CLIENT_NOT_REFUSED, "test", "server/net/rpc/old_client.cc",                             \
+      "an old client gets no final error from a shard that has split (X23)")                      \
+  BUG(OLD_CLIENTS_IGNORED, "test", "rebalance/planner/split_planner.cc",                          \
+      "a shard splits although an old client was served (X24)")                                   \
+  BUG(HOT_TAG_IGNORED, "test", "rebalance/planner/split_planner.cc",                              \
+      "a shard splits for the load of one tag (X25)")                                             \
   BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/map_cache.cc",                     \
       "a node takes an older shard map for its own")                                              \
   BUG(OLD_NODE_JOINS, "placement",                                                                \

@@ -46,6 +46,7 @@ CommandResult PlacementState::On(const RaiseFormatLevel& change, const Moment& /
     return Refuse(Errc::kConflict, "a node joined or was removed meanwhile; try again");
   }
   SOMETIMES(format_level_raised);
+  if (DECREE_BUG_FINALIZE_TURNS_SPLIT_ON) SetSplitSettings({.automatic = true});
   SetFormatLevel(change.level);
   return Accept();
 }

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "rebalance/placement/placement.h"
@@ -72,10 +73,12 @@ CommandResult PlacementState::On(const StartSplit& change, const Moment& now) {
   move.cause = change.cause;
   move.reason = change.reason;
   move.split->range = ranges_.RangeOf(change.shard);
+  const ReplicaId last_before = shard.last_replica;
   for (ReplicaPlace twin : shard.entry.replicas) {
     twin.replica = shard.last_replica = NextReplicaOf(shard);
     move.split->twins.push_back(twin);
   }
+  if (DECREE_BUG_TWIN_IDS_REUSED) shard.last_replica = last_before;
   return AddMove(std::move(move), shard, now);
 }
 

@@ -4,6 +4,8 @@
 #include <array>
 #include <set>
 
+#include "kv/base/bug.h"
+
 namespace decree::rebalance {
 namespace {
 
@@ -85,7 +87,8 @@ bool IsLopsided(const ClusterView& view, ShardId shard, const MoveRecord& split)
 // The rule and the reason for which the planner leaves alone a shard that could split.
 std::optional<std::pair<std::string, std::string>> WhyLeftAlone(const ClusterView& view,
                                                                 ShardId shard, SplitCause cause) {
-  if (cause == SplitCause::kLoad && LoadOfShard(view, shard).hot_tag) {
+  if (cause == SplitCause::kLoad && LoadOfShard(view, shard).hot_tag &&
+      !DECREE_BUG_HOT_TAG_IGNORED) {
     return {{"hot_tag", "most requests are for one key or tag, which a split cannot divide"}};
   }
   const MoveRecord* last = LastSplitOf(*view.state, shard);
@@ -144,7 +147,7 @@ std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId 
     return SplitObstacle{"sweeping",
                          {Errc::kConflict, name + " is still removing the keys of its last split"}};
   }
-  if (force || view.old_client.empty()) return std::nullopt;
+  if (force || view.old_client.empty() || DECREE_BUG_OLD_CLIENTS_IGNORED) return std::nullopt;
   return SplitObstacle{
       "old_clients",
       {Errc::kImpossible, "a client library at " + view.old_client +

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "kv/api/shard_ranges.h"
+#include "kv/base/bug.h"
 #include "kv/base/codec.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_reader.h"
@@ -63,7 +64,8 @@ Status VisitRows(const store::RowView& rows,
   const auto cursor = rows.NewCursor();
   for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
     if (!cursor->key().starts_with(first)) break;
-    if (!Owns(range, cursor->key().substr(first.size()))) continue;  // X11
+    const bool foreign = !Owns(range, cursor->key().substr(first.size()));  // X11
+    if (foreign && !DECREE_BUG_BACKUP_READS_FOREIGN_ROWS) continue;
     const Result<store::DataRow> row = store::ParseDataValue(cursor->value());
     if (!row) return row.error();
     visit({cursor->key().substr(first.size()), row->value,

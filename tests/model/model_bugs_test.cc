@@ -40,7 +40,7 @@ TEST(PlantedCasesTest, EveryBugOfTheCoreHasASearch) {
   std::set<std::string_view> searched;
   for (const PlantedCase& planted : PlantedCases()) searched.insert(planted.bug);
   for (const PlantedBug& bug : PlantedBugs()) {
-    if (bug.where.substr(0, 10) != "consensus/") continue;
+    if (bug.where.substr(0, 10) != "consensus/" || bug.area == "test") continue;
     EXPECT_EQ(searched.count(bug.name), 1u) << bug.name << ": name its search in planted.cc";
   }
 }

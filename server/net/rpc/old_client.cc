@@ -5,6 +5,7 @@
 
 #include "kv/api/shard_map.h"
 #include "kv/api/split.h"
+#include "kv/base/bug.h"
 
 namespace decree::net {
 
@@ -27,11 +28,12 @@ std::optional<ShardId> ShardCheckedBy(const RpcRequest& request) {
 }
 
 std::optional<RpcResponse> TranslateForOldClient(Method method, const RpcResponse& response) {
-  if (const auto range = RangeInRefusal(response)) return RefuseOldClient(range->shard);
+  const auto range = RangeInRefusal(response);
+  if (range && !DECREE_BUG_OLD_CLIENT_NOT_REFUSED) return RefuseOldClient(range->shard);
   if (method != Method::kGetMap || response.code != Errc::kOk) return std::nullopt;
   Result<ShardMap> map = Decode<ShardMap>(response.body);
   if (!map || map->children.empty()) return std::nullopt;
-  map->children.clear();
+  if (!DECREE_BUG_OLD_CLIENT_GETS_CHILDREN) map->children.clear();
   RpcResponse roots = response;
   roots.body = Encode(*map);
   return roots;

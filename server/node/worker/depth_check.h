@@ -5,6 +5,7 @@
 
 #include "kv/api/relay.h"
 #include "kv/api/rpc.h"
+#include "kv/base/bug.h"
 #include "server/node/replica/shard_host.h"
 
 namespace decree::node {
@@ -21,6 +22,7 @@ inline std::optional<RpcResponse> CheckDepth(const ShardHost& host, Depth depth)
       host.depth() != 0 && !host.facts().split.range.IsAfterSplitOf(host.key().shard);
   if (depth == host.depth() && !is_twin) return std::nullopt;
   if (depth < host.depth() && !is_twin) return host.SplitRefusal();
+  if (DECREE_BUG_SHALLOWER_REPLICA_SERVES) return std::nullopt;
   RpcResponse behind = host.Refusal();
   behind.code = Errc::kUnavailable;
   behind.detail =

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/base/bug.h"
 #include "kv/base/frame.h"
 #include "kv/base/mark.h"
 
@@ -84,7 +85,7 @@ void SnapshotServer::Open(ShardHost& host, const SnapshotOpen& open, HostEnv& en
                                      Result<ShardHost::SnapshotFiles> files) mutable {
     if (!files) return reply(Refuse(files.error()));
     // Only now, because the checkpoint may hold slots that were applied while it was made.
-    if (child && host.depth() >= BirthDepthOf(child)) {
+    if (child && host.depth() >= BirthDepthOf(child) && !DECREE_BUG_TWIN_GETS_LATER_SNAPSHOT) {
       return reply(Refuse(Error(Errc::kConflict, "the shard has split")));
     }
     if (same_node) info.directory = (*files)->directory();

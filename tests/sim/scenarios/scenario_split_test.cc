@@ -51,6 +51,47 @@ TEST_F(SplitScenarioTest, AParentGivesNoLaterSnapshotToATwin) {
   EXPECT_EQ(open_for_twin(), Errc::kConflict);
 }
 
+// X3: it would return the keys of both halves.
+TEST_F(SplitScenarioTest, AReplicaThatLacksTheSplitServesNoHalf) {
+  FormAndLoad(3);
+  const auto scan = [this](Depth depth) {
+    const ScanRequest request{.limit = 10, .consistency = Consistency::kStale};
+    const auto answer =
+        cluster_->Ask(2, {Method::kScan, ShardId{0}, 2000, Encode(request), {depth}});
+    return answer.value_or(RpcResponse{.code = Errc::kIo}).code;
+  };
+  EXPECT_EQ(scan(0), Errc::kOk);
+  EXPECT_EQ(scan(1), Errc::kUnavailable);
+}
+
+class SplitRestoreTest : public SplitScenarioTest, public testing::WithParamInterface<bool> {};
+
+TEST_P(SplitRestoreTest, ADiskFromDuringASplitLeavesNoTwin) {
+  const bool rolls_back = GetParam();
+  FormAndLoad(3);
+  std::string move;
+  cluster_->StartAdmin(1, {"POST", "/v1/admin/shards/0:split", ""},
+                       [&](const AdminResponse& answer) { move = answer.location; });
+  ASSERT_TRUE(
+      world_.RunUntil([&] { return StageOfSplit() == rebalance::Stage::kCatchUp; }, 20 * kSeconds));
+  const MachineId victim = OthersThan(cluster_->LeaderOf(kPlacementShard).value_or(1)).front();
+  const auto snapshot = cluster_->node(victim).disk(0).BackUp();
+  if (rolls_back) cluster_->Admin(1, "DELETE", move);
+  ASSERT_TRUE(WaitUntil([&] { return StageOf(move) == (rolls_back ? "rolled_back" : "done"); },
+                        30 * kSeconds));
+  world_.RunFor(5 * kSeconds);
+  cluster_->node(victim).Crash();
+  cluster_->node(victim).RestoreDisk(0, *snapshot);
+  cluster_->BootAll();
+  world_.RunFor(30 * kSeconds);
+  StopLoad();
+  ExpectAllIsWell();
+  const auto facts = cluster_->Admin(1, "GET", "/v1/admin/cluster").value_or(AdminResponse{});
+  EXPECT_EQ(boost::json::parse(facts.body).at("replicas_stale"), 0) << facts.body;
+}
+
+INSTANTIATE_TEST_SUITE_P(DoneOrRolledBack, SplitRestoreTest, testing::Bool());
+
 // X18 and X19: the batch ran in one shard, then in two, and is repeated among four.
 TEST_F(SplitScenarioTest, ABatchThatIsRepeatedAfterSplitsGetsItsFirstAnswer) {
   Form(3, {.shards = 1, .splits = true});
