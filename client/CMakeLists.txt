@@ -10,7 +10,7 @@ add_library(decree::client ALIAS decree_client)
 # static one. What it shows is in exports.map. The interface only grows, so the soname stays the
 # one that release 0.2.0 had.
 add_library(decree_client_shared SHARED $<TARGET_OBJECTS:decree_base> $<TARGET_OBJECTS:decree_api>
-  $<TARGET_OBJECTS:decree_trust> $<TARGET_OBJECTS:decree_client>)
+  $<TARGET_OBJECTS:decree_trust> $<TARGET_OBJECTS:decree_client> abi/watch_0_2.cc)
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 set_target_properties(decree_client_shared PROPERTIES OUTPUT_NAME decree_client
   VERSION ${PROJECT_VERSION} SOVERSION 0.1 LINK_DEPENDS ${exports})

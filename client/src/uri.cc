@@ -2,6 +2,7 @@
 #include <cmath>
 
 #include "decree/client.h"
+#include "kv/api/limits.h"
 #include "kv/base/duration_text.h"
 #include "kv/base/url.h"
 
@@ -68,9 +69,12 @@ Status SetOption(const url::Parameter& parameter, ClientOptions& options) {
 
 Result<std::chrono::milliseconds> ParseDuration(std::string_view text) {
   const double ms = std::round(ParseMilliseconds(text).value_or(0));
-  if (ms < 1 || ms > 1e12) {
-    return Bad("invalid duration (expected a positive value such as 500ms, 2s, 10m, 1h or 7d)",
+  if (ms < 1) {
+    return Bad("invalid duration (expected a positive value such as 500ms, 2s, 10m, 1h30m or 7d)",
                text);
+  }
+  if (ms > static_cast<double>(kMaxTtlMs)) {
+    return Bad("invalid duration (the limit is 100 years, or 36500d)", text);
   }
   return std::chrono::milliseconds(static_cast<std::int64_t>(ms));
 }

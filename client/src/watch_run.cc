@@ -15,20 +15,26 @@ WatchEvent ToEvent(WatchItem item) {
   WatchEvent event;
   if (item.kind == WatchItemKind::kDelete) event.kind = WatchEvent::Kind::kDelete;
   if (item.kind == WatchItemKind::kReset) event.kind = WatchEvent::Kind::kReset;
+  if (item.kind == WatchItemKind::kSynced) event.kind = WatchEvent::Kind::kSynced;
   event.key = std::move(item.key);
   event.value = std::move(item.value);
   event.version = Version{item.version};
   event.cursor = item.cursor;
+  if (const WallMs expiry = item.expiry.expires_at_ms; expiry != 0) {
+    event.expires_at = std::chrono::system_clock::time_point(milliseconds(expiry));
+  }
+  event.expired = item.expiry.expired;
   return event;
 }
 
 }  // namespace
 
-WatchRun::WatchRun(std::shared_ptr<ClientBackend> backend, WatchOptions options, bool one_shard,
-                   std::chrono::milliseconds timeout, Done<WatchRunPtr> done)
+WatchRun::WatchRun(std::shared_ptr<ClientBackend> backend, WatchScope scope,
+                   std::optional<WallMs> cursor, std::chrono::milliseconds timeout,
+                   Done<WatchRunPtr> done)
     : backend_(std::move(backend)),
-      options_(std::move(options)),
-      one_shard_(one_shard),
+      scope_(std::move(scope)),
+      first_cursor_(cursor),
       deadline_(steady_clock::now() + timeout),
       started_(std::move(done)) {}
 
@@ -38,7 +44,7 @@ void WatchRun::Start() {
     if (!count) return self->End(count.error());
     {
       const std::lock_guard lock(self->mutex_);
-      self->watch_.emplace(self->options_.prefix, self->options_.cursor, *count, self->one_shard_);
+      self->watch_.emplace(self->scope_, self->first_cursor_, *count);
     }
     self->GoOn();
   });
@@ -68,8 +74,8 @@ WatchRun::Polls WatchRun::NextLocked() {
     auto poll = watch_->Next();
     if (!poll) break;
     const Duration limit = started_ ? deadline_ - steady_clock::now() : kWatchPollTimeout;
-    polls.emplace_back(backend_->NewCall(), ToOperation(std::move(*poll), limit));
-    calls_.insert(polls.back().first);
+    polls.push_back({backend_->NewCall(), poll->shard, ToOperation(std::move(*poll), limit)});
+    calls_.insert(polls.back().call);
   }
   return polls;
 }
@@ -95,12 +101,12 @@ void WatchRun::GoOn() {
 }
 
 void WatchRun::Ask(Polls polls) {
-  for (auto& [call, operation] : polls) {
-    const ShardId shard = operation.shard;
-    backend_->Start(call, std::move(operation),
-                    [self = shared_from_this(), call = call, shard](OperationResult result) {
-                      self->OnAnswer(call, shard, std::move(result));
-                    });
+  for (Poll& poll : polls) {
+    auto done = [self = shared_from_this(), call = poll.call,
+                 shard = poll.shard](OperationResult result) {
+      self->OnAnswer(call, shard, std::move(result));
+    };
+    backend_->Start(poll.call, std::move(poll.operation), std::move(done));
   }
 }
 
@@ -113,13 +119,12 @@ void WatchRun::OnAnswer(std::uint64_t call, ShardId shard, OperationResult resul
     if (result.ranges) {
       watch_->Follow(shard, *result.ranges);
     } else if (result.code == Errc::kOk) {
-      const Status taken = watch_->Take(shard, std::move(result.watch));
+      const Status taken = watch_->TakeResult(shard, std::move(result));
       if (!taken) error = taken.error();
     } else if (started_ || !MayAskAgain(result.code)) {
       // A read changes nothing, so there is no outcome to be unsure of.
       const bool unsure = result.code == Errc::kOutcomeUnknown;
-      error = Error(unsure ? Errc::kUnavailable : result.code,
-                    "shard " + ToString(shard) + ": " + result.detail);
+      error = Error(unsure ? Errc::kUnavailable : result.code, DescribeFailure(shard, result));
     } else {
       watch_->Missed(shard);
     }

@@ -22,9 +22,8 @@ namespace decree::detail {
 
 class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
  public:
-  // A prefix that CheckLimits has passed. `done` gets this once every shard has begun; from then on
-  // it runs until End. `one_shard`: as in KeyWatch.
-  WatchRun(std::shared_ptr<ClientBackend> backend, WatchOptions options, bool one_shard,
+  // `done` gets this once every shard has begun; from then on it runs until End.
+  WatchRun(std::shared_ptr<ClientBackend> backend, WatchScope scope, std::optional<WallMs> cursor,
            std::chrono::milliseconds timeout, Done<WatchRunPtr> done);
   void Start();
   void Cancel() override;
@@ -44,7 +43,12 @@ class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
     std::uint64_t id = 0;
     Done<WatchEvent> done;
   };
-  using Polls = std::vector<std::pair<std::uint64_t, Operation>>;  // by call
+  struct Poll {
+    std::uint64_t call = 0;
+    ShardId shard;
+    Operation operation;
+  };
+  using Polls = std::vector<Poll>;
   // With the lock; whatever calls others is done without it.
   std::optional<Result<WatchEvent>> TakeLocked();
   Polls NextLocked();
@@ -53,8 +57,8 @@ class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
   void OnAnswer(std::uint64_t call, ShardId shard, OperationResult result);
 
   const std::shared_ptr<ClientBackend> backend_;
-  const WatchOptions options_;
-  const bool one_shard_;
+  const WatchScope scope_;
+  const std::optional<WallMs> first_cursor_;
   const std::chrono::steady_clock::time_point deadline_;  // of the start
   mutable std::mutex mutex_;                              // guards what follows
   std::optional<KeyWatch> watch_;

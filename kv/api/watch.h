@@ -24,6 +24,13 @@ struct KeyEvent {
   DECREE_FIELDS(kind, key, value, version)
 };
 
+// What the events of releases 0.1.0 and 0.2.0 lack. Recorded from format level 3 on.
+struct EventExpiry {
+  WallMs expires_at_ms = 0;  // of a put, in wall time; 0: never
+  bool expired = false;      // of a delete
+  DECREE_FIELDS(expires_at_ms, expired)
+};
+
 enum class WatchFrom : std::uint8_t {
   kNow = 0,      // what is written from now on; answered at once, with the place where that begins
   kTime = 1,     // events at or after `position`, in replicated time
@@ -38,7 +45,8 @@ struct WatchRequest {
   std::uint64_t position = 0;
   std::uint64_t wait_ms = 0;
   std::uint64_t max_bytes = 0;  // of the events of one answer (EventBytes)
-  DECREE_FIELDS(prefix, from, position, wait_ms, max_bytes)
+  Trailing<bool> with_expiries = {};  // format level 3
+  DECREE_FIELDS(prefix, from, position, wait_ms, max_bytes, with_expiries)
 };
 
 struct WatchResult {
@@ -50,7 +58,8 @@ struct WatchResult {
   bool reset = false;  // what was asked for is gone; `after` is now
   // The next event alone has so many bytes, more than were asked for; 0: it does not.
   std::uint64_t next_bytes = 0;
-  DECREE_FIELDS(events, after, time_ms, reset, next_bytes)
+  TrailingVector<EventExpiry> expiries = {};  // one for each event, if they were asked for
+  DECREE_FIELDS(events, after, time_ms, reset, next_bytes, expiries)
 };
 
 // What an event counts in an answer. One of kLargestEvent has room for any.

@@ -6,8 +6,8 @@
 
 namespace decree {
 
-// "500ms", "1.5s", "5m", "1h" or "7d" in milliseconds. The result is not rounded and has no upper
-// limit, because each interface documents its own range.
+// "500ms", "1.5s", "5m", "1h", "7d" or a sum such as "1h30m", in milliseconds. The result is not
+// rounded and has no upper limit, which is left to the caller.
 std::optional<double> ParseMilliseconds(std::string_view text);
 
 }  // namespace decree

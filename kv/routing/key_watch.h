@@ -8,6 +8,9 @@
 // Where a shard no longer has what follows, the stream says kReset: read anew what you hold, and go
 // on with the events. It stands for everything that came and was not taken before it.
 //
+// A watch with initial values delivers them as puts, then kSynced, then the events. It does the
+// same after every kReset. Until kSynced its cursor is kExpiredCursor, so a resume starts over.
+//
 // Pure, single-threaded: whoever uses it asks for Next() and carries the polls, and takes what
 // came.
 #pragma once
@@ -26,6 +29,7 @@
 #include "kv/base/flat_map.h"
 #include "kv/base/ids.h"
 #include "kv/routing/caller.h"
+#include "kv/routing/initial_values.h"
 
 namespace decree {
 
@@ -36,7 +40,10 @@ inline constexpr std::size_t kWatchPollsAtOnce = 64;
 inline constexpr milliseconds kWatchWait{5000};
 inline constexpr std::uint64_t kWatchPollBytes = std::uint64_t{16} << 10;
 
-enum class WatchItemKind : std::uint8_t { kPut, kDelete, kReset };
+// Too old to resume from: a watch that starts there begins with kReset.
+inline constexpr WallMs kExpiredCursor = 1;
+
+enum class WatchItemKind : std::uint8_t { kPut, kDelete, kReset, kSynced };
 
 struct WatchItem {
   WatchItemKind kind = WatchItemKind::kPut;
@@ -44,27 +51,42 @@ struct WatchItem {
   std::string value;
   std::uint64_t version = 0;
   WallMs cursor = 0;  // where to resume, once this one and all before it were taken
+  EventExpiry expiry = {};
 };
+
+struct WatchScope {
+  enum class Kind : std::uint8_t {
+    kPrefix,
+    kKey,   // exactly this one
+    kLock,  // a prefix, but only in the shards of that lock and of its queue
+  };
+  std::string text;
+  Kind kind = Kind::kPrefix;
+  bool initial = false;  // the current values come first, unless the watch resumes from a cursor
+};
+// For the options of a caller. kInvalidArgument or kTooLarge names the one that is wrong.
+Result<WatchScope> ToWatchScope(std::string prefix, std::optional<std::string> key, bool initial);
 
 // Where the waiters of a lock queue up: a key that starts with the lock's, in the same root.
 std::string QueueKeyOf(const std::string& lock, std::uint32_t roots);
 
 class KeyWatch {
  public:
-  // Only keys with the prefix; from the cursor on, or from now. `shards` is the number of roots.
-  // `one_shard`: the prefix is a lock, and only the shards of it and of its queue matter.
-  KeyWatch(std::string prefix, std::optional<WallMs> cursor, std::uint32_t shards,
-           bool one_shard = false);
+  // From the cursor on, or from now. `shards` is the number of roots.
+  KeyWatch(WatchScope scope, std::optional<WallMs> cursor, std::uint32_t shards);
 
+  static constexpr ShardId kAllShards{kMaxShards};
   struct Poll {
     ShardId shard;
     WatchRequest request;
     Depth depth = 0;
+    std::optional<KeyRange> scan = {};  // of initial values, instead; `shard` is then kAllShards
   };
   // What to ask for next. Nothing: the answers to others come first, or what came has to be taken.
   std::optional<Poll> Next();
   // The answer to one of them. kCorruption: no shard answers like that.
   Status Take(ShardId shard, WatchResult result);
+  Status TakeResult(ShardId shard, OperationResult result);  // of a poll or a scan that succeeded
   // It was not answered: it will be asked again.
   void Missed(ShardId shard);
   // X17: it ended with kStaleMap. The shards that it has split into all continue from its position.
@@ -74,7 +96,7 @@ class KeyWatch {
   // before.
   bool started() const { return unstarted_ == 0; }
   std::optional<WatchItem> TakeItem();
-  // Of everything that was taken; never falls.
+  // Of everything that was taken; falls only to kExpiredCursor, for initial values.
   WallMs cursor() const;
 
  private:
@@ -90,8 +112,14 @@ class KeyWatch {
   Shard& Find(ShardId id) { return shards_.at(std::uint64_t{id.value}); }
   void MoveOn(Shard& shard, const WatchResult& result);
   WallMs Earliest() const;
+  void AddEvents(WatchResult& result, WallMs cursor);
+  void StartOver();
+  void BeginInitialValues();
+  void AddInitialValues(ScanResult page);
+  bool ReadsInitialValues() const { return values_ && !values_->complete(); }
 
-  const std::string prefix_;
+  const WatchScope scope_;
+  const std::uint32_t roots_;
   std::vector<std::string> only_;  // keys whose shards are watched; empty: all shards are
   FlatMap<std::uint64_t, Shard> shards_;  // by id
   std::deque<ShardId> waiting_;  // to be asked
@@ -100,6 +128,8 @@ class KeyWatch {
   std::size_t unstarted_;
   std::multiset<WallMs> times_;  // of all shards
   bool reset_ = false;           // to be told
+  bool values_due_ = false;      // once every shard has started
+  std::optional<InitialValues> values_;
   std::deque<WatchItem> items_;
   WallMs taken_ = 0;  // cursor of the item taken last
 };
@@ -112,5 +142,6 @@ inline constexpr Duration kWatchPollTimeout = 3 * kWatchWait;
 inline constexpr milliseconds kWatchBeginTimeout{10'000};
 // Whether a poll that failed so may be asked again.
 bool MayAskAgain(Errc code);
+std::string DescribeFailure(ShardId shard, const OperationResult& result);
 
 }  // namespace decree

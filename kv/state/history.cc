@@ -78,16 +78,15 @@ void History::Watch(WallMs now, std::uint64_t last_version, std::string_view pre
   }
 }
 
-void History::Add(KeyEventKind kind, std::string_view key, std::string_view value,
-                  std::uint64_t version, WallMs now, RowOverlay& rows) {
-  if (now > facts_.watched_until_ms) return;
+void History::Add(std::uint64_t version, const HistoryRow& event, RowOverlay& rows) {
+  if (event.time_ms > facts_.watched_until_ms) return;
   std::string row_key = HistoryKey(version);
-  std::string row_value = HistoryValue({now, kind, key, value});
+  std::string row_value = HistoryValue(event);
   facts_.bytes += row_key.size() + row_value.size();
   rows.PutFresh(std::move(row_key), std::move(row_value));
   if (facts_.first == 0) {
     facts_.first = version;
-    facts_.first_ms = now;
+    facts_.first_ms = event.time_ms;
   }
   ++added_;
   changed_ = true;
@@ -215,6 +214,7 @@ class History::Page {
     bytes_ += size;
     result_.events.push_back(
         {event.kind, std::string(event.key), std::string(event.value), row.version});
+    if (*request_.with_expiries) result_.expiries.push_back(event.expiry);
     return true;
   }
 

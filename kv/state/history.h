@@ -51,8 +51,7 @@ class History {
   // ---- applying; `now` is replicated time ----
   // `prefixes` is empty, or an encoded vector of the prefixes that are being watched.
   void Watch(WallMs now, std::uint64_t last_version, std::string_view prefixes);
-  void Add(KeyEventKind kind, std::string_view key, std::string_view value, std::uint64_t version,
-           WallMs now, RowOverlay& rows);
+  void Add(std::uint64_t version, const HistoryRow& event, RowOverlay& rows);
   Status Trim(WallMs now, RowOverlay& rows);  // at the end of a slot
   void WriteFacts(RowOverlay& rows);          // at the end of a batch
   // The first rows that Trim would read at that time, if any.

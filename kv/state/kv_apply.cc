@@ -276,10 +276,10 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
   rows_.Write({DataKey(key), DataValue({result.version, result.expires_at_ms, value}),
                !current.head.exists || DECREE_BUG_ROW_TAKEN_FOR_FRESH});
   heads_.Set(key, {true, result.version, result.expires_at_ms, value.size()});
-  history_.Add(KeyEventKind::kPut, key, value, result.version, facts_.time_ms, rows_);
   ++facts_.keys;
   facts_.data_bytes += key.size() + value.size();
   result.expires_at_ms = ToWallTime(result.expires_at_ms, facts_.clock_offset_ms);
+  RecordEvent(result.version, KeyEventKind::kPut, key, value, {result.expires_at_ms});
   return result;
 }
 
@@ -294,7 +294,7 @@ BatchOpResult KvApply::Delete(std::string_view key, const Current& current) {
   if (!current.live) return result;  // it had expired: its absence is no news
   result.version = ++facts_.last_version;
   result.created = true;
-  history_.Add(KeyEventKind::kDelete, key, {}, result.version, facts_.time_ms, rows_);
+  RecordEvent(result.version, KeyEventKind::kDelete, key, {}, {});
   return result;
 }
 
@@ -308,8 +308,15 @@ void KvApply::Forget(std::string_view key, const Current& current) {
 
 // An expiry is a delete: it takes a version of its own, whether or not anybody watches.
 void KvApply::Expired(std::string_view key) {
-  const std::uint64_t version = ++facts_.last_version;
-  history_.Add(KeyEventKind::kDelete, key, {}, version, facts_.time_ms, rows_);
+  RecordEvent(++facts_.last_version, KeyEventKind::kDelete, key, {}, {.expired = true});
+}
+
+// The apply hash begins with the first slot at format level 3. Before it, the row must be the one
+// that a released node writes.
+void KvApply::RecordEvent(std::uint64_t version, KeyEventKind kind, std::string_view key,
+                          std::string_view value, EventExpiry expiry) {
+  if (!facts_.apply_hash) expiry = {};
+  history_.Add(version, {facts_.time_ms, kind, key, value, expiry}, rows_);
 }
 
 RowBatch KvApply::TakeBatch() {

@@ -76,6 +76,8 @@ class KvApply final : private txn::KeyStore {
   // Takes the row out of the counters and of the expiry index; the data row itself is the caller's.
   void Forget(std::string_view key, const Current& current);
   void Expired(std::string_view key);  // tells who watches
+  void RecordEvent(std::uint64_t version, KeyEventKind kind, std::string_view key,
+                   std::string_view value, EventExpiry expiry);
   ApplyMoment Now() const { return {slot_, facts_.time_ms}; }
 
   RowOverlay rows_;

@@ -3,6 +3,9 @@
 namespace decree::store {
 namespace {
 
+// Added to the kind of an event: the put has an expiry time, or the delete is an expiry.
+constexpr std::uint64_t kEventHasExpiry = 2;
+
 constexpr std::size_t kWord = 8;
 
 void AppendBig(std::string& out, std::uint64_t value) {
@@ -144,8 +147,10 @@ std::string HistoryValue(const HistoryRow& row) {
   bytes.push_back(kRowFormat);
   Writer writer(bytes);
   writer.Varint(row.time_ms);
-  writer.Varint(static_cast<std::uint64_t>(row.kind));
+  const bool has_expiry = row.expiry.expired || row.expiry.expires_at_ms != 0;
+  writer.Varint(static_cast<std::uint64_t>(row.kind) | (has_expiry ? kEventHasExpiry : 0));
   writer.Sized(row.key);
+  if (has_expiry && row.kind == KeyEventKind::kPut) writer.Varint(row.expiry.expires_at_ms);
   writer.Raw(row.value);
   return bytes;
 }
@@ -155,9 +160,12 @@ Result<HistoryRow> ParseHistoryValue(std::string_view bytes) {
   Reader reader(bytes.substr(1));
   HistoryRow row;
   row.time_ms = reader.Varint();
-  const std::uint64_t kind = reader.Varint();
+  const std::uint64_t tag = reader.Varint();
+  const std::uint64_t kind = tag & ~kEventHasExpiry;
   row.kind = static_cast<KeyEventKind>(kind);
   row.key = reader.Sized();
+  if (tag != kind && row.kind == KeyEventKind::kPut) row.expiry.expires_at_ms = reader.Varint();
+  row.expiry.expired = tag != kind && row.kind == KeyEventKind::kDelete;
   if (!reader.ok() || kind > static_cast<std::uint64_t>(KeyEventKind::kMax)) {
     return Malformed("history");
   }

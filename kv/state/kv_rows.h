@@ -89,6 +89,7 @@ struct HistoryRow {
   KeyEventKind kind = KeyEventKind::kPut;
   std::string_view key;  // point into the row's bytes
   std::string_view value;
+  EventExpiry expiry = {};
 };
 std::string HistoryKey(std::uint64_t version, std::string_view prefix = kHistoryPrefix);
 Result<std::uint64_t> ParseHistoryKey(std::string_view row_key);

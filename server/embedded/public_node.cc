@@ -23,6 +23,7 @@ net::ServerOptions ToServerOptions(NodeOptions options) {
   server.advertise = std::move(options.advertise);
   server.advertise_http = std::move(options.advertise_http);
   server.allowed_hosts = std::move(options.allowed_hosts);
+  server.cors_origins = std::move(options.cors_origins);
   server.tls = {std::move(options.tls_cert), std::move(options.tls_key), std::move(options.tls_ca)};
   server.auth_file = std::move(options.auth_file);
   server.insecure = options.insecure;

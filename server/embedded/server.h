@@ -29,6 +29,7 @@ struct ServerOptions {
   std::string advertise;  // what others dial; empty: as `listen` is bound, or one of the machine
   std::string advertise_http;
   std::vector<std::string> allowed_hosts;  // see AllowedHosts; empty: any Host is accepted
+  std::vector<std::string> cors_origins;   // see CorsOrigins
   std::vector<std::string> join;
   Duration join_timeout{0};  // after which a node that nobody takes in gives up; zero: never
   std::string name;

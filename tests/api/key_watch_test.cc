@@ -99,7 +99,7 @@ std::vector<WatchItem> TakeAll(KeyWatch& watch, const Writers& shards) {
 TEST(KeyWatchTest, BeginsWhenEveryShardHasSaidWhere) {
   Writers shards(4);
   shards.Put("before");
-  KeyWatch watch("", std::nullopt, 4);
+  KeyWatch watch({""}, std::nullopt, 4);
   std::vector<KeyWatch::Poll> polls;
   while (auto poll = watch.Next()) polls.push_back(*poll);
   ASSERT_EQ(polls.size(), 4u);
@@ -116,7 +116,7 @@ TEST(KeyWatchTest, BeginsWhenEveryShardHasSaidWhere) {
 
 TEST(KeyWatchTest, APrefixWithAWholeTagIsWatchedInOneShard) {
   const Writers shards(64);
-  KeyWatch watch("{t}/", std::nullopt, 64);
+  KeyWatch watch({"{t}/"}, std::nullopt, 64);
   const auto poll = watch.Next();
   EXPECT_EQ(poll->shard, ShardOf("{t}/any", 64));
   EXPECT_FALSE(watch.Next());
@@ -126,7 +126,7 @@ TEST(KeyWatchTest, APrefixWithAWholeTagIsWatchedInOneShard) {
 
 TEST(KeyWatchTest, AsksForNothingWhileSomethingWaitsToBeTaken) {
   const Writers shards(1);
-  KeyWatch watch("", std::nullopt, 1);
+  KeyWatch watch({""}, std::nullopt, 1);
   ASSERT_TRUE(watch.Take(ShardId{0}, shards.Answer(*watch.Next())));
   EXPECT_GT(watch.Next()->request.wait_ms, 0u);
   WatchResult result;
@@ -142,7 +142,7 @@ TEST(KeyWatchTest, AsksForNothingWhileSomethingWaitsToBeTaken) {
 // The one that is larger than an answer is asked for alone, one at a time.
 TEST(KeyWatchTest, LargeValuesComeOneAfterTheOther) {
   Writers shards(8);
-  KeyWatch watch("", std::nullopt, 8);
+  KeyWatch watch({""}, std::nullopt, 8);
   for (int i = 0; i < 8; ++i) {
     const auto poll = watch.Next();
     ASSERT_TRUE(watch.Take(poll->shard, shards.Answer(*poll)));
@@ -168,7 +168,7 @@ TEST(KeyWatchTest, LargeValuesComeOneAfterTheOther) {
 TEST(KeyWatchTest, ManyShardsTakeTurns) {
   constexpr std::uint32_t kShards = 4 * kWatchPollsAtOnce;
   Writers shards(kShards);
-  KeyWatch watch("", std::nullopt, kShards);
+  KeyWatch watch({""}, std::nullopt, kShards);
   std::set<ShardId> asked;
   std::deque<KeyWatch::Poll> under_way;
   while (asked.size() < kShards || !watch.started()) {
@@ -188,7 +188,7 @@ TEST(KeyWatchTest, WhatIsGoneIsToldOnceForAllShards) {
   Writers shards(4);
   for (int i = 0; i < 40; ++i) shards.Put("k" + std::to_string(i));
   for (std::uint32_t i = 0; i < 3; ++i) shards.Forget(ShardId{i});
-  KeyWatch watch("", 1, 4);
+  KeyWatch watch({""}, 1, 4);
   const auto items = TakeAll(watch, shards);
   ASSERT_EQ(items.size(), 1u) << "what came before it is read anew anyway";
   EXPECT_EQ(items[0].kind, WatchItemKind::kReset);
@@ -199,7 +199,7 @@ TEST(KeyWatchTest, WhatIsGoneIsToldOnceForAllShards) {
 
 TEST(KeyWatchTest, ACursorFromTheFutureIsNow) {
   Writers shards(2);
-  KeyWatch watch("", 999'999'999, 2);
+  KeyWatch watch({""}, 999'999'999, 2);
   Settle(watch, shards);
   EXPECT_EQ(watch.cursor(), 1000u);
 }
@@ -207,7 +207,7 @@ TEST(KeyWatchTest, ACursorFromTheFutureIsNow) {
 TEST(KeyWatchTest, AShardThatGoesBackIsAnError) {
   Writers shards(1);
   shards.Put("a");
-  KeyWatch watch("", std::nullopt, 1);
+  KeyWatch watch({""}, std::nullopt, 1);
   ASSERT_TRUE(watch.Take(ShardId{0}, shards.Answer(*watch.Next())));
   watch.Next();
   EXPECT_EQ(watch.Take(ShardId{0}, WatchResult{}).error(), Errc::kCorruption);
@@ -219,7 +219,7 @@ TEST(KeyWatchTest, NothingIsMissedOverAnyNumberOfResumes) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     Random random(seed);
     Writers shards(1u << random.Below(4));
-    std::optional<KeyWatch> watch(std::in_place, "", std::nullopt, shards.size());
+    std::optional<KeyWatch> watch(std::in_place, WatchScope{}, std::nullopt, shards.size());
     Settle(*watch, shards);
     ASSERT_TRUE(watch->started());
     const std::uint64_t start = shards.version();
@@ -259,7 +259,7 @@ TEST(KeyWatchTest, NothingIsMissedOverAnyNumberOfResumes) {
         take(random.Below(5));
       } else if (watch->started()) {
         const WallMs cursor = watch->cursor();
-        watch.emplace("", cursor, shards.size());
+        watch.emplace(WatchScope{}, cursor, shards.size());
         under_way.clear();
       }
     }
@@ -278,7 +278,7 @@ TEST(KeyWatchTest, NothingIsMissedOverAnyNumberOfResumes) {
 TEST(KeyWatchSplitTest, ALockWaiterFollowsOnlyTheLockAndItsQueue) {
   ShardRanges ranges(1);
   for (std::uint32_t id = 0; id < 16; ++id) ranges.Learn({{id}, 4});
-  KeyWatch watch("lock", std::nullopt, 1, true);
+  KeyWatch watch({"lock", WatchScope::Kind::kLock}, std::nullopt, 1);
   watch.Follow(watch.Next()->shard, ranges);
   std::set<ShardId> polled;
   while (const auto poll = watch.Next()) polled.insert(poll->shard);

@@ -72,8 +72,8 @@ TEST(DurationTest, RefusesZeroNegativeBareAndEndless) {
 TEST(DurationTest, RoundsBeforeItChecksTheRange) {
   EXPECT_EQ(*ParseDuration("0.5ms"), milliseconds(1));
   EXPECT_FALSE(ParseDuration("0.4ms"));
-  EXPECT_EQ(*ParseDuration("1000000000s"), milliseconds(1'000'000'000'000));
-  EXPECT_FALSE(ParseDuration("1000000001s"));
+  EXPECT_EQ(*ParseDuration("36500d"), std::chrono::days(36500));
+  EXPECT_FALSE(ParseDuration("36500d1ms"));
 }
 
 TEST(ConnectTest, RefusesOptionsThatMakeNoSense) {

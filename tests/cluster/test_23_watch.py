@@ -1,5 +1,6 @@
 """Watching over HTTP and from the command line, whatever happens to the nodes meanwhile."""
 import http.client
+import itertools
 import json
 import os
 import signal
@@ -15,8 +16,8 @@ class Watcher:
     """Reads events as a browser's EventSource does: when a connection ends it goes on at the next
     node with the last id it saw."""
 
-    def __init__(self, nodes, prefix, last_id=None):
-        self.nodes, self.prefix, self.last_id = nodes, prefix, last_id
+    def __init__(self, nodes, prefix, last_id=None, query=""):
+        self.nodes, self.prefix, self.last_id, self.query = nodes, prefix, last_id, query
         self.events = []  # (event, data)
         self.connections = 0
         self._ended = threading.Event()
@@ -46,7 +47,7 @@ class Watcher:
         try:
             headers = {} if self.last_id is None else {"Last-Event-ID": self.last_id}
             connection.request("GET", "/v1/watch?timeout=5s&prefix=" +
-                               urllib.parse.quote(self.prefix), headers=headers)
+                               urllib.parse.quote(self.prefix) + self.query, headers=headers)
             response = connection.getresponse()
             if response.status != 200:
                 return
@@ -92,6 +93,57 @@ def test_events_say_what_was_written(cluster):
         node.call("PUT", kv("a/4"), b"4")
         wait_until("it goes on", lambda: len(late.events) == 2, 30)
     expect([event for event, _ in late.events] == ["reset", "put"], f"{late.events}")
+
+
+def test_one_key_with_its_value_and_expiry(cluster):
+    node = cluster.first(8)
+    first = node.call("PUT", kv("a") + "?ttl=1h30m", b"1")
+    with Watcher([node], "", query="&key=a&initial=true") as watcher:
+        wait_until("it is synced", lambda: len(watcher.events) == 2, 30)
+        node.call("PUT", kv("ab"), b"another key")
+        node.call("PUT", kv("a") + "?ttl=1ms", b"2")
+        wait_until("the key expires", lambda: len(watcher.events) == 4, 30)
+    names, data = zip(*watcher.events)
+    expect(names == ("put", "synced", "put", "delete"), f"{watcher.events}")
+    expect(data[0]["version"] == first.etag.strip('"') and data[3]["expired"] is True and
+           data[0]["expires_at"] - data[2]["expires_at"] > 5_000_000, f"{data}")
+
+
+def test_initial_values_have_no_gap_over_a_kill(cluster):
+    first, second, third = cluster.of(3, 8)
+    stored = {f"k{i:04}": "0" for i in range(3000)}
+    cluster.cli("import", "-", stdin="".join(f"{key}\t0\n" for key in stored).encode())
+    ended = threading.Event()
+
+    def write():
+        for number in itertools.takewhile(lambda _: not ended.is_set(), itertools.count(1)):
+            key = f"k{number * 7 % 3000:04}"
+            while first.call("PUT", kv(key) + "?timeout=10s", b"%d" % number,
+                             timeout=20).status != 200:
+                pass
+            stored[key] = str(number)
+
+    def copy():
+        values = {}
+        for event, data in list(watcher.events):
+            if event == "reset":
+                values.clear()
+            elif event == "put":
+                values[data["key"]] = data["value"]
+        return values
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        with Watcher([third, second], "k", query="&initial=true") as watcher:
+            third.kill()
+            wait_until("it has resumed and is synced",
+                       lambda: watcher.connections > 1 and ("synced", {}) in watcher.events, 60)
+            ended.set()
+            writer.join()
+            wait_until("its copy is complete", lambda: copy() == stored, 60)
+    finally:
+        ended.set()
 
 
 def test_nothing_is_missed_over_a_kill_and_moves(cluster):
@@ -164,3 +216,15 @@ def test_the_command_line_prints_events(cluster):
         process.wait()
         process.stdout.close()
         process.stderr.close()
+
+
+def test_the_command_line_prints_the_initial_value_of_a_key(cluster):
+    node = cluster.first(8)
+    for key in ("a", "ab"):
+        node.call("PUT", kv(key), b"1")
+    command = [cluster.program("decree"), "--endpoints", f"127.0.0.1:{node.rpc}", "watch",
+               "--hex", "--key", "61", "--initial"]
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as process:
+        lines = [process.stdout.readline() for _ in range(2)]
+        process.kill()
+    expect(lines == [b"put\t61\t1\n", b"synced\n"], f"{lines}")

@@ -63,6 +63,21 @@ TEST(GoldenLevel3Test, RowsOfWatchedPrefixesAndOfAnUndoFile) {
                  Encode(store::UndoRecord{"da", "row"}) + Encode(store::UndoRecord{"db", {}}));
 }
 
+TEST(GoldenLevel3Test, EventsHaveExpiries) {
+  GoldenFile file("events.txt", kLevel3Folder);
+  const std::string put = store::HistoryValue({5, KeyEventKind::kPut, "k", "v", {300}});
+  const std::string expiry = store::HistoryValue({5, KeyEventKind::kDelete, "k", "", {0, true}});
+  ExpectRecorded(file, "put", put);
+  ExpectRecorded(file, "expiry", expiry);
+  EXPECT_EQ(store::ParseHistoryValue(put).value().expiry.expires_at_ms, 300U);
+  EXPECT_EQ(store::ParseHistoryValue(put).value().value, "v");
+  EXPECT_TRUE(store::ParseHistoryValue(expiry).value().expiry.expired);
+  ExpectRecorded(file, "WatchRequest",
+                 Encode(WatchRequest{"p", WatchFrom::kTime, 2, 3, 4, {true}}));
+  ExpectRecorded(file, "WatchResult",
+                 Encode(WatchResult{{{KeyEventKind::kPut, "k", "v", 1}}, 2, 3, false, 0, {{300}}}));
+}
+
 TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {
   GoldenFile file("placement.txt", kLevel3Folder);
   const rebalance::ChangeLevel3Settings change{

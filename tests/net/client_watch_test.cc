@@ -34,6 +34,7 @@ class ClientWatchTest : public ::testing::TestWithParam<bool> {
   static std::string Words(const Result<WatchEvent>& event) {
     if (!event) return std::string(ErrcName(event.error().code()));
     if (event->kind == Kind::kReset) return "reset";
+    if (event->kind == Kind::kSynced) return "synced";
     return (event->kind == Kind::kPut ? "+" : "-") + event->key + event->value;
   }
 
@@ -61,6 +62,37 @@ TEST_P(ClientWatchTest, SeesWhateverIsWrittenOnceItHasBegun) {
   EXPECT_EQ(Words(watch->Next(1ms)), "deadline_exceeded");
   ASSERT_TRUE(db.Put("{t}d", "4"));
   EXPECT_EQ(Words(watch->Next(20s)), "+{t}d4") << "a wait that was given up loses nothing";
+}
+
+TEST_P(ClientWatchTest, BeginsWithTheCurrentValues) {
+  Client db = NewClient();
+  for (const char* key : {"c/2", "c/1", "d"}) ASSERT_TRUE(db.Put(key, "v", {.ttl = 1h}));
+  auto watch = db.Watch({.prefix = "c/", .initial = true});
+  ASSERT_TRUE(watch) << watch.error().ToString();
+  const auto first = watch->Next(20s);
+  ASSERT_EQ(Words(first), "+c/1v");
+  EXPECT_TRUE(first->expires_at);
+  for (const char* words : {"+c/2v", "synced"}) EXPECT_EQ(Words(watch->Next(20s)), words);
+  ASSERT_TRUE(db.Del("c/1"));
+  EXPECT_EQ(Words(watch->Next(20s)), "-c/1");
+}
+
+TEST_P(ClientWatchTest, TellsAnExpiryOfOneKeyFromADelete) {
+  Client db = NewClient();
+  EXPECT_EQ(db.Watch({.prefix = "a", .key = "a"}).error(), Errc::kInvalidArgument);
+  auto watch = db.Watch({.key = "{t}a"});
+  ASSERT_TRUE(watch) << watch.error().ToString();
+  ASSERT_TRUE(db.Put("{t}ab", "longer"));
+  ASSERT_TRUE(db.Put("{t}a", "1"));
+  ASSERT_TRUE(db.Del("{t}a"));
+  ASSERT_TRUE(db.Put("{t}a", "2", {.ttl = 1ms}));
+  for (const char* words : {"+{t}a1", "-{t}a", "+{t}a2 expires", "-{t}a expired"}) {
+    const auto event = watch->Next(20s);
+    ASSERT_TRUE(event);
+    EXPECT_EQ(Words(event) + (event->expires_at ? " expires" : "") +
+                  (event->expired ? " expired" : ""),
+              words);
+  }
 }
 
 TEST_P(ClientWatchTest, GoesOnWhereAnotherEnded) {

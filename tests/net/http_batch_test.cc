@@ -175,7 +175,7 @@ TEST_F(HttpBatchTest, WhatIsWrongIsNamedByIndexAndField) {
       {R"({"op":"put","key":"b","value":"x","value_b64":"eA=="})",
        "more than one field sets the value"},
       {R"({"op":"put","key":"b","value_b64":"?"})", "'value_b64' must be base64"},
-      {R"({"op":"put","key":"b","value":null})", "'value' must be a string"},
+      {R"({"op":"put","key":"b","value":null})", "a put needs a value"},
       {R"({"op":"put","key":"b","value":"x","if_version":"1x"})", "'if_version' must be a version"},
       {R"({"op":"put","key":"b","value":"x","if_version":-1})", "'if_version' must be a version"},
       {R"({"op":"put","key":"b","value":"x","if_version":1.5})", "'if_version' must be a version"},

@@ -74,11 +74,11 @@ TEST(DurationTest, RefusesWhatIsNone) {
   }
 }
 
-TEST(DurationTest, RangesFromAWholeMillisecondToTenYears) {
+TEST(DurationTest, RangesFromAWholeMillisecondToTheLongestTtl) {
   EXPECT_EQ(ParseDuration("0.5ms"), std::nullopt);
   EXPECT_EQ(ParseDuration("1.5ms"), 2ms);
-  EXPECT_EQ(ParseDuration("3660d"), std::chrono::days(3660));
-  EXPECT_EQ(ParseDuration("3661d"), std::nullopt);
+  EXPECT_EQ(ParseDuration("36500d"), std::chrono::days(36500));
+  EXPECT_EQ(ParseDuration("36501d"), std::nullopt);
 }
 
 TEST(KeyTest, HasOneTo1024Bytes) {

@@ -89,7 +89,7 @@ TEST_F(HttpWatchTest, SendsEventsAsTheyAreWritten) {
   ASSERT_TRUE(Comes(socket, "\r\n\r\n"));
   const std::string head = socket.ReadUntil([](const std::string&) { return true; });
   EXPECT_EQ(head.substr(0, 15), "HTTP/1.1 200 OK");
-  EXPECT_NE(head.find("Content-Type: text/event-stream\r\n"), std::string::npos);
+  EXPECT_NE(head.find("Content-Type: text/event-stream; charset=utf-8\r\n"), std::string::npos);
   EXPECT_NE(head.find("X-Accel-Buffering: no\r\n"), std::string::npos);
   EXPECT_NE(head.find("Transfer-Encoding: chunked\r\n"), std::string::npos);
   EXPECT_TRUE(Comes(socket, ": watching\nid: 5000\n\n")) << "an id before there is an event";
@@ -134,7 +134,7 @@ TEST_F(HttpWatchTest, AnEventSourceIsAskedToReconnectInsteadOf503) {
   const std::string accept = "Accept: text/event-stream\r\n";
   const Answer resumed = Ask("GET", "/v1/watch?cursor=4", accept + "Last-Event-ID: 7\r\n");
   EXPECT_EQ(resumed.status, 200);
-  EXPECT_EQ(resumed.Field("Content-Type"), "text/event-stream");
+  EXPECT_EQ(resumed.Field("Content-Type"), "text/event-stream; charset=utf-8");
   EXPECT_TRUE(resumed.body.starts_with(": {")) << "the problem is a comment";
   EXPECT_TRUE(resumed.body.ends_with("}\nretry: 1000\nid: 7\n\n")) << resumed.body;
   EXPECT_TRUE(Ask("GET", "/v1/watch?cursor=4").body.ends_with("\nid: 4\n\n"));
@@ -146,6 +146,9 @@ TEST_F(HttpWatchTest, AnEventSourceIsAskedToReconnectInsteadOf503) {
 TEST_F(HttpWatchTest, RefusesWhatMakesNoSense) {
   EXPECT_EQ(Ask("GET", "/v1/watch", "Last-Event-ID: x\r\n").status, 400);
   EXPECT_EQ(Ask("GET", "/v1/watch?start=a").status, 400);
+  for (const char* query : {"key=", "key=a&prefix=a", "initial=maybe"}) {
+    EXPECT_EQ(Ask("GET", std::string("/v1/watch?") + query).status, 400) << query;
+  }
   EXPECT_EQ(Ask("GET", "/v1/watch?prefix=" + std::string(1025, 'p')).status, 400);
   EXPECT_EQ(Ask("POST", "/v1/watch").Field("Allow"), "GET, HEAD");
   EXPECT_EQ(Ask("HEAD", "/v1/watch").status, 200);

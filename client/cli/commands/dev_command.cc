@@ -17,6 +17,7 @@ struct DevArgs {
   std::uint32_t nodes = 3;
   std::uint32_t shards = 16;
   std::string data;
+  std::vector<std::string> cors_origins;
 };
 
 using Nodes = std::vector<std::unique_ptr<Node>>;
@@ -27,6 +28,7 @@ NodeOptions OptionsOf(const DevArgs& args, const std::string& data, const Nodes&
   options.listen = "127.0.0.1:0";
   options.http = "127.0.0.1:0";
   options.allowed_hosts = {"localhost"};
+  options.cors_origins = args.cors_origins;
   options.shards = args.shards;
   options.workers = 1;
   for (const auto& node : running) {
@@ -105,6 +107,11 @@ void AddDevCommand(CLI::App& app, Context& context) {
   dev->add_option("--data", args->data,
                   "Keep the data in this directory instead of a temporary one.")
       ->type_name("DIR");
+  dev->add_option("--cors-origins", args->cors_origins,
+                  "Let web pages of these origins, such as http://localhost:5173, use the data "
+                  "API.")
+      ->delimiter(',')
+      ->type_name("ORIGIN,...");
   dev->callback([&context, args] { context.run = [args](Context& c) { return Dev(c, *args); }; });
 }
 

@@ -12,34 +12,41 @@ constexpr auto kLookForInterrupt = std::chrono::milliseconds(200);
 
 struct WatchArgs {
   std::string prefix;
+  std::optional<std::string> key;
   std::optional<std::uint64_t> since;
+  bool initial = false;
   bool hex = false;
 };
 
 const char* NameOf(WatchEvent::Kind kind) {
   if (kind == WatchEvent::Kind::kReset) return "reset";
+  if (kind == WatchEvent::Kind::kSynced) return "synced";
   return kind == WatchEvent::Kind::kPut ? "put" : "delete";
 }
 
 // A line an event, at once: somebody reads them as they come.
 void Print(Context& context, const WatchEvent& event, bool hex) {
   const bool put = event.kind == WatchEvent::Kind::kPut;
-  const bool reset = event.kind == WatchEvent::Kind::kReset;
+  const bool has_key = put || event.kind == WatchEvent::Kind::kDelete;
   if (context.json_wanted()) {
     json::object line{{"event", NameOf(event.kind)}};
-    if (!reset) {
+    if (has_key) {
       for (const auto& field : KeyValueJson(event.key, event.value, "_b64")) {
         line[field.key()] = field.value();
       }
       if (!put) line["value"] = nullptr;
       line["version"] = std::to_string(event.version.value);
+      if (event.expires_at) {
+        line["expires_at"] = event.expires_at->time_since_epoch() / std::chrono::milliseconds(1);
+      }
+      if (event.expired) line["expired"] = true;
     }
     line["id"] = std::to_string(event.cursor);
     context.out << JsonText(line) << '\n';
   } else {
     context.out << NameOf(event.kind);
     const std::string key = hex ? ToHex(event.key) : event.key;
-    if (!reset) context.out << '\t' << context.ForOutput(EscapeTsv(key));
+    if (has_key) context.out << '\t' << context.ForOutput(EscapeTsv(key));
     if (put) context.out << '\t' << context.ForOutput(EscapeTsv(event.value));
     context.out << '\n';
   }
@@ -50,9 +57,13 @@ int Watch(Context& context, const WatchArgs& args) {
   WatchOptions options;
   options.prefix = args.prefix;
   options.cursor = args.since;
-  if (args.hex && !FromHex(args.prefix, &options.prefix)) {
-    return context.Fail(Error(Errc::kInvalidArgument,
-                              "--hex requires pairs of hex digits, found '" + args.prefix + "'"));
+  options.key = args.key;
+  options.initial = args.initial;
+  const auto decode = [](std::string& text) { return FromHex(std::string(text), &text); };
+  if (args.hex && !(decode(options.prefix) && (!options.key || decode(*options.key)))) {
+    return context.Fail(Error(
+        Errc::kInvalidArgument,
+        "--hex requires pairs of hex digits, found '" + args.key.value_or(args.prefix) + "'"));
   }
   if (context.timeout_given) options.timeout = context.timeout();
   const InterruptGuard guard(InterruptGuard::End::kSoon);
@@ -76,6 +87,11 @@ void AddWatchCommand(CLI::App& app, Context& context) {
   auto* watch = app.add_subcommand("watch", "Print changes to keys as they happen, until Ctrl-C.");
   watch->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
       ->type_name("PREFIX");
+  watch->add_option("--key", args->key, "Watch only this key.")
+      ->type_name("KEY")
+      ->excludes("--prefix");
+  watch->add_flag("--initial", args->initial,
+                  "Print the current values first, then 'synced', then the changes.");
   watch->add_option("--since", args->since, "Resume from this event ID, as shown with -o json.")
       ->type_name("ID");
   watch->add_flag("--hex", args->hex,

@@ -69,7 +69,7 @@ struct ClientOptions {  // where a cluster is, and how patient its client
 // number with ms, s or m. The other options are tls-ca, tls-cert, tls-key and token-file, with a
 // path each, in which %XX stands for a byte. kInvalidArgument names what is wrong with it.
 Result<ClientOptions> ParseClientUri(std::string_view uri);
-// "500ms", "2s", "10m", "1h", "7d", also "1.5s"; above zero.
+// "500ms", "2s", "10m", "1h", "7d", also "1.5s" and "1h30m"; above zero, up to 100 years.
 Result<std::chrono::milliseconds> ParseDuration(std::string_view text);
 
 // A request to the administration interface, the same as over HTTP.
@@ -143,7 +143,7 @@ struct ScanShardCall {
 struct ScanCall {
   ScanOptions options;
 };
-struct WatchCall {
+struct DECREE_ABI_3 WatchCall {
   WatchOptions options;
 };
 struct MultiGetCall {

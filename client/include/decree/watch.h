@@ -12,6 +12,9 @@
 // Every put and delete comes at least once (a key that expires is deleted, and a batch is one event
 // a key), in the order of its shard: keys with one {tag} are of one shard. What comes twice has the
 // same version. Elections and moves are passed over in silence.
+//
+// To keep a copy of some keys, set `initial`. The current values then come first, as puts, followed
+// by kSynced and the changes, with no gap. On kReset clear the copy: the values come again.
 #pragma once
 
 #include <boost/asio/async_result.hpp>
@@ -30,23 +33,36 @@
 
 namespace decree {
 
-struct WatchOptions {    // what is watched, and since when
+// Types with this tag have grown since release 0.2.0. The shared library still has the functions
+// for their former layout, under the names without it.
+#define DECREE_ABI_3 [[gnu::abi_tag("v3")]]
+
+// What is watched, and since when.
+struct DECREE_ABI_3 WatchOptions {
   std::string prefix{};  // only keys that start with it
   // Where another watch ended (WatchStream::cursor), also one over HTTP; unset: from now on. The
   // store keeps ten minutes, and 16 MiB a shard, of what is watched.
   std::optional<std::uint64_t> cursor{};
   // Until it has begun; zero: ten seconds, or that of the client if it is longer.
   std::chrono::milliseconds timeout{0};
+  std::optional<std::string> key{};  // only this key, instead of a prefix
+  // The current values come first. With a cursor, they come only after a kReset.
+  bool initial = false;
 };
 
-struct WatchEvent {  // a put, a delete, or that some are missing
+// A put, a delete, or that some are missing.
+struct DECREE_ABI_3 WatchEvent {
   // kReset: events are missing here. Read anew what you hold; what is written since follows.
-  enum class Kind : std::uint8_t { kPut, kDelete, kReset };
+  // kSynced: all initial values have come; only with WatchOptions::initial.
+  enum class Kind : std::uint8_t { kPut, kDelete, kReset, kSynced };
   Kind kind = Kind::kPut;    // what happened
-  std::string key;           // empty for kReset
+  std::string key;           // empty for kReset and kSynced
   std::string value;         // of a put
   Version version;           // a delete has one, too
   std::uint64_t cursor = 0;  // where a later watch goes on after this event
+  // A change reports these two only from format level 3 on.
+  std::optional<std::chrono::system_clock::time_point> expires_at{};  // of a put; unset: never
+  bool expired = false;  // the delete is an expiry
 };
 
 namespace detail {

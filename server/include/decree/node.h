@@ -114,6 +114,9 @@ struct NodeOptions {  // only `dirs` is needed
   // 403, which prevents DNS rebinding. IP addresses, names without a dot and the `advertise_http`
   // name are always allowed. Empty: any name is allowed.
   std::vector<std::string> allowed_hosts{};
+  // Origins of web pages that may use the HTTP data API, such as "https://app.example.com". They
+  // can never use the admin API. Empty: only the node's own pages.
+  std::vector<std::string> cors_origins{};
 };
 
 // Which disks a move is between: places in `dirs` of the nodes, from 0. Unset: the source's is

@@ -13,6 +13,7 @@
 #include "server/net/http/handlers/http_scan.h"
 #include "server/net/http/handlers/http_ui.h"
 #include "server/net/http/handlers/http_watch.h"
+#include "server/net/http/http_cors.h"
 #include "server/net/http/http_target.h"
 
 namespace decree::net {
@@ -193,6 +194,24 @@ std::optional<HttpResponse> RefusalToPage(const HttpRequest& request, std::strin
   return ForbiddenResponse("a web page at " + name +
                            " cannot make changes while authentication is off: open this node by "
                            "its IP address, or add this host name to --allowed-hosts");
+}
+
+std::optional<HttpResponse> Screen(Guard* guard, const Visitor& visitor, HttpPart part,
+                                   HttpRequest& request) {
+  const bool host_allowed = guard == nullptr || guard->AdmitsHost(request.host);
+  if (!host_allowed || part == HttpPart::kAdmin) request.cors_fields.clear();
+  if (!host_allowed) {
+    return ForbiddenResponse("the host '" + request.host +
+                             "' is not allowed; add it to decreed --allowed-hosts, or use the "
+                             "node's IP address");
+  }
+  if (part != HttpPart::kAdmin) {
+    if (auto preflight = PreflightResponse(request)) return preflight;
+  }
+  if (guard == nullptr) return RefusalToPage(request, "");
+  if (guard->closed()) return Refusal(*guard, visitor, request);
+  if (request.page.empty() || guard->allowed_hosts.Lists(request.page)) return std::nullopt;
+  return RefusalToPage(request, part == HttpPart::kAdmin ? guard->own_admin_page : guard->own_page);
 }
 
 std::string WhyNot(const Access& access, RpcRequest& request) {

@@ -32,6 +32,11 @@ HttpResponse NotAReadOnlyBatch(const std::string& parse_error);
 // The same where nobody says who he is.
 std::optional<HttpResponse> RefusalToPage(const HttpRequest& request, std::string_view own_page);
 
+// All checks of a request before it is routed. Nullopt: it may go on. Without a guard, everybody
+// is admitted. A CORS preflight ends here too, because it carries no credentials.
+std::optional<HttpResponse> Screen(Guard* guard, const Visitor& visitor, HttpPart part,
+                                   HttpRequest& request);
+
 // A native client's. Empty: the request may go on, with a scan or watch narrowed to what is
 // allowed; else the reason why not.
 std::string WhyNot(const Access& access, RpcRequest& request);

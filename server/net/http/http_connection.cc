@@ -121,7 +121,9 @@ void HttpConnection::ParseSome() {
   if (!header_before && parser_->header_done()) {
     SetPhase(Phase::kBody, tuning_.body_timeout);
     // Whoever may not ask for this need not send the rest of it, and nothing is kept for him.
-    if (const auto refusal = WhyNot(parser_->request())) return Refuse(*refusal);
+    if (const auto refusal = Screen(guard_, visitor_, part_, parser_->request())) {
+      return Refuse(*refusal);
+    }
     continue_due_ = parser_->expects_continue();
     MoveAnswers();
   }
@@ -145,7 +147,7 @@ void HttpConnection::Dispatch() {
   slot.safe = request.safe();
   slot.reads_key = ReadsKey(request);
   slot.is_batch = PostsBatch(request);
-  slot.warnings = std::move(request.warnings);
+  slot.fields = std::move(request.warnings);
   if (HasPathPrefix(request, kWatchPath)) slot.reconnect_cursor = ReconnectCursor(request);
   slot.reservation = std::move(reservation_);
   if (slot.reservation && begin_ == end_ && !read_busy_) {
@@ -160,7 +162,9 @@ void HttpConnection::Dispatch() {
   const std::uint64_t sequence = first_sequence_ + slots_.size();
   slots_.push_back(std::move(slot));
   ReturnToIdle();
-  if (auto refusal = WhyNot(request)) return Complete(sequence, std::move(*refusal));
+  std::optional<HttpResponse> refusal = Screen(guard_, visitor_, part_, request);
+  slots_.back().fields += request.cors_fields;
+  if (refusal) return Complete(sequence, std::move(*refusal));
   slots_.back().pass.token = request.token;
   slots_.back().pass.prefix = request.only_prefix;
   slots_.back().reads_pages = ReadsPages(request);
@@ -170,23 +174,6 @@ void HttpConnection::Dispatch() {
                        self->Complete(sequence, std::move(response));
                      });
   if (operation != 0 && !slots_.back().ready) slots_.back().operation = operation;
-}
-
-// Nullopt: the request may go on.
-std::optional<HttpResponse> HttpConnection::WhyNot(HttpRequest& request) {
-  if (guard_ == nullptr) return RefusalToPage(request, "");
-  if (!guard_->AdmitsHost(request.host)) {
-    return ToResponse({403, "forbidden",
-                       "the host '" + request.host +
-                           "' is not allowed; add it to decreed --allowed-hosts, or use the node's "
-                           "IP address"});
-  }
-  if (!guard_->closed()) {
-    if (request.page.empty() || guard_->allowed_hosts.Lists(request.page)) return std::nullopt;
-    return RefusalToPage(request,
-                         part_ == HttpPart::kAdmin ? guard_->own_admin_page : guard_->own_page);
-  }
-  return Refusal(*guard_, visitor_, request);
 }
 
 void HttpConnection::ReturnToIdle() {
@@ -209,7 +196,7 @@ void HttpConnection::Complete(std::uint64_t sequence, HttpResponse response) {
   if (slot.safe && response.fields.find("Cache-Control: ") == std::string::npos) {
     response.AddField("Cache-Control", "no-cache");
   }
-  response.fields += slot.warnings;
+  response.fields += slot.fields;
   if (response.body.size() <= kSmallMessageBytes) slot.reservation.reset();
   if (slot.reservation) slot.reservation->ShrinkTo(response.body.size());
   ready_bytes_ += response.body.size();
@@ -318,6 +305,8 @@ void HttpConnection::Refuse(const HttpResponse& response) {
   slot.framing.head =
       (parser_ && parser_->request().verb == Verb::kHead) || (held_ && held_->verb == Verb::kHead);
   slot.response = response;
+  if (parser_) slot.response.fields += parser_->request().cors_fields;
+  if (held_) slot.response.fields += held_->cors_fields;
   ready_bytes_ += slot.response.body.size();
   slots_.push_back(std::move(slot));
   parser_.reset();

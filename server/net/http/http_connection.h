@@ -77,7 +77,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
     bool is_batch = false;
     bool reads_pages = false;
     std::uint64_t operation = 0;             // to cancel if the client leaves; 0: none, or ended
-    std::string warnings;                    // see HttpRequest
+    std::string fields;  // header lines to add to the response
     std::optional<WallMs> reconnect_cursor;  // see ReconnectCursor
     Reservation reservation;
   };
@@ -87,7 +87,6 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   void ParseSome();
   bool MayDispatch() const;
   void Dispatch();
-  std::optional<HttpResponse> WhyNot(HttpRequest& request);
   void Complete(std::uint64_t sequence, HttpResponse response);
   void Refuse(const HttpResponse& response);
   void MoveAnswers();

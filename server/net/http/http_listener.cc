@@ -127,8 +127,10 @@ void HttpListener::Impl::Close(const std::function<void()>& done) {
 }
 
 HttpListener::HttpListener(Runtime& runtime, NodeDoor& door, LogSink log,
-                           std::shared_ptr<RequestMemory> memory)
-    : HttpListener(runtime, door, std::move(log), HttpTuning{.memory = std::move(memory)}) {}
+                           std::shared_ptr<RequestMemory> memory, CorsOrigins cors_origins)
+    : HttpListener(runtime, door, std::move(log),
+                   HttpTuning{.limits = {.cors_origins = std::move(cors_origins)},
+                              .memory = std::move(memory)}) {}
 
 HttpListener::HttpListener(Runtime& runtime, NodeDoor& door, LogSink log, const HttpTuning& tuning)
     : impl_(std::make_shared<Impl>(runtime, door, std::move(log), tuning)) {}

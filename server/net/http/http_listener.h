@@ -6,6 +6,7 @@
 
 #include "server/net/acceptor.h"
 #include "server/net/door.h"
+#include "server/net/http/http_cors.h"
 #include "server/net/http/http_message.h"
 
 namespace decree::net {
@@ -18,7 +19,7 @@ class HttpListener {
  public:
   // All of these outlive the listener.
   HttpListener(Runtime& runtime, NodeDoor& door, LogSink log,
-               std::shared_ptr<RequestMemory> memory = nullptr);
+               std::shared_ptr<RequestMemory> memory = nullptr, CorsOrigins cors_origins = {});
   // With other limits and times; for tests.
   HttpListener(Runtime& runtime, NodeDoor& door, LogSink log, const HttpTuning& tuning);
   ~HttpListener();  // after the runtime stopped

@@ -141,7 +141,7 @@ HttpResponse NotFoundRoute(std::string_view path) {
 
 HttpResponse EventStreamResponse() {
   HttpResponse response;
-  response.content_type = "text/event-stream";
+  response.content_type = "text/event-stream; charset=utf-8";
   response.AddField("Cache-Control", "no-store");
   response.AddField("X-Accel-Buffering", "no");  // nginx buffers responses by default
   return response;

@@ -42,6 +42,9 @@ struct HttpRequest {
   bool read_only = false;       // the credentials allow no write; the batch handler enforces it
   bool accepts_events = false;  // Accept names text/event-stream
   std::string warnings = {};    // Warning header lines for the response
+  std::string content_encoding = {};  // unless it is "identity"
+  std::string cors_fields = {};       // header lines for the response (http_cors.h)
+  bool from_cors_origin = false;      // a page of another origin that may use this route
   bool safe() const { return verb == Verb::kGet || verb == Verb::kHead; }
 };
 

@@ -9,9 +9,9 @@ namespace decree::net {
 namespace {
 
 // Browsers send Sec-Fetch-Site only over HTTPS and to loopback. Elsewhere the evidence is a request
-// that another origin can send only after a CORS preflight, which Decree never approves: one with a
-// custom header, or with a method other than POST. The method counts only if just the port differs,
-// in case a proxy approves preflights.
+// that another origin can send only after a CORS preflight: one with a custom header, or with a
+// method other than POST. Decree approves a preflight only where that origin is allowed anyway. The
+// method counts only if just the port differs, in case a proxy approves preflights.
 bool IsSameOriginBehindProxy(const HttpRequest& request, const OriginFields& fields,
                              std::string_view page) {
   const auto name = HostNameOf(page);

@@ -140,6 +140,7 @@ void HttpParser::on_field_impl(Field field, string_view name, string_view value,
       break;
     case Field::content_encoding:
       if (!boost::beast::iequals(value, "identity")) {
+        request_.content_encoding = text();
         Warn("Content-Encoding is ignored: the body is not decoded, and the header is not stored");
       }
       break;
@@ -210,7 +211,7 @@ void HttpParser::CheckFragment(error_code& error) {
 
 // A page of another site may reach this port, as the user does, but must not change anything.
 void HttpParser::CheckOrigin(error_code& error) {
-  if (request_.safe() || !origin_fields_.origin) return;
+  if (request_.safe() || !origin_fields_.origin || request_.from_cors_origin) return;
   if (const auto page = SameOriginPage(request_, origin_fields_)) {
     request_.page = *page;
     return;
@@ -218,12 +219,14 @@ void HttpParser::CheckOrigin(error_code& error) {
   Refuse(ToResponse({403, "forbidden",
                      "cross-origin request refused: Origin " + *origin_fields_.origin +
                          " does not match the Host header; behind a proxy, forward Host or send "
-                         "an X-Requested-With header"}),
+                         "an X-Requested-With header; to let that origin use the data API, add it "
+                         "to decreed --cors-origins"}),
          error);
 }
 
 void HttpParser::on_header_impl(error_code& error) {
   header_done_ = true;
+  limits_.cors_origins.Apply(origin_fields_.origin, &request_);
   const auto length = content_length();
   request_.has_length = length.has_value() || chunked();
   // HTTP/1.0 has neither chunks (RFC 9112, 6.1) nor interim responses (RFC 9110, 10.1.1).

@@ -4,6 +4,7 @@
 
 #include "server/net/asio.h"
 #include "server/net/http/handlers/http_batch.h"
+#include "server/net/http/http_cors.h"
 #include "server/net/http/http_message.h"
 #include "server/net/http/http_origin.h"
 
@@ -15,6 +16,7 @@ struct HttpLimits {
   std::uint64_t body_bytes = std::uint64_t{1} << 20;
   std::uint64_t drained_bytes = std::uint64_t{64} << 20;  // beyond: answered and closed at once
   std::uint64_t batch_bytes = kBatchBodyBytes;            // body_bytes of POST /v1/batch
+  CorsOrigins cors_origins = {};
 };
 
 class HttpParser final : private boost::beast::http::basic_parser<true> {

@@ -51,6 +51,14 @@ HttpResponse FromAdmin(AdminResponse answer) {
 // A body that says it is something else than JSON. Clients that were not told call it a form (curl)
 // or plain text (fetch), and mean it well.
 std::optional<HttpResponse> WrongType(const HttpRequest& request) {
+  // Release 0.1.0 served plain JSON whatever encoding it claimed.
+  const std::string_view body = WithoutByteOrderMark(request.body);
+  const std::size_t first = body.find_first_not_of(" \t\r\n");
+  if (!request.content_encoding.empty() && first != body.npos && body[first] != '{') {
+    return ToResponse({415, "unsupported_media_type",
+                       "Content-Encoding " + request.content_encoding +
+                           " is not supported; send the body uncompressed"});
+  }
   if (request.body.empty() || !request.content_type) return std::nullopt;
   std::string_view type = *request.content_type;
   type = type.substr(0, type.find_first_of("; \t"));
@@ -264,9 +272,11 @@ void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Tar
   if (!query) {
     return done(ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
   }
-  if (!Narrow(request.only_prefix, &query->prefix)) {
-    return done(OutsideThePrefix(request.only_prefix));
-  }
+  WatchScope& scope = query->scope;
+  const bool allowed = scope.kind == WatchScope::Kind::kKey
+                           ? scope.text.starts_with(request.only_prefix)
+                           : Narrow(request.only_prefix, &scope.text);
+  if (!allowed) return done(OutsideThePrefix(request.only_prefix));
   std::make_shared<HttpWatch>(door_, worker, runtime_.executor(worker), std::move(*query),
                               watchers_[worker], std::move(done))
       ->Run();

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "decree/types.h"
+#include "kv/api/limits.h"
 #include "kv/base/duration_text.h"
 #include "kv/base/url.h"
 
@@ -13,7 +14,6 @@ namespace decree::net {
 namespace {
 
 constexpr std::uint64_t kNoSuchVersion = std::numeric_limits<std::uint64_t>::max();
-constexpr double kMaxDurationMs = 10.0 * 366 * 24 * 3600 * 1000;
 
 std::optional<std::uint64_t> ParseNumber(std::string_view digits) {
   std::uint64_t number = 0;
@@ -102,7 +102,7 @@ std::string WithoutParameter(const Target& target, std::string_view name) {
 
 std::optional<Duration> ParseDuration(std::string_view text) {
   const double ms = ParseMilliseconds(text).value_or(0);
-  if (ms < 1 || ms > kMaxDurationMs) return std::nullopt;
+  if (ms < 1 || ms > static_cast<double>(kMaxTtlMs)) return std::nullopt;
   return milliseconds(std::llround(ms));
 }
 

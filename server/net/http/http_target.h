@@ -24,7 +24,7 @@ Result<Target> ParseTarget(std::string_view text);
 // Path and query again, in origin form, without the parameters of that name.
 std::string WithoutParameter(const Target& target, std::string_view name);
 
-// "500ms", "1.5s", "5m", "1h", "7d": from a millisecond to ten years.
+// "500ms", "1.5s", "5m", "1h30m", "7d": from a millisecond to 100 years.
 std::optional<Duration> ParseDuration(std::string_view text);
 
 // The key in "/v1/kv/{key}", which is the rest of the path, taken literally: "a/../b" is not "b".

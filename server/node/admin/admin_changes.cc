@@ -19,7 +19,7 @@ constexpr Duration kCancelPoll = 10ms;
 // A field that may be missing; another kind of value than a small number is an error.
 Result<std::optional<std::uint32_t>> ReadSmall(const json::object& fields, const char* name) {
   const json::value* value = fields.if_contains(name);
-  if (!value || value->is_null()) return std::optional<std::uint32_t>();
+  if (!value) return std::optional<std::uint32_t>();
   boost::system::error_code bad;
   const auto number = value->is_number() ? value->to_number<std::uint32_t>(bad) : 0;
   if (!value->is_number() || value->is_double() || bad) {
@@ -197,7 +197,7 @@ void Impl::SplitShard(AdminCall&& call) {
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
   const json::value* force = fields->if_contains("force");
-  if (force != nullptr && !force->is_bool() && !force->is_null()) {
+  if (force != nullptr && !force->is_bool()) {
     return call.Fail(
         {Errc::kInvalidArgument, "'force' must be true or false, found " + JsonExcerpt(*force)});
   }

@@ -67,7 +67,7 @@ Result<std::optional<std::string>> ShardToCompact(const AdminCall& call) {
   const auto in_query = call.target.query.find("shard");
   if (in_query != call.target.query.end()) shard = in_query->second;
   const json::value* in_body = fields->if_contains("shard");
-  if (in_body == nullptr || in_body->is_null()) return shard;
+  if (in_body == nullptr) return shard;
   if (shard) {
     return Error(Errc::kInvalidArgument, "'shard' is in both the query and the body; give it once");
   }

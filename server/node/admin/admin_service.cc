@@ -163,7 +163,7 @@ void AdminCall::FailHere(const Error& error) const {
   done(std::move(response));
 }
 
-// An empty body is an empty object.
+// An empty body is an empty object, and a field that is null is not set.
 Result<json::object> AdminCall::Json() const {
   if (body.empty()) return json::object();
   boost::system::error_code bad;
@@ -172,7 +172,11 @@ Result<json::object> AdminCall::Json() const {
     return Error(Errc::kInvalidArgument,
                  "the request body must be a JSON object" + (bad ? ": " + bad.message() : ""));
   }
-  return std::move(value.get_object());
+  json::object fields;
+  for (auto& field : value.get_object()) {
+    if (!field.value().is_null()) fields.emplace(field.key(), std::move(field.value()));
+  }
+  return fields;
 }
 
 void Impl::Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& call) {

@@ -1,5 +1,7 @@
 #include "tests/sim/checkers/watch_judge.h"
 
+#include <algorithm>
+
 #include "kv/api/shard_map.h"
 
 namespace decree::sim {
@@ -10,6 +12,8 @@ std::string Words(const DoneWrite& write) {
          std::to_string(write.version);
 }
 
+bool MayExpire(const std::string& key) { return key.starts_with("ttl") || key == "lock"; }
+
 }  // namespace
 
 void WatchJudge::Wrote(ShardId shard, const DoneWrite& write) {
@@ -18,6 +22,8 @@ void WatchJudge::Wrote(ShardId shard, const DoneWrite& write) {
 
 void WatchJudge::Begins(Reader& reader) const {
   reader.there.clear();
+  reader.syncing = reader.initial;
+  reader.initial_versions.clear();
   for (std::uint32_t i = 0; i < shards_; ++i) {
     const auto writes = writes_.find(ShardId{i});
     const bool any = writes != writes_.end() && !writes->second.empty();
@@ -31,20 +37,43 @@ const DoneWrite* WatchJudge::FirstOwed(const Reader& reader, ShardId shard,
   if (writes == writes_.end() || reader.told.empty()) return nullptr;
   auto write = writes->second.upper_bound(reader.told.at(shard));
   for (; write != writes->second.end() && write->first < below; ++write) {
-    if (write->second.key.starts_with(reader.prefix)) return &write->second;
+    const std::string& key = write->second.key;
+    if (reader.Wants(key) && write->first > reader.InitialVersionOf(key)) return &write->second;
   }
   return nullptr;
 }
 
 std::string WatchJudge::Owed(const Reader& reader) const {
+  if (reader.syncing) return "the end of its initial values";
   for (const auto& [shard, writes] : writes_) {
     if (const DoneWrite* owed = FirstOwed(reader, shard, UINT64_MAX)) return Words(*owed);
   }
   return {};
 }
 
+// A write from before the watch began may be missing from the values only if its event follows.
+void WatchJudge::Synced(Reader& reader) {
+  if (!reader.syncing) return world_.Fail("the watch of " + reader.name + " was synced twice");
+  reader.syncing = reader.resumed = false;
+  for (const auto& [shard, writes] : writes_) {
+    std::uint64_t& told = reader.told[shard];
+    std::map<std::string, std::uint64_t> missing;  // the first such write of each key
+    for (const auto& [version, write] : writes) {
+      const std::uint64_t seen = reader.InitialVersionOf(write.key);
+      if (!reader.Wants(write.key) || version <= seen) continue;
+      if (seen == 0 && (!write.put || MayExpire(write.key))) {
+        missing.erase(write.key);  // explains its absence
+      } else {
+        missing.emplace(write.key, version);
+      }
+    }
+    for (const auto& [key, version] : missing) told = std::min(told, version - 1);
+  }
+}
+
 void WatchJudge::Took(Reader& reader, const WatchItem& item) {
   if (item.kind == WatchItemKind::kReset) return Begins(reader);
+  if (item.kind == WatchItemKind::kSynced) return Synced(reader);
   ++judged_;
   const ShardId shard = ShardOf(item.key, shards_);
   const bool put = item.kind == WatchItemKind::kPut;
@@ -54,9 +83,20 @@ void WatchJudge::Took(Reader& reader, const WatchItem& item) {
   if (known && write->second.hash != HashOfWrite(put, item.key, item.value)) {
     world_.Fail(who + " was told something else than " + Words(write->second));
   }
-  const bool expires = item.key.starts_with("ttl") || item.key == "lock";
-  if (!known && (put || !expires)) {
+  if (!reader.Wants(item.key)) world_.Fail(who + " was told of the foreign key " + item.key);
+  if (known && item.expiry.expired)
+    world_.Fail(who + " took for an expiry " + Words(write->second));
+  if (!known && (put || !MayExpire(item.key))) {
     world_.Fail(who + " was told of a write of " + item.key + " that nobody made");
+  }
+  if (reader.syncing) {
+    if (!put || !reader.initial_versions.emplace(item.key, item.version).second) {
+      world_.Fail(who + " got a change of " + item.key + " among its initial values");
+    }
+    return;
+  }
+  if (!reader.resumed && item.version <= reader.InitialVersionOf(item.key)) {
+    world_.Fail(who + " went back behind the initial value of " + item.key);
   }
   if (item.version <= reader.told[shard]) return;  // again
   if (const DoneWrite* owed = FirstOwed(reader, shard, item.version)) {

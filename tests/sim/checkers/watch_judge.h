@@ -2,6 +2,9 @@
 // comes, in the order of its shard, and nothing else does. What comes again says the same.
 //
 // No result tells of keys that expire. But one that is put where there is none was deleted before.
+//
+// Initial values stand in for the writes up to their versions. Any write that they do not reflect
+// is owed, however early it was.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +26,19 @@ class WatchJudge {
     std::string prefix;
     std::map<ShardId, std::uint64_t> told;  // versions up to these; none: it has not begun
     std::map<std::string, bool> there;      // keys, as far as it was told
+    bool exact = false;                     // the prefix is a key
+    bool initial = false;                   // it asks for initial values
+    bool syncing = false;                   // they are arriving
+    bool resumed = false;                   // since then, so events may be older than they are
+    std::map<std::string, std::uint64_t> initial_versions = {};
+
+    bool Wants(const std::string& key) const {
+      return exact ? key == prefix : key.starts_with(prefix);
+    }
+    std::uint64_t InitialVersionOf(const std::string& key) const {
+      const auto found = initial_versions.find(key);
+      return found == initial_versions.end() ? 0 : found->second;
+    }
   };
 
   void Wrote(ShardId shard, const DoneWrite& write);
@@ -34,6 +50,7 @@ class WatchJudge {
   std::uint64_t judged() const { return judged_; }  // events
 
  private:
+  void Synced(Reader& reader);
   const DoneWrite* FirstOwed(const Reader& reader, ShardId shard, std::uint64_t below) const;
 
   World& world_;

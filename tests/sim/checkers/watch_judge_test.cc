@@ -78,5 +78,20 @@ TEST_F(WatchJudgeTest, WhatIsCreatedAgainWasDeletedBefore) {
   EXPECT_EQ(world_.failures().size(), 1u);
 }
 
+TEST_F(WatchJudgeTest, WhatTheInitialValuesLackIsOwed) {
+  reader_.initial = true;
+  Write("k1", "old");
+  Write("k1", "new");
+  Write("k2", "x");
+  judge_.Begins(reader_);
+  EXPECT_EQ(Put("k1", "old", 1), 0u);
+  EXPECT_EQ(judge_.Owed(reader_), "the end of its initial values");
+  EXPECT_EQ(Take(WatchItemKind::kSynced, "", "", 0), 0u);
+  EXPECT_EQ(judge_.Owed(reader_), "the put of k1 at version 2");
+  EXPECT_EQ(Put("k1", "new", 2), 0u);
+  EXPECT_EQ(judge_.Owed(reader_), "the put of k2 at version 3");
+  EXPECT_EQ(Put("k1", "old", 1), 1u) << "it is older than the initial value";
+}
+
 }  // namespace
 }  // namespace decree::sim

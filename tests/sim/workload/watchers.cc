@@ -26,6 +26,10 @@ Watchers::Watchers(Cluster& cluster, std::size_t count, std::uint64_t seed)
     watchers_.push_back(std::make_unique<Watcher>());
     watchers_.back()->reader.prefix = prefixes[random_.Below(prefixes.size())];
     watchers_.back()->reader.name = "watcher" + std::to_string(i + 1);
+    WatchJudge::Reader& reader = watchers_.back()->reader;
+    reader.initial = random_.Chance(0.5);
+    reader.exact = reader.prefix == "k" && random_.Chance(0.5);
+    if (reader.exact) reader.prefix = "k1";
   }
 }
 
@@ -43,7 +47,16 @@ void Watchers::Connect(Watcher& watcher) {
   if (const auto door = cluster_.AnyUp(random_)) {
     watcher.door = *door;
     watcher.life = cluster_.node(*door).life();
-    watcher.watch.emplace(watcher.reader.prefix, watcher.cursor, cluster_.options().shards);
+    WatchJudge::Reader& reader = watcher.reader;
+    // Initial values are most at risk during faults, so some start afresh instead of resuming.
+    if (reader.initial && !finishing_ && random_.Chance(0.5)) {
+      watcher.cursor.reset();
+      reader.told.clear();
+    }
+    reader.resumed = true;
+    const auto kind = reader.exact ? WatchScope::Kind::kKey : WatchScope::Kind::kPrefix;
+    watcher.watch.emplace(WatchScope{reader.prefix, kind, reader.initial}, watcher.cursor,
+                          cluster_.options().shards);
     Ask(watcher);
   }
   Later(kLongestStay, [this, &watcher, turn] {
@@ -53,7 +66,6 @@ void Watchers::Connect(Watcher& watcher) {
 }
 
 void Watchers::Leave(Watcher& watcher) {
-  if (watcher.watch && watcher.watch->started()) watcher.cursor = watcher.watch->cursor();
   watcher.watch.reset();
   const std::uint64_t turn = ++watcher.turn;
   Later(finishing_ ? kLongestPause : kLongestAway, [this, &watcher, turn] {
@@ -76,7 +88,7 @@ void Watchers::OnAnswer(Watcher& watcher, ShardId shard, OperationResult result)
   if (result.ranges) {
     watcher.watch->Follow(shard, *result.ranges);
   } else if (result.code == Errc::kOk) {
-    const Status taken = watcher.watch->Take(shard, std::move(result.watch));
+    const Status taken = watcher.watch->TakeResult(shard, std::move(result));
     if (!taken) world_.Fail(watcher.reader.name + ": " + taken.error().ToString());
   } else if (MayAskAgain(result.code)) {
     watcher.watch->Missed(shard);
@@ -84,6 +96,7 @@ void Watchers::OnAnswer(Watcher& watcher, ShardId shard, OperationResult result)
     return Leave(watcher);
   }
   if (watcher.watch->started() && watcher.reader.told.empty()) judge_.Begins(watcher.reader);
+  if (watcher.watch->started()) watcher.cursor = watcher.watch->cursor();
   Read(watcher);
 }
 
@@ -93,6 +106,9 @@ void Watchers::Read(Watcher& watcher) {
     const auto item = watcher.watch->TakeItem();
     if (!item) return Ask(watcher);
     judge_.Took(watcher.reader, *item);
+    watcher.cursor = watcher.watch->cursor();
+    const bool breaks_off = watcher.reader.syncing && !finishing_ && random_.Chance(0.02);
+    if (breaks_off) return Leave(watcher);
   }
   Later(kLongestPause, [this, &watcher, turn = watcher.turn] {
     if (watcher.turn == turn && watcher.life->alive) Read(watcher);

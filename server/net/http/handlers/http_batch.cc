@@ -90,7 +90,7 @@ Status SetVersion(const json::value& value, OpDraft* draft) {
 Status SetTtl(const json::value& value, OpDraft* draft) {
   if (!value.is_string()) return Wrong("ttl", "a string such as \"30s\"");
   const auto ttl = TextOf(value) == "never" ? Duration{0} : ParseDuration(TextOf(value));
-  if (!ttl) return Wrong("ttl", "a duration such as 500ms, 30s, 5m or 1h, up to 3660d");
+  if (!ttl) return Wrong("ttl", "a duration such as 500ms, 30s or 1h30m, up to 36500d");
   draft->ttl_ms = static_cast<std::uint64_t>(*ttl / milliseconds(1));
   return {};
 }
@@ -104,6 +104,7 @@ Status SetDelta(const json::value& value, OpDraft* draft) {
 }
 
 Status SetField(std::string_view name, const json::value& value, OpDraft* draft) {
+  if (value.is_null()) return {};  // how most languages write an option that is not set
   if (name == "op") return SetKind(value, draft);
   if (name == "key" || name == "key_b64") return SetBytes(name, value, &draft->key);
   if (name == "value" || name == "value_b64") return SetBytes(name, value, &draft->value);

@@ -1,5 +1,6 @@
 #include "server/net/http/handlers/http_kv.h"
 
+#include <boost/beast/core/string.hpp>
 #include <utility>
 
 #include "kv/routing/idempotency.h"
@@ -23,7 +24,7 @@ Status SetParameters(const Target& target, Operation* operation) {
     } else if (name == "ttl" && operation->kind == OperationKind::kPut) {
       const auto duration = ParseDuration(value);
       if (!duration)
-        return BadParameter(name, value, "a duration such as 500ms, 30s, 5m or 1h, up to 3660d");
+        return BadParameter(name, value, "a duration such as 500ms, 30s or 1h30m, up to 36500d");
       operation->ttl_ms = static_cast<std::uint64_t>(duration->count() / 1'000'000);
     } else {
       return Error(Errc::kInvalidArgument,
@@ -134,6 +135,14 @@ Result<bool> ReadBound::Take(const std::string& name, const std::string& value) 
   if (!longest) return BadParameter(name, value, "a duration such as 500ms");
   options_.max_staleness = std::chrono::ceil<std::chrono::milliseconds>(*longest);
   return true;
+}
+
+// "?keys_only" alone means yes, too. Python spells them True and False.
+Status SetFlag(const std::string& name, const std::string& text, bool* flag) {
+  const auto is = [&text](const char* word) { return boost::beast::iequals(text, word); };
+  *flag = text.empty() || is("true") || text == "1";
+  if (*flag || is("false") || text == "0") return {};
+  return BadParameter(name, text, "true or false");
 }
 
 Result<Duration> ParseTimeout(const std::string& value) {

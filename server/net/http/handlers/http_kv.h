@@ -14,6 +14,7 @@ inline constexpr std::string_view kKvAllow = "GET, HEAD, PUT, DELETE";
 Error BadParameter(const std::string& name, const std::string& value, const char* wanted);
 // ?timeout= of any request.
 Result<Duration> ParseTimeout(const std::string& value);
+Status SetFlag(const std::string& name, const std::string& text, bool* flag);
 
 // An Idempotency-Key, empty if there is none; kInvalidArgument if it says nothing, or too much.
 Result<std::string> TakeIdempotencyKey(HttpRequest& request);

@@ -1,7 +1,6 @@
 #include "server/net/http/handlers/http_scan.h"
 
 #include <algorithm>
-#include <boost/beast/core/string.hpp>
 #include <boost/json.hpp>
 #include <charconv>
 #include <utility>
@@ -14,14 +13,6 @@ namespace {
 
 namespace json = boost::json;
 
-// "?keys_only" alone means yes, too. Python spells them True and False.
-std::optional<bool> ParseFlag(const std::string& text) {
-  const auto is = [&text](const char* word) { return boost::beast::iequals(text, word); };
-  if (text.empty() || is("true") || text == "1") return true;
-  if (is("false") || text == "0") return false;
-  return std::nullopt;
-}
-
 // Empty (`?limit=`): the usual one. A page has no more than it can have, and says that more follow.
 Status SetLimit(const std::string& text, std::uint32_t* limit) {
   if (text.empty()) return {};
@@ -32,13 +23,6 @@ Status SetLimit(const std::string& text, std::uint32_t* limit) {
     return BadParameter("limit", text, "a number above zero");
   }
   *limit = huge ? kMaxScanRows : std::min(*limit, kMaxScanRows);
-  return {};
-}
-
-Status SetFlag(const std::string& name, const std::string& text, bool* flag) {
-  const auto parsed = ParseFlag(text);
-  if (!parsed) return BadParameter(name, text, "true or false");
-  *flag = *parsed;
   return {};
 }
 

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/limits.h"
 #include "kv/base/check.h"
 #include "server/net/http/handlers/http_json.h"
 #include "server/net/http/handlers/http_kv.h"
@@ -21,7 +20,6 @@ constexpr Duration kBeatEvery = 5s;
 // probably cut off, and the client is better served by another one.
 constexpr Duration kCutOffAfter = kWatchWait + 2500ms;
 constexpr std::size_t kPieceBytes = std::size_t{64} << 10;
-constexpr WallMs kExpiredCursor = 1;
 
 std::string_view NameOf(WatchItemKind kind) {
   switch (kind) {
@@ -29,6 +27,8 @@ std::string_view NameOf(WatchItemKind kind) {
       return "put";
     case WatchItemKind::kDelete:
       return "delete";
+    case WatchItemKind::kSynced:
+      return "synced";
     case WatchItemKind::kReset:
       break;
   }
@@ -47,9 +47,16 @@ Result<WallMs> ParseCursor(const char* source, const std::string& text) {
 
 Result<WatchQuery> ParseWatchQuery(const HttpRequest& request, const Target& target) {
   WatchQuery query;
+  std::string prefix;
+  std::optional<std::string> key;
+  bool initial = false;
   for (const auto& [name, value] : target.query) {
     if (name == "prefix") {
-      query.prefix = value;
+      prefix = value;
+    } else if (name == "key") {
+      key = value;
+    } else if (name == "initial") {
+      if (const Status set = SetFlag(name, value, &initial); !set) return set.error();
     } else if (name == "cursor") {
       if (value.empty()) continue;
       const auto cursor = ParseCursor("?cursor=", value);
@@ -64,9 +71,9 @@ Result<WatchQuery> ParseWatchQuery(const HttpRequest& request, const Target& tar
                    "the parameter '" + name + "' is not supported for this request");
     }
   }
-  WatchRequest limits;
-  limits.prefix = query.prefix;
-  if (const Status checked = CheckLimits(limits); !checked) return checked.error();
+  auto scope = ToWatchScope(std::move(prefix), std::move(key), initial);
+  if (!scope) return scope.error();
+  query.scope = *std::move(scope);
   if (!request.last_event_id || request.last_event_id->empty()) return query;
   // An EventSource reconnects with its original URL, so the header is the later position.
   const auto cursor = ParseCursor("Last-Event-ID: ", *request.last_event_id);
@@ -98,7 +105,7 @@ void ReplaceTemporaryFailure(WallMs cursor, HttpResponse* response) {
 
 std::string ToServerSentEvent(const WatchItem& item) {
   boost::json::object data;
-  if (item.kind != WatchItemKind::kReset) {
+  if (item.kind == WatchItemKind::kPut || item.kind == WatchItemKind::kDelete) {
     AddText(data, "key", item.key);
     if (item.kind == WatchItemKind::kPut) {
       AddText(data, "value", item.value);
@@ -106,6 +113,8 @@ std::string ToServerSentEvent(const WatchItem& item) {
       data["value"] = nullptr;
     }
     data["version"] = std::to_string(item.version);
+    if (item.expiry.expires_at_ms != 0) data["expires_at"] = item.expiry.expires_at_ms;
+    if (item.expiry.expired) data["expired"] = true;
   }
   std::string text = "event: ";
   text.append(NameOf(item.kind)).append("\ndata: ").append(boost::json::serialize(data));
@@ -130,7 +139,7 @@ void HttpWatch::Run() {
   door_.CountShards(worker_, query_.timeout,
                     [self = shared_from_this()](Result<std::uint32_t> count) {
                       if (!count) return self->Refuse(count.error().code(), count.error().detail());
-                      self->watch_.emplace(self->query_.prefix, self->query_.cursor, *count);
+                      self->watch_.emplace(self->query_.scope, self->query_.cursor, *count);
                       self->Ask();
                     });
 }
@@ -158,10 +167,10 @@ void HttpWatch::OnAnswer(ShardId shard, OperationResult result) {
     watch_->Follow(shard, *result.ranges);
   } else if (result.code == Errc::kOk) {
     asked_since_.erase(shard);
-    const Status taken = watch_->Take(shard, std::move(result.watch));
+    const Status taken = watch_->TakeResult(shard, std::move(result));
     if (!taken) return Refuse(taken.error().code(), taken.error().detail());
   } else if (done_ || !MayAskAgain(result.code)) {
-    return Refuse(result.code, "shard " + ToString(shard) + ": " + result.detail);
+    return Refuse(result.code, DescribeFailure(shard, result));
   } else {
     watch_->Missed(shard);
   }

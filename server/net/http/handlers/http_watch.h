@@ -23,7 +23,7 @@ inline constexpr std::string_view kWatchPath = "/v1/watch";
 inline constexpr std::size_t kMaxWatchers = 512;
 
 struct WatchQuery {
-  std::string prefix;
+  WatchScope scope;
   std::optional<WallMs> cursor;           // Last-Event-ID, else ?cursor=
   Duration timeout = kWatchBeginTimeout;  // until every shard has said where it begins
 };
