@@ -135,6 +135,7 @@ def _under_load(subject: Subject, cluster: Cluster) -> Iterator[Figure]:
     yield Figure("split: median write pause, ms", statistics.median(pauses), at_most(15))
     yield Figure("split: longest write pause, ms", max(pauses), at_most(100))
     yield Figure("split: control put p99, ms", control_ms)
+    yield Figure("split: put p99, ms", measured[2].put_p99_ms)
     yield Figure("split: put p99 / control", measured[2].put_p99_ms / control_ms, at_most(2.5))
     yield Figure("split: peak disk use / before", max(used) / used[0], at_most(2))
     yield Figure("split: disk use afterwards / before", used[-1] / used[0], at_most(1.3))
@@ -159,6 +160,7 @@ def measure(subject: Subject) -> Iterator[Figure]:
     with subject.temporary_cluster("auto") as cluster:
         _fill(subject, cluster)
         cluster.entry.admin("settings", "PATCH", {"split": "off"})  # The row decides when.
+        wait_until("the compactions end", lambda: _is_quiet(cluster), _SWEEP_TIMEOUT_S)
         yield from _under_load(subject, cluster)
         yield Figure("split: keys missing or repeated", _missing_keys(subject, cluster), at_most(0))
         cluster.drain(cluster.nodes[-1])
