@@ -39,7 +39,12 @@ constexpr DisplayTemplate kDisplayTemplates[] = {
 
     // Decree reasons and outcomes.
     {"asked for by an operator", "requested by an operator"},
-    {"plan # of # moves and # transfers of leaders", "plan $1 of $2 moves and $3 leader transfers"},
+    {"plan 0 of 0 moves", "any running plan starts no more moves"},  // how a plan is stopped
+    {"plan # of # moves", "plan $1 with $2 moves"},
+    {"plan # of # moves and # transfers of leaders",
+     "plan $1 with $2 moves and $3 leader transfers"},
+    {"a new cluster of 1 shards", "a new cluster of 1 shard"},
+    {"# MiB in # s", "$1 MiB in $2 s"},  // a template, so that its numbers lose a ".0"
     {"off node #", "remove from node $1"},
     {"given up after # s", "rolled back after $1 s"},
     {"given up after # s and # MiB", "rolled back after $1 s and $2 MiB"},

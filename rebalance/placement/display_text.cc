@@ -33,6 +33,12 @@ bool AtClauseSeparator(std::string_view text) {
   return text[1] == ' ' && (text[0] == ',' || text[0] == ':' || text[0] == ';');
 }
 
+// Stored texts give counts of shards and replicas with one decimal, as in "19.0".
+std::string_view WithoutZeroFraction(std::string_view number) {
+  if (number.ends_with(".0")) number.remove_suffix(2);
+  return number;
+}
+
 // Matches `pattern` from the start of `text` to the end of a clause; returns the text after it.
 std::optional<std::string_view> MatchClause(std::string_view pattern, std::string_view text,
                                             Captures& captures) {
@@ -41,7 +47,7 @@ std::optional<std::string_view> MatchClause(std::string_view pattern, std::strin
     if (pattern.front() == '#') {
       length = std::min(text.find_first_not_of("0123456789."), text.size());
       if (length == 0) return std::nullopt;
-      captures.push_back(text.substr(0, length));
+      captures.push_back(WithoutZeroFraction(text.substr(0, length)));
     } else if (!text.starts_with(pattern.front())) {
       return std::nullopt;
     }

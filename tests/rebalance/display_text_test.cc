@@ -51,6 +51,16 @@ TEST(DisplayTextTest, TranslatesRefusalsAndOutcomes) {
   ExpectDisplayed(cluster.LastDecree().outcome, "ok: it was so already", "ok: no change");
 }
 
+TEST(DisplayTextTest, TellsAStoppedPlanFromAnApprovedOne) {
+  TestCluster cluster;
+  cluster.Do(ApprovePlan{});
+  ExpectDisplayed(cluster.LastDecree().reason, "plan 0 of 0 moves",
+                  "any running plan starts no more moves");
+  cluster.Do(ApprovePlan{7, {}, 2});
+  ExpectDisplayed(cluster.LastDecree().reason, "plan 7 of 0 moves and 2 transfers of leaders",
+                  "plan 7 with 0 moves and 2 leader transfers");
+}
+
 TEST(DisplayTextTest, KeepsAKeyPrefixThatLooksLikeAClause) {
   TestCluster cluster;
   cluster.Do(SetToken{{"app", {Role::kRead, "$1, nothing new, "}, {}}});
@@ -70,7 +80,7 @@ TEST(DisplayTextTest, TranslatesBalanceReasons) {
   ExpectDisplayed(
       plan.moves.front().start.reason,
       "disk 0 of node 1 has 16.0 of a fair 8.0 copies, disk 1 of node 1 has 0.0 of a fair 8.0",
-      "disk 0 of node 1 has 16.0 replicas (target 8.0), disk 1 of node 1 has 0.0 (target 8.0)");
+      "disk 0 of node 1 has 16 replicas (target 8), disk 1 of node 1 has 0 (target 8)");
 }
 
 TEST(DisplayTextTest, TranslatesLeaderTransferReasons) {
@@ -83,7 +93,7 @@ TEST(DisplayTextTest, TranslatesLeaderTransferReasons) {
   const std::string to = ToString(plan.transfers.front().to);
   ExpectDisplayed(plan.transfers.front().reason,
                   "node 1 leads 16.0 of a fair 5.3 shards, node " + to + " 0.0 of 5.3",
-                  "node 1 leads 16.0 shards (target 5.3), node " + to + " leads 0.0 (target 5.3)");
+                  "node 1 leads 16 shards (target 5.3), node " + to + " leads 0 (target 5.3)");
 }
 
 TEST(DisplayTextTest, TranslatesRejections) {
