@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <map>
@@ -89,6 +90,15 @@ void CloseForThisProcess(int descriptor) {
   const std::lock_guard lock(state.mutex);
   state.descriptors.erase(descriptor);
   ::close(descriptor);
+}
+
+bool IsOpenTwiceInThisProcess(int descriptor) {
+  const FileIdentity file = IdentityOf(descriptor);
+  ForkState& state = ProcessForkState();
+  const std::lock_guard lock(state.mutex);
+  return std::ranges::any_of(state.descriptors, [&](const auto& other) {
+    return other.first != descriptor && other.second == file;
+  });
 }
 
 }  // namespace decree

@@ -57,5 +57,7 @@ int OpenForThisProcess(const std::function<int()>& open);
 // Closes a file from OpenForThisProcess. A socket may be closed in any way, because a later one
 // never has its inode number.
 void CloseForThisProcess(int descriptor);
+// Whether another descriptor from OpenForThisProcess refers to the same file.
+bool IsOpenTwiceInThisProcess(int descriptor);
 
 }  // namespace decree

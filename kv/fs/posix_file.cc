@@ -175,7 +175,10 @@ class PosixFiles : public Files {
     auto lock = std::make_unique<PosixLock>(fd);
     if (::flock(fd, LOCK_EX | LOCK_NB) == 0) return std::unique_ptr<FileLock>(std::move(lock));
     if (errno != EWOULDBLOCK) return SystemError("flock", path, errno);
-    return Error(Errc::kLocked, DirectoryOf(path) + ": in use by another process");
+    const char* const holder = IsOpenTwiceInThisProcess(fd)
+                                   ? ": already in use by this process, which can open it only once"
+                                   : ": in use by another process";
+    return Error(Errc::kLocked, DirectoryOf(path) + holder);
   }
 
   Status Link(const std::string& from, const std::string& to) override {

@@ -74,6 +74,7 @@ TEST_F(FileDiskTest, ASecondOpeningIsRefusedNamingThePath) {
   EXPECT_EQ(second.error(), Errc::kLocked);
   EXPECT_NE(second.error().detail().find(dir_.Sub("data")), std::string::npos)
       << second.error().detail();
+  EXPECT_NE(second.error().detail().find("in use by this process"), std::string::npos);
   disk.reset();
   EXPECT_TRUE(TryOpen());
 }
@@ -87,13 +88,16 @@ TEST_F(FileDiskTest, EveryNewDirectoryIsAnotherIncarnation) {
 TEST_F(FileDiskTest, AForeignDirectoryIsRefusedAndLeftAlone) {
   fs::create_directory(Path(""));
   Write(Path("holiday.jpg"), "x");
-  ExpectRefused("holiday.jpg");
-  EXPECT_FALSE(fs::exists(Path("IDENTITY")));
-  EXPECT_FALSE(fs::exists(Path("log")));
+  const auto disk = TryOpen();
+  ASSERT_FALSE(disk);
+  EXPECT_EQ(disk.error(), Errc::kInvalidArgument);
+  EXPECT_NE(disk.error().detail().find("holiday.jpg"), std::string::npos) << disk.error().detail();
+  EXPECT_EQ(std::distance(fs::directory_iterator(Path("")), fs::directory_iterator()), 1);
 }
 
 TEST_F(FileDiskTest, AFreshMountIsAnEmptyDirectory) {
   fs::create_directories(Path("lost+found"));
+  Write(Path(".gitkeep"), "");
   EXPECT_TRUE(TryOpen());
 }
 

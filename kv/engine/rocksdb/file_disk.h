@@ -54,8 +54,8 @@ struct FileDiskOptions {
   std::function<void()> run_rocks_flushes;  // that `rocks_env` has to run; none: it has threads
 };
 
-// kLocked: another process has the directory. kCorruption: a damaged middle of the log, or a
-// directory that is not ours. kIo, kNoSpace: from the system, naming the path.
+// kLocked: the directory is in use. kInvalidArgument: it is not ours. kCorruption: a damaged middle
+// of the log, or a missing part. kIo, kNoSpace: from the system, naming the path.
 Result<std::unique_ptr<Disk>> OpenFileDisk(FileDiskOptions options);
 
 }  // namespace decree::store

@@ -1,8 +1,8 @@
 #include "kv/engine/rocksdb/file_disk_identity.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
+#include <iterator>
 
 #include "kv/base/frame.h"
 #include "kv/base/unknown_format.h"
@@ -54,18 +54,61 @@ Result<DiskIdentity> Parse(Files& files, const std::string& path) {
   return identity;
 }
 
-// Empty but for what an operating system or the lock leaves in every directory.
-Status CheckEmpty(Files& files, const std::string& directory) {
-  constexpr std::array<std::string_view, 3> kHarmless = {"LOCK", "RESERVE", "lost+found"};
+// What file systems, file managers, version control and backup tools put into an empty directory,
+// and what Decree itself writes before the identity.
+bool IsHarmless(std::string_view name) {
+  constexpr std::string_view kHarmless[] = {
+      "lost+found",   ".snapshot", ".snapshots",       ".zfs",   ".DS_Store",    "Thumbs.db",
+      "desktop.ini",  ".gitkeep",  ".gitignore",       ".keep",  ".placeholder", ".nobackup",
+      "CACHEDIR.TAG", "LOCK",      "IDENTITY.new.tmp", "RESERVE"};
+  return std::ranges::find(kHarmless, name) != std::end(kHarmless);
+}
+
+bool IsForeign(std::string_view name) {
+  constexpr std::string_view kOurs[] = {"IDENTITY", "IDENTITY.new", "FAILED",  "log",
+                                        "meta",     "rows",         "staging", "evidence"};
+  return !IsHarmless(name) && std::ranges::find(kOurs, name) == std::end(kOurs);
+}
+
+bool Lists(const std::vector<std::string>& names, std::string_view name) {
+  return std::ranges::find(names, name) != names.end();
+}
+
+// Other programs also have a "log" or an "IDENTITY", so one such name is not enough.
+bool HoldsStore(Files& files, const std::string& directory, const std::vector<std::string>& names) {
+  const int parts =
+      int{Lists(names, "log")} + int{Lists(names, "meta")} + int{Lists(names, "rows")};
+  if (parts >= 2 || Lists(names, "IDENTITY.new")) return true;
+  if (!Lists(names, "IDENTITY")) return false;
+  const Result<std::string> text = ReadWholeFile(files, directory + "/IDENTITY");
+  return !text || text->starts_with(kTitle);
+}
+
+// Without an identity, any part of a store is damage.
+Status CheckEmpty(const std::string& directory, const std::vector<std::string>& names) {
+  const auto found = std::ranges::find_if_not(names, IsHarmless);
+  if (found == names.end()) return {};
+  return Error(Errc::kCorruption,
+               directory + ": contains " + *found +
+                   " but no IDENTITY file; use an empty directory or a Decree data directory");
+}
+
+// Taking the lock creates a file, which must not be left in a directory that is not ours.
+Status CheckBeforeLocking(Files& files, const std::string& directory) {
   const Result<std::vector<std::string>> names = files.List(directory);
   if (!names) return names.error();
-  for (const std::string& name : *names) {
-    if (std::find(kHarmless.begin(), kHarmless.end(), name) != kHarmless.end()) continue;
-    return Error(Errc::kCorruption,
-                 directory + ": contains " + name +
-                     " but no IDENTITY file; use an empty directory or a Decree data directory");
+  const auto foreign = std::ranges::find_if(*names, IsForeign);
+  if (foreign != names->end() && !HoldsStore(files, directory, *names)) {
+    return Error(
+        Errc::kInvalidArgument,
+        directory + ": contains " + *foreign +
+            " and is not a Decree data directory; use an empty or new directory, such as " +
+            directory + "/decree");
   }
-  return {};
+  for (const char* decides : {"LOCK", "IDENTITY", "IDENTITY.new", "FAILED"}) {
+    if (Lists(*names, decides)) return {};
+  }
+  return CheckEmpty(directory, *names);
 }
 
 Incarnation DrawIncarnation(Files& files) {
@@ -85,6 +128,7 @@ Status ClearUnfinished(Files& files, const std::string& directory) {
 }  // namespace
 
 Result<std::unique_ptr<FileLock>> LockDirectory(Files& files, const std::string& directory) {
+  if (Status ours = CheckBeforeLocking(files, directory); !ours) return ours.error();
   return files.Lock(directory + "/LOCK");
 }
 
@@ -103,7 +147,9 @@ Result<DiskIdentity> ReadIdentity(Files& files, const std::string& directory) {
     if (Status cleared = ClearUnfinished(files, directory); !cleared) return cleared.error();
   } else {
     [[maybe_unused]] const Status maybe = files.RemoveFile(unfinished + ".tmp");
-    if (Status empty = CheckEmpty(files, directory); !empty) return empty.error();
+    const Result<std::vector<std::string>> names = files.List(directory);
+    if (!names) return names.error();
+    if (Status empty = CheckEmpty(directory, *names); !empty) return empty.error();
   }
   const DiskIdentity identity{DrawIncarnation(files), true};
   if (Status written = ReplaceFile(files, unfinished, Render(identity)); !written) {

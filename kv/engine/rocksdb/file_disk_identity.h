@@ -12,7 +12,8 @@
 
 namespace decree::store {
 
-// Takes DIR/LOCK. kLocked, naming the path, if another holder exists.
+// Takes DIR/LOCK. kLocked, naming the path, if another holder exists. kInvalidArgument, with
+// nothing written, if the directory holds other files and no store.
 Result<std::unique_ptr<FileLock>> LockDirectory(Files& files, const std::string& directory);
 
 struct DiskIdentity {
