@@ -9,6 +9,7 @@
 #include "rebalance/move/stall_watch.h"
 #include "rebalance/placement/display_text.h"
 #include "server/node/common/node_rpc.h"
+#include "server/node/placement/copy_rate.h"
 
 namespace decree::node {
 namespace {
@@ -123,8 +124,7 @@ struct MoveDriver::Task {
   Duration switch_pause{};  // after the last switch that was given up
   Instant next_switch;
   Duration hand_over_pause{};  // of the transfers that this move asked for
-  std::uint64_t counted_bytes = 0;
-  Instant counted_at;
+  CopyRate copy_rate;
 };
 
 void MoveDriver::Start() {
@@ -288,15 +288,10 @@ void MoveDriver::NoteProgress(const TaskPtr& task) {
   } else {
     progress.lag = 0;
   }
-  const Instant now = port_->executor().Now();
-  const double seconds = std::chrono::duration<double>(now - task->counted_at).count();
-  if (seconds < 0.2) return;
-  const std::uint64_t done = progress.bytes_done;
-  const bool more = done > task->counted_bytes && task->counted_at.ns > 0;
-  const double speed = more ? static_cast<double>(done - task->counted_bytes) / seconds : 0;
-  progress.bytes_per_s += (speed - progress.bytes_per_s) * (progress.bytes_per_s > 0 ? 0.2 : 1);
-  task->counted_bytes = done;
-  task->counted_at = now;
+  // The time of a pause or of the later stages is not time spent copying.
+  const bool copies = !Record(task)->paused && progress.bytes_done < progress.bytes_total;
+  task->copy_rate.Observe(copies ? progress.bytes_done : 0, port_->executor().Now());
+  progress.bytes_per_s = task->copy_rate.bytes_per_s();
   progress.seconds_left = SecondsLeft(task);
 }
 
@@ -314,9 +309,9 @@ std::optional<double> MoveDriver::SecondsLeft(const TaskPtr& task) const {
   }
   const bool copies = progress.bytes_total > progress.bytes_done;
   if (!copies && task->stage == rebalance::Stage::kCatchUp) return compare;
-  if (!copies || progress.bytes_per_s < 1) return std::nullopt;
-  return compare +
-         static_cast<double>(progress.bytes_total - progress.bytes_done) / progress.bytes_per_s;
+  if (!copies) return std::nullopt;
+  const auto copy = task->copy_rate.SecondsFor(progress.bytes_total - progress.bytes_done);
+  return copy ? std::optional(compare + *copy) : std::nullopt;
 }
 
 // Time-outs are on lack of progress, never on total time; a stall is an alarm, then an abort:
