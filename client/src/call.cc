@@ -154,15 +154,23 @@ Result<BatchOp> MakeBatchOp(WriteBatch::Op from) {
   return op;
 }
 
-Error ToError(const OperationResult& result) {
-  if (result.code != Errc::kPreconditionFailed) {
-    return Error(result.code, result.detail.empty() ? result.command.detail : result.detail);
+void ExplainCondition(ConditionKind kind, OperationResult& result) {
+  const std::string version = std::to_string(result.command.version);
+  if (result.command.version == 0) {
+    result.detail = "the key does not exist";
+  } else if (kind == ConditionKind::kAbsent) {
+    result.detail = "the key already exists; it is at version " + version;
+  } else if (kind == ConditionKind::kValueIs) {
+    result.detail = "the value differs from the expected one; the key is at version " + version;
+  } else {
+    result.detail = "the key is at version " + version;
   }
-  const Version present{result.command.version};
-  return Error(result.code,
-               present == Version{} ? "the key does not exist"
-                                    : "the key is at version " + std::to_string(present.value),
-               present);
+}
+
+Error ToError(const OperationResult& result) {
+  const bool condition = result.code == Errc::kPreconditionFailed;
+  return Error(result.code, result.detail.empty() ? result.command.detail : result.detail,
+               Version{condition ? result.command.version : 0});
 }
 
 Result<Operation> MakeGet(GetCall call) {

@@ -72,6 +72,23 @@ std::chrono::milliseconds TimeoutOf(const StatePtr& state, std::chrono::millisec
   return wanted.count() == 0 ? state->timeout : wanted;
 }
 
+// The kinds of an operation's conditions, kept to explain the one that fails.
+class SentConditions {
+ public:
+  explicit SentConditions(const Operation& operation) : single_(operation.condition.kind) {
+    of_batch_.reserve(operation.ops.size());
+    for (const BatchOp& op : operation.ops) of_batch_.push_back(op.condition.kind);
+  }
+  ConditionKind FailedIn(const OperationResult& result) const {
+    const std::size_t index = result.command.ops.size();
+    return index < of_batch_.size() ? of_batch_[index] : single_;
+  }
+
+ private:
+  ConditionKind single_;
+  std::vector<ConditionKind> of_batch_;
+};
+
 // Sends a valid operation.
 template <class T, class Convert>
 void Start(const StatePtr& state, std::uint64_t call, Result<Operation> operation, Done<T> done,
@@ -81,10 +98,14 @@ void Start(const StatePtr& state, std::uint64_t call, Result<Operation> operatio
     return Refuse<T>(state, std::move(done), NoTimeLeft());
   }
   if (operation->timeout == Duration::zero()) operation->timeout = state->timeout;
-  state->backend->Start(call, std::move(*operation),
-                        [done = std::move(done), convert](OperationResult&& result) {
-                          done(convert(std::move(result)));
-                        });
+  auto answer = [done = std::move(done), convert,
+                 conditions = SentConditions(*operation)](OperationResult&& result) {
+    if (result.code == Errc::kPreconditionFailed) {
+      ExplainCondition(conditions.FailedIn(result), result);
+    }
+    done(convert(std::move(result)));
+  };
+  state->backend->Start(call, std::move(*operation), std::move(answer));
 }
 
 // To cancel it.
@@ -272,11 +293,9 @@ namespace {
 // stream is gone.
 void StartWatch(const StatePtr& state, std::uint64_t call, WatchCall watch, bool one_shard,
                 Done<WatchStream> done) {
-  WatchRequest limits;
-  limits.prefix = watch.options.prefix;
-  if (const Status checked = CheckLimits(limits); !checked) {
-    return Refuse<WatchStream>(state, std::move(done), checked.error());
-  }
+  auto scope = ToWatchScope(watch.options.prefix, watch.options.key, watch.options.initial);
+  if (!scope) return Refuse<WatchStream>(state, std::move(done), scope.error());
+  if (one_shard) scope->kind = WatchScope::Kind::kLock;
   const auto wanted = watch.options.timeout;
   if (wanted.count() < 0) return Refuse<WatchStream>(state, std::move(done), NoTimeLeft());
   const auto begun = [weak = std::weak_ptr(state), done](Result<WatchRunPtr> run) {
@@ -294,7 +313,7 @@ void StartWatch(const StatePtr& state, std::uint64_t call, WatchCall watch, bool
     done(WatchStream(WatchRunPtr(run->get(), end)));
   };
   const auto run = std::make_shared<WatchRun>(
-      state->backend, std::move(watch.options), one_shard,
+      state->backend, *std::move(scope), watch.options.cursor,
       wanted.count() != 0 ? TimeoutOf(state, wanted) : std::max(state->timeout, kWatchBeginTimeout),
       begun);
   Remember(state, call, run);

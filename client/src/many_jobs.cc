@@ -162,6 +162,9 @@ std::vector<KeyGroup> MultiWriteJob::Take(const KeyGroup& group, OperationResult
     result.code = Errc::kOutcomeUnknown;
     result.detail = "the response does not match the number of writes sent";
   }
+  if (result.code == Errc::kPreconditionFailed) {  // a write with a condition is sent alone
+    ExplainCondition(writes_[group.places.front()].op.condition.kind, result);
+  }
   std::vector<KeyGroup> next;
   for (std::size_t i = 0; i < group.places.size(); ++i) {
     const Write& write = writes_[group.places[i]];

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "decree/client.h"
+#include "kv/api/limits.h"
 
 namespace decree {
 namespace {
@@ -31,7 +32,11 @@ Error ConflictAfter(std::uint32_t runs, const TransactOptions& options) {
 // The error of a request says nothing about the transaction that made it.
 Error FailedTo(std::string_view step, const Error& error, bool timed_out) {
   std::string detail = "the transaction failed to " + std::string(step);
-  if (!error.detail().empty()) detail += ": " + error.detail();
+  std::string cause = error.detail();
+  if (constexpr std::string_view kBatch = "the batch "; cause.starts_with(kBatch)) {
+    cause = "it " + cause.substr(kBatch.size());
+  }
+  if (!cause.empty()) detail += ": " + cause;
   if (timed_out) detail += "; raise TransactOptions::timeout";
   return {error.code(), std::move(detail), error.present()};
 }
@@ -108,6 +113,12 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
   if (!returned) writes_.clear();
   const WriteBatch batch = ToBatch();
   if (batch.empty()) return returned;
+  if (batch.size() > kMaxBatchOps) {
+    return Status(Error(Errc::kInvalidArgument,
+                        "the transaction reads or writes " + std::to_string(batch.size()) +
+                            " keys; the limit is " + std::to_string(kMaxBatchOps) +
+                            ", so divide it into several transactions"));
+  }
   const auto committed = client_.Batch(batch, {.timeout = TimeLeft(), .retry = retry_});
   if (committed) return returned;
   if (committed.error() == Errc::kPreconditionFailed) return std::nullopt;

@@ -220,8 +220,7 @@ void Caller::Impl::FailLate(CallerOp& op) {
   }
   if (reason.code() == Errc::kOk && op.phase == CallerPhase::kNeedsSession) {
     const SessionPool& pool = session_pools[op.session_pool()];
-    if (!pool.refusal.empty())
-      reason = Error(Errc::kUnavailable, "cannot open a session: " + pool.refusal);
+    if (!pool.refusal.empty()) reason = Error(Errc::kUnavailable, pool.refusal);
     op.refuser = pool.refuser;
   }
   // A read that was refused as busy before is most likely waiting for the same reason.
@@ -240,7 +239,7 @@ void Caller::Impl::FailLate(CallerOp& op) {
     case Errc::kUnauthorized:
       return Fail(op, reason);
     default:
-      return Fail(op, Error(Errc::kUnavailable, reason.ToString()));
+      return Fail(op, Error(Errc::kUnavailable, CauseOf(reason)));
   }
 }
 

@@ -152,6 +152,16 @@ void Caller::Impl::Advance(CallerOp& op) {
   Send(op);
 }
 
+// Events carry expiries only if the request asks for them, which it may from level 3 on. Nothing
+// else would tell a client that only watches that the level has risen.
+void Caller::Impl::CheckFormatLevelForWatches() {
+  constexpr Duration kInterval = 4s;
+  if (fetcher->format_level() >= kFormatLevel3) return;
+  const Instant now = executor.Now();
+  if (now >= level_check_at) fetcher->FetchInBackground();
+  if (now >= level_check_at || level_check_at == kNever) level_check_at = now + kInterval;
+}
+
 void Caller::Impl::Send(CallerOp& op) {
   const NodeId target = ChooseTarget(op);
   if (!target) {
@@ -166,6 +176,7 @@ void Caller::Impl::Send(CallerOp& op) {
   ++op.attempt;
   ++op.quick;
   ++op.unanswered;
+  if (op.IsWatch()) CheckFormatLevelForWatches();
   RpcRequest request = BuildRequest(op);
   SetAlarm(op, executor.Now() + milliseconds(WatchWaitMs(op, request)) + AttemptTimeout(op));
   const CallerTicket ticket = TakeTicket(op, request);
@@ -215,6 +226,7 @@ RpcRequest Caller::Impl::BuildRequest(const CallerOp& op) const {
     request.method = Method::kWatch;
     WatchRequest watch = op.operation.watch;
     watch.wait_ms = WatchWaitMs(op, request);
+    *watch.with_expiries = fetcher->format_level() >= kFormatLevel3;
     request.body = Encode(watch);
   } else {
     request.method = Method::kScan;
@@ -240,7 +252,7 @@ void Caller::Impl::OnAnswer(std::uint64_t id, std::uint64_t attempt, NodeId targ
   if (verdict == Verdict::kFinal) return Fail(*op, FinalRefusal(*op, std::move(response)));
   op->last = Error(response.code, ReasonOf(*op, response));
   if (op->opens_session) {
-    session_pools[op->session_pool()].refusal = op->last.ToString();
+    session_pools[op->session_pool()].refusal = CauseOf(op->last);
     session_pools[op->session_pool()].refuser = op->refuser;
   }
   if (verdict == Verdict::kSessionLost && op->session) op->session->lost = true;

@@ -38,7 +38,7 @@ void CallerDelete::Report(OperationResult& result) const {
   result.node = last_scan.node;
   if (result.code == Errc::kOk || (deleted == 0 && !unknown && batches_under_way == 0)) return;
   result.detail = "the delete stopped after at least " + std::to_string(deleted) +
-                  " keys and is safe to repeat: " + Error(result.code, result.detail).ToString();
+                  " keys and is safe to repeat: " + CauseOf({result.code, result.detail});
   result.code = Errc::kOutcomeUnknown;
 }
 

@@ -41,6 +41,11 @@ inline constexpr std::uint64_t kMaxOperationBytes = std::uint64_t{256} << 20;
 inline constexpr std::uint64_t kMaxSessionWindow = 1'024;
 inline constexpr std::size_t kMaxSpareSessions = 32;  // of a SessionPool
 
+// For the detail of another error, which has its own code.
+inline std::string CauseOf(const Error& error) {
+  return error.detail().empty() ? error.ToString() : error.detail();
+}
+
 // The sequences of a session's writes, from the oldest that has no answer.
 class Sequences {
  public:
@@ -268,6 +273,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   // ---- attempts (caller_attempts.cc) ----
   void Advance(CallerOp& op);  // the next step, whatever it needs first
   void Send(CallerOp& op);
+  void CheckFormatLevelForWatches();
   Duration AttemptTimeout(const CallerOp& op) const;
   RpcRequest BuildRequest(const CallerOp& op) const;
   void OnAnswer(std::uint64_t id, std::uint64_t attempt, NodeId target, RpcResponse response);
@@ -357,6 +363,7 @@ struct Caller::Impl : std::enable_shared_from_this<Caller::Impl> {
   std::map<std::pair<NodeId, RequestClass>, CallerQueue> queues;  // never erased
   std::set<NodeId> answered;      // nodes, with CallerOptions::hedge_first_contact
   Instant per_shard_scans_until;  // a node lacks Method::kScanShards
+  Instant level_check_at = kNever;  // see CheckFormatLevelForWatches
   BulkPacer pacer;
   std::set<std::uint64_t> paced;  // operations in phase kPaced, in their order
 };

@@ -89,7 +89,7 @@ void Caller::Impl::OnOpened(SessionPoolId id, const OperationResult& result) {
   }
   SOMETIMES(caller_session_not_opened);
   const bool silent = result.code == Errc::kOutcomeUnknown && result.detail.empty();
-  pool.refusal = silent ? "timed out" : Error(result.code, result.detail).ToString();
+  pool.refusal = silent ? "timed out opening a session" : CauseOf({result.code, result.detail});
   if (pool.waiting.empty()) return;
   if (!IsFinal(result.code)) return OpenSession(id);
   for (const std::uint64_t waiter : std::set<std::uint64_t>(pool.waiting)) {

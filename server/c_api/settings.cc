@@ -1,10 +1,12 @@
 #include "server/c_api/settings.h"
 
+#include <algorithm>
 #include <charconv>
 #include <concepts>
 #include <string>
 #include <string_view>
 
+#include "kv/base/byte_size.h"
 #include "server/c_api/errors.h"
 
 namespace decree::c_api {
@@ -29,8 +31,8 @@ Expected ParseValue(std::string_view text, std::vector<std::string>& field) {
 }
 
 Expected ParseValue(std::string_view text, bool& field) {
-  field = text == "true";
-  return field || text == "false" ? "" : "true or false";
+  field = text == "true" || text == "on" || text == "1";
+  return field || text == "false" || text == "off" || text == "0" ? "" : "true or false, on or off";
 }
 
 template <std::unsigned_integral Number>
@@ -57,6 +59,30 @@ Expected ParseShards(std::string_view text, NodeOptions& options) {
   return text == "auto" ? Expected() : ParseValue(text, options.shards);
 }
 
+Expected ParseMemory(std::string_view text, NodeOptions& options) {
+  if (ParseValue(text, options.memory_bytes).empty()) return {};
+  const std::optional<std::uint64_t> bytes = ParseByteSize(text);
+  options.memory_bytes = bytes.value_or(0);
+  return bytes ? "" : "a size such as 512MiB, or a number of bytes";
+}
+
+// One address, or several with commas between them.
+Expected ParseJoin(std::string_view text, NodeOptions& options) {
+  for (;;) {
+    const std::size_t comma = text.find(',');
+    const Expected expected = ParseValue(text.substr(0, comma), options.join);
+    if (!expected.empty() || comma == std::string_view::npos) return expected;
+    text.remove_prefix(comma + 1);
+  }
+}
+
+// The flags of decreed are also accepted, without their leading dashes.
+std::string FieldName(std::string name) {
+  std::ranges::replace(name, '-', '_');
+  if (name == "memory") return "memory_bytes";
+  return name == "data" ? "dirs" : name;
+}
+
 struct Setting {
   std::string_view name;
   Expected (*parse)(std::string_view, NodeOptions&);
@@ -69,13 +95,13 @@ constexpr Setting kSettings[] = {
     {"replicas", ParseField<&NodeOptions::replicas>},
     {"format_level", ParseField<&NodeOptions::format_level>},
     {"workers", ParseField<&NodeOptions::workers>},
-    {"memory_bytes", ParseField<&NodeOptions::memory_bytes>},
+    {"memory_bytes", ParseMemory},
     {"name", ParseField<&NodeOptions::name>},
     {"zone", ParseField<&NodeOptions::zone>},
     {"listen", ParseField<&NodeOptions::listen>},
     {"advertise", ParseField<&NodeOptions::advertise>},
     {"http", ParseField<&NodeOptions::http>},
-    {"join", ParseField<&NodeOptions::join>},
+    {"join", ParseJoin},
     {"join_timeout", ParseField<&NodeOptions::join_timeout>},
     {"tls_cert", ParseField<&NodeOptions::tls_cert>},
     {"tls_key", ParseField<&NodeOptions::tls_key>},
@@ -91,9 +117,10 @@ Status ParseSetting(std::string_view text, NodeOptions& options) {
   };
   const std::size_t equals = text.find('=');
   if (equals == std::string_view::npos) return invalid("expected name=value");
+  const std::string name = FieldName(std::string(text.substr(0, equals)));
   std::string names;
   for (const Setting& setting : kSettings) {
-    if (setting.name == text.substr(0, equals)) {
+    if (setting.name == name) {
       const Expected expected = setting.parse(text.substr(equals + 1), options);
       if (expected.empty()) return {};
       return invalid("expected " + std::string(expected));

@@ -9,6 +9,7 @@
 
 #include "decree/c.h"
 #include "server/c_api/errors.h"
+#include "server/c_api/settings.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree {
@@ -306,9 +307,25 @@ TEST_F(CApiTest, OpenExplainsBadSettingsAndADirectoryInUse) {
   ExpectInvalid(open("shards=4294967300"), "unsigned integer");
   ExpectInvalid(open("shards=3"), "shards");
   ExpectInvalid(open("leases=maybe"), "true or false");
+  ExpectInvalid(open("memory=much"), "such as 512MiB");
   ExpectInvalid(open("join_timeout=soon"), "duration");
   ExpectInvalid(decree_open("", nullptr, &other, Out()), "empty");
   EXPECT_EQ(decree_open(dir_.Sub("data").c_str(), nullptr, &other, Out()), DECREE_LOCKED);
+}
+
+TEST_F(CApiTest, SettingsMayBeSpelledLikeTheFlagsOfTheDaemon) {
+  const char* const settings[] = {"leases=off",   "insecure=on",  "memory=512MiB", "format-level=2",
+                                  "data=/second", "join=a:1,b:2", nullptr};
+  const auto options = c_api::ParseSettings("/first", settings);
+  ASSERT_TRUE(options) << options.error();
+  EXPECT_FALSE(options->leases);
+  EXPECT_TRUE(options->insecure);
+  EXPECT_EQ(options->memory_bytes, std::uint64_t{512} << 20);
+  EXPECT_EQ(options->format_level, 2U);
+  EXPECT_EQ(options->dirs, (std::vector<std::string>{"/first", "/second"}));
+  EXPECT_EQ(options->join, (std::vector<std::string>{"a:1", "b:2"}));
+  const char* const with_unit[] = {"memory_bytes=1GiB", nullptr};
+  EXPECT_EQ(c_api::ParseSettings("/d", with_unit)->memory_bytes, std::uint64_t{1} << 30);
 }
 
 TEST_F(CApiTest, AClientReachesAListeningStore) {

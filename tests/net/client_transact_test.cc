@@ -47,6 +47,33 @@ TEST_P(ClientTransactTest, ReadsSeeOwnWritesAndNothingIsVisibleBeforeTheCommit) 
   EXPECT_TRUE(db().Get("new")->expires_at);
 }
 
+TEST_P(ClientTransactTest, AnExceededLimitIsReportedAsThatOfTheTransaction) {
+  const auto write = [this](int keys, std::size_t bytes) {
+    const auto function = [=](Transaction& txn) {
+      for (int i = 0; i < keys; ++i) txn.Put(Account(i), std::string(bytes, 'v'));
+      return Status();
+    };
+    return db().Transact(function, {.timeout = 60s}).error();
+  };
+  EXPECT_EQ(write(600, 1).ToString(),
+            "invalid_argument: the transaction reads or writes 600 keys; the limit is 512, so "
+            "divide it into several transactions");
+  const std::string large = write(3, 1 << 20).ToString();
+  EXPECT_TRUE(large.starts_with("too_large: the transaction failed to commit: it has")) << large;
+}
+
+TEST_P(ClientTransactTest, AFunctionThatOutlastsTheTimeoutIsToldTheOption) {
+  const auto slow = [](Transaction& txn) {
+    const auto end = std::chrono::steady_clock::now() + 2ms;
+    while (std::chrono::steady_clock::now() < end) txn.Put("k", "v");
+    return Status();
+  };
+  const Error late = db().Transact(slow, {.timeout = 1ms}).error();
+  EXPECT_EQ(late, Errc::kDeadlineExceeded);
+  EXPECT_TRUE(late.detail().starts_with("the transaction failed to commit")) << late;
+  EXPECT_TRUE(late.detail().ends_with("raise TransactOptions::timeout")) << late;
+}
+
 TEST_P(ClientTransactTest, AChangeOfAnyKeyThatWasReadRepeatsTheFunction) {
   const std::vector<std::string> keys{"read", "absent", "written", "created", "deleted"};
   ASSERT_TRUE(db().Batch(WriteBatch().Put("read", "0").Put("written", "0").Put("deleted", "0")));

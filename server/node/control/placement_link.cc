@@ -84,7 +84,11 @@ void PlacementLink::OnAnswer(const std::shared_ptr<Attempt>& attempt, NodeId ask
   if (executor.Now() + kLeaderRetryPause > attempt->deadline) {
     SOMETIMES(placement_not_found_in_time);
     if (response.code != Errc::kOutcomeUnknown) response.code = Errc::kUnavailable;
-    if (response.detail.empty()) response.detail = "no response from the placement group leader";
+    // The node that happened to be asked last is not the cause.
+    if (response.detail.empty() || !response.served_by) {
+      response.detail = "no response from the placement group leader" +
+                        (response.detail.empty() ? "" : " (" + response.detail + ")");
+    }
     return attempt->Answer(std::move(response));
   }
   if (hinted && attempt->asked % 4 != 0) return Try(attempt);
