@@ -11,6 +11,9 @@ namespace decree::cli {
 namespace {
 
 constexpr std::string_view kUriScheme = "decree://";
+constexpr char kUnavailableStep[] =
+    "run `decree status` to see whether a quorum of nodes is up; also check --endpoints "
+    "(DECREE_ENDPOINTS) and --timeout";
 
 std::string NextStep(const Error& error, bool has_credentials) {
   switch (error.code()) {
@@ -20,11 +23,11 @@ std::string NextStep(const Error& error, bool has_credentials) {
         return "set --endpoints (DECREE_ENDPOINTS) to the address of decreed --listen, whose "
                "default port is 4740";
       }
-      return "check that a node listens at --endpoints (DECREE_ENDPOINTS), that a quorum of nodes "
-             "is up (curl http://HOST:4780/readyz), and that --timeout is long enough";
+      return kUnavailableStep;
     case Errc::kOutcomeUnknown:
       return "the request may have been applied; check the current state before retrying";
     case Errc::kPreconditionFailed:
+      if (error.present() == Version{}) return {};  // there is no value to read
       return "read the current value and version with `decree -o json get KEY`";
     case Errc::kUnauthorized:
       if (has_credentials) {
@@ -121,6 +124,12 @@ int Context::FailWith(int exit, const std::string& what, const std::string& next
   return exit;
 }
 
+void Context::Note(const std::string& text) {
+  if (!shows_notes()) return;
+  out.flush();
+  err << "note: " << Printable(text) << '\n';
+}
+
 int Context::Fail(const Error& error) {
   const std::string what = error.ToString();
   // The failure of a child process ends with lines of its log.
@@ -139,7 +148,10 @@ int Context::Fail(const Error& error) {
 std::optional<json::value> Context::Admin(const char* method, const std::string& target,
                                           const json::value& body, int* exit) {
   const std::string text = body.is_null() ? std::string() : json::serialize(body);
-  const auto reply = db().Admin(method, target, text, timeout_);
+  return AdminAnswer(db().Admin(method, target, text, timeout_), exit);
+}
+
+std::optional<json::value> Context::AdminAnswer(const Result<AdminReply>& reply, int* exit) {
   if (!reply) {
     *exit = Fail(reply.error());
     return std::nullopt;

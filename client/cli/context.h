@@ -36,6 +36,7 @@ class Context {
   std::string token;  // from the environment: a command line is seen by others
   bool out_is_terminal = false;
   bool err_is_terminal = false;
+  std::size_t out_columns = 0;  // the width of the terminal; 0: `out` is no terminal
 
   bool timeout_given = false;
 
@@ -63,9 +64,17 @@ class Context {
   int Fail(const Error& error);
   int FailWith(int exit, const std::string& what, const std::string& next_step = {});
 
+  // Adds a remark to the output of a command. It goes to `err`, and only where a person reads it.
+  void Note(const std::string& text);
+  bool shows_notes() const {
+    return format_ == Format::kTable || (format_ == Format::kPlain && err_is_terminal);
+  }
+
   // One administrative call. Without a value: it failed, was reported, and `*exit` is set.
   std::optional<json::value> Admin(const char* method, const std::string& target,
                                    const json::value& body, int* exit);
+  // The same for a call that has been made.
+  std::optional<json::value> AdminAnswer(const Result<AdminReply>& reply, int* exit);
   std::optional<json::value> AdminGet(const std::string& target, int* exit) {
     return Admin("GET", target, json::value(), exit);
   }

@@ -32,31 +32,6 @@ std::string HelpEntry(const std::string& label, std::size_t indent, const std::s
   return entry + line + '\n';
 }
 
-std::string UsageLine(const CommandWords& command) {
-  std::string line = "Usage: " + command.path + " [OPTIONS]";
-  for (const OptionWords& argument : command.arguments) {
-    const std::string name = argument.names.front() + (argument.repeated ? "..." : "");
-    line += argument.required ? " " + name : " [" + name + "]";
-  }
-  if (!command.commands.empty()) line += command.needs_command ? " COMMAND" : " [COMMAND]";
-  return line + '\n';
-}
-
-// The commands of a group are adjacent, because they are added together.
-std::string CommandList(const std::vector<CommandWords>& commands) {
-  std::size_t longest = 0;
-  for (const CommandWords& command : commands) longest = std::max(longest, command.name.size());
-  std::string list;
-  std::string group;
-  for (const CommandWords& command : commands) {
-    if (command.group != group) list += '\n' + command.group + ":\n";
-    group = command.group;
-    const std::string summary = command.about.substr(0, command.about.find('\n'));
-    list += HelpEntry("  " + command.name, longest + 4, summary);
-  }
-  return list;
-}
-
 bool IsPositional(const OptionWords& option) {
   DECREE_CHECK(!option.names.empty());
   return !option.names.front().starts_with('-');
@@ -75,6 +50,31 @@ std::string OptionList(const std::string& heading, const std::vector<OptionWords
 }
 
 }  // namespace
+
+std::string Synopsis(const CommandWords& command) {
+  std::string line = command.path + " [OPTIONS]";
+  for (const OptionWords& argument : command.arguments) {
+    const std::string name = argument.names.front() + (argument.repeated ? "..." : "");
+    line += argument.required ? " " + name : " [" + name + "]";
+  }
+  if (!command.commands.empty()) line += command.needs_command ? " COMMAND" : " [COMMAND]";
+  return line;
+}
+
+// The commands of a group are adjacent, because they are added together.
+std::string CommandList(const std::vector<CommandWords>& commands) {
+  std::size_t longest = 0;
+  for (const CommandWords& command : commands) longest = std::max(longest, command.name.size());
+  std::string list;
+  std::string group;
+  for (const CommandWords& command : commands) {
+    if (command.group != group) list += '\n' + command.group + ":\n";
+    group = command.group;
+    const std::string summary = command.about.substr(0, command.about.find('\n'));
+    list += HelpEntry("  " + command.name, longest + 4, summary);
+  }
+  return list;
+}
 
 std::string ValueSyntax(const OptionWords& option) {
   return option.choices.empty() ? option.value : Joined(option.choices, "|");
@@ -101,7 +101,7 @@ std::string HelpText(const CommandWords& command) {
   for (std::string paragraph; std::getline(paragraphs, paragraph);) {
     help += HelpEntry("", 0, paragraph) + '\n';
   }
-  help += UsageLine(command);
+  help += "Usage: " + Synopsis(command) + '\n';
   help += CommandList(command.commands);
   help += OptionList("Arguments", command.arguments);
   help += OptionList(top_level ? "Global options" : "Options", command.options);

@@ -10,6 +10,12 @@ namespace decree::cli {
 // The help of the program or of one command, wrapped at 80 columns.
 std::string HelpText(const CommandWords& command);
 
+// The commands with their summaries, under the headings of their groups.
+std::string CommandList(const std::vector<CommandWords>& commands);
+
+// "decree put [OPTIONS] KEY VALUE"
+std::string Synopsis(const CommandWords& command);
+
 // What follows an option's name: "N" or "jsonl|tsv". Empty for a flag.
 std::string ValueSyntax(const OptionWords& option);
 

@@ -35,6 +35,7 @@ int main(int argc, char** argv) {
   std::ios::sync_with_stdio(false);
   decree::cli::Context context(std::cin, std::cout, std::cerr);
   context.out_is_terminal = decree::cli::IsTerminal(STDOUT_FILENO);
+  context.out_columns = decree::cli::TerminalColumns(STDOUT_FILENO);
   context.err_is_terminal = decree::cli::IsTerminal(STDERR_FILENO);
   if (const char* token = std::getenv("DECREE_TOKEN")) context.token = token;
   const int exit = decree::cli::RunCli(std::vector<std::string>(argv + 1, argv + argc), context);

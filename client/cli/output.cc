@@ -1,5 +1,6 @@
 #include "client/cli/output.h"
 
+#include <sys/ioctl.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 #include <cstdio>
 #include <iostream>
 
+#include "kv/base/check.h"
 #include "kv/base/json_numbers.h"
 #include "kv/base/utf8.h"
 
@@ -72,6 +74,19 @@ void PrintTabs(std::ostream& out, const std::vector<std::string>& row) {
   out << '\n';
 }
 
+// With the two spaces that follow it.
+std::size_t ColumnWidth(const Table& table, std::size_t column) {
+  std::size_t width = Width(table.columns[column]);
+  for (const auto& row : table.rows) width = std::max(width, Width(Printable(row[column])));
+  return width + 2;
+}
+
+std::size_t StartOfLastColumn(const Table& table) {
+  std::size_t start = 0;
+  for (std::size_t i = 0; i + 1 < table.columns.size(); ++i) start += ColumnWidth(table, i);
+  return start;
+}
+
 std::string Formatted(const char* format, double number, const char* unit) {
   std::array<char, 64> text{};
   std::snprintf(text.data(), text.size(), format, number, unit);
@@ -83,6 +98,10 @@ std::string Formatted(const char* format, double number, const char* unit) {
 void PrintTable(std::ostream& out, Format format, const Table& table) {
   if (format == Format::kPlain) {
     for (const auto& row : table.rows) PrintTabs(out, row);
+    return;
+  }
+  if (table.rows.empty() && !table.if_empty.empty()) {
+    out << table.if_empty << '\n';
     return;
   }
   std::vector<std::vector<std::string>> lines;
@@ -97,6 +116,35 @@ void PrintTable(std::ostream& out, Format format, const Table& table) {
     }
   }
   for (const auto& line : lines) PrintAligned(out, line, widths);
+}
+
+bool FitTable(Table& table, std::size_t columns, const std::vector<std::string>& optional) {
+  constexpr std::size_t kWantedRoom = 40;
+  constexpr std::size_t kLeastRoom = 6;
+  DECREE_CHECK(!table.columns.empty());
+  const std::size_t last = table.columns.size() - 1;
+  const std::size_t wanted = std::min(kWantedRoom, ColumnWidth(table, last) - 2);
+  bool left_out = false;
+  for (const std::string& name : optional) {
+    if (StartOfLastColumn(table) + wanted <= columns) break;
+    const auto at = std::ranges::find(table.columns, name) - table.columns.begin();
+    DECREE_CHECK(at + 1 < std::ssize(table.columns));
+    table.columns.erase(table.columns.begin() + at);
+    for (auto& row : table.rows) row.erase(row.begin() + at);
+    left_out = true;
+  }
+  const std::size_t start = StartOfLastColumn(table);
+  const std::size_t room = std::max(columns, start + kLeastRoom) - start;
+  for (auto& row : table.rows) {
+    std::string& cell = row.back() = Printable(row.back());
+    if (Width(cell) <= room) continue;
+    // The cut is before the first byte of a character, because only that byte has a width.
+    std::size_t cut = 0;
+    for (std::size_t width = 0; (width += Width(cell.substr(cut, 1))) <= room - 3;) ++cut;
+    cell = cell.substr(0, cut) + "...";
+    left_out = true;
+  }
+  return left_out;
 }
 
 const json::value& At(const json::value& object, std::string_view name) {
@@ -230,5 +278,11 @@ std::string FormatMoment(const json::value& moment) {
 }
 
 bool IsTerminal(int descriptor) { return isatty(descriptor) == 1; }
+
+std::size_t TerminalColumns(int descriptor) {
+  if (!IsTerminal(descriptor)) return 0;
+  winsize size{};
+  return ioctl(descriptor, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : 80;
+}
 
 }  // namespace decree::cli

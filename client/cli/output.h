@@ -19,11 +19,16 @@ enum class Format { kTable, kPlain, kJson };
 struct Table {
   std::vector<std::string> columns;
   std::vector<std::vector<std::string>> rows;
+  std::string if_empty{};  // the sentence that kTable shows instead of a head line without rows
 };
 
 // kTable: a head line and aligned columns. kPlain: rows only, separated by tabs. Both escape
 // control characters, so that no cell can forge a row or reach a terminal as a command.
 void PrintTable(std::ostream& out, Format format, const Table& table);
+
+// Makes the lines of kTable at most `columns` wide. It removes the `optional` columns in their
+// order while the last column has little room, then shortens that one. True: something is left out.
+bool FitTable(Table& table, std::size_t columns, const std::vector<std::string>& optional);
 
 // A field as people read it: "-" for null or absent, numbers and strings bare, the rest as JSON.
 std::string Field(const json::value& object, std::string_view name);
@@ -60,6 +65,8 @@ std::string PrintableLines(std::string_view bytes);
 std::string FormatMoment(const json::value& moment);
 
 bool IsTerminal(int descriptor);
+// 0 if it is no terminal, and 80 for a terminal that does not tell its width.
+std::size_t TerminalColumns(int descriptor);
 
 bool FromHex(std::string_view text, std::string* bytes);
 std::string ToHex(std::string_view bytes);

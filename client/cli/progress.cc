@@ -19,9 +19,7 @@ Progress::Progress(std::ostream& out, bool terminal, std::string name, std::uint
   next_ = started_ + (terminal_ ? Clock::duration::zero() : Clock::duration(kLineEvery));
 }
 
-Progress::~Progress() {
-  if (open_) out_ << std::endl;
-}
+Progress::~Progress() { EndLine(); }
 
 void Progress::Update(std::uint64_t done, const std::string& note) {
   const auto now = Clock::now();
@@ -32,6 +30,10 @@ void Progress::Update(std::uint64_t done, const std::string& note) {
 
 void Progress::Finish(std::uint64_t done, const std::string& note) {
   Draw(done, note);
+  EndLine();
+}
+
+void Progress::EndLine() {
   if (open_) out_ << std::endl;
   open_ = false;
 }

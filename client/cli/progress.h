@@ -18,6 +18,8 @@ class Progress {
   void Update(std::uint64_t done, const std::string& note = {});
   // The last state, once.
   void Finish(std::uint64_t done, const std::string& note = {});
+  // Call before printing a message, which would otherwise continue the line of the bar.
+  void EndLine();
 
  private:
   using Clock = std::chrono::steady_clock;

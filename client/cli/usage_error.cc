@@ -1,9 +1,11 @@
 #include "client/cli/usage_error.h"
 
+#include <ostream>
 #include <utility>
 
 #include "client/cli/command_tree.h"
-#include "client/cli/suggest.h"
+#include "client/cli/help.h"
+#include "kv/base/suggest.h"
 
 namespace decree::cli {
 namespace {
@@ -56,6 +58,21 @@ std::string NearestOption(const CLI::App& command, const std::string& option) {
   return nearest.empty() ? nearest : "--" + nearest;
 }
 
+int UnexpectedArgument(const CommandWords& command, const std::string& word, Context& context) {
+  const bool has_prefix = std::ranges::any_of(
+      command.options, [](const OptionWords& option) { return option.names.back() == "--prefix"; });
+  const std::string hint = has_prefix && command.arguments.empty()
+                               ? HelpHint(command, command.path + " --prefix " + Excerpt(word))
+                               : "the usage is `" + Synopsis(command) + "`; " + HelpHint(command);
+  return context.FailWith(kExitUsage, "unexpected argument '" + Excerpt(word) + "'", hint);
+}
+
+int MissingCommand(const CommandWords& parent, Context& context) {
+  context.FailWith(kExitUsage, "a command is required", HelpHint(parent));
+  context.err << CommandList(parent.commands);
+  return kExitUsage;
+}
+
 }  // namespace
 
 int UnknownOption(const CLI::App& app, const std::string& option, Context& context) {
@@ -86,6 +103,12 @@ int UsageError(const CLI::App& app, const CLI::ParseError& error, Context& conte
   const CommandWords words = WordsOf(command);
   if (!unknown.empty() && !words.commands.empty() && words.arguments.empty()) {
     return UnknownCommand(command, unknown.front(), context);
+  }
+  if (!unknown.empty() && dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
+    return UnexpectedArgument(words, unknown.front(), context);
+  }
+  if (words.needs_command && dynamic_cast<const CLI::RequiredError*>(&error) != nullptr) {
+    return MissingCommand(words, context);
   }
   return context.FailWith(kExitUsage, error.what(), HelpHint(words));
 }

@@ -9,6 +9,7 @@
 #include "server/daemon/daemon_log.h"
 #include "server/daemon/memory_limit.h"
 #include "server/daemon/settings.h"
+#include "server/daemon/unknown_names.h"
 
 namespace decree {
 namespace {
@@ -112,6 +113,15 @@ void AddFlags(CLI::App& app, Flags& flags, std::map<std::string, bool>& switches
   app.set_version_flag("--version", "decreed " DECREE_VERSION);
 }
 
+ConfigOutcome RefuseExtras(const CLI::App& app) {
+  std::vector<std::string> names;
+  for (const CLI::Option* option : app.get_options()) {
+    names.insert(names.end(), option->get_lnames().begin(), option->get_lnames().end());
+  }
+  return Usage(UnexpectedWord(app.remaining().front(), names) +
+               "\nRun with --help for more information.");
+}
+
 // Nullopt: parsed. Else help, version or a usage error, as CLI11 words it.
 std::optional<ConfigOutcome> ParseFlags(std::vector<std::string> arguments, Flags* flags) {
   CLI::App app{"Run one node of a Decree cluster.", "decreed"};
@@ -122,6 +132,8 @@ std::optional<ConfigOutcome> ParseFlags(std::vector<std::string> arguments, Flag
   try {
     app.parse(std::move(arguments));
   } catch (const CLI::ParseError& error) {
+    const bool extras = dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr;
+    if (extras && !app.remaining().empty()) return RefuseExtras(app);
     std::ostringstream out, err;
     const bool wanted = app.exit(error, out, err) == 0;
     return wanted ? Stop(0, out.str()) : Stop(2, "decreed: " + err.str());
@@ -227,6 +239,7 @@ Status SetLog(const Settings& settings, DaemonConfig* config) {
     return Wrong(settings, "log-level", "debug, info, warn or error");
   }
   config->log_level = level->second;
+  config->log_level_source = settings.at("log-level").source;
   const std::string& format = Text(settings, "log-format");
   if (format != "logfmt" && format != "json")
     return Wrong(settings, "log-format", "logfmt or json");
@@ -264,6 +277,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
   server.advertise = Text(settings, "advertise");
   server.advertise_http = Text(settings, "advertise-http");
   server.allowed_hosts = settings.at("allowed-hosts").values;
+  server.cors_origins = settings.at("cors-origins").values;
   server.join = settings.at("join").values;
   server.name = Text(settings, "name");
   server.zone = Text(settings, "zone");
@@ -302,12 +316,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
   return config;
 }
 
-}  // namespace
-
-ConfigOutcome LoadConfig(const std::vector<std::string>& arguments,
-                         const Environment& environment) {
-  Flags flags;
-  if (auto stop = ParseFlags(arguments, &flags)) return std::move(*stop);
+ConfigOutcome LoadSettings(Flags flags, const Environment& environment) {
   if (flags.config_file.empty()) {
     if (const char* path = environment("DECREE_CONFIG")) flags.config_file = path;
   }
@@ -332,11 +341,25 @@ ConfigOutcome LoadConfig(const std::vector<std::string>& arguments,
   ConfigOutcome outcome;
   outcome.run = true;
   outcome.config = std::move(*config);
+  outcome.config.config_file = flags.config_file;
   outcome.config.recover = flags.recover;
   outcome.config.lost = flags.lost;
   outcome.config.left = flags.left;
   outcome.config.surveys = flags.surveys;
   outcome.config.accept_loss = flags.accept_loss;
+  return outcome;
+}
+
+}  // namespace
+
+ConfigOutcome LoadConfig(const std::vector<std::string>& arguments, const Environment& environment,
+                         const std::vector<std::string>& variables) {
+  Flags flags;
+  if (auto stop = ParseFlags(arguments, &flags)) return std::move(*stop);
+  ConfigOutcome outcome = LoadSettings(std::move(flags), environment);
+  for (std::string& warning : WarnOfUnknownVariables(variables)) {
+    outcome.config.warnings.push_back(std::move(warning));
+  }
   return outcome;
 }
 

@@ -21,7 +21,9 @@ struct DaemonConfig {
   std::vector<std::string> for_new_cluster;
   std::vector<std::string> warnings;  // about settings that are valid but suspicious
   std::string ports_file;
+  std::string config_file;  // empty: none
   LogLevel log_level = LogLevel::kInfo;
+  std::string log_level_source;  // as in SettingValue
   LogFormat log_format = LogFormat::kLogfmt;
   std::string recover;  // shards, instead of running (recover.h)
   std::string lost;     // nodes
@@ -41,13 +43,15 @@ using Settings = std::map<std::string, SettingValue>;
 // (--version, --help, --print-config, --check-config: 0; usage: 2).
 struct ConfigOutcome {
   bool run = false;
-  DaemonConfig config;
+  DaemonConfig config;  // without `run`, only its warnings, which are for stderr
   int exit_code = 0;
   std::string text;  // for stdout when exit_code is 0, else for stderr
 };
 
 // Null: not set.
 using Environment = std::function<const char*(const char*)>;
-ConfigOutcome LoadConfig(const std::vector<std::string>& arguments, const Environment& environment);
+// `variables` are the names of all environment variables, to warn of those that are mistyped.
+ConfigOutcome LoadConfig(const std::vector<std::string>& arguments, const Environment& environment,
+                         const std::vector<std::string>& variables = {});
 
 }  // namespace decree

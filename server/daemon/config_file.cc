@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <fstream>
+#include <sstream>
 #include <string_view>
 #include <utility>
 
 #include "kv/text/whole_text.h"
+#include "server/daemon/unknown_names.h"
 
 namespace decree {
 namespace {
@@ -64,9 +66,46 @@ std::string PlaceOf(const std::string& path, const toml::node& node) {
   return path + ":" + std::to_string(node.source().begin.line);
 }
 
+// data = "DIR"
+std::string QuotedExample(const Setting& setting) {
+  const std::string_view placeholder = setting.placeholder;
+  const std::string_view value = placeholder == "SIZE"     ? "512MiB"
+                                 : placeholder == "N|auto" ? "auto"
+                                 : *setting.fallback != 0  ? setting.fallback
+                                                           : placeholder;
+  return std::string(setting.name) + " = \"" + std::string(value) + '"';
+}
+
+bool IsToml(std::string_view line) {
+  try {
+    return !toml::parse(line).empty();
+  } catch (const toml::parse_error&) {
+    return false;
+  }
+}
+
+// The setting whose text stands in line `number` without quotes, or null. toml++ calls such a value
+// a bad number, a bad date or a bad boolean, depending on its first character.
+const Setting* UnquotedSetting(const std::string& content, std::size_t number) {
+  std::istringstream lines(content);
+  std::string line;
+  for (std::size_t i = 0; i < number; ++i) std::getline(lines, line);
+  line = line.substr(0, line.find_first_of("#\r"));
+  const std::size_t equals = line.find('=');
+  if (equals == std::string::npos || line.find_first_of("\"'") != std::string::npos) return nullptr;
+  const std::vector<std::string> key = SplitList(line.substr(0, equals));  // trims it
+  const Setting* setting = key.size() == 1 ? SettingNamed(key.front()) : nullptr;
+  if (setting == nullptr || IsToml(line)) return nullptr;
+  const bool text = setting->kind == SettingKind::kText || setting->kind == SettingKind::kList;
+  const bool automatic = std::string_view(setting->placeholder) == "N|auto" &&
+                         line.find("auto", equals) != std::string::npos;
+  return text || automatic ? setting : nullptr;
+}
+
 Result<std::string> ScalarText(const Setting& setting, const toml::node& node,
                                const std::string& path) {
-  if (setting.kind == SettingKind::kNumber && node.is_integer()) {
+  const bool size = std::string_view(setting.placeholder) == "SIZE";
+  if ((size || setting.kind == SettingKind::kNumber) && node.is_integer()) {
     return std::to_string(node.as_integer()->get());
   }
   if (setting.kind == SettingKind::kSwitch && node.is_boolean()) {
@@ -80,9 +119,11 @@ Result<std::string> ScalarText(const Setting& setting, const toml::node& node,
   }
   const bool wants_text = setting.kind == SettingKind::kText || setting.kind == SettingKind::kList;
   if (wants_text && node.is_string()) return node.as_string()->get();
-  const char* wanted = setting.kind == SettingKind::kNumber   ? "a number"
-                       : setting.kind == SettingKind::kSwitch ? "true or false"
-                                                              : "a string";
+  const std::string wanted = size ? "a size such as \"512MiB\", or a whole number of bytes"
+                             : setting.kind == SettingKind::kNumber ? "a number"
+                             : setting.kind == SettingKind::kSwitch
+                                 ? "true or false"
+                                 : "a string in quotes, as in " + QuotedExample(setting);
   return ConfigError(PlaceOf(path, node), std::string("'") + setting.name + "' must be " + wanted);
 }
 
@@ -113,7 +154,7 @@ Result<ConfigFile> ToConfigFile(const toml::table& table, const std::string& pat
     if (setting == nullptr) {
       std::replace_if(
           name.begin(), name.end(), [](unsigned char c) { return c < 0x20 || c == 0x7f; }, '?');
-      return ConfigError(where, "unknown key '" + name + "'");
+      return ConfigError(where, "unknown key '" + name + "'" + HintForKey(name));
     }
     auto values = SettingValues(*setting, node, path);
     if (!values) return values.error();
@@ -140,8 +181,12 @@ Result<ConfigFile> ReadConfigFile(const std::string& path) {
     return ToConfigFile(toml::parse(std::string_view(*content), std::string_view(path)), path);
   } catch (const toml::parse_error& error) {
     const auto line = error.source().begin.line;
-    return ConfigError(line > 0 ? path + ":" + std::to_string(line) : path,
-                       std::string(error.description()));
+    std::string problem(error.description());
+    if (const Setting* setting = UnquotedSetting(*content, line)) {
+      problem = std::string("put the value of '") + setting->name + "' in quotes, as in " +
+                QuotedExample(*setting);
+    }
+    return ConfigError(line > 0 ? path + ":" + std::to_string(line) : path, problem);
   }
 }
 

@@ -240,7 +240,8 @@ bool Daemon::WritePortsFile() const {
 }
 
 void Daemon::ReadAgain() {
-  if (config_.server.tls.any() || !config_.server.auth_file.empty()) {
+  const bool has_keys = config_.server.tls.any() || !config_.server.auth_file.empty();
+  if (has_keys) {
     const Status read = server_->ReadKeysAgain();
     if (read) Log(LogLevel::kInfo, "reloaded certificates and tokens");
     if (!read)
@@ -248,17 +249,38 @@ void Daemon::ReadAgain() {
           "failed to reload certificates and tokens; keeping the previous ones: " +
               read.error().ToString());
   }
+  if (config_.config_file.empty()) {
+    if (has_keys) return;
+    return Log(LogLevel::kInfo,
+               "received SIGHUP, but there is no --config file, certificate or token file to "
+               "reload; the node keeps running until SIGTERM or SIGINT");
+  }
   const ConfigOutcome outcome = LoadConfig(arguments_, ::getenv);
   if (!outcome.run)
     return Log(LogLevel::kError, "failed to reload the configuration: " + outcome.text);
   SetDaemonLogLevel(outcome.config.log_level);
-  Log(LogLevel::kInfo,
-      "reloaded the log level from --config; changes to flags or the environment need a restart");
+  const std::string& source = outcome.config.log_level_source;
+  const bool overridden = source == "flag" || source.starts_with("environment");
+  Log(LogLevel::kInfo, (overridden ? "kept the log level (" + source + "), which overrides "
+                                   : "reloaded the log level from ") +
+                           config_.config_file + "; changes to other settings need a restart");
+}
+
+std::vector<std::string> VariableNames() {
+  std::vector<std::string> names;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view variable = *entry;
+    names.emplace_back(variable.substr(0, variable.find('=')));
+  }
+  return names;
 }
 
 int Main(std::vector<std::string> arguments) {
-  ConfigOutcome outcome = LoadConfig(arguments, ::getenv);
+  ConfigOutcome outcome = LoadConfig(arguments, ::getenv, VariableNames());
   if (!outcome.run) {
+    for (const std::string& warning : outcome.config.warnings) {
+      std::fputs(EscapeControls("decreed: warning: " + warning + "\n").c_str(), stderr);
+    }
     std::fputs(outcome.text.c_str(), outcome.exit_code == 0 ? stdout : stderr);
     return outcome.exit_code;
   }

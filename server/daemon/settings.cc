@@ -59,78 +59,81 @@ std::string OneLine(std::string text) {
   return text;
 }
 
+using enum SettingKind;
+
+constexpr Setting kSettings[] = {
+    {"data", kList, "", "DIR", "Node",
+     "Data directory, created if missing. Repeat the option to use several disks. Required."},
+    {"listen", kText, "127.0.0.1:4740", "HOST:PORT", "Network",
+     "Address for peers and native clients."},
+    {"http", kText, "127.0.0.1:4780", "HOST:PORT", "Network",
+     "Address for the HTTP API, metrics and dashboard."},
+    {"admin-http", kText, "", "HOST:PORT", "Network",
+     "Serve /v1/admin, /metrics and /ui at this address instead of at --http."},
+    {"advertise", kText, "", "HOST:PORT", "Network",
+     "Address that peers and clients connect to, if it differs from --listen."},
+    {"advertise-http", kText, "", "HOST:PORT", "Network",
+     "HTTP address to publish, if it differs from --http."},
+    {"join", kList, "", "HOST:PORT,...", "Cluster",
+     "Join a cluster through the --listen addresses of other nodes."},
+    {"name", kText, "", "NAME", "Node", "Display name of this node. Defaults to node-<id>."},
+    {"zone", kText, "", "ZONE", "Node",
+     "Failure zone of this node. The replicas of a shard are spread across zones."},
+    {"tls-cert", kText, "", "FILE", "Security",
+     "Certificate of this node. All ports then require TLS."},
+    {"tls-key", kText, "", "FILE", "Security", "Private key for --tls-cert."},
+    {"tls-ca", kText, "", "FILE", "Security", "CA certificate used to verify nodes and clients."},
+    {"auth-file", kText, "", "FILE", "Security",
+     "File of token hashes, one per line, created with 'decree token new'."},
+    {"insecure", kSwitch, "false", "", "Security",
+     "Allow non-loopback addresses without TLS and authentication."},
+    {"allowed-hosts", kList, "", "NAME,...", "Security",
+     "Refuse HTTP requests for other host names, which prevents DNS rebinding. *.example.com "
+     "matches subdomains. IP addresses, names without a dot and the --advertise-http name are "
+     "always allowed. By default, any name is allowed."},
+    {"cors-origins", kList, "", "ORIGIN,...", "Security",
+     "Let web pages of these origins, such as https://app.example.com, use the data API. They "
+     "can never use the admin API. By default, no other origin is allowed."},
+    {"leases", kText, "on", "on|off", "Consensus",
+     "Serve reads under a leader lease. Turn off if the monotonic clock can pause."},
+    {"heartbeat-ms", kNumber, "50", "MS", "Consensus",
+     "Interval between leader heartbeats; the placement group may double it. At most half of "
+     "--election-min-ms."},
+    {"election-min-ms", kNumber, "250", "MS", "Consensus", "Minimum election timeout."},
+    {"election-max-ms", kNumber, "500", "MS", "Consensus", "Maximum election timeout."},
+    {"lease-ms", kNumber, "200", "MS", "Consensus",
+     "Duration of a leader lease. Must be less than --election-min-ms."},
+    {"lease-drift-ppm", kNumber, "10000", "N", "Consensus",
+     "Maximum clock rate difference between two nodes, in parts per million."},
+    {"sleep-after-ms", kNumber, "10000", "MS", "Consensus",
+     "Stop the heartbeats of a shard that has been idle this long. 0 never stops them."},
+    {"compare-every-s", kNumber, "86400", "SECONDS", "Consensus",
+     "Compare the replicas of all shards in the background this often. 0 disables this."},
+    {"workers", kNumber, "0", "N", "Node",
+     "Number of worker threads. 0 uses half of the usable CPUs, at least one."},
+    {"memory", kText, "auto", "SIZE", "Node",
+     "Memory budget, such as 512MiB or 4GiB; at least 128MiB. auto is a quarter of the RAM, and "
+     "at most half of the cgroup limit."},
+    {"shards", kNumber, "64", "N|auto", "Cluster",
+     "Number of shards in a new cluster: a power of two from 1 to 4096. auto starts with one "
+     "shard and splits shards as the store grows."},
+    {"replicas", kNumber, "3", "N", "Cluster",
+     "Target number of replicas per shard in a new cluster, from 1 to 5."},
+    {"bootstrap-expect", kNumber, "0", "N", "Cluster",
+     "Form a new cluster from N nodes that start together. Requires --join."},
+    {"format-level", kNumber, "3", "N", "Cluster",
+     "Format level of a new cluster. Release 0.1.0 can join level 1, and 0.2.0 up to level 2."},
+    {"ports-file", kText, "", "FILE", "Network",
+     "Write the ports and node ID to this JSON file once the node is listening and registered."},
+    {"log-level", kText, "info", "LEVEL", "Logging", "Log level: debug, info, warn or error."},
+    {"log-format", kText, "logfmt", "FORMAT", "Logging", "Log format: logfmt or json."},
+    {"slow-request-ms", kNumber, "1000", "MS", "Logging",
+     "Log requests slower than this, with the time of each step. 0 disables the log."},
+};
+
 }  // namespace
 
-const std::vector<Setting>& AllSettings() {
-  using enum SettingKind;
-  static const std::vector<Setting> kSettings = {
-      {"data", kList, "", "DIR", "Node",
-       "Data directory, created if missing. Repeat the option to use several disks. Required."},
-      {"listen", kText, "127.0.0.1:4740", "HOST:PORT", "Network",
-       "Address for peers and native clients."},
-      {"http", kText, "127.0.0.1:4780", "HOST:PORT", "Network",
-       "Address for the HTTP API, metrics and dashboard."},
-      {"admin-http", kText, "", "HOST:PORT", "Network",
-       "Serve /v1/admin, /metrics and /ui at this address instead of at --http."},
-      {"advertise", kText, "", "HOST:PORT", "Network",
-       "Address that peers and clients connect to, if it differs from --listen."},
-      {"advertise-http", kText, "", "HOST:PORT", "Network",
-       "HTTP address to publish, if it differs from --http."},
-      {"join", kList, "", "HOST:PORT,...", "Cluster",
-       "Join a cluster through the --listen addresses of other nodes."},
-      {"name", kText, "", "NAME", "Node", "Display name of this node. Defaults to node-<id>."},
-      {"zone", kText, "", "ZONE", "Node",
-       "Failure zone of this node. The replicas of a shard are spread across zones."},
-      {"tls-cert", kText, "", "FILE", "Security",
-       "Certificate of this node. All ports then require TLS."},
-      {"tls-key", kText, "", "FILE", "Security", "Private key for --tls-cert."},
-      {"tls-ca", kText, "", "FILE", "Security", "CA certificate used to verify nodes and clients."},
-      {"auth-file", kText, "", "FILE", "Security",
-       "File of token hashes, one per line, created with 'decree token new'."},
-      {"insecure", kSwitch, "false", "", "Security",
-       "Allow non-loopback addresses without TLS and authentication."},
-      {"allowed-hosts", kList, "", "NAME,...", "Security",
-       "Refuse HTTP requests for other host names, which prevents DNS rebinding. *.example.com "
-       "matches subdomains. IP addresses, names without a dot and the --advertise-http name are "
-       "always allowed. By default, any name is allowed."},
-      {"leases", kText, "on", "on|off", "Consensus",
-       "Serve reads under a leader lease. Turn off if the monotonic clock can pause."},
-      {"heartbeat-ms", kNumber, "50", "MS", "Consensus",
-       "Interval between leader heartbeats; the placement group may double it. At most half of "
-       "--election-min-ms."},
-      {"election-min-ms", kNumber, "250", "MS", "Consensus", "Minimum election timeout."},
-      {"election-max-ms", kNumber, "500", "MS", "Consensus", "Maximum election timeout."},
-      {"lease-ms", kNumber, "200", "MS", "Consensus",
-       "Duration of a leader lease. Must be less than --election-min-ms."},
-      {"lease-drift-ppm", kNumber, "10000", "N", "Consensus",
-       "Maximum clock rate difference between two nodes, in parts per million."},
-      {"sleep-after-ms", kNumber, "10000", "MS", "Consensus",
-       "Stop the heartbeats of a shard that has been idle this long. 0 never stops them."},
-      {"compare-every-s", kNumber, "86400", "SECONDS", "Consensus",
-       "Compare the replicas of all shards in the background this often. 0 disables this."},
-      {"workers", kNumber, "0", "N", "Node",
-       "Number of worker threads. 0 uses half of the usable CPUs, at least one."},
-      {"memory", kText, "auto", "SIZE", "Node",
-       "Memory budget, such as 512MiB or 4GiB; at least 128MiB. auto is a quarter of the RAM, and "
-       "at most half of the cgroup limit."},
-      {"shards", kNumber, "64", "N|auto", "Cluster",
-       "Number of shards in a new cluster: a power of two from 1 to 4096. auto starts with one "
-       "shard and splits shards as the store grows."},
-      {"replicas", kNumber, "3", "N", "Cluster",
-       "Target number of replicas per shard in a new cluster, from 1 to 5."},
-      {"bootstrap-expect", kNumber, "0", "N", "Cluster",
-       "Form a new cluster from N nodes that start together. Requires --join."},
-      {"format-level", kNumber, "3", "N", "Cluster",
-       "Format level of a new cluster. Release 0.1.0 can join level 1, and 0.2.0 up to level 2."},
-      {"ports-file", kText, "", "FILE", "Network",
-       "Write the ports and node ID to this JSON file once the node is listening and registered."},
-      {"log-level", kText, "info", "LEVEL", "Logging", "Log level: debug, info, warn or error."},
-      {"log-format", kText, "logfmt", "FORMAT", "Logging", "Log format: logfmt or json."},
-      {"slow-request-ms", kNumber, "1000", "MS", "Logging",
-       "Log requests slower than this, with the time of each step. 0 disables the log."},
-  };
-  return kSettings;
-}
+std::span<const Setting> AllSettings() { return kSettings; }
 
 std::string EnvironmentName(const std::string& setting) {
   std::string name = "DECREE_" + setting;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -19,7 +20,7 @@ struct Setting {
   const char* group;  // the heading in --help
   const char* help;
 };
-const std::vector<Setting>& AllSettings();
+std::span<const Setting> AllSettings();
 
 // The values of the environment and of a TOML file, by name of the setting.
 using RawValues = std::map<std::string, std::vector<std::string>>;

@@ -250,7 +250,8 @@ TEST_F(ConfigTest, HelpGroupsTheOptionsAndShowsExamples) {
 TEST_F(ConfigTest, MessagesEscapeTheControlCharactersOfArguments) {
   const std::string raw = "\x1b[2J\x7f\xc2\x9b\xc2\xb5";
   const std::string escaped = "\\u001b[2J\\u007f\\u009b\xc2\xb5";
-  for (const char* flag : {"--log-level", "--workers", "--listen", "--config", "--unknown"}) {
+  const std::string unknown = "--unknown" + raw;
+  for (const char* flag : {"--log-level", "--workers", "--listen", "--config", unknown.c_str()}) {
     const std::string text = Refusal({"--data", "d", flag, raw});
     EXPECT_TRUE(Has(text, escaped)) << flag;
     EXPECT_EQ(text.find('\x1b'), std::string::npos) << flag;

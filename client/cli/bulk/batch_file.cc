@@ -8,6 +8,7 @@
 #include "client/cli/output.h"
 #include "kv/api/limits.h"
 #include "kv/base/base64.h"
+#include "kv/base/c_locale.h"
 #include "kv/text/whole_text.h"
 
 namespace decree::cli {
@@ -83,7 +84,8 @@ Status SetDelta(const json::value& value, Draft* draft) {
 }
 
 Status SetField(std::string_view name, const json::value& value, Draft* draft) {
-  if (name == "op") return draft->op = std::string(TextOf(value)), Status();
+  if (value.is_null()) return {};  // not set
+  if (name == "op") return draft->op = AsciiLower(std::string(TextOf(value))), Status();
   if (name == "key" || name == "key_b64") return SetBytes(name, value, &draft->key);
   if (name == "value" || name == "value_b64") return SetBytes(name, value, &draft->value);
   if (name == "if_version") return SetVersion(value, &draft->options);
@@ -181,13 +183,22 @@ Status AddValue(const json::value& value, BatchFile* file) {
 constexpr std::string_view kJsonSpace = " \t\r\n";
 
 // A bracket or the end is unexpected because of what precedes it, which may be on an earlier line.
+// Columns count bytes, as over HTTP.
 Error SyntaxError(std::string_view content, std::size_t start, std::size_t offset,
                   const boost::system::error_code& code) {
-  const bool at_bracket = offset >= content.size() ||
-                          std::string_view("{}]").find(content[offset]) != std::string::npos;
-  if (at_bracket && offset > start) offset = content.find_last_not_of(kJsonSpace, offset - 1);
-  return Bad("line " + std::to_string(text::LineAt(content, offset)) +
-             " is not valid JSON: " + code.message());
+  const std::string_view rest = content.substr(offset);
+  const bool closes = rest.starts_with('}') || rest.starts_with(']');
+  if ((rest.empty() || closes || rest.starts_with('{')) && offset > start) {
+    offset = content.find_last_not_of(kJsonSpace, offset - 1);
+  }
+  std::string problem = code.message();
+  if (closes && content[offset] == ',') problem = "a trailing comma";
+  if (rest.starts_with("//") || rest.starts_with("/*") || rest.starts_with('#')) {
+    problem = "a comment";
+  }
+  const std::size_t line_start = content.substr(0, offset).rfind('\n') + 1;  // npos + 1 is 0
+  return Bad("line " + std::to_string(text::LineAt(content, offset)) + " is not valid JSON: " +
+             problem + " at column " + std::to_string(offset - line_start + 1));
 }
 
 // A parsed value takes many times the memory of its text, so a file of tiny values is refused.

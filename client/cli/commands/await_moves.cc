@@ -166,4 +166,21 @@ int AwaitRebalance(Context& context) {
   return Interrupted() ? kExitInterrupted : context.Fail(settled.error());
 }
 
+void ShowRebalanceProgress(Context& context) {
+  const auto moves = PollAdminOnce(context, "GET", kActiveMovesTarget);
+  if (!moves) return context.Note("cannot read the active moves: " + moves.error().detail());
+  const auto plan = PollAdminOnce(context, "POST", "/v1/admin/plan");
+  const RemainingMoves remaining = RemainingInCluster(*moves, plan ? *plan : json::value());
+  if (remaining.moves == 0) {
+    context.out << (plan ? "\nNo moves are active or about to start.\n"
+                         : "\nNo moves are active.\n");
+    return;
+  }
+  MoveProgress progress;
+  progress.Observe(remaining, 0);
+  context.out << "\nRebalancing: " << FormatCount(remaining.active) << " active, "
+              << progress.Remainder() << "\nto follow it, run: decree rebalance status --watch\n";
+  if (!plan) context.Note("planned moves are not counted: " + plan.error().detail());
+}
+
 }  // namespace decree::cli

@@ -14,4 +14,7 @@ int AwaitDrain(Context& context, std::uint32_t node);
 // Until no move is active or about to start. Progress goes to standard output.
 int AwaitRebalance(Context& context);
 
+// Prints once what is left to do. It adds to other output, so a failure is only a note.
+void ShowRebalanceProgress(Context& context);
+
 }  // namespace decree::cli

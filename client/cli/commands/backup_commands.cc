@@ -151,6 +151,7 @@ int Verify(Context& context, const std::string& directory) {
     const Status whole = backup->Verify(shard);
     if (!whole) {
       const std::uint32_t id = backup->manifest().shards[shard].range.id;
+      progress.EndLine();
       context.FailWith(kExitError, "shard " + std::to_string(id) + ": " + whole.error().ToString());
       damaged.push_back(json::object{{"shard", id}, {"problem", whole.error().ToString()}});
     }

@@ -1,8 +1,10 @@
 // check: are all replicas of a shard equal?
 #include <iostream>
+#include <map>
 #include <utility>
 
 #include "client/cli/bulk/known_ranges.h"
+#include "client/cli/command_tree.h"
 #include "client/cli/commands/checker.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
@@ -35,6 +37,39 @@ void PrintVerdict(Context& context, CheckCounts shards, CheckCounts placement) {
   out << ": all replicas are equal\n";
 }
 
+// "shard 3", "shards 3, 5 and the placement group" or "64 shards"
+std::string CheckedShardNames(std::vector<std::string> shards) {
+  constexpr std::size_t kMostListed = 8;
+  const bool placement = std::erase(shards, "placement") > 0;
+  if (shards.empty()) return "the placement group";
+  const std::string named =
+      shards.size() > kMostListed
+          ? std::to_string(shards.size()) + " shards"
+          : (shards.size() == 1 ? "shard " : "shards ") + Joined(shards, ", ");
+  return placement ? named + " and the placement group" : named;
+}
+
+// One dead node is the problem of many shards, so each cause gets one line.
+class CheckProblems {
+ public:
+  void Add(const ShardCheck& check) {
+    for (const std::string& why : check.missing) {
+      shards_["not all replicas were compared: " + why].push_back(check.shard);
+    }
+    if (check.missing.empty() && !check.problem.empty()) {
+      shards_[check.problem].push_back(check.shard);
+    }
+  }
+  void Print(Context& context) const {
+    for (const auto& [problem, shards] : shards_) {
+      context.FailWith(kExitError, CheckedShardNames(shards) + ": " + problem);
+    }
+  }
+
+ private:
+  std::map<std::string, std::vector<std::string>> shards_;  // by problem
+};
+
 int CheckAll(Context& context, const std::vector<std::string>& shards) {
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   Progress progress(context.err, context.err_is_terminal, "check", shards.size());
@@ -43,11 +78,16 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
   std::uint32_t unchecked = 0;
   CheckCounts of_shards;
   CheckCounts of_placement;
+  CheckProblems problems;
   int exit = kExitOk;  // of the first shard that could not be checked
   for (const std::string& shard : shards) {
-    if (Interrupted()) return kExitInterrupted;
-    const auto check = CheckShard(context.db(), shard, context.patience());
-    if (!check) return context.Fail(check.error());
+    const auto check = Interrupted() ? Result<ShardCheck>(GivenUp())
+                                     : CheckShard(context.db(), shard, context.patience());
+    if (!check) {
+      progress.EndLine();
+      problems.Print(context);
+      return Interrupted() ? kExitInterrupted : context.Fail(check.error());
+    }
     answers.push_back(check->answer);
     CheckCounts& counts = shard == "placement" ? of_placement : of_shards;
     ++counts.total;
@@ -57,13 +97,11 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
     } else if (!check->equal && unchecked++ == 0) {
       exit = check->status >= 400 ? ExitOfStatus(check->status) : kExitUnreachable;
     }
-    if (!check->problem.empty()) {
-      context.err << "error: " << (shard == "placement" ? "the placement group" : "shard " + shard)
-                  << ": " << Printable(check->problem) << '\n';
-    }
+    problems.Add(*check);
     progress.Update(answers.size());
   }
   progress.Finish(shards.size());
+  problems.Print(context);
   if (context.json_wanted()) {
     const json::object answer{{"shards", answers}, {"different", bad}, {"unchecked", unchecked}};
     context.out << JsonText(answer) << '\n';

@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "client/cli/command_tree.h"
+
 namespace decree::cli {
 namespace {
 
@@ -24,15 +26,19 @@ bool Differ(const json::value& answer) {
 }
 
 // "node 3 is dead", or who did not say in time.
-std::string WhoIsMissing(const json::value& answer) {
-  std::string text;
+std::vector<std::string> WhoIsMissing(const json::value& answer) {
+  std::vector<std::string> missing;
   for (const json::value& replica : List(answer, "replicas")) {
     if (Field(replica, "digest") != "-") continue;
+    const std::string node = "node " + Field(replica, "node");
     const std::string why = Field(replica, "problem");
-    text += text.empty() ? "" : ", ";
-    text += why == "-" ? "node " + Field(replica, "node") + " did not answer in time" : why;
+    if (why == "-") {
+      missing.push_back(node + " did not answer in time");
+    } else {
+      missing.push_back(why.find(node) == std::string::npos ? node + ": " + why : why);
+    }
   }
-  return text;
+  return missing;
 }
 
 }  // namespace
@@ -54,8 +60,10 @@ Result<ShardCheck> CheckShard(Client& db, const std::string& shard,
   check.different = Differ(check.answer);
   check.equal = !check.different && equal.is_bool() && equal.get_bool();
   if (check.equal) return check;
-  check.problem = check.different ? "replicas differ: " + DigestsOf(check.answer)
-                                  : "not all replicas were compared: " + WhoIsMissing(check.answer);
+  if (!check.different) check.missing = WhoIsMissing(check.answer);
+  check.problem = check.different
+                      ? "replicas differ: " + DigestsOf(check.answer)
+                      : "not all replicas were compared: " + Joined(check.missing, ", ");
   return check;
 }
 

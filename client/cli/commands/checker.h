@@ -12,11 +12,12 @@
 namespace decree::cli {
 
 struct ShardCheck {
-  std::string shard;           // its name
-  std::uint32_t status = 200;  // from 400 up: it could not be checked
-  bool equal = false;          // all replicas said, and said the same
-  bool different = false;      // two of them hold different rows
-  std::string problem;         // why not equal; empty if equal
+  std::string shard;                 // its name
+  std::uint32_t status = 200;        // from 400 up: it could not be checked
+  bool equal = false;                // all replicas said, and said the same
+  bool different = false;            // two of them hold different rows
+  std::string problem;               // why not equal; empty if equal
+  std::vector<std::string> missing;  // why each replica without a digest has none
   json::value answer;
 };
 

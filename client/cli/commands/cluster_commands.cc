@@ -10,9 +10,18 @@ namespace decree::cli {
 namespace {
 
 std::optional<json::value> Ask(Context& context, const char* target, int* exit) {
-  auto answer = context.AdminGet(target, exit);
-  if (*exit == kExitUnreachable) TellWhoAnswers(context);
-  return answer;
+  const auto reply = context.db().Admin("GET", target, {}, context.timeout());
+  if ((reply ? ExitOfStatus(reply->status) : ExitOf(reply.error().code())) != kExitUnreachable) {
+    return context.AdminAnswer(reply, exit);
+  }
+  if (reply) {
+    boost::system::error_code ignored;
+    const std::string detail = Field(json::parse(reply->body, ignored), "detail");
+    *exit = ReportUnreachable(context, Error(Errc::kUnavailable, detail));
+  } else {
+    *exit = ReportUnreachable(context, reply.error());
+  }
+  return std::nullopt;
 }
 
 // `shards_under_replicated` compares with what the present nodes allow, not with the setting.
@@ -85,14 +94,20 @@ int ShowStatus(Context& context) {
   return context.Show(*cluster, table);
 }
 
-std::string DisksOf(const json::value& node) {
+// The figures of such a node are zeros or out of date.
+bool IsSilent(const json::value& node) {
+  const std::string state = Field(node, "state");
+  return state == "suspect" || state == "dead" || state == "removed";
+}
+
+std::string DisksOf(const json::value& node, bool with_space) {
   std::string text;
   for (const json::value& disk : List(node, "disks")) {
     if (!text.empty()) text += ", ";
     text += Field(disk, "id") + ":" + Field(disk, "path");
     if (Field(disk, "state") != "ok") {
       text += " (" + Field(disk, "state") + ")";
-    } else if (Number(disk, "capacity_bytes") > 0) {
+    } else if (with_space && Number(disk, "capacity_bytes") > 0) {
       const double capacity = Number(disk, "capacity_bytes");
       const double used = std::min(Number(disk, "used_bytes"), capacity);  // by everybody
       text += " (" + FormatBytes(capacity - used) + " of " + FormatBytes(capacity) + " free)";
@@ -119,10 +134,11 @@ int NodeList(Context& context) {
                "OPS/S", "DISKS"},
               {}};
   for (const json::value& node : List(*nodes, "nodes")) {
+    const bool known = context.format() != Format::kTable || !IsSilent(node);
     table.rows.push_back({Field(node, "id"), Field(node, "name"), StateOf(node), Field(node, "rpc"),
                           Field(node, "http"), Field(node, "zone"), Field(node, "replicas"),
-                          Field(node, "leaders"), FormatBytes(Number(node, "bytes")),
-                          Field(node, "ops_per_s"), DisksOf(node)});
+                          Field(node, "leaders"), known ? FormatBytes(Number(node, "bytes")) : "-",
+                          known ? Field(node, "ops_per_s") : "-", DisksOf(node, known)});
   }
   return context.Show(*nodes, table);
 }

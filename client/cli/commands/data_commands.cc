@@ -72,6 +72,11 @@ int PrintKeyCount(Context& context, const char* name, const Result<std::uint64_t
   return kExitOk;
 }
 
+std::string FormatExpiry(std::optional<std::chrono::system_clock::time_point> expiry) {
+  if (!expiry) return "-";
+  return FormatMoment(json::value(expiry->time_since_epoch() / std::chrono::milliseconds(1)));
+}
+
 // A pipe gets the exact bytes. A terminal gets escapes and a final newline.
 int PrintValue(Context& context, const std::string& key, const Value& value) {
   if (context.json_wanted()) {
@@ -83,6 +88,9 @@ int PrintValue(Context& context, const std::string& key, const Value& value) {
   }
   context.out << (context.out_is_terminal ? PrintableLines(value.value) : value.value);
   if (context.out_is_terminal && !value.value.ends_with('\n')) context.out << '\n';
+  if (context.out_is_terminal && value.expires_at) {
+    context.Note("the key expires at " + FormatExpiry(value.expires_at));
+  }
   return kExitOk;
 }
 
@@ -175,9 +183,7 @@ Result<ScanOptions> OptionsOf(const ScanArgs& args) {
 // One after the other, as they come: JSON is one object whatever its length, a table has a head.
 class RowPrinter {
  public:
-  RowPrinter(Context& context, const ScanArgs& args) : context_(context), args_(args) {
-    if (args.keys_only) table_.columns.pop_back();
-  }
+  RowPrinter(Context& context, const ScanArgs& args) : context_(context), args_(args) {}
   void Print(const Row& row) {
     if (context_.json_wanted()) {
       json::object item = KeyValueJson(row.key, row.value, "_b64");
@@ -186,8 +192,7 @@ class RowPrinter {
       AddExpiry(item, row.expires_at);
       context_.out << (rows_ == 0 ? kBegin : ",") << JsonText(item);
     } else if (context_.format() == Format::kTable) {
-      table_.rows.push_back(
-          {args_.hex ? ToHex(row.key) : row.key, std::to_string(row.version.value), row.value});
+      page_.push_back(row);
     } else {
       context_.out << context_.ForOutput(EscapeTsv(args_.hex ? ToHex(row.key) : row.key));
       if (!args_.keys_only) context_.out << '\t' << context_.ForOutput(EscapeTsv(row.value));
@@ -196,14 +201,25 @@ class RowPrinter {
     ++rows_;
   }
   void EndPage() {
-    if (context_.format() != Format::kTable) return;
-    if (args_.keys_only) {
-      for (auto& row : table_.rows) row.pop_back();
+    if (page_.empty()) return;
+    const auto expires = [](const Row& row) { return row.expires_at.has_value(); };
+    const bool adds_expiry = !with_expiry_ && std::ranges::any_of(page_, expires);
+    with_expiry_ |= adds_expiry;
+    Table table;
+    // A later page goes on without a head, unless it adds a column.
+    if (adds_expiry || page_.size() == rows_) {
+      table.columns = Cells("KEY", "VERSION", "EXPIRES", "VALUE");
     }
-    PrintTable(context_.out, Format::kTable, table_);
-    table_ = {};  // the next page goes on without a head
+    for (const Row& row : page_) {
+      table.rows.push_back(Cells(args_.hex ? ToHex(row.key) : row.key,
+                                 std::to_string(row.version.value), FormatExpiry(row.expires_at),
+                                 row.value));
+    }
+    PrintTable(context_.out, Format::kTable, table);
+    page_.clear();
   }
   void End(bool complete) {
+    if (context_.format() == Format::kTable && rows_ == 0) context_.out << "No keys were found.\n";
     if (!context_.json_wanted()) return;
     if (rows_ == 0) context_.out << kBegin;
     context_.out << "],\"complete\":" << (complete ? "true" : "false") << "}\n";
@@ -211,12 +227,30 @@ class RowPrinter {
   std::uint64_t rows() const { return rows_; }
 
  private:
+  std::vector<std::string> Cells(std::string key, std::string version, std::string expiry,
+                                 std::string value) const {
+    std::vector<std::string> cells{std::move(key), std::move(version)};
+    if (with_expiry_) cells.push_back(std::move(expiry));
+    if (!args_.keys_only) cells.push_back(std::move(value));
+    return cells;
+  }
+
   static constexpr char kBegin[] = "{\"items\":[";
-  Table table_{{"KEY", "VERSION", "VALUE"}, {}};
+  std::vector<Row> page_;  // of a table, which is aligned a page at a time
+  bool with_expiry_ = false;
   Context& context_;
   const ScanArgs& args_;
   std::uint64_t rows_ = 0;
 };
+
+// A page that is full at the last key does not know that it is the last one.
+void NoteFurtherKeys(Context& context, ScanOptions after_last) {
+  if (!context.shows_notes()) return;
+  after_last.limit = 1;
+  after_last.keys_only = true;
+  const auto next = context.db().Scan(after_last);
+  if (next && !next->rows.empty()) context.Note("there are more keys; raise --limit to see them");
+}
 
 int Scan(Context& context, const ScanArgs& args) {
   auto options = OptionsOf(args);
@@ -236,6 +270,7 @@ int Scan(Context& context, const ScanArgs& args) {
     complete = page->complete;
   }
   printer.End(complete);
+  if (!complete) NoteFurtherKeys(context, *options);
   return kExitOk;
 }
 

@@ -44,6 +44,7 @@ class LogReader {
 
 Table TableOf(const json::array& decrees, Format format) {
   Table table{{"SLOT", "TIME", "KIND", "SHARD", "MOVE", "BY", "OUTCOME", "REASON"}, {}};
+  table.if_empty = "No decrees were found.";
   for (const json::value& decree : decrees) {
     table.rows.push_back({Field(decree, "slot"), FormatMoment(At(decree, "time")),
                           Field(decree, "kind"), Field(decree, "shard"), Field(decree, "move"),

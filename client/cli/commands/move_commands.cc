@@ -77,13 +77,16 @@ int MoveList(Context& context, bool all) {
     // A long history would scroll the active moves off the screen.
     if (context.out_is_terminal && !all) shown = std::min(shown, active + kFinishedMovesOnTerminal);
   }
-  Table table{MoveColumns(), {}};
+  Table table{MoveColumns(), {}, "No moves have been started."};
   for (std::size_t i = 0; i < shown; ++i)
     table.rows.push_back(MoveRow(*moves[i], context.format()));
+  const bool fits_terminal = context.format() == Format::kTable && context.out_columns > 0;
+  const bool shortened = fits_terminal && FitMoveTable(table, context.out_columns);
   context.Show(*answer, table);
   if (shown < moves.size()) {
     context.out << "... and " << moves.size() - shown << " older moves; --all shows them\n";
   }
+  if (shortened) context.Note("`decree move show ID` shows all fields of a move");
   return kExitOk;
 }
 

@@ -89,11 +89,14 @@ std::optional<double> MoveProgress::EtaSeconds() const {
 
 std::string MoveProgress::Line() const {
   const auto full = static_cast<std::size_t>(Percent() * kOverallBarWidth / 100);
-  std::string line = "[" + std::string(full, '#') + std::string(kOverallBarWidth - full, '.') +
-                     "] " + std::to_string(Percent()) + " %, ";
-  if (work_ == 0) return line + "no moves left";
-  line += FormatCount(remaining_.moves) + (remaining_.moves == 1 ? " move" : " moves") + " and " +
-          FormatBytes(remaining_.bytes) + " left, ";
+  return "[" + std::string(full, '#') + std::string(kOverallBarWidth - full, '.') + "] " +
+         std::to_string(Percent()) + " %, " + Remainder();
+}
+
+std::string MoveProgress::Remainder() const {
+  if (work_ == 0) return "no moves left";
+  std::string line = FormatCount(remaining_.moves) + (remaining_.moves == 1 ? " move" : " moves") +
+                     " and " + FormatBytes(remaining_.bytes) + " left, ";
   if (remaining_.paused > 0) line += FormatCount(remaining_.paused) + " paused, ";
   const std::optional<double> eta = EtaSeconds();
   return line + "ETA " + (eta ? FormatSeconds(*eta) : "unknown");

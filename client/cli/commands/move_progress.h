@@ -31,6 +31,7 @@ class MoveProgress {
 
   // "[####......] 40 %, 12 moves and 1.2 GiB left, ETA 1m05s"
   std::string Line() const;
+  std::string Remainder() const;  // the part of Line after the percentage
   json::object Json() const;
 
  private:

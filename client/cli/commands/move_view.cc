@@ -18,7 +18,9 @@ std::vector<std::string> MoveColumns() {
 
 std::vector<std::string> MoveRow(const json::value& move, Format format) {
   const std::string pause = Field(move, "switch_pause_ms");
-  const std::string eta = Field(move, "eta_s");
+  std::string eta = Field(move, "eta_s");
+  if (eta != "-")
+    eta = format == Format::kTable ? FormatSeconds(Number(move, "eta_s")) : eta + " s";
   return {Field(move, "id"),
           Field(move, "shard"),
           EndOf(move, "from"),
@@ -26,13 +28,24 @@ std::vector<std::string> MoveRow(const json::value& move, Format format) {
           Field(move, "stage"),
           FormatBytes(Number(move, "bytes_total")),
           FormatBytes(Number(move, "bytes_done")),
-          eta == "-" ? eta : eta + " s",
+          eta,
           Field(move, "lag"),
           pause == "-" ? pause : pause + " ms",
           FormatMoment(At(move, "created")),
           FormatMoment(At(move, "finished")),
           DisplayField(move, "reason", format),
           DisplayField(move, "error", format)};
+}
+
+bool FitMoveTable(Table& table, std::size_t columns) {
+  if (table.rows.empty()) return false;
+  table.columns.pop_back();
+  for (std::vector<std::string>& row : table.rows) {
+    const std::string error = std::move(row.back());
+    row.pop_back();
+    if (error != "-") row.back() = error;
+  }
+  return FitTable(table, columns, {"CREATED", "FINISHED", "PAUSE", "LAG"});
 }
 
 std::string EndOf(const json::value& move, const std::string& end) {

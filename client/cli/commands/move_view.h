@@ -10,6 +10,8 @@ namespace decree::cli {
 
 std::vector<std::string> MoveColumns();
 std::vector<std::string> MoveRow(const json::value& move, Format format);
+// FitTable for a table of MoveColumns. The error of a move takes the place of its reason.
+bool FitMoveTable(Table& table, std::size_t columns);
 bool MoveEnded(const json::value& move);  // done or rolled_back
 // Where a move or a planned one begins ("from") or ends ("to"): a node, "3:1" with its disk if it
 // stays on the node, "-" for none.

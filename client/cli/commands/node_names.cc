@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "client/cli/command_tree.h"
-#include "client/cli/suggest.h"
+#include "kv/base/suggest.h"
 
 namespace decree::cli {
 

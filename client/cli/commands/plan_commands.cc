@@ -34,6 +34,8 @@ int Plan(Context& context, bool explain) {
   const auto plan = context.Admin("POST", "/v1/admin/plan", json::object(), &exit);
   if (!plan) return exit;
   Table moves{{"SHARD", "FROM", "TO", "BYTES", "TIME", "REASON"}, {}};
+  moves.if_empty = "No moves are planned. The replica imbalance is " +
+                   FormatCount(100 * Number(*plan, "spread_before")) + " %.";
   for (const json::value& move : List(*plan, "moves")) {
     moves.rows.push_back({Field(move, "shard"), EndOf(move, "from"), EndOf(move, "to"),
                           FormatBytes(Number(move, "bytes")), Seconds(move),
@@ -44,17 +46,19 @@ int Plan(Context& context, bool explain) {
   if (context.format() == Format::kTable) {
     const std::uint64_t more = Number(*plan, "more");
     if (more > 0) context.out << "... and " << more << " more moves\n";
-    context.out << moves.rows.size() + more << " moves, " << FormatBytes(Number(*plan, "bytes"))
-                << " in " << Seconds(*plan) << " if run one at a time; replica imbalance "
-                << FormatCount(100 * Number(*plan, "spread_before")) << " % -> "
-                << FormatCount(100 * Number(*plan, "spread_after")) << " %\n";
+    if (!moves.rows.empty()) {
+      context.out << moves.rows.size() + more << " moves, " << FormatBytes(Number(*plan, "bytes"))
+                  << " in " << Seconds(*plan) << " if run one at a time; replica imbalance "
+                  << FormatCount(100 * Number(*plan, "spread_before")) << " % -> "
+                  << FormatCount(100 * Number(*plan, "spread_after")) << " %\n";
+    }
     if (!moves.rows.empty() || !List(*plan, "transfers").empty()) {
       context.out << "to run this plan: decree plan --execute " << Field(*plan, "id") << '\n';
     }
   }
   ShowTransfers(context, *plan, context.format() == Format::kPlain && moves.rows.empty());
   if (!explain) return kExitOk;
-  Table rejected{{"SHARD", "FROM", "TO", "RULE", "REASON REJECTED"}, {}};
+  Table rejected{{"SHARD", "FROM", "TO", "RULE", "REASON REJECTED"}, {}, "No move was rejected."};
   for (const json::value& one : List(*plan, "rejected")) {
     rejected.rows.push_back({Field(one, "shard"), Field(one, "from"), Field(one, "to"),
                              Field(one, "rule"), DisplayField(one, "reason", context.format())});
@@ -94,7 +98,9 @@ int ShowRebalance(Context& context) {
           {field.key(), field.value().is_array() ? list : Field(*settings, field.key())});
     }
   }
-  return context.Show(*settings, table);
+  context.Show(*settings, table);
+  if (context.format() == Format::kTable) ShowRebalanceProgress(context);
+  return kExitOk;
 }
 
 // Balance, repair and drain each have a switch of their own.
@@ -215,7 +221,7 @@ void AddPlanCommands(CLI::App& app, Context& context) {
   AddSwitch(rebalance, context, "off");
   AddSet(rebalance, context);
   auto watch = std::make_shared<bool>(false);
-  rebalance->add_subcommand("status", "Show the balancer's settings, or the progress of its moves.")
+  rebalance->add_subcommand("status", "Show the balancer's settings and the progress of moves.")
       ->add_flag("--watch", *watch,
                  "Show overall progress and an ETA until no move is active or planned.");
   rebalance->callback([&context, rebalance, dry, watch] {

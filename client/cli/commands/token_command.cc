@@ -59,7 +59,7 @@ int ListTokens(Context& context) {
   int exit = kExitOk;
   const auto tokens = context.AdminGet(kTokens, &exit);
   if (!tokens) return exit;
-  Table table{{"NAME", "ROLE", "PREFIX"}, {}};
+  Table table{{"NAME", "ROLE", "PREFIX"}, {}, "The cluster stores no tokens."};
   for (const json::value& token : List(*tokens, "tokens")) {
     table.rows.push_back({Field(token, "name"), Field(token, "role"), Field(token, "prefix")});
   }

@@ -5,8 +5,8 @@
 
 namespace decree::cli {
 
-// After an error, to the same stream: every node that somebody still knows of, and whether it
-// answers.
-void TellWhoAnswers(Context& context);
+// Reports that the placement group did not answer: whether it has a quorum, and which of the nodes
+// that somebody still knows of can be reached. Returns the exit status.
+int ReportUnreachable(Context& context, const Error& error);
 
 }  // namespace decree::cli

@@ -10,6 +10,7 @@ namespace decree::net {
 namespace {
 
 constexpr Duration kMeasureEvery = 1s;  // the round trip
+constexpr char kIsHttpPort[] = "it is an HTTP port, not a node's --listen port";
 
 std::uint64_t Jittered(std::uint64_t word, Duration upto) {
   return static_cast<std::uint64_t>(upto.count()) / 2 +
@@ -157,13 +158,15 @@ void Peer::Kick() {
       if (worker_.Now() >= retry_at_) return Dial();
       [[fallthrough]];
     case State::kShut:
-      return FailCalls(outbox_.Drop(), Errc::kUnavailable, Name() + " cannot be reached");
+      return FailCalls(outbox_.Drop(), Errc::kUnavailable,
+                       http_port_ ? Name() + ": " + kIsHttpPort : Name() + " cannot be reached");
   }
 }
 
 void Peer::Dial() {
   const auto address = ParseHostPort(this->address());
   state_ = State::kDialling;
+  http_port_ = false;
   if (!address) return Down(address.error().detail());
   dialer_.Dial(address->host, address->port,
                [this, host = address->host](Result<tcp::socket> socket) {
@@ -216,8 +219,12 @@ void Peer::OnHello(const Frame& frame) {
   if (!protocol) return CloseLink(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};
   if (ours && hello->cluster && hello->cluster != ours) {
+    const char* const consequence =
+        node_ ? ""
+              : "; this address is ignored and the node stays in its cluster, because --join can "
+                "add only a node with an empty data directory to another cluster";
     return CloseLink("the remote side belongs to cluster " + ClusterName(hello->cluster) +
-                         ", this node to " + ClusterName(ours),
+                         ", this node to " + ClusterName(ours) + consequence,
                      Errc::kWrongCluster);
   }
   if (node_ && hello->node != node_) {
@@ -247,7 +254,10 @@ void Peer::OnResponse(const Frame& frame) {
   if (TakeCall(id, &pending)) Answer(std::move(pending), std::move(response));
 }
 
-void Peer::OnClosed(const std::string& reason) { Down(reason); }
+void Peer::OnClosed(const std::string& reason) {
+  http_port_ = state_ == State::kGreeting && link_ && link_->unparsed().starts_with("HTTP/");
+  Down(http_port_ ? kIsHttpPort : reason);
+}
 
 void Peer::CloseLink(const std::string& reason, Errc unsent) {
   if (link_) link_->Close();
@@ -273,7 +283,7 @@ void Peer::Down(const std::string& reason, Errc unsent) {
   const auto wait = Jittered(worker_.RandomWord(), backoff_);
   retry_at_ = worker_.Now() + Duration(static_cast<Duration::rep>(wait));
   if (!std::exchange(told_, true) && log_) {
-    log_(unsent == Errc::kWrongCluster ? LogLevel::kError : LogLevel::kInfo,
+    log_(unsent == Errc::kWrongCluster || http_port_ ? LogLevel::kError : LogLevel::kInfo,
          "connection to " + Name() + " is down: " + reason);
   }
   FailCalls(outbox_.Drop(), unsent, Name() + ": " + reason);

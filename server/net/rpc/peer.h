@@ -121,7 +121,8 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   Instant retry_at_{};
   Instant measure_at_{};
   Duration backoff_{};
-  bool told_ = false;  // the failure was logged; once until it works again
+  bool told_ = false;       // the failure was logged; once until it works again
+  bool http_port_ = false;  // the last connection was answered in HTTP
   Dialer dialer_;
   std::shared_ptr<FrameLink> link_;
   std::shared_ptr<Wire> dialling_;

@@ -75,6 +75,16 @@ TEST(BatchFileTest, NamesTheLineOfASyntaxError) {
   }
 }
 
+TEST(BatchFileTest, NamesTheColumnAndTheKindOfASyntaxError) {
+  const std::pair<const char*, const char*> wrong[] = {
+      {R"([{"op":"get","key":"a"},])", "line 1 is not valid JSON: a trailing comma at column 24"},
+      {"{\n  \"op\":\"get\",\n}", "line 2 is not valid JSON: a trailing comma at column 13"},
+      {"[\n  // why\n]", "line 2 is not valid JSON: a comment at column 3"},
+      {"# why\n[]", "line 1 is not valid JSON: a comment at column 1"},
+      {"{op:1}", "line 1 is not valid JSON: syntax error at column 2"}};
+  for (const auto& [text, why] : wrong) EXPECT_EQ(WhyNot(text), why) << text;
+}
+
 TEST(BatchFileTest, RefusesAHugeArrayBeforeBuildingIt) {
   std::string zeros = "[";
   for (int i = 0; i < 200'000; ++i) zeros += "0,";
@@ -103,8 +113,9 @@ TEST(BatchFileTest, SaysWhichOperationIsWrongAndHow) {
       {R"({"op":"touch","key":"b"})", "operation 1: touch requires a \"ttl\""},
       {R"({"op":"add","key":"b","delta":1,"ttl":"never"})",
        "operation 1: the ttl \"never\" is only valid for touch"},
-      {R"({"op":"PUT","key":"b","value":"x"})",
-       "operation 1: \"op\" must be put, delete, check, get, add or touch, found \"PUT\""},
+      {R"({"op":"set","key":"b","value":"x"})",
+       "operation 1: \"op\" must be put, delete, check, get, add or touch, found \"set\""},
+      {R"({"op":"put","key":"b","value":null})", "operation 1: put requires a \"value\""},
       {R"({"op":"put","value":"b"})", "operation 1: missing field \"key\""},
       {R"({"op":"check","key":"b"})",
        "operation 1: check requires exactly one of \"if_version\" and \"if_absent\""},

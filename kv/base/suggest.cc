@@ -1,9 +1,10 @@
-#include "client/cli/suggest.h"
+#include "kv/base/suggest.h"
 
 #include <algorithm>
-#include <cctype>
 
-namespace decree::cli {
+#include "kv/base/c_locale.h"
+
+namespace decree {
 namespace {
 
 constexpr std::size_t kLongestTypo = 64;
@@ -28,8 +29,7 @@ std::size_t EditDistance(std::string_view a, std::string_view b) {
 
 std::string NearestWord(std::string_view word, const std::vector<std::string>& candidates) {
   if (word.empty() || word.size() > kLongestTypo) return {};
-  std::string typed(word);
-  for (char& c : typed) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string typed = AsciiLower(std::string(word));
   std::size_t too_far = typed.size() <= 4 ? 2 : 3;
   std::string nearest;
   std::vector<std::string> completions;
@@ -43,4 +43,4 @@ std::string NearestWord(std::string_view word, const std::vector<std::string>& c
   return nearest.empty() && completions.size() == 1 ? completions.front() : nearest;
 }
 
-}  // namespace decree::cli
+}  // namespace decree
