@@ -27,10 +27,8 @@ def test_finalizing_under_load_shuts_the_release_out(cluster):
     current = cluster.program("decreed")
     with Load(cluster, threads=2) as load:
         for node in (first, second, third):
-            # A placement leader of 0.2.0 knows no level above its own, and reports success.
             done = cluster.cli("--timeout", "20s", "upgrade", "finalize")
-            expect(done.returncode == 1 or (release.LEVEL == 2 and b"already 2" in done.stdout),
-                   f"finalized with a node of the release: {done}")
+            expect(done.returncode == 1, f"finalized with a node of the release: {done}")
             expect(release.LEVEL == 1 or _level(first) == release.LEVEL, "the level rose early")
             _restart_with(node, current)
             cluster.wait_healthy()

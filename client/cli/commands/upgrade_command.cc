@@ -2,6 +2,7 @@
 #include <string>
 
 #include "client/cli/context.h"
+#include "kv/base/format_level.h"
 
 namespace decree::cli {
 namespace {
@@ -16,6 +17,13 @@ int FinalizeUpgrade(Context& context) {
   }
   const auto answer = context.Admin("POST", "/v1/admin/upgrade:finalize", json::value(), &exit);
   if (!answer) return exit;
+  // An older placement leader knows no level above its own, and reports success.
+  if (Number(*answer, "format_level") < kNewestFormatLevel) {
+    return context.FailWith(kExitError,
+                            "node " + Field(*cluster, "leader") + " supports only format level " +
+                                Field(*answer, "format_level"),
+                            "upgrade all nodes first");
+  }
   if (context.json_wanted()) return context.Show(*answer, {});
   const std::string level = Field(*answer, "format_level");
   const std::string before = Field(*answer, "previous_format_level");
