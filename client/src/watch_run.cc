@@ -46,6 +46,27 @@ void WatchRun::Start() {
       const std::lock_guard lock(self->mutex_);
       self->watch_.emplace(self->scope_, self->first_cursor_, *count);
     }
+    if (self->scope_.kind == WatchScope::Kind::kKey) return self->CheckAccessToKey();
+    self->GoOn();
+  });
+}
+
+// A node takes the key of a poll for a prefix, and narrows it to that of the token instead of
+// refusing it. The watch would then report nothing.
+void WatchRun::CheckAccessToKey() {
+  const Duration left = std::max<Duration>(deadline_ - steady_clock::now(), 1ms);
+  Operation get{.key = scope_.text, .consistency = Consistency::kStale, .timeout = left};
+  const std::uint64_t call = backend_->NewCall();
+  {
+    const std::lock_guard lock(mutex_);
+    calls_.insert(call);
+  }
+  backend_->Start(call, std::move(get), [self = shared_from_this(), call](OperationResult result) {
+    {
+      const std::lock_guard lock(self->mutex_);
+      self->calls_.erase(call);
+    }
+    if (result.code == Errc::kUnauthorized) return self->End(Error(result.code, result.detail));
     self->GoOn();
   });
 }

@@ -53,6 +53,7 @@ class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
   std::optional<Result<WatchEvent>> TakeLocked();
   Polls NextLocked();
   void GoOn();  // answers who waits, on a thread of the backend, and asks for more
+  void CheckAccessToKey();
   void Ask(Polls polls);
   void OnAnswer(std::uint64_t call, ShardId shard, OperationResult result);
 

@@ -228,3 +228,34 @@ def test_the_command_line_prints_the_initial_value_of_a_key(cluster):
         lines = [process.stdout.readline() for _ in range(2)]
         process.kill()
     expect(lines == [b"put\t61\t1\n", b"synced\n"], f"{lines}")
+
+
+def test_a_running_watch_reports_expiries_after_a_finalize(cluster):
+    node = cluster.first(1, "--format-level", "2")
+    command = [cluster.program("decree"), "--endpoints", f"127.0.0.1:{node.rpc}", "-o", "json",
+               "watch", "--key", "a", "--initial"]
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as process:
+        def has_expiry():
+            node.call("PUT", kv("a") + "?ttl=1h", b"1")
+            return "expires_at" in json.loads(process.stdout.readline())
+        try:
+            expect(b"synced" in process.stdout.readline(), "it begins")
+            expect(not has_expiry(), "level 2 writes the rows of its release")
+            cluster.cli("upgrade", "finalize")
+            wait_until("events have their expiry", has_expiry, 60)
+        finally:
+            process.kill()
+
+
+def test_a_key_outside_the_prefix_of_a_token_is_refused(cluster):
+    tokens = cluster.path("tokens")
+    made = subprocess.run([cluster.program("decree"), "-o", "json", "token", "new", "app", "--role",
+                           "read", "--prefix", "cfg/", "--auth-file", tokens],
+                          stdout=subprocess.PIPE, check=True)
+    token = json.loads(made.stdout)["token"]
+    with open(cluster.path("token"), "w", encoding="utf-8") as file:
+        file.write(token)
+    node = cluster.new_node("--shards", "1", "--auth-file", tokens).start()
+    answer = node.call("GET", "/v1/watch?key=cfg", headers={"Authorization": f"Bearer {token}"})
+    done = cluster.cli("--token-file", cluster.path("token"), "watch", "--key", "cfg", node=node)
+    expect(answer.status == 403 and b"'cfg/'" in done.stderr, f"{answer} {done}")

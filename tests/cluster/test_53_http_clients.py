@@ -71,6 +71,9 @@ def test_null_durations_and_encodings(cluster):
     expect(node.call("POST", "/v1/batch", body).status == 200, "null is not set")
     no_value = node.call("POST", "/v1/batch", b'{"ops":[{"op":"put","key":"a","value":null}]}')
     expect(no_value.status == 400 and node.call("GET", "/v1/kv/a").body == b"1", f"{no_value}")
+    for target, misspelled in (("/v1/admin/nodes/1:drain", b'{"for":null}'),
+                               ("/v1/batch", b'{"ops":[{"op":"get","key":"a","tll":null}]}')):
+        expect(b"unknown field" in node.call("POST", target, misspelled).body, target)
     settings = node.call("PATCH", "/v1/admin/settings", b'{"replicas":null,"repair":"off"}').json()
     expect(settings["replicas"] == 3 and settings["repair"] == "off", f"{settings}")
 

@@ -87,6 +87,18 @@ bool Takes(const Route& route, std::string_view name) {
   return false;
 }
 
+// An empty body is an empty object.
+Result<json::object> ParseBodyObject(const std::string& body) {
+  if (body.empty()) return json::object();
+  boost::system::error_code bad;
+  json::value value = json::parse(body, bad);
+  if (bad || !value.is_object()) {
+    return Error(Errc::kInvalidArgument,
+                 "the request body must be a JSON object" + (bad ? ": " + bad.message() : ""));
+  }
+  return std::move(value.get_object());
+}
+
 // What nobody reads would be taken for done: a drain for ten minutes would be one for good.
 Status CheckNames(const Route& route, const AdminCall& call) {
   const bool reads = route.method == "GET";
@@ -95,7 +107,7 @@ Status CheckNames(const Route& route, const AdminCall& call) {
     return Error(Errc::kInvalidArgument, "unknown parameter '" + name + "'");
   }
   if (reads) return {};
-  const Result<json::object> fields = call.Json();
+  const Result<json::object> fields = ParseBodyObject(call.body);
   if (!fields) return fields.error();
   for (const auto& field : *fields) {
     if (Takes(route, field.key())) continue;
@@ -163,17 +175,12 @@ void AdminCall::FailHere(const Error& error) const {
   done(std::move(response));
 }
 
-// An empty body is an empty object, and a field that is null is not set.
+// A field that is null is not set.
 Result<json::object> AdminCall::Json() const {
-  if (body.empty()) return json::object();
-  boost::system::error_code bad;
-  json::value value = json::parse(body, bad);
-  if (bad || !value.is_object()) {
-    return Error(Errc::kInvalidArgument,
-                 "the request body must be a JSON object" + (bad ? ": " + bad.message() : ""));
-  }
+  Result<json::object> all = ParseBodyObject(body);
+  if (!all) return all;
   json::object fields;
-  for (auto& field : value.get_object()) {
+  for (auto& field : *all) {
     if (!field.value().is_null()) fields.emplace(field.key(), std::move(field.value()));
   }
   return fields;

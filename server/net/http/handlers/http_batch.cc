@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/beast/core/string.hpp>
 #include <boost/json.hpp>
+#include <array>
 #include <charconv>
 #include <optional>
 #include <utility>
@@ -104,6 +105,9 @@ Status SetDelta(const json::value& value, OpDraft* draft) {
 }
 
 Status SetField(std::string_view name, const json::value& value, OpDraft* draft) {
+  constexpr std::array<std::string_view, 9> kFields = {
+      "op", "key", "key_b64", "value", "value_b64", "if_version", "if_absent", "ttl", "delta"};
+  if (std::ranges::count(kFields, name) == 0) return Invalid(Quoted(name) + " is an unknown field");
   if (value.is_null()) return {};  // how most languages write an option that is not set
   if (name == "op") return SetKind(value, draft);
   if (name == "key" || name == "key_b64") return SetBytes(name, value, &draft->key);
@@ -111,7 +115,6 @@ Status SetField(std::string_view name, const json::value& value, OpDraft* draft)
   if (name == "if_version") return SetVersion(value, draft);
   if (name == "ttl") return SetTtl(value, draft);
   if (name == "delta") return SetDelta(value, draft);
-  if (name != "if_absent") return Invalid(Quoted(name) + " is an unknown field");
   if (!value.is_bool()) return Wrong(name, "true or false");
   draft->if_absent = value.get_bool();
   return {};
