@@ -90,7 +90,7 @@ TEST_F(CallerTest, SessionThatCannotBeOpenedMakesWritesUnavailable) {
   courier_.on_open = [](const SeenCall&) { return Refuses(Errc::kNotLeader); };
   const OperationResult result = Do(PutOperation("k"));
   EXPECT_EQ(result.code, Errc::kUnavailable);
-  EXPECT_EQ(result.detail, "shard " + ToString(result.shard) +
+  EXPECT_EQ(result.detail, "shard " + ToString(result.shard.value_or(ShardId{})) +
                                " has no leader: a quorum of its voters is not reachable");
   courier_.on_open = nullptr;
   EXPECT_EQ(Do(PutOperation("k")).code, Errc::kOk);
