@@ -16,12 +16,13 @@ Error InvalidText(Encoding encoding) {
 
 }  // namespace
 
-Result<Head> ReadHead(ByteSource& source, std::size_t size) {
+Result<Head> ReadHead(ByteSource& source, std::size_t size,
+                      const std::function<bool(std::string_view)>& is_enough) {
   Head head;
   std::array<char, kPieceBytes> piece;
   while (head.bytes.size() < size && !head.complete) {
-    if (head.bytes.ends_with('\n') && source.Paused()) break;
-    const auto read = source.Read(piece.data(), piece.size());
+    if (is_enough && head.bytes.ends_with('\n') && source.Paused() && is_enough(head.bytes)) break;
+    const auto read = source.Read(piece.data(), std::min(piece.size(), size - head.bytes.size()));
     if (!read) return read.error();
     head.bytes.append(piece.data(), *read);
     head.complete = *read == 0;

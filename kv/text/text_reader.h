@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,8 +23,10 @@ struct Head {
   bool complete = false;  // nothing follows
 };
 
-// Reads about `size` bytes. Stops earlier if the producer pauses after a whole line.
-Result<Head> ReadHead(ByteSource& source, std::size_t size);
+// Reads `size` bytes, or all of a shorter input, however they arrive. Stops earlier only if the
+// producer pauses after a whole line and `is_enough` accepts the bytes so far.
+Result<Head> ReadHead(ByteSource& source, std::size_t size,
+                      const std::function<bool(std::string_view)>& is_enough = {});
 
 // Valid until the next call of the reader.
 struct Line {

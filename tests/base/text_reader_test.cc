@@ -69,12 +69,18 @@ TEST(TextReaderTest, ReportsTruncatedUtf16AtItsLine) {
   EXPECT_EQ(reader.status().error().detail(), "line 2: the text is not valid UTF-16LE");
 }
 
-TEST(TextReaderTest, TheHeadEndsWhereAProducerPausesAfterALine) {
-  test::SteppedSource source("abc\nde\n", 2);
-  source.pauses = true;
-  const Head head = ReadHead(source, 1000).value();
-  EXPECT_EQ(head.bytes, "abc\n");
-  EXPECT_FALSE(head.complete);
+TEST(TextReaderTest, TheHeadEndsAtAPauseOnlyIfTheCallerHasEnough) {
+  const auto read = [](std::size_t size, std::size_t enough) {
+    test::SteppedSource source("abc\nde\n", 2);
+    source.pauses = true;
+    return ReadHead(source, size, [=](std::string_view head) { return head.size() >= enough; })
+        .value();
+  };
+  EXPECT_EQ(read(1000, 1).bytes, "abc\n");
+  EXPECT_FALSE(read(1000, 1).complete);
+  EXPECT_EQ(read(1000, 100).bytes, "abc\nde\n");
+  EXPECT_TRUE(read(1000, 100).complete);
+  EXPECT_EQ(read(5, 100).bytes, "abc\nd");
 }
 
 }  // namespace

@@ -1,9 +1,12 @@
 """Import and export with real processes: expiries, etcd's dumps, limits and the auth file."""
 import csv
+import gzip
 import json
+import os
 import resource
 import shutil
 import subprocess
+import time
 import urllib.parse
 
 from harness import die_with_parent, expect, wait_until
@@ -27,13 +30,14 @@ def _write(cluster, name, content):
 
 def test_exports_keep_bytes_and_expiries(cluster):
     node = cluster.first(shards=2)
-    values = {"bytes": bytes(range(256)), "formula": b"=1+1", "lines": b'a,"b"\r\nc', "empty": b""}
+    values = {"bytes": bytes(range(256)), "formula": b"=1+1", "lines": b'a,"b"\r\nc', "empty": b"",
+              "balance": b"-5"}
     for key, value in values.items():
         expect(node.call("PUT", f"/v1/kv/{key}", value).status == 201, key)
     _ok(cluster, "import", "-", stdin=b'{"key":"session","value":"s","ttl":"1h"}\n'
                                       b'{"key":"expired","value":"e","expires_at":1}\n')
     expect(_get(node, "expired").status == 404, "an expired record was written")
-    for name in ("out.jsonl", "out.csv"):
+    for name in ("out.jsonl", "out.csv", "out.jsonl.gz", "out.csv.gz"):
         expiry = _get(node, "session").headers.get("Decree-Expires-At")
         expect(expiry, "the TTL was ignored")
         _ok(cluster, "export", cluster.path(name))
@@ -50,6 +54,26 @@ def test_exports_keep_bytes_and_expiries(cluster):
     with open(cluster.path("out.csv"), encoding="utf-8", newline="") as file:
         rows = {row["key"]: row["value"] for row in csv.DictReader(file)}
     expect((rows["formula"], rows["lines"]) == ("'=1+1", 'a,"b"\r\nc'), f"{rows}")
+    expect(rows["balance"] == "-5", f"{rows}")
+    with gzip.open(cluster.path("out.csv.gz"), "rt", encoding="utf-8", newline="") as file:
+        expect({row["key"]: row["value"] for row in csv.DictReader(file)} == rows, "gzip differs")
+
+
+def test_a_compressed_export_resumes_and_replaces_its_target(cluster):
+    cluster.first(shards=2)
+    _ok(cluster, "import", "-", stdin=gzip.compress(b"".join(b"k%d\tv\n" % i for i in range(99))))
+    whole = _ok(cluster, "export", "--format", "tsv", "-").stdout
+    expect(whole.count(b"\n") == 99, f"{whole!r}")
+    path = _write(cluster, "out.tsv.gz", b"former")
+    os.chmod(path, 0o600)
+    start = whole[:len(whole) // 2].replace(b"\tv", b"\tw", 1)
+    _write(cluster, "out.tsv.gz.part", start)
+    _ok(cluster, "export", "--resume", path)
+    with gzip.open(path) as file:
+        expect(file.read() == start + whole[len(start):], "the export did not continue")
+    expect(os.stat(path).st_mode & 0o777 == 0o600, "the permissions changed")
+    left = [name for name in os.listdir(os.path.dirname(path)) if ".part" in name]
+    expect(not left, f"{left}")
 
 
 def test_imports_what_etcdctl_prints(cluster):
@@ -79,6 +103,7 @@ def test_imports_what_etcdctl_prints(cluster):
             lease = json.loads(etcdctl("lease", "grant", "3600", "-w", "json").stdout)["ID"]
             etcdctl("put", "lock", "me", f"--lease={lease:x}")
             dump = etcdctl("get", "", "--prefix", "-w", "json").stdout
+            keys = etcdctl("get", "", "--prefix", "--keys-only", "-w", "json").stdout
             limited = etcdctl("get", "", "--prefix", "--limit=1", "-w", "json").stdout
         finally:
             etcd.kill()
@@ -86,6 +111,8 @@ def test_imports_what_etcdctl_prints(cluster):
     expect(_ok(cluster, "scan").stdout == b"", "an empty dump has no records")
     said = _ok(cluster, "import", "-", stdin=dump).stderr
     expect(b"format: etcd" in said and b"lease" in said and b"--limit" not in said, f"{said!r}")
+    refused = cluster.cli("import", "-", stdin=keys)
+    expect(refused.returncode == 1 and b"--keys-only" in refused.stderr, f"{refused}")
     for key, value in {**values, "lock": b"me"}.items():
         got = _get(node, key)
         expect((got.status, got.body) == (200, value), f"{key}: {got}")
@@ -116,6 +143,22 @@ def test_a_slow_pipe_is_imported_as_it_arrives(cluster):
             process.stdin.write(f"{key}\t1\n".encode())
             wait_until(f"{key} is written", lambda key=key: _get(node, key).status == 200, 30)
     expect(process.returncode == 0, f"exit code {process.returncode}")
+
+
+def test_a_pause_in_a_pipe_does_not_change_the_result(cluster):
+    node = cluster.first(shards=2)
+    command = [cluster.program("decree"), "--endpoints", f"127.0.0.1:{node.rpc}", "import", "-"]
+    cases = [(b'[\n{\n"key": "consul",\n', b'"flags": 0,\n"value": "T3Nsbw=="\n}\n]\n'),
+             (b"{\n", b'"map": "Lima"\n}\n')]
+    processes = [subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0,
+                                  preexec_fn=die_with_parent) for _ in cases]
+    for process, (start, _) in zip(processes, cases):
+        process.stdin.write(start)
+    time.sleep(1)
+    for process, (_, rest) in zip(processes, cases):
+        said = process.communicate(rest)[1]
+        expect(process.returncode == 0, f"{rest!r}: {said!r}")
+    expect((_get(node, "consul").body, _get(node, "map").body) == (b"Oslo", b"Lima"), "misread")
 
 
 def test_token_new_never_damages_the_auth_file(cluster):

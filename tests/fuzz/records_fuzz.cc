@@ -2,6 +2,7 @@
 // arrive, and each export format returns the records as they were.
 #include "client/cli/input/record_reader.h"
 #include "tests/fuzz/fuzz_target.h"
+#include "tests/support/gzip_sample.h"
 #include "tests/support/text_samples.h"
 
 namespace decree::fuzz {
@@ -55,6 +56,10 @@ void Run(std::string_view input) {
   if ((flags & 8) != 0) options.header = (flags & 16) != 0;
   if ((flags & 32) != 0) options.key_column = "2";
   if ((flags & 64) != 0) options.value_column = "v";
+  if ((flags & 96) == 96) {
+    options.key_column = "a.b";
+    options.value_column = ".";
+  }
   options.skip = flags >> 7;
   const std::string_view bytes = pieces.Rest();
   const std::vector<Record> records = ReadRecords(bytes, options);
@@ -69,8 +74,12 @@ std::vector<std::string> Seeds() {
       "key,value,expires_at,enc\naw==,'+A==,2030-01-01T00:00:00.5+01:00,base64\n",
       "{\"key\":\"a\",\t\"value\":[1.5,{\"b\":null}]}\n{\"key\":1}\n{\"enc\":\"hex\"}\n",
       R"([{"key":"a","flags":0,"value":"MQ=="},{"key":"b","flags":1,"value":null}])",
-      R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","lease":5}],"more":true})",
+      R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","lease":5},)"
+      R"({"key":"Yg==","value":"MQ=="}],"more":true})",
       R"({"a":"1","b":{"c":[true]}})",
+      R"([{"db":0,"type":"hash","key":{"S":"a"},"hash":{},"ttl":9,"expiration":2e9,"base64":0}])",
+      "a\tpage\\fbreak\nb\t\\N\n\\.\n",
+      test::Gzip("a\t1\n") + test::Gzip("b\t2\n"),
       test::Utf16Bytes(u"\uFEFFa\t\"\U0001F600\nb\"\r\n", text::Encoding::kUtf16Le)};
   for (std::string& seed : seeds) seed.insert(0, Number(0, 1));
   return seeds;

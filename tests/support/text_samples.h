@@ -30,7 +30,7 @@ class SteppedSource final : public text::ByteSource {
       : bytes_(std::move(bytes)), step_(step), endless_(endless) {}
 
   Result<std::size_t> Read(char* buffer, std::size_t size) override {
-    size = std::min(size, step_);
+    size = std::min(size, delivered_ < at_once ? at_once - delivered_ : step_);
     if (delivered_ < bytes_.size()) {
       size = bytes_.copy(buffer, size, delivered_);
     } else if (endless_ != '\0') {
@@ -44,7 +44,8 @@ class SteppedSource final : public text::ByteSource {
   bool Paused() override { return pauses; }
   std::size_t delivered() const { return delivered_; }
 
-  bool pauses = false;  // after every read
+  bool pauses = false;      // after every read
+  std::size_t at_once = 0;  // this many first bytes are not limited by `step`
 
  private:
   const std::string bytes_;

@@ -10,6 +10,7 @@
 #include <fstream>
 #include <utility>
 
+#include "client/cli/bulk/gzip_file.h"
 #include "client/cli/input/record_reader.h"
 #include "kv/text/whole_text.h"
 
@@ -23,6 +24,7 @@ input::InputOptions OptionsOfExport(RecordFormat format) {
                                                       : input::FileFormat::kCsv;
   options.encoding = text::Encoding::kUtf8;
   options.header = format == RecordFormat::kCsv;
+  options.may_be_compressed = false;
   return options;
 }
 
@@ -33,12 +35,35 @@ bool IsRecordStart(RecordFormat format, std::string_view rest, bool first) {
   return !rest.ends_with('\n') || std::count(rest.begin(), rest.end(), '"') % 2 == 1;
 }
 
+// Must directly follow the call that opened `file`, whose errno it reads.
+Status LockPartialFile(const Descriptor& file, const std::string& path) {
+  if (file.valid() && flock(file.get(), LOCK_EX | LOCK_NB) == 0) return {};
+  if (errno == EWOULDBLOCK) return Error(Errc::kLocked, "another export is writing " + path);
+  if (errno != ENOENT && errno != ENOTDIR) return Error(Errc::kIo, LastSystemError());
+  return Error(Errc::kIo,
+               "no such directory: " + std::filesystem::path(path).parent_path().string());
+}
+
+Status ReplaceDurably(const Descriptor& file, const std::string& path, const std::string& target) {
+  struct stat former{};
+  // Some file systems have no permissions to set.
+  if (stat(target.c_str(), &former) == 0) fchmod(file.get(), former.st_mode & 07777);
+  if (fsync(file.get()) != 0) return Error(Errc::kIo, "cannot sync: " + LastSystemError());
+  if (std::rename(path.c_str(), target.c_str()) != 0) return Error(Errc::kIo, LastSystemError());
+  const std::filesystem::path parent = std::filesystem::path(target).parent_path() / ".";
+  const Descriptor directory(open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (directory.valid() && fsync(directory.get()) == 0) return {};
+  // A write-only directory cannot be opened, and some file systems do not sync directories.
+  if (errno == EACCES || errno == EINVAL) return {};
+  return Error(Errc::kIo, "cannot sync its directory: " + LastSystemError());
+}
+
 }  // namespace
 
 PartialExport::PartialExport(std::string path)
     : path_(std::move(path)),
       file_(open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)),
-      locked_(file_.valid() && flock(file_.get(), LOCK_EX | LOCK_NB) == 0) {}
+      locked_(LockPartialFile(file_, path_)) {}
 
 // Reads from the start, because only that tells whether a line break in CSV is within quotes.
 Result<std::string> PartialExport::TruncateToLastRecord(RecordFormat format) const {
@@ -69,18 +94,17 @@ Result<std::string> PartialExport::TruncateToLastRecord(RecordFormat format) con
   return key;
 }
 
-Status PartialExport::Publish(const std::string& target) const {
-  struct stat former{};
-  // Some file systems have no permissions to set.
-  if (stat(target.c_str(), &former) == 0) fchmod(file_.get(), former.st_mode & 07777);
-  if (fsync(file_.get()) != 0) return Error(Errc::kIo, "cannot sync: " + LastSystemError());
-  if (std::rename(path_.c_str(), target.c_str()) != 0) return Error(Errc::kIo, LastSystemError());
-  const std::filesystem::path parent = std::filesystem::path(target).parent_path() / ".";
-  const Descriptor directory(open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (directory.valid() && fsync(directory.get()) == 0) return {};
-  // A write-only directory cannot be opened, and some file systems do not sync directories.
-  if (errno == EACCES || errno == EINVAL) return {};
-  return Error(Errc::kIo, "cannot sync its directory: " + LastSystemError());
+// Records gather uncompressed, because a gzip stream cannot be continued after an interruption.
+Status PartialExport::Publish(const std::string& target, bool compress) const {
+  if (!compress) return ReplaceDurably(file_, path_, target);
+  const std::string packed_path = path_ + ".gz";
+  const Descriptor packed(
+      open(packed_path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
+  if (!packed.valid()) return Error(Errc::kIo, packed_path + ": " + LastSystemError());
+  Status done = GzipFile(file_.get(), packed.get());
+  if (done) done = ReplaceDurably(packed, packed_path, target);
+  unlink((done ? path_ : packed_path).c_str());
+  return done;
 }
 
 }  // namespace decree::cli

@@ -13,17 +13,17 @@ class PartialExport {
  public:
   // Creates the file if it is missing, and locks it against other exports.
   explicit PartialExport(std::string path);
-  bool locked() const { return locked_; }
+  const Status& locked() const { return locked_; }  // the error says why not
 
   // Removes an incomplete record from the end. Returns the last key; empty if there is none.
   Result<std::string> TruncateToLastRecord(RecordFormat format) const;
   // Durably replaces `target`, and takes over its permissions.
-  Status Publish(const std::string& target) const;
+  Status Publish(const std::string& target, bool compress) const;
 
  private:
   const std::string path_;
   const Descriptor file_;
-  const bool locked_;
+  const Status locked_;
 };
 
 }  // namespace decree::cli

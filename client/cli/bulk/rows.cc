@@ -1,6 +1,7 @@
 #include "client/cli/bulk/rows.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "client/cli/output.h"
 #include "kv/base/base64.h"
@@ -16,8 +17,17 @@ bool IsCsvText(std::string_view bytes) {
          });
 }
 
+// A spreadsheet reads -5 or +1.5e3 as a number, which needs no protection.
+bool IsSignedNumber(std::string_view cell) {
+  if (cell.size() < 2 || (cell[0] != '-' && cell[0] != '+')) return false;
+  if (cell[1] != '.' && (cell[1] < '0' || cell[1] > '9')) return false;
+  double number = 0;
+  return std::from_chars(cell.data() + 1, cell.data() + cell.size(), number).ptr ==
+         cell.data() + cell.size();
+}
+
 std::string CsvCell(std::string cell) {
-  if (LooksLikeFormula(cell)) cell.insert(0, 1, '\'');
+  if (LooksLikeFormula(cell) && !IsSignedNumber(cell)) cell.insert(0, 1, '\'');
   const bool plain = cell.find_first_of("\",;\t\r\n") == std::string::npos &&
                      !cell.starts_with(' ') && !cell.ends_with(' ') && !cell.starts_with('#');
   if (plain) return cell;

@@ -30,7 +30,7 @@ boost::json::object KeyValueJson(const std::string& key, const std::string& valu
 std::string EscapeTsv(std::string_view bytes);
 
 // Whether a spreadsheet might evaluate the cell, were it not for apostrophes at its start. A CSV
-// export adds one apostrophe to each such cell, which makes the change reversible.
+// export adds one apostrophe to each such cell that is not a plain number, which is reversible.
 bool LooksLikeFormula(std::string_view cell);
 
 enum class RecordFormat { kJsonLines, kTsv, kCsv };

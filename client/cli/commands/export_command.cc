@@ -14,6 +14,7 @@
 #include "client/cli/bulk/surviving_parts.h"
 #include "client/cli/context.h"
 #include "client/cli/descriptor.h"
+#include "client/cli/input/export_shape.h"
 #include "client/cli/input/record_fields.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
@@ -35,10 +36,30 @@ struct ExportArgs {
 };
 
 RecordFormat FormatOf(const ExportArgs& args) {
-  const std::string name =
-      args.format.empty() ? input::NormalizeName(args.file) : "." + args.format;
-  if (name.ends_with(".tsv")) return RecordFormat::kTsv;
-  return name.ends_with(".csv") ? RecordFormat::kCsv : RecordFormat::kJsonLines;
+  const std::string name = args.format.empty() ? args.file : "." + args.format;
+  if (input::HasExtension(name, ".tsv")) return RecordFormat::kTsv;
+  return input::HasExtension(name, ".csv") ? RecordFormat::kCsv : RecordFormat::kJsonLines;
+}
+
+// Earlier releases accepted every name, so one that suggests another format is only a warning.
+void ReportExportFormat(std::ostream& err, const ExportArgs& args, bool compressed) {
+  const RecordFormat format = FormatOf(args);
+  const std::string name = format == RecordFormat::kJsonLines ? "JSON Lines"
+                           : format == RecordFormat::kTsv     ? "TSV"
+                                                              : "CSV";
+  err << "format: " << name << (compressed ? ", compressed with gzip\n" : "\n");
+  if (format == RecordFormat::kJsonLines && input::HasExtension(args.file, ".json")) {
+    err << "warning: " << Printable(args.file)
+        << " holds one JSON object per line, not one JSON document; `jq -s .` makes an array\n";
+  }
+  for (const char* other : {".xlsx", ".xls", ".ods", ".xml", ".html", ".yaml", ".yml", ".toml",
+                            ".env", ".sql", ".db", ".sqlite", ".rdb", ".parquet", ".avro", ".zip",
+                            ".tar", ".tgz", ".7z", ".xz", ".bz2", ".zst", ".lz4"}) {
+    if (!input::HasExtension(args.file, other)) continue;
+    err << "warning: export cannot write " << other << " files, so " << Printable(args.file)
+        << " holds " << name << "; use a name that ends in .jsonl, .csv or .tsv, and add .gz to "
+        << "compress it\n";
+  }
 }
 
 bool IsTerminalDevice(const std::string& path) {
@@ -225,6 +246,8 @@ class ExportRun {
     const bool first = rows_++ == 0 && last_.empty();
     if (first && format_ == RecordFormat::kTsv && record.key.starts_with(mark)) out_ << mark;
     const std::string line = ToLine(format_, record);
+    // Below an empty line, import does not take the record for a header.
+    if (first && format_ == RecordFormat::kTsv && input::RespellsKeyAndValue(line)) out_ << '\n';
     if (!to_terminal_) {
       out_ << line << '\n';
     } else if (format_ == RecordFormat::kJsonLines) {
@@ -273,8 +296,8 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   const std::string partial = PartialPath(args);
   const PartialExport output(partial);
   if (!output.locked()) {
-    return context.FailWith(kExitError, "cannot write to " + partial +
-                                            ": it is not writable, or another export is using it");
+    return context.FailWith(
+        kExitError, "cannot write to " + args.file + ": " + output.locked().error().detail());
   }
   const auto last = args.resume ? output.TruncateToLastRecord(FormatOf(args)) : std::string();
   if (!last) return context.Fail(last.error());
@@ -284,7 +307,9 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   Status done = run.Run();
   file.close();
   if (done && !file) done = Error(Errc::kIo, "cannot write the exported records");
-  if (done) done = output.Publish(args.file);
+  const bool compress = input::HasExtension(args.file, ".gz");
+  if (done) done = output.Publish(args.file, compress);
+  if (done) ReportExportFormat(context.err, args, compress);
   if (done && context.json_wanted()) {
     json::object answer{{"written", run.rows()}};
     if (args.stale) AddGaps(answer, run.gaps());
@@ -338,11 +363,13 @@ void AddExportCommand(CLI::App& app, Context& context) {
   auto* dump = app.add_subcommand("export",
                                   "Export keys and values as JSON Lines, CSV or TSV.\n"
                                   "JSON Lines and CSV carry expires_at, which import honours. TSV "
-                                  "drops TTLs, and every format drops versions.");
+                                  "drops TTLs, and every format drops versions.\n"
+                                  "A FILE that ends in .gz is compressed with gzip. An existing "
+                                  "FILE is replaced, but only once the export has succeeded.");
   dump->add_option("FILE", args->file, "Output file. Use - for standard output.")->required();
   dump->add_option("--format", args->format,
-                   "File format. The default follows FILE if it ends in .csv or .tsv, and is "
-                   "jsonl otherwise.")
+                   "File format. The default follows FILE if it ends in .csv, .tsv, .csv.gz or "
+                   ".tsv.gz, and is jsonl otherwise.")
       ->check(CLI::IsMember({"jsonl", "tsv", "csv"}));
   dump->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
       ->type_name("PREFIX");

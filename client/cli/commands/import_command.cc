@@ -252,9 +252,12 @@ class ImportRun {
     if (complete && from_file()) std::filesystem::remove(StatePath(args_.file), ignored);
     if (complete) return kExitOk;
     SaveState();
-    if (from_file()) {
+    const bool stopped = importer_->cut_off() || Interrupted();
+    if (!stopped && reader_.status() && importer_->written() == 0 && !args_.resume) {
+      context_.err << "  " << kNothingWritten << '\n';
+    } else if (from_file()) {
       context_.err << "  next: "
-                   << (importer_->cut_off() || Interrupted() ? "" : "fix the errors above and ")
+                   << (stopped ? "" : "fix the errors above and ")
                    << "run `decree import --resume " << Printable(args_.file)
                    << "` with the same options\n";
     }
@@ -304,13 +307,23 @@ int Import(Context& context, const ImportArgs& args) {
 
 constexpr char kImportHelp[] =
     "Import keys and values from JSON, CSV, TSV, etcd or Consul.\n"
-    "The format and the encoding are detected and reported on standard error. An ambiguous file "
-    "is refused before anything is written. Existing keys are overwritten.\n"
-    "JSON: objects such as {\"key\":\"...\",\"value\":\"...\"}, one per line or in an array. "
-    "Bytes go into key_b64 and value_b64. ttl and expires_at set an expiry.\n"
+    "The format, the encoding and gzip compression are detected and reported on standard error. "
+    "A file that is ambiguous or does not hold records is refused before anything is written. "
+    "Existing keys are overwritten.\n"
+    "JSON: objects such as {\"key\":\"...\",\"value\":\"...\"}, one per line or in an array, or "
+    "one object of keys and values. Bytes go into key_b64 and value_b64. To store whole "
+    "documents, pass --key-column and `--value-column .`.\n"
     "CSV and TSV: a key and a value per row, or a header with the same names. In TSV the escapes "
-    "\\t, \\n, \\r and \\\\ are decoded; --format tsv-raw keeps backslashes.\n"
+    "\\t, \\n, \\r and \\\\ and those of PostgreSQL's COPY are decoded; --format tsv-raw keeps "
+    "backslashes. A TSV export may start with the row key, value, so exactly that row needs "
+    "--header.\n"
+    "Expiry: ttl is a duration, and expires_at is a time or milliseconds since 1970. Without "
+    "--value-column, fields of other stores are read too, such as expiration, expiration_ttl, "
+    "expire_at, pttl and base64.\n"
     "etcd: the output of `etcdctl get -w json`. Consul: that of `consul kv export`.\n"
+    "Of a pipe, the first 1 MiB is checked before the first write. One that is still open after 5 "
+    "seconds is imported as it arrives if it is JSON Lines, TSV without a header or CSV with a "
+    "plain one, or if --format, --separator and --no-header describe it.\n"
     "A line or record may have 8 MiB, and JSON may be nested 64 levels deep.";
 
 }  // namespace

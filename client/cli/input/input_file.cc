@@ -4,8 +4,11 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <iostream>
+#include <optional>
 
 #include "client/cli/descriptor.h"
 #include "client/cli/interrupt.h"
@@ -29,14 +32,19 @@ class DescriptorSource final : public text::ByteSource {
     }
   }
 
+  // A producer that ends within this time is read like a file. A later one is a live feed.
   bool Paused() override {
-    constexpr int kPauseMs = 500;
+    constexpr std::chrono::seconds kLiveAfter(5);
+    const auto now = std::chrono::steady_clock::now();
+    if (!live_at_) live_at_ = now + kLiveAfter;
+    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(std::max(*live_at_, now) - now);
     pollfd readable{descriptor_.get(), POLLIN, 0};
-    return poll(&readable, 1, kPauseMs) == 0;
+    return poll(&readable, 1, static_cast<int>(wait.count())) == 0;
   }
 
  private:
   const Descriptor descriptor_;
+  std::optional<std::chrono::steady_clock::time_point> live_at_;
 };
 
 }  // namespace

@@ -43,9 +43,13 @@ void AddInputFlags(CLI::App& command, InputOptions& options) {
       ->excludes(header);
   command
       .add_option("--key-column", options.key_column,
-                  "Column with the keys, by name or by number from 1. In JSON, a field name.")
+                  "Column with the keys, by name or by number from 1. In JSON, a field name "
+                  "or a path such as Item.id.S.")
       ->type_name("COLUMN");
-  command.add_option("--value-column", options.value_column, "Column with the values.")
+  command
+      .add_option("--value-column", options.value_column,
+                  "Column with the values. In JSON, a field name or a path; a single dot stores "
+                  "the whole record.")
       ->type_name("COLUMN");
   AddChoice<std::optional<char>>(
       command, "--separator", "CSV separator. Detected by default.", options.separator,
@@ -56,6 +60,9 @@ void AddInputFlags(CLI::App& command, InputOptions& options) {
       {{"utf-8", text::Encoding::kUtf8},
        {"utf-16le", text::Encoding::kUtf16Le},
        {"utf-16be", text::Encoding::kUtf16Be}});
+  AddChoice<std::optional<std::chrono::milliseconds>>(
+      command, "--ttl-unit", "Unit of a ttl that is a bare number.", options.ttl_unit,
+      {{"s", std::chrono::seconds(1)}, {"ms", std::chrono::milliseconds(1)}});
   command.add_option("--skip", options.skip, "Skip the first N lines.");
 }
 

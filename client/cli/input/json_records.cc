@@ -4,16 +4,11 @@
 #include <array>
 #include <utility>
 
-#include "client/cli/input/record_fields.h"
+#include "client/cli/input/extra_fields.h"
 #include "client/cli/output.h"
 
 namespace decree::cli::input {
 namespace {
-
-bool EqualIgnoringCase(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : int{c}; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
 
 bool IsSet(const JsonField* field) { return field != nullptr && field->kind != JsonKind::kNull; }
 
@@ -27,7 +22,8 @@ std::string ListFields(const JsonItem& item) {
 
 Error MissingField(const JsonItem& item, const std::string& chosen, const std::string& part) {
   return Invalid("missing field \"" + Excerpt(chosen.empty() ? part : chosen) + "\" (found " +
-                 ListFields(item) + "); --" + part + "-column selects another");
+                 ListFields(item) + "); --" + part + "-column selects another" +
+                 (part == "value" ? ", and `--value-column .` stores the whole record" : ""));
 }
 
 // The field that makes the item more than an unconditional put, or null.
@@ -43,17 +39,30 @@ const JsonField* BatchField(const JsonItem& item) {
   return nullptr;
 }
 
-}  // namespace
-
-const JsonField* FindField(const JsonItem& item, std::string_view name) {
-  const JsonField* found = nullptr;
-  for (const JsonField& field : item.fields) {
-    if (field.name == name || (found == nullptr && EqualIgnoringCase(field.name, name))) {
-      found = &field;
-    }
-  }
-  return found;
+const JsonField* FindPlainOrBase64(const JsonItem& item, const char* plain, const char* base64) {
+  const JsonField* field = FindField(item, plain);
+  if (IsSet(field)) return field;
+  const JsonField* encoded = FindField(item, base64);
+  return encoded == nullptr ? field : encoded;
 }
+
+// As redis-dump and the converters of RDB files write it.
+bool IsRedisRecord(const JsonItem& item) {
+  constexpr std::array<std::string_view, 6> kTypes = {"string", "list", "set",
+                                                      "zset",   "hash", "stream"};
+  const JsonField* type = FindField(item, "type");
+  return type != nullptr && FindField(item, "db") != nullptr &&
+         std::ranges::count(kTypes, NormalizeName(type->text)) > 0;
+}
+
+Error KeyIsNotText(const JsonField& key) {
+  return Invalid("\"" + Excerpt(key.name) + "\" must be a string, found " + KindName(key.kind) +
+                 (key.kind == JsonKind::kObject
+                      ? "; --key-column selects a field within it by a path such as a.b"
+                      : ""));
+}
+
+}  // namespace
 
 FileFormat OriginOf(const JsonItem& item) {
   if (FindField(item, "key") == nullptr) return FileFormat::kJson;
@@ -61,19 +70,15 @@ FileFormat OriginOf(const JsonItem& item) {
     return FileFormat::kEtcd;
   }
   const JsonField* flags = FindField(item, "flags");
-  const bool numeric = flags != nullptr && !flags->text.empty() &&
-                       flags->text.find_first_not_of("0123456789") == std::string::npos;
+  const bool numeric = flags != nullptr && ParseNumber(flags->text).value_or(-1) >= 0;
   return numeric ? FileFormat::kConsul : FileFormat::kJson;
 }
 
-JsonRecords::JsonRecords(FileFormat format, const InputOptions& options, InputNotes& notes)
-    : format_(format),
-      key_field_(options.key_column),
-      value_field_(options.value_column),
-      notes_(notes) {}
+JsonRecords::JsonRecords(FileFormat format, InputOptions options, InputNotes& notes)
+    : format_(format), options_(std::move(options)), notes_(notes) {}
 
 Status JsonRecords::CheckIsRecord(const JsonItem& item) {
-  if (const JsonField* field = BatchField(item)) {
+  if (const JsonField* field = stores_documents() ? nullptr : BatchField(item)) {
     return InvalidAt(item.line, "\"" + field->name +
                                     "\" belongs to a batch operation, but import writes every "
                                     "record unconditionally; use `decree batch`");
@@ -83,10 +88,10 @@ Status JsonRecords::CheckIsRecord(const JsonItem& item) {
     return InvalidAt(item.line,
                      "expected an object with \"key\" and \"value\", found " + KindName(item.kind));
   }
-  if (FindPart(item, key_field_, "key", "key_b64") == nullptr) {
-    return InvalidAt(item.line, MissingField(item, key_field_, "key").detail());
+  if (SelectKey(item).field() == nullptr) {
+    return InvalidAt(item.line, MissingField(item, options_.key_column, "key").detail());
   }
-  const FileFormat origin = OriginOf(item);
+  const FileFormat origin = stores_documents() ? FileFormat::kJson : OriginOf(item);
   if (origin != FileFormat::kJson && format_ != FileFormat::kEtcd &&
       format_ != FileFormat::kConsul) {
     notes_.Warn(item.line, std::string("base64 is stored as text; to decode it, pass --format ") +
@@ -100,14 +105,14 @@ Result<Record> JsonRecords::Convert(const JsonItem& item) {
     return Invalid("expected an object with \"key\" and \"value\", found " + KindName(item.kind));
   }
   const bool dump = format_ == FileFormat::kEtcd || format_ == FileFormat::kConsul;
-  const JsonField* key = FindPart(item, key_field_, "key", "key_b64");
-  const JsonField* value = FindPart(item, value_field_, "value", "value_b64");
-  if (key == nullptr) return MissingField(item, key_field_, "key");
-  if (key->kind != JsonKind::kString && key->kind != JsonKind::kNumber) {
-    return Invalid("\"" + Excerpt(key->name) + "\" must be a string, found " + KindName(key->kind));
-  }
+  const JsonSelection selected_key = SelectKey(item);
+  const JsonSelection selected_value = SelectValue(item);
+  const JsonField* key = selected_key.field();
+  const JsonField* value = selected_value.field();
+  if (key == nullptr) return MissingField(item, options_.key_column, "key");
+  if (key->kind != JsonKind::kString && key->kind != JsonKind::kNumber) return KeyIsNotText(*key);
   // etcd leaves out an empty value, and Consul may write it as null.
-  if (value == nullptr && !dump) return MissingField(item, value_field_, "value");
+  if (value == nullptr && !dump) return MissingField(item, options_.value_column, "value");
   if (!IsSet(value) && !dump) {
     return Invalid("\"" + Excerpt(value->name) + "\" is null; write \"\" for an empty value");
   }
@@ -117,18 +122,15 @@ Result<Record> JsonRecords::Convert(const JsonItem& item) {
   if (value != nullptr && IsSet(value)) {
     fields.value = value->text;
     fields.value_is_base64 = dump || EqualIgnoringCase(value->name, "value_b64");
-    NoteValue(*value, item.line);
+    if (!stores_documents()) NoteValue(*value, item.line);
   }
+  fields.ttl_unit = options_.ttl_unit;
   for (const JsonField& field : item.fields) {
-    if (&field == key || &field == value || !IsSet(&field)) continue;
-    if (EqualIgnoringCase(field.name, "enc")) {
-      fields.enc = field.text;
-    } else if (EqualIgnoringCase(field.name, "ttl")) {
-      fields.ttl = field.text;
-    } else if (EqualIgnoringCase(field.name, "expires_at")) {
-      fields.expires_at = field.text;
+    if (&field == selected_key.top() || &field == selected_value.top() || !IsSet(&field)) continue;
+    if (stores_documents()) {
+      WarnIfExpiry(field.name, notes_);
     } else {
-      NoteUnused(field, item.line);
+      ReadOtherField(field, item, fields);
     }
   }
   return MakeRecord(std::move(fields));
@@ -146,13 +148,50 @@ Result<Record> JsonRecords::ConvertMember(const JsonItem& item) {
   return MakeRecord(std::move(fields));
 }
 
-const JsonField* JsonRecords::FindPart(const JsonItem& item, const std::string& chosen,
-                                       const char* plain, const char* base64) {
-  if (!chosen.empty()) return FindField(item, chosen);
-  const JsonField* field = FindField(item, plain);
-  if (IsSet(field)) return field;
-  const JsonField* encoded = FindField(item, base64);
-  return encoded == nullptr ? field : encoded;
+JsonSelection JsonRecords::SelectKey(const JsonItem& item) const {
+  JsonSelection key = options_.key_column.empty()
+                          ? JsonSelection(FindPlainOrBase64(item, "key", "key_b64"))
+                          : JsonSelection(item, options_.key_column);
+  key.UnwrapScalar();
+  return key;
+}
+
+JsonSelection JsonRecords::SelectValue(const JsonItem& item) const {
+  if (!options_.value_column.empty()) return {item, options_.value_column};
+  const JsonField* value = FindPlainOrBase64(item, "value", "value_b64");
+  // Converters of RDB files name the field after the type of the value.
+  for (const char* name : {"hash", "values", "members", "entries"}) {
+    if (value == nullptr && IsRedisRecord(item)) value = FindField(item, name);
+  }
+  return JsonSelection(value);
+}
+
+void JsonRecords::ReadOtherField(const JsonField& field, const JsonItem& item,
+                                 RecordFields& fields) {
+  const FieldRole role = RoleOf(field.name, options_);
+  if (role != FieldRole::kNone) {
+    SetField(role, field.name, field.text, fields, notes_);
+    const bool seconds = role == FieldRole::kTtl && !fields.ttl_unit && IsRedisRecord(item);
+    if (seconds) fields.ttl_unit = std::chrono::seconds(1);
+    if (seconds && notes_.First(Topic::kRedisTtl)) {
+      notes_.Note("\"ttl\" is read as seconds, as in a Redis dump; --ttl-unit changes that");
+    }
+    return;
+  }
+  constexpr std::array<std::string_view, 4> kRedisFields = {"db", "type", "size", "encoding"};
+  const bool encoded = EqualIgnoringCase(field.name, "encoding") &&
+                       EqualIgnoringCase(field.text, "base64") && options_.value_column.empty();
+  if (encoded) {
+    fields.value_is_base64 = true;
+    if (notes_.First(Topic::kBase64Flag)) notes_.Note("values are decoded as \"encoding\" says");
+  } else if (std::ranges::count(kRedisFields, field.name) == 0 || !IsRedisRecord(item)) {
+    NoteUnused(field, item.line);
+  } else if (field.name == "db") {
+    if (!redis_database_) redis_database_ = field.text;
+    if (*redis_database_ != field.text && notes_.First(Topic::kRedisDatabases)) {
+      notes_.Warn(item.line, "several Redis databases are merged, so a key may replace another");
+    }
+  }
 }
 
 void JsonRecords::NoteValue(const JsonField& value, std::uint64_t line) {
@@ -169,6 +208,7 @@ void JsonRecords::NoteUnused(const JsonField& field, std::uint64_t line) {
                         (field.name.ends_with("_revision") || field.name == "version");
   if (!lease && !flags) {
     if (!revision) notes_.Ignore("field", field.name);
+    if (!MeansNoExpiry(field.text)) WarnIfExpiry(field.name, notes_);
   } else if (field.text != "0" && notes_.First(Topic::kLostMetadata)) {
     notes_.Warn(line, lease ? "a key with a lease never expires, because the dump lacks its TTL"
                             : "flags other than 0 are not imported");

@@ -37,10 +37,6 @@ bool IsOneValue(std::string_view line) {
   return splitter.Write(line, 1) && splitter.values() == 1 && !splitter.within_value();
 }
 
-bool HasExtension(const InputOptions& options, std::string_view extension) {
-  return NormalizeName(options.file_name).ends_with(extension);
-}
-
 // The first item, or as much of it as `content` has.
 JsonItem FirstItem(JsonSplitter& splitter, std::string_view content) {
   constexpr std::size_t kStepBytes = 4096;
@@ -57,7 +53,8 @@ bool IsSingleValue(std::string_view content) {
 }
 
 bool HasRecordField(const JsonItem& item, const InputOptions& options) {
-  if (!options.key_column.empty()) return FindField(item, options.key_column) != nullptr;
+  if (!options.key_column.empty())
+    return JsonSelection(item, options.key_column).field() != nullptr;
   return FindField(item, "key") || FindField(item, "key_b64") || FindField(item, "value") ||
          FindField(item, "value_b64");
 }
@@ -67,6 +64,7 @@ const JsonField* FindRecordArray(const JsonItem& top, const InputOptions& option
   for (const JsonField& field : top.fields) {
     if (field.kind != JsonKind::kArray) continue;
     if (field.name == "items" && field.text == "[]") return &field;
+    if (field.name == "Items" && FindField(top, "ScannedCount") != nullptr) return &field;
     JsonSplitter splitter(JsonLayout::kElements);
     if (HasRecordField(FirstItem(splitter, field.text), options)) return &field;
   }
@@ -78,6 +76,12 @@ bool IsEtcdResponse(const JsonItem& top) {
   const JsonField* kvs = FindField(top, "kvs");
   return header != nullptr && header->kind == JsonKind::kObject &&
          (header->text.find("\"cluster_id\"") != std::string::npos || kvs != nullptr);
+}
+
+// One line of a DynamoDB export, which would pass for an object of one key and its value.
+bool IsDynamoDbItem(const JsonItem& top) {
+  return top.fields.size() == 1 && top.fields.front().name == "Item" &&
+         top.fields.front().kind == JsonKind::kObject;
 }
 
 // Decides the layout of a file that starts with an object which is not a record.
@@ -94,9 +98,10 @@ Status DetectContainer(const JsonItem& top, std::string_view content, const Inpu
       shape.format = FileFormat::kEtcd;
     return {};
   }
-  const bool may_be_map = options.format == FileFormat::kJson ||
-                          (options.format == FileFormat::kAuto &&
-                           !HasExtension(options, ".jsonl") && !HasExtension(options, ".ndjson"));
+  const bool may_be_map =
+      options.format == FileFormat::kJson ||
+      (options.format == FileFormat::kAuto && !IsDynamoDbItem(top) &&
+       !HasExtension(options.file_name, ".jsonl") && !HasExtension(options.file_name, ".ndjson"));
   if (may_be_map && options.key_column.empty() && options.value_column.empty() &&
       !top.fields.empty() && IsSingleValue(content)) {
     shape.layout = JsonLayout::kMap;
@@ -112,6 +117,8 @@ bool IsJson(const Sample& sample, const InputOptions& options) {
            options.format != FileFormat::kTsvRaw;
   }
   if (options.separator) return false;
+  // An empty file has no header in which to look up a name. DynamoDB exports include such files.
+  if (sample.complete && Trim(sample.text).empty() && !options.key_column.empty()) return true;
   const std::string_view content = JsonStart(sample, options.skip);
   const std::string_view line = FirstLine(content);
   // A key may start with a bracket too, as a hash tag does.
@@ -119,13 +126,21 @@ bool IsJson(const Sample& sample, const InputOptions& options) {
   const std::string_view next = Trim(start.substr(std::min<std::size_t>(1, start.size())));
   const std::string_view openers = start.starts_with('{') ? "\"}'/" : "{[]\"";
   if (!start.starts_with('{') && !start.starts_with('[')) return false;
-  if (!next.empty() && openers.find(next.front()) == std::string_view::npos) return false;
+  if (!next.empty() && openers.find(next.front()) == std::string_view::npos) {
+    return line.find('\t') == std::string_view::npos && IsOneValue(line);  // as [1,2] is
+  }
   if (sample.may_be_export) {
     if (!Trim(FirstLine(sample.text)).starts_with('{') || !line.starts_with('{')) return false;
-    if (HasExtension(options, ".tsv")) return false;
+    if (HasExtension(options.file_name, ".tsv")) return false;
   }
   if (line.find('\t', line.find_first_of("{[")) == std::string_view::npos) return true;
   return IsOneValue(line) && line.find("\"key\"") != std::string_view::npos;
+}
+
+bool IsJsonRecordLine(std::string_view line, const InputOptions& options) {
+  JsonSplitter splitter(JsonLayout::kValues);
+  return line.starts_with('{') && IsOneValue(line) &&
+         HasRecordField(FirstItem(splitter, line), options);
 }
 
 Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& options) {
@@ -150,7 +165,7 @@ Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& opti
   }
   // Release 0.1.0 stored JSON Lines as they are, whatever other fields they had.
   if (options.format == FileFormat::kAuto && !shape.lines && shape.layout != JsonLayout::kMap &&
-      shape.format == FileFormat::kJson) {
+      shape.format == FileFormat::kJson && options.value_column != kWholeRecord) {
     JsonSplitter splitter(shape.layout, shape.member);
     shape.format = OriginOf(FirstItem(splitter, content));
   }

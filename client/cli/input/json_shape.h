@@ -17,6 +17,8 @@ struct JsonShape {
 };
 
 bool IsJson(const Sample& sample, const InputOptions& options);
+// Whether the line is one whole record, which makes a file that starts with it JSON Lines.
+bool IsJsonRecordLine(std::string_view line, const InputOptions& options);
 Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& options);
 
 }  // namespace decree::cli::input

@@ -15,9 +15,10 @@ namespace {
 
 // Whether a member beside the array of records describes the listing rather than holds data.
 bool IsEnvelopeMember(std::string_view name) {
-  constexpr std::array<std::string_view, 8> kNames = {"complete", "count", "cursor",      "header",
-                                                      "more",     "next",  "next_cursor", "total"};
-  return std::ranges::count(kNames, name) > 0;
+  constexpr auto kNames =
+      std::to_array<std::string_view>({"complete", "consumedcapacity", "count", "cursor", "header",
+                                       "more", "next", "next_cursor", "scannedcount", "total"});
+  return std::ranges::count(kNames, NormalizeName(name)) > 0;
 }
 
 // A syntax error spoils only its line.
@@ -83,7 +84,9 @@ class JsonDocumentSource final : public RecordSource {
 
   std::optional<Result<Record>> Next() override {
     while (splitter_.items().empty()) {
-      if (!Feed()) return std::nullopt;
+      // The items before a fault come first, so that it does not matter where a piece ends.
+      if (!fault_) state_.status = fault_;
+      if (!fault_ || !Feed()) return std::nullopt;
     }
     const JsonItem item = std::move(splitter_.items().front());
     splitter_.items().pop_front();
@@ -122,13 +125,11 @@ class JsonDocumentSource final : public RecordSource {
     if (line_ <= skip_) return true;
     Status parsed = splitter_.Write(piece->text, line_);
     if (parsed) parsed = splitter_.Write(piece->ending, line_);
-    if (parsed && map_ && splitter_.values() > 1) {
-      parsed = Invalid("more JSON follows the object of keys and values");
+    if (!parsed) {
+      fault_ = Error(parsed.error().code(),
+                     "line " + std::to_string(line_) + ": " + parsed.error().detail());
     }
-    if (parsed) return true;
-    state_.status = Error(parsed.error().code(),
-                          "line " + std::to_string(line_) + ": " + parsed.error().detail());
-    return false;
+    return true;
   }
 
   void Finish() {
@@ -164,6 +165,7 @@ class JsonDocumentSource final : public RecordSource {
   JsonSplitter splitter_;
   JsonRecords records_;
   std::uint64_t line_ = 1;
+  Status fault_;
 };
 
 std::string DescribeJson(const JsonShape& shape) {
@@ -175,12 +177,33 @@ std::string DescribeJson(const JsonShape& shape) {
   return "JSON, records in \"" + Excerpt(shape.member) + "\"; other members ignored";
 }
 
+// etcd omits an empty value, so a dump made with --keys-only would empty every key. Keys and
+// values are base64 there, so these words can only be the names of fields.
+Status CheckHasValues(const Sample& sample, const InputOptions& options, InputNotes& notes) {
+  const auto has = [&sample](const char* name) {
+    return sample.text.find(name) != std::string_view::npos;
+  };
+  if (!has("\"key\"") || has("\"value\"") || !options.value_column.empty()) return {};
+  const std::string problem =
+      std::string(sample.complete ? "no record" : "none of the first records") +
+      " of this etcd dump has a value, as with `etcdctl get --keys-only`";
+  if (options.format != FileFormat::kEtcd) {
+    return Invalid(problem + "; pass --format etcd to store empty values");
+  }
+  notes.Warn(problem + ", so empty values are stored");
+  return {};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<RecordSource>> OpenJson(const Sample& sample, const InputOptions& options,
                                                text::TextReader& lines, ReadState& state) {
   const auto shape = DetectJsonShape(sample, options);
   if (!shape) return shape.error();
+  if (shape->format == FileFormat::kEtcd) {
+    const Status checked = CheckHasValues(sample, options, state.notes);
+    if (!checked) return checked.error();
+  }
   state.notes.SetFormat(DescribeJson(*shape));
   using Source = std::unique_ptr<RecordSource>;
   if (shape->lines) return Source(std::make_unique<JsonLinesSource>(*shape, options, lines, state));

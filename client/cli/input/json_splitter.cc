@@ -66,6 +66,8 @@ class ItemBuilder {
   static bool on_comment_part(Text, Code&) { return true; }
   static bool on_comment(Text, Code&) { return true; }
 
+  bool is_map() const { return layout_ == JsonLayout::kMap; }
+
   std::deque<JsonItem> items;
   JsonItem item;
   std::uint64_t line = 0;
@@ -196,6 +198,19 @@ std::string KindName(JsonKind kind) {
   return kNames[static_cast<std::size_t>(kind)];
 }
 
+std::string CompactJson(const JsonItem& object) {
+  const auto quote = [](const std::string& content) {
+    return boost::json::serialize(boost::json::string_view(content));
+  };
+  std::string json = "{";
+  for (const JsonField& field : object.fields) {
+    if (json.size() > 1) json.push_back(',');
+    json.append(quote(field.name)).push_back(':');
+    json.append(field.kind == JsonKind::kString ? quote(field.text) : field.text);
+  }
+  return json + '}';
+}
+
 struct JsonSplitter::Parser : boost::json::basic_parser<ItemBuilder> {
   Parser(JsonLayout layout, std::string member)
       : basic_parser(DepthLimit(), layout, std::move(member)) {}
@@ -212,7 +227,9 @@ Status JsonSplitter::Write(std::string_view piece, std::uint64_t line) {
   while (!piece.empty()) {
     std::size_t used = within_value_ ? 0 : piece.find_first_not_of(" \t\r\n");
     if (used == 0) {
-      if (!std::exchange(within_value_, true)) ++values_;
+      if (!std::exchange(within_value_, true) && ++values_ > 1 && parser_->handler().is_map()) {
+        return Error(Errc::kInvalidArgument, "more JSON follows the object of keys and values");
+      }
       boost::system::error_code code;
       used = parser_->write_some(true, piece.data(), piece.size(), code);
       if (code) return JsonError(code, column_ + used + 1);

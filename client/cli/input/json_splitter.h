@@ -31,6 +31,8 @@ struct JsonItem {
   std::vector<JsonField> fields;  // of an object
 };
 
+std::string CompactJson(const JsonItem& object);  // with numbers spelled as in the input
+
 // Where the items are.
 enum class JsonLayout {
   kValues,    // each top-level value

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <cmath>
 #include <utility>
 
 #include "client/cli/input/record_source.h"
@@ -53,6 +54,8 @@ std::chrono::minutes ScanUtcOffset(TimeScanner& scanner) {
 
 Result<std::int64_t> ParseExpiry(std::string_view field) {
   if (const auto time = ParseTimestamp(field)) return std::max<std::int64_t>(*time, 1);
+  // pandas writes a column with empty cells as floating-point numbers.
+  if (field.ends_with(".0")) field.remove_suffix(2);
   std::int64_t ms = 0;
   const auto [end, error] = std::from_chars(field.data(), field.data() + field.size(), ms);
   // Seconds, read as milliseconds, would be a time in the 1970s and silently drop the record.
@@ -74,13 +77,24 @@ Status SetExpiry(const RecordFields& fields, Record& record) {
     if (!ms) return ms.error();
     record.expires_at_ms = *ms;
   }
+  if (record.expires_at_ms != 0) return {};
   const std::string_view ttl = Trim(fields.ttl);
-  // Redis reports -1 for a key without a TTL.
-  if (record.expires_at_ms != 0 || ttl.empty() || ttl == "0" || ttl == "-1") return {};
+  const bool has_foreign = fields.foreign_ttl.count() != 0 || fields.foreign_expires_at_ms != 0;
+  const bool lacks_unit = ParseNumber(ttl) && !fields.ttl_unit;
+  if (MeansNoExpiry(ttl) || (lacks_unit && has_foreign)) {
+    // Workers KV, which allows both, prefers the TTL.
+    record.ttl = fields.foreign_ttl;
+    if (record.ttl.count() == 0) record.expires_at_ms = fields.foreign_expires_at_ms;
+    return {};
+  }
+  if (const auto counted = fields.ttl_unit ? ParseTtlNumber(ttl, *fields.ttl_unit) : std::nullopt) {
+    record.ttl = *counted;
+    return {};
+  }
   const auto duration = ParseDuration(ttl);
   if (!duration) {
     return Invalid("\"ttl\" must be a duration with a unit, such as \"30s\", found " +
-                   Excerpt(ttl));
+                   Excerpt(ttl) + (lacks_unit ? "; pass --ttl-unit s or --ttl-unit ms" : ""));
   }
   record.ttl = *duration;
   return {};
@@ -97,7 +111,7 @@ Status DecodeBase64Field(const char* name, std::string& field) {
 
 Result<Record> MakeRecord(RecordFields fields) {
   const std::string_view enc = Trim(fields.enc);
-  if (!enc.empty() && enc != "base64") {
+  if (!enc.empty() && !EqualIgnoringCase(enc, "base64")) {
     return Invalid("\"enc\" must be \"base64\", found \"" + Excerpt(enc) + "\"");
   }
   Record record{std::move(fields.key), std::move(fields.value)};
@@ -139,6 +153,27 @@ std::optional<std::int64_t> ParseTimestamp(std::string_view time) {
   return (chrono::sys_days(date).time_since_epoch() + clock).count();
 }
 
+std::optional<double> ParseNumber(std::string_view field) {
+  double number = 0;
+  const auto [end, error] = std::from_chars(field.data(), field.data() + field.size(), number);
+  const bool valid = error == std::errc() && end == field.data() + field.size();
+  return valid && std::isfinite(number) ? std::optional(number) : std::nullopt;
+}
+
+std::optional<std::chrono::milliseconds> ParseTtlNumber(std::string_view field,
+                                                        std::chrono::milliseconds unit) {
+  const auto number = ParseNumber(field);
+  if (!number || *number <= 0) return std::nullopt;
+  // What is too long stays too long, and MakeRecord reports it.
+  const double ms = std::min(*number * static_cast<double>(unit.count()), 1e18);
+  return std::chrono::milliseconds(std::llround(std::ceil(ms)));
+}
+
+bool MeansNoExpiry(std::string_view field) {
+  const auto number = ParseNumber(field);
+  return field.empty() || number == 0.0 || number == -1.0;
+}
+
 std::string_view Trim(std::string_view field) {
   constexpr std::string_view kSpace = " \t\r\n";
   field.remove_prefix(std::min(field.find_first_not_of(kSpace), field.size()));
@@ -156,6 +191,16 @@ std::string NormalizeName(std::string_view name) {
     if (c == ' ' || c == '-') c = '_';
   }
   return normal;
+}
+
+bool EqualIgnoringCase(std::string_view a, std::string_view b) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : int{c}; };
+  return std::ranges::equal(a, b, {}, lower, lower);
+}
+
+bool HasExtension(std::string_view file_name, std::string_view extension) {
+  const std::string name = NormalizeName(file_name);
+  return name.ends_with(extension) || name.ends_with(std::string(extension) + ".gz");
 }
 
 }  // namespace decree::cli::input

@@ -1,11 +1,14 @@
 #include "client/cli/input/record_reader.h"
 
-#include <array>
+#include <algorithm>
 #include <utility>
 
+#include "client/cli/input/export_shape.h"
+#include "client/cli/input/file_type.h"
 #include "client/cli/input/json_shape.h"
 #include "client/cli/input/json_source.h"
 #include "client/cli/input/table_dialect.h"
+#include "client/cli/input/table_header.h"
 #include "client/cli/input/table_source.h"
 
 namespace decree::cli::input {
@@ -15,22 +18,33 @@ using text::Encoding;
 
 constexpr std::size_t kSampleBytes = std::size_t{1} << 20;
 
-Status RejectBinaryFormats(std::string_view head) {
-  using std::string_view_literals::operator""sv;
-  constexpr std::array<std::pair<std::string_view, const char*>, 8> kSignatures = {{
-      {"\x1F\x8B", "it is compressed; run `gunzip -c FILE | decree import -`"},
-      {"\x28\xB5\x2F\xFD", "it is compressed; run `zstd -dc FILE | decree import -`"},
-      {"\xFD\x37zXZ", "it is compressed; run `xz -dc FILE | decree import -`"},
-      {"BZh91AY", "it is compressed; run `bunzip2 -c FILE | decree import -`"},
-      {"PK\x03\x04", "it is a ZIP archive or a workbook; unpack it, or save the sheet as CSV"},
-      {"\xD0\xCF\x11\xE0", "it is an Excel workbook; save the sheet as CSV"},
-      {"\xFF\xFE\0\0"sv, "it is UTF-32; convert it with `iconv -f utf-32 -t utf-8`"},
-      {"\0\0\xFE\xFF"sv, "it is UTF-32; convert it with `iconv -f utf-32 -t utf-8`"},
-  }};
-  for (const auto& [signature, advice] : kSignatures) {
-    if (head.starts_with(signature)) return Invalid(advice);
-  }
-  return {};
+// Whether the start of a live feed is read in the same way whatever follows it, unless that is a
+// fault. Only then are records written before the sample is complete.
+bool SettlesFormat(std::string_view head, const InputOptions& options) {
+  const std::string_view mark = text::ByteOrderMark(Encoding::kUtf8);
+  if (head.starts_with(mark)) head.remove_prefix(mark.size());
+  const Sample first{head.substr(0, head.find('\n') + 1)};
+  const std::string_view line = first.text.substr(0, first.text.find_first_of("\r\n"));
+  if (options.skip > 0 || line.empty() || !IsPlainText(line)) return false;
+  const bool has_tab = line.find('\t') != std::string_view::npos;
+  if (IsJson(first, options)) return !has_tab && IsJsonRecordLine(line, options);
+  const bool tsv = options.format == FileFormat::kTsv || options.format == FileFormat::kTsvRaw;
+  const bool stated = tsv || (options.format == FileFormat::kCsv && options.separator);
+  if (stated && options.header.has_value()) return true;
+  const auto dialect = DetectDialect(first, options);
+  if (!dialect || dialect->separator == '|') return false;
+  const std::vector<TableRow> rows = SampleRows(first, *dialect);
+  const bool named = FindNamedHeader(rows, options) != nullptr;
+  if (!has_tab) return named && dialect->csv && rows.front().LacksPadding();
+  return !named && !RespellsKeyAndValue(line) && HasExportShape(head, /*complete=*/true) &&
+         std::ranges::count(head, '"') % 2 == 0;
+}
+
+// A TSV export holds keys and values as raw bytes, which may resemble any signature or encoding.
+bool MayBeRawExport(const text::Head& head, const InputOptions& options) {
+  return (options.format == FileFormat::kAuto || options.format == FileFormat::kTsv) &&
+         (head.complete ? head.bytes.ends_with('\n') : !IsTar(head.bytes)) &&
+         HasExportShape(head.bytes, head.complete);
 }
 
 // Whether each tab and LF byte is half of such a character in UTF-16.
@@ -43,16 +57,16 @@ bool HasOnlyWideSeparators(std::string_view head, Encoding encoding) {
   return true;
 }
 
-// A TSV export holds keys and values as raw bytes, which may resemble any signature or encoding.
 Result<Encoding> ChooseEncoding(const text::Head& head, const InputOptions& options,
                                 InputNotes& notes) {
   if (options.encoding) return *options.encoding;
   const Encoding detected = text::DetectEncoding(head.bytes);
-  const bool may_be_export =
-      (options.format == FileFormat::kAuto || options.format == FileFormat::kTsv) &&
-      (!head.complete || head.bytes.ends_with('\n')) && HasExportShape(head.bytes, head.complete);
-  if (!may_be_export) {
-    if (const Status plain = RejectBinaryFormats(head.bytes); !plain) return plain.error();
+  if (!MayBeRawExport(head, options)) {
+    Status plain = RejectKnownBinaryFile(head.bytes);
+    if (plain && detected == Encoding::kUtf8 && options.format == FileFormat::kAuto) {
+      plain = RejectOtherBinaryFile(head.bytes);
+    }
+    if (!plain) return plain.error();
     return detected;
   }
   if (detected == Encoding::kUtf8 || !HasOnlyWideSeparators(head.bytes, detected)) {
@@ -72,7 +86,8 @@ bool MayBeExport(const text::Head& head, Encoding encoding, std::string_view con
   // An export has a byte-order mark only to protect a first key that starts with one.
   const std::string_view mark = text::ByteOrderMark(encoding);
   if (head.bytes.starts_with(mark) && !content.starts_with(mark)) return false;
-  return HasExportShape(content, head.complete);
+  return HasExportShape(content, head.complete) &&
+         (options.header == false || !StartsWithHeader(content));
 }
 
 }  // namespace
@@ -82,7 +97,14 @@ RecordReader::RecordReader(text::ByteSource& bytes, const InputOptions& options)
 }
 
 Status RecordReader::Open(text::ByteSource& bytes, const InputOptions& options) {
-  const auto head = text::ReadHead(bytes, kSampleBytes);
+  auto head = text::ReadHead(bytes, kSampleBytes, [&options](std::string_view start) {
+    return SettlesFormat(start, options);
+  });
+  if (head && options.may_be_compressed && IsGzip(head->bytes) && !MayBeRawExport(*head, options)) {
+    gzip_.emplace(std::move(*head), bytes);
+    state_.notes.Note("decompressed gzip");
+    head = text::ReadHead(*gzip_, kSampleBytes);
+  }
   if (!head) return head.error();
   sample_bytes_ = head->bytes.size();
   sample_is_all_ = head->complete;
@@ -91,11 +113,15 @@ Status RecordReader::Open(text::ByteSource& bytes, const InputOptions& options) 
   if (*encoding != Encoding::kUtf8) {
     state_.notes.Note("converted from " + std::string(text::EncodingName(*encoding)) + " to UTF-8");
   }
-  lines_.emplace(*head, *encoding, &bytes);
+  lines_.emplace(*head, *encoding, gzip_ ? &*gzip_ : &bytes);
   const std::string_view content = lines_->buffered();
   const Sample sample{content, head->complete, MayBeExport(*head, *encoding, content, options)};
-  auto source = IsJson(sample, options) ? OpenJson(sample, options, *lines_, state_)
-                                        : OpenTable(sample, options, *lines_, state_);
+  const bool json = IsJson(sample, options);
+  if (!json && !sample.may_be_export && options.format == FileFormat::kAuto && !options.separator) {
+    if (Status table = RejectOtherText(sample, options.skip); !table) return table;
+  }
+  auto source = json ? OpenJson(sample, options, *lines_, state_)
+                     : OpenTable(sample, options, *lines_, state_);
   if (!source) return source.error();
   source_ = std::move(*source);
   return {};

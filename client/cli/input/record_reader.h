@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "client/cli/input/gzip_source.h"
 #include "client/cli/input/input_options.h"
 #include "client/cli/input/record_source.h"
 #include "kv/text/text_reader.h"
@@ -30,15 +31,19 @@ class RecordReader {
   const char* unit() const { return state_.unit; }
   std::uint64_t digest() const { return state_.digest; }
 
-  std::uint64_t offset() const { return lines_ ? lines_->offset() : 0; }  // bytes consumed
+  std::uint64_t offset() const {
+    return gzip_ ? gzip_->offset() : text_offset();
+  }  // bytes consumed
   // Whether the next record starts in the part of the input that was read for detection.
-  bool within_sample() const { return sample_is_all_ || offset() < sample_bytes_; }
+  bool within_sample() const { return sample_is_all_ || text_offset() < sample_bytes_; }
   const std::vector<std::string>& notes() const { return state_.notes.lines(); }
 
  private:
   Status Open(text::ByteSource& bytes, const InputOptions& options);
+  std::uint64_t text_offset() const { return lines_ ? lines_->offset() : 0; }
 
   ReadState state_;
+  std::optional<GzipSource> gzip_;
   std::optional<text::TextReader> lines_;
   std::unique_ptr<RecordSource> source_;  // null once reading has ended
   std::uint64_t sample_bytes_ = 0;

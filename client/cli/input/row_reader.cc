@@ -14,6 +14,13 @@ std::size_t TableRow::width() const {
   return count;
 }
 
+bool TableRow::LacksPadding() const {
+  if (cells.front().text.starts_with('#')) return false;  // a comment is free text
+  return std::any_of(cells.begin() + 1, cells.end(), [](const Cell& cell) {
+    return !cell.indented && !cell.quoted && !cell.text.empty();
+  });
+}
+
 RowReader::RowReader(text::TextReader& lines, Dialect dialect) : lines_(lines), dialect_(dialect) {
   lines_.set_cr_ends_line(dialect.cr_ends_line);
 }
@@ -49,11 +56,12 @@ Status RowReader::SplitRow(TableRow& row) {
     const bool padding = dialect_.padded && !row.cells.empty();
     Cell& cell = row.cells.emplace_back();
     cell.quoted = dialect_.csv && rest.substr(spaces).starts_with('"');
+    cell.indented = spaces > 0;
     if (cell.quoted) {
       rest.remove_prefix(spaces + 1);
       if (Status read = ReadQuoted(row.line, cell.text); !read) return read;
-    } else if (padding) {
-      rest.remove_prefix(spaces);
+    } else if (padding && cell.indented) {
+      rest.remove_prefix(1);
     }
     const std::string_view plain = rest.substr(0, rest.find(dialect_.separator));
     if (!cell.quoted) cell.text = plain;

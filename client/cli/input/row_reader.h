@@ -18,12 +18,13 @@ struct Dialect {
   char separator = '\t';
   bool csv = false;  // cells may be quoted
   bool cr_ends_line = true;
-  bool padded = false;  // spaces follow each separator and are not part of the cell
+  bool padded = false;  // a space follows each separator and is not part of the cell
 };
 
 struct Cell {
   std::string text;
   bool quoted = false;
+  bool indented = false;  // a space follows the separator
 };
 
 struct TableRow {
@@ -32,6 +33,7 @@ struct TableRow {
   bool stray_quote = false;  // text follows the closing quote of a cell
 
   std::size_t width() const;  // without blank cells at the end
+  bool LacksPadding() const;  // a cell other than the first is not empty, quoted or indented
 };
 
 class RowReader {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -65,7 +66,7 @@ Index SpareColumn(const std::vector<std::string>& names, Index taken, std::size_
 }
 
 Result<Columns> WithHeader(const TableRow& header, const std::vector<std::string>& names, Index key,
-                           Index value, InputNotes& notes) {
+                           Index value, const InputOptions& options, InputNotes& notes) {
   const auto repeated = [&names](Index column) {
     return column && std::count(names.begin(), names.end(), names[*column]) > 1;
   };
@@ -98,14 +99,11 @@ Result<Columns> WithHeader(const TableRow& header, const std::vector<std::string
              "\" and values from \"" + Excerpt(header.cells[*value].text) + "\"");
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (i == *key || i == *value) continue;
-    if (names[i] == "enc") {
-      columns.enc = i;
-    } else if (names[i] == "ttl") {
-      columns.ttl = i;
-    } else if (names[i] == "expires_at") {
-      columns.expires_at = i;
+    if (const FieldRole role = RoleOf(names[i], options); role != FieldRole::kNone) {
+      columns.extra.emplace_back(i, role);
     } else {
       notes.Ignore("column", header.cells[i].text);
+      WarnIfExpiry(header.cells[i].text, notes);
     }
   }
   return columns;
@@ -121,7 +119,7 @@ Result<Columns> AssignColumns(const TableRow* header, const InputOptions& option
   const auto value = SelectedColumn("--value-column", options.value_column, names);
   if (!value) return value.error();
   if (header == nullptr || names.empty()) return WithoutHeader(*key, *value, notes);
-  return WithHeader(*header, names, *key, *value, notes);
+  return WithHeader(*header, names, *key, *value, options, notes);
 }
 
 }  // namespace decree::cli::input

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
+#include <utility>
+#include <vector>
 
+#include "client/cli/input/extra_fields.h"
 #include "client/cli/input/input_notes.h"
 #include "client/cli/input/input_options.h"
 #include "client/cli/input/row_reader.h"
@@ -17,9 +19,7 @@ struct Columns {
   std::size_t value = 1;
   bool key_is_base64 = false;
   bool value_is_base64 = false;
-  std::optional<std::size_t> enc;
-  std::optional<std::size_t> ttl;
-  std::optional<std::size_t> expires_at;
+  std::vector<std::pair<std::size_t, FieldRole>> extra;
   std::size_t max_width = 2;  // a row with more cells is not split as intended
 };
 

@@ -6,22 +6,12 @@
 
 #include "client/cli/input/record_fields.h"
 #include "client/cli/input/table_header.h"
+#include "client/cli/input/tsv_escapes.h"
 
 namespace decree::cli::input {
 namespace {
 
 constexpr std::size_t kSampleRows = 1000;
-
-bool IsExportLine(std::string_view line, bool whole) {
-  std::size_t tabs = 0;
-  for (std::size_t i = 0; i < line.size(); ++i) {
-    if (line[i] == '\r' || (line[i] == '\t' && (i == 0 || ++tabs > 1))) return false;
-    if (line[i] != '\\') continue;
-    if (++i == line.size()) return !whole;
-    if (std::string_view("tnr\\").find(line[i]) == std::string_view::npos) return false;
-  }
-  return tabs == 1;
-}
 
 // In TSV a CR within a line is part of the value, unless each one is followed by another record.
 Dialect TsvDialect(const Sample& sample) {
@@ -41,16 +31,15 @@ Dialect TsvDialect(const Sample& sample) {
 
 Dialect CsvDialect(char separator) { return {.separator = separator, .csv = true}; }
 
-Dialect WithPadding(const Sample& sample, char separator) {
+// With --format csv, spaces are data, as RFC 4180 says.
+Dialect WithPadding(const Sample& sample, const InputOptions& options, char separator) {
   Dialect dialect = CsvDialect(separator);
-  if (separator == '\t') return dialect;
+  if (separator == '\t' || options.format == FileFormat::kCsv) return dialect;
   for (const TableRow& row : SampleRows(sample, dialect)) {
+    if (row.LacksPadding()) return CsvDialect(separator);
     if (row.cells.front().text.starts_with('#')) continue;
-    for (std::size_t i = 1; i < row.cells.size(); ++i) {
-      if (row.cells[i].quoted || row.cells[i].text.empty()) continue;
-      if (!row.cells[i].text.starts_with(' ')) return CsvDialect(separator);
-      dialect.padded = true;
-    }
+    dialect.padded |= std::any_of(row.cells.begin() + 1, row.cells.end(),
+                                  [](const Cell& cell) { return cell.indented && !cell.quoted; });
   }
   return dialect;
 }
@@ -92,17 +81,16 @@ Dialect TabDialect(const Sample& sample, const InputOptions& options) {
   bool quotes = false;
   for (const TableRow& row : rows) {
     if (row.stray_quote) return plain;
-    for (const Cell& cell : row.cells) quotes = quotes || cell.quoted;
+    for (const Cell& cell : row.cells) {
+      if (!cell.quoted && cell.text == kNullCell) return plain;
+      quotes = quotes || cell.quoted;
+    }
   }
   if (!quotes) return plain;
   const bool header = options.header != false && FindNamedHeader(rows, options) != nullptr;
   const bool aligned =
       FitOf(rows, options.skip).faults() < FitOf(SampleRows(sample, plain), options.skip).faults();
   return header || aligned ? CsvDialect('\t') : plain;
-}
-
-bool NamedAs(const InputOptions& options, std::string_view extension) {
-  return NormalizeName(options.file_name).ends_with(extension);
 }
 
 bool SplitsEveryRow(const Fit& fit) { return fit.split > 0 && fit.unsplit == 0 && fit.uneven == 0; }
@@ -129,17 +117,18 @@ Result<Dialect> DetectSeparator(const Sample& sample, const InputOptions& option
   const Fit tabs = FitOf(tab_rows, options.skip);
   if (FindNamedHeader(tab_rows, options) != nullptr) return tab;
   if (tabs.plausible() && tabs.unsplit == 0) {
-    const bool csv = options.format == FileFormat::kCsv || NamedAs(options, ".csv");
+    const bool csv = options.format == FileFormat::kCsv || HasExtension(options.file_name, ".csv");
     const auto other = csv ? SeparatorAroundTabs(sample, options.skip) : std::nullopt;
-    return other ? WithPadding(sample, *other) : tab;
+    return other ? WithPadding(sample, options, *other) : tab;
   }
   std::map<char, Fit> fits;
   for (const char separator : {',', ';', '|'}) {
     const std::vector<TableRow> rows = SampleRows(sample, CsvDialect(separator));
-    if (FindNamedHeader(rows, options) != nullptr) return WithPadding(sample, separator);
+    if (FindNamedHeader(rows, options) != nullptr) return WithPadding(sample, options, separator);
     fits[separator] = FitOf(rows, options.skip);
   }
-  if (NamedAs(options, ".psv") && fits['|'].plausible()) return WithPadding(sample, '|');
+  if (HasExtension(options.file_name, ".psv") && fits['|'].plausible())
+    return WithPadding(sample, options, '|');
   const char best = fits[';'].faults() < fits[','].faults() ? ';' : ',';
   const Fit& fit = fits[best];
   if (tabs.split > 0 && (!fit.plausible() || tabs.unsplit <= fit.unsplit)) return tab;
@@ -149,8 +138,8 @@ Result<Dialect> DetectSeparator(const Sample& sample, const InputOptions& option
                      "both commas and semicolons may separate the columns; pass --separator comma "
                      "or --separator semicolon");
   }
-  if (fit.plausible()) return WithPadding(sample, best);
-  if (fits['|'].plausible()) return WithPadding(sample, '|');
+  if (fit.plausible()) return WithPadding(sample, options, best);
+  if (fits['|'].plausible()) return WithPadding(sample, options, '|');
   // Without a complete row, the reader reports the cause: a line's length or an open quote.
   if (fit.split + fit.unsplit == 0 || options.format == FileFormat::kCsv) return CsvDialect(',');
   return InvalidAt(line,
@@ -159,19 +148,6 @@ Result<Dialect> DetectSeparator(const Sample& sample, const InputOptions& option
 }
 
 }  // namespace
-
-bool HasExportShape(std::string_view content, bool complete) {
-  bool any = false;
-  while (!content.empty()) {
-    const std::string_view line = content.substr(0, content.find('\n'));
-    const bool whole = complete || line.size() < content.size();
-    if (!whole && any) break;
-    if (!line.empty() && !IsExportLine(line, whole)) return false;
-    any = any || !line.empty();
-    content.remove_prefix(std::min(line.size() + 1, content.size()));
-  }
-  return any;
-}
 
 std::optional<char> DeclaredSeparator(const Sample& sample) {
   std::string_view line = sample.text.substr(0, sample.text.find_first_of("\r\n"));
@@ -201,9 +177,10 @@ Result<Dialect> DetectDialect(const Sample& sample, const InputOptions& options)
   if (options.format == FileFormat::kTsv || options.format == FileFormat::kTsvRaw) {
     return TsvDialect(sample);
   }
-  if (options.separator) return WithPadding(sample, *options.separator);
+  if (options.separator) return WithPadding(sample, options, *options.separator);
   if (sample.may_be_export) return TsvDialect(sample);
-  if (const auto declared = DeclaredSeparator(sample)) return WithPadding(sample, *declared);
+  if (const auto declared = DeclaredSeparator(sample))
+    return WithPadding(sample, options, *declared);
   return DetectSeparator(sample, options);
 }
 
@@ -219,10 +196,10 @@ std::optional<char> RivalSeparator(const Sample& sample, const InputOptions& opt
     return std::nullopt;
   }
   // Commas are common in TSV values, so they count only if the quotes or the name suggest CSV.
-  if (NamedAs(options, ".tsv")) return std::nullopt;
+  if (HasExtension(options.file_name, ".tsv")) return std::nullopt;
   if (const auto other = SeparatorAroundTabs(sample, options.skip)) return other;
   for (const char other : {',', ';'}) {
-    if (NamedAs(options, ".csv") && SplitsEveryRow(fit(other))) return other;
+    if (HasExtension(options.file_name, ".csv") && SplitsEveryRow(fit(other))) return other;
   }
   return std::nullopt;
 }

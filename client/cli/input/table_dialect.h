@@ -11,9 +11,6 @@
 
 namespace decree::cli::input {
 
-// Whether every line is a key, one tab and a value, with valid escapes and no CR.
-bool HasExportShape(std::string_view content, bool complete);
-
 // The separator that a first line such as "sep=;" declares to Excel.
 std::optional<char> DeclaredSeparator(const Sample& sample);
 

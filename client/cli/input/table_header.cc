@@ -62,13 +62,6 @@ bool StandsOut(const TableRow* row, const std::vector<TableRow>& rows) {
   return row != &rows.back() && !HasOnlyWords(row[1]);
 }
 
-// Without the quotes, colons or brackets around it.
-std::string_view BareName(std::string_view name) {
-  constexpr std::string_view kPunctuation = "'\"`:*_[]<>";
-  name.remove_prefix(std::min(name.find_first_not_of(kPunctuation), name.size()));
-  return name.substr(0, name.find_last_not_of(kPunctuation) + 1);
-}
-
 // "key12" and "key3" both give "key#".
 std::string NamePattern(const TableRow& row, std::size_t column) {
   const std::vector<std::string> names = ColumnNames(row);
@@ -140,6 +133,12 @@ std::vector<std::string> ColumnNames(const TableRow& header) {
   return names;
 }
 
+std::string_view BareName(std::string_view name) {
+  constexpr std::string_view kPunctuation = "'\"`:*_[]<>";
+  name.remove_prefix(std::min(name.find_first_not_of(kPunctuation), name.size()));
+  return name.substr(0, name.find_last_not_of(kPunctuation) + 1);
+}
+
 std::string ListCells(const TableRow& row) {
   std::string list;
   for (std::size_t i = 0, width = row.width(); i < width; ++i) {
@@ -203,6 +202,8 @@ Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dial
   if (named != nullptr || labels || resembles || !may_be_export || StandsOut(suspect, rows)) {
     notes.Warn(suspect->line,
                ListCells(*suspect) + " looks like a header but is read as a record; " + advice);
+  } else {
+    notes.Note("the first record is " + ListCells(*suspect) + "; pass --header if it is a header");
   }
   return kNone;
 }

@@ -16,6 +16,8 @@ namespace decree::cli::input {
 bool IsColumnName(std::string_view column);
 // The normalized names of a header's columns, without blank ones at the end.
 std::vector<std::string> ColumnNames(const TableRow& header);
+// Without the quotes, colons or brackets around it.
+std::string_view BareName(std::string_view name);
 // For messages: "id", "city".
 std::string ListCells(const TableRow& row);
 

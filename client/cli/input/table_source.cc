@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cli/input/export_shape.h"
+#include "client/cli/input/json_path.h"
 #include "client/cli/input/record_fields.h"
 #include "client/cli/input/table_columns.h"
 #include "client/cli/input/table_dialect.h"
 #include "client/cli/input/table_header.h"
+#include "client/cli/input/tsv_escapes.h"
 #include "client/cli/output.h"
 #include "kv/base/utf8.h"
 
@@ -19,24 +22,17 @@ struct TableLayout {
   std::uint64_t skipped_lines = 0;  // by --skip, or as title and header
   std::optional<TableRow> header;
   Columns columns;
+  std::optional<std::chrono::milliseconds> ttl_unit;
 };
 
-Status DecodeEscapes(std::string& cell) {
-  constexpr std::string_view kNames = "tnr\\";
-  constexpr std::string_view kBytes = "\t\n\r\\";
-  std::size_t size = 0;
-  for (std::size_t i = 0; i < cell.size(); ++i, ++size) {
-    cell[size] = cell[i];
-    if (cell[i] != '\\') continue;
-    if (++i == cell.size()) return Invalid("incomplete escape");
-    const std::size_t at = kNames.find(cell[i]);
-    if (at == std::string_view::npos) {
-      return Invalid("unknown escape \\" + Printable({&cell[i], 1}));
-    }
-    cell[size] = kBytes[at];
-  }
-  cell.resize(size);
-  return {};
+// What psql prints after the rows, and what ends the data of COPY.
+bool IsDatabaseFooter(const TableRow& row) {
+  if (row.cells.size() != 1 || row.cells.front().quoted) return false;
+  const std::string_view line = row.cells.front().text;
+  if (line == "\\.") return true;
+  const std::size_t end = line.find_first_not_of("0123456789", 1);
+  return line.starts_with('(') && end > 1 && end != std::string_view::npos &&
+         (line.substr(end) == " rows)" || line.substr(end) == " row)");
 }
 
 class TableSource final : public RecordSource {
@@ -49,13 +45,18 @@ class TableSource final : public RecordSource {
       const auto more = rows_.Next(row_);
       if (!more) state_.status = more.error();
       if (!more || !*more) return std::nullopt;
-    } while (row_.line <= layout_.skipped_lines);
+    } while (row_.line <= layout_.skipped_lines || IsDatabaseFooter(row_));
     state_.position = row_.line;
     state_.digest = rows_.digest();
     state_.status = CheckSplit();
     if (!state_.status) return std::nullopt;
     const Columns& columns = layout_.columns;
     if (row_.cells.size() <= std::max(columns.key, columns.value)) return TooFewColumns();
+    if (IsNull(columns.key)) return Invalid("the key is NULL (\\N)");
+    if (IsNull(columns.value)) {
+      return Invalid("the value of \"" + Excerpt(row_.cells[columns.key].text) +
+                     "\" is NULL (\\N); remove the row, or leave the value empty");
+    }
     WarnAboutRow();
     RecordFields fields;
     fields.key = row_.cells[columns.key].text;
@@ -65,9 +66,12 @@ class TableSource final : public RecordSource {
     if (!state_.status) return std::nullopt;
     fields.key_is_base64 = columns.key_is_base64;
     fields.value_is_base64 = columns.value_is_base64;
-    fields.enc = OptionalCell(columns.enc);
-    fields.ttl = OptionalCell(columns.ttl);
-    fields.expires_at = OptionalCell(columns.expires_at);
+    fields.ttl_unit = layout_.ttl_unit;
+    for (const auto& [column, role] : columns.extra) {
+      if (column >= row_.cells.size() || IsNull(column)) continue;
+      SetField(role, layout_.header->cells[column].text, row_.cells[column].text, fields,
+               state_.notes);
+    }
     return MakeRecord(std::move(fields));
   }
 
@@ -78,6 +82,11 @@ class TableSource final : public RecordSource {
     if (row_.stray_quote) {
       return InvalidAt(row_.line,
                        "text follows a closing quote; write a quote within quotes as \"\"");
+    }
+    if (layout_.dialect.padded && row_.LacksPadding()) {
+      return InvalidAt(row_.line,
+                       "no space follows the separator, unlike in the first rows; pass --format "
+                       "csv to keep all spaces as data");
     }
     if (open_quote_line_ != 0 && row_.cells.size() == 1) {
       return InvalidAt(open_quote_line_,
@@ -105,8 +114,8 @@ class TableSource final : public RecordSource {
     return Invalid("found only " + std::to_string(row_.cells.size()) + " columns");
   }
 
-  std::string OptionalCell(std::optional<std::size_t> column) const {
-    return column && *column < row_.cells.size() ? row_.cells[*column].text : std::string();
+  bool IsNull(std::size_t column) const {
+    return layout_.escapes && row_.cells[column].text == kNullCell;
   }
 
   void WarnAboutRow() {
@@ -139,11 +148,17 @@ class TableSource final : public RecordSource {
       WarnOnce(Topic::kQuotes, "quotes are kept as data; pass --format csv to remove them");
     }
     if (!layout_.escapes || cell.find('\\') == std::string::npos) return {};
-    if (const Status decoded = DecodeEscapes(cell); !decoded) {
-      return InvalidAt(row_.line, decoded.error().detail() +
+    const auto of_database = DecodeEscapes(cell);
+    if (!of_database) {
+      return InvalidAt(row_.line, of_database.error().detail() +
                                       ": write \\\\ for a backslash, or pass --format tsv-raw");
     }
-    if (state_.notes.First(Topic::kEscapes)) {
+    if (*of_database) {
+      WarnOnce(
+          Topic::kDatabaseEscapes,
+          "\\b, \\f, \\v, \\0 and \\' are decoded, as in the output of PostgreSQL's COPY or of "
+          "MySQL; if this file has another source, pass --format tsv-raw");
+    } else if (state_.notes.First(Topic::kEscapes)) {
       state_.notes.Note("decoded backslash escapes (\\t, \\n, \\r, \\\\), first on line " +
                         std::to_string(row_.line) + "; pass --format tsv-raw to keep backslashes");
     }
@@ -156,7 +171,8 @@ class TableSource final : public RecordSource {
     }
     if (!cell.starts_with('\'') || !LooksLikeFormula(cell)) return;
     // The enc column identifies an export. Elsewhere the apostrophe may be data.
-    if (layout_.columns.enc) {
+    const auto is_enc = [](const auto& column) { return column.second == FieldRole::kEnc; };
+    if (std::ranges::any_of(layout_.columns.extra, is_enc)) {
       cell.erase(0, 1);
     } else {
       WarnOnce(Topic::kFormula,
@@ -188,10 +204,14 @@ Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const Inpu
                                                 text::TextReader& lines, ReadState& state) {
   const auto dialect = DetectDialect(sample, options);
   if (!dialect) return dialect.error();
+  if (options.value_column == kWholeRecord) {
+    return Invalid("`--value-column .` stores whole JSON records, but this file is not JSON");
+  }
   TableLayout layout;
   layout.dialect = *dialect;
   layout.escapes = !dialect->csv && options.format != FileFormat::kTsvRaw;
   layout.skipped_lines = options.skip;
+  layout.ttl_unit = options.ttl_unit;
   if (dialect->csv && DeclaredSeparator(sample) && options.skip == 0) layout.skipped_lines = 1;
   const std::vector<TableRow> rows = SampleRows(sample, *dialect);
   const auto header = FindHeader(rows, *dialect, sample.may_be_export, options, state.notes);
@@ -202,6 +222,9 @@ Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const Inpu
       state.notes.Warn("skipped the lines above the header, up to line " +
                        std::to_string(layout.header->line - 1));
     }
+    if (!options.header.has_value() && HasExportShape(sample.text, sample.complete)) {
+      state.notes.Warn("if this is a TSV export, its first line is a record; pass --no-header");
+    }
     layout.skipped_lines = std::max(layout.skipped_lines, layout.header->line);
   } else if (const auto rival = RivalSeparator(sample, options, dialect->separator)) {
     state.notes.Warn("columns are split at each " + SeparatorName(dialect->separator) +
@@ -211,7 +234,9 @@ Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const Inpu
   const auto columns = AssignColumns(*header, options, state.notes);
   if (!columns) return columns.error();
   layout.columns = *columns;
-  if (dialect->padded) state.notes.Note("removed the spaces after each separator");
+  if (dialect->padded) {
+    state.notes.Note("removed one space after each separator; pass --format csv to keep it");
+  }
   state.notes.SetFormat(DescribeTable(layout));
   return std::unique_ptr<RecordSource>(
       std::make_unique<TableSource>(std::move(layout), lines, state));

@@ -11,6 +11,7 @@
 #include "client/cli/temp_dir.h"
 #include "kv/base/frame.h"
 #include "tests/client/fake_store.h"
+#include "tests/support/gzip_sample.h"
 
 namespace decree::cli {
 namespace {
@@ -91,6 +92,42 @@ TEST_F(ImportExportTest, AFirstKeyThatStartsWithAByteOrderMarkRoundTrips) {
   EXPECT_EQ(store_.rows, rows);
 }
 
+TEST_F(ImportExportTest, AFirstRecordThatResemblesAHeaderRoundTrips) {
+  store_.rows = {{"Key", "Value"}};
+  ASSERT_EQ(Run({"export", "-", "--format", "tsv"}), kExitOk);
+  store_.rows.clear();
+  EXPECT_EQ(Run({"import", "-"}, out_.str() + "a\t1\n"), kExitOk);
+  EXPECT_EQ(store_.rows, (Rows{{"Key", "Value"}, {"a", "1"}}));
+}
+
+TEST_F(ImportExportTest, ResumesAGzipFile) {
+  const std::string path = Write("in.tsv.gz", test::Gzip("a\t1\nb\t\\N\n"));
+  EXPECT_EQ(Run({"import", path}), kExitError);
+  EXPECT_EQ(store_.rows, (Rows{{"a", "1"}}));
+  store_.rows.clear();
+  Write("in.tsv.gz", test::Gzip("a\t1\nb\t2\n"));
+  EXPECT_EQ(Run({"import", "--resume", path}), kExitOk) << err_.str();
+  EXPECT_EQ(store_.rows, (Rows{{"b", "2"}}));
+}
+
+TEST_F(ImportExportTest, ResumingIsNotSuggestedIfNothingWasWritten) {
+  EXPECT_EQ(Run({"import", "--key-column", "id", Write("in.jsonl", R"({"id":"u1"})")}), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("--value-column ."));
+  EXPECT_THAT(err_.str(), testing::Not(testing::HasSubstr("--resume")));
+}
+
+TEST_F(ImportExportTest, AnExportNamesItsFormatAndWhyItCannotStart) {
+  for (const auto& [name, said] : Rows{{"o.json", "not one JSON document"},
+                                       {"o.XLSX", "cannot write .xlsx files"},
+                                       {"o.jsonl.xz", "holds JSON Lines"},
+                                       {"o.csv.gz", "format: CSV, compressed with gzip"}}) {
+    EXPECT_EQ(Run({"export", dir_->path() + "/" + name}), kExitOk) << name;
+    EXPECT_THAT(err_.str(), testing::HasSubstr(said));
+  }
+  EXPECT_EQ(Run({"export", dir_->path() + "/none/o.jsonl"}), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("no such directory: " + dir_->path() + "/none\n"));
+}
+
 TEST_F(ImportExportTest, AnExportToATerminalEscapesControlCharactersAndDrawsNoBar) {
   store_.version = 1;  // 0 would mean that the rows are absent
   store_.rows = {{"k", "\x1b[2J\u009b\x7f"}, {"r", "a\rb"}};
@@ -106,7 +143,7 @@ TEST_F(ImportExportTest, AnExportToATerminalEscapesControlCharactersAndDrawsNoBa
 }
 
 TEST_F(ImportExportTest, FileNamesInAdviceAreEscaped) {
-  EXPECT_EQ(Run({"import", Write("in\x1b.csv", "key,value\n,1\n")}), kExitError);
+  EXPECT_EQ(Run({"import", Write("in\x1b.csv", "key,value\na,1\n,1\n")}), kExitError);
   EXPECT_THAT(err_.str(), testing::HasSubstr("in\\x1b.csv` with the same options"));
   terminal_ = true;
   store_.admin["GET /v1/admin/cluster"].body = "{}";

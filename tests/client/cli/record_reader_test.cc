@@ -10,52 +10,13 @@
 #include "client/cli/output.h"
 #include "kv/base/base64.h"
 #include "kv/base/random.h"
-#include "tests/support/text_samples.h"
+#include "tests/client/cli/record_reading.h"
 
 namespace decree::cli::input {
 namespace {
 
 using testing::HasSubstr;
 using testing::Not;
-using Pairs = std::vector<std::pair<std::string, std::string>>;
-
-struct Reading {
-  Pairs pairs;
-  std::vector<Record> records;
-  std::string notes;
-  std::string errors;   // of single records
-  std::string refusal;  // of the file
-};
-
-Reading ReadFrom(text::ByteSource& source, const InputOptions& options = {}) {
-  RecordReader reader(source, options);
-  Reading reading;
-  while (const auto record = reader.Next()) {
-    if (*record) {
-      reading.pairs.emplace_back((*record)->key, (*record)->value);
-      reading.records.push_back(**record);
-    } else {
-      reading.errors += std::to_string(reader.position()) + ": " + record->error().detail() + "\n";
-    }
-  }
-  for (const std::string& note : reader.notes()) reading.notes += note + "\n";
-  if (!reader.status()) reading.refusal = reader.status().error().ToString();
-  return reading;
-}
-
-Reading ReadFile(const std::string& bytes, const InputOptions& options = {}) {
-  test::SteppedSource source(bytes);
-  return ReadFrom(source, options);
-}
-
-// Returns the notes.
-std::string ExpectPairs(const std::string& bytes, const Pairs& pairs,
-                        const InputOptions& options = {}) {
-  const Reading reading = ReadFile(bytes, options);
-  EXPECT_EQ(reading.refusal + reading.errors, "") << Excerpt(bytes);
-  EXPECT_EQ(reading.pairs, pairs) << Excerpt(bytes);
-  return reading.notes;
-}
 
 Pairs Cities() { return {{"city/1", "Oslo"}, {"city/2", "Lima"}}; }
 
@@ -211,7 +172,7 @@ TEST(RecordReaderTest, RefusesFilesThatAreBrokenOrNotRecords) {
       {R"([["a","1"]])", "found an array"},
       {R"({"key":"a","value":"1","if_absent":true})", "decree batch"},
       {R"({"ops":[{"op":"put","key":"a","value":"1"}]})", "decree batch"},
-      {"\x1F\x8B\x08", "gunzip"},
+      {"\x1F\x8B\x08", "the gzip data ends early"},
       {"PK\x03\x04", "save the sheet as CSV"},
       {std::string(100, '['), "too_large: line 1: JSON is nested deeper"},
       {"key,value\n" + std::string(20'000, ','), "too_large: line 2 has more than 16384 columns"},
@@ -350,12 +311,12 @@ TEST(RecordReaderTest, EveryExportIsDetectedAndRoundTrips) {
 }
 
 TEST(RecordReaderTest, JsonDocumentsRoundTripAcrossAnyReadBoundary) {
-  for (std::uint64_t seed = 1; seed <= 200 && !HasFailure(); ++seed) {
-    Random random(seed);
+  for (const std::size_t step : {1U, 2U, 13U}) {
+    Random random(step);
     Pairs pairs;
     std::string file = "[{\"key\":\"k\",\"value\":\"v\"}\n";
     pairs.emplace_back("k", "v");
-    for (int i = 0; i < 5; ++i) {
+    for (int i = 0; i < 500; ++i) {
       const std::string key = AwkwardBytes(random, 1);
       const std::string number = std::to_string(random.Next()).substr(0, random.Between(1, 20));
       const std::array<std::string, 4> values = {number, "-" + number + ".250", number + "E-7",
@@ -363,10 +324,12 @@ TEST(RecordReaderTest, JsonDocumentsRoundTripAcrossAnyReadBoundary) {
       pairs.emplace_back(key, values[random.Below(values.size())]);
       file += R"(,{"key_b64":")" + ToBase64(key) + R"(","value":)" + pairs.back().second + "}";
     }
-    test::SteppedSource source(file + "]", seed % 2 == 0 ? 1 : 2 + 11 * random.Below(2));
-    source.pauses = true;  // ends the sample after the first line
+    // The padding fills the sample, so that the records are parsed as they arrive.
+    file.insert(file.find('\n'), std::size_t{1} << 20, ' ');
+    test::SteppedSource source(file + "]", step);
+    source.at_once = std::size_t{1} << 20;
     const Reading reading = ReadFrom(source);
-    EXPECT_EQ(reading.pairs, pairs) << "seed " << seed << ": " << reading.refusal;
+    EXPECT_EQ(reading.pairs, pairs) << "step " << step << ": " << reading.refusal;
   }
 }
 

@@ -24,6 +24,8 @@ TEST(RowsTest, EachFormatWritesTextBytesAndExpiries) {
 TEST(RowsTest, NoCsvCellStartsAFormula) {
   EXPECT_EQ(ToLine(RecordFormat::kCsv, {"=A1", "@SUM(1)"}), "'=A1,'@SUM(1),,");
   EXPECT_EQ(ToLine(RecordFormat::kCsv, {"'-1", " +1"}), "''-1,' +1,,");
+  EXPECT_EQ(ToLine(RecordFormat::kCsv, {"-5", "+1.5e3"}), "-5,+1.5e3,,") << "numbers are not";
+  EXPECT_EQ(ToLine(RecordFormat::kCsv, {"-5+A1", "-inf"}), "'-5+A1,'-inf,,");
   EXPECT_EQ(ToLine(RecordFormat::kCsv, {"'a", "\t=1"}), "'a,\"'\t=1\",,");
   EXPECT_EQ(ToLine(RecordFormat::kCsv, {"k", "\xf8"}), "aw==,'+A==,,base64");
 }
