@@ -166,6 +166,7 @@ Status CheckOptions(const ServerOptions& options) {
     return BadOption("join requires listen, so that other nodes can reach this node");
   }
   if (const auto hosts = AllowedHosts::Parse(options.allowed_hosts); !hosts) return hosts.error();
+  if (const auto cors = CorsOrigins::Parse(options.cors_origins); !cors) return cors.error();
   if (const Status tls = CheckTls(options); !tls) return tls;
   if (const Status times = CheckTimes(options.consensus); !times) return times;
   if (options.workers > kMostWorkers) {
@@ -420,7 +421,8 @@ void Server::Impl::MakeListeners() {
     metrics.emplace(runtime, *core);
     return;
   }
-  http = std::make_unique<HttpListener>(runtime, *core, options.log, request_memory);
+  http = std::make_unique<HttpListener>(runtime, *core, options.log, request_memory,
+                                        *CorsOrigins::Parse(options.cors_origins));
   const HttpPart part = admin_acceptor ? HttpPart::kData : HttpPart::kAll;
   if (http_acceptor) http->AddPort(std::move(http_acceptor), part);
   if (admin_acceptor) http->AddPort(std::move(admin_acceptor), HttpPart::kAdmin);
