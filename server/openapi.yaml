@@ -419,7 +419,7 @@ paths:
       summary: 'Move all replicas off a node; with for_s, move only leadership away for that many seconds'
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
-        content: {application/json: {schema: {type: object, properties: {for_s: {type: [integer, 'null'], minimum: 1}}}}}
+        content: {application/json: {schema: {type: object, properties: {for_s: {type: integer, minimum: 1}}}}}
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
         '422': {$ref: '#/components/responses/Problem'}

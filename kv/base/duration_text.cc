@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <cmath>
+#include <limits>
 
 namespace decree {
 namespace {
@@ -19,6 +20,7 @@ std::optional<double> MillisecondsPer(std::string_view unit) {
 
 std::optional<double> ParseMilliseconds(std::string_view text) {
   double sum = 0;
+  double last_scale = std::numeric_limits<double>::infinity();
   do {
     double number = 0;
     const auto [end, error] =
@@ -27,7 +29,8 @@ std::optional<double> ParseMilliseconds(std::string_view text) {
     text.remove_prefix(static_cast<std::size_t>(end - text.data()));
     const std::string_view unit = text.substr(0, text.find_first_of("0123456789."));
     const std::optional<double> scale = MillisecondsPer(unit);
-    if (!scale) return std::nullopt;
+    if (!scale || *scale >= last_scale) return std::nullopt;  // "1m30m" is a typing error
+    last_scale = *scale;
     sum += number * *scale;
     text.remove_prefix(unit.size());
   } while (!text.empty());

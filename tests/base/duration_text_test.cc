@@ -15,7 +15,7 @@ TEST(DurationTextTest, AddsParts) {
   EXPECT_EQ(ParseMilliseconds("1h30m"), 5'400'000.0);
   EXPECT_EQ(ParseMilliseconds("1m0s"), 60'000.0);
   EXPECT_EQ(ParseMilliseconds("1d2h3m4.5s6ms"), 93'784'506.0);
-  for (const char* text : {"1h30", "1h-30m", "1h 30m", "1hm", "1h30x", "1h."}) {
+  for (const char* text : {"1h30", "1h-30m", "1h 30m", "1hm", "1h30x", "1h.", "1s1s", "1s1h"}) {
     EXPECT_EQ(ParseMilliseconds(text), std::nullopt) << text;
   }
 }

@@ -106,10 +106,13 @@ class Node:
         if self.host == "127.0.0.1":
             self.rpc = self.rpc or self.cluster.free_port()
             self.http = self.http or self.cluster.free_port()
+        # decreed warns of a variable that is not one of its settings.
+        inherited = {name: value for name, value in os.environ.items()
+                     if name != "DECREE_TEST_PERCENT"}
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                preexec_fn=self.preexec, env={**os.environ, **self.environment})
+                preexec_fn=self.preexec, env={**inherited, **self.environment})
 
     def start(self, seconds=20):
         """Starts the process and waits for its ports file."""

@@ -60,9 +60,9 @@ def test_imports_of_what_editors_and_gzip_made(cluster):
     with gzip.open(cluster.path("records.gz"), "wb") as file:
         file.write(b'{"key":"a","value":"1"}\n')
     status, _, error = _run(cluster, "$D import records.gz")
-    expect(status == 1 and b"gunzip" in error, f"{status} {error!r}")
+    expect(status == 0 and b"1 records" in error, f"{status} {error!r}")
     with open(cluster.path("marked"), "wb") as file:
         file.write(b'\xef\xbb\xbf{"key":"a","value":"1"}\n')
     expect(_run(cluster, "$D import marked")[0] == 0, "with a byte order mark")
     status, out, _ = _run(cluster, "$D -o table scan")
-    expect(out.split() == [b"KEY", b"VERSION", b"VALUE", b"a", b"1", b"1"], f"a table: {out!r}")
+    expect(out.split() == [b"KEY", b"VERSION", b"VALUE", b"a", b"2", b"1"], f"a table: {out!r}")

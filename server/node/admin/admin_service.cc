@@ -110,8 +110,13 @@ Status CheckNames(const Route& route, const AdminCall& call) {
   const Result<json::object> fields = ParseBodyObject(call.body);
   if (!fields) return fields.error();
   for (const auto& field : *fields) {
-    if (Takes(route, field.key())) continue;
-    return Error(Errc::kInvalidArgument, "unknown field '" + std::string(field.key()) + "'");
+    if (!Takes(route, field.key())) {
+      return Error(Errc::kInvalidArgument, "unknown field '" + std::string(field.key()) + "'");
+    }
+    if (field.key() == "for_s" && field.value().is_null()) {
+      return Error(Errc::kInvalidArgument,
+                   "for_s must be a number of seconds; omit it to drain the node permanently");
+    }
   }
   return {};
 }
