@@ -9,7 +9,7 @@
 #include "kv/text/byte_source.h"
 #include "kv/text/text_reader.h"
 
-struct z_stream_s;
+struct z_stream_s;  // NOLINT(readability-identifier-naming): zlib's name
 
 namespace decree::cli::input {
 

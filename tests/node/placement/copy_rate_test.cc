@@ -11,7 +11,7 @@ TEST(CopyRateTest, IsSteadyWhenTheBytesComeInBursts) {
   constexpr int kTenthsPerBurst = 40;
   CopyRate rate;
   for (int tenths = 0; tenths < 600; ++tenths) {
-    const auto bursts = static_cast<std::uint64_t>(1 + tenths / kTenthsPerBurst);
+    const auto bursts = 1 + static_cast<std::uint64_t>(tenths / kTenthsPerBurst);
     rate.Observe(4000 * bursts, AtTenths(tenths));
     if (bursts < 4) continue;
     EXPECT_NEAR(rate.bytes_per_s(), 1000, 350) << tenths;
