@@ -40,11 +40,15 @@ def test_four_replicas_in_three_zones_survive_the_loss_of_one(cluster):
 
     def is_spread():
         zones = {node.id: node.flags[-1] for node in cluster.nodes}
-        return cluster.healthy() and _status(survivor)["alarms"] == [] and all(
-            len({zones[r["node"]] for r in shard["replicas"] if r["role"] == "voter"}) == 3
-            for shard in cluster.shards())
+        status, replicas = _status(survivor), [shard["replicas"] for shard in cluster.shards()]
+        # A cluster is healthy with three voters, when some nodes may still hold nothing.
+        filled = (status["shards_missing_copies"] == 0
+                  and {r["node"] for of_shard in replicas for r in of_shard} == set(zones))
+        return filled and cluster.healthy() and status["alarms"] == [] and all(
+            len({zones[r["node"]] for r in of_shard if r["role"] == "voter"}) == 3
+            for of_shard in replicas)
 
-    wait_until("each shard has a voter in each zone", is_spread, 60)
+    wait_until("each shard has four replicas, and a voter in each zone", is_spread, 60)
     for node in cluster.nodes[:2]:
         node.kill()
     _fill(survivor)
