@@ -99,6 +99,17 @@ ShardHealth HealthOf(const AdminView& view, ShardId shard, const ShardEntry& ent
   return health;
 }
 
+// By child. A split can end between two reports, so for a moment only the parent's health is known.
+std::map<ShardId, ShardId> ParentsOfNewShards(const AdminView& view) {
+  constexpr WallMs kFirstReportsMs = 4000;
+  std::map<ShardId, ShardId> parents;
+  for (const auto& [id, move] : view.state.moves()) {
+    const bool is_new = move.finished_ms == 0 || view.now < move.finished_ms + kFirstReportsMs;
+    if (move.splits() && is_new) parents[move.split->child()] = move.shard;
+  }
+  return parents;
+}
+
 // All reports of replicas, by key: one pass instead of a search for each of thousands of shards.
 struct NodeTotals {
   std::size_t replicas = 0;
@@ -267,9 +278,12 @@ ClusterCounts CountCluster(const AdminView& view) {
     ++counts.nodes_total;
     counts.nodes_up += view.leader.Alive(id);
   }
+  const std::map<ShardId, ShardId> parents = ParentsOfNewShards(view);
   for (const rebalance::ShardRecord& shard : view.state.shards()) {
-    const ShardHealth health = HealthOf(view, shard.id, shard.entry);
-    const bool led = health.leader || view.leader.LedLately(shard.id);
+    ShardId reported = shard.id;
+    while (parents.contains(reported)) reported = parents.at(reported);
+    const ShardHealth health = HealthOf(view, reported, view.state.Shard(reported)->entry);
+    const bool led = health.leader || view.leader.LedLately(reported);
     counts.shards_healthy += led && health.full() && !view.findings.differing.contains(shard.id);
     counts.shards_sweeping += view.leader.IsSweeping(shard.id);
     counts.shards_under_replicated += !health.full();

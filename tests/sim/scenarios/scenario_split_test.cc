@@ -36,6 +36,19 @@ TEST_F(SplitScenarioTest, ALargeShardSplitsOnlyOnceTheSettingIsOn) {
   EXPECT_EQ(history_->counts().unknown, 0U);
 }
 
+TEST_F(SplitScenarioTest, TheStatusStaysHealthyBeforeTheChildHasReported) {
+  FormAndLoad(3);
+  cluster_->Admin(1, "POST", "/v1/admin/shards/0:split");
+  boost::json::value facts;
+  for (int i = 0; i < 300; ++i) {
+    const auto answer = cluster_->Admin(1, "GET", "/v1/admin/cluster").value_or(AdminResponse{});
+    facts = boost::json::parse(answer.body);
+    ASSERT_EQ(facts.at("shards_healthy"), facts.at("shards")) << answer.body;
+    world_.RunFor(30 * kMillis);
+  }
+  EXPECT_EQ(facts.at("shards"), 2);
+}
+
 TEST_F(SplitScenarioTest, AParentGivesNoLaterSnapshotToATwin) {
   FormAndLoad(3);
   const auto open_for_twin = [this] {
