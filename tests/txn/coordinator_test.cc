@@ -15,9 +15,9 @@ class CoordinatorTest : public testing::Test {
   CoordinatorTest() { shards_[2].Do(OpenCommand(9)); }
 
   static Coordinator For(std::vector<BatchOp> ops, std::optional<std::uint32_t> value_limit = {}) {
-    const ShardId home = model::Map().ranges().OwnerOf(HomeHashOf(ops, HomeRule::kHighestShard));
+    const ShardId home = ShardRanges(4).OwnerOf(HomeHashOf(ops, HomeRule::kHighestShard));
     return {InSession(BatchOf(std::move(ops)), 9, 1),
-            model::Map().ranges(),
+            ShardRanges(4),
             {home, kKeepMs, value_limit}};
   }
   Coordinator ForAdds() const { return For({AddOp(c_, "3"), AddOp(a_, "1"), AddOp(b_, "2")}); }
@@ -250,7 +250,7 @@ TEST_F(CoordinatorTest, AReadOnlyBatchWithAnIdempotencyKeyRepeatsItsFirstAnswer)
   batch.once = OnceToken{1, 2, 3};
   for (const std::uint64_t attempt : {1, 2}) {
     shards_[0].Do(PutCommand(a_, std::to_string(attempt)));
-    Coordinator coordinator(batch, model::Map().ranges(), {ShardId{2}, kKeepMs, {}});
+    Coordinator coordinator(batch, ShardRanges(4), {ShardId{2}, kKeepMs, {}});
     EXPECT_THAT(Try(coordinator, attempt).value().values, ElementsAre("1", ""));
   }
 }

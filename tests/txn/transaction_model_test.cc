@@ -70,6 +70,15 @@ TEST(TransactionModelTest, FindsAValidationThatMissesAKeyWrittenAndDeleted) {
   EXPECT_THAT(ViolationWith(Flaw::kHidesLastVersion, "absent"), HasSubstr("answer of a batch"));
 }
 
+TEST(TransactionModelTest, FindsASplitThatDividesAnIntent) {
+  EXPECT_THAT(ViolationWith(Flaw::kSplitsWithIntents, "split-participant"),
+              HasSubstr("stored values"));
+}
+
+TEST(TransactionModelTest, FindsAParentThatServesTheKeysOfItsChild) {
+  EXPECT_THAT(ViolationWith(Flaw::kIgnoresDepth, "split-home"), HasSubstr("stored values"));
+}
+
 TEST(TransactionModelTest, FindsALockThatRecoveryLeaves) {
   EXPECT_THAT(ViolationWith(Flaw::kNeverQueries, "retry"), HasSubstr("recovery leaves a lock"));
 }

@@ -76,6 +76,11 @@ void Model::ListShardActions(const State& state, std::vector<Action>& actions) c
   using enum Action::Kind;
   for (std::size_t number = 0; number < kShards; ++number) {
     const Shard& shard = shards_[state.shards[number]];
+    if (IsTwin(state, number)) {
+      const bool allowed = shard.intents.empty() || scope_.flaw == Flaw::kSplitsWithIntents;  // X5
+      if (allowed) actions.push_back(ActionOf(kSplit, kParent));
+      continue;
+    }
     if ((is_home_[number] || shard.expires) && shard.now < Shards::kStartMs + scope_.ticks) {
       actions.push_back(ActionOf(kTick, number));
     }
@@ -123,6 +128,7 @@ std::string Model::Describe(const State& state, Action action) const {
   const Shard& shard = shards_[state.shards[action.subject]];
   const std::string who = "shard " + subject;
   if (action.kind == kTick) return who + ": time passes";
+  if (action.kind == kSplit) return who + " splits";
   if (action.kind == kQuery || action.kind == kDelayQuery) {
     return who + " queries " + model::Describe(shard.intents[action.item].id) +
            (action.kind == kDelayQuery ? ", with a delay" : "");

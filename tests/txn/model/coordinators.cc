@@ -6,20 +6,34 @@
 
 namespace decree::txn::model {
 
-Id Coordinators::Create(std::size_t client) {
-  return created_.Get(client + 1, [&] {
+Command Coordinators::BatchOf(std::size_t client, CommandKind kind) const {
+  Command batch{.kind = kind, .ops = scope_.batches[client].ops};
+  if (scope_.batches[client].keyed) {
+    batch.once = OnceToken{UINT64_MAX, client, 1};
+  } else if (scope_.flaw != Flaw::kRetriesWithoutSession) {
+    batch.session = {.client = client + 1, .sequence = 1};
+  }
+  return batch;
+}
+
+Id Coordinators::Create(std::size_t client, bool has_split) {
+  return created_.Get(Pack(static_cast<Id>(client + 1), has_split ? 1 : 0), [&] {
     constexpr std::uint64_t kKeepMs = 1000;
     const BatchClient& sender = scope_.batches[client];
-    Command batch{.kind = CommandKind::kCrossShardBatch, .ops = sender.ops};
-    if (sender.keyed) {
-      batch.once = OnceToken{UINT64_MAX, client, 1};
-    } else if (scope_.flaw != Flaw::kRetriesWithoutSession) {
-      batch.session = {.client = client + 1, .sequence = 1};
-    }
-    const ShardRanges ranges = Map().ranges();
+    const ShardRanges ranges = scope_.Ranges(has_split);
     const CoordinatorOptions options{ranges.OwnerOf(HomeHashOf(sender.ops, sender.home_rule)),
                                      kKeepMs, sender.first_value_limit};
-    return Intern({client, Coordinator(std::move(batch), ranges, options)});
+    return Intern({.client = client,
+                   .coordinator = {BatchOf(client, CommandKind::kCrossShardBatch), ranges, options},
+                   .knows_split = has_split});
+  });
+}
+
+Id Coordinators::FollowSplit(Id coordination) {
+  return followed_.Get(coordination, [&] {
+    Coordination state = states_[coordination];
+    state.knows_split = true;
+    return state.coordinator.Follow(scope_.Ranges(true)) ? Intern(std::move(state)) : Id{0};
   });
 }
 
@@ -68,7 +82,7 @@ Coordinators::Transition Coordinators::CarryOut(Coordination state, const Output
 
 Id Coordinators::Intern(Coordination state) {
   std::string key = Encode(state.client) + Encode(state.calls) + Encode(state.answers) +
-                    Encode(state.answered) + Encode(state.coordinator);
+                    Encode(state.answered) + Encode(state.knows_split) + Encode(state.coordinator);
   return states_.Intern(std::move(key), [&] { return std::move(state); });
 }
 

@@ -15,6 +15,7 @@ struct Coordination {
   std::vector<Id> calls;    // empty: an attempt has failed, and another may begin
   std::vector<Id> answers;  // for each call; 0: none yet
   bool answered = false;    // it has answered the client, and only releases locks
+  bool knows_split = false;
 };
 
 class Coordinators {
@@ -27,7 +28,9 @@ class Coordinators {
     Id answer = 0;  // for the client, unless another attempt may follow
     std::optional<AttemptId> resolved;
   };
-  Id Create(std::size_t client);
+  Command BatchOf(std::size_t client, CommandKind kind) const;
+  Id Create(std::size_t client, bool has_split);
+  Id FollowSplit(Id coordination);  // 0: the home has split, so the client must send again
   // `now` is the time of the home shard.
   const Transition& Begin(Id coordination, unsigned attempt, WallMs now);
   const Transition& OnAnswer(Id coordination, std::size_t call, Id answer);
@@ -42,6 +45,7 @@ class Coordinators {
   Messages& messages_;
   Interner<Coordination> states_;
   Memo<Id> created_;
+  Memo<Id> followed_;
   Memo<Transition> begun_;
   Memo<Transition> answered_;
 };

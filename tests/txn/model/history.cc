@@ -52,13 +52,12 @@ std::vector<Histories::Serial> Histories::Execute(const Serial& before, std::siz
   std::string outcome = "ok";
   for (std::size_t i = 0; i < ops.size(); ++i) {
     const BatchOp& op = ops[i];
-    const std::size_t shard = Map().Locate(op.key).value;
-    const Key& old = before.keys[shard];
+    const Key& old = before.keys[IndexOfKey(op.key)];
     if (const Errc code = FailureOf(op, old.value); code != Errc::kOk) {
       failures.emplace_back(before).outcomes[client] = FailureOutcome(code, i);
       continue;
     }
-    Key& key = after.keys[shard];
+    Key& key = after.keys[IndexOfKey(op.key)];
     if (op.kind == kPut) key = {op.value, op.ttl_ms != 0};
     if (op.kind == kDelete) key = {};
     if (op.kind == kTouch) key.expires = op.ttl_ms != 0;
@@ -103,7 +102,7 @@ Id Histories::Complete(History history) {
 Id Histories::Initial(const std::vector<BatchOp>& puts) {
   Serial serial{std::vector<Key>(kShards), std::vector<std::string>(kMaxClients)};
   for (const BatchOp& op : puts) {
-    serial.keys[Map().Locate(op.key).value] = {op.value, op.ttl_ms != 0};
+    serial.keys[IndexOfKey(op.key)] = {op.value, op.ttl_ms != 0};
   }
   return Complete({std::vector<Id>(kMaxClients), {serial}});
 }
@@ -136,7 +135,7 @@ Id Histories::Return(Id history, std::size_t client, Id answer) {
 bool Histories::Explains(Id history, const std::array<const Shard*, kShards>& shards) const {
   return std::ranges::any_of(histories_[history].serials, [&](const Serial& serial) {
     return std::ranges::all_of(shards, [&](const Shard* shard) {
-      const Key& key = serial.keys[shard->number];
+      const Key& key = serial.keys[shard->key];
       return !shard->readable ||
              (key.value == shard->value.value_or("") && key.expires == shard->expires);
     });

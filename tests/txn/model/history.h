@@ -35,7 +35,7 @@ class Histories {
     DECREE_FIELDS(value, expires)
   };
   struct Serial {
-    std::vector<Key> keys;              // by shard
+    std::vector<Key> keys;              // by index
     std::vector<std::string> outcomes;  // of each client's open request; empty: not executed
     auto operator<=>(const Serial&) const = default;
     DECREE_FIELDS(keys, outcomes)

@@ -34,7 +34,8 @@ void Classify(const Step& step, Message& message) {
 }
 
 Message MessageOf(const Call& call, std::optional<std::size_t> asker) {
-  Message message{.shard = call.shard.value, .body = call.body, .asker = asker};
+  Message message{
+      .shard = call.shard.value, .body = call.body, .depth = call.depth, .asker = asker};
   if (call.kind == Call::Kind::kRead) {
     message.kind = Message::Kind::kRead;
     message.text = Decode<ReadBatch>(call.body).value().with_values ? "Read" : "Validate";
@@ -61,8 +62,7 @@ Id Messages::AddStep(ShardId shard, const Step& step, std::optional<std::size_t>
   return Add({Call::Kind::kStep, shard, Encode(StepCommand(step))}, asker);
 }
 
-Id Messages::AddPlain(const BatchOp& op) {
-  const ShardId shard = Map().Locate(op.key);
+Id Messages::AddPlain(ShardId shard, const BatchOp& op) {
   if (!Writes(op.kind)) return Add({Call::Kind::kRead, shard, Encode(ReadBatch{{op}, {0}})});
   Command command{.kind = CommandKind::kBatch, .ops = {op}};
   if (op.kind == BatchOpKind::kPut || op.kind == BatchOpKind::kDelete) {

@@ -23,6 +23,7 @@ struct Message {
   Kind kind = Kind::kWrite;
   std::size_t shard = 0;
   std::string body;                  // as in Call
+  std::optional<Depth> depth;        // as in Call
   AttemptId attempt;                 // of a step
   std::optional<std::size_t> asker;  // the participant that acts on the answer of this Query
   std::string text;
@@ -32,7 +33,7 @@ class Messages {
  public:
   Id Add(const Call& call, std::optional<std::size_t> asker = {});
   Id AddStep(ShardId shard, const Step& step, std::optional<std::size_t> asker = {});
-  Id AddPlain(const BatchOp& op);
+  Id AddPlain(ShardId shard, const BatchOp& op);
   Id AddAnswer(const Answer& answer);
 
   const Message& operator[](Id id) const { return messages_[id]; }

@@ -30,13 +30,22 @@ Model::Model(Scope scope) : scope_(std::move(scope)) {
   DECREE_CHECK(scope_.batches.size() <= kMaxBatchClients);
   for (const BatchClient& batch : scope_.batches) {
     DECREE_CHECK(batch.attempts <= kMaxAttempts);
-    requests_.push_back({{histories_.AddRequest(batch.ops)}});
-    is_home_.at(Map().ranges().OwnerOf(HomeHashOf(batch.ops, batch.home_rule)).value) = true;
+    const std::uint64_t home_hash = HomeHashOf(batch.ops, batch.home_rule);
+    const ShardRanges ranges = scope_.Ranges(false);
+    const ShardId home = ranges.OwnerOf(home_hash);
+    is_home_.at(home.value) = is_home_.at(scope_.Ranges(true).OwnerOf(home_hash).value) = true;
+    Request request{histories_.AddRequest(batch.ops)};
+    if (std::ranges::all_of(batch.ops, [&](auto& op) { return ranges.Locate(op.key) == home; })) {
+      const Command whole = coordinators_.BatchOf(requests_.size(), CommandKind::kBatch);
+      request.message = messages_.Add({Call::Kind::kStep, home, Encode(whole), Depth{0}});
+    }
+    requests_.push_back({request});
   }
   for (const std::vector<BatchOp>& ops : scope_.plain) {
     std::vector<Request>& requests = requests_.emplace_back();
     for (const BatchOp& op : ops) {
-      requests.push_back({histories_.AddRequest({op}), messages_.AddPlain(op)});
+      requests.push_back(
+          {histories_.AddRequest({op}), messages_.AddPlain(scope_.LastOwnerOf(op.key), op)});
     }
   }
   DECREE_CHECK(requests_.size() <= kMaxClients);
@@ -47,7 +56,13 @@ State Model::Initial() {
   for (std::size_t shard = 0; shard < kShards; ++shard) {
     state.shards[shard] = shards_.Initial(shard);
   }
+  if (scope_.splits) state.shards[kChild] = shards_.Twin(state.shards[kParent]);
   return state;
+}
+
+void Model::SetShard(State& state, std::size_t number, Id shard) {
+  state.shards[number] = shard;
+  if (number == kParent && IsTwin(state, kChild)) state.shards[kChild] = shards_.Twin(shard);
 }
 
 bool Model::Apply(State& state, Action action) {
@@ -78,8 +93,14 @@ void Model::Send(State& state, std::size_t client) {
   if (state.clients[client].started == 0) {
     state.history = histories_.Invoke(state.history, client, requests_[client][0].ops);
   }
+  // Its answer is lost, because only a retry can meet the split.
+  if (const Id whole = requests_[client][0].message; whole != 0 && !HasSplit(state)) {
+    ++state.clients[client].started;
+    state.clients[client].maybe_applied = true;
+    return Post(state, whole);
+  }
   const std::size_t index = FreeIndex(state.coordinators);
-  state.coordinators[index] = coordinators_.Create(client);
+  state.coordinators[index] = coordinators_.Create(client, HasSplit(state));
   Begin(state, index);
 }
 
@@ -95,7 +116,9 @@ bool Model::PlainRequest(State& state, std::size_t client) {
 }
 
 void Model::Begin(State& state, std::size_t index) {
-  const Id id = state.coordinators[index];
+  Id& id = state.coordinators[index];
+  if (HasSplit(state)) id = coordinators_.FollowSplit(id);
+  if (id == 0) return;
   const Coordination& coordination = coordinators_[id];
   const WallMs now = shards_[state.shards[coordination.coordinator.home().value]].now;
   const unsigned attempt = state.clients[coordination.client].started++;
@@ -175,7 +198,7 @@ void Model::CheckVersions(const State& state, std::size_t client,
   const std::vector<BatchOp>& ops = scope_.batches[client].ops;
   for (std::size_t i = 0; i < ops.size(); ++i) {
     if (ops[i].kind != BatchOpKind::kPut && ops[i].kind != BatchOpKind::kAdd) continue;
-    const Shard& shard = shards_[state.shards[Map().Locate(ops[i].key).value]];
+    const Shard& shard = shards_[state.shards[scope_.LastOwnerOf(ops[i].key).value]];
     const std::string& value = ops[i].kind == BatchOpKind::kPut ? ops[i].value : result.values[i];
     const std::uint64_t version = result.ops[i].version;
     const bool replaced = !shard.value || shard.version > version;
@@ -186,14 +209,15 @@ void Model::CheckVersions(const State& state, std::size_t client,
 
 Id Model::Deliver(State& state, Id message) {
   const Message& sent = messages_[message];
-  Id& shard = state.shards[sent.shard];
+  const std::size_t number = IsTwin(state, sent.shard) ? kParent : sent.shard;
+  const Id shard = state.shards[number];
   const bool prepares = sent.kind == Message::Kind::kPrepare;
   std::uint8_t& prepared = state.prepared[IndexOf(sent.attempt)][sent.shard];
   const bool new_slot = prepares && scope_.flaw != Flaw::kReusesLogPosition;
   const Shards::Applied& applied = shards_.Apply(shard, message, new_slot ? prepared + 1U : 1U);
   Expect(applied.answer != 0 || applied.shard == shard, "a lock conflict has changed a shard");
   if (shards_[applied.shard].intents.size() > shards_[shard].intents.size()) ++prepared;
-  shard = applied.shard;
+  SetShard(state, number, applied.shard);
   if (!sent.asker) return applied.answer;
   const ShardId asker{static_cast<std::uint32_t>(*sent.asker)};
   Post(state, resolves_.Get(Pack(applied.answer, asker.value), [&] {
@@ -204,8 +228,9 @@ Id Model::Deliver(State& state, Id message) {
 }
 
 Id Model::QueryOf(const Attempt& attempt, std::size_t asker) {
-  const std::uint64_t key = Pack(static_cast<Id>(attempt.deadline_ms),
-                                 static_cast<Id>(IndexOf(attempt.id)), static_cast<Id>(asker));
+  const std::uint64_t key =
+      Pack(static_cast<Id>(attempt.deadline_ms), static_cast<Id>(IndexOf(attempt.id)),
+           static_cast<Id>(attempt.home.value * kShards + asker));
   return queries_.Get(key, [&] {
     if (scope_.flaw == Flaw::kReleasesWithoutAsking) {
       return messages_.AddStep(ShardId{static_cast<std::uint32_t>(asker)}, Resolve{attempt.id});
@@ -219,7 +244,11 @@ void Model::ApplyToShard(State& state, Action action) {
   using enum Action::Kind;
   const Id id = state.shards[action.subject];
   if (action.kind == kTick) {
-    state.shards[action.subject] = shards_.Tick(id);
+    SetShard(state, action.subject, shards_.Tick(id));
+  } else if (action.kind == kSplit) {
+    for (const std::size_t half : {kParent, kChild}) {
+      state.shards[half] = shards_.AfterSplit(state.shards[half]);
+    }
   } else if (action.kind == kQuery) {
     Deliver(state, QueryOf(shards_[id].intents[action.item], action.subject));
   } else if (action.kind == kDelayQuery) {
@@ -283,6 +312,7 @@ bool Model::Recovers(ShardIds shards) {
   using enum Action::Kind;
   State state{.shards = shards};
   for (std::uint8_t shard = 0; shard < kShards && scope_.flaw != Flaw::kNeverQueries; ++shard) {
+    if (IsTwin(state, shard)) continue;
     for (const Attempt& intent : shards_[shards[shard]].intents) {
       Deliver(state, QueryOf(intent, shard));
       if (state.network[0] != 0) Deliver(state, std::exchange(state.network[0], 0));

@@ -62,6 +62,7 @@ struct Action {
     kResolveAtHome,
     kForget,
     kTick,
+    kSplit,
   };
   Kind kind = Kind::kSend;
   std::uint8_t subject = 0;
@@ -96,9 +97,14 @@ class Model {
   void ListShardActions(const State& state, std::vector<Action>& actions) const;
   bool HasAttemptsLeft(const State& state, std::size_t client) const;
   bool IsWaiting(const State& state, std::size_t client) const;
+  bool HasSplit(const State& state) const { return shards_[state.shards[kParent]].depth != 0; }
+  bool IsTwin(const State& state, std::size_t shard) const {
+    return scope_.splits && shard == kChild && !HasSplit(state);
+  }
 
   bool ApplyToCoordinator(State& state, Action action);
   void ApplyToShard(State& state, Action action);
+  void SetShard(State& state, std::size_t number, Id shard);
   void Send(State& state, std::size_t client);
   bool PlainRequest(State& state, std::size_t client);
   void Begin(State& state, std::size_t index);
@@ -122,7 +128,7 @@ class Model {
 
   struct Request {
     Id ops = 0;
-    Id message = 0;  // of a plain request
+    Id message = 0;  // of a plain request, or of a batch that is within one shard until the split
   };
   std::vector<std::vector<Request>> requests_;  // by client; those with batches come first
   std::array<bool, kShards> is_home_{};

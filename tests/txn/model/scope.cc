@@ -106,6 +106,38 @@ std::vector<Scope> Level3Scopes() {
   };
 }
 
+std::vector<Scope> SplitScopes() {
+  return {
+      {.name = "split-participant",
+       .about = "a participant splits between its two keys (X19)",
+       .batches = {{{Add(kB, 1), Add(kA, 10), Add(kC, 1)}, 2}},
+       .faults = 1,
+       .ticks = 1,
+       .splits = true},
+      {.name = "split-home",
+       .about = "the home splits, and its child is the home of the retry (X18)",
+       .batches = {{.ops = {Set(kC, "1"), Set(kA, "1"), Add(kB, 1)},
+                    .attempts = 2,
+                    .home_rule = HomeRule::kCounter}},
+       .faults = 1,
+       .ticks = 1,
+       .splits = true},
+      {.name = "split-batch",
+       .about = "a batch within one shard is repeated across its halves (X15)",
+       .batches = {{{Add(kA, 1), Add(kB, 1)}, 3}},
+       .plain = {{Read(kB), Read(kA)}},
+       .faults = 1,
+       .ticks = 1,
+       .splits = true},
+      {.name = "split-keyed",
+       .about = "the same with an idempotency key, beside a read-only batch",
+       .batches = {{.ops = {IfAbsent(Set(kA, "1")), Add(kB, 1)}, .attempts = 2, .keyed = true},
+                   {{Read(kA), Read(kB), Read(kC)}, 3}},
+       .faults = 1,
+       .splits = true},
+  };
+}
+
 std::vector<Scope> LargeScopes() {
   using enum ConditionKind;
   return {
@@ -139,33 +171,43 @@ std::vector<Scope> LargeScopes() {
        .plain = {{Erase(kA), Erase(kC)}},
        .faults = 1,
        .ticks = 1},
+      {.name = "split-two-batches",
+       .about = "the shard that splits is the home of one retried batch, and takes part in another",
+       .batches = {{.ops = {Set(kC, "1"), Add(kB, 1)},
+                    .attempts = 2,
+                    .home_rule = HomeRule::kCounter},
+                   {{Add(kB, 10), Add(kA, 10), Add(kC, 10)}, 2}},
+       .faults = 1,
+       .splits = true},
   };
 }
 
 }  // namespace
 
-const ShardMap& Map() {
-  static const ShardMap map{.shards = std::vector<ShardEntry>(4)};
-  return map;
+ShardRanges Scope::Ranges(bool has_split) const {
+  ShardRanges ranges(splits ? 2 : 4);
+  if (splits && has_split) ranges.Learn({ShardId{kParent}, kSplitDepth});
+  return ranges;
 }
 
-const std::string& KeyOf(std::size_t shard) {
+const std::string& KeyOf(std::size_t index) {
   static const std::array<std::string, kShards> keys = [] {
     std::array<std::string, kShards> found;
     for (std::size_t i = 0; i < kShards; ++i) {
-      for (int suffix = 0; found[i].empty() || Map().Locate(found[i]).value != i; ++suffix) {
+      for (int suffix = 0; found[i].empty() || HashOfKey(found[i]) >> 62 != i; ++suffix) {
         found[i] = static_cast<char>('a' + i) + std::to_string(suffix);
       }
     }
     return found;
   }();
-  return keys.at(shard);
+  return keys.at(index);
 }
 
 const std::vector<Scope>& Scopes() {
   static const std::vector<Scope> scopes = [] {
     std::vector<Scope> all = SmallScopes();
     for (Scope& scope : Level3Scopes()) all.push_back(std::move(scope));
+    for (Scope& scope : SplitScopes()) all.push_back(std::move(scope));
     for (Scope& scope : all) scope.small = true;
     for (Scope& scope : LargeScopes()) all.push_back(std::move(scope));
     return all;
@@ -180,10 +222,14 @@ const Scope* FindScope(std::string_view name) {
 
 const std::vector<PlantedCase>& PlantedCases() {
   static const std::vector<PlantedCase> cases = {
-      {"READ_LOCK_NOT_TAKEN", "write-skew"},   {"DECIDE_OVERRULES_ABORT", "retry"},
-      {"LATE_PREPARE_COMMITTED", "retry"},     {"LOCKED_KEY_EXPIRES", "expiry"},
-      {"DECISION_WITHOUT_SESSION", "retry"},   {"READS_NOT_VALIDATED", "read-only"},
+      {"READ_LOCK_NOT_TAKEN", "write-skew"},
+      {"DECIDE_OVERRULES_ABORT", "retry"},
+      {"LATE_PREPARE_COMMITTED", "retry"},
+      {"LOCKED_KEY_EXPIRES", "expiry"},
+      {"DECISION_WITHOUT_SESSION", "retry"},
+      {"READS_NOT_VALIDATED", "read-only"},
       {"WITHHELD_VALUES_IGNORED", "withheld"},
+      {"RESULTS_MERGED_BY_NEW_RANGES", "split-participant"},
   };
   return cases;
 }

@@ -10,18 +10,23 @@
 #include <vector>
 
 #include "kv/api/command.h"
-#include "kv/api/shard_map.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/api/transaction.h"
 
 namespace decree::txn::model {
 
-inline constexpr std::size_t kShards = 3;  // each has one key
+inline constexpr std::size_t kShards = 3;  // each has one key, at least after the split
+inline constexpr std::size_t kParent = 0;  // of a scope's split
+inline constexpr std::size_t kChild = 2;
+inline constexpr Depth kSplitDepth = 2;
 inline constexpr std::size_t kMaxClients = 4;
 inline constexpr std::size_t kMaxBatchClients = 2;
 inline constexpr unsigned kMaxAttempts = 4;
 
-const ShardMap& Map();
-const std::string& KeyOf(std::size_t shard);  // "a...", "b..." and "c..."
+const std::string& KeyOf(std::size_t index);  // "a...", "b..." and "c...", in the order of hashes
+inline std::size_t IndexOfKey(std::string_view key) {
+  return static_cast<std::size_t>(key[0] - 'a');
+}
 
 // Sends one batch across shards until it has an answer.
 struct BatchClient {
@@ -44,6 +49,8 @@ enum class Flaw : std::uint8_t {
   kReusesLogPosition,
   kNeverQueries,
   kHidesLastVersion,
+  kSplitsWithIntents,
+  kIgnoresDepth,
 };
 
 struct Scope {
@@ -55,9 +62,13 @@ struct Scope {
   // Crashes, lost calls and answers, duplicates, delayed queries and concurrent retries together.
   // Reordering, delays, aborts by a query, recovery and ticks are not counted.
   unsigned faults = 0;
-  unsigned ticks = 0;  // of each shard's clock
+  unsigned ticks = 0;   // of each shard's clock
+  bool splits = false;  // keys a and b begin in one shard, which may split between them at any step
   Flaw flaw = Flaw::kNone;
   bool small = false;  // the unit test searches it
+
+  ShardRanges Ranges(bool has_split) const;
+  ShardId LastOwnerOf(std::string_view key) const { return Ranges(true).Locate(key); }
 };
 
 const std::vector<Scope>& Scopes();

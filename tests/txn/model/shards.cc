@@ -1,5 +1,6 @@
 #include "tests/txn/model/shards.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -41,6 +42,11 @@ class OpenShard {
     return store::HeadOf(engine_.Get(store::DataKey(key))).value();
   }
 
+  // A linearizable read would not wait.
+  bool IsReadable(const std::string& key) const {
+    return machine_->transactions().locks().Blockers({.keys = {{key}}}, facts().time_ms).empty();
+  }
+
   // Without the applied slot and the time at which each session was last used.
   store::MemRows NormalRows() const {
     store::MemRows rows;
@@ -79,15 +85,18 @@ std::string RecordsOf(const store::KvMachine& machine) {
   return records + Encode(state.home.decisions());
 }
 
-Shard Inspect(std::size_t number, store::MemRows rows) {
-  const OpenShard open(rows);
-  const std::string& key = KeyOf(number);
+// Fills in what follows from the rows.
+Shard Inspect(Shard shard) {
+  const OpenShard open(shard.rows);
+  const std::string& key = KeyOf(shard.key);
   const ShardState& state = open.machine().transactions();
-  const RowHead head = open.Head(key);
-  Shard shard{.number = number, .rows = std::move(rows), .now = open.facts().time_ms};
+  shard.now = open.facts().time_ms;
   for (const auto& [id, intent] : state.locks().intents()) {
     shard.intents.push_back(intent.attempt);
-    if (intent.found.at(0).head != head) shard.violation = "a locked row has changed";
+    for (std::size_t i = 0; i < intent.ops.size(); ++i) {
+      if (intent.found.at(i).head == open.Head(intent.ops[i].key)) continue;
+      shard.violation = "a locked row has changed";
+    }
   }
   for (const auto& [id, decision] : state.home.decisions()) shard.decisions.push_back(decision);
   if (const Result<ReadResult> row = open.machine().Read({key})) {
@@ -95,8 +104,10 @@ Shard Inspect(std::size_t number, store::MemRows rows) {
     shard.version = row->version;
     shard.expires = row->expires_at_ms != 0;
   }
-  shard.readable = state.locks().Blockers({.keys = {{key}}}, shard.now).empty();
-  if (open.facts().keys != (head.exists ? 1U : 0U)) shard.violation = "the key count is wrong";
+  shard.readable = open.IsReadable(key);
+  std::uint64_t keys = 0;
+  for (std::size_t i = 0; i < kShards; ++i) keys += open.Head(KeyOf(i)).exists ? 1 : 0;
+  if (open.facts().keys != keys) shard.violation = "the key count is wrong";
   return shard;
 }
 
@@ -109,11 +120,12 @@ Id Shards::Initial(std::size_t number) {
     commands.push_back({.kind = CommandKind::kOpenSession, .session = {client + 1}});
   }
   for (const BatchOp& op : scope_.initial) {
-    if (op.key == KeyOf(number)) commands.push_back({.kind = CommandKind::kBatch, .ops = {op}});
+    if (scope_.Ranges(false).Locate(op.key).value != number) continue;
+    commands.push_back({.kind = CommandKind::kBatch, .ops = {op}});
   }
   OpenShard open({});
   open.Apply(kStartMs, std::move(commands));
-  return Intern(number, open.NormalRows());
+  return Intern(number, 0, open.NormalRows());
 }
 
 const Shards::Applied& Shards::Apply(Id shard, Id message, Id slot) {
@@ -122,39 +134,58 @@ const Shards::Applied& Shards::Apply(Id shard, Id message, Id slot) {
 }
 
 Shards::Applied Shards::Execute(const Shard& shard, const Message& message, Slot slot) {
+  if (message.depth && *message.depth != shard.depth && scope_.flaw != Flaw::kIgnoresDepth) {
+    return {Intern(shard.number, shard.depth, shard.rows),
+            messages_.AddAnswer(Error(Errc::kStaleMap))};
+  }
   OpenShard open(shard.rows, slot);
+  const auto is_readable = [&](const BatchOp& op) { return open.IsReadable(op.key); };
   Id answer = 0;
   if (message.kind != Message::Kind::kRead) {
     const CommandResult result =
         open.Apply(shard.now, {Decode<Command>(message.body).value()}).at(0);
     if (result.code != Errc::kLocked) answer = messages_.AddAnswer(result);
-  } else if (shard.readable || scope_.flaw == Flaw::kReadIgnoresLocks) {
-    CommandResult result = open.Read(Decode<ReadBatch>(message.body).value());
+  } else if (const ReadBatch read = Decode<ReadBatch>(message.body).value();
+             std::ranges::all_of(read.ops, is_readable) || scope_.flaw == Flaw::kReadIgnoresLocks) {
+    CommandResult result = open.Read(read);
     if (scope_.flaw == Flaw::kHidesLastVersion) result.version = 0;
     answer = messages_.AddAnswer(result);
   }
   const store::MemRows rows = open.NormalRows();
   DECREE_CHECK_MSG(RecordsOf(open.machine()) == RecordsOf(OpenShard(rows).machine()),
                    "the rows differ from the memory");
-  return {Intern(shard.number, rows), answer};
+  return {Intern(shard.number, shard.depth, rows), answer};
 }
 
 Id Shards::Tick(Id shard) {
   return ticked_.Get(shard, [&] {
     OpenShard open(shards_[shard].rows);
     open.Apply(shards_[shard].now + 1, {});
-    return Intern(shards_[shard].number, open.NormalRows());
+    return Intern(shards_[shard].number, shards_[shard].depth, open.NormalRows());
   });
 }
 
-Id Shards::Intern(std::size_t number, store::MemRows rows) {
-  std::string key = Encode(number);
-  for (const auto& row : rows) AppendEncoded(key, row);
-  return shards_.Intern(std::move(key), [&] { return Inspect(number, std::move(rows)); });
+Id Shards::Twin(Id parent) {
+  return twins_.Get(parent, [&] { return Intern(kChild, 0, shards_[parent].rows); });
+}
+
+Id Shards::AfterSplit(Id half) {
+  return halves_.Get(half,
+                     [&] { return Intern(shards_[half].number, kSplitDepth, shards_[half].rows); });
+}
+
+Id Shards::Intern(std::size_t number, Depth depth, store::MemRows rows) {
+  std::string name = Encode(number) + Encode(depth);
+  for (const auto& row : rows) AppendEncoded(name, row);
+  return shards_.Intern(std::move(name), [&] {
+    std::size_t key = 0;
+    while (scope_.LastOwnerOf(KeyOf(key)).value != number) ++key;
+    return Inspect({number, depth, key, std::move(rows)});
+  });
 }
 
 std::string Describe(const Shard& shard) {
-  std::string text = KeyOf(shard.number) + "=" + shard.value.value_or("-");
+  std::string text = KeyOf(shard.key) + "=" + shard.value.value_or("-");
   for (const Attempt& intent : shard.intents) text += " (intent of " + Describe(intent.id) + ")";
   for (const Decision& decision : shard.decisions) {
     text += (decision.committed() ? " (committed " : " (aborted ") + Describe(decision.id) + ")";

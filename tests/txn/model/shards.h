@@ -14,6 +14,8 @@ namespace decree::txn::model {
 
 struct Shard {
   std::size_t number = 0;
+  Depth depth = 0;
+  std::size_t key = 0;  // the index of the one that it has after the split
   store::MemRows rows;
   WallMs now = 0;
   std::vector<Attempt> intents;
@@ -40,18 +42,23 @@ class Shards {
   // Slots are not part of a state, or no two would be equal. Only that of a Prepare matters.
   const Applied& Apply(Id shard, Id message, Id slot = 1);
   Id Tick(Id shard);
+  // The child has the parent's rows until the split, so that each key has a Shard to describe it.
+  Id Twin(Id parent);
+  Id AfterSplit(Id half);
 
   const Shard& operator[](Id id) const { return shards_[id]; }
 
  private:
   Applied Execute(const Shard& shard, const Message& message, Slot slot);
-  Id Intern(std::size_t number, store::MemRows rows);
+  Id Intern(std::size_t number, Depth depth, store::MemRows rows);
 
   const Scope& scope_;
   Messages& messages_;
   Interner<Shard> shards_;
   Memo<Applied> applied_;
   Memo<Id> ticked_;
+  Memo<Id> twins_;
+  Memo<Id> halves_;
 };
 
 std::string Describe(const Shard& shard);
