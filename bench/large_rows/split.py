@@ -1,9 +1,9 @@
 """One shard becomes 16 under an open loop over HTTP, half puts. Then a fourth node joins.
 
 Row split offers 1,000 requests/s beside one watch. It splits every shard in rounds, and waits for
-the sweeps and compactions of each round. The control is the interval before the first split. Disk
-use is that of one node's databases, including the watch's history. At the end every key is read
-back, and the rates are compared with a store that was created with 16 shards.
+the sweeps and compactions of each round. A round's control is the mean of the intervals before and
+after it. Disk use is that of one node's databases, including the watch's history. At the end every
+key is read back, and the rates are compared with a store that was created with 16 shards.
 
 Row split-import compares imports into `--shards auto` and into 64 shards.
 """
@@ -26,7 +26,8 @@ from .subject import Subject
 from .tail import http_load
 
 _RATE = 1000
-_SHARDS = 16
+_ROUNDS = 4
+_SHARDS = 2 ** _ROUNDS
 _SWEEP_TIMEOUT_S = 4 * 3600
 _COMPARED_ROUNDS = 5
 
@@ -85,13 +86,13 @@ def _is_quiet(cluster: Cluster) -> bool:
     return cluster.metric("decree_disk_background_running_seconds_total") - before < 0.2
 
 
-def _split_to_the_end(cluster: Cluster) -> None:
-    while len(shards := cluster.shards()) < _SHARDS:
-        for shard in shards:
-            _split(cluster, shard["id"])
-        wait_until("the sweeps end", lambda: cluster.entry.admin("cluster")["shards_sweeping"] == 0,
-                   _SWEEP_TIMEOUT_S, every=0.5)
-        wait_until("the compactions end", lambda: _is_quiet(cluster), _SWEEP_TIMEOUT_S)
+def _split_every_shard(cluster: Cluster) -> None:
+    for shard in cluster.shards():
+        _split(cluster, shard["id"])
+    time.sleep(2)  # The nodes report their sweeps once a second.
+    wait_until("the sweeps end", lambda: cluster.entry.admin("cluster")["shards_sweeping"] == 0,
+               _SWEEP_TIMEOUT_S, every=0.5)
+    wait_until("the compactions end", lambda: _is_quiet(cluster), _SWEEP_TIMEOUT_S)
 
 
 def _fill(subject: Subject, cluster: Cluster) -> None:
@@ -116,27 +117,31 @@ def _under_load(subject: Subject, cluster: Cluster) -> Iterator[Figure]:
 
     def split() -> None:
         with intervals.repeating(lambda _: used.append(_disk_bytes(data)), 1):
-            _split_to_the_end(cluster)
+            _split_every_shard(cluster)
         used.append(_disk_bytes(data))
 
     with locked_tables(cluster), _watching(cluster) as events:
         load = http_load(subject, cluster, sizes.keys, sizes.rate or _RATE)
         measured, outcomes = run_steps(
-            subject, load, [lambda: timed(split), lambda: run_step(cluster, cluster.add_and_fill)])
-    control_ms = measured[1].put_p99_ms  # Later controls contain the last compactions.
+            subject, load,
+            [*[lambda: timed(split)] * _ROUNDS, lambda: run_step(cluster, cluster.add_and_fill)])
     # A cutover that no write met reports 0, which would hide the pauses of the others.
     pauses = [move["switch_pause_ms"] for move in cluster.entry.admin("moves")["moves"]
               if move["kind"] == "split" and move["switch_pause_ms"]] or [0]
     yield Figure("split: failed requests", sum(one.failed for one in measured), at_most(0))
     yield Figure("split: watch resets", events.count(b"reset") + events.count(b"closed"),
                  at_most(0))
-    yield Figure("split: s with sweeps and compactions", outcomes[0].seconds)
+    yield Figure("split: s with sweeps and compactions",
+                 sum(outcome.seconds for outcome in outcomes[:_ROUNDS]))
     yield Figure("split: cutovers in which a write waited", sum(map(bool, pauses)))
     yield Figure("split: median write pause, ms", statistics.median(pauses), at_most(15))
     yield Figure("split: longest write pause, ms", max(pauses), at_most(100))
-    yield Figure("split: control put p99, ms", control_ms)
-    yield Figure("split: put p99, ms", measured[2].put_p99_ms)
-    yield Figure("split: put p99 / control", measured[2].put_p99_ms / control_ms, at_most(2.5))
+    for number in range(_ROUNDS):
+        before, during, after = (one.put_p99_ms for one in measured[2 * number + 1:2 * number + 4])
+        name, control_ms = f"split to {2 << number} shards", (before + after) / 2
+        yield Figure(f"{name}: control put p99, ms", control_ms)
+        yield Figure(f"{name}: put p99, ms", during)
+        yield Figure(f"{name}: put p99 / control", during / control_ms, at_most(2.5))
     yield Figure("split: peak disk use / before", max(used) / used[0], at_most(2))
     yield Figure("split: disk use afterwards / before", used[-1] / used[0], at_most(1.3))
 
