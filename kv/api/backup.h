@@ -38,6 +38,8 @@ struct FrozenFile {
   std::string checksum;  // XXH3-64 of the content, 8 bytes, big endian; empty: not known
   DECREE_FIELDS(name, bytes, checksum)
 };
+// A client adds this file to rows from before a split: the encoded ShardRange of the part to keep.
+inline constexpr char kRangeFile[] = "RANGE";
 struct FrozenShard {
   std::uint64_t id = 0;
   std::vector<FrozenFile> files;

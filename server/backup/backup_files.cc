@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "kv/api/backup.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/codec.h"
@@ -54,12 +55,28 @@ Result<std::unique_ptr<store::RowView>> OpenRows(const std::string& shard_direct
   return store::Undo(*std::move(rows), *undo);
 }
 
-Status VisitRows(const store::RowView& rows,
+Result<ShardRange> ReadRange(const std::string& shard_directory, const store::RowView& rows) {
+  const auto files = store::SystemFiles();
+  const std::string path = shard_directory + "/" + kRangeFile;
+  const Result<bool> narrowed = files->Exists(path);
+  if (!narrowed) return narrowed.error();
+  if (*narrowed) {
+    const Result<std::string> bytes = store::ReadWholeFile(*files, path);
+    if (!bytes) return bytes.error();
+    const Result<ShardRange> range = Decode<ShardRange>(*bytes);
+    if (range && range->depth <= kMaxDepth) return range;
+    return Error(Errc::kCorruption, path + " is damaged");
+  }
+  const auto facts = store::ReadFacts(rows);
+  if (!facts) return facts.error();
+  return *facts ? (*facts)->split.range : ShardRange{};
+}
+
+Status VisitRows(const store::RowView& rows, const ShardRange& range,
                  const std::function<void(const BackupRecord&)>& visit) {
   const auto facts = store::ReadFacts(rows);
   if (!facts) return facts.error();
   const std::int64_t clock_offset_ms = *facts ? (*facts)->clock_offset_ms : 0;
-  const ShardRange range = *facts ? (*facts)->split.range : ShardRange{};
   const std::string first = store::DataKey("");
   const auto cursor = rows.NewCursor();
   for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
@@ -105,10 +122,12 @@ Result<RowsSummary> Summarize(const std::string& shard_directory) {
   const auto facts = store::ReadFacts(**rows);
   if (!facts) return facts.error();
   if (!*facts) return Error(Errc::kCorruption, shard_directory + ": the shard metadata is missing");
+  const Result<ShardRange> range = ReadRange(shard_directory, **rows);
+  if (!range) return range.error();
   RowsSummary summary;
   summary.slot = (*facts)->applied.value;
-  summary.range = (*facts)->split.range;
-  const Status read = VisitRows(**rows, [&summary](const BackupRecord& record) {
+  summary.range = *range;
+  const Status read = VisitRows(**rows, *range, [&summary](const BackupRecord& record) {
     auto& totals = record.expires_at_ms == 0 ? summary.lasting : summary.expiring;
     totals.Add(record.key, record.value);
   });
@@ -120,7 +139,9 @@ Status VisitRecords(const std::string& shard_directory,
                     const std::function<void(const BackupRecord&)>& visit) {
   const auto rows = OpenRows(shard_directory);
   if (!rows) return rows.error();
-  return VisitRows(**rows, visit);
+  const Result<ShardRange> range = ReadRange(shard_directory, **rows);
+  if (!range) return range.error();
+  return VisitRows(**rows, *range, visit);
 }
 
 }  // namespace backup

@@ -7,6 +7,8 @@
 #include "client/cli/bulk/backup_cut.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
+#include "kv/api/backup.h"
+#include "kv/base/check.h"
 
 namespace decree::cli {
 namespace {
@@ -26,6 +28,18 @@ std::chrono::milliseconds FenceDuration(std::uint32_t shards, int failed_cuts) {
   return std::chrono::milliseconds(std::min(first_ms << failed_cuts, txn::kMaxFenceMs));
 }
 
+// The newest first.
+std::vector<ShardAtDepth> SelfAndAncestors(ShardAtDepth shard, std::uint32_t roots) {
+  ShardRange range = RangeOf({shard.id, 0}, roots);
+  std::vector<ShardAtDepth> lineage = {{range.shard, 0}};
+  while (range.depth < shard.depth) {
+    range = range.HalfOf(shard.id);
+    lineage.insert(lineage.begin(), {range.shard, range.depth});
+  }
+  DECREE_CHECK(lineage.front() == shard);
+  return lineage;
+}
+
 }  // namespace
 
 BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& backend,
@@ -35,6 +49,7 @@ BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& 
       backend_(backend),
       writer_(writer),
       ids_(ranges.All()),
+      roots_(ranges.roots()),
       shards_(static_cast<std::uint32_t>(ids_.size())) {
   for (std::uint32_t shard = 0; shard < shards_; ++shard) {
     sources_.push_back({.wanted = NodeId{writer.NodeOfBase(shard)}});
@@ -104,35 +119,53 @@ Status BackupRun::CopySurvivor(const ShardSurvey& survey, std::uint32_t shard) {
     const Outcome outcome = Copy(shard, **frozen);
     if (!outcome.source_failed) return outcome.status;
   }
-  return CopyNewestReplica(*map.Find(ids_[shard].id), shard);
+  return CopyStale(map, shard);
+}
+
+// If no member has the shard, any node may: one that the map does not list yet, or one that missed
+// the split which created the shard.
+Status BackupRun::CopyStale(const ShardMap& map, std::uint32_t shard) {
+  std::deque<NodeId> members;
+  for (const ReplicaPlace& place : map.Find(ids_[shard].id)->replicas)
+    members.push_back(place.node);
+  std::deque<NodeId> all;
+  for (const NodeAddress& address : map.nodes) all.push_back(address.node);
+  const Outcome of_members = CopyNewestReplica(shard, ids_[shard], members);
+  if (!of_members.status && of_members.status.error() == Errc::kConflict) return of_members.status;
+  Outcome outcome = of_members;
+  for (const ShardAtDepth source : SelfAndAncestors(ids_[shard], roots_)) {
+    if (outcome.source_failed) outcome = CopyNewestReplica(shard, source, all);
+  }
+  if (!outcome.status && !outcome.source_failed) return outcome.status;
+  const std::lock_guard lock(gaps_mutex_);
+  (outcome.status ? gaps_.stale : gaps_.missing).insert(shard);
+  if (!outcome.status && !members.empty()) refusals_[shard] = of_members.status.error().ToString();
+  return {};
 }
 
 // A replica's slot is known only once it is copied. Later ones open only if they are ahead of it.
-Status BackupRun::CopyNewestReplica(const ShardEntry& entry, std::uint32_t shard) {
-  std::deque<NodeId> nodes;
-  for (const ReplicaPlace& place : entry.replicas) nodes.push_back(place.node);
+BackupRun::Outcome BackupRun::CopyNewestReplica(std::uint32_t shard, ShardAtDepth source,
+                                                std::deque<NodeId> nodes) {
+  std::optional<ShardRange> part;
+  if (source != ids_[shard]) part = RangeOf(ids_[shard], roots_);
   std::optional<NodeId> copied;
-  Status last;
+  Status last = Error(Errc::kUnavailable);
   for (int failures = 0; !nodes.empty(); nodes.pop_front()) {
     const Slot at_least{copied ? writer_.SlotOf(shard) + 1 : 0};
-    const auto frozen = FrozenFiles::OpenStale(calls_, ids_[shard], nodes.front(), at_least);
-    if (stopping()) return GivenUp();
-    if (!frozen && frozen.error() == Errc::kConflict) return frozen.error();  // it has split
+    const auto frozen = FrozenFiles::OpenStale(calls_, source, nodes.front(), at_least);
+    if (stopping()) return {GivenUp()};
     if (!frozen) {
-      last = frozen.error();
+      if (last || last.error() != Errc::kConflict) last = frozen.error();  // or it has split
       continue;
     }
-    const Outcome outcome = Copy(shard, **frozen);
+    const Outcome outcome = Copy(shard, **frozen, part);
     last = outcome.status;
-    if (!last && (!outcome.source_failed || stopping())) return last;
+    if (!last && (!outcome.source_failed || stopping())) return {last};
     if (!last && ++failures < kTriesOfASurvivor) nodes.push_back(nodes.front());
     if (!last && copied) nodes.push_back(*copied);  // its files were overwritten
     copied = last ? std::optional(nodes.front()) : std::nullopt;
   }
-  const std::lock_guard lock(gaps_mutex_);
-  (copied ? gaps_.stale : gaps_.missing).insert(shard);
-  if (!copied && !last) refusals_[shard] = last.error().ToString();
-  return {};
+  return copied ? Outcome{} : Outcome{last, true};
 }
 
 Result<FenceSupport> BackupRun::ProbeFences() {
@@ -211,15 +244,19 @@ Status BackupRun::FreezeAndCopy(std::uint32_t shard) {
   }
 }
 
-BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen) {
+BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen,
+                                   const std::optional<ShardRange>& part) {
   Outcome outcome;
   BackupSource source;
   source.node = frozen.node().value;
   for (const FrozenFile& file : frozen.files()) {
     source.files.push_back({file.name, file.bytes, ToHex(file.checksum)});
   }
-  source.read = [this, &frozen, &outcome](const BackupFile& file, std::uint64_t offset) {
+  const std::string range = part ? Encode(*part) : "";
+  if (part) source.files.push_back({kRangeFile, range.size(), {}});
+  source.read = [this, &frozen, &outcome, &range](const BackupFile& file, std::uint64_t offset) {
     if (stopping()) return Result<std::string>(GivenUp());
+    if (file.name == kRangeFile) return Result<std::string>(range.substr(offset));
     Result<std::string> bytes = frozen.Read(file.name, offset);
     outcome.source_failed = !bytes;
     if (bytes) bytes_read_ += bytes->size();

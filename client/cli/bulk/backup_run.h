@@ -12,6 +12,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -54,13 +55,16 @@ class BackupRun {
   Status CopyAll();
   Status CopyWhatIsLeft(const ShardMap& reachable);
   Status CopySurvivor(const ShardSurvey& survey, std::uint32_t shard);
-  Status CopyNewestReplica(const ShardEntry& entry, std::uint32_t shard);
+  Status CopyStale(const ShardMap& map, std::uint32_t shard);
+  Outcome CopyNewestReplica(std::uint32_t shard, ShardAtDepth source, std::deque<NodeId> nodes);
   Result<FenceSupport> ProbeFences();
   std::optional<FormatLevel> ReadFormatLevel();
   Status CopyCuts();
   Status CopyShards(const std::function<Status(std::uint32_t)>& copy);
   Status FreezeAndCopy(std::uint32_t shard);
-  Outcome Copy(std::uint32_t shard, FrozenFiles& frozen);
+  // With `part`, the files are from before a split, and only that range of them counts.
+  Outcome Copy(std::uint32_t shard, FrozenFiles& frozen,
+               const std::optional<ShardRange>& part = {});
   bool stopping() const;
   std::string Note() const;
 
@@ -69,6 +73,7 @@ class BackupRun {
   ClientBackend& backend_;
   BackupWriter& writer_;
   const std::vector<ShardAtDepth> ids_;  // by the shard's number in the backup
+  const std::uint32_t roots_;
   const std::uint32_t shards_;
   std::vector<SourceChoice> sources_;  // by shard
   bool whole_transactions_ = true;

@@ -53,6 +53,7 @@ Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
     const auto timeout_ms = static_cast<std::uint64_t>(kSurveyTimeout.count());
     if (calls.Call(node, {Method::kGetMap, {}, timeout_ms, {}}).code == Errc::kOk) return {};
     const std::lock_guard lock(mutex);
+    std::erase_if(map.nodes, [node](const NodeAddress& address) { return address.node == node; });
     const auto silent = [node](const ReplicaPlace& place) { return place.node == node; };
     for (ShardEntry& shard : map.shards) std::erase_if(shard.replicas, silent);
     for (auto& [id, shard] : map.children) std::erase_if(shard.replicas, silent);

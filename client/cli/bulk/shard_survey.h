@@ -10,11 +10,11 @@
 namespace decree::cli {
 
 struct ShardSurvey {
-  ShardMap reachable;                  // without the replicas on nodes that do not respond
+  ShardMap reachable;                  // without the nodes that do not respond, and their replicas
   std::set<std::uint32_t> leaderless;  // places in reachable.Ids()
 };
 
-// Blocking. The map without the replicas on nodes that do not respond, and with the splits that the
+// Blocking. The map without the nodes that do not respond, and with the splits that the
 // others have applied: a lost quorum may have kept those from being published.
 Result<ShardMap> FetchReachableMap(client::NodeCalls& calls);
 
