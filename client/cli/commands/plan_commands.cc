@@ -65,6 +65,13 @@ int Plan(Context& context, bool explain) {
   }
   context.out << '\n';
   if (rejected.rows.empty() && moves.rows.empty() && List(*plan, "transfers").empty()) {
+    const auto cluster = context.AdminGet("/v1/admin/cluster", &exit);
+    if (!cluster) return exit;
+    if (Number(*cluster, "moves_active") > 0) {
+      context.out << "No further move is planned until the running ones end; see 'decree move "
+                     "list'.\n";
+      return kExitOk;
+    }
     context.out << "No moves are needed: every disk is within threshold_percent, or one replica, "
                    "of its fair share.\n";
     return kExitOk;
