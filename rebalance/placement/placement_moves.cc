@@ -322,6 +322,7 @@ CommandResult PlacementState::On(const FollowLog& change, const Moment& now) {
     move->stage = Stage::kRolledBack;
     move->paused = false;
     move->error = "the shard was recovered meanwhile";
+    if (move->splits()) move->error += "; it has split if any survivor knew of the Split";
     EndMove(*move, now);
     TouchMove(move->id);
   }

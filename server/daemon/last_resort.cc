@@ -105,6 +105,7 @@ Result<Recovery> RecoverAlone(const std::vector<std::string>& dirs, node::Loss l
   loss.surveys = *std::move(left);
   recovery.unheard = node::Unheard(loss);
   if (!recovery.unheard.empty()) return recovery;
+  recovery.missing = node::FindMissing(loss);
   for (auto& [disk, lone] : disks) {
     auto found = node::FindLone(*disk, loss);
     if (!found) return found.error();

@@ -17,6 +17,7 @@ struct Recovery {
   std::vector<node::LoneReplica> lone;  // by shard
   std::set<NodeId> unheard;             // whose surveys are missing: nothing was judged then
   std::vector<node::HeldLocks> locks;
+  std::vector<ShardId> missing;  // on all surviving nodes
 };
 
 // What it would do after this loss; with `write` it does so. All of the node's directories are

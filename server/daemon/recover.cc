@@ -116,6 +116,15 @@ std::string DescribeLocks(const std::vector<node::HeldLocks>& locks) {
   return text;
 }
 
+std::string DescribeMissing(const std::vector<ShardId>& shards) {
+  if (shards.empty()) return {};
+  std::string names;
+  for (const ShardId shard : shards) names += (names.empty() ? "" : ", ") + ToString(shard);
+  return "\nThese shards have no surviving voter and cannot be recovered: " + names +
+         "\nAn older copy of their keys may exist, which a recovered cluster deletes. Before the "
+         "recovery,\nrun 'decree backup --partial DIR' or copy the data directories.\n";
+}
+
 std::string WhoIsMissing(const std::set<NodeId>& unheard) {
   std::string names;
   for (const NodeId node : unheard) names += (names.empty() ? "node " : ", node ") + ToString(node);
@@ -154,16 +163,17 @@ RecoverOutcome Recover(const DaemonConfig& config) {
   if (!recovery) return Fail(1, recovery.error().ToString());
   if (!recovery->unheard.empty()) return Fail(1, WhoIsMissing(recovery->unheard));
   const bool orphans = std::ranges::any_of(recovery->locks, &node::HeldLocks::orphaned);
+  const std::string findings = DescribeMissing(recovery->missing) + DescribeLocks(recovery->locks);
   if (recovery->lone.empty() && !orphans) {
     return Fail(1,
                 "nothing to recover on this node: each selected shard still has a quorum, is "
                 "recovered by another surviving node, or has no voter here" +
-                    (recovery->locks.empty() ? "" : "\n" + DescribeLocks(recovery->locks)));
+                    (findings.empty() ? "" : "\n" + findings));
   }
   std::string text = "node " + ToString(recovery->node) + " of cluster " +
                      net::ClusterName(recovery->cluster) + ":\n";
   for (const node::LoneReplica& lone : recovery->lone) text += Describe(lone, recovery->node);
-  text += DescribeLocks(recovery->locks);
+  text += findings;
   text += kWarning;
   const char* const next = recovery->lone.empty() ? kNextWithoutShards : kNext;
   text += config.accept_loss

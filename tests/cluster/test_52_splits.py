@@ -168,6 +168,61 @@ def test_what_is_left_of_a_split_store_can_be_saved(cluster):
                f"{command} should save {left} keys: {saved}")
 
 
+def _lose_all_but_an_unsplit_replica_and_shard_3(cluster):
+    """Of shards 0, 1 and 3, `old` has all keys from before the splits, and `kept` has shard 3."""
+    *lost, old = cluster.of(3, 1)
+    lost[0].set(rebalance="off")
+    fill(cluster)
+    spare = cluster.join()
+    await_sweeps(cluster)
+    # A check waits until every replica has applied the records.
+    run(cluster, "check")
+    old.kill()
+    wait_until("the replica is replaced", lambda: cluster.cli(
+        "move", "start", "0", "--from", str(old.id), "--to", str(spare.id), "--watch"
+    ).returncode == 0, 60)
+    split(cluster, 0)
+    split(cluster, 1)
+    kept = cluster.join()  # Only now, so that its saved map has both splits.
+    await_sweeps(cluster)
+    run(cluster, "move", "start", "3", "--from", str(spare.id), "--to", str(kept.id), "--watch")
+    kept.kill()
+    for node in (*lost, spare):
+        node.kill()
+        shutil.rmtree(node.folder)
+        cluster.nodes.remove(node)
+    return old, kept, (*lost, spare)
+
+
+def test_a_survivor_that_missed_two_splits_is_saved_and_recovered(cluster):
+    old, kept, lost = _lose_all_but_an_unsplit_replica_and_shard_3(cluster)
+    old.start()
+    kept.start()
+    saved = json.loads(run(cluster, "-o", "json", "backup", "--partial", cluster.path("rest"),
+                           node=kept).stdout)
+    expect((saved["records"], saved["stale_shards"], saved["missing_shards"])
+           == (len(RECORDS), [0, 1, 3], []), f"each key is saved once: {saved}")
+    run(cluster, "backup", "verify", cluster.path("rest"))
+
+    flags = ["--recover", "all", "--lost", ",".join(str(node.id) for node in lost),
+             "--left", f"{old.id},{kept.id}", "--surveys", cluster.path("surveys")]
+    old.kill()
+    kept.kill()
+    for node, more in ((old, []), (kept, []), (old, ["--accept-loss"]), (kept, ["--accept-loss"])):
+        done = subprocess.run([*node.command(), *flags, *more], capture_output=True, text=True,
+                              timeout=60, check=False)
+    expect("cannot be recovered: 1\n" in done.stdout, f"the lost shard is named: {done}")
+    old.start()
+    kept.start()
+    wait_until("the map has all three shards, of which one is lost", lambda: [
+        (shard["id"], shard["depth"], shard["leader"]) for shard in cluster.shards()
+    ] == [(0, 1, old.id), (1, 2, None), (3, 2, kept.id)], 90)
+    answers = [old.call("GET", f"/v1/kv/{key}?timeout=300ms") for key in list(RECORDS)[:16]]
+    served = {answer.headers["Decree-Shard"] for answer in answers if answer.status == 200}
+    expect(served == {"0", "3"} and {answer.status for answer in answers} == {200, 503},
+           f"only the lost shard is unavailable: {answers}")
+
+
 def test_auto_can_come_from_a_configuration_file_and_needs_level_3(cluster):
     with open(cluster.path("decreed.toml"), "w", encoding="utf-8") as file:
         file.write('shards = "auto"\n')

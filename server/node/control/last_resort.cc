@@ -156,6 +156,15 @@ std::set<NodeId> Unheard(const Loss& loss) {
   return unheard;
 }
 
+std::vector<ShardId> FindMissing(const Loss& loss) {
+  std::vector<ShardId> missing;
+  for (const ShardAtDepth shard : KnownRanges(loss).All()) {
+    const bool selected = !loss.only || loss.only->contains(shard.id);
+    if (selected && !Furthest(shard.id, loss)) missing.push_back(shard.id);
+  }
+  return missing;
+}
+
 Result<std::vector<LoneReplica>> FindLone(store::Disk& disk, const Loss& loss) {
   std::vector<LoneReplica> found;
   const ShardRanges known = KnownRanges(loss);

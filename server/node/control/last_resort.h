@@ -41,6 +41,8 @@ struct Loss {
 Status AddToSurvey(store::Disk& disk, const Loss& loss, Survey& survey);
 // Nodes that are neither lost nor surveyed: while there are any, nothing may be done.
 std::set<NodeId> Unheard(const Loss& loss);
+// The selected shards of which no survey has a voter.
+std::vector<ShardId> FindMissing(const Loss& loss);
 // The replicas of this disk that have to go on alone: of a shard's voters that are left the one
 // that is furthest, if its majority is among the lost.
 Result<std::vector<LoneReplica>> FindLone(store::Disk& disk, const Loss& loss);

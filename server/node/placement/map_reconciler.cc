@@ -12,6 +12,7 @@ void MapReconciler::Reset() {
   scope_.Cancel();
   started_ = port_.executor().Now();
   updating_.clear();
+  unlisted_since_.clear();
   agreed_with_.clear();
 }
 
@@ -25,7 +26,8 @@ void MapReconciler::OnReport(const NodeReport& report, bool changed) {
   if (!changed && agreed != agreed_with_.end() && agreed->second == version) return;
   agreed_with_.erase(report.node.id);
   const bool no_orphans = RemoveOrphans(report);
-  if (FollowLogs(report) && no_orphans) agreed_with_[report.node.id] = version;
+  const bool follows = FollowLogs(report);
+  if (AddLostChildren(report) && follows && no_orphans) agreed_with_[report.node.id] = version;
 }
 
 // A replica that the map does not place on its node, and that no move concerns, was left behind
@@ -96,6 +98,34 @@ bool MapReconciler::FollowLogs(const NodeReport& report) {
     port_.CallNode(report.node.id, std::move(request), scope_.Guard(follow));
   }
   return agrees;
+}
+
+// X10. A survivor may know of a split whose child finds no leader. Unless the map lists that child,
+// it gives the parent too large a range, and cannot adopt the child's own children. The entry has
+// one lost replica and epoch 0, so that any real replica is newer and is no orphan.
+bool MapReconciler::AddLostChildren(const NodeReport& report) {
+  constexpr int kSilentWindows = 4;  // as long as a node takes to count as dead
+  const rebalance::PlacementState& state = *port_.state();
+  ShardRanges known = state.ranges();
+  for (const ReplicaReport& replica : report.replicas) {
+    if (replica.split.depth != 0) known.Learn({replica.key.shard, replica.split.depth});
+  }
+  if (known.splits() == state.ranges().splits()) return true;
+  const Instant now = port_.executor().Now();
+  for (const ShardAtDepth child : known.All()) {
+    if (!state.IsNextChild(child.id) || state.IsSplitting(ParentOf(child.id))) continue;
+    const Instant since = unlisted_since_.try_emplace(child.id, now).first->second;
+    if (now - since <= kSilentWindows * port_.config().suspect_after) continue;
+    if (!updating_.insert(child.id).second) continue;
+    port_.Log(LogLevel::kWarn, "shard " + ToString(child.id) +
+                                   " has no leader and is not in the shard map; adding it as lost");
+    const ReplicaPlace lost{state.Shard(ParentOf(child.id))->last_replica, report.node.id,
+                            Incarnation{}, true};
+    port_.Propose(
+        rebalance::FollowLog{child.id, {Epoch{}, {lost}}},
+        scope_.Guard([this, id = child.id](const CommandResult&) { updating_.erase(id); }));
+  }
+  return false;
 }
 
 // Only its node knows which disk holds a replica. A node that has not reported is waited for,

@@ -35,9 +35,10 @@ class MapReconciler {
   // The map's version, the last audit record and the number of active moves.
   using StateVersion = std::tuple<std::uint64_t, rebalance::DecreeKey, std::size_t>;
 
-  // Both return whether the report agrees with the map.
+  // These three return whether the report agrees with the map.
   bool RemoveOrphans(const NodeReport& report);
   bool FollowLogs(const NodeReport& report);
+  bool AddLostChildren(const NodeReport& report);
   void FollowLog(ShardId shard, const RpcResponse& response);
   bool IsLeftoverTwin(const ReplicaReport& replica) const;
   std::optional<ReplicaPlace> FindPlace(ReplicaKey key, NodeId node) const;
@@ -47,6 +48,7 @@ class MapReconciler {
   Instant started_;
   Scope scope_;  // of one leadership
   std::set<ShardId> updating_;
+  std::map<ShardId, Instant> unlisted_since_;   // children that the map lacks
   std::map<NodeId, StateVersion> agreed_with_;  // for the nodes whose last report agreed
 };
 
