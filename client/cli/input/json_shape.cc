@@ -59,6 +59,14 @@ bool HasRecordField(const JsonItem& item, const InputOptions& options) {
          FindField(item, "value_b64");
 }
 
+// Then the file is a sequence of records, even if its first one lacks the field.
+bool HasTopLevelRecord(std::string_view content, const InputOptions& options) {
+  JsonSplitter splitter(JsonLayout::kValues);
+  [[maybe_unused]] const Status reported_when_read = splitter.Write(content, 1);
+  return std::ranges::any_of(splitter.items(),
+                             [&](const JsonItem& item) { return HasRecordField(item, options); });
+}
+
 // The member of a top-level object that holds the records, as in {"items":[...]}; or null.
 const JsonField* FindRecordArray(const JsonItem& top, const InputOptions& options) {
   for (const JsonField& field : top.fields) {
@@ -152,7 +160,7 @@ Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& opti
   if (Trim(content).starts_with('{')) {
     JsonSplitter splitter(JsonLayout::kValues);
     const JsonItem top = FirstItem(splitter, content);
-    if (!HasRecordField(top, options)) {
+    if (!HasRecordField(top, options) && !HasTopLevelRecord(content, options)) {
       const Status detected = DetectContainer(top, content, options, shape);
       if (!detected) return detected.error();
     }

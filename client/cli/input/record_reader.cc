@@ -30,10 +30,12 @@ bool SettlesFormat(std::string_view head, const InputOptions& options) {
   if (IsJson(first, options)) return !has_tab && IsJsonRecordLine(line, options);
   const bool tsv = options.format == FileFormat::kTsv || options.format == FileFormat::kTsvRaw;
   const bool stated = tsv || (options.format == FileFormat::kCsv && options.separator);
-  if (stated && options.header.has_value()) return true;
+  if (stated && options.header == false) return true;
   const auto dialect = DetectDialect(first, options);
-  if (!dialect || dialect->separator == '|') return false;
+  if (!dialect || (!stated && dialect->separator == '|')) return false;
   const std::vector<TableRow> rows = SampleRows(first, *dialect);
+  if (rows.empty() || DependsOnLaterRows(rows, options)) return false;
+  if (stated && options.header == true) return true;
   const bool named = FindNamedHeader(rows, options) != nullptr;
   if (!has_tab) return named && dialect->csv && rows.front().LacksPadding();
   return !named && !RespellsKeyAndValue(line) && HasExportShape(head, /*complete=*/true) &&

@@ -156,6 +156,11 @@ const TableRow* FindNamedHeader(const std::vector<TableRow>& rows, const InputOp
   return nullptr;
 }
 
+bool DependsOnLaterRows(const std::vector<TableRow>& rows, const InputOptions& options) {
+  if (options.header == false || FindNamedHeader(rows, options) != nullptr) return false;
+  return IsTitle(rows.front()) || (!options.header.has_value() && LabelsValues(rows.data(), rows));
+}
+
 Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dialect& dialect,
                                    bool may_be_export, const InputOptions& options,
                                    InputNotes& notes) {

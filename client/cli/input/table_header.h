@@ -24,6 +24,9 @@ std::string ListCells(const TableRow& row);
 // The first of the leading rows that names the key and value columns, or null.
 const TableRow* FindNamedHeader(const std::vector<TableRow>& rows, const InputOptions& options);
 
+// Whether only the rows after these can show if the first one is a title, a header or a record.
+bool DependsOnLaterRows(const std::vector<TableRow>& rows, const InputOptions& options);
+
 // The header, or null if every row is a record. An error if only a flag can decide. If `rows` may
 // be an export, only a flag makes a row the header.
 Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dialect& dialect,

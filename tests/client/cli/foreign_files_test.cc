@@ -233,6 +233,15 @@ TEST(JsonDocumentsTest, StoresTheWholeRecordWhateverItsFieldsAreCalled) {
   EXPECT_THAT(ReadFile("id,n\n1,2\n", {.value_column = "."}).refusal, HasSubstr("not JSON"));
 }
 
+TEST(JsonDocumentsTest, AFirstRecordWithoutItsKeyIsNoContainer) {
+  const Reading reading = ReadFile(R"({"kids":[{"id":"t"}]})"
+                                   "\n"
+                                   R"({"id":"b"})",
+                                   {.key_column = "id", .value_column = "."});
+  EXPECT_THAT(reading.errors + reading.refusal, HasSubstr("\"id\""));
+  for (const auto& [key, value] : reading.pairs) EXPECT_EQ(key, "b");
+}
+
 TEST(JsonDocumentsTest, APathSelectsANestedField) {
   const std::string item = R"({"id":{"S":"u/1"},"a.b":{"N":"7"}})";
   const std::string line = R"({"Item":)" + item + "}\n";
@@ -246,6 +255,15 @@ TEST(JsonDocumentsTest, APathSelectsANestedField) {
   ExpectPairs(test::Gzip(""), {}, {.key_column = "Item.id", .value_column = "."});
   EXPECT_THAT(ReadFile(line).refusal, HasSubstr("--key-column"));
   EXPECT_THAT(ReadFile(line, {.key_column = "Item.no"}).refusal, HasSubstr("\"Item.no\""));
+}
+
+TEST(LiveFeedTest, WaitsAfterALineThatMayBeATitleOrAHeader) {
+  const Pairs one = {{"a", "1"}};
+  ExpectPairs("# made today, by me\nvalue,key\n1,a\n", one,
+              {.format = FileFormat::kCsv, .separator = ',', .header = true});
+  ExpectPairs("Report\nkey\tvalue\na\t1\n", one, {.format = FileFormat::kTsv, .header = true});
+  ExpectPairs("Report\t\nkey\tvalue\r\na\t1\r\n", one);
+  EXPECT_THAT(ReadFile("user\tvalue\na\tx\\by\n").refusal, HasSubstr("may be a header"));
 }
 
 TEST(LiveFeedTest, StartsAfterTheFirstLineOnlyIfThatSettlesTheFormat) {
