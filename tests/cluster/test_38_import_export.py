@@ -76,6 +76,17 @@ def test_a_compressed_export_resumes_and_replaces_its_target(cluster):
     expect(not left, f"{left}")
 
 
+def test_an_export_through_a_link_has_the_format_of_the_given_name(cluster):
+    cluster.first(shards=2)
+    _ok(cluster, "put", "k", "v")
+    target = _write(cluster, "target.tsv", b"former")
+    for name, opened, wanted in (("link.csv.gz", gzip.open, b"k,v"), ("latest", open, b"k\tv")):
+        os.symlink(target, cluster.path(name))
+        _ok(cluster, "export", cluster.path(name))
+        with opened(target, "rb") as file:
+            expect(file.read().splitlines()[-1].startswith(wanted), f"{name} has another format")
+
+
 def test_imports_what_etcdctl_prints(cluster):
     for program in ("etcd", "etcdctl"):
         expect(shutil.which(program), f"{program} is missing: scripts/install-deps.sh --tests")

@@ -2,6 +2,8 @@
 // line of a broken off export says where to go on.
 #include <fcntl.h>
 
+#include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -29,14 +31,15 @@ namespace fs = std::filesystem;
 
 struct ExportArgs {
   std::string file;
-  std::string format;  // empty: as the file's name says
+  std::string name;    // gives the format and the compression; `file` may be behind a link
+  std::string format;  // empty: as `name` says
   std::string prefix;
   bool resume = false;
   bool stale = false;
 };
 
 RecordFormat FormatOf(const ExportArgs& args) {
-  const std::string name = args.format.empty() ? args.file : "." + args.format;
+  const std::string name = args.format.empty() ? args.name : "." + args.format;
   if (input::HasExtension(name, ".tsv")) return RecordFormat::kTsv;
   return input::HasExtension(name, ".csv") ? RecordFormat::kCsv : RecordFormat::kJsonLines;
 }
@@ -48,14 +51,14 @@ void ReportExportFormat(std::ostream& err, const ExportArgs& args, bool compress
                            : format == RecordFormat::kTsv     ? "TSV"
                                                               : "CSV";
   err << "format: " << name << (compressed ? ", compressed with gzip\n" : "\n");
-  if (format == RecordFormat::kJsonLines && input::HasExtension(args.file, ".json")) {
+  if (format == RecordFormat::kJsonLines && input::HasExtension(args.name, ".json")) {
     err << "warning: " << Printable(args.file)
         << " holds one JSON object per line, not one JSON document; `jq -s .` makes an array\n";
   }
   for (const char* other : {".xlsx", ".xls", ".ods", ".xml", ".html", ".yaml", ".yml", ".toml",
                             ".env", ".sql", ".db", ".sqlite", ".rdb", ".parquet", ".avro", ".zip",
                             ".tar", ".tgz", ".7z", ".xz", ".bz2", ".zst", ".lz4"}) {
-    if (!input::HasExtension(args.file, other)) continue;
+    if (!input::HasExtension(args.name, other)) continue;
     err << "warning: export cannot write " << other << " files, so " << Printable(args.file)
         << " holds " << name << "; use a name that ends in .jsonl, .csv or .tsv, and add .gz to "
         << "compress it\n";
@@ -307,7 +310,7 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   Status done = run.Run();
   file.close();
   if (done && !file) done = Error(Errc::kIo, "cannot write the exported records");
-  const bool compress = input::HasExtension(args.file, ".gz");
+  const bool compress = input::HasExtension(args.name, ".gz");
   if (done) done = output.Publish(args.file, compress);
   if (done) ReportExportFormat(context.err, args, compress);
   if (done && context.json_wanted()) {
@@ -329,7 +332,8 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   return exit;
 }
 
-int Export(Context& context, const ExportArgs& args) {
+int Export(Context& context, ExportArgs args) {
+  args.name = args.file;
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   std::error_code none;
   const fs::file_status target = fs::status(args.file, none);
@@ -338,9 +342,12 @@ int Export(Context& context, const ExportArgs& args) {
   }
   const bool stream = args.file == "-" || (fs::exists(target) && !fs::is_regular_file(target));
   if (!stream) {
-    ExportArgs whole = args;
-    if (fs::exists(target)) whole.file = fs::canonical(args.file, none);  // behind links
-    return ExportToFile(context, whole);
+    if (fs::exists(target)) args.file = fs::canonical(args.file, none);  // behind links
+    const auto is_given = [&](const char* type) { return input::HasExtension(args.name, type); };
+    if (std::ranges::none_of(std::array{".jsonl", ".csv", ".tsv", ".gz"}, is_given)) {
+      args.name = args.file;
+    }
+    return ExportToFile(context, args);
   }
   if (args.resume) {
     return context.FailWith(kExitUsage,
