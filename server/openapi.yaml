@@ -1220,8 +1220,8 @@ components:
             (the outcome lists the changes), node_up, node_dead, node_drain, node_drained, format_level,
             node_remove, node_maintain; move_ followed by a stage, move_cancel, move_pause,
             move_resume; leader_transfer (by the balancer, a plan or an operator; leader changes
-            caused by elections and cutovers are not logged); shard_recovered (after unsafe
-            recovery); replicas_differ, replicas_equal (results of a comparison).
+            caused by elections and cutovers are not logged); shard_recovered, shard_lost (after
+            unsafe recovery); replicas_differ, replicas_equal (results of a comparison).
         shard: {$ref: '#/components/schemas/NullableShardId'}
         move: {$ref: '#/components/schemas/NullableId'}
         proposer: {$ref: '#/components/schemas/Id'}

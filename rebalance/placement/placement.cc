@@ -118,8 +118,12 @@ void Describe(const NoteTransfer& change, DecreeRecord& record) {
       "node " + ToString(change.from) + " to node " + ToString(change.to) + ": " + change.reason;
 }
 void Describe(const FollowLog& change, DecreeRecord& record) {
-  record.kind = "shard_recovered";
+  record.kind = change.members.epoch ? "shard_recovered" : "shard_lost";
   record.shard = change.shard;
+  if (!change.members.epoch) {
+    record.reason = "a survivor knows of the split that created it, but none of its voters leads";
+    return;
+  }
   for (const ReplicaPlace& place : change.members.replicas) {
     record.reason += (record.reason.empty() ? "node " : ", node ") + ToString(place.node);
   }

@@ -186,7 +186,8 @@ def _lose_all_but_an_unsplit_replica_and_shard_3(cluster):
     kept = cluster.join()  # Only now, so that its saved map has both splits.
     await_sweeps(cluster)
     run(cluster, "move", "start", "3", "--from", str(spare.id), "--to", str(kept.id), "--watch")
-    kept.kill()
+    run(cluster, "check", "--shard", "3")  # A move can end before its target knows that it votes.
+    kept.terminate(60)
     for node in (*lost, spare):
         node.kill()
         shutil.rmtree(node.folder)
@@ -217,10 +218,14 @@ def test_a_survivor_that_missed_two_splits_is_saved_and_recovered(cluster):
     wait_until("the map has all three shards, of which one is lost", lambda: [
         (shard["id"], shard["depth"], shard["leader"]) for shard in cluster.shards()
     ] == [(0, 1, old.id), (1, 2, None), (3, 2, kept.id)], 90)
-    answers = [old.call("GET", f"/v1/kv/{key}?timeout=300ms") for key in list(RECORDS)[:16]]
-    served = {answer.headers["Decree-Shard"] for answer in answers if answer.status == 200}
-    expect(served == {"0", "3"} and {answer.status for answer in answers} == {200, 503},
-           f"only the lost shard is unavailable: {answers}")
+    expect(not cluster.shards()[1]["sweeping"], "a lost shard does not sweep")
+    expect(b"shard_lost" in run(cluster, "log").stdout, "the log has the loss")
+
+    def outcomes():
+        answers = [old.call("GET", f"/v1/kv/{key}?timeout=300ms") for key in list(RECORDS)[:16]]
+        return {(answer.headers.get("Decree-Shard"), answer.status) for answer in answers}
+    wait_until("only the lost shard is unavailable",
+               lambda: outcomes() == {("0", 200), ("1", 503), ("3", 200)}, 60)
 
 
 def test_auto_can_come_from_a_configuration_file_and_needs_level_3(cluster):

@@ -371,7 +371,9 @@ bool PlacementLeader::IsSweeping(ShardId shard) const {
       return replica.split.depth == depth && !replica.split.sweeping;
     });
   };
-  return depth != 0 && std::ranges::none_of(heard_, has_ended);
+  // A lost child has no epoch (MapReconciler::AddLostChildren).
+  return depth != 0 && port_->state()->Shard(shard)->entry.epoch &&
+         std::ranges::none_of(heard_, has_ended);
 }
 
 std::string PlacementLeader::DrainObstacle(NodeId node) const {
