@@ -16,9 +16,7 @@ class CoordinatorTest : public testing::Test {
 
   static Coordinator For(std::vector<BatchOp> ops, std::optional<std::uint32_t> value_limit = {}) {
     const ShardId home = ShardRanges(4).OwnerOf(HomeHashOf(ops, HomeRule::kHighestShard));
-    return {InSession(BatchOf(std::move(ops)), 9, 1),
-            ShardRanges(4),
-            {home, kKeepMs, value_limit}};
+    return {InSession(BatchOf(std::move(ops)), 9, 1), ShardRanges(4), {home, kKeepMs, value_limit}};
   }
   Coordinator ForAdds() const { return For({AddOp(c_, "3"), AddOp(a_, "1"), AddOp(b_, "2")}); }
 
