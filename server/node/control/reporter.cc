@@ -136,7 +136,13 @@ void Reporter::Send(Method method, std::string body, RpcReply reply) {
 
 void Reporter::OnAnswer(const RpcResponse& response) {
   if (response.code == Errc::kLocked) return on_duplicate_(response.detail);
-  if (response.code != Errc::kOk || node_->stopping) return;
+  if (node_->stopping) return;
+  constexpr unsigned kUnansweredUntilOutdated = 3;  // more than an election takes
+  unanswered_ = response.code == Errc::kOk ? 0 : unanswered_ + 1;
+  if (unanswered_ == kUnansweredUntilOutdated && !cluster_space_.shortage.full_disks.empty()) {
+    Publish({cluster_space_.shortage, cluster_space_.silent_nodes, /*outdated=*/true});
+  }
+  if (response.code != Errc::kOk) return;
   Result<ReportAnswer> answer = Decode<ReportAnswer>(response.body);
   if (answer && answer->map) maps_.Offer(std::move(*answer->map));
   if (!answer) return;
@@ -146,7 +152,10 @@ void Reporter::OnAnswer(const RpcResponse& response) {
   for (auto& [disk, gate] : node_->move_gates) gate.SetRate(answer->move_rate_bytes_per_s);
   for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
   const Result<SpaceShortage> shortage = Decode<SpaceShortage>(response.detail);
-  const ClusterSpace space{shortage ? *shortage : SpaceShortage{}, answer->silent};
+  Publish({shortage ? *shortage : SpaceShortage{}, answer->silent});
+}
+
+void Reporter::Publish(const ClusterSpace& space) {
   if (std::exchange(cluster_space_, space) == space) return;
   node_->PostToWorkers([space](Worker& worker) { worker.space_gate().SetClusterSpace(space); });
 }

@@ -53,6 +53,7 @@ class Reporter {
   void SendChanges(const ReportChanges& changes);
   void Send(Method method, std::string body, RpcReply reply);
   void OnAnswer(const RpcResponse& response);
+  void Publish(const ClusterSpace& space);
   void OnRemoved();
   NodeFigures Sum(const NodeReport& report) const;
   NodeLatencies MeasureLatencies();  // after figures_ were set
@@ -75,6 +76,7 @@ class Reporter {
   NodeFigures figures_;
   std::map<Incarnation, SlowDiskDetector> slow_disks_;
   std::set<Incarnation> warned_disks_;
+  unsigned unanswered_ = 0;  // reports in a row
   bool heard_ = false;  // a placement leader has answered, and knew this node for a member
   bool removed_ = false;
 };

@@ -56,6 +56,11 @@ bool AddsData(const CommandView& command) {
   return command.kind == CommandKind::kPut || std::ranges::any_of(command.ops, adds);
 }
 
+void SpaceGate::SetClusterSpace(ClusterSpace cluster) {
+  cluster_ = std::move(cluster);
+  given_up_.clear();
+}
+
 void SpaceGate::Write(ShardHost& host, PendingWrite&& write) {
   const auto pass = [&] { host.Write(std::move(write)); };
   const consensus::Role role = host.replica().role();
@@ -80,6 +85,12 @@ void SpaceGate::Write(ShardHost& host, PendingWrite&& write) {
   // A placement leader of release 0.1.0 names no full disks. Leadership would go round in circles.
   if (full_here && others.with_space >= others.majority && IsKnownFull(host.disk().incarnation())) {
     SOMETIMES(leadership_given_up_on_a_full_disk);
+    host.GiveUpLeadership();
+    return write.reply.Send(GateResponse(host, node, Errc::kBusy, std::move(detail)));
+  }
+  // This node would never hear that space was freed, but another may. Only once, because the
+  // placement group may be down for all.
+  if (!full_here && cluster_.outdated && given_up_.insert(host.key().shard).second) {
     host.GiveUpLeadership();
     return write.reply.Send(GateResponse(host, node, Errc::kBusy, std::move(detail)));
   }

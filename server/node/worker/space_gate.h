@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,6 +43,7 @@ struct SpaceShortage {
 struct ClusterSpace {
   SpaceShortage shortage;
   std::vector<NodeId> silent_nodes;
+  bool outdated = false;  // it has stopped answering this node
   bool operator==(const ClusterSpace&) const = default;
 };
 
@@ -49,7 +51,7 @@ class SpaceGate {
  public:
   explicit SpaceGate(Worker& worker) : worker_(worker) {}
 
-  void SetClusterSpace(ClusterSpace cluster) { cluster_ = std::move(cluster); }
+  void SetClusterSpace(ClusterSpace cluster);
   // Passes the write to the host, or answers it.
   void Write(ShardHost& host, PendingWrite&& write);
   // False if the message carries data for which there is no space. It is then treated as lost, and
@@ -83,6 +85,7 @@ class SpaceGate {
 
   Worker& worker_;
   ClusterSpace cluster_;
+  std::set<ShardId> given_up_;  // because cluster_ is outdated
   std::map<const store::Disk*, DiskState> disks_;
 };
 

@@ -70,6 +70,22 @@ TEST_F(FullDiskScenarioTest, ALeaderWithSpaceProtectsTheReserveOfItsMajority) {
   EXPECT_EQ(Delete(leader_, "old"), Errc::kOk);
 }
 
+TEST_F(FullDiskScenarioTest, ALeaderThatCannotHearOfFreedSpaceStepsDown) {
+  const MachineId placement = AwaitLeader(kPlacementShard.value);
+  Set({placement}, SpacePressure::kFull);  // so that another node leads the shard
+  ASSERT_EQ(Put("first"), Errc::kOk);
+  leader_ = AwaitLeader(0);
+  ASSERT_NE(leader_, placement);
+  Set(OthersThan(leader_), SpacePressure::kFull);
+  world_.RunFor(2 * kSeconds);
+  ASSERT_EQ(Put("second"), Errc::kNoSpace);
+  cluster_->network().CutBothWays({leader_}, {placement});
+  Set({1, 2, 3}, SpacePressure::kNone);
+  world_.RunFor(5 * kSeconds);
+  const MachineId third = 1 + 2 + 3 - leader_ - placement;
+  EXPECT_EQ(cluster_->Put(third, "second", "v").code, Errc::kOk);
+}
+
 TEST_F(FullDiskScenarioTest, ARepeatedIdempotencyKeyStillGetsItsFirstAnswer) {
   Operation put{.kind = OperationKind::kPut, .key = "k", .value = "v", .idempotency_key = "1"};
   const OperationResult first = cluster_->Do(leader_, put);
