@@ -79,10 +79,18 @@ TEST_F(FullDiskScenarioTest, ALeaderThatCannotHearOfFreedSpaceStepsDown) {
   Set(OthersThan(leader_), SpacePressure::kFull);
   world_.RunFor(2 * kSeconds);
   ASSERT_EQ(Put("second"), Errc::kNoSpace);
-  cluster_->network().CutBothWays({leader_}, {placement});
-  Set({1, 2, 3}, SpacePressure::kNone);
-  world_.RunFor(5 * kSeconds);
   const MachineId third = 1 + 2 + 3 - leader_ - placement;
+  ASSERT_EQ(Delete(third, "old"), Errc::kOk);
+  // A cut link would not stop its reports, because another node relays them.
+  cluster_->network().on_send = [this](MachineId to, Frame& frame) {
+    const bool calls = frame.from == leader_ && to != leader_ && frame.kind == FrameKind::kRequest;
+    if (calls) frame.to_node = NodeId{99};
+  };
+  for (int i = 0; i < 25; ++i) {  // An idle shard would sleep, and elect another leader anyway.
+    Set({1, 2, 3}, SpacePressure::kNone);
+    ASSERT_EQ(Delete(third, "old"), Errc::kOk);
+  }
+  ASSERT_EQ(AwaitLeader(0), leader_);
   EXPECT_EQ(cluster_->Put(third, "second", "v").code, Errc::kOk);
 }
 
