@@ -1,9 +1,12 @@
 #include "server/net/acceptor.h"
 
 #include <sys/resource.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <limits>
 #include <utility>
 
 #include "kv/dial/private_socket.h"
@@ -14,6 +17,7 @@ namespace decree::net {
 namespace {
 
 constexpr Duration kPauseAfterError = 100ms;  // out of descriptors: others must close some first
+constexpr Duration kRoundTrip = 10ms;  // allowed for a TCP handshake, which we cannot observe
 constexpr std::uint64_t kMaxConnections = 10'000;
 constexpr std::uint64_t kMinConnections = 8;
 constexpr std::uint64_t kOwnDescriptors = 64;  // event loops, listening sockets, links to peers
@@ -84,7 +88,10 @@ struct Acceptor::Impl : std::enable_shared_from_this<Acceptor::Impl> {
   Status Listen(const tcp::endpoint& endpoint);
   void Accept();
   void OnReadable();
+  void AcceptQueued();
   void Close();
+  void RefuseNewConnections();
+  void CloseAfterHandshakes(Instant deadline, std::function<void()> done);
   void OnSocket(Worker& worker, tcp::socket socket);
   void Admit(Worker& worker, tcp::socket socket, bool crowded);
   void Secure(Worker& worker, std::shared_ptr<const TlsContext> tls, tcp::socket socket,
@@ -101,6 +108,7 @@ struct Acceptor::Impl : std::enable_shared_from_this<Acceptor::Impl> {
   std::function<void(Accepted)> on_accept;
   const std::shared_ptr<Seats> seats;
   std::size_t next_worker = 0;
+  std::atomic<std::size_t> handshakes = 0;  // connections accepted and not yet handed over
   // The same trouble is logged once.
   bool told_error = false;
   bool told_room = false;
@@ -146,7 +154,7 @@ void Acceptor::Impl::OnReadable() {
 }
 
 // A client whose connection is made does not know that nobody has taken it yet, and may have asked.
-void Acceptor::Impl::Close() {
+void Acceptor::Impl::AcceptQueued() {
   boost::system::error_code error;
   while (!error && on_accept) {
     Worker& worker = runtime.worker(next_worker++ % runtime.size());
@@ -154,9 +162,37 @@ void Acceptor::Impl::Close() {
     error = AcceptPrivately(acceptor, socket);
     if (!error) Admit(worker, std::move(socket), false);
   }
+}
+
+void Acceptor::Impl::Close() {
+  AcceptQueued();
+  boost::system::error_code error;
   // Frees the port even if a child that was started a moment ago still has the descriptor.
   if (acceptor.is_open()) ::shutdown(acceptor.native_handle(), SHUT_RDWR);
   acceptor.close(error);
+}
+
+// Closing a listening socket resets the connections in its queue, and their clients may have sent
+// a request. A socket bound to an interface that does not exist keeps its queue and its handshakes,
+// while the kernel refuses new connections. Before Linux 5.7 this fails without CAP_NET_RAW, and
+// the port then accepts until it closes.
+void Acceptor::Impl::RefuseNewConnections() {
+  const int no_interface = std::numeric_limits<int>::max();
+  ::setsockopt(acceptor.native_handle(), SOL_SOCKET, SO_BINDTOIFINDEX, &no_interface,
+               sizeof no_interface);
+}
+
+void Acceptor::Impl::CloseAfterHandshakes(Instant deadline, std::function<void()> done) {
+  Worker& worker = runtime.worker(0);
+  worker.RunAt(std::min(deadline, worker.Now() + kRoundTrip),
+               [self = shared_from_this(), &worker, deadline, done = std::move(done)] {
+                 self->AcceptQueued();
+                 if (self->handshakes > 0 && worker.Now() < deadline) {
+                   return self->CloseAfterHandshakes(deadline, done);
+                 }
+                 self->Close();
+                 if (done) done();
+               });
 }
 
 // The next one is accepted once this one has its seat: so a crowd is counted right.
@@ -185,6 +221,7 @@ void Acceptor::Impl::Admit(Worker& worker, tcp::socket socket, bool crowded) {
                                "the open file limit (ulimit -n)");
   }
   auto held = std::make_shared<tcp::socket>(std::move(socket));
+  ++handshakes;
   worker.Post([this, self = shared_from_this(), &worker, held = std::move(held),
                seat = std::make_shared<Seat>(seats, worker.index()), crowded]() mutable {
     auto tls = guard == nullptr ? nullptr : guard->tls();
@@ -192,6 +229,7 @@ void Acceptor::Impl::Admit(Worker& worker, tcp::socket socket, bool crowded) {
     Visitor visitor;
     if (guard != nullptr && guard->closed()) visitor.address = AddressOf(*held);
     on_accept({worker, Wire(std::move(*held)), std::move(seat), crowded, guard, visitor});
+    --handshakes;
   });
 }
 
@@ -217,12 +255,14 @@ void Acceptor::Impl::Secure(Worker& worker, std::shared_ptr<const TlsContext> tl
                        [this, port = weak_from_this(), &worker, begun, crowded,
                         remote](const boost::system::error_code& error) {
                          const auto self = port.lock();
-                         if (!self || !begun->seat) return;
-                         if (!error) {
+                         if (!self) return;
+                         if (!error && begun->seat) {
                            const Visitor visitor{begun->wire.identity(), remote};
-                           return on_accept({worker, std::move(begun->wire), std::move(begun->seat),
-                                             crowded, guard, visitor});
+                           on_accept({worker, std::move(begun->wire), std::move(begun->seat),
+                                      crowded, guard, visitor});
                          }
+                         --handshakes;
+                         if (!error || !begun->seat) return;
                          if (log && guard->NoteStranger(remote)) {
                            log(LogLevel::kInfo, "TLS handshake failed with " + remote +
                                                     " on port " + std::to_string(bound.port) +
@@ -278,8 +318,12 @@ void Acceptor::Start(std::function<void(Accepted)> on_accept) {
   impl_->runtime.worker(0).Post([impl = impl_] { impl->Accept(); });
 }
 
-void Acceptor::Stop(std::function<void()> done) {
-  impl_->runtime.worker(0).Post([impl = impl_, done = std::move(done)] {
+void Acceptor::Stop(Duration grace, std::function<void()> done) {
+  impl_->runtime.worker(0).Post([impl = impl_, grace, done = std::move(done)] {
+    impl->RefuseNewConnections();
+    if (grace > Duration{0}) {
+      return impl->CloseAfterHandshakes(impl->runtime.worker(0).Now() + grace, done);
+    }
     impl->Close();
     if (done) done();
   });

@@ -115,9 +115,9 @@ class Load(Threads):
         except ConnectionRefusedError:  # killed a moment ago: certainly not sent
             connections.pop(port).close()
             return 503, b""
-        except (OSError, http.client.HTTPException):
+        except (OSError, http.client.HTTPException) as error:
             connections.pop(port).close()
-            return None, b""
+            return None, repr(error).encode()
 
     def expect_no_failures(self):
         expect(not self.failures, f"{len(self.failures)} wrong answers: {self.failures[:3]}")

@@ -1,5 +1,6 @@
 #include "server/net/http/http_listener.h"
 
+#include <algorithm>
 #include <atomic>
 #include <unordered_map>
 #include <unordered_set>
@@ -36,7 +37,7 @@ struct HttpListener::Impl : std::enable_shared_from_this<HttpListener::Impl> {
   void Sweep(std::size_t worker);
   void Drain(std::size_t worker, std::function<void()> on_empty);
   void DrainAll(std::function<void()> done);
-  void Close(const std::function<void()>& done);
+  void Close(Duration grace, const std::function<void()>& done);
 
   Runtime& runtime;
   std::vector<Port> ports;
@@ -117,10 +118,10 @@ void HttpListener::Impl::DrainAll(std::function<void()> done) {
 }
 
 // Then those leave who came meanwhile. All acceptors answer on worker 0.
-void HttpListener::Impl::Close(const std::function<void()>& done) {
+void HttpListener::Impl::Close(Duration grace, const std::function<void()>& done) {
   const auto open = std::make_shared<std::size_t>(ports.size());
   for (const Port& port : ports) {
-    port.acceptor->Stop([self = shared_from_this(), open, done] {
+    port.acceptor->Stop(grace, [self = shared_from_this(), open, done] {
       if (--*open == 0) self->DrainAll(done);
     });
   }
@@ -163,8 +164,9 @@ void HttpListener::Start() {
 
 void HttpListener::Stop(Duration open, std::function<void()> done) {
   const auto closing = std::make_shared<std::atomic<bool>>(false);
-  const auto close = [impl = impl_, closing, done = std::move(done)] {
-    if (!closing->exchange(true)) impl->Close(done);
+  const Duration handshake_grace = std::min(open / 2, impl_->tuning.last_requests);
+  const auto close = [impl = impl_, closing, handshake_grace, done = std::move(done)] {
+    if (!closing->exchange(true)) impl->Close(handshake_grace, done);
   };
   if (open <= Duration{0}) return close();
   impl_->DrainAll(close);
