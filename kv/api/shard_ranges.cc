@@ -70,10 +70,15 @@ std::vector<ShardAtDepth> ShardRanges::All() const {
 
 std::vector<ShardAtDepth> ShardRanges::Within(ShardAtDepth former) const {
   if (DepthOf(former.id) <= former.depth) return {former};
-  std::vector<ShardAtDepth> shards;
-  const std::uint32_t step = 1U << std::max(former.depth, root_depth_);
-  for (ShardId id = former.id; id.value < kMaxShards; id.value += step) {
-    if (Contains(id)) shards.push_back({id, DepthOf(id)});
+  std::vector<ShardAtDepth> shards = {{former.id, DepthOf(former.id)}};
+  // A child's id is above all ids of lesser depths, so adding one depth at a time keeps the order.
+  std::size_t parents = 0;
+  for (Depth depth = std::max(former.depth, root_depth_); parents < shards.size(); ++depth) {
+    parents = shards.size();
+    for (std::size_t i = 0; i < parents; ++i) {
+      const ShardId child{shards[i].id.value + (1U << depth)};
+      if (depth < shards[i].depth) shards.push_back({child, DepthOf(child)});
+    }
   }
   return shards;
 }

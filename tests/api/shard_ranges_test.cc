@@ -42,6 +42,26 @@ TEST(ShardRangesTest, TheUpperHalfGetsTheNewId) {
   EXPECT_EQ(ranges.Within({{1}, 0}).size(), 3U);
 }
 
+TEST(ShardRangesTest, WithinListsTheShardsOfAFormerRangeById) {
+  Random random(2);
+  for (const std::uint32_t roots : {1U, 4U}) {
+    ShardRanges ranges(roots);
+    std::vector<ShardAtDepth> formers;
+    for (int i = 0; i < 300; ++i) {
+      const std::vector<ShardAtDepth> all = ranges.All();
+      formers.push_back(all[random.Below(all.size())]);
+      if (formers.back().depth < kMaxDepth) SplitIn(ranges, formers.back().id);
+    }
+    for (const ShardAtDepth former : formers) {
+      std::vector<ShardAtDepth> expected = ranges.All();
+      std::erase_if(expected, [&](ShardAtDepth shard) {
+        return !RangeOf(former, roots).Contains(ranges.RangeOf(shard.id).first());
+      });
+      EXPECT_EQ(ranges.Within(former), expected);
+    }
+  }
+}
+
 TEST(ShardRangesTest, EveryHashHasOneOwnerAfterAnySplits) {
   Random random(1);
   for (const std::uint32_t roots : {1U, 4U, 64U}) {
