@@ -29,7 +29,6 @@ _RATE = 1000
 _ROUNDS = 4
 _SHARDS = 2 ** _ROUNDS
 _SWEEP_TIMEOUT_S = 4 * 3600
-_COMPARED_ROUNDS = 5
 
 
 def _disk_bytes(directory: Path) -> int:
@@ -155,10 +154,14 @@ def _compare(subject: Subject, split: Cluster, fixed: Cluster) -> Iterator[Figur
 
     # A shard records every write for ten minutes after a watch, so both stores need one.
     with locked_tables(split), locked_tables(fixed), _watching(split), _watching(fixed):
-        for kind in ("get", "scan", "put"):
-            for _ in range(min(sizes.rounds * 2 - 1, _COMPARED_ROUNDS)):
+        # Puts come first. A scan seeks in every memtable and recent table, and until now only the
+        # split store has had random writes.
+        for kind in ("put", "get", "scan"):
+            for _ in range(3 * sizes.rounds):
                 yield Figure(f"split: {kind}s / those of {_SHARDS} fixed shards",
                              rate(split, kind) / rate(fixed, kind), at_least(0.9))
+            wait_until("the compactions end", lambda: _is_quiet(split) and _is_quiet(fixed),
+                       _SWEEP_TIMEOUT_S)
 
 
 def measure(subject: Subject) -> Iterator[Figure]:
