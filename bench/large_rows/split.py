@@ -153,15 +153,16 @@ def _compare(subject: Subject, split: Cluster, fixed: Cluster) -> Iterator[Figur
                         sizes.keys, sizes.value_bytes).wait().rate
 
     # A shard records every write for ten minutes after a watch, so both stores need one.
-    with locked_tables(split), locked_tables(fixed), _watching(split), _watching(fixed):
+    with _watching(split), _watching(fixed):
         # Puts come first. A scan seeks in every memtable and recent table, and until now only the
         # split store has had random writes.
         for kind in ("put", "get", "scan"):
-            for _ in range(3 * sizes.rounds):
-                yield Figure(f"split: {kind}s / those of {_SHARDS} fixed shards",
-                             rate(split, kind) / rate(fixed, kind), at_least(0.9))
             wait_until("the compactions end", lambda: _is_quiet(split) and _is_quiet(fixed),
                        _SWEEP_TIMEOUT_S)
+            with locked_tables(split), locked_tables(fixed):
+                for _ in range(3 * sizes.rounds):
+                    yield Figure(f"split: {kind}s / those of {_SHARDS} fixed shards",
+                                 rate(split, kind) / rate(fixed, kind), at_least(0.9))
 
 
 def measure(subject: Subject) -> Iterator[Figure]:
