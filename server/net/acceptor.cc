@@ -17,7 +17,7 @@ namespace decree::net {
 namespace {
 
 constexpr Duration kPauseAfterError = 100ms;  // out of descriptors: others must close some first
-constexpr Duration kRoundTrip = 10ms;  // allowed for a TCP handshake, which we cannot observe
+constexpr Duration kRoundTrip = 10ms;  // for a TCP handshake, which we cannot observe
 constexpr std::uint64_t kMaxConnections = 10'000;
 constexpr std::uint64_t kMinConnections = 8;
 constexpr std::uint64_t kOwnDescriptors = 64;  // event loops, listening sockets, links to peers
@@ -204,12 +204,14 @@ void Acceptor::Impl::OnSocket(Worker& worker, tcp::socket socket) {
     return Accept();
   }
   const auto held = std::make_shared<tcp::socket>(std::move(socket));
+  ++handshakes;
   seats->MakeRoom([self = shared_from_this(), &worker, held](bool made) {
     if (made) {
       self->Tell(self->told_room,
                  "is near its connection limit: each new connection closes the longest-idle one");
     }
     self->Admit(worker, std::move(*held), !made);
+    --self->handshakes;
     self->Accept();
   });
 }

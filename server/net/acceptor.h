@@ -35,8 +35,9 @@ class Acceptor {
 
   struct Accepted;                                      // acceptor_impl.h
   void Start(std::function<void(Accepted)> on_accept);  // which runs on the accepted's worker
-  // Refuses new connections and hands over those that have arrived, then closes the port. TCP and
-  // TLS handshakes in progress get up to `grace` to finish. `done` runs on worker 0. Any thread.
+  // Refuses new connections and hands over those that have arrived, then closes the port.
+  // Handshakes in progress get up to `grace` to finish, those of TCP at least 10 ms of it. `done`
+  // runs on worker 0. Any thread.
   void Stop(Duration grace = Duration{0}, std::function<void()> done = {});
 
  private:
