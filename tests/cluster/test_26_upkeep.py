@@ -13,12 +13,14 @@ def test_a_rolling_restart_under_load_fails_no_request(cluster):
     nodes = cluster.of(3, SHARDS)
     with Load(cluster) as load:
         for node in nodes:
-            before = load.acknowledged
             os.kill(node.process.pid, signal.SIGTERM)  # no client knows of it
             status = node.ended()
             expect(status == 0, f"node {node.number} ends with {status}: {node.log()}")
             node.start()
             cluster.wait_healthy()
+            wait_until("the node has caught up",
+                       lambda n=node: n.call("GET", "/readyz?strict=true").status == 200, 30)
+            before = load.acknowledged
             wait_until("writes go on", lambda b=before: load.acknowledged > b + 100, 30)
     expect(not load.unknown, f"{len(load.unknown)} outcomes are unknown: {load.unknown[:3]}")
     load.expect_all_read_back()
