@@ -87,6 +87,9 @@ class Words {
 // What stands before the line of the check, if that is right.
 Result<std::string_view> Checked(std::string_view text) {
   const std::size_t line = kCheck.size() + kDigits + 1;
+  if (text.ends_with("\r\n")) {
+    return Damaged("has CRLF line endings; copy the backup again without converting text");
+  }
   if (text.size() < line || text.back() != '\n') return Damaged("is truncated");
   const std::string_view body = text.substr(0, text.size() - line);
   const std::string_view last = text.substr(body.size());

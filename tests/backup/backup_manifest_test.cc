@@ -72,6 +72,15 @@ TEST(BackupManifestTest, EveryFlippedBitAndEveryCutIsFound) {
   }
 }
 
+TEST(BackupManifestTest, ConvertedLineEndingsAreNamed) {
+  std::string converted;
+  for (const char c : ToText(Example())) converted += c == '\n' ? "\r\n" : std::string(1, c);
+  const auto read = FromText(converted);
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error(), Errc::kCorruption);
+  EXPECT_NE(read.error().detail().find("CRLF"), std::string::npos) << read.error().detail();
+}
+
 TEST(BackupManifestTest, ALaterFormatIsNoDamage) {
   const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 5")));
   ASSERT_FALSE(later);
