@@ -149,6 +149,18 @@ def test_plans_explain_themselves(cluster):
     expect(stopped.returncode == 0, f"plan --stop: {stopped}")
 
 
+def test_a_plan_does_not_call_running_moves_unneeded(cluster):
+    first = cluster.first(1)
+    rng = random.Random(1)  # what cannot be compressed
+    for i in range(24):
+        first.call("PUT", kv(f"k{i}"), rng.randbytes(MIB // 2))
+    first.set(move_rate_bytes_per_s=MIB // 8)
+    cluster.join()
+    cluster.join()
+    wait_until("the plan mentions the running moves",
+               lambda: b"until the running ones end" in cluster.cli("plan", "--explain").stdout, 30)
+
+
 def test_the_log_follows(cluster):
     first = _four(cluster)
     follower = subprocess.Popen(

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "rebalance/move/move.h"
+#include "rebalance/placement/display_text.h"
 #include "tests/rebalance/planner_fixture.h"
 
 namespace decree::rebalance {
@@ -111,6 +112,17 @@ TEST_F(SplitTest, ASplitThatTheMapHasForgottenIsNotRepeated) {
   seen.others[{1}] = {.exists = true, .config = ConfigOf({0})};
   *seen.others[{1}].range = move.split->range.Lower();
   EXPECT_EQ(NextAction(move, seen).kind, ActionKind::kCancel);
+}
+
+TEST_F(SplitTest, ASplitThatARecoveryEndsSaysThatItMayHaveHappened) {
+  const MoveId split{Start(0).version};
+  ShardEntry recovered = state.Shard({0})->entry;
+  recovered.epoch = Epoch{5};
+  ASSERT_EQ(Do(FollowLog{{0}, recovered}).code, Errc::kOk);
+  EXPECT_EQ(state.Move(split)->stage, Stage::kRolledBack);
+  EXPECT_EQ(DisplayText(state.Move(split)->error),
+            "interrupted by unsafe recovery of the shard; it has split if any survivor knew of the "
+            "Split");
 }
 
 TEST_F(SplitTest, NothingSplitsUnlessAskedFor) {

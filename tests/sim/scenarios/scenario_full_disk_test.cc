@@ -70,28 +70,50 @@ TEST_F(FullDiskScenarioTest, ALeaderWithSpaceProtectsTheReserveOfItsMajority) {
   EXPECT_EQ(Delete(leader_, "old"), Errc::kOk);
 }
 
-TEST_F(FullDiskScenarioTest, ALeaderThatCannotHearOfFreedSpaceStepsDown) {
-  const MachineId placement = AwaitLeader(kPlacementShard.value);
-  Set({placement}, SpacePressure::kFull);  // so that another node leads the shard
-  ASSERT_EQ(Put("first"), Errc::kOk);
-  leader_ = AwaitLeader(0);
-  ASSERT_NE(leader_, placement);
-  Set(OthersThan(leader_), SpacePressure::kFull);
-  world_.RunFor(2 * kSeconds);
-  ASSERT_EQ(Put("second"), Errc::kNoSpace);
-  const MachineId third = 1 + 2 + 3 - leader_ - placement;
-  ASSERT_EQ(Delete(third, "old"), Errc::kOk);
-  // A cut link would not stop its reports, because another node relays them.
-  cluster_->network().on_send = [this](MachineId to, Frame& frame) {
-    const bool calls = frame.from == leader_ && to != leader_ && frame.kind == FrameKind::kRequest;
-    if (calls) frame.to_node = NodeId{99};
-  };
-  for (int i = 0; i < 25; ++i) {  // An idle shard would sleep, and elect another leader anyway.
-    Set({1, 2, 3}, SpacePressure::kNone);
-    ASSERT_EQ(Delete(third, "old"), Errc::kOk);
+// The shard's leader has space, the others have none, and its reports no longer get an answer.
+class OutdatedFullDisksTest : public FullDiskScenarioTest {
+ protected:
+  void SetUp() override {
+    FullDiskScenarioTest::SetUp();
+    const MachineId placement = AwaitLeader(kPlacementShard.value);
+    Set({placement}, SpacePressure::kFull);  // so that another node leads the shard
+    ASSERT_EQ(Put("first"), Errc::kOk);
+    leader_ = AwaitLeader(0);
+    ASSERT_NE(leader_, placement);
+    Set(OthersThan(leader_), SpacePressure::kFull);
+    world_.RunFor(2 * kSeconds);
+    ASSERT_EQ(Put("second"), Errc::kNoSpace);
+    third_ = 1 + 2 + 3 - leader_ - placement;
+    ASSERT_EQ(Delete(third_, "old"), Errc::kOk);
+    // A cut link would not stop its reports, because another node relays them.
+    cluster_->network().on_send = [this](MachineId to, Frame& frame) {
+      const bool calls =
+          frame.from == leader_ && to != leader_ && frame.kind == FrameKind::kRequest;
+      if (calls) frame.to_node = NodeId{99};
+    };
   }
-  ASSERT_EQ(AwaitLeader(0), leader_);
-  EXPECT_EQ(cluster_->Put(third, "second", "v").code, Errc::kOk);
+
+  // An idle shard would sleep, and elect another leader anyway.
+  void KeepBusyWithOthersAt(SpacePressure pressure) {
+    for (int i = 0; i < 25; ++i) {
+      Set(OthersThan(leader_), pressure);
+      ASSERT_EQ(Delete(third_, "old"), Errc::kOk);
+    }
+    ASSERT_EQ(AwaitLeader(0), leader_);
+  }
+
+  MachineId third_ = 0;  // leads neither the shard nor the placement group
+};
+
+TEST_F(OutdatedFullDisksTest, ALeaderThatCannotHearOfFreedSpaceStepsDown) {
+  KeepBusyWithOthersAt(SpacePressure::kNone);
+  EXPECT_EQ(cluster_->Put(third_, "second", "v").code, Errc::kOk);
+}
+
+TEST_F(OutdatedFullDisksTest, ElectedAgainItRefusesInsteadOfSteppingDown) {
+  KeepBusyWithOthersAt(SpacePressure::kFull);
+  EXPECT_EQ(cluster_->Put(third_, "second", "v").code, Errc::kNoSpace);
+  EXPECT_EQ(AwaitLeader(0), leader_);
 }
 
 TEST_F(FullDiskScenarioTest, ARepeatedIdempotencyKeyStillGetsItsFirstAnswer) {
