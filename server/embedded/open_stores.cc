@@ -10,7 +10,18 @@
 #include <utility>
 
 namespace decree {
+
+// rocksdb::SyncPoint::GetInstance. Only builds of RocksDB with assertions have it, such as Debian's
+// shared library, and no installed header declares it.
+[[gnu::weak]] void* RocksDbSyncPoints() __asm__("_ZN7rocksdb9SyncPoint11GetInstanceEv");
+
 namespace {
+
+// Every write reads that static object. Creating it when we are loaded makes it outlive the
+// program's exit handlers and static objects, while a store may still be running.
+[[gnu::constructor]] void CreateRocksDbSyncPoints() {
+  if (RocksDbSyncPoints != nullptr) RocksDbSyncPoints();
+}
 
 std::atomic<int> open_stores{0};
 std::atomic<bool> forked_with_a_store{false};
