@@ -13,6 +13,8 @@ inline constexpr FormatLevel kFirstFormatLevel = 1;  // what release 0.1.0 write
 inline constexpr FormatLevel kFormatLevel2 = 2;
 // Replicas keep a hash of what they apply, and moves compare that instead of all rows.
 inline constexpr FormatLevel kFormatLevel3 = 3;
-inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel3;
+// A move learns how fast its shard is written, and can limit that rate.
+inline constexpr FormatLevel kFormatLevel4 = 4;
+inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel4;
 
 }  // namespace decree
