@@ -265,6 +265,16 @@
       "a leader sends hints before the format level allows them (F2)")                            \
   BUG(STAMP_NOT_SAVED, "placement", "server/node/control/restore_guard.cc",                       \
       "peers hear of a disk's stamp that is not durable")                                         \
+  BUG(ARCHIVE_SKIPS_A_SLOT, "snapshot", "server/node/replica/storage/log_archive.cc",             \
+      "the log is served from disk under the wrong slot numbers")                                 \
+  BUG(LOG_NOT_ARCHIVED, "snapshot", "server/node/replica/storage/log_truncator.cc",               \
+      "the log that a snapshot needs is dropped when it outgrows memory")                         \
+  BUG(PIN_ENDS_AT_FIRST_REPORT, "snapshot", "server/node/snapshot/snapshot_pins.cc",              \
+      "the log is kept until a snapshot is installed, but not while its receiver catches up")     \
+  BUG(ONLY_LEADER_ASKED_FOR_LOG, "snapshot", "server/node/snapshot/log_search.cc",                \
+      "a change of leader during a copy makes it start again")                                    \
+  BUG(WRITE_LIMIT_IGNORED, "move", "server/node/replica/write/write_throttle.h",                  \
+      "a move that cannot keep up does not slow the writers")                                     \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \

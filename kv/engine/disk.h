@@ -17,6 +17,7 @@
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/files.h"
 #include "kv/fs/io_pace.h"
+#include "kv/fs/scratch_file.h"
 #include "kv/wal/log.h"
 
 namespace decree::store {
@@ -76,6 +77,9 @@ class Disk {
   // The node stops using the disk because of this error. After a failed sync, the disk refuses to
   // open again (P8).
   virtual void OnTakenOut(const Error& /*error*/) {}
+
+  // Touches no file, so a worker may call it.
+  virtual std::unique_ptr<ScratchFile> NewScratchFile() = 0;
 
   // ---- small durable facts (identity, replica shells, tombstones, last known members) ----
   // Runs jobs one at a time, in order, on a thread that does nothing else. A serving node writes

@@ -514,6 +514,14 @@ Action Situation::CleanUp() const {
 
 }  // namespace
 
+const ReplicaStatus* SlowestTarget(const MoveView& view) {
+  const ReplicaStatus* slowest = view.target ? &*view.target : nullptr;
+  for (const auto& [id, twin] : view.twins) {
+    if (slowest == nullptr || twin.durable_chosen < slowest->durable_chosen) slowest = &twin;
+  }
+  return slowest;
+}
+
 const std::string* DigestAt(const ReplicaStatus& status, Slot mark) {
   const auto found = std::ranges::find(status.digests, mark, &ReplicaDigest::slot);
   return found == status.digests.end() ? nullptr : &found->digest;

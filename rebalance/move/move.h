@@ -24,6 +24,14 @@ struct ReplicaDigest {
   DECREE_FIELDS(slot, digest)
 };
 
+struct LogStatus {
+  std::uint64_t applied_bytes = 0;  // of decrees, since the replica was opened
+  // What it keeps for the receivers of snapshots, and how much it could. Both are 0 without one.
+  std::uint64_t retained_bytes = 0;
+  std::uint64_t budget_bytes = 0;
+  DECREE_FIELDS(applied_bytes, retained_bytes, budget_bytes)
+};
+
 // What a node says of one replica (Method::kReplicaStatus).
 struct ReplicaStatus {
   bool exists = false;
@@ -51,6 +59,7 @@ struct ReplicaStatus {
   std::vector<ReplicaDigest> digests;  // of the last few marks
   std::string problem;                 // why it cannot get on (its disk is full...); empty: it can
   Trailing<ShardRange> range = {};     // as of chosen, once a Split is
+  std::optional<LogStatus> log = {};   // travels in StatusWithLog
   DECREE_FIELDS(exists, tombstone, leader, leader_hint, config, chosen, durable_chosen, applied,
                 epoch_started, has_snapshot, snapshot_bytes_total, snapshot_bytes_done, data_bytes,
                 switch_pause_ms, switch_epoch, held_epoch, held_for_ms, serves_for_ms,
@@ -115,6 +124,8 @@ inline bool IsCaughtUp(const ReplicaStatus& replica, const MoveView& view) {
          replica.durable_chosen.value + view.catch_up_gap >= view.leader->chosen.value;
 }
 
+// The replica whose progress is that of the move: the target, or the slowest twin. May be null.
+const ReplicaStatus* SlowestTarget(const MoveView& view);
 // The digest that the replica reports for the mark. Null: it has none.
 const std::string* DigestAt(const ReplicaStatus& status, Slot mark);
 // How long the cutover held writes, once `view.leader` leads the next epoch. None: not known.

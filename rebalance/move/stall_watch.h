@@ -21,7 +21,7 @@ class StallWatch {
  public:
   explicit StallWatch(Instant now) : since_(now) {}
   void Observe(const MoveRecord& move, const MoveView& view, Instant now);
-  Duration Idle(Instant now) const { return now - since_; }
+  Duration Idle(Instant now) const { return now > since_ ? now - since_ : Duration(); }
 
  private:
   static constexpr std::uint64_t kFar = static_cast<std::uint64_t>(-1);

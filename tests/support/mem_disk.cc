@@ -109,6 +109,26 @@ Result<std::unique_ptr<Engine>> OpenLocked(const std::shared_ptr<MemCore>& core,
   return std::unique_ptr<Engine>(std::make_unique<MemEngine>(core, key, table));
 }
 
+class MemScratchFile : public ScratchFile {
+ public:
+  MemScratchFile(std::shared_ptr<MemCore> core, std::shared_ptr<std::string> bytes)
+      : core_(std::move(core)), bytes_(std::move(bytes)) {}
+
+  Status Append(std::string_view bytes) override {
+    const std::lock_guard lock(core_->mutex);
+    if (core_->full) return Error(Errc::kNoSpace, "injected: the disk is full");
+    bytes_->append(bytes);
+    return {};
+  }
+  Result<std::string> Read(std::uint64_t offset, std::size_t size) const override {
+    return bytes_->substr(offset, size);
+  }
+
+ private:
+  const std::shared_ptr<MemCore> core_;
+  const std::shared_ptr<std::string> bytes_;
+};
+
 class MemStaging : public Staging {
  public:
   MemStaging(std::shared_ptr<MemCore> core, std::shared_ptr<OpenTables> open, ReplicaKey key)
@@ -204,6 +224,27 @@ void MemDisk::RunInBackground(Task job) {
     }
     job();
   });
+}
+
+std::unique_ptr<ScratchFile> MemDisk::NewScratchFile() {
+  const auto bytes = std::make_shared<std::string>();
+  const std::lock_guard lock(impl_->core->mutex);
+  scratch_files_.push_back(bytes);
+  return std::make_unique<MemScratchFile>(impl_->core, bytes);
+}
+
+std::uint64_t MemDisk::scratch_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& weak : scratch_files_) {
+    if (const auto file = weak.lock()) bytes += file->size();
+  }
+  return bytes;
+}
+
+void MemDisk::DamageScratchFiles() {
+  for (const auto& weak : scratch_files_) {
+    if (const auto file = weak.lock(); file && !file->empty()) (*file)[file->size() / 2] ^= 1;
+  }
 }
 
 void MemDisk::RunMetadataJob(Task job) {

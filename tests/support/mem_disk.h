@@ -46,6 +46,7 @@ class MemDisk : public Disk {
   Log& log() override;
   DiskSpace space() const override;
   void RunInBackground(Task job) override;
+  std::unique_ptr<ScratchFile> NewScratchFile() override;
   void RunMetadataJob(Task job) override;
   Result<std::optional<std::string>> GetMeta(std::string_view key) override;
   Status PutMeta(std::string_view key, std::string_view value) override;
@@ -60,6 +61,7 @@ class MemDisk : public Disk {
   std::string RowsPath(ReplicaKey key) const override;
 
   std::uint64_t compactions() const;  // calls of Engine::Compact
+  std::uint64_t scratch_bytes() const;
 
   // ---- faults, for tests ----
   // What a power loss leaves: synced log records, flushed rows, durable facts. Pending background
@@ -74,6 +76,7 @@ class MemDisk : public Disk {
   void DamageLog();        // noticed when the disk is opened again (P9)
   bool DamageRows(Random& random);  // some row of some open replica; false: there is none
   void DamageNextSnapshot();
+  void DamageScratchFiles();
   // Rows of a replica, or a fact, as they were: to be put back after later ones. Only while no node
   // uses the disk.
   struct Backup;
@@ -95,6 +98,7 @@ class MemDisk : public Disk {
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;
+  std::vector<std::weak_ptr<std::string>> scratch_files_;
 };
 
 }  // namespace decree::store

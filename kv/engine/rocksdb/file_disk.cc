@@ -94,6 +94,9 @@ class FileDisk : public Disk {
   void OnTakenOut(const Error& error) override {
     if (IsFailedSync(error)) parts_.failure->Leave(error);
   }
+  std::unique_ptr<ScratchFile> NewScratchFile() override {
+    return MakeScratchFile(parts_.staging_files, parts_.pools.removals, parts_.rows->FreshName());
+  }
   void RunMetadataJob(Task job) override { parts_.metadata_jobs->Submit(nullptr, std::move(job)); }
   Result<std::optional<std::string>> GetMeta(std::string_view key) override {
     return parts_.facts->Get(key);

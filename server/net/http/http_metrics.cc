@@ -169,6 +169,12 @@ void Add(Text& text, const node::HostTimes& times) {
   text.Family("decree_swept_keys_total", "counter",
               "Keys that leaders on this node removed because a split gave them to another shard.");
   text.Sample("decree_swept_keys_total", std::to_string(times.swept_keys));
+  text.Family("decree_archived_log_bytes_total", "counter",
+              "Bytes of log that were kept on disk for the receiver of a snapshot.");
+  text.Sample("decree_archived_log_bytes_total", std::to_string(times.archived_log_bytes));
+  text.Family("decree_repeated_snapshots_total", "counter",
+              "Times that a replica needed another snapshot before it had caught up.");
+  text.Sample("decree_repeated_snapshots_total", std::to_string(times.repeated_snapshots));
   text.DurationFamily("decree_commit_duration_seconds",
                       "Time from proposing a batch of writes until it is committed.",
                       times.commits);
@@ -279,6 +285,9 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
   text.Sample("decree_comparisons_total", std::to_string(placement.comparisons));
   text.Gauge("decree_moves_active", "Moves in progress. Reported by the placement leader only.",
              placement.moves);
+  text.Gauge("decree_moves_throttling",
+             "Moves that are slowing their shard's writers. Reported by the placement leader only.",
+             placement.throttling_moves);
   text.Gauge("decree_alarms",
              "Active alarms, as listed by `decree status`. Reported by the placement leader only.",
              placement.alarms);

@@ -218,6 +218,7 @@ json::array AlarmsJson(const AdminView& view) {
   for (const rebalance::MoveRecord* move : view.state.ActiveMoves()) {
     const auto progress = view.mover.Progress(move->id);
     if (progress && progress->stalled) add(*move, progress->problem);
+    if (progress && !progress->warning.empty()) add(*move, progress->warning);
   }
   std::set<ShardId> since;  // copies of theirs were compared later, and equal
   for (auto it = view.state.moves().rbegin(); it != view.state.moves().rend(); ++it) {
@@ -413,6 +414,10 @@ json::object MoveJson(const AdminView& view, const rebalance::MoveRecord& move) 
   object["kind"] = move.splits() ? "split" : "move";
   object["child"] = move.splits() ? json::value(move.split->child().value) : json::value();
   object["lag"] = progress && !ended ? progress->lag : 0;
+  object["copies"] = progress && !ended ? json::value(progress->copies) : json::value();
+  const bool throttles = progress && !ended && progress->write_limit != 0;
+  object["write_limit_bytes_per_s"] =
+      throttles ? json::value(progress->write_limit) : json::value();
   object["switch_pause_ms"] =
       move.switch_pause_ms ? json::value(*move.switch_pause_ms) : json::value();
   object["digest"] = move.digest.empty() ? json::value() : json::value(move.digest);

@@ -52,6 +52,10 @@ struct NodeConfig {
   // What all shards together keep in memory of their logs below durable rows, for members that lag
   // (half of it) and for snapshots on their way (P10).
   std::uint64_t kept_log_bytes = MemoryBudget().retained_log_bytes;
+  // Beyond that, a replica keeps the log for snapshots on disk: this much, or more if it is large.
+  std::uint64_t log_archive_bytes = std::uint64_t{1} << 30;
+  // A move never slows a shard's writers below this many bytes per second.
+  std::uint64_t min_write_limit = std::uint64_t{1} << 20;
   MemoryBudget memory;
   // How far behind its leader a replica is caught up (Seal, step 5), and how long a
   // target rests that was told to and hears nothing more; the driver repeats it twice a second.

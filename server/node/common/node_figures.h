@@ -29,6 +29,8 @@ struct HostTimes {
   std::uint64_t transaction_retries = 0;
   std::uint64_t lock_waits = 0;
   std::uint64_t swept_keys = 0;
+  std::uint64_t archived_log_bytes = 0;
+  std::uint64_t repeated_snapshots = 0;
 
   void Merge(const HostTimes& others) {
     reads.Merge(others.reads);
@@ -43,6 +45,8 @@ struct HostTimes {
     transaction_retries += others.transaction_retries;
     lock_waits += others.lock_waits;
     swept_keys += others.swept_keys;
+    archived_log_bytes += others.archived_log_bytes;
+    repeated_snapshots += others.repeated_snapshots;
   }
 };
 
@@ -106,6 +110,7 @@ struct NodeFigures {
     std::uint64_t alarms = 0;  // of `decree status`
     Histogram plans;           // how long this node's planner took
     std::uint64_t comparisons = 0;
+    std::uint64_t throttling_moves = 0;
   };
   std::optional<Placement> placement;
   std::uint64_t memory_budget_bytes = 0;

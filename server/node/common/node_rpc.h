@@ -201,8 +201,27 @@ struct StatusRequest {
   ReplicaKey key;
   // From whoever drives a move to the target: how fast it takes rows of a snapshot.
   std::optional<FetchPace> pace = {};
-  DECREE_FIELDS(key, pace)
+  // From level 4: how many bytes per second the replica may propose during the next few seconds, or
+  // 0 for any number. If it is present, the answer is a StatusWithLog.
+  Trailing<std::optional<std::uint64_t>> write_limit = {};
+  DECREE_FIELDS(key, pace, write_limit)
 };
+struct StatusWithLog {
+  rebalance::LogStatus log;
+  rebalance::ReplicaStatus status;  // last, because it has a trailing field
+  DECREE_FIELDS(log, status)
+};
+inline std::string EncodeStatus(const rebalance::ReplicaStatus& status) {
+  return status.log ? Encode(StatusWithLog{*status.log, status}) : Encode(status);
+}
+inline Result<rebalance::ReplicaStatus> DecodeStatus(const RpcResponse& response, bool with_log) {
+  if (response.code != Errc::kOk) return response.code;
+  if (!with_log) return Decode<rebalance::ReplicaStatus>(response.body);
+  Result<StatusWithLog> answer = Decode<StatusWithLog>(response.body);
+  if (!answer) return answer.error();
+  answer->status.log = answer->log;
+  return std::move(answer->status);
+}
 
 // kChangeMembers -> ChangeAnswer, at the shard's leader; answered when the decree is chosen.
 enum class ChangeKind : std::uint8_t {

@@ -4,6 +4,20 @@
 #include <string>
 
 namespace decree::node {
+namespace {
+
+std::uint64_t UsableFreeBytes(const store::Disk& disk) {
+  const store::DiskSpace space = disk.space();
+  const std::uint64_t limit = space.capacity_bytes - space.capacity_bytes / 20;
+  return limit - std::min(space.used_bytes, limit);
+}
+
+}  // namespace
+
+std::uint64_t SpaceLedger::Available(const store::Disk& disk) const {
+  const std::uint64_t free = UsableFreeBytes(disk);
+  return free - std::min(promised(), free);
+}
 
 bool SpaceLedger::Take(std::uint64_t bytes, std::uint64_t free) {
   std::uint64_t promised = promised_;
@@ -27,9 +41,7 @@ SpaceLedgers MakeLedgers(const std::vector<store::Disk*>& disks) {
 
 Status SpacePromise::Set(std::uint64_t bytes, const store::Disk& disk) {
   Release();
-  const store::DiskSpace space = disk.space();
-  const std::uint64_t limit = space.capacity_bytes - space.capacity_bytes / 20;
-  const std::uint64_t free = limit - std::min(space.used_bytes, limit);
+  const std::uint64_t free = UsableFreeBytes(disk);
   if (!ledger_->Take(bytes, free)) {
     return Error(Errc::kNoSpace, std::to_string(bytes) + " bytes of rows do not fit on " +
                                      disk.path() + ", where " + std::to_string(free) +

@@ -20,6 +20,7 @@ class SpaceLedger {
   bool Take(std::uint64_t bytes, std::uint64_t free);
   void Give(std::uint64_t bytes) { promised_ -= bytes; }
   std::uint64_t promised() const { return promised_; }
+  std::uint64_t Available(const store::Disk& disk) const;  // what could still be promised
 
  private:
   std::atomic<std::uint64_t> promised_{0};
@@ -42,6 +43,7 @@ class SpacePromise {
   // So many of them are not free any more.
   void Written(std::uint64_t bytes);
   void Release() { Written(bytes_); }
+  std::uint64_t bytes() const { return bytes_; }
 
  private:
   const std::shared_ptr<SpaceLedger> ledger_;

@@ -98,6 +98,7 @@ std::optional<NodeFigures::Placement> PlacementDesk::Figures() {
   NodeFigures::Placement figures{admin_.CountCluster(), state()->ActiveMoves().size(),
                                  admin_.CountAlarms(), leader_.plan_times()};
   figures.comparisons = check_.comparisons();
+  figures.throttling_moves = mover_.CountThrottling();
   return figures;
 }
 

@@ -178,7 +178,7 @@ void ReplicaManager::AnswerStatus(ReplicaKey key, rebalance::ReplicaStatus statu
     status.problem = why->second.ToString();
   }
   status.tombstone = catalogs_.Tombstone(key.shard);
-  reply(Success(Encode(status), node_->node()));
+  reply(Success(EncodeStatus(status), node_->node()));
 }
 
 // ---- failures and reopening ----

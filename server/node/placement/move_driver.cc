@@ -6,6 +6,7 @@
 
 #include "kv/base/mark.h"
 #include "kv/base/period.h"
+#include "rebalance/move/catch_up_controller.h"
 #include "rebalance/move/stall_watch.h"
 #include "rebalance/placement/display_text.h"
 #include "server/node/common/node_rpc.h"
@@ -58,24 +59,15 @@ ReplicaKey KeyOf(const rebalance::MoveRecord& move, const ReplicaPlace& place) {
   return {is_twin ? move.split->child() : move.shard, place.replica};
 }
 
-// The replica whose progress is that of the move: the target, or the slowest twin.
-const rebalance::ReplicaStatus* SlowestTarget(const rebalance::MoveView& view) {
-  const rebalance::ReplicaStatus* slowest = view.target ? &*view.target : nullptr;
-  for (const auto& [id, twin] : view.twins) {
-    if (slowest == nullptr || twin.durable_chosen < slowest->durable_chosen) slowest = &twin;
-  }
-  return slowest;
-}
-
 bool RestoresRedundancy(const rebalance::MoveRecord& move) {
   return move.cause == rebalance::MoveCause::kRepair || move.cause == rebalance::MoveCause::kFill;
 }
 
 // Once its Seal is chosen the target has a vote, and may not know it yet.
-FetchPace PaceOf(const rebalance::MoveRecord& move) {
+FetchPace PaceOf(const rebalance::MoveRecord& move, bool boosted) {
   if (move.stage > rebalance::Stage::kSeal) return FetchPace::kUrgent;
   if (move.paused) return FetchPace::kHeld;
-  return RestoresRedundancy(move) ? FetchPace::kUrgent : FetchPace::kUsual;
+  return RestoresRedundancy(move) || boosted ? FetchPace::kUrgent : FetchPace::kUsual;
 }
 
 ChangeKind ChangeKindOf(rebalance::ActionKind action, const rebalance::MoveRecord& move) {
@@ -106,7 +98,8 @@ Duration HandOverPause(const RpcResponse& response) {
 }  // namespace
 
 struct MoveDriver::Task {
-  explicit Task(Instant now) : stage_began(now), stall(now) {}
+  Task(Instant now, const NodeConfig& config)
+      : stage_began(now), stall(now), catch_up(config.min_write_limit) {}
   MoveId id;
   rebalance::MoveView view;
   std::size_t missing = 0;
@@ -119,6 +112,7 @@ struct MoveDriver::Task {
   rebalance::ActionKind done = rebalance::ActionKind::kWait;
   bool repeats = false;
   rebalance::StallWatch stall;
+  rebalance::CatchUpController catch_up;
   std::int64_t alarms = 0;  // since the last progress
   MoveProgress progress;
   Duration switch_pause{};  // after the last switch that was given up
@@ -159,7 +153,7 @@ void MoveDriver::Kick() {
   for (const rebalance::MoveRecord* move : state->ActiveMoves()) {
     if (tasks_.count(move->id)) continue;
     const Instant start = StartTime(*move);
-    auto task = std::make_shared<Task>(start);
+    auto task = std::make_shared<Task>(start, port_->config());
     task->id = move->id;
     if (move->stage != rebalance::Stage::kIntent) SOMETIMES(move_taken_up_by_a_new_leader);
     tasks_[move->id] = task;
@@ -187,6 +181,11 @@ std::optional<MoveProgress> MoveDriver::Progress(MoveId move) const {
   const auto task = tasks_.find(move);
   if (task == tasks_.end()) return std::nullopt;
   return task->second->progress;
+}
+
+std::uint64_t MoveDriver::CountThrottling() const {
+  const auto throttles = [](const auto& item) { return item.second->progress.write_limit != 0; };
+  return static_cast<std::uint64_t>(std::ranges::count_if(tasks_, throttles));
 }
 
 void MoveDriver::OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer) {
@@ -220,7 +219,7 @@ void MoveDriver::Poll(const TaskPtr& task) {
   const Slot mark = task->view.mark;
   task->view = {};
   task->view.mark = mark;
-  task->view.catch_up_gap = catch_up_gap_;
+  task->view.catch_up_gap = std::min(catch_up_gap_, task->catch_up.max_gap());
   task->view.replicas_wanted = state.WantedCopies(move->shard);
   task->view.zones = rebalance::ZonesOf(state);
   const bool asked = move->cause == rebalance::MoveCause::kOperator;
@@ -247,17 +246,22 @@ void MoveDriver::Poll(const TaskPtr& task) {
 void MoveDriver::Ask(const TaskPtr& task, const ReplicaPlace& place) {
   const rebalance::MoveRecord& move = *Record(task);
   StatusRequest status{KeyOf(move, place)};
-  if (place.replica == TargetOf(move, place.replica).replica) status.pace = PaceOf(move);
+  if (place.replica == TargetOf(move, place.replica).replica) {
+    status.pace = PaceOf(move, task->catch_up.boosted());
+  }
+  // Every replica is told the limit, because any of them may lead next.
+  const bool with_log = port_->state()->format_level() >= kFormatLevel4;
+  if (with_log) *status.write_limit = task->catch_up.write_limit();
   RpcRequest request{Method::kReplicaStatus, status.key.shard, kStatusTimeoutMs, Encode(status)};
-  port_->CallNode(place.node, std::move(request),
-                  [this, task, place](RpcResponse response) { OnStatus(task, place, response); });
+  port_->CallNode(place.node, std::move(request), [=, this](const RpcResponse& response) {
+    OnStatus(task, place, DecodeStatus(response, with_log));
+  });
 }
 
 void MoveDriver::OnStatus(const TaskPtr& task, const ReplicaPlace& place,
-                          const RpcResponse& response) {
+                          Result<rebalance::ReplicaStatus> status) {
   const rebalance::MoveRecord* move = Record(task);
-  auto status = Decode<rebalance::ReplicaStatus>(response.body);
-  if (move && response.code == Errc::kOk && status) {
+  if (move && status) {
     rebalance::MoveView& view = task->view;
     const bool newer = !view.leader || view.leader->config.epoch < status->config.epoch;
     const bool is_twin = KeyOf(*move, place).shard != move->shard;
@@ -314,6 +318,21 @@ std::optional<double> MoveDriver::SecondsLeft(const TaskPtr& task) const {
   return copy ? std::optional(compare + *copy) : std::nullopt;
 }
 
+void MoveDriver::SteerCatchUp(const TaskPtr& task, const rebalance::MoveRecord& move) {
+  rebalance::CatchUpController& catch_up = task->catch_up;
+  MoveProgress& progress = task->progress;
+  catch_up.Observe(move, task->view, port_->executor().Now());
+  progress.warning = catch_up.Warning();
+  const bool limit_begins = progress.write_limit == 0 && catch_up.write_limit() != 0;
+  if (limit_begins || progress.copies != catch_up.copies()) {
+    port_->Log(LogLevel::kWarn, "move " + ToString(move.id) + ": " + progress.warning);
+  }
+  progress.copies = catch_up.copies();
+  progress.write_limit = catch_up.write_limit();
+  const bool can_cancel = !move.cancelled && move.stage <= rebalance::Stage::kSeal;
+  task->view.stalled = can_cancel ? catch_up.failure() : "";
+}
+
 // Time-outs are on lack of progress, never on total time; a stall is an alarm, then an abort:
 // an alarm after half the time, and after each further half.
 void MoveDriver::CheckStall(const TaskPtr& task, const rebalance::MoveRecord& move) {
@@ -353,7 +372,8 @@ void MoveDriver::NoteComparison(const TaskPtr& task) {
     return std::find(status.comparing.begin(), status.comparing.end(), mark) !=
            status.comparing.end();
   };
-  bool more = false;
+  const rebalance::ReplicaStatus* target = SlowestTarget(task->view);
+  bool more = target != nullptr && target->applied < task->view.mark;  // a later mark is no nearer
   for (const auto* status : {&task->view.source, &task->view.target, &task->view.leader}) {
     more = more || (*status && reads(**status));
   }
@@ -373,6 +393,7 @@ void MoveDriver::Decide(const TaskPtr& task) {
   task->stage = move->stage;
   NoteProgress(task);
   NoteComparison(task);
+  SteerCatchUp(task, *move);
   CheckStall(task, *move);
   const rebalance::Action action = rebalance::NextAction(*move, task->view);
   if (action.kind == rebalance::ActionKind::kWait) {

@@ -31,6 +31,10 @@ struct MoveProgress {
   std::optional<double> seconds_left;  // for copying and comparing; none: not known
   std::string problem;                 // why it does not get on; empty: it does
   bool stalled = false;                // so long that it is an alarm
+  // As in rebalance::CatchUpController.
+  std::uint32_t copies = 1;
+  std::uint64_t write_limit = 0;
+  std::string warning;
 };
 
 class MoveDriver {
@@ -50,6 +54,7 @@ class MoveDriver {
   // The placement state changed: looks for moves that began or ended.
   void Kick();
   std::optional<MoveProgress> Progress(MoveId move) const;
+  std::uint64_t CountThrottling() const;  // moves that limit their shard's writes
   // If that node is being drained, the transfer's pause counts towards the shard's move off it.
   void OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer);
 
@@ -63,9 +68,11 @@ class MoveDriver {
   Instant StartTime(const rebalance::MoveRecord& move);
   void Poll(const TaskPtr& task);
   void Ask(const TaskPtr& task, const ReplicaPlace& place);
-  void OnStatus(const TaskPtr& task, const ReplicaPlace& place, const RpcResponse& response);
+  void OnStatus(const TaskPtr& task, const ReplicaPlace& place,
+                Result<rebalance::ReplicaStatus> status);
   void Decide(const TaskPtr& task);
   void NoteProgress(const TaskPtr& task);
+  void SteerCatchUp(const TaskPtr& task, const rebalance::MoveRecord& move);
   void CheckStall(const TaskPtr& task, const rebalance::MoveRecord& move);
   static std::uint64_t LargestReplica(const TaskPtr& task);
   void NoteComparison(const TaskPtr& task);

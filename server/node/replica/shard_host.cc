@@ -57,6 +57,7 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       compactions_(*engine_),
       requested_compaction_(context_, *engine_),
       receiver_(context_, *this, *replica_, disk),
+      log_search_(context_, *replica_),
       watches_(context_, *this, kv_, leadership_, writes_),
       sweeper_(context_, *this, *replica_, *engine_, *machine_, writes_) {
   if (kv_) kv_->DeferSummaryRows(*engine_);
@@ -98,6 +99,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& 
   const Status whole = host->CheckRows(trimmed, watermark);
   if (!whole) return whole.error();
   host->truncator_.Open();
+  if (stored.from_snapshot) host->log_search_.OnSnapshotInstalled();
   // The stored watermark is a slot behind the last vote of an idle shard. Later votes may never be
   // chosen, and new marks may then take their slots.
   const Slot chosen = host->replica_->chosen();
@@ -178,6 +180,7 @@ void ShardHost::Drive() {
   persisted_.clear();
   for (consensus::Envelope& envelope : inbox_) Step(envelope);
   inbox_.clear();
+  if (auto pages = truncator_.archive().TakeAnswers(); !closed()) SendAll(pages);
   marked_ = false;  // what follows may be too late for a request that it makes itself
   const Requests requests = std::exchange(requests_, {});
   if (requests.wake_up && !closed()) {
@@ -200,6 +203,7 @@ void ShardHost::Drive() {
 
 void ShardHost::Step(consensus::Envelope& envelope) {
   if (closed() || !context_.Hear(envelope.shard)) return;
+  log_search_.OnMessage(envelope.message);
   if (sender_.ShouldIsolate() || !truncator_.Admit(envelope.message)) return;
   const auto* heartbeat = std::get_if<consensus::Heartbeat>(&envelope.message);
   const WallMs leader_time = heartbeat ? heartbeat->time_ms : 0;
@@ -283,7 +287,7 @@ bool ShardHost::CarryOut(consensus::Output&& output) {
   if (output.leadership_changed || wait_ended) OnLeadershipChange();
   if (wait_ended) reads_.ResubmitHeld();
   if (!output.reads.empty()) reads_.OnRoundsDecided(output.reads);
-  if (output.snapshot) receiver_.OnNeeded(*output.snapshot);
+  if (output.snapshot) OnSnapshotNeeded(*output.snapshot);
   return replica_->applied() != applied || output.leadership_changed || !output.reads.empty() ||
          output.snapshot || wait_ended;
 }
@@ -294,9 +298,18 @@ void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
     if (heartbeat != nullptr && leadership_.leads()) {
       heartbeat->time_ms = writes_.clock().HeartbeatTime();
     }
+    if (const auto* page = std::get_if<consensus::Learned>(&outgoing.message)) {
+      sender_.OnLearn(outgoing.to.id, page->first);
+      if (page->decrees.empty() && truncator_.archive().Answer(outgoing.to, *page)) continue;
+    }
     driver_.Send({context_.group(), Self(), outgoing.to, std::move(outgoing.message)});
   }
   messages.clear();
+}
+
+void ShardHost::OnSnapshotNeeded(const consensus::SnapshotNeed& need) {
+  if (auto requests = log_search_.OnLogMissing()) return SendAll(*requests);
+  receiver_.OnNeeded(need, facts().data_bytes);
 }
 
 void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant ended) {

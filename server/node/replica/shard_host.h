@@ -34,6 +34,7 @@
 #include "server/node/replica/storage/requested_compaction.h"
 #include "server/node/replica/storage/sweeper.h"
 #include "server/node/replica/write/write_pipeline.h"
+#include "server/node/snapshot/log_search.h"
 #include "server/node/snapshot/snapshot_receiver.h"
 #include "server/node/snapshot/snapshot_sender.h"
 #include "server/node/txn/lock_queue.h"
@@ -55,6 +56,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
     std::unique_ptr<store::RowBuffer> rows;
     std::unique_ptr<store::StateMachine> machine;
     consensus::Recovered log;
+    bool from_snapshot = false;  // the rows have just been installed
   };
   // On a background thread of the disk: reads the state machine and the log of a replica whose rows
   // the disk has opened (Disk::OpenRows). No other host can have the rows meanwhile, so none adds
@@ -141,6 +143,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   }
   SnapshotFiles PinLog(ReplicaId reader, Slot slot) { return sender_.PinLog(reader, slot); }
   void SetFetchPace(FetchPace pace) { receiver_.SetPace(pace); }
+  void SetWriteLimit(std::uint64_t bytes_per_s) { writes_.SetLimit(bytes_per_s); }
   void TakeRoom(std::shared_ptr<SpacePromise> room) { receiver_.SetReservation(std::move(room)); }
 
   // ---- facts ----
@@ -158,6 +161,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   bool closed() const { return context_.closed(); }
   std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
   rebalance::ReplicaStatus Describe() const;
+  rebalance::LogStatus DescribeLog() { return truncator_.Describe(); }
   RpcResponse Refusal() const { return context_.Refusal(); }
   RpcResponse SplitRefusal() const { return context_.SplitRefusal(); }
   Depth depth() const { return facts().split.range.depth; }  // as applied
@@ -192,6 +196,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void CarryOutAll();
   bool CarryOut(consensus::Output&& output);
   void SendAll(std::vector<consensus::Outgoing>& messages);
+  void OnSnapshotNeeded(const consensus::SnapshotNeed& need);
   void OnLeadershipChange();
 
   bool AwaitsLeader() const override { return leadership_.AwaitsLeader(); }
@@ -234,6 +239,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   CompactionTrigger compactions_;
   RequestedCompaction requested_compaction_;
   SnapshotReceiver receiver_;
+  LogSearch log_search_;
   WatchService watches_;
   Sweeper sweeper_;
 };

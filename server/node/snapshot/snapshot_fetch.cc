@@ -32,6 +32,11 @@ std::uint64_t PatienceMs(std::uint32_t bytes, Duration wait) {
   return std::min(kCallTimeoutMs, static_cast<std::uint64_t>(wait / 1ms) + bytes / 128);
 }
 
+// The source first flushes, perhaps behind a running flush. This allows for a disk of 4 MiB/s.
+std::uint64_t OpenTimeoutMs(std::uint64_t shard_bytes) {
+  return kCallTimeoutMs + std::min(shard_bytes / 2, std::uint64_t{128} << 20) / 4096;
+}
+
 std::uint64_t LoadLittleEndian(std::string_view bytes) {
   std::uint64_t value = 0;
   for (std::size_t i = kChecksumBytes; i-- > 0;) {
@@ -75,6 +80,7 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   ReplicaId avoid;
   bool chunks = false;
   bool unanswered = false;
+  std::uint64_t open_timeout_ms = 0;
   std::optional<Referrer> referrer;
   PartialSnapshot partial;
   std::shared_ptr<SpacePromise> room;
@@ -138,6 +144,7 @@ SnapshotFetch::SnapshotFetch(HostEnv& env, store::Disk& disk, ReplicaKey key, co
   pull_->from = source.member;
   pull_->avoid = source.avoid;
   pull_->chunks = source.chunks;
+  pull_->open_timeout_ms = OpenTimeoutMs(source.shard_bytes);
   pull_->partial = std::move(partial);
   pull_->room = std::move(room);
   pull_->done = std::move(done);
@@ -182,7 +189,7 @@ void SnapshotFetch::Pull::Open(bool here, Slot at_least) {
   asked_at = env->executor().Now();
   SnapshotOpen open{{group, from.id}, key.replica, here, avoid, chunks, at_least};
   if (group != key.shard) *open.child = key.shard;
-  RpcRequest request{Method::kSnapshotOpen, group, kCallTimeoutMs, Encode(open)};
+  RpcRequest request{Method::kSnapshotOpen, group, open_timeout_ms, Encode(open)};
   env->Call(from.node, Channel::kBulk, std::move(request),
             [pull = shared_from_this()](RpcResponse response) { pull->OnOpened(response); });
 }
@@ -403,7 +410,7 @@ void SnapshotFetch::Pull::KeepAlive() {
     if (!pull || !pull->done) return;
     pull->keeping_alive = false;
     if (pull->referrer) pull->Touch(pull->referrer->member, pull->referrer->id);
-    if (pull->resting) pull->Touch(pull->from, pull->info.id);
+    pull->Touch(pull->from, pull->info.id);  // verifying linked files reads no chunk either
     pull->KeepAlive();
   });
 }

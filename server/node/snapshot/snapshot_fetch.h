@@ -36,6 +36,7 @@ class SnapshotFetch {
     bool here = false;         // nor anyone else
     bool chunks = false;       // an answer that brought the files would not arrive in time
     std::optional<ShardId> group = {};  // of its members; none: the replica's own shard
+    std::uint64_t shard_bytes = 0;      // as far as is known
   };
 
   // `key` is the replica to fill, `room` what its disk has promised it. Dropping the fetch abandons

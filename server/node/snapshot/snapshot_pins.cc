@@ -2,12 +2,13 @@
 
 #include <algorithm>
 
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 
 namespace decree::node {
 
-std::uint64_t SnapshotPins::Begin(ReplicaId reader, Slot slot) {
-  pins_.push_back({++begun_, reader, slot, true, {}, {}});
+std::uint64_t SnapshotPins::Begin(ReplicaId reader, Slot slot, bool voter) {
+  pins_.push_back({++begun_, reader, slot, voter});
   return begun_;
 }
 
@@ -23,18 +24,27 @@ void SnapshotPins::End(std::uint64_t pin) {
   std::erase_if(pins_, [pin](const Pin& one) { return one.number == pin; });
 }
 
-bool SnapshotPins::Over(Pin& pin, Instant now, const Durable& durable) {
-  const std::optional<Slot> reported = durable(pin.reader);
-  if (reported && *reported >= pin.slot) return true;  // it streams from here on
-  if (pin.freezing || !pin.files.expired()) return false;
-  if (!pin.closed_at) pin.closed_at = now;
-  if (now - *pin.closed_at < kPatience) return false;
+void SnapshotPins::Advance(ReplicaId reader, Slot slot) {
+  for (Pin& pin : pins_) {
+    if (pin.reader != reader || slot < pin.slot) continue;
+    if (slot > pin.slot) pin.idle_since.reset();
+    pin.slot = slot;
+    pin.installed = true;
+  }
+}
+
+bool SnapshotPins::TimedOut(Pin& pin, Instant now) {
+  if (pin.installed && DECREE_BUG_PIN_ENDS_AT_FIRST_REPORT) return true;
+  if (pin.copying()) return false;
+  if (!pin.idle_since) pin.idle_since = now;
+  if (now - *pin.idle_since < kPatience) return false;
   SOMETIMES(snapshot_pin_given_up);
   return true;
 }
 
-std::optional<Slot> SnapshotPins::Lowest(Instant now, const Durable& durable) {
-  std::erase_if(pins_, [&](Pin& pin) { return Over(pin, now, durable); });
+std::optional<Slot> SnapshotPins::Lowest(Instant now,
+                                         const std::function<bool(const Pin&)>& obsolete) {
+  std::erase_if(pins_, [&](Pin& pin) { return obsolete(pin) || TimedOut(pin, now); });
   std::optional<Slot> lowest;
   for (const Pin& pin : pins_) lowest = lowest ? std::min(*lowest, pin.slot) : pin.slot;
   return lowest;

@@ -1,6 +1,6 @@
 // Up to which slot a shard's log is needed by members that take a snapshot of it: from before the
-// files are frozen until the member reports a slot of its own (Seal, step 4). Between the two it
-// receives, checks and installs files, and nothing else knows what it will ask for next.
+// files are frozen until the member has caught up (Seal, step 4). Once it has installed the files,
+// the pin follows its progress.
 #pragma once
 
 #include <cstdint>
@@ -17,32 +17,38 @@ namespace decree::node {
 
 class SnapshotPins {
  public:
-  // How long a member may take to install what it has received before the pin is dropped. While it
-  // still reads, the files are open, and whoever serves them watches its progress.
+  // How long a member may take to install what it has received, or to apply more of the log, before
+  // the pin is dropped. While it still reads the files, their server watches its progress.
   static constexpr Duration kPatience = 30s;
 
   // `reader` is about to get rows that hold everything <= slot. Its former pins stay, because a
   // request that it gave up can arrive after the repeat.
   // The number is for the other two, which do nothing once it has ended.
-  std::uint64_t Begin(ReplicaId reader, Slot slot);
+  std::uint64_t Begin(ReplicaId reader, Slot slot, bool voter = false);
   void Frozen(std::uint64_t pin, const std::shared_ptr<store::SnapshotSource>& files);
   void End(std::uint64_t pin);
   void Clear() { pins_.clear(); }
 
-  // The lowest slot whose successors are still needed. `durable` says what a member reported.
-  using Durable = std::function<std::optional<Slot>(ReplicaId)>;
-  std::optional<Slot> Lowest(Instant now, const Durable& durable);
+  // The reader has everything up to and including this slot.
+  void Advance(ReplicaId reader, Slot slot);
 
- private:
   struct Pin {
     std::uint64_t number = 0;
     ReplicaId reader;
     Slot slot;
+    bool for_voter = false;  // when the pin began
     bool freezing = true;
-    std::weak_ptr<store::SnapshotSource> files;
-    std::optional<Instant> closed_at;  // when the files were first found closed
+    bool installed = false;  // the reader has reached `slot`
+    std::weak_ptr<store::SnapshotSource> files = {};
+    std::optional<Instant> idle_since = {};
+
+    bool copying() const { return !installed && (freezing || !files.expired()); }
   };
-  static bool Over(Pin& pin, Instant now, const Durable& durable);
+  // Ends the pins that are idle or `obsolete`, and returns the lowest slot of the others.
+  std::optional<Slot> Lowest(Instant now, const std::function<bool(const Pin&)>& obsolete);
+
+ private:
+  static bool TimedOut(Pin& pin, Instant now);
 
   std::uint64_t begun_ = 0;
   std::vector<Pin> pins_;

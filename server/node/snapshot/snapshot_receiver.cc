@@ -1,5 +1,6 @@
 #include "server/node/snapshot/snapshot_receiver.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -39,7 +40,8 @@ SnapshotReceiver::SnapshotReceiver(const ReplicaContext& context, Listener& list
       disk_(disk),
       reservation_(std::make_shared<SpacePromise>(context.env().space_ledger(disk))) {}
 
-void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need) {
+void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need, std::uint64_t own_bytes) {
+  shard_bytes_ = std::max({shard_bytes_, own_bytes, reservation_->bytes()});
   ExpireHold();
   if (fetch_ && FetchIsStuck(need)) {
     SOMETIMES(snapshot_source_changed);
@@ -50,7 +52,7 @@ void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need) {
   fetch_ = std::make_unique<SnapshotFetch>(
       context_.env(), disk_, context_.key(),
       SnapshotFetch::Source{need.from, avoid_, referral_failures_ >= kMaxReferralFailures,
-                            in_chunks_, context_.group()},
+                            in_chunks_, context_.group(), shard_bytes_},
       std::exchange(partial_, {}), reservation_,
       [this](Result<std::unique_ptr<store::Staging>> staged) { OnFetched(std::move(staged)); });
   fetch_->SetPace(pace_);

@@ -35,7 +35,7 @@ class SnapshotReceiver {
                                                         store::Staging& received);
 
   // The replica repeats this for as long as it needs a snapshot, which drives the retries.
-  void OnNeeded(const consensus::SnapshotNeed& need);
+  void OnNeeded(const consensus::SnapshotNeed& need, std::uint64_t own_bytes);
   // FetchPace::kHeld expires unless it is set again.
   void SetPace(FetchPace pace);
   void SetReservation(std::shared_ptr<SpacePromise> space) { reservation_ = std::move(space); }
@@ -64,6 +64,7 @@ class SnapshotReceiver {
   ReplicaId avoid_;             // the source that failed last
   bool in_chunks_ = false;      // opening timed out, so do not ask for inline files
   int referral_failures_ = 0;   // failed sources that another member referred to
+  std::uint64_t shard_bytes_ = 0;  // the largest estimate so far
   Instant next_fetch_;
   FetchPace pace_ = FetchPace::kUsual;
   Instant hold_ends_;

@@ -33,7 +33,8 @@ Error SnapshotSourceClosing() { return Error(Errc::kUnavailable, "the replica is
 // The log is pinned first: the checkpoint will hold at least what is applied now.
 void SnapshotSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::RowCut> cut) {
   if (context_.closed()) return done(SnapshotSourceClosing());
-  const std::uint64_t pin = reader ? pins_.Begin(reader, machine_.facts().applied) : 0;
+  const bool voter = replica_.config().IsVoter(reader);
+  const std::uint64_t pin = reader ? pins_.Begin(reader, machine_.facts().applied, voter) : 0;
   const std::uint64_t id = ++last_opening_;
   opening_[id] = std::move(done);
   auto frozen = context_.OnWorker([this, id, reader, pin](Result<Files> files) {
@@ -86,13 +87,30 @@ std::optional<FitSource> SnapshotSender::FindSource(ReplicaId reader, ReplicaId 
 
 SnapshotSender::Files SnapshotSender::PinLog(ReplicaId reader, Slot slot) {
   Files pin = std::make_shared<NoFiles>();
-  pins_.Frozen(pins_.Begin(reader, slot), pin);
+  pins_.Frozen(pins_.Begin(reader, slot, replica_.config().IsVoter(reader)), pin);
   return pin;
 }
 
-std::optional<Slot> SnapshotSender::LowestPin() {
-  const auto durable = [this](ReplicaId member) { return replica_.DurableChosenOf(member); };
-  return pins_.Lowest(context_.Now(), durable);
+// A leader goes by the reader's reports instead, which remain true if the reader crashes.
+void SnapshotSender::OnLearn(ReplicaId reader, Slot from) {
+  if (replica_.role() != consensus::Role::kLeader) pins_.Advance(reader, from.Prev());
+}
+
+// A learner keeps its pin after it has caught up, because it may fall behind again before its Seal.
+std::optional<Slot> SnapshotSender::LowestPin(Slot first, Slot flushed) {
+  const consensus::Config& config = replica_.config();
+  for (const auto* members : {&config.voters, &config.learners}) {
+    for (const consensus::Member& member : *members) {
+      if (const auto durable = replica_.DurableChosenOf(member.id)) pins_.Advance(member.id, *durable);
+    }
+  }
+  return pins_.Lowest(context_.Now(), [&](const SnapshotPins::Pin& pin) {
+    if (pin.slot.Next() < first) return true;
+    if (pin.copying() || config.IsLearner(pin.reader)) return false;
+    if (!config.IsVoter(pin.reader)) return true;
+    // A learner that became a voter without asking here has caught up from another member.
+    return pin.installed ? pin.slot >= flushed : !pin.for_voter;
+  });
 }
 
 void SnapshotSender::Close() {

@@ -33,17 +33,19 @@ class SnapshotSender {
   SnapshotSender(const SnapshotSender&) = delete;
   SnapshotSender& operator=(const SnapshotSender&) = delete;
 
-  // Creates a checkpoint and pins the log above it until `reader` reports a slot of its own. Reader
-  // 0 is not a member and pins nothing. Calls `done` once, with kUnavailable if the host closes
-  // first. With a `cut`, the files hold the rows as of that.
+  // Creates a checkpoint and pins the log above it until `reader` has caught up. Reader 0 is not a
+  // member and pins nothing. Calls `done` once, with kUnavailable if the host closes first.
+  // With a `cut`, the files hold the rows as of that.
   void Open(ReplicaId reader, Done done, std::shared_ptr<store::RowCut> cut = nullptr);
   // A responsive follower that is nearly caught up, if this replica leads. None for a reader on
   // this node, where the files already are.
   std::optional<FitSource> FindSource(ReplicaId reader, ReplicaId avoid) const;
   // Pins the log above `slot` for a reader that another member serves, while the result lives.
   Files PinLog(ReplicaId reader, Slot slot);
-  // Drops the pins that have ended and returns the lowest remaining one.
-  std::optional<Slot> LowestPin();
+  void OnLearn(ReplicaId reader, Slot from);
+  // Drops the pins that have ended and returns the lowest remaining one. The log is available from
+  // `first` on, and stays in memory above `flushed` without any pin.
+  std::optional<Slot> LowestPin(Slot first, Slot flushed);
   // True for a while after this replica, as a new leader, could not give a voter the snapshot
   // without which it cannot vote. It should then ignore all messages: the others may still have
   // those slots as votes, and can recover them only in a quorum without it (P2).

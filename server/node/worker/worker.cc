@@ -158,9 +158,10 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
                             factory = FactoryOf(key.shard, config()), opened = std::move(opened),
                             received = std::move(received)]() mutable {
     auto rows = received ? ShardHost::Install(*disk, key, *received) : disk->OpenRows(key);
-    received.reset();
+    const bool installed = std::exchange(received, nullptr) != nullptr;
     auto stored = std::make_shared<Result<ShardHost::Stored>>(
         ShardHost::Load(*disk, key, genesis, factory, std::move(rows)));
+    if (*stored) (*stored)->from_snapshot = installed;
     executor->Post([opened, stored]() mutable { opened(std::move(*stored)); });
   });
   ConcurrencyLimit& loads = loads_.try_emplace(&disk, kConcurrentLoads).first->second;
@@ -557,6 +558,10 @@ void Worker::HandleStatus(const RpcRequest& request, const RpcReply& reply) {
   if (host && status->key.replica) host->WakeUp();
   if (host && status->pace) host->SetFetchPace(*status->pace);
   if (host) answer = host->Describe();
+  if (const std::optional<std::uint64_t>& limit = *status->write_limit) {
+    if (host) host->SetWriteLimit(*limit);
+    answer.log = host ? host->DescribeLog() : rebalance::LogStatus();
+  }
   listener_->OnStatusRequest(status->key, std::move(answer), reply);
 }
 

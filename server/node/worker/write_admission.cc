@@ -27,10 +27,8 @@ WriteAdmission::WriteAdmission(Worker& worker, const NodeConfig& config)
 // A replica that knows another leader only redirects. One that knows none may queue the write.
 void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& write) {
   const bool leads = host.replica().role() == consensus::Role::kLeader;
-  // Fences and steps without operations release what others wait for.
   const CommandView& command = *write.command;
-  const bool exempt = command.kind == CommandKind::kMark || command.kind == CommandKind::kFence ||
-                      (command.kind == CommandKind::kTransactionStep && command.ops.empty());
+  const bool exempt = IsExemptFromAdmission(command);
   const ShardId shard = host.key().shard;
   const std::size_t bytes = SizeBound(command);
   const std::size_t held = sizeof write + std::max(bytes, write.command.bytes().size());

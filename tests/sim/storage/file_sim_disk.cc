@@ -239,6 +239,7 @@ class WatchedDisk : public store::Disk {
     return space;
   }
   void RunInBackground(Task job) override { disk_->RunInBackground(std::move(job)); }
+  std::unique_ptr<store::ScratchFile> NewScratchFile() override { return disk_->NewScratchFile(); }
   void RunMetadataJob(Task job) override { disk_->RunMetadataJob(std::move(job)); }
   Result<std::optional<std::string>> GetMeta(std::string_view key) override {
     return disk_->GetMeta(key);

@@ -17,6 +17,7 @@ namespace {
 constexpr std::uint64_t kTailSlots = 512;
 constexpr std::size_t kTailBytes = std::size_t{1} << 20;  // less if the replicas' share is smaller
 constexpr Duration kFlushRetryDelay = 100ms;
+constexpr Duration kArchiveCheckInterval = 1s;
 
 std::size_t ReplicatedBytes(const consensus::Message& message) {
   const std::vector<consensus::Decree>* decrees = nullptr;
@@ -37,6 +38,8 @@ void LogTruncator::Open() {
 
 void LogTruncator::Close() {
   NoteKept(0);
+  archive_timer_.Cancel();
+  archive_.Trim(replica_.trimmed());
   context_.env().flush_scheduler().Remove(context_.key());
 }
 
@@ -52,13 +55,16 @@ void LogTruncator::ReportUsage(std::uint64_t row_bytes) {
   if (context_.closed()) return;
   const bool dirty = flushed_ < machine_.facts().applied;
   const std::uint64_t applied = dirty ? row_bytes + unflushed_bytes_ : 0;
-  context_.env().flush_scheduler().Update(
-      context_.key(), {applied + applier_.unapplied_bytes(), flushing_ ? 0 : applied});
+  const std::uint64_t waiting = applier_.unapplied_bytes() + archive_.unwritten_bytes();
+  context_.env().flush_scheduler().Update(context_.key(),
+                                          {applied + waiting, flushing_ ? 0 : applied});
 }
 
 void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
   for (const consensus::ChosenDecree& each : run) {
-    unflushed_bytes_ += consensus::SizeOf(each.decree);
+    const std::size_t bytes = consensus::SizeOf(each.decree);
+    unflushed_bytes_ += bytes;
+    applied_bytes_ += bytes;
   }
 }
 
@@ -108,18 +114,65 @@ void LogTruncator::OnFlushed(Slot applied) {
   MaybeFlush();
 }
 
-// A lagging member pins the log while the node retains at most half of its budget, and a snapshot
-// in transit while it retains at most all of it. The tail is always kept.
+// A lagging member pins the log while the node retains at most half of its memory budget. What the
+// receiver of a snapshot needs then moves to the archive, and once that is full it may take the
+// other half. The tail is always kept.
 void LogTruncator::TrimLog() {
   const Slot tail = TailFrom();
-  const Slot snapshots = std::min(tail, sender_.LowestPin().value_or(tail));
+  const Slot snapshots = std::min(tail, LowestPin().value_or(tail));
   const std::size_t budget = context_.config().kept_log_bytes;
+  archive_.Trim(snapshots);
   TrimTo(std::min(snapshots, SlowestMember()));
   if (context_.env().kept_log().bytes() > budget / 2) {
     SOMETIMES(log_pin_capped);
     TrimTo(snapshots);
+    if (!DECREE_BUG_LOG_NOT_ARCHIVED) ArchiveTo(tail);
   }
-  if (context_.env().kept_log().bytes() > budget) TrimTo(tail);
+  if (context_.env().kept_log().bytes() > budget && tail > replica_.trimmed()) {
+    archive_.Abandon("it exceeds its disk budget of " + std::to_string(ArchiveBudget()) + " bytes");
+    TrimTo(tail);
+  }
+  if (!archive_.first()) return;
+  // The files must also go if the shard is never flushed again.
+  archive_timer_.Set(context_.env().executor(), context_.Now() + kArchiveCheckInterval,
+                     [this] { TrimLog(); });
+}
+
+std::optional<Slot> LogTruncator::LowestPin() {
+  return sender_.LowestPin(archive_.first().value_or(replica_.trimmed().Next()), flushed_);
+}
+
+void LogTruncator::ArchiveTo(Slot slot) {
+  const Slot first = replica_.trimmed().Next();
+  if (slot < first) return;
+  const std::size_t bytes = replica_.log_bytes() - replica_.LogBytesAbove(slot);
+  if (archive_.bytes() + bytes > ArchiveBudget()) return;
+  std::vector<consensus::Decree> decrees;
+  for (Slot each = first; each <= slot; each = each.Next()) {
+    std::optional<consensus::ChosenDecree> chosen = replica_.ChosenAt(each);
+    if (chosen) decrees.push_back(std::move(chosen->decree));
+  }
+  DECREE_CHECK(decrees.size() == slot.value - first.value + 1);
+  archive_.Append(first, std::move(decrees));
+  TrimTo(slot);
+}
+
+// Twice the shard's size lets a copy end beside writers that are faster than it. Each archive
+// leaves as much space free as it takes, so that several together cannot fill the disk.
+std::uint64_t LogTruncator::ArchiveBudget() {
+  if (!archive_space_at_ || context_.Now() - *archive_space_at_ >= kArchiveCheckInterval) {
+    archive_space_at_ = context_.Now();
+    const std::uint64_t written = archive_.bytes() - archive_.unwritten_bytes();
+    archive_space_ = (context_.env().space_ledger(disk_)->Available(disk_) + written) / 2;
+  }
+  return std::min(archive_space_,
+                  std::max(context_.config().log_archive_bytes, 2 * machine_.facts().data_bytes));
+}
+
+rebalance::LogStatus LogTruncator::Describe() {
+  if (!LowestPin()) return {.applied_bytes = applied_bytes_};
+  return {applied_bytes_, archive_.bytes() + kept_bytes_,
+          std::max(ArchiveBudget(), context_.config().kept_log_bytes / 2)};
 }
 
 // The disk's log may be trimmed up to the durable rows only if memory still serves the rest, so

@@ -7,8 +7,10 @@
 #include "consensus/replica.h"
 #include "kv/engine/disk.h"
 #include "kv/state/state_machine.h"
+#include "rebalance/move/move.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/storage/applier.h"
+#include "server/node/replica/storage/log_archive.h"
 #include "server/node/snapshot/snapshot_sender.h"
 
 namespace decree::node {
@@ -27,6 +29,7 @@ class LogTruncator {
         machine_(machine),
         applier_(applier),
         sender_(sender),
+        archive_(context, loop, disk, [this] { ReportUsage(engine_.UnflushedBytes()); }),
         flushed_(machine.facts().applied) {}
   LogTruncator(const LogTruncator&) = delete;
   LogTruncator& operator=(const LogTruncator&) = delete;
@@ -45,10 +48,16 @@ class LogTruncator {
   // Returns this replica's share of the node's memory budget.
   void Close();
 
+  LogArchive& archive() { return archive_; }
+  rebalance::LogStatus Describe();
+
  private:
   void ReportUsage(std::uint64_t row_bytes);
   void OnFlushed(Slot applied);
   void TrimLog();
+  std::optional<Slot> LowestPin();
+  void ArchiveTo(Slot slot);
+  std::uint64_t ArchiveBudget();
   void TrimTo(Slot slot);
   void NoteKept(std::size_t bytes);
   Slot TailFrom() const;
@@ -63,6 +72,11 @@ class LogTruncator {
   const Applier& applier_;
   SnapshotSender& sender_;
 
+  LogArchive archive_;
+  Timer archive_timer_;
+  std::uint64_t archive_space_ = 0;  // what the disk could spare when it was last asked
+  std::optional<Instant> archive_space_at_;
+  std::uint64_t applied_bytes_ = 0;
   Slot flushed_;                     // the rows hold everything <= flushed_ durably
   std::size_t unflushed_bytes_ = 0;  // of applied decrees above it
   bool flushing_ = false;

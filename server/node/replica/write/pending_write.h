@@ -59,4 +59,10 @@ struct PendingWrite {
   std::size_t touched_bytes = 0;  // of the values that it writes again, roughly
 };
 
+// Marks, fences and steps without operations release what others wait for.
+inline bool IsExemptFromAdmission(const CommandView& command) {
+  return command.kind == CommandKind::kMark || command.kind == CommandKind::kFence ||
+         (command.kind == CommandKind::kTransactionStep && command.ops.empty());
+}
+
 }  // namespace decree::node

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "consensus/slot_log.h"
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
 #include "kv/base/bug.h"
@@ -78,6 +79,10 @@ void WritePipeline::Write(PendingWrite&& write) {
     return write.reply.Send(context_.Busy("the disk of this shard's leader cannot keep up"));
   }
   stalled_since_.reset();
+  if (throttle_.IsBacklogged(queue_.waiting_bytes(), write.reply.arrived) &&
+      !IsExemptFromAdmission(*write.command)) {
+    return write.reply.Send(context_.Busy("a move is slowing this shard's writes; retry later"));
+  }
   if (kv_) write.touched_bytes = TouchedBytes(*write.command, *kv_);
   queue_.Push(std::move(write));
   loop_.Mark();
@@ -121,6 +126,12 @@ bool WritePipeline::ProposeBatch() {
   if (ready == 0 && queue_.HasWaiting()) return false;
   if (replica_.inflight() >= context_.config().max_open_batches) return false;
   if (kv_ && !HasMemoryForBatch()) return false;
+  const Instant now = context_.Now();
+  if (const Instant next = throttle_.NextAt(now); next > now) {
+    SOMETIMES(write_throttled_for_a_move);
+    throttle_timer_.Set(context_.env().executor(), next, context_.Guard([this] { loop_.Mark(); }));
+    return false;
+  }
   const WallMs time_ms = clock_.Time();
   const auto [commands, bytes] = queue_.NextBatch(ready);
   std::string encoded =
@@ -130,11 +141,12 @@ bool WritePipeline::ProposeBatch() {
   decree.kind = consensus::DecreeKind::kCommandBatch;
   decree.payload = std::make_shared<const std::string>(std::move(encoded));
   Blob payload = decree.payload;
-  const Instant now = context_.Now();
+  const std::size_t decree_bytes = consensus::SizeOf(decree);
   const consensus::ProposeResult result = replica_.Propose(now, std::move(decree));
   if (result.code != consensus::ProposeCode::kProposed) return false;
   if (with_header) hints_->Pop(commands);
   clock_.OnProposed(time_ms);
+  throttle_.OnProposed(decree_bytes, now);
   queue_.Opened(commands, result.slot, std::move(payload), now);
   return true;
 }

@@ -15,6 +15,7 @@
 #include "server/node/replica/write/leader_clock.h"
 #include "server/node/replica/write/switch_pause.h"
 #include "server/node/replica/write/write_queue.h"
+#include "server/node/replica/write/write_throttle.h"
 
 namespace decree::node {
 
@@ -37,6 +38,7 @@ class WritePipeline {
   std::vector<PendingWrite> OnApplied(const AppliedRun& run, Instant started, Instant ended);
   // True if the engine has refused writes for so long that another replica should lead.
   bool CheckStall();
+  void SetLimit(std::uint64_t bytes_per_s) { throttle_.SetLimit(bytes_per_s, context_.Now()); }
   bool HasWaiting() const { return queue_.HasWaiting(); }
   std::uint64_t operations() const { return operations_; }
 
@@ -78,6 +80,8 @@ class WritePipeline {
   const store::KvMachine* const kv_;  // null in the placement group
 
   WriteQueue queue_;
+  WriteThrottle throttle_;
+  Timer throttle_timer_;
   std::optional<HintCollector> hints_;  // none in the placement group
   PurgePacer purges_;
   LeaderClock clock_;

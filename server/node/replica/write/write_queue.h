@@ -23,6 +23,7 @@ class WriteQueue {
   static constexpr std::size_t kMaxBatchCommands = 1024;
 
   void Push(PendingWrite&& write);
+  std::size_t waiting_bytes() const { return waiting_bytes_; }
   bool HasWaiting() const { return !waiting_.empty(); }
   std::size_t waiting() const { return waiting_.size(); }
   const EncodedCommand& At(std::size_t index) const { return waiting_[index].command; }
