@@ -1150,6 +1150,8 @@ components:
         bytes_per_s: {type: number}
         eta_s: {type: [number, 'null']}
         lag: {type: [integer, 'null']}
+        copies: {type: [integer, 'null'], description: 'Snapshots that a running move has needed under this placement leader; usually 1'}
+        write_limit_bytes_per_s: {type: [integer, 'null'], description: 'Set while the move slows the writers of its shard'}
         switch_pause_ms: {type: [number, 'null']}
         digest: {type: [string, 'null']}
         error: {type: [string, 'null']}

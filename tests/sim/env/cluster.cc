@@ -38,6 +38,8 @@ Machine& Cluster::Add() {
   machine.config.format_level = options_.format_level;
   machine.config.flush_bytes = options_.flush_bytes;
   machine.config.kept_log_bytes = options_.kept_log_bytes;
+  machine.config.log_archive_bytes = options_.log_archive_bytes;
+  machine.config.min_write_limit = options_.min_write_limit;
   machine.config.memory = options_.memory;
   machine.config.max_open_batches = options_.max_open_batches;
   machine.config.catch_up_gap = options_.catch_up_gap;

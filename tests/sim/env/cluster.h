@@ -35,6 +35,8 @@ struct ClusterOptions {
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;
   std::uint64_t flush_bytes = std::uint64_t{4} << 20;
   std::uint64_t kept_log_bytes = node::NodeConfig{}.kept_log_bytes;
+  std::uint64_t log_archive_bytes = node::NodeConfig{}.log_archive_bytes;
+  std::uint64_t min_write_limit = node::NodeConfig{}.min_write_limit;
   node::MemoryBudget memory = {};
   std::size_t max_open_batches = node::NodeConfig{}.max_open_batches;
   std::uint64_t catch_up_gap = node::NodeConfig{}.catch_up_gap;
