@@ -75,10 +75,10 @@ Error EngineClosed(const RocksDatabase& database) {
 }
 
 Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
-                                                    const rocksdb::Options& options,
-                                                    RocksAccess access,
+                                                    rocksdb::Options options, RocksAccess access,
                                                     std::shared_ptr<RocksShared> shared,
                                                     std::shared_ptr<RowsUse> use) {
+  options.max_bytes_for_level_base = RocksSizing::Level1BytesAtOpen(*options.env, path);
   std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
     return RocksError(status, path);
@@ -123,7 +123,8 @@ Status RocksDatabase::Flush() {
   const std::uint64_t before = written_bytes_;
   Status flushed = Written(shared_->Flush(*db_));
   flush_refused_ = !flushed && flushed.error() == Errc::kBusy;
-  if (flushed) flushed_bytes_ = before;
+  const std::uint64_t earlier = flushed ? flushed_bytes_.exchange(before) : before;
+  if (earlier < before) sizing_.OnFlushed(before - earlier);
   has_blobs_ = Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0;
   ++flushes_;
   return flushed;

@@ -9,6 +9,7 @@
 
 #include "kv/engine/engine.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
+#include "kv/engine/rocksdb/rocks_sizing.h"
 #include "kv/fs/background_pool.h"
 
 namespace rocksdb {
@@ -65,6 +66,7 @@ class RocksDatabase {
   const RocksAccess access_;
   const std::shared_ptr<RocksShared> shared_;  // outlives db_: cache, write buffers, logger
   std::unique_ptr<rocksdb::DB> db_;
+  RocksSizing sizing_{*db_};
   const std::shared_ptr<RowsUse> use_;
   std::shared_ptr<RocksDatabase> successor_;         // see PinFiles
   std::unique_ptr<rocksdb::Iterator> pinned_files_;  // of successor_

@@ -22,6 +22,7 @@
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
+#include "kv/engine/rocksdb/rocks_sizing.h"
 
 namespace decree::store {
 namespace {
@@ -202,7 +203,7 @@ rocksdb::Options RocksShared::RowOptions() const {
   // Turning compression off halves the CPU time, but only incompressible values gain.
   options.compression = rocksdb::kLZ4Compression;
   options.write_buffer_manager = write_buffers_;
-  options.write_buffer_size = std::size_t{16} << 20;
+  options.write_buffer_size = RocksSizing::kMemtableBytes;
   // Each write looks for the row before it, which mostly is not among the latest. 16 KiB: ten bits
   // for each row of 256 bytes that is there when the node asks for a flush.
   options.memtable_whole_key_filtering = true;
@@ -215,9 +216,8 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.level0_stop_writes_trigger = 1'000'000;
   options.soft_pending_compaction_bytes_limit = 0;  // none
   options.hard_pending_compaction_bytes_limit = 0;
-  // Each compaction of level 0, about 10 MiB, rewrites all of level 1, so that level is small.
-  // In a shard of 100 MB, a level of 128 MiB compacts 13 bytes per byte instead of 4.7.
-  options.max_bytes_for_level_base = std::uint64_t{32} << 20;
+  // With flushes of 4 MiB into 100 MB, a level of 128 MiB compacts 13 bytes per byte, not 4.7.
+  options.max_bytes_for_level_base = RocksSizing::kLevel1Bytes;
   options.target_file_size_base = std::uint64_t{8} << 20;
   options.target_file_size_multiplier = 2;
   // No compaction starts because of a table's age: opening an idle database must not delete tables

@@ -40,7 +40,7 @@ struct NodeConfig {
   Duration compare_every = std::chrono::hours(24);
   Duration suspect_after = 3s;  // no report for this long: not up
   std::uint64_t flush_bytes = std::uint64_t{4}
-                              << 20;  // unflushed rows of a shard that ask for a flush
+                              << 20;  // unflushed rows of a small shard that ask for a flush
   // Batches of a shard on their way at once. Two keep the disk busy while the network works; a few
   // more hide jitter; many would make batches small.
   std::size_t max_open_batches = 4;

@@ -1,6 +1,7 @@
 #include "server/node/replica/context/flush_scheduler.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "kv/base/check.h"
@@ -56,6 +57,14 @@ bool FlushScheduler::AdmitOverLimit(Entry& entry, std::uint64_t bytes) {
   if (entry.usage.bytes == 0 && total_.bytes / 3 * 2 <= Limit()) return true;
   if (entry.usage.flushable_bytes > 0) StartFlush(entry);
   return false;
+}
+
+// Larger flushes save compactions, but a restart replays up to two of them. A write is held twice,
+// as a row and in the log, so a fifth of the limit lets the next flush fill while one is running.
+std::uint64_t FlushScheduler::FlushBytes(std::uint64_t smallest, std::uint64_t data_bytes) const {
+  constexpr std::uint64_t kMaxGrowth = 16;
+  return std::max(smallest,
+                  std::min({std::bit_floor(data_bytes / 4), kMaxGrowth * smallest, Limit() / 5}));
 }
 
 // With less than half, flushes would become too small to keep up.

@@ -39,6 +39,9 @@ class FlushScheduler {
   // because a refused message has to be sent again.
   bool AdmitReplication(ReplicaKey key, std::uint64_t bytes);
 
+  // How much a replica with so much data should collect before it flushes. Never below `smallest`.
+  std::uint64_t FlushBytes(std::uint64_t smallest, std::uint64_t data_bytes) const;
+
   std::size_t replicas() const { return entries_.size(); }
   std::uint64_t bytes() const { return total_.bytes; }
 

@@ -70,7 +70,8 @@ void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
 
 // The log below the durable rows does not count, because a flush cannot shorten it.
 void LogTruncator::MaybeFlush() {
-  const std::uint64_t limit = context_.config().flush_bytes;
+  const std::uint64_t limit = context_.env().flush_scheduler().FlushBytes(
+      context_.config().flush_bytes, machine_.facts().data_bytes);
   const std::uint64_t row_bytes = engine_.UnflushedBytes();
   if (row_bytes > limit || unflushed_bytes_ > limit) Flush();
   ReportUsage(row_bytes);

@@ -1,0 +1,54 @@
+#include "kv/engine/rocksdb/rocks_sizing.h"
+
+#include <algorithm>
+#include <bit>
+#include <vector>
+
+namespace decree::store {
+namespace {
+
+// Level 0 is compacted at this many tables. A memtable holds as many flushes, so that RocksDB does
+// not flush by itself.
+constexpr std::uint64_t kFlushesPerLevel = 4;
+constexpr std::uint64_t kSmallestFlush = RocksSizing::kMemtableBytes / kFlushesPerLevel;
+constexpr std::uint64_t kLargestFlush = std::uint64_t{64} << 20;
+
+// A power of two, so that the options rarely change.
+std::uint64_t RoundFlushBytes(std::uint64_t bytes) {
+  return std::clamp(std::bit_floor(bytes + bytes / 3), kSmallestFlush, kLargestFlush);
+}
+
+std::uint64_t Level1BytesFor(std::uint64_t flush_bytes) {
+  return std::max(RocksSizing::kLevel1Bytes, kFlushesPerLevel * flush_bytes);
+}
+
+}  // namespace
+
+std::uint64_t RocksSizing::Level1BytesAtOpen(rocksdb::Env& env, const std::string& path) {
+  std::vector<rocksdb::Env::FileAttributes> files;
+  if (!env.GetChildrenFileAttributes(path, &files).ok()) return kLevel1Bytes;  // opening tells why
+  std::uint64_t bytes = 0;
+  for (const auto& file : files) bytes += file.size_bytes;
+  return Level1BytesFor(RoundFlushBytes(bytes / kFlushesPerLevel));
+}
+
+// A large database starts with small memtables, because their filters take memory even when idle.
+RocksSizing::RocksSizing(rocksdb::DB& db) : db_(db) {
+  const std::uint64_t level1 = db.GetOptions().max_bytes_for_level_base;
+  recent_bytes_ = level1 > kLevel1Bytes ? level1 / kFlushesPerLevel : 0;
+  fitted_to_ = level1 > kLevel1Bytes ? 0 : kSmallestFlush;
+}
+
+// Moves and backups flush early, so a few small flushes must not shrink the levels.
+void RocksSizing::OnFlushed(std::uint64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  recent_bytes_ = std::max(bytes, recent_bytes_ - recent_bytes_ / 16);
+  const std::uint64_t flush = RoundFlushBytes(recent_bytes_);
+  if (flush == fitted_to_) return;
+  const rocksdb::Status changed =
+      db_.SetOptions({{"write_buffer_size", std::to_string(kFlushesPerLevel * flush)},
+                      {"max_bytes_for_level_base", std::to_string(Level1BytesFor(flush))}});
+  if (changed.ok()) fitted_to_ = flush;  // otherwise the next flush tries again
+}
+
+}  // namespace decree::store

@@ -1,0 +1,38 @@
+// Fits a database's memtables and levels to the flushes that the node asks for, which depend on
+// the shard's size and on free memory. Each compaction of level 0 rewrites all of level 1. That
+// level should therefore hold about as much as level 0 does: a larger one is rewritten too often,
+// and a smaller one adds levels.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+
+namespace decree::store {
+
+class RocksSizing {
+ public:
+  // For a small shard.
+  static constexpr std::uint64_t kMemtableBytes = std::uint64_t{16} << 20;
+  static constexpr std::uint64_t kLevel1Bytes = std::uint64_t{32} << 20;
+
+  // The size of level 1 with which to open the database at `path`. It is the largest that the
+  // database is likely to have had, because a smaller one would start compactions at every opening.
+  static std::uint64_t Level1BytesAtOpen(rocksdb::Env& env, const std::string& path);
+
+  // `db` must outlive the last OnFlushed.
+  explicit RocksSizing(rocksdb::DB& db);
+
+  // Call this after each flush, on any thread that may wait for the disk.
+  void OnFlushed(std::uint64_t bytes);
+
+ private:
+  rocksdb::DB& db_;
+  std::mutex mutex_;
+  std::uint64_t recent_bytes_;  // the largest flush, fading with each smaller one
+  std::uint64_t fitted_to_;     // the flush size that the options suit
+};
+
+}  // namespace decree::store
