@@ -275,6 +275,14 @@
       "a change of leader during a copy makes it start again")                                    \
   BUG(WRITE_LIMIT_IGNORED, "move", "server/node/replica/write/write_throttle.h",                  \
       "a move that cannot keep up does not slow the writers")                                     \
+  BUG(LATE_READ_FILLS_CACHE, "reads", "kv/engine/row_cache.cc",                                   \
+      "a background read caches a row that was replaced meanwhile")                               \
+  BUG(EXPIRED_ROW_STAYS_CACHED, "reads", "kv/engine/row_buffer.cc",                               \
+      "a row that expiry has removed stays in the cache")                                         \
+  BUG(CACHE_SURVIVES_SNAPSHOT, "reads", "server/node/replica/shard_host.cc",                      \
+      "cached rows are served after a snapshot has replaced them")                                \
+  BUG(CACHE_SURVIVES_SPLIT, "split", "kv/state/state_machine.cc",                                 \
+      "a cached row is served although a split gave its key to the other half")                   \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \

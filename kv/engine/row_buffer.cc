@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/engine/failed_view.h"
 
@@ -48,8 +49,55 @@ Status RowBuffer::Write(RowBatch&& batch) {
     if (Status handed_on = HandOn(); !handed_on) return handed_on;
   }
   const std::lock_guard lock(mutex_);
+  if (cache_used_) Invalidate(batch);
   for (RowWrite& row : batch) Keep(std::move(row));
   return {};
+}
+
+// A reader that misses from now on waits for the mutex, and so sees the whole batch.
+void RowBuffer::Invalidate(const RowBatch& batch) const {
+  for (const RowWrite& row : batch) {
+    const bool expires = DECREE_BUG_EXPIRED_ROW_STAYS_CACHED && !row.value &&
+                         &row != &batch.back() && (&row + 1)->key.starts_with('e');
+    if (!expires) cache_->Invalidate(owner_, row.key);
+  }
+}
+
+void RowBuffer::UseCache(std::shared_ptr<RowCache> cache, RowCache::Owner owner, bool verify) {
+  DECREE_CHECK(!cache_);
+  cache_ = std::move(cache);
+  owner_ = owner;
+  verify_cache_ = verify;
+}
+
+RowCache::Lookup RowBuffer::FindCached(std::string_view key) const {
+  if (!cache_) return {};
+  if (!cache_used_) cache_used_ = true;
+  RowCache::Lookup found = cache_->Find(owner_, key);
+  if (found.row && verify_cache_) {
+    SOMETIMES(row_cache_hit);
+    const StoredRow stored = Get(key);
+    DECREE_CHECK(!stored || *stored == found.row);
+  }
+  return found;
+}
+
+StoredRow RowBuffer::GetCached(std::string_view key, ReadMode mode) const {
+  RowCache::Lookup found = FindCached(key);
+  if (found.row) return std::move(found.row);
+  StoredRow row = mode == ReadMode::kBlocking ? Get(key) : TryGet(key);
+  if (found.lease != 0 && row && *row) cache_->Fill(owner_, key, found.lease, **row);
+  return row;
+}
+
+// It follows a failed GetCached, so a row from disk has missed twice and is always admitted.
+void RowBuffer::GetCachedInBackground(std::string key, std::function<void(StoredRow)> done) {
+  auto fill = [cache = cache_, owner = owner_, key, lease = FindCached(key).lease,
+               done = std::move(done)](StoredRow row) {
+    if (lease != 0 && row && *row) cache->Fill(owner, key, lease, **row);
+    done(std::move(row));
+  };
+  GetInBackground(std::move(key), std::move(fill));
 }
 
 // What the engine has under a key does not change here: the first to write it here knows.

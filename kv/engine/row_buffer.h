@@ -7,6 +7,7 @@
 // engine refuses is told by the call that hands it on, which may be a later one.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -17,6 +18,7 @@
 
 #include "kv/base/flat_map.h"
 #include "kv/engine/engine.h"
+#include "kv/engine/row_cache.h"
 #include "kv/engine/row_cut.h"
 
 namespace decree::store {
@@ -34,6 +36,14 @@ class RowBuffer : public Engine {
   // Of the rows as they are now. From the writer's thread.
   std::shared_ptr<RowCut> TakeCut(RowCutOptions options);
   bool HasCut(const RowCut& cut) const;
+
+  // Call this before other threads read. With `verify`, which needs a single thread, every hit is
+  // asserted to equal the stored row.
+  void UseCache(std::shared_ptr<RowCache> cache, RowCache::Owner owner, bool verify);
+  // The gets of clients. Only these use the cache, and they must not ask for deferred rows.
+  StoredRow GetCached(std::string_view key, ReadMode mode) const;
+  void GetCachedInBackground(std::string key, std::function<void(StoredRow)> done);
+  RowCache::Lookup FindCached(std::string_view key) const;
 
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override { return engine_->Stalled(); }
@@ -60,12 +70,17 @@ class RowBuffer : public Engine {
 
   void Keep(RowWrite&& write) const;
   Status HandOn() const;
+  void Invalidate(const RowBatch& batch) const;
   std::optional<Value> FindBuffered(std::string_view key) const;
 
   const std::unique_ptr<Engine> engine_;
   std::uint64_t limit_;
   std::function<void(RowBatch&)> deferred_;
   std::vector<std::weak_ptr<RowCut>> cuts_;
+  std::shared_ptr<RowCache> cache_;  // may be null
+  RowCache::Owner owner_ = 0;
+  bool verify_cache_ = false;
+  mutable std::atomic<bool> cache_used_{false};  // until then, writes have nothing to invalidate
   // Of rows_, which other threads look into. Held until what was handed on can be read there.
   mutable std::mutex mutex_;
   mutable FlatMap<std::string, Row> rows_;

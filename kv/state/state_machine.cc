@@ -68,6 +68,11 @@ Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
 }  // namespace
 
 struct KvMachine::Impl {
+  StoredRow GetForClient(const std::string& key, ReadMode mode) const {
+    if (buffer != nullptr) return buffer->GetCached(key, mode);
+    return mode == ReadMode::kBlocking ? engine.Get(key) : engine.TryGet(key);
+  }
+
   Engine& engine;
   consensus::Config genesis;
   MachineFacts facts;
@@ -91,7 +96,7 @@ struct KvMachine::Impl {
 
   // Copies as of the last write, because the buffer may hand on in the middle of an Apply.
   SessionHeaders unwritten_headers{};
-  bool defers_summary = false;
+  const RowBuffer* buffer = nullptr;  // the engine, once the summary rows are deferred
   bool summary_unwritten = false;
 
   bool verify_heads = false;
@@ -206,7 +211,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
     applied.push_back(std::move(*slot));
   }
   RowBatch batch = apply.TakeBatch();
-  if (!impl_->defers_summary) {
+  if (!impl_->buffer) {
     impl_->sessions.TakeHeaders(impl_->unwritten_headers);
     AddSummaryRows(apply.facts(), impl_->unwritten_headers, batch);
   }
@@ -224,7 +229,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   impl_->facts = apply.facts();
   if (has_split) impl_->PublishRange();
   impl_->sessions.TakeHeaders(impl_->unwritten_headers);
-  impl_->summary_unwritten = impl_->defers_summary;
+  impl_->summary_unwritten = impl_->buffer;
   if (const std::optional<WallMs> from = BeginExpirySearch()) {
     impl_->key_expiry.EndSearch(FindExpiry(*impl_->engine.View(), *from, ReadMode::kNonBlocking));
   }
@@ -239,7 +244,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
 
 void KvMachine::DeferSummaryRows(RowBuffer& buffer) {
   DECREE_CHECK(&buffer == &impl_->engine);
-  impl_->defers_summary = true;
+  impl_->buffer = &buffer;
   buffer.DeferRows([impl = impl_.get()](RowBatch& batch) {
     if (!std::exchange(impl->summary_unwritten, false)) return;
     AddSummaryRows(impl->facts, impl->unwritten_headers, batch);
@@ -298,10 +303,7 @@ const MachineFacts& KvMachine::facts() const { return impl_->facts; }
 const txn::ShardState& KvMachine::transactions() const { return impl_->transactions; }
 
 Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) const {
-  const Engine& engine = impl_->engine;
-  const std::string key = DataKey(request.key);
-  return ToReadResult(mode == ReadMode::kBlocking ? engine.Get(key) : engine.TryGet(key),
-                      impl_->facts.time());
+  return ToReadResult(impl_->GetForClient(DataKey(request.key), mode), impl_->facts.time());
 }
 
 // A row that never expires is the same at any time. Of one that does, time and row must be those of
@@ -311,10 +313,13 @@ std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) co
   if (impl_->has_locks) return std::nullopt;
   const std::uint64_t first = impl_->read_first_hash;
   const std::uint64_t last = impl_->read_last_hash;
-  if ((first != 0 || last != UINT64_MAX) && !DECREE_BUG_DIRECT_READ_IGNORES_RANGE) {
+  const bool unchecked =
+      DECREE_BUG_DIRECT_READ_IGNORES_RANGE ||
+      (DECREE_BUG_CACHE_SURVIVES_SPLIT && impl_->buffer->FindCached(DataKey(key)).row);
+  if ((first != 0 || last != UINT64_MAX) && !unchecked) {
     if (const std::uint64_t hash = HashOfKey(key); hash < first || hash > last) return std::nullopt;
   }
-  Result<ReadResult> row = ToReadResult(impl_->engine.Get(DataKey(key)), {});
+  Result<ReadResult> row = ToReadResult(impl_->GetForClient(DataKey(key), ReadMode::kBlocking), {});
   if (!row || row->expires_at_ms == 0) return row;
   const WallMs now = impl_->read_time_ms;
   // A store, so that nothing of the read happens after it.

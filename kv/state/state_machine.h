@@ -112,7 +112,7 @@ class KvMachine : public StateMachine {
       const std::vector<consensus::ChosenDecree>& decrees) override;
   const MachineFacts& facts() const override;
   // From now on the facts and the session headers become rows only when the engine, which must be
-  // this buffer, hands on. It must not do so once the machine is gone.
+  // this buffer, hands on. It must not do so once the machine is gone. Reads use its cache.
   void DeferSummaryRows(RowBuffer& buffer);
   // Nothing is written for a while: it gives back memory that only speed needs.
   void Rest();

@@ -19,6 +19,7 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
   DECREE_CHECK(!workers.empty() && !disks.empty());
   impl_ = std::make_shared<Impl>(*workers[kControlWorker]);
   impl_->config = std::move(config);
+  impl_->row_cache = std::make_shared<store::RowCache>(impl_->config.memory.row_cache_bytes);
   impl_->transport = &transport;
   for (const store::Disk* disk : disks) impl_->move_gates[disk];
   impl_->space_ledgers = MakeLedgers(disks);

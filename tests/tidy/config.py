@@ -68,7 +68,7 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
 EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
-              "kv/engine/row_cut*", "server/node/common/read_door*"]
+              "kv/engine/row_cut*", "kv/engine/row_cache*", "server/node/common/read_door*"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).
 SYSTEM_INCLUDES = [

@@ -414,6 +414,11 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
   Add(text, figures);
   text.Gauge("decree_memory_budget_bytes", "Memory budget of this node, or 0 if it has none.",
              figures.memory_budget_bytes);
+  text.Gauge("decree_row_cache_bytes", "Memory that the row cache uses.", figures.row_cache.bytes);
+  text.Family("decree_row_cache_hits_total", "counter", "Lookups that the row cache answered.");
+  text.Sample("decree_row_cache_hits_total", std::to_string(figures.row_cache.hits));
+  text.Family("decree_row_cache_misses_total", "counter", "Lookups that missed the row cache.");
+  text.Sample("decree_row_cache_misses_total", std::to_string(figures.row_cache.misses));
   Add(text, process);
   return text.Take();
 }

@@ -20,6 +20,8 @@ constexpr std::uint64_t kFixedMemoryBytes = std::uint64_t{32} << 20;
 // More than this makes nothing faster, so the block cache gets the rest of a large budget.
 constexpr std::uint64_t kMaxUnflushedShareBytes = std::uint64_t{2} << 30;
 constexpr std::uint64_t kMaxRequestShareBytes = std::uint64_t{1} << 30;
+// A larger one would pause requests for too long while its hash tables grow.
+constexpr std::uint64_t kMaxRowCacheBytes = std::uint64_t{1} << 30;
 // Half of what a replica with an open database and no data takes.
 constexpr std::uint64_t kReplicaChargeBytes = std::uint64_t{80} << 10;
 
@@ -36,7 +38,8 @@ MemoryBudget SharesOf(const MemorySettings& settings) {
   // The last 5% are left for memory that the allocator holds but does not use.
   const std::uint64_t cache = 95 * percent - unflushed - budget.retained_log_bytes -
                               budget.request_bytes - budget.peer_queue_bytes;
-  budget.block_cache_bytes = cache / settings.disks;
+  budget.row_cache_bytes = std::min(cache / 4, kMaxRowCacheBytes);
+  budget.block_cache_bytes = (cache - budget.row_cache_bytes) / settings.disks;
   budget.write_buffer_bytes = std::max(unflushed / settings.disks, budget.write_buffer_bytes);
   budget.unflushed_bytes = unflushed / settings.workers;
   budget.log_tail_bytes = budget.retained_log_bytes / 4 / settings.workers;

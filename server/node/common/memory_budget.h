@@ -17,6 +17,7 @@ struct MemoryBudget {
 
   // ---- per node ----
   std::uint64_t retained_log_bytes = std::uint64_t{256} << 20;  // NodeConfig::kept_log_bytes
+  std::uint64_t row_cache_bytes = std::uint64_t{32} << 20;
   std::uint64_t request_bytes = kUnlimitedBytes;  // large requests and responses in progress
 
   // ---- per disk ----

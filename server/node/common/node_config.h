@@ -67,7 +67,7 @@ struct NodeConfig {
   bool snapshots_from_followers = true;
   LogSink log;
   Duration slow_request = 1s;  // what takes longer is logged, with its steps; 0: nothing is
-  bool verify_heads = false;   // KvMachine::VerifyHeads, for the simulator
+  bool verify_heads = false;   // check cached heads and rows, for the simulator
   HostWatch* watch = nullptr;  // outlives the node
   // Answers /v1/admin/nodes/{id}:inspect for this node, in JSON, on worker 0. Unset: 404.
   std::function<void(const std::function<void(std::string)>&)> tell_of_itself;

@@ -9,6 +9,7 @@
 
 #include "kv/base/histogram.h"
 #include "kv/base/ids.h"
+#include "kv/engine/row_cache.h"
 #include "kv/fs/disk_counts.h"
 
 namespace decree::node {
@@ -114,6 +115,7 @@ struct NodeFigures {
   };
   std::optional<Placement> placement;
   std::uint64_t memory_budget_bytes = 0;
+  store::RowCache::Counts row_cache;
   std::int64_t clock_skew_ms = 0;  // of this node's wall clock from the majority's
 };
 

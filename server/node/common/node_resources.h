@@ -5,7 +5,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 
+#include "kv/engine/row_cache.h"
 #include "server/node/common/foreground_activity.h"
 #include "server/node/common/move_gate.h"
 #include "server/node/common/node_config.h"
@@ -36,6 +38,7 @@ struct NodeResources {
   std::atomic<FormatLevel> format_level{kFirstFormatLevel};  // never above the cluster's
 
   KeptLog kept_log;
+  std::shared_ptr<store::RowCache> row_cache;  // may be null
   ForegroundActivity foreground;
   std::map<const store::Disk*, MoveGate> move_gates;  // has all disks before any worker runs
   SpaceLedgers space_ledgers;                         // likewise

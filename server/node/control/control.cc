@@ -67,6 +67,7 @@ NodeFigures Control::Figures() {
   figures.ended_moves = desk_.ended_moves();
   figures.clock_skew_ms = clocks_.Report().skew_ms[identity_.node];
   figures.memory_budget_bytes = node_->config.memory.total_bytes;
+  if (node_->row_cache) figures.row_cache = node_->row_cache->Count();
   return figures;
 }
 

@@ -81,6 +81,10 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& 
                                                    store::Disk& disk, ReplicaKey key,
                                                    Stored stored) {
   stored.rows->SetLimit(RowBufferBytes(env));
+  if (const auto& cache = env.row_cache()) {
+    const auto owner = DECREE_BUG_CACHE_SURVIVES_SNAPSHOT ? FlatHash()(key) : cache->NewOwner();
+    stored.rows->UseCache(cache, owner, env.config().verify_heads);
+  }
   consensus::Recovered& recovered = stored.log;
   recovered.config = stored.machine->facts().config;
   recovered.applied = stored.machine->facts().applied;

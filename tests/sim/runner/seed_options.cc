@@ -216,10 +216,11 @@ ClusterOptions WithDiskReads(ClusterOptions options, std::uint64_t seed) {
   return options;
 }
 
-// And caches of row heads that hold only a few keys.
+// And caches of rows and row heads that hold only a few keys.
 ClusterOptions WithSmallCaches(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x636163686573);
   if (random.Chance(0.6)) options.memory.head_cache_bytes = random.Below(1'000);
+  if (random.Chance(0.3)) options.memory.row_cache_bytes = random.Below(30'000);
   return options;
 }
 

@@ -41,6 +41,7 @@ class HostEnv {
   std::uint64_t map_version() const { return state_.map_version.load(std::memory_order_relaxed); }
   FormatLevel format_level() const { return state_.format_level; }  // it never falls
   KeptLog& kept_log() { return state_.kept_log; }
+  const std::shared_ptr<store::RowCache>& row_cache() const { return state_.row_cache; }
   MoveGate& move_gate(const store::Disk& disk) { return state_.move_gates.at(&disk); }
   std::shared_ptr<SpaceLedger> space_ledger(const store::Disk& disk) {
     return state_.space_ledgers.at(&disk);

@@ -28,6 +28,10 @@ Result<std::string> EncodeResult(const Result<T>& result) {
   return Encode(*result);
 }
 
+auto NonBlockingGet(const store::RowBuffer& rows) {
+  return [&rows](std::string_view key) { return rows.GetCached(key, store::ReadMode::kNonBlocking); };
+}
+
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
                              std::string_view cut, ShardTime time, const ShardRange& range,
                              store::ReadMode mode) {
@@ -62,7 +66,7 @@ void ReadExecutor::Execute(const ReadRequest& request, RpcReply&& reply) {
   }
   auto done = Defer(std::move(reply));
   if (!done) return;
-  engine_.GetInBackground(store::DataKey(request.key),
+  engine_.GetCachedInBackground(store::DataKey(request.key),
                           [done = std::move(done), now = kv_->facts().time()](const auto& row) {
                             done(EncodeResult(store::ToReadResult(row, now)));
                           });
@@ -72,7 +76,7 @@ void ReadExecutor::Execute(const ReadRequest& request, RpcReply&& reply) {
 void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
   const ShardTime now = kv_->facts().time();
   const Result<ReadManyResult> result =
-      store::ReadKeys([this](std::string_view key) { return engine_.TryGet(key); }, request, now);
+      store::ReadKeys(NonBlockingGet(engine_), request, now);
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
@@ -86,7 +90,7 @@ void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
   const ShardTime now = kv_->facts().time();
   const std::uint64_t version = kv_->facts().last_version;
   const Result<CommandResult> result = store::EvaluateReads(
-      [this](std::string_view key) { return engine_.TryGet(key); }, request, now, version);
+      NonBlockingGet(engine_), request, now, version);
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "kv/api/read_many.h"
+#include "kv/engine/row_buffer.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/read_watchdog.h"
@@ -36,7 +37,7 @@ struct ShardScan {
 class ReadExecutor {
  public:
   // `kv` is null in the placement group, where nothing may be executed.
-  ReadExecutor(const ReplicaContext& context, store::Engine& engine, const store::KvMachine* kv,
+  ReadExecutor(const ReplicaContext& context, store::RowBuffer& engine, const store::KvMachine* kv,
                ReadWatchdog& watchdog)
       : context_(context), engine_(engine), kv_(kv), watchdog_(watchdog) {}
   ReadExecutor(const ReadExecutor&) = delete;
@@ -66,7 +67,7 @@ class ReadExecutor {
   void Finish(std::uint64_t id, Body body);
 
   const ReplicaContext& context_;
-  store::Engine& engine_;
+  store::RowBuffer& engine_;
   const store::KvMachine* const kv_;
   ReadWatchdog& watchdog_;
 
