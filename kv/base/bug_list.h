@@ -283,6 +283,10 @@
       "cached rows are served after a snapshot has replaced them")                                \
   BUG(CACHE_SURVIVES_SPLIT, "split", "kv/state/state_machine.cc",                                 \
       "a cached row is served although a split gave its key to the other half")                   \
+  BUG(PUT_LEAVES_RANGE_EMPTY, "reads", "kv/engine/empty_ranges.cc",                               \
+      "scans skip a key that was put into a range of tombstones")                                 \
+  BUG(LATE_RANGE_TRUSTED, "reads", "server/node/replica/read/tombstone_tracker.cc",               \
+      "scans skip a key that was put while its range was found empty")                            \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \

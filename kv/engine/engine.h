@@ -65,6 +65,9 @@ class RowCursor {
   virtual std::string_view key() const = 0;  // valid until the cursor moves
   virtual std::string_view value() const = 0;
   virtual Status status() const = 0;  // an error ends the iteration: Valid() is false
+  // Whether deleted rows have ended a non-blocking iteration. A cursor that cannot tell them from a
+  // disk read may say yes.
+  virtual bool StoppedAtTombstones() const { return WouldBlock(status()); }
 };
 
 // The rows as of one moment. May be used and destroyed on any one thread, also after later writes,

@@ -48,6 +48,7 @@ Status RowBuffer::Write(RowBatch&& batch) {
   if (bytes > limit_) {
     if (Status handed_on = HandOn(); !handed_on) return handed_on;
   }
+  if (observer_) observer_(batch);
   const std::lock_guard lock(mutex_);
   if (cache_used_) Invalidate(batch);
   for (RowWrite& row : batch) Keep(std::move(row));

@@ -33,6 +33,9 @@ class RowBuffer : public Engine {
   // returns their earlier values.
   void DeferRows(std::function<void(RowBatch&)> source) { deferred_ = std::move(source); }
 
+  // `observer` sees each batch that Write accepts, on the writer's thread.
+  void Observe(std::function<void(const RowBatch&)> observer) { observer_ = std::move(observer); }
+
   // Of the rows as they are now. From the writer's thread.
   std::shared_ptr<RowCut> TakeCut(RowCutOptions options);
   bool HasCut(const RowCut& cut) const;
@@ -76,6 +79,7 @@ class RowBuffer : public Engine {
   const std::unique_ptr<Engine> engine_;
   std::uint64_t limit_;
   std::function<void(RowBatch&)> deferred_;
+  std::function<void(const RowBatch&)> observer_;
   std::vector<std::weak_ptr<RowCut>> cuts_;
   std::shared_ptr<RowCache> cache_;  // may be null
   RowCache::Owner owner_ = 0;

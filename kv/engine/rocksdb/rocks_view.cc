@@ -98,6 +98,9 @@ class RocksCursor : public RowCursor {
     if (status.ok()) return {};
     return ReadError(status, moment_->database(), mode_);
   }
+  bool StoppedAtTombstones() const override {
+    return !refused_ && iterator_->status().IsIncomplete();
+  }
 
  private:
   bool non_blocking() const { return mode_ == ReadMode::kNonBlocking; }

@@ -101,28 +101,41 @@ void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
       });
 }
 
-void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
-  const Result<ScanResult> result = kv_->Scan(request, store::ReadMode::kNonBlocking);
-  if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
-  auto done = Defer(std::move(reply));
-  if (!done) return;
-  engine_.ReadInBackground([done = std::move(done), request, now = kv_->facts().time_ms,
-                            range = kv_->facts().split.range](const store::RowView& view) {
-    done(EncodeResult(store::ScanPage(view, request, now, store::ReadMode::kBlocking, range)));
-  });
-}
-
-void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
-  const ShardTime now = kv_->facts().time();
-  const ShardRange range = kv_->facts().split.range;
-  Body body = ReadPart(*engine_.View(), scan, *scan.cut, now, range, store::ReadMode::kNonBlocking);
+template <class Read>
+void ReadExecutor::Scan(std::string_view prefix, Read read, RpcReply&& reply) {
+  Body body = [&] {
+    const std::unique_ptr<store::RowView> view = engine_.View();
+    const store::SkippingView skipping(*view, tombstones_.ranges());
+    Body page = read(skipping, store::ReadMode::kNonBlocking);
+    if (skipping.tombstones()) tombstones_.Measure(*skipping.tombstones());
+    return page;
+  }();
   if (!store::WouldBlock(body)) return Answer(std::move(body), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
-  engine_.ReadInBackground(
-      [done = std::move(done), scan, cut = *scan.cut, now, range](const store::RowView& view) {
-        done(ReadPart(view, scan, cut, now, range, store::ReadMode::kBlocking));
-      });
+  const std::string first = store::DataKey(prefix);
+  store::EmptyRanges ranges;
+  ranges.Add(tombstones_.ranges(), {first, store::PrefixEnd(first)});
+  engine_.ReadInBackground([done = std::move(done), read = std::move(read),
+                            ranges = std::move(ranges)](const store::RowView& view) {
+    done(read(store::SkippingView(view, ranges), store::ReadMode::kBlocking));
+  });
+}
+
+void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
+  auto read = [request, now = kv_->facts().time_ms, range = kv_->facts().split.range](
+                  const store::RowView& view, store::ReadMode mode) {
+    return EncodeResult(store::ScanPage(view, request, now, mode, range));
+  };
+  Scan(request.prefix, std::move(read), std::move(reply));
+}
+
+void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
+  auto read = [scan, cut = *scan.cut, now = kv_->facts().time(), range = kv_->facts().split.range](
+                  const store::RowView& view, store::ReadMode mode) {
+    return ReadPart(view, scan, cut, now, range, mode);
+  };
+  Scan(scan.bounds.prefix, std::move(read), std::move(reply));
 }
 
 void ReadExecutor::Answer(Body body, const RpcReply& reply) const {

@@ -15,6 +15,7 @@
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
+#include "server/node/replica/read/tombstone_tracker.h"
 
 namespace decree::node {
 
@@ -61,6 +62,9 @@ class ReadExecutor {
     Depth depth = 0;
   };
 
+  // `read` takes a view and a ReadMode. It is repeated on a read thread if it would block.
+  template <class Read>
+  void Scan(std::string_view prefix, Read read, RpcReply&& reply);
   void Answer(Body body, const RpcReply& reply) const;
   // Keeps the reply and returns what completes it from any thread. Empty if the read was refused.
   std::function<void(Body)> Defer(RpcReply&& reply);
@@ -68,6 +72,7 @@ class ReadExecutor {
 
   const ReplicaContext& context_;
   store::RowBuffer& engine_;
+  TombstoneTracker tombstones_{context_, engine_};
   const store::KvMachine* const kv_;
   ReadWatchdog& watchdog_;
 
