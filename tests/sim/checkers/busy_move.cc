@@ -212,9 +212,8 @@ class BusyMove {
     cluster_.node(3).Boot();
     Expect(world_.RunUntil([&] { return copying; }, 10 * kSeconds), "no copy begins");
     cluster_.network().on_send = nullptr;
-    cluster_.node(3).Pause();
+    cluster_.node(3).Pause(5 * kSeconds);
     world_.RunFor(5 * kSeconds);
-    cluster_.node(3).Resume();
     const auto caught_up = [&] {
       const auto ahead = cluster_.Status(1, ShardId{0});
       const auto returned = cluster_.Status(3, ShardId{0});
