@@ -1,7 +1,7 @@
 -- A load for wrk. Arguments: put, timed-put, prepared-put, get, mixed, scan, transfer, counters,
--- counter-N, etcd-put, etcd-get, etcd-transfer or a fixed URL path; the number of keys; the size of
--- a value; a seed. WRK_ADDRESSES may name one HOST:PORT per thread.
-local kind, keys
+-- counter-N, get-every-N, etcd-put, etcd-get, etcd-transfer or a fixed URL path; the number of
+-- keys; the size of a value; a seed. WRK_ADDRESSES may name one HOST:PORT per thread.
+local kind, keys, stride
 local values, prepared = {}, {}
 
 local next_address, threads = (os.getenv("WRK_ADDRESSES") or ""):gmatch("([^,]+):(%d+)"), 0
@@ -41,6 +41,7 @@ end
 
 function init(args)
   kind, keys = args[1], tonumber(args[2])
+  stride = tonumber(kind:match("^get%-every%-(%d+)$")) or 1
   math.randomseed(tonumber(args[4]) + thread_number)
   -- Formatting each request only once leaves wrk the CPU time for thousands of connections.
   for i = 1, kind == "prepared-put" and keys or 0 do
@@ -83,7 +84,7 @@ function request()
   if kind:sub(1, 7) == "counter" then return counted_record() end
   if kind == "transfer" or kind == "etcd-transfer" then return transfer() end
   if kind:sub(1, 1) == "/" then return wrk.format("GET", kind) end
-  local key = string.format("key%010d", math.random(0, keys - 1))
+  local key = string.format("key%010d", stride * math.random(0, keys - 1))
   if kind == "etcd-get" then
     return wrk.format("POST", "/v3/kv/range", nil, string.format('{"key":"%s"}', base64(key)))
   end

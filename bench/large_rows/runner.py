@@ -5,8 +5,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
-               idle, memory, move, native, overload, rates, rebalance, restart, small, space, split,
-               tail, tenfold, tombstones)
+               idle, large_shard, memory, move, native, overload, rates, rebalance, request_cpu,
+               restart, small, space, split, tail, tenfold, tombstones)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -48,6 +48,11 @@ def _beside_etcd(comparisons: Sequence[http_rates.Comparison]) -> tuple[Step | P
 ROWS = {
     "get": Row((rates.get, rates.slow_get), filled=True, max_rounds=None),
     "scan": Row((rates.scan, rates.slow_scan), filled=True, max_rounds=None),
+    "cpu-hot": Row((request_cpu.hot_get,), filled=True, max_rounds=None,
+                   first=(request_cpu.warm_up,), default=False),
+    "cpu": Row(tuple(functools.partial(request_cpu.uniform, kind)
+                     for kind in ("get", "scan", "put")),
+               filled=True, max_rounds=None, default=False),
     "http": Row(_beside_etcd(http_rates.FILLED), filled=True, max_rounds=None),
     "floor": Row(_beside("floor", [(case.measure_floor, case.measure) for case in floor.CASES]),
                  filled=True, max_rounds=None),
@@ -84,6 +89,7 @@ ROWS = {
     "tail-small": Row((tail.SMALL.measure,), max_rounds=None),
     "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
+    "queue": Row((tombstones.busy_queue,)),
     "expiry": Row((expiry.in_one_shard, expiry.in_all_shards)),
     "expiry-1": Row((expiry.beside_one_connection,)),
     "bulk-alone": Row((bulk.alone,), max_rounds=None),
@@ -106,6 +112,9 @@ ROWS = {
     "crowds": Row((tenfold.measure_crowds,), default=False),
     "split": Row((split.measure,), default=False),
     "split-import": Row((split.measure_import,), max_rounds=None, default=False),
+    **{writers.name: Row((functools.partial(large_shard.move, writers),), default=False)
+       for writers in (large_shard.PACED, large_shard.SMALL, large_shard.LARGE)},
+    "one-shard": Row((large_shard.import_and_restart,), max_rounds=None, default=False),
     "far": Row((distance.far,), max_rounds=None, default=False),
     "far-moves": Row((distance.moves,), max_rounds=None, default=False),
 }

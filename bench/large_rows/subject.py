@@ -33,6 +33,10 @@ class Sizes:
     native_keys: int = 50_000
     shard_counts: tuple[int, int, int, int] = (1, 16, 64, 256)
     move_mib: int = 256
+    large_shard_mib: int = 2048
+    large_import_keys: int = 4_000_000
+    restarts: int = 3
+    queue_jobs: int = 80_000
     overload_s: int = 20
     imported_keys: int = 200_000
     memory_phase_s: int = 8
@@ -61,7 +65,8 @@ TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000,
              shards=8, idle_shards=128, idle_s=1, many_shards=128, warm_up_s=0.2, control_s=1,
              rebalance_keys=2000, native_keys=500, shard_counts=(1, 2, 4, 8), move_mib=4,
              sustained_s=2, bulk_keys=4000, overwritten_mib=1, overwrite_wait_s=1, calm_s=1,
-             kills=1, tenfold_s=2, idle_connections=(50,), far_settle_s=1, far_phase_s=1)
+             kills=1, tenfold_s=2, idle_connections=(50,), far_settle_s=1, far_phase_s=1,
+             large_shard_mib=4, large_import_keys=5000, restarts=1, queue_jobs=2000)
 
 
 class Build(NamedTuple):

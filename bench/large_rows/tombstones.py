@@ -3,14 +3,19 @@
 Row deletes: in one shard, the 150,000 keys before the last key of a prefix are deleted. Latency is
 sampled each second, at that shard's leader, until the first row takes at most three times as long
 as before, for up to 12 s.
+
+Row queue: beside 50 MB of other keys in one shard, a client puts 200 jobs, lists them and deletes
+them, until 80,000 have passed. After each round it polls the empty queue and an unused prefix.
 """
 import math
+import random
 import statistics
 import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from . import records, wrk
+from .cluster import Cluster
 from .node import Node
 from .report import Figure, at_most
 from .subject import Subject
@@ -18,6 +23,7 @@ from .subject import Subject
 _MAX_SLOWDOWN = 3
 _RECOVERY_S = 10
 _OTHER_KEYS = 1000
+_JOBS_PER_ROUND = 200
 
 
 class Sample(NamedTuple):
@@ -70,3 +76,26 @@ def measure(subject: Subject) -> Iterator[Figure]:
     yield Figure("deletes: latency of other gets meanwhile / before",
                  statistics.harmonic_mean([sample.get for sample in after]) / before.get,
                  at_most(1.5))
+
+
+def _poll_cpu_s(cluster: Cluster, tag: str) -> float:
+    before = cluster.cpu_seconds()
+    cluster.entry.call("GET", f"/v1/kv?prefix=%7B{tag}%7D/&limit=1")
+    return cluster.cpu_seconds() - before
+
+
+def busy_queue(subject: Subject) -> Iterator[Figure]:
+    cluster = subject.small_cluster(subject.sizes.imported_keys, 256, shards=1)
+    jobs = subject.sizes.queue_jobs
+    for order, numbers in (("rising", range(jobs)), ("random", random.sample(range(jobs), jobs))):
+        queue, unused = [], []
+        for first in range(0, jobs, _JOBS_PER_ROUND):
+            keys = [f"{{{order}}}/{n:010d}" for n in numbers[first:first + _JOBS_PER_ROUND]]
+            records.put(cluster.entry, [keys])
+            cluster.entry.call("GET", f"/v1/kv?prefix=%7B{order}%7D/&limit={_JOBS_PER_ROUND}")
+            records.delete(cluster.entry, [keys])
+            _poll_cpu_s(cluster, "unused")  # The first scan also hands the deletes to RocksDB.
+            queue.append(_poll_cpu_s(cluster, order))
+            unused.append(_poll_cpu_s(cluster, "unused"))
+        yield Figure(f"queue, {order} keys: CPU of a poll / unused prefix",
+                     statistics.median(queue) / statistics.median(unused), at_most(5))
