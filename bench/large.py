@@ -4,7 +4,8 @@
 The first row that needs millions of keys fills a cluster in DIRECTORY, and later runs reuse it.
 With --baseline or --against, the two builds take turns, and only one is under load at a time.
 The modules in bench/large_rows describe the rows. A target applies to the median of the rounds.
-Needs wrk and the build of scripts/test.sh. Exits with 1 if a row fails to run on the current build.
+Needs wrk and a full build: run scripts/test.sh, then `cmake --build build`.
+Exits with 1 if a row fails to run on the current build.
 """
 import argparse
 import dataclasses
@@ -71,7 +72,7 @@ def missing_program(args: argparse.Namespace) -> str | None:
                 return f"the row {name} needs {missing[0]}; {remedy}, or pass --no-peers"
     for path in (*args.tools, (args.against or args.build) / "decreed"):
         if not path.exists():
-            return f"{path} is missing; run scripts/test.sh first"
+            return f"{path} is missing; run scripts/test.sh, then `cmake --build build`"
     return None if shutil.which("wrk") else "wrk is missing; run scripts/test.sh first"
 
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs packages, builds Decree and runs its tests.
 #   scripts/test.sh               unit tests, simulator seeds and real-process tests, in build/
+#   scripts/test.sh -L ci         the slower tests that .ci/run adds; builds every target
 #   scripts/test.sh --compat      upgrades, stored data and programs of the releases
 #   scripts/test.sh --packaging   installation, Debian packages, FetchContent, public headers
 #   scripts/test.sh --sanitizers  the fuzzers, and a share of the tests under the sanitizers
@@ -20,7 +21,7 @@ declare -A phases=([quick]=4 [compat]=6 [packaging]=3 [sanitizers]=6 [asan-share
   [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=14)
 mode=quick
 case "${1:-}" in
-  -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  -h | --help) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
   --compat | --packaging | --sanitizers | --asan-share | --tsan-share | --release | --asan | \
     --tsan | --clang | --long)
     mode=${1#--}; shift ;;
@@ -106,10 +107,14 @@ stage_tsan() {
 case $mode in
   quick)
     packages --quick
-    build release build
+    # A test that is asked for by name or label is built and run even if it is slow.
+    if [[ " $* " =~ \ (-[RL]|--tests-regex|--label-regex)\  ]]; then
+      build release build
+    else
+      build release build quick_tests
+      set -- -LE '^(ci|packaging|slow)$' "$@"
+    fi
     step "40 fresh simulator seeds" "10 s" run_seeds 40
-    # A test that is asked for by name or label runs even if it is slow.
-    [[ " $* " =~ \ -[RL]\  ]] || set -- -LE '^(slow|packaging)$' "$@"
     step "tests" "4 min" run_tests build 15 "$@"
     ;;
   compat)

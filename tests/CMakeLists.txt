@@ -24,3 +24,18 @@ if(NOT DECREE_SANITIZE)  # it reads the sources, and runs nothing of them
   add_subdirectory(openapi)
   add_subdirectory(scripts)
 endif()
+
+# What scripts/test.sh builds by default: the programs and preloaded libraries that its tests use.
+add_custom_target(quick_tests)
+add_dependencies(quick_tests decreed decree decree-plan-sim decree-sim)
+get_directory_property(areas SUBDIRECTORIES)
+list(FILTER areas EXCLUDE REGEX "/tests/fuzz$")
+foreach(area ${areas})
+  get_directory_property(targets DIRECTORY ${area} BUILDSYSTEM_TARGETS)
+  foreach(target ${targets})
+    get_target_property(type ${target} TYPE)
+    if(target MATCHES "_test$" OR type STREQUAL "MODULE_LIBRARY")
+      add_dependencies(quick_tests ${target})
+    endif()
+  endforeach()
+endforeach()

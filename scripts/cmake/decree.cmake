@@ -118,7 +118,8 @@ function(decree_program name)
   endif()
 endfunction()
 
-# decree_label(LABEL TEST...): scripts/test.sh leaves out the labels slow and packaging by default.
+# decree_label(LABEL TEST...): scripts/test.sh leaves out the labels ci, packaging and slow by
+# default. .ci/run adds ci, packaging and exhaustive.
 function(decree_label label)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS ${label})
 endfunction()

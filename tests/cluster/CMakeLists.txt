@@ -10,7 +10,12 @@ function(decree_cluster_test name program)
 endfunction()
 
 if(TARGET decreed AND TARGET decree)
-  decree_cluster_test(cluster_test run.py --group plain -j $<IF:$<BOOL:${DECREE_SANITIZE}>,2,4>)
+  if(DECREE_SANITIZE)
+    decree_cluster_test(cluster_test run.py --group plain -j 2)
+  else()
+    decree_cluster_test(cluster_test run.py --group plain --speed quick -j 4)
+    decree_cluster_test(cluster_test_slow run.py --group plain --speed slow -j 4)
+  endif()
   add_dependencies(with_threads decreed decree-plan-sim decree)
   # Five nodes and a load that wants half of the machine: not where each is several times slower.
   if(NOT DECREE_SANITIZE STREQUAL "thread")
@@ -32,13 +37,15 @@ if(TARGET decreed AND TARGET decree)
     target_link_libraries(slow_reads PRIVATE decree_flags decree_warnings ${CMAKE_DL_LIBS})
     add_library(mock_host MODULE mock_host.cc)
     target_link_libraries(mock_host PRIVATE decree_flags decree_warnings ${CMAKE_DL_LIBS})
-    decree_cluster_test(cluster_hurt_test run.py --group hurt -j 4)  # most of it is waiting
+    decree_cluster_test(cluster_hurt_test run.py --group hurt --speed quick -j 4)
+    decree_cluster_test(cluster_hurt_test_slow run.py --group hurt --speed slow -j 4)
+    decree_label(ci cluster_test_slow cluster_hurt_test_slow)
     decree_cluster_test(chaos_test chaos.py --minutes 0.3)
     decree_cluster_test(chaos_zone_test chaos.py --minutes 0.05 --only lose_a_zone)
     set_tests_properties(chaos_test chaos_zone_test PROPERTIES SKIP_RETURN_CODE 77)
     decree_label(slow chaos_test chaos_zone_test)
     # These mostly wait, so unit tests run beside them.
-    set_tests_properties(cluster_test cluster_hurt_test PROPERTIES
-      RUN_SERIAL FALSE RESOURCE_LOCK cluster COST 2000)
+    set_tests_properties(cluster_test cluster_test_slow cluster_hurt_test cluster_hurt_test_slow
+      PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK cluster COST 2000)
   endif()
 endif()

@@ -82,6 +82,11 @@ def group_of(test):
     return getattr(sys.modules[test.__module__], "GROUP", "plain")
 
 
+def slow_cases():
+    with open(os.path.join(HERE, "slow_cases.txt"), encoding="utf-8") as lines:
+        return {name for line in lines if (name := line.partition("#")[0].strip())}
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", required=True, help="folder with decreed and decree")
@@ -89,12 +94,19 @@ def main():
     parser.add_argument("-j", type=int, default=2, help="tests at a time (default: 2)")
     parser.add_argument("--group", choices=("plain", "hurt", "alone"),
                         help="only tests of this kind")
+    parser.add_argument("--speed", choices=("quick", "slow"),
+                        help="only tests outside, or in, slow_cases.txt")
     parser.add_argument("--modules", nargs="+", help="only these files, such as 10_moves")
     parser.add_argument("--directory", default=HERE, help="where the test_*.py files are")
     parser.add_argument("--list", action="store_true")
     options = parser.parse_args()
     tests = [(name, test) for name, test in discover(os.path.abspath(options.directory))
              if options.k in name and options.group in (None, group_of(test))]
+    if options.speed:
+        slow = slow_cases()
+        if unknown := slow - {name for name, _ in discover(HERE)}:
+            parser.error(f"slow_cases.txt names tests that do not exist: {sorted(unknown)}")
+        tests = [test for test in tests if (test[0] in slow) == (options.speed == "slow")]
     if options.modules:
         tests = [(name, test) for name, test in tests if name.split(".")[0] in options.modules]
         if unknown := set(options.modules) - {name.split(".")[0] for name, _ in tests}:

@@ -16,4 +16,5 @@ if(NOT DECREE_SANITIZE)
   set_tests_properties(consensus_random_test PROPERTIES
     LABELS unit COST 100 ENVIRONMENT DECREE_TEST_PERCENT=100)
   decree_label(seeds consensus_random_test)
+  decree_label(ci consensus_random_test)
 endif()

@@ -28,6 +28,7 @@ foreach(target ${fuzz_targets})
   list(APPEND objects ${object})
 endforeach()
 decree_test(fuzz_test SOURCES fuzz_test.cc fuzz_target.cc DEPS ${objects})
+decree_label(ci fuzz_test)  # It takes two minutes to compile.
 target_compile_definitions(fuzz_test PRIVATE
   DECREE_FUZZ_CORPUS="${CMAKE_CURRENT_SOURCE_DIR}/corpus")
 
