@@ -2,6 +2,7 @@
 # Runs the linters on the files added after release 0.1.0. Older files are exempt, also when moved.
 #   scripts/lint.sh           all new files, and server/openapi.yaml
 #   scripts/lint.sh FILE...   these files, given relative to the repository's root
+# Clang's static analyzer skips the tests unless DECREE_ANALYZE_TESTS=1.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh

@@ -11,17 +11,18 @@
 #   scripts/test.sh --tsan        every test under the thread sanitizer
 #   scripts/test.sh --clang       every test, built by clang
 #   scripts/test.sh --long        --release, --compat, --asan and --tsan, with 20,000 seeds, the
-#                                 model checker's scopes and the packages on a clean Debian
+#                                 model checker's scopes, the packages on a clean Debian, and the
+#                                 static analyzer on the tests
 # Further arguments go to ctest (scripts/test.sh -R store), or after --compat to the test runner.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
 declare -A phases=([quick]=4 [compat]=6 [packaging]=3 [sanitizers]=6 [asan-share]=4 [tsan-share]=3
-  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=14)
+  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=15)
 mode=quick
 case "${1:-}" in
-  -h | --help) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  -h | --help) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;;
   --compat | --packaging | --sanitizers | --asan-share | --tsan-share | --release | --asan | \
     --tsan | --clang | --long)
     mode=${1#--}; shift ;;
@@ -155,6 +156,7 @@ case $mode in
     step "20,000 fresh simulator seeds" "60 min" run_seeds 20000 --require-marks
     step "model checker" "15 min" check_model
     step "tests" "15 min" run_tests build 100 "$@"
+    DECREE_ANALYZE_TESTS=1 step "linters, with the analyzer on tests" "20 min" scripts/lint.sh
     stage_compat
     stage_asan "$@"
     stage_tsan "$@"

@@ -125,7 +125,7 @@ function(decree_label label)
 endfunction()
 
 # decree_threads(TEST...): these have more than one thread. The target with_threads builds them, for
-# the thread sanitizer.
+# the thread sanitizer. To keep CI short, node_test and formats_test are left to test.sh --tsan.
 function(decree_threads)
   if(NOT TARGET with_threads)
     add_custom_target(with_threads)

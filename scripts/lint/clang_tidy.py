@@ -6,10 +6,13 @@ Usage: clang_tidy.py BUILD_DIRECTORY CACHE_DIRECTORY JOBS FILE...
 Most of clang-tidy's time goes into system headers, so the files that the build compiles in one
 bundle are checked together. A bundle is skipped if it passed before, in any checkout, with the same
 sources, included files, flags, configuration and version of clang-tidy.
+
+Tests get every check but the slow clang-analyzer-*, unless DECREE_ANALYZE_TESTS=1.
 """
 import functools
 import hashlib
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -65,12 +68,19 @@ def content_hash(path: Path) -> str:
     return hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else "missing"
 
 
+def check_options(unit: Unit) -> list[str]:
+    only_tests = all(path.is_relative_to(ROOT / "tests") for path in unit.sources)
+    if only_tests and os.environ.get("DECREE_ANALYZE_TESTS") != "1":
+        return ["--checks=-clang-analyzer-*"]
+    return []
+
+
 def cache_key(unit: Unit, inputs: set[Path], reported: list[Path]) -> str:
     """Leaves out the checkout's location, so that checkouts share results."""
     version = subprocess.check_output(["clang-tidy-19", "--version"], text=True)
     contents = sorted((str(path).replace(str(ROOT), ""), content_hash(path))
                       for path in inputs | {ROOT / ".clang-tidy", Path(__file__).resolve()})
-    text = repr((version, unit, reported, contents)).replace(str(ROOT), "")
+    text = repr((version, unit, check_options(unit), reported, contents)).replace(str(ROOT), "")
     return hashlib.sha256(text.encode()).hexdigest()
 
 
@@ -87,7 +97,8 @@ def check(unit: Unit, inputs: set[Path], files: set[Path], cache: Path) -> bool:
         result = subprocess.run(
             ["clang-tidy-19", "--quiet", "--warnings-as-errors=*", "--header-filter=.*",
              f"--config-file={ROOT / '.clang-tidy'}", f"--line-filter={line_filter}", main_file,
-             "--", *unit.flags], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+             *check_options(unit), "--", *unit.flags],
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     print(re.sub(r"(?m)^\d+ warnings? generated\.\n", "", result.stdout), end="", flush=True)
     if result.returncode == 0:
         passed.touch()

@@ -17,7 +17,13 @@ if(TARGET decree_c)
   install_test(host_program_test)
   decree_label(packaging c_library_test host_program_test)
 endif()
-install_test(fetch_content_test)
+install_test(fetch_content_test ClientTest)
+# This half compiles the whole node again.
+add_test(NAME fetch_content_test_node COMMAND ${CMAKE_COMMAND} -E env
+  DECREE_BUILD=${CMAKE_BINARY_DIR} ${DECREE_PYTHON} -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/fetch_content_test.py NodeTest)
+set_tests_properties(fetch_content_test fetch_content_test_node PROPERTIES
+  RESOURCE_LOCK fetch_content)
 install_test(package_test --build ${CMAKE_BINARY_DIR})
 install_test(container_test)
 install_test(service_test)
@@ -30,4 +36,4 @@ set_tests_properties(container_test debian_test PROPERTIES FIXTURES_REQUIRED pac
 set_tests_properties(debian_test PROPERTIES SKIP_RETURN_CODE 77 COST 999)
 decree_label(packaging install_test library_test fetch_content_test package_test container_test
   service_test alerts_test)
-decree_label(slow debian_test)
+decree_label(slow debian_test fetch_content_test_node)

@@ -55,6 +55,8 @@ class FetchContentTest(unittest.TestCase):
         return {path.name for pattern in ("**/libdecree*", "decree*")
                 for path in (WORK / "build").glob(pattern)}
 
+
+class ClientTest(FetchContentTest):
     def test_a_client_builds_only_the_client(self):
         missing = without("RocksDB", "spdlog", "CLI11", "tomlplusplus", "ZLIB")
         for options in ([], without("ZLIB"), missing, ["-DDECREE_CLIENT_ONLY=ON", *missing]):
@@ -64,6 +66,8 @@ class FetchContentTest(unittest.TestCase):
                 refused = subprocess.run([WORK / "build/app", "not-a-uri"], check=False)
                 self.assertEqual(refused.returncode, 2)
 
+
+class NodeTest(FetchContentTest):
     def test_three_embedded_nodes_move_a_shard(self):
         built = self.build("three_nodes", "decree::node",
                            *without("spdlog", "CLI11", "tomlplusplus"))

@@ -4,5 +4,4 @@ if(sources)
     ${PROJECT_SOURCE_DIR}/tests/store/faulty_files.cc
     ${PROJECT_SOURCE_DIR}/tests/store/power_loss.cc
     DEPS decree_node_core decree_rocks decree_sim_fs)
-  decree_threads(node_test)
 endif()

@@ -61,8 +61,9 @@ def write_program(path, body):
 
 
 class LintCacheTest(InDirectory):
-    def lint(self, checkout, header="1", configuration="1", version="1", status=0):
-        """Lints a.cc, which includes a.h, with mock tools. Returns whether clang-tidy ran."""
+    def lint(self, checkout, header="1", configuration="1", version="1", status=0, source="a.cc",
+             analyze_tests=""):
+        """Lints a source that includes a.h with mocks. Returns clang-tidy's arguments if it ran."""
         root = self.root.resolve() / checkout
         shutil.copytree(SCRIPTS / "lint", root / "scripts/lint", dirs_exist_ok=True)
         for name, text in {"a.cc": "", "a.h": header, ".clang-tidy": configuration,
@@ -70,19 +71,27 @@ class LintCacheTest(InDirectory):
             (root / name).write_text(text)
         write_program(root / "clang++-19", f"echo a.o: {root}/a.cc {root}/a.h")
         write_program(root / "clang-tidy-19",
-                      f'[ "$1" != --version ] || exec echo {version}; echo ran; exit {status}')
+                      f'[ "$1" != --version ] || exec echo {version}; echo "$@"; exit {status}')
         done = subprocess.run(
-            [sys.executable, "scripts/lint/clang_tidy.py", ".", self.root / "cache", "1", "a.cc"],
+            [sys.executable, "scripts/lint/clang_tidy.py", ".", self.root / "cache", "1", source],
             cwd=root, text=True, capture_output=True, check=False,
-            env={**os.environ, "PATH": f"{root}:{os.environ['PATH']}"})
+            env={**os.environ, "PATH": f"{root}:{os.environ['PATH']}",
+                 "DECREE_ANALYZE_TESTS": analyze_tests})
         self.assertEqual(done.returncode, status, done.stderr)
-        return "ran" in done.stdout
+        return done.stdout
 
     def test_checkouts_share_a_result_until_an_input_changes(self):
         self.assertTrue(self.lint("first"))
         self.assertFalse(self.lint("second"))
         for changed in ("header", "configuration", "version"):
             self.assertTrue(self.lint("second", **{changed: "2"}), changed)
+
+    def test_only_tests_skip_the_analyzer_and_their_result_does_not_stand_for_it(self):
+        self.assertNotIn("--checks", self.lint("first"))
+        self.assertIn("--checks=-clang-analyzer-* ", self.lint("first", source="tests/a.cc"))
+        analyzed = self.lint("first", source="tests/a.cc", analyze_tests="1")
+        self.assertTrue(analyzed)
+        self.assertNotIn("--checks", analyzed)
 
     def test_a_finding_is_reported_again(self):
         for _ in range(2):
