@@ -1,5 +1,6 @@
 // Whole directories as each release left them: a node's disk, killed while its log held more
 // than its rows, and a backup. Of the log's files the zeros at the end are not recorded.
+#include <boost/json.hpp>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -199,6 +200,118 @@ TEST(GoldenDiskTest, BackupsOfTheSecondReleaseAreRead) {
   const std::map<std::string, std::string> expected{
       {"a", "40"}, {"b", "60"}, {"deleted later", "3"}, {"in a blob file", std::string(9000, 'b')}};
   EXPECT_EQ(records, expected) << kAdvice;
+}
+
+using Contents = std::map<std::string, std::string>;
+
+// Adds the keys k0, k1 and so on, each with its number as the value.
+Contents WithNumberedKeys(int count, Contents contents = {}) {
+  for (int i = 0; i < count; ++i) contents["k" + std::to_string(i)] = std::to_string(i);
+  return contents;
+}
+
+Contents ContentsOf(const Client& db) {
+  Contents contents;
+  for (const Result<Row>& row : db.Rows({.read = {.timeout = std::chrono::minutes(1)}})) {
+    if (!row) return {{"the scan failed", row.error().ToString()}};
+    EXPECT_TRUE(contents.emplace(row->key, row->value).second) << row->key << " appears twice";
+    EXPECT_EQ(row->expires_at.has_value(), row->key == "for a century") << row->key;
+  }
+  return contents;
+}
+
+// The id, keys and bytes of each shard that is not sweeping, as JSON.
+std::string SweptShards(const Client& db) {
+  const auto reply = db.Admin("GET", "/v1/admin/shards");
+  if (!reply || reply->status != 200) return "no response";
+  const boost::json::value body = boost::json::parse(reply->body);
+  boost::json::array swept;
+  for (const auto& shard : body.at("shards").as_array()) {
+    if (shard.at("sweeping").as_bool()) continue;
+    swept.push_back({shard.at("id"), shard.at("keys"), shard.at("bytes")});
+  }
+  return boost::json::serialize(swept);
+}
+
+// Recorded from the programs of 0.3.0, at format level 3. Shard 1 has split into 1 and 3, and the
+// node was killed with 620 of 1,483 foreign keys left to sweep. The counts are those that 0.3.0
+// reached after a restart.
+TEST(GoldenDiskTest, ASweepThatTheThirdReleaseBeganFinishes) {
+  const store::TempDir dir;
+  Restore(std::string(kThirdRelease) + "/node", dir.Sub("node"));
+  NodeOptions options = OptionsFor(dir.Sub("node"));
+  options.shards = 2;
+  auto node = Node::Open(options);
+  ASSERT_TRUE(node) << node.error().ToString() << kAdvice;
+  const Client db = (*node)->client();
+  const Contents expected = WithNumberedKeys(3000, {{"a", "35"},
+                                                    {"b", "65"},
+                                                    {"for a century", "2"},
+                                                    {"in a blob file", std::string(9000, 'b')},
+                                                    {"in the log", "4"}});
+  ASSERT_EQ(ContentsOf(db), expected) << kAdvice;
+
+  const std::string swept = "[[0,1522,21594],[1,736,6082],[3,747,6149]]";
+  auto watch = db.Watch({.prefix = "k"});
+  ASSERT_TRUE(watch) << watch.error().ToString();
+  for (int i = 0; i < 1200 && SweptShards(db) != swept; ++i) {
+    ASSERT_FALSE(watch->Next(std::chrono::milliseconds(50))) << "a sweep causes no event";
+  }
+  EXPECT_EQ(SweptShards(db), swept) << kAdvice;
+  EXPECT_EQ(ContentsOf(db), expected) << kAdvice;
+  const auto moved =
+      db.Execute(WriteBatch().Add("a", -1).Add("b", 1), {.timeout = std::chrono::minutes(1)});
+  ASSERT_TRUE(moved) << moved.error().ToString() << kAdvice;
+  EXPECT_EQ(moved->at(0).value, "34") << kAdvice;
+}
+
+// Verifies a backup of release 0.3.0, and restores it into a new node.
+void ExpectRestored(const std::string& name, const Contents& expected, const ShardGaps& gaps = {}) {
+  const store::TempDir dir;
+  const std::string copy = dir.Sub("backup");
+  fs::copy(fs::path(kThirdRelease) / name, copy, fs::copy_options::recursive);
+  const auto backup = Backup::OpenPartial(copy);
+  ASSERT_TRUE(backup) << backup.error().ToString() << kAdvice;
+  EXPECT_EQ(backup->manifest().GapsById().stale, gaps.stale) << kAdvice;
+  EXPECT_EQ(backup->manifest().GapsById().missing, gaps.missing) << kAdvice;
+  for (const BackupShard& shard : backup->manifest().shards) {
+    const Status whole = backup->Verify(shard.shard);
+    ASSERT_TRUE(whole) << whole.error().ToString() << kAdvice;
+  }
+
+  auto node = Node::Open(OptionsFor(dir.Sub("node")));
+  ASSERT_TRUE(node) << node.error().ToString();
+  const std::string address = "127.0.0.1:" + std::to_string((*node)->rpc_port());
+  std::vector<std::string> arguments{"--endpoints", address, "--timeout", "60s", "restore", copy};
+  if (!gaps.empty()) arguments.emplace_back("--accept-loss");
+  std::istringstream in;
+  std::ostringstream out, err;
+  cli::Context context(in, out, err);
+  ASSERT_EQ(cli::RunCli(arguments, context), 0) << err.str() << kAdvice;
+  EXPECT_EQ(ContentsOf((*node)->client()), expected) << kAdvice;
+}
+
+// The tables hold later values of a, b and count, which the UNDO files take back.
+TEST(GoldenDiskTest, ABackupOfFormat2RestoresItsCut) {
+  ExpectRestored("backup-2", WithNumberedKeys(8, {{"a", "-7"}, {"b", "7"}, {"count", "10"}}));
+}
+
+TEST(GoldenDiskTest, ABackupOfFormat3RestoresTheShardThatSurvived) {
+  ExpectRestored("backup-3", {{"k3", "3"}}, {.stale = {0}, .missing = {1}});
+}
+
+// It was taken during a sweep, so the tables also hold keys of the other half.
+TEST(GoldenDiskTest, ABackupOfFormat4RestoresEachKeyOnce) {
+  ExpectRestored("backup-4", WithNumberedKeys(3000, {{"a", "40"},
+                                                     {"b", "60"},
+                                                     {"deleted later", "3"},
+                                                     {"for a century", "2"},
+                                                     {"in a blob file", std::string(9000, 'b')}}));
+}
+
+// Shards 0 and 1 come from a replica that missed both splits, so each has a RANGE file.
+TEST(GoldenDiskTest, APartialBackupOfFormat4RestoresRowsFromBeforeASplit) {
+  ExpectRestored("backup-4-partial", WithNumberedKeys(32), {.stale = {0, 1, 3}});
 }
 
 // The facts of a node, under the names that they have on its disk.

@@ -22,6 +22,7 @@ namespace decree::formats {
 
 inline constexpr char kFirstRelease[] = DECREE_TESTDATA "/formats/v1";
 inline constexpr char kSecondRelease[] = DECREE_TESTDATA "/formats/v2";
+inline constexpr char kThirdRelease[] = DECREE_TESTDATA "/formats/v3";
 inline constexpr char kAdvice[] =
     "\nDisks hold these bytes, and nodes and clients of that release send them. Do not record them"
     "\nanew to make this pass: give the changed format a new version, keep a reader of the old one,"
@@ -47,7 +48,8 @@ bool TellsFieldsApart(const T& value) {
       using Field = std::decay_t<decltype(field)>;
       constexpr bool kFlag =
           std::is_same_v<Field, bool> || std::is_same_v<Field, std::optional<bool>>;
-      if (!kFlag) fields.push_back(Encode(field));
+      // A trailing field that a later release added has no bytes in an earlier example.
+      if (!kFlag && !Encode(field).empty()) fields.push_back(Encode(field));
     };
     std::apply([&](const auto&... field) { (add(field), ...); }, value.Tie());
     std::sort(fields.begin(), fields.end());

@@ -17,14 +17,12 @@
 namespace decree::formats {
 namespace {
 
-constexpr const char* kLevel3Folder = DECREE_TESTDATA "/formats/v3";
-
 void ExpectRecorded(GoldenFile& file, const std::string& name, const std::string& now) {
   EXPECT_EQ(file.Bytes(name, now), now) << name << kAdvice;
 }
 
 TEST(GoldenLevel3Test, TheSameCommandsGiveTheSameApplyHash) {
-  GoldenFile file("apply_hash.txt", kLevel3Folder);
+  GoldenFile file("apply_hash.txt", kThirdRelease);
   Command mark = store::MarkCommand();
   mark.value = kHashMark;
   const CommandBatch batch{
@@ -40,7 +38,7 @@ TEST(GoldenLevel3Test, TheSameCommandsGiveTheSameApplyHash) {
 }
 
 TEST(GoldenLevel3Test, CallsCarryValueLimitsAndCuts) {
-  GoldenFile file("calls.txt", kLevel3Folder);
+  GoldenFile file("calls.txt", kThirdRelease);
   ExpectRecorded(file, "Prepare",
                  Encode(txn::Prepare{.positions = {1, 2}, .keep_ms = 3, .value_limits = {4, 500}}));
   ExpectRecorded(file, "ReadBatch", Encode(txn::ReadBatch{.positions = {1}, .value_limits = {6}}));
@@ -48,7 +46,7 @@ TEST(GoldenLevel3Test, CallsCarryValueLimitsAndCuts) {
 }
 
 TEST(GoldenLevel3Test, RowsOfWatchedPrefixesAndOfAnUndoFile) {
-  GoldenFile file("rows.txt", kLevel3Folder);
+  GoldenFile file("rows.txt", kThirdRelease);
   store::MachineOnDisk replica;
   replica.Reopen(store::HistoryLimits{.bytes = 2'000});
   Command watch = store::WatchCommand();
@@ -64,7 +62,7 @@ TEST(GoldenLevel3Test, RowsOfWatchedPrefixesAndOfAnUndoFile) {
 }
 
 TEST(GoldenLevel3Test, EventsHaveExpiries) {
-  GoldenFile file("events.txt", kLevel3Folder);
+  GoldenFile file("events.txt", kThirdRelease);
   const std::string put = store::HistoryValue({5, KeyEventKind::kPut, "k", "v", {300}});
   const std::string expiry = store::HistoryValue({5, KeyEventKind::kDelete, "k", "", {0, true}});
   ExpectRecorded(file, "put", put);
@@ -79,7 +77,7 @@ TEST(GoldenLevel3Test, EventsHaveExpiries) {
 }
 
 TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {
-  GoldenFile file("placement.txt", kLevel3Folder);
+  GoldenFile file("placement.txt", kThirdRelease);
   const rebalance::ChangeLevel3Settings change{
       {.replicas = 5}, rebalance::MoveVerify::kFull, std::vector<std::string>{"east", "west"}};
   ExpectRecorded(file, "ChangeLevel3Settings", Encode(rebalance::PlacementChange(change)));
@@ -98,7 +96,7 @@ TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {
 }
 
 TEST(GoldenLevel3Test, SplitsHaveDecreesRowsAndCalls) {
-  GoldenFile file("splits.txt", kLevel3Folder);
+  GoldenFile file("splits.txt", kThirdRelease);
   const ShardRange range{ShardId{1}, 1, 1};
   ExpectRecorded(file, "Split", Encode(consensus::MakeSplit(MoveId{7}, range, {{{4}, {1}}}, {})));
   ExpectRecorded(file, "SweepStep", Encode(SweepStep{2, "next"}));
