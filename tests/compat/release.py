@@ -10,7 +10,7 @@ from harness import expect
 from load import kv
 
 VERSION = os.environ.get("DECREE_RELEASE", "0.1.0")
-LEVEL = {"0.1.0": 1, "0.2.0": 2}[VERSION]  # the newest format level of the release
+LEVEL = {"0.1.0": 1, "0.2.0": 2, "0.3.0": 3}[VERSION]  # the newest format level of the release
 CURRENT_LEVEL = 3
 BUILD = Path(os.environ["DECREE_RELEASE_BUILD"])
 SOURCE = BUILD.parent

@@ -2,10 +2,10 @@
 import subprocess
 
 import release
-from harness import expect, wait_until
+from harness import Skipped, expect, wait_until
 from load import keys_of_every_shard, kv
 from release import run_cli
-from test_52_splits import RECORDS, expect_records, fill, split
+from test_52_splits import RECORDS, await_sweeps, expect_records, fill, split
 
 
 def _old(cluster, *arguments):
@@ -17,6 +17,8 @@ def _expect_told_to_upgrade(done):
 
 
 def test_a_released_client_keeps_the_shards_that_have_not_split(cluster):
+    if release.LEVEL >= 3:
+        raise Skipped(f"release {release.VERSION} follows splits")
     node = cluster.of(3, 2)[0]
     fill(cluster)
     whole, divided = sorted(keys_of_every_shard(node, 2),
@@ -49,10 +51,35 @@ def test_a_released_client_keeps_the_shards_that_have_not_split(cluster):
     expect_records(cluster)
 
 
-def test_a_release_refuses_the_backup_of_a_store_that_has_split(cluster):
+def test_a_mixed_cluster_splits_and_a_released_client_follows(cluster):
+    if release.LEVEL < 3:
+        raise Skipped(f"release {release.VERSION} cannot split")
+    release.start_nodes_with(cluster, release.DAEMON)
+    nodes = cluster.of(3, 2)
+    nodes[0].set(rebalance="off")
+    fill(cluster)
+    split(cluster, 0)
+    for shard, node in enumerate(nodes):
+        node.kill()
+        node.program = cluster.program("decreed")
+        release.expect_running(node.start(), node.program)
+        wait_until("all replicas respond", lambda: cluster.cli("check").returncode == 0, 60)
+        split(cluster, shard)
+        rows = run_cli(cluster, "scan", program=release.CLI).decode().splitlines()
+        expect(rows == [f"{key}\t{value}" for key, value in RECORDS.items()], "the scan differs")
+    await_sweeps(cluster)
+    wait_until("each key is in one shard",
+               lambda: sum(shard["keys"] for shard in cluster.shards()) == len(RECORDS), 60)
+    run_cli(cluster, "check", program=release.CLI)
+
+
+def test_a_release_reads_or_refuses_the_backup_of_a_store_that_has_split(cluster):
     cluster.first("auto")
     fill(cluster)
     split(cluster, 0)
     run_cli(cluster, "backup", cluster.path("backup"))
     done = _old(cluster, "backup", "verify", cluster.path("backup"))
-    expect(done.returncode != 0 and b"format" in done.stderr, f"the release read it: {done}")
+    if release.LEVEL >= 3:
+        expect(done.returncode == 0, f"the release refused it: {done}")
+    else:
+        expect(done.returncode != 0 and b"format" in done.stderr, f"the release read it: {done}")
