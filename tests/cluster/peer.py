@@ -38,7 +38,7 @@ class Peer:
         self.name = name
         self.socket = socket.create_connection((node.host, node.rpc), timeout=20)
         self.file = self.socket.makefile("rb")
-        newest, oldest = 3, 1
+        newest, oldest = 4, 1
         self._send(_HELLO, _numbers(newest, oldest, cluster_id, name))
         self._receive()
 

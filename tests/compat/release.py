@@ -11,7 +11,7 @@ from load import kv
 
 VERSION = os.environ.get("DECREE_RELEASE", "0.1.0")
 LEVEL = {"0.1.0": 1, "0.2.0": 2, "0.3.0": 3}[VERSION]  # the newest format level of the release
-CURRENT_LEVEL = 3
+CURRENT_LEVEL = 4
 BUILD = Path(os.environ["DECREE_RELEASE_BUILD"])
 SOURCE = BUILD.parent
 DAEMON = str(BUILD / "decreed")

@@ -104,7 +104,7 @@ struct NodeOptions {  // only `dirs` is needed
   // Requests that take longer are logged, with what took their time, but no keys. 0: none.
   std::chrono::milliseconds slow_request{1000};
   // New cluster only: its format level. 0 selects the newest; 1 lets nodes of release 0.1.0 join,
-  // and 2 those of 0.2.0.
+  // 2 those of 0.2.0, and 3 those of 0.3.0.
   std::uint32_t format_level = 0;
   // The node's memory budget in bytes, at least 128 MiB: caches, write buffers, the retained log,
   // and requests at its ports. It does not cover calls that the program has pending through

@@ -78,7 +78,8 @@ TEST_P(WritePipelineTest, ATouchCountsWithTheValueThatItWritesAgain) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, WritePipelineTest,
-                         testing::Values(kFirstFormatLevel, kFormatLevel2, kFormatLevel3));
+                         testing::Values(kFirstFormatLevel, kFormatLevel2, kFormatLevel3,
+                                         kFormatLevel4));
 
 }  // namespace
 }  // namespace decree::node
