@@ -2,10 +2,13 @@
 #include <gtest/gtest.h>
 
 #include <cerrno>
+#include <set>
 #include <thread>
 
 #include "kv/engine/rocksdb/file_disk.h"
+#include "kv/fs/reserved_files.h"
 #include "tests/store/machine_fixture.h"
+#include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 
@@ -129,6 +132,58 @@ TEST(FileDiskErrorsTest, AFailedCallIsReportedAndTheDiskOpensAgain) {
     const std::string found = Dump(*(*again)->OpenRows(Key(1, 1)).value()->View());
     EXPECT_TRUE(found.empty() || found == "row=value") << files->failed() << ": " << found;
   }
+}
+
+// Stops at the first error. The surplus files make the staging sync some files early.
+Status ReceiveWithSurplus(Staging& staging, const SnapshotSource& source) {
+  for (const char* name : {"a", "b", "c", "d"}) {
+    if (Status added = staging.Append(name, 0, "surplus"); !added) return added;
+  }
+  std::set<std::string> names;
+  for (const SnapshotFile& file : source.files()) {
+    names.insert(file.name);
+    const bool links = file.name.ends_with(".sst");
+    if (links && staging.Size(file.name) > 0) continue;
+    Status added = links ? staging.Link(file.name, source.directory() + "/" + file.name)
+                         : staging.Append(file.name, 0, *source.Read(file.name, 0, file.bytes));
+    if (!added) return added;
+  }
+  if (Status kept = staging.KeepOnly(names); !kept) return kept;
+  return staging.Prepare();
+}
+
+TEST(FileDiskErrorsTest, AReceivedSnapshotReportsEachFailedCallAndIsLostAfterAFailedSync) {
+  const TempDir dir;
+  const auto disk = OpenSmallDisk(dir.Sub("disk"), SystemFiles()).value();
+  const auto rows = disk->OpenRows(Key(0, 1)).value();
+  ASSERT_TRUE(WriteRow(*rows, "row", "value"));
+  const auto source = CheckpointAndWait(*rows).value();
+  std::set<std::string> names;
+  for (const int error : {EIO, ENOSPC}) {
+    for (int calls = 0;; ++calls) {
+      const auto staging = disk->Stage(Key(1, 1)).value();
+      SystemCall failed;
+      const SystemCallFaults faults(SystemCallFaults::FailOnce(calls, error, failed));
+      const Status received = ReceiveWithSurplus(*staging, *source);
+      SCOPED_TRACE(SystemError(failed.name, failed.path, error).detail());
+      EXPECT_EQ(received.has_value(), failed.name.empty());
+      if (failed.name.empty()) break;
+      names.insert(failed.name);
+      EXPECT_EQ(ReceiveWithSurplus(*staging, *source).has_value(), !failed.syncs());
+    }
+  }
+  EXPECT_EQ(names, (std::set<std::string>{"fdatasync", "fsync", "link", "mkdir", "pwrite",
+                                          "sync_file_range", "unlink"}));
+}
+
+TEST(FileDiskErrorsTest, AWriteBackWithoutSpaceIsNotRetriedWithTheReserve) {
+  const TempDir dir;
+  const auto reserve = std::make_shared<FileReserve>(dir.Sub(""), SystemFiles(), 0, LogSink());
+  const auto file = WithReserve(SystemFiles(), reserve)->Open(dir.Sub("file"), File::Mode::kCreate);
+  const SystemCallFaults faults([](const SystemCall& call) { return call.syncs() ? ENOSPC : 0; });
+  const Status written = WriteInPieces(**file, 0, "bytes");
+  ASSERT_FALSE(written);
+  EXPECT_EQ(written.error(), Errc::kIo);
 }
 
 }  // namespace

@@ -48,8 +48,7 @@ class FileStaging : public Staging {
     if (written) received.Add(offset, bytes);
     lock.lock();
     open.writing = false;
-    if (!written && IsFailedSync(written.error())) synced_ = written;
-    return written;
+    return RememberFailedSync(written);
   }
 
   // The name goes again if anything fails: nobody may ever write through it.
@@ -97,12 +96,14 @@ class FileStaging : public Staging {
     FileChecksums sums;
     for (const auto& [name, received] : received_) {
       if (received.linked) {
-        if (Status synced = SyncAnew(Place(name)); !synced) return synced;
+        if (Status synced = SyncAnew(Place(name)); !synced) return RememberFailedSync(synced);
       } else if (received.in_order) {
         sums.emplace(name, received.sum.Get());
       }
     }
-    if (Status synced = files_->SyncDirectory(directory_); !synced) return synced;
+    if (Status synced = files_->SyncDirectory(directory_); !synced) {
+      return RememberFailedSync(synced);
+    }
     if (Status good = rows_.CheckStaged(directory_, sums); !good) return good;
     prepared_ = true;
     return {};
@@ -156,6 +157,13 @@ class FileStaging : public Staging {
     const auto file = files_->Open(path, File::Mode::kRead);
     if (!file) return file.error();
     return (*file)->Size();
+  }
+
+  // The kernel reports a failed write-back once, so a later sync proves nothing. This also holds
+  // for lack of space, which IsFailedSync leaves out because it is no fault of the disk.
+  Status RememberFailedSync(const Status& status) {
+    if (!status && IsFailedSync(Error(Errc::kIo, status.error().detail()))) synced_ = status;
+    return status;
   }
 
   Status SyncAnew(const std::string& path) {
