@@ -127,6 +127,7 @@ struct BackupWriter::Impl {
   Result<BackupFile> Fetch(const std::string& path, const BackupFile& file,
                            const BackupSource& source);
   Status Remove(const std::string& path);
+  Error Discard(const std::string& path, const Error& cause);
   Status DropOthers(const std::string& place, const std::vector<BackupFile>& wanted);
 
   BackupOptions options;
@@ -147,7 +148,7 @@ Result<bool> BackupWriter::Impl::Keep(const std::string& path, const BackupFile&
   if (!Same(*found, file)) return false;
   const auto opened = files->Open(path, store::File::Mode::kRead);
   if (!opened) return opened.error();
-  if (Status synced = (*opened)->Sync(); !synced) return synced.error();
+  if (Status synced = (*opened)->Sync(); !synced) return Discard(path, synced.error());
   return true;
 }
 
@@ -177,6 +178,13 @@ Status BackupWriter::Impl::Remove(const std::string& path) {
   return {};
 }
 
+// After a failed write-back the file may be whole in the page cache only, and its next sync
+// succeeds. A resumed backup would keep it.
+Error BackupWriter::Impl::Discard(const std::string& path, const Error& cause) {
+  if (Remove(path)) return cause;
+  return {cause.code(), cause.detail() + "; delete this file before you resume the backup"};
+}
+
 Result<BackupFile> BackupWriter::Impl::Fetch(const std::string& path, const BackupFile& file,
                                              const BackupSource& source) {
   if (Status removed = Remove(path); !removed) return removed.error();
@@ -189,7 +197,7 @@ Result<BackupFile> BackupWriter::Impl::Fetch(const std::string& path, const Back
     if (!bytes) return bytes.error();
     if (bytes->empty()) break;
     const Status written = store::WriteInPieces(**out, got.bytes, *bytes);
-    if (!written) return written.error();
+    if (!written) return Discard(path, written.error());
     sum.Add(*bytes);
     got.bytes += bytes->size();
   }
@@ -199,7 +207,7 @@ Result<BackupFile> BackupWriter::Impl::Fetch(const std::string& path, const Back
                                         std::to_string(source.node) +
                                         " does not match its checksum");
   }
-  if (Status synced = (*out)->Sync(); !synced) return synced.error();
+  if (Status synced = (*out)->Sync(); !synced) return Discard(path, synced.error());
   return got;
 }
 

@@ -6,11 +6,14 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
+#include <set>
 
 #include "kv/engine/rocksdb/file_disk.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
 #include "server/backup/backup_files.h"
+#include "server/backup/backup_manifest.h"
+#include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree {
@@ -226,6 +229,44 @@ TEST_F(BackupTest, NothingElseIsWrittenOver) {
   fs::create_directories(dir_.Sub("backups/photos"));
   std::ofstream(dir_.Sub("backups/photos/cat")) << "purr";
   EXPECT_EQ(BackupWriter::Begin(Options("photos")).error(), Errc::kPreconditionFailed);
+}
+
+// Stops at the first error. The second copy of a shard keeps the files of the first.
+Status CopyTwiceAndFinish(const BackupOptions& options, const std::vector<BackupSource>& sources) {
+  const auto writer = BackupWriter::Begin(options);
+  if (!writer) return writer.error();
+  for (const std::uint32_t shard : {0, 1, 1}) {
+    if (Status copied = (*writer)->CopyShard(shard, sources[shard]); !copied) return copied;
+  }
+  const auto finished = (*writer)->Finish();
+  return finished ? Status() : finished.error();
+}
+
+TEST_F(BackupTest, EachFailedCallIsReportedAndAFileThatFailedToSyncIsNotKept) {
+  Make(Options("base"));
+  Write(1, "later", "value");
+  const std::vector<BackupSource> sources = {SourceOf(0), SourceOf(1)};
+  const BackupOptions options = Options("next");
+  const std::string parent = fs::canonical(dir_.Sub("backups"));
+  std::set<std::string> names;
+  for (int calls = 0;; ++calls) {
+    fs::remove_all(options.directory);
+    store::SystemCall failed;
+    const store::SystemCallFaults faults(store::SystemCallFaults::FailOnce(calls, EIO, failed));
+    const Status made = CopyTwiceAndFinish(options, sources);
+    if (failed.name.empty()) break;
+    SCOPED_TRACE(failed.name + " " + failed.path);
+    names.insert(failed.name);
+    const bool best_effort = (failed.syncs() && !failed.path.starts_with(parent)) ||
+                             failed.path.ends_with(backup::kUnfinished);
+    EXPECT_EQ(made.has_value(), best_effort);
+    const bool of_shard = failed.path.find("/shard-") != std::string::npos;
+    EXPECT_FALSE(failed.syncs() && of_shard && fs::is_regular_file(failed.path));
+    EXPECT_TRUE(Backup::Open(options.directory) || CopyTwiceAndFinish(options, sources));
+    EXPECT_TRUE(Backup::Open(options.directory).value().Verify(1));
+  }
+  EXPECT_EQ(names, (std::set<std::string>{"fdatasync", "fsync", "link", "mkdir", "pwrite", "rename",
+                                          "sync_file_range", "unlink"}));
 }
 
 }  // namespace
