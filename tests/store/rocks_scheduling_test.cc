@@ -11,48 +11,11 @@
 #include "kv/base/random.h"
 #include "kv/engine/rocksdb/file_disk_failure.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
+#include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree::store {
 namespace {
-
-struct RangeSyncs {
-  std::vector<std::uint64_t> ends;
-  rocksdb::IOStatus result;
-};
-
-class RangeSyncFile : public rocksdb::FSWritableFileOwnerWrapper {
- public:
-  RangeSyncFile(std::unique_ptr<rocksdb::FSWritableFile> file, RangeSyncs& syncs)
-      : FSWritableFileOwnerWrapper(std::move(file)), syncs_(syncs) {}
-  rocksdb::IOStatus RangeSync(std::uint64_t offset, std::uint64_t size,
-                              const rocksdb::IOOptions& /*options*/,
-                              rocksdb::IODebugContext* /*debug*/) override {
-    syncs_.ends.push_back(offset + size);
-    return syncs_.result;
-  }
-
- private:
-  RangeSyncs& syncs_;
-};
-
-class RangeSyncFiles : public rocksdb::FileSystemWrapper {
- public:
-  explicit RangeSyncFiles(RangeSyncs& syncs)
-      : FileSystemWrapper(rocksdb::FileSystem::Default()), syncs_(syncs) {}
-  const char* Name() const override { return "RangeSyncs"; }
-  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
-                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
-                                    rocksdb::IODebugContext* debug) override {
-    EXPECT_EQ(options.strict_bytes_per_sync, path.ends_with(".sst"));
-    rocksdb::IOStatus opened = target()->NewWritableFile(path, options, file, debug);
-    if (opened.ok()) *file = std::make_unique<RangeSyncFile>(std::move(*file), syncs_);
-    return opened;
-  }
-
- private:
-  RangeSyncs& syncs_;
-};
 
 // Occupies one of RocksDB's threads while it exists.
 class HangingRocksJob {
@@ -91,13 +54,18 @@ class RocksSchedulingTest : public testing::Test {
     std::filesystem::create_directories(dir_.Sub("rows"));
     return *OpenRocksDatabase(dir_.Sub("rows"), true, shared_);
   }
-  // The options of a disk whose table files report to syncs_.
-  RocksSharedOptions WithRangeSyncs() {
-    const auto normal = [] { return IoPriority::kNormal; };
-    RocksSharedOptions options;
-    options.env = NewScheduledEnv(std::make_shared<RangeSyncFiles>(syncs_),
-                                  NewRocksThreads({options.scheduler, 1, normal, normal}));
-    return options;
+  // Flushes a table of 1 MiB while sync_file_range fails with `error`, unless that is 0.
+  Status FlushTable(int error) {
+    const auto database = Open();
+    Put(*database, 1024, 1024);
+    const SystemCallFaults faults([&](const SystemCall& call) {
+      if (!call.path.ends_with(".sst")) return 0;
+      if (call.name == "fdatasync") ++table_syncs_;
+      if (call.end > 0) piece_ends_.push_back(call.end);
+      // RocksDB probes with an empty range, and expects no other error there.
+      return call.name == "sync_file_range" && (call.end > 0 || error == ENOSYS) ? error : 0;
+    });
+    return database->Flush();
   }
   void Put(RocksDatabase& database, int rows, std::size_t value_bytes) {
     rocksdb::WriteOptions unlogged;
@@ -110,37 +78,35 @@ class RocksSchedulingTest : public testing::Test {
   }
 
   TempDir dir_;
-  RangeSyncs syncs_;
+  std::vector<std::uint64_t> piece_ends_;
+  int table_syncs_ = 0;
   Random random_{1};
   std::shared_ptr<RocksShared> shared_;
 };
 
 TEST_F(RocksSchedulingTest, ATableIsWrittenOutPieceByPiece) {
-  const auto database = Open(WithRangeSyncs());
-  Put(*database, 1024, 1024);
-  ASSERT_TRUE(database->Flush());
-  ASSERT_EQ(syncs_.ends.size(), (std::size_t{1} << 20) / kWritePieceBytes);
-  for (std::size_t i = 0; i < syncs_.ends.size(); ++i) {
-    EXPECT_EQ(syncs_.ends[i], (i + 1) * kWritePieceBytes);
+  ASSERT_TRUE(FlushTable(0));
+  ASSERT_EQ(piece_ends_.size(), (std::size_t{1} << 20) / kWritePieceBytes);
+  for (std::size_t i = 0; i < piece_ends_.size(); ++i) {
+    EXPECT_EQ(piece_ends_[i], (i + 1) * kWritePieceBytes);
   }
 }
 
 // The kernel would not report the failure again, so the table's final sync proves nothing (P8).
 TEST_F(RocksSchedulingTest, AFailedPieceIsAFailedSync) {
-  syncs_.result = rocksdb::IOStatus::NoSpace("While sync_file_range returned -1");
-  const auto database = Open(WithRangeSyncs());
-  Put(*database, 1024, 1024);
-  const Status flushed = database->Flush();
+  const Status flushed = FlushTable(ENOSPC);
   ASSERT_FALSE(flushed);
   EXPECT_TRUE(IsFailedSync(flushed.error())) << flushed.error().ToString();
 }
 
 TEST_F(RocksSchedulingTest, ASystemWithoutRangeSyncsStillWritesTables) {
-  syncs_.result = rocksdb::IOStatus::IOError("While sync_file_range returned -1: 1.sst",
-                                             "Function not implemented");
-  const auto database = Open(WithRangeSyncs());
-  Put(*database, 1024, 1024);
-  EXPECT_TRUE(database->Flush());
+  for (const int error : {EINVAL, EOPNOTSUPP, EPERM}) EXPECT_TRUE(FlushTable(error));
+}
+
+// RocksDB treats ZFS like ENOSYS.
+TEST_F(RocksSchedulingTest, ASystemWithoutRangeSyncsSyncsATableOnce) {
+  EXPECT_TRUE(FlushTable(ENOSYS));
+  EXPECT_EQ(table_syncs_, 1);
 }
 
 TEST_F(RocksSchedulingTest, HangingJobsOfOneDiskDoNotStopAnother) {

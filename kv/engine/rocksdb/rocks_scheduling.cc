@@ -3,13 +3,10 @@
 #include <rocksdb/system_clock.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <cstdint>
 #include <map>
 #include <mutex>
 #include <string>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -17,6 +14,7 @@
 #include "kv/fs/background_pool.h"
 #include "kv/fs/file_removal.h"
 #include "kv/fs/files.h"
+#include "kv/fs/posix_file.h"
 
 namespace decree::store {
 
@@ -84,19 +82,13 @@ bool HoldsRows(const std::string& path) {
   return path.ends_with(".sst") || path.ends_with(".blob");
 }
 
-// Sandboxes refuse some forms of sync_file_range. RocksDB reports an errno only as text.
-bool IsUnsupportedCall(const rocksdb::IOStatus& status) {
-  const std::string text = status.ToString();
-  return text.find("sync_file_range") != std::string::npos &&
-         std::ranges::any_of(std::array{ENOSYS, EINVAL, EOPNOTSUPP, EPERM}, [&](int error) {
-           return text.ends_with(std::generic_category().message(error));
-         });
-}
-
-// RocksDB's bytes_per_sync would leave the last megabyte dirty.
+// RocksDB's bytes_per_sync would leave the last megabyte dirty. Its RangeSync, if told to wait,
+// becomes an fdatasync on ZFS, after ENOSYS and in a build without sync_file_range. So the pieces
+// are written out through a second descriptor.
 class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
+  PiecewiseFile(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path)
+      : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)) {}
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
@@ -106,7 +98,7 @@ class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
       if (!status.ok()) return status;
       rest.remove_prefix(size);
       size_ += size;
-      if (size_ % kWritePieceBytes == 0) status = WriteLastPiece(options, debug);
+      if (size_ % kWritePieceBytes == 0) status = WriteLastPiece();
       if (!status.ok()) return status;
       YieldToRequests();
     }
@@ -121,14 +113,19 @@ class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
  private:
   // Waits for the piece before it. The kernel reports a failed write only once, so this is the
   // file's failed sync, and RocksDB must not resume after it as it does after lack of space (P8).
-  rocksdb::IOStatus WriteLastPiece(const rocksdb::IOOptions& options,
-                                   rocksdb::IODebugContext* debug) {
-    const rocksdb::IOStatus status =
-        target()->RangeSync(size_ - kWritePieceBytes, kWritePieceBytes, options, debug);
-    if (status.ok() || IsUnsupportedCall(status)) return rocksdb::IOStatus::OK();
-    return AsSyncResult(status);
+  rocksdb::IOStatus WriteLastPiece() {
+    if (!write_back_) {
+      auto opened = SystemFiles()->Open(path_, File::Mode::kRead);
+      if (!opened) return rocksdb::IOStatus::OK();  // the next piece or the final sync covers it
+      write_back_ = *std::move(opened);
+    }
+    const Status written = write_back_->WriteOutAwaited(size_);
+    if (written) return rocksdb::IOStatus::OK();
+    return AsSyncResult(rocksdb::IOStatus::IOError(written.error().detail()));
   }
 
+  const std::string path_;
+  std::unique_ptr<File> write_back_;
   std::size_t size_ = 0;
 };
 
@@ -141,10 +138,8 @@ class PiecewiseFiles : public rocksdb::FileSystemWrapper {
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
     if (!HoldsRows(path)) return target()->NewWritableFile(path, options, file, debug);
-    rocksdb::FileOptions awaited = options;
-    awaited.strict_bytes_per_sync = true;  // makes RangeSync wait
-    rocksdb::IOStatus status = target()->NewWritableFile(path, awaited, file, debug);
-    if (status.ok()) *file = std::make_unique<PiecewiseFile>(std::move(*file));
+    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+    if (status.ok()) *file = std::make_unique<PiecewiseFile>(std::move(*file), path);
     return status;
   }
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
