@@ -34,11 +34,12 @@ std::map<ShardId, FailedMoves> FailedMovesOf(const PlacementState& state) {
   return failed;
 }
 
-WallMs RestsUntil(const FailedMoves& failed, MoveCause next) {
+WallMs RestsUntil(const FailedMoves& failed, MoveCause next, std::uint64_t shard_bytes) {
   if (failed.count == 0) return 0;
   WallMs rest = kFirstRestMs << std::min(failed.count - 1, kMostDoublings);
   if (next == MoveCause::kBalance) {
-    rest = std::max(rest, std::min(failed.longest_ms * kBalanceRestTimes, kMostBalanceRestMs));
+    const WallMs most = kMostBalanceRestMs * std::max<std::uint64_t>(1, shard_bytes >> 30);
+    rest = std::max(rest, std::min(failed.longest_ms * kBalanceRestTimes, most));
   }
   return failed.last_ms + rest;
 }

@@ -24,8 +24,9 @@ struct FailedMoves {
 std::map<ShardId, FailedMoves> FailedMovesOf(const PlacementState& state);
 
 // 1 s, 2 s, 4 s... up to 64 s after the newest. Balance is no hurry, and one that fails has cost
-// much for nothing: it rests ten times as long as the longest of them took, up to ten minutes.
-WallMs RestsUntil(const FailedMoves& failed, MoveCause next);
+// much for nothing: it rests ten times as long as the longest of them took, up to ten minutes,
+// or ten minutes per GiB of a larger shard.
+WallMs RestsUntil(const FailedMoves& failed, MoveCause next, std::uint64_t shard_bytes = 0);
 
 // "its last 2 moves were rolled back (its disk is full), and it rests for another 3 s".
 std::string Describe(const FailedMoves& failed, WallMs rests_until, WallMs now);

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <tuple>
 
+#include "kv/base/check.h"
 #include "kv/base/mark.h"
 
 namespace decree::rebalance {
@@ -21,6 +22,9 @@ Layout::Layout(const ClusterView& view, Plan& plan) : view_(view), plan_(plan) {
   const PlacementState& state = *view.state;
   shards_.reserve(state.shards().size() + 1);
   for (const ShardRecord& shard : state.shards()) AddShard(shard.id, shard);
+  for (const ShardLayout& shard : shards_) mean_count_ += shard.count();
+  mean_count_ = shards_.empty() ? 1 : mean_count_ / static_cast<double>(shards_.size());
+  DECREE_CHECK(mean_count_ >= 1);
   AddShard(kPlacementShard, state.placement());
   NoteFailedMoves();
 }
@@ -119,7 +123,7 @@ void Layout::Put(ShardLayout& shard, Copy copy) {
   copy.disk = found == index_.end() ? kNoDisk : found->second;
   if (shard.numbered() && copy.disk != kNoDisk) {
     DiskLoad& disk = disks_[copy.disk];
-    ++disk.count;
+    disk.count += shard.count();
     disk.bytes += shard.bytes;
     disk.shards.insert(disk.shards.end(), shard.id);  // at first they come in order
   }
@@ -130,7 +134,7 @@ void Layout::Take(ShardLayout& shard, std::size_t index) {
   const DiskIndex at = shard.copies[index].disk;
   if (shard.numbered() && at != kNoDisk) {
     DiskLoad& disk = disks_[at];
-    --disk.count;
+    disk.count -= shard.count();
     disk.bytes -= shard.bytes;
     disk.shards.erase(shard.id);
   }
@@ -158,12 +162,12 @@ bool Layout::IsDraining(const Copy& copy) const {
 }
 
 bool Layout::RestsFromBalance(const ShardLayout& shard) const {
-  return shard.failed && view_.time_ms < RestsUntil(*shard.failed, MoveCause::kBalance) &&
-         view_.time_ms != 0;
+  return shard.failed && view_.time_ms != 0 &&
+         view_.time_ms < RestsUntil(*shard.failed, MoveCause::kBalance, shard.bytes);
 }
 
 std::string Layout::WhyFailed(const ShardLayout& shard) const {
-  const WallMs until = RestsUntil(*shard.failed, MoveCause::kBalance);
+  const WallMs until = RestsUntil(*shard.failed, MoveCause::kBalance, shard.bytes);
   return Describe(*shard.failed, RestsFromBalance(shard) ? until : 0, view_.time_ms);
 }
 
@@ -293,7 +297,7 @@ DiskIndex Layout::BestTarget(const ShardLayout& shard, const Copy* leaving,
     const bool weighs = shard.numbered();
     Rank rank{shard.FailedAt(disk.id),
               collisions,
-              weighs ? disk.CountLevel(1) : 0,
+              weighs ? disk.CountLevel(shard.count()) : 0,
               weighs ? disk.ByteLevel(shard.bytes) : 0,
               disk.node,
               disk.id};
@@ -433,7 +437,7 @@ double Layout::Spread() const {
   std::size_t disks = 0;
   for (const DiskLoad& disk : disks_) {
     if (!disk.counted) continue;
-    const double level = disk.CountLevel();
+    const double level = static_cast<double>(disk.shards.size()) / disk.weight;
     low = disks ? std::min(low, level) : level;
     high = std::max(high, level);
     sum += level;

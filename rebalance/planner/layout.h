@@ -31,13 +31,11 @@ struct DiskLoad {
   bool awaited = false;        // missing, but not for long
   bool counted = false;        // takes part in the mean
   bool open = false;           // may receive copies
-  std::uint64_t count = 0;     // copies of numbered shards
+  double count = 0;            // copies of numbered shards, each by CountOfCopy
   std::uint64_t bytes = 0;
   std::set<ShardId> shards;
 
-  double CountLevel(std::uint64_t more = 0) const {
-    return static_cast<double>(count + more) / weight;
-  }
+  double CountLevel(double more = 0) const { return (count + more) / weight; }
   double ByteLevel(std::uint64_t more = 0) const {
     return static_cast<double>(bytes + more) / weight;
   }
@@ -63,6 +61,7 @@ struct ShardLayout {
   double ops = 0;          // a second
   double lasting_ops = 0;  // the same over the last half minute
   NodeId leader;
+  double count() const { return CountOfCopy(bytes); }
   bool numbered() const { return id != kPlacementShard; }
   std::size_t CopyOn(DiskIndex disk) const {  // which of `copies`; their number: none
     const auto found = std::find_if(copies.begin(), copies.end(),
@@ -90,6 +89,11 @@ class Layout {
   double Slack(double fair, double one) const {
     return std::max(fair * settings().threshold_percent / 100.0, one);
   }
+  // The same for counts: an average copy, unless that is a large part of a disk's load.
+  double CountSlack(double fair) const {
+    return Slack(fair, std::clamp(fair / 4, 1.0, mean_count_));
+  }
+  bool HasLargeShards() const { return mean_count_ > 1; }
   std::vector<DiskLoad>& disks() { return disks_; }
   std::vector<ShardLayout>& shards() { return shards_; }  // the placement group last
   ShardLayout& Shard(ShardId id);
@@ -177,6 +181,7 @@ class Layout {
   std::vector<DiskLoad> disks_;
   std::map<Incarnation, DiskIndex> index_;
   std::vector<ShardLayout> shards_;
+  double mean_count_ = 0;  // of a copy of a numbered shard
   std::map<ShardId, std::size_t> rejections_;
   std::map<ShardId, FailedMoves> failed_;
   std::set<std::size_t> idle_;  // entries of the plan that move nothing any more

@@ -3,6 +3,7 @@
 // Mean rule: a disk's fair load is the mean over disks, weighted by capacity.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -88,6 +89,12 @@ struct Plan {
 inline constexpr double kFullShare = 0.85;
 // Byte loads closer than this are even: shards' sizes change all the time.
 inline constexpr std::uint64_t kByteNoise = std::uint64_t{64} << 20;
+// A copy counts once per GiB, and at least once: small shards are balanced by number and large ones
+// by size, with no jump in between. Whole sixteenths keep sums exact.
+inline double CountOfCopy(std::uint64_t bytes) {
+  const std::uint64_t sixteenths = bytes >> 26;
+  return std::max(1.0, static_cast<double>(sixteenths) / 16);
+}
 // Nodes that lead so many operations a second more or less than their fair share are even.
 inline constexpr double kOpsNoise = 100;
 

@@ -28,9 +28,8 @@ class Balancer {
       if (!disk.counted) continue;
       order_.push_back(i);
       weights += disk.weight;
-      copies_ += static_cast<double>(disk.count);
-      mean_ += measure_ == Measure::kCount ? static_cast<double>(disk.count)
-                                           : static_cast<double>(disk.bytes);
+      copies_ += disk.count;
+      mean_ += Load(disk);
     }
     if (weights == 0) return;
     mean_ /= weights;
@@ -77,11 +76,11 @@ class Balancer {
     return measure_ == Measure::kCount ? Disk(i).CountLevel() : Disk(i).ByteLevel();
   }
   double Threshold(const DiskLoad& disk, double one_shard) const {
+    if (measure_ == Measure::kCount) return layout_.CountSlack(mean_ * disk.weight);
     return layout_.Slack(mean_ * disk.weight, one_shard);
   }
   double Load(const DiskLoad& disk) const {
-    return measure_ == Measure::kCount ? static_cast<double>(disk.count)
-                                       : static_cast<double>(disk.bytes);
+    return measure_ == Measure::kCount ? disk.count : static_cast<double>(disk.bytes);
   }
   // Source above or target below the mean by more than the threshold.
   bool Uneven(const DiskLoad& source, const DiskLoad& target, double one_shard) const {
@@ -90,23 +89,24 @@ class Balancer {
   }
   bool WorthLooking(DiskIndex s, DiskIndex t) const {
     if (!Disk(t).open) return false;
-    const double least = measure_ == Measure::kCount ? 1 : static_cast<double>(kByteNoise);
-    return Uneven(Disk(s), Disk(t), least);
+    return Uneven(Disk(s), Disk(t), static_cast<double>(kByteNoise));
   }
   // Would the move of this shard's copy make things better, and nothing worse?
   bool Improves(const DiskLoad& source, const DiskLoad& target, const ShardLayout& shard) const {
-    if (measure_ == Measure::kCount) return target.CountLevel(1) < source.CountLevel();
+    // A large copy must gain about half of its size to be worth copying.
+    const double after = target.CountLevel(shard.count() + (shard.count() - 1) / 2);
+    if (measure_ == Measure::kCount) return after < source.CountLevel();
     const auto noise = static_cast<double>(kByteNoise);
     if (source.ByteLevel() - target.ByteLevel() <= noise) return false;
     const double size = std::max(static_cast<double>(shard.bytes), noise);
     return shard.bytes > 0 && Uneven(source, target, size) &&
-           target.ByteLevel(shard.bytes) < source.ByteLevel() &&
-           target.CountLevel(1) <= source.CountLevel() && MayGiveOne(source);
+           target.ByteLevel(shard.bytes) < source.ByteLevel() && after <= source.CountLevel() &&
+           MayGiveOne(source, shard);
   }
   // With one copy fewer it has no fewer than the pass by count would have filled up again.
-  bool MayGiveOne(const DiskLoad& disk) const {
+  bool MayGiveOne(const DiskLoad& disk, const ShardLayout& shard) const {
     const double fair = copies_ * disk.weight;
-    return fair - static_cast<double>(disk.count - 1) <= layout_.Slack(fair, 1);
+    return fair - (disk.count - shard.count()) <= layout_.CountSlack(fair);
   }
   std::string_view Obstacle(const ShardLayout& shard, const Copy& copy,
                             const DiskLoad& target) const {
@@ -160,7 +160,9 @@ class Balancer {
       return layout_.NameOf(Disk(i)) + " has " + OneDecimal(Load(Disk(i)) / unit) + " of a fair " +
              OneDecimal(mean_ * Disk(i).weight / unit);
     };
-    return text(s) + (count ? " copies, " : " MiB, ") + text(t);
+    const bool by_size = count && layout_.HasLargeShards();
+    return text(s) + (count ? " copies, " : " MiB, ") + text(t) +
+           (by_size ? "; a large replica counts once per GiB" : "");
   }
 
   void ExplainPair(DiskIndex s, DiskIndex t) {

@@ -37,7 +37,7 @@ class Spreader {
       if (disk.open) disks_[disk.node].push_back(i);
       if (!disk.counted) continue;
       weights += disk.weight;
-      copies_ += static_cast<double>(disk.count);
+      copies_ += disk.count;
       bytes_ += static_cast<double>(disk.bytes);
     }
     copies_ /= std::max(weights, 1.0);
@@ -210,7 +210,7 @@ class Spreader {
   };
   Held HeldBy(DiskIndex disk, const Shift& shift) const {
     const int more = (shift.to == disk) - (shift.from == disk);
-    return {Disk(disk).weight, static_cast<double>(Disk(disk).count) + more,
+    return {Disk(disk).weight, Disk(disk).count + more * CountOfCopy(shift.bytes),
             static_cast<double>(Disk(disk).bytes) + more * static_cast<double>(shift.bytes)};
   }
   // Whether balance would not take back the move of so many bytes.
@@ -219,12 +219,16 @@ class Spreader {
     const double one = std::max(bytes, static_cast<double>(kByteNoise));
     const Held s = HeldBy(from, before);
     const Held t = HeldBy(to, before);
-    if (!IsFair(s.count - 1, copies_ * s.weight, 1)) return false;
-    const bool better = (t.count + 1) / t.weight <= s.count / s.weight &&
+    const double count = CountOfCopy(size);
+    if (!IsFairCount(s.count - count, copies_ * s.weight)) return false;
+    const bool better = (t.count + count) / t.weight <= s.count / s.weight &&
                         (t.bytes + bytes) / t.weight <= s.bytes / s.weight;
-    return better || (IsFair(t.count + 1, copies_ * t.weight, 1) &&
+    return better || (IsFairCount(t.count + count, copies_ * t.weight) &&
                       IsFair(s.bytes - bytes, bytes_ * s.weight, one) &&
                       IsFair(t.bytes + bytes, bytes_ * t.weight, one));
+  }
+  bool IsFairCount(double count, double fair) const {
+    return std::abs(count - fair) <= layout_.CountSlack(fair);
   }
   bool IsFair(double load, double fair, double one) const {
     return std::abs(load - fair) <= layout_.Slack(fair, one);

@@ -230,7 +230,7 @@ class Starter {
   std::string Rest(const PlannedMove& move) const {
     const auto failed = failed_.find(move.start.shard);
     if (failed == failed_.end() || view_.time_ms == 0) return {};
-    const WallMs until = RestsUntil(failed->second, move.start.cause);
+    const WallMs until = RestsUntil(failed->second, move.start.cause, move.bytes);
     return view_.time_ms < until ? Describe(failed->second, until, view_.time_ms) : "";
   }
 

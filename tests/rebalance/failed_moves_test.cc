@@ -67,5 +67,12 @@ TEST_F(FailedMovesTest, BalanceRestsTenTimesAsLongAsItTried) {
   EXPECT_EQ(RestsUntil(failed, MoveCause::kRepair), 6'000u) << "repair cannot wait";
 }
 
+TEST_F(FailedMovesTest, TheLongestRestGrowsWithTheShard) {
+  const FailedMoves failed{1, {}, 0, 1'800'000, ""};
+  EXPECT_EQ(RestsUntil(failed, MoveCause::kBalance, std::uint64_t{50} << 30), 18'000'000U);
+  EXPECT_EQ(RestsUntil(failed, MoveCause::kBalance, std::uint64_t{2} << 30), 1'200'000U);
+  EXPECT_EQ(RestsUntil(failed, MoveCause::kRepair, std::uint64_t{50} << 30), 1'000U);
+}
+
 }  // namespace
 }  // namespace decree::rebalance

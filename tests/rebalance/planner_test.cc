@@ -237,7 +237,7 @@ TEST(PlannerTest, BytesAreEvenedOutWithoutUnsettlingCounts) {
   ASSERT_GE(cluster.CopiesOn(NodeId{2}), 3u);
   for (auto& [shard, load] : cluster.view.loads) {
     const NodeId node = cluster.state.Shard(shard)->entry.replicas[0].node;
-    load.bytes = (node == NodeId{1} ? 2000 : 100) * kMiB;
+    load.bytes = (node == NodeId{1} ? 1000 : 50) * kMiB;
   }
   const Plan plan = cluster.MakeIt();
   EXPECT_FALSE(plan.moves.empty());
