@@ -1248,6 +1248,7 @@ components:
               replica: {$ref: '#/components/schemas/Id'}
               digest: {type: [string, 'null']}
               problem: {type: [string, 'null'], description: Why the replica was not queried}
+              reading: {type: boolean, description: The replica is making progress with its digest. Repeat the request at once to keep waiting for the same slot. Absent before release 0.4.0.}
     Compaction:
       type: object
       required: [id, state, shards, replicas_total, replicas_done, replicas_skipped, replicas_failed, bytes_before, bytes_after, problems]

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "client/cli/command_tree.h"
+#include "client/cli/interrupt.h"
 
 namespace decree::cli {
 namespace {
@@ -25,11 +26,24 @@ bool Differ(const json::value& answer) {
   return digests.size() > 1;
 }
 
+bool IsReadingRows(const json::value& replica) { return At(replica, "reading") == true; }
+
+// Whether the check is incomplete, and every replica that it waits for makes progress.
+bool IsCheckProgressing(const json::value& answer) {
+  bool progressing = false;
+  for (const json::value& replica : List(answer, "replicas")) {
+    if (Field(replica, "digest") != "-" || Field(replica, "problem") != "-") continue;
+    if (!IsReadingRows(replica)) return false;
+    progressing = true;
+  }
+  return progressing;
+}
+
 // "node 3 is dead", or who did not say in time.
 std::vector<std::string> WhoIsMissing(const json::value& answer) {
   std::vector<std::string> missing;
   for (const json::value& replica : List(answer, "replicas")) {
-    if (Field(replica, "digest") != "-") continue;
+    if (Field(replica, "digest") != "-" || IsReadingRows(replica)) continue;
     const std::string node = "node " + Field(replica, "node");
     const std::string why = Field(replica, "problem");
     if (why == "-") {
@@ -41,10 +55,8 @@ std::vector<std::string> WhoIsMissing(const json::value& answer) {
   return missing;
 }
 
-}  // namespace
-
-Result<ShardCheck> CheckShard(Client& db, const std::string& shard,
-                              std::chrono::milliseconds timeout) {
+Result<ShardCheck> RequestShardCheck(Client& db, const std::string& shard,
+                                     std::chrono::milliseconds timeout) {
   const auto reply = db.Admin("POST", "/v1/admin/shards/" + shard + ":check", {}, timeout);
   if (!reply) return reply.error();
   boost::system::error_code bad;
@@ -65,6 +77,17 @@ Result<ShardCheck> CheckShard(Client& db, const std::string& shard,
                       ? "replicas differ: " + DigestsOf(check.answer)
                       : "not all replicas were compared: " + Joined(check.missing, ", ");
   return check;
+}
+
+}  // namespace
+
+Result<ShardCheck> CheckShard(Client& db, const std::string& shard,
+                              std::chrono::milliseconds timeout) {
+  while (true) {
+    Result<ShardCheck> check = RequestShardCheck(db, shard, timeout);
+    if (!check || !IsCheckProgressing(check->answer)) return check;
+    if (Interrupted()) return GivenUp();
+  }
 }
 
 }  // namespace decree::cli

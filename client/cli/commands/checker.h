@@ -21,6 +21,7 @@ struct ShardCheck {
   json::value answer;
 };
 
+// `timeout` is that of one request, which is repeated while the replicas make progress.
 Result<ShardCheck> CheckShard(Client& db, const std::string& shard,
                               std::chrono::milliseconds timeout);
 

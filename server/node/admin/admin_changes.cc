@@ -402,7 +402,7 @@ void Impl::CheckShard(AdminCall&& call) {
   const Result<ShardId> shard = FindShard(call.target);
   if (!shard) return call.Fail(shard.error());
   const Duration patience = call.patience;
-  const auto answer = [call = std::move(call)](Result<CheckedShard> checked) {
+  const auto answer = [call = std::move(call), &port = port](Result<CheckedShard> checked) {
     if (!checked) return call.Fail(checked.error());
     json::array replicas;
     for (const CheckedReplica& one : checked->replicas) {
@@ -410,7 +410,8 @@ void Impl::CheckShard(AdminCall&& call) {
           {"node", one.place.node.value},
           {"replica", one.place.replica.value},
           {"digest", one.digest.empty() ? json::value(nullptr) : json::value(one.digest)},
-          {"problem", one.gone.empty() ? json::value(nullptr) : json::value(one.gone)}});
+          {"problem", one.gone.empty() ? json::value(nullptr) : json::value(one.gone)},
+          {"reading", one.IsReading(port.executor().Now())}});
     }
     call.done(AdminOk(json::object{{"shard", ShardNumber(checked->shard)},
                                    {"slot", checked->slot.value},

@@ -13,6 +13,7 @@ constexpr Duration kLongestPause = 500ms;
 constexpr std::uint64_t kAttemptMs = 600;
 // A replica that got the marked slot inside a snapshot, or restarted, never digests it: mark again.
 constexpr Duration kMarkPatience = 5s;
+constexpr Duration kDigestStallTimeout = 30s;
 
 bool Awaited(const CheckedReplica& replica) {
   return replica.digest.empty() && replica.gone.empty();
@@ -53,14 +54,19 @@ void ShardCheck::Cancel() {
   Answer([](const Waiter&) { return true; });
 }
 
+// A large shard takes longer than one request may. A caller that asks again at once gets the same
+// mark, because a new one would make every replica start over.
+bool ShardCheck::MayBeResumed() const {
+  const auto began = [](const CheckedReplica& one) { return one.compared_bytes.has_value(); };
+  return !MarkIsOld() && std::ranges::any_of(checked_.replicas, began);
+}
+
 // Goes on after a pause, as long as somebody waits.
 void ShardCheck::After(Duration pause, std::function<void(ShardCheck&)> step) {
   port_->executor().RunAt(Now() + pause, [self = shared_from_this(), step = std::move(step)] {
-    if (self->waiters_.empty()) {
-      self->running_ = false;
-    } else {
-      step(*self);
-    }
+    if (!self->waiters_.empty()) return step(*self);
+    if (self->MayBeResumed()) return self->After(kPause, step);
+    self->running_ = false;
   });
 }
 
@@ -132,6 +138,10 @@ void ShardCheck::OnStatus(std::size_t index, const RpcResponse& response) {
   const auto& reading = status->comparing;
   if (std::find(reading.begin(), reading.end(), checked_.slot) != reading.end()) {
     marked_at_ = Now();
+    CheckedReplica& replica = checked_.replicas[index];
+    if (std::exchange(replica.compared_bytes, status->compared_bytes) != status->compared_bytes) {
+      replica.reading_until = Now() + kDigestStallTimeout;
+    }
   }
   for (const rebalance::ReplicaDigest& entry : status->digests) {
     if (entry.slot == checked_.slot) checked_.replicas[index].digest = entry.digest;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,11 @@ struct CheckedReplica {
   ReplicaPlace place;
   std::string digest;  // empty: it did not say in time
   std::string gone;    // why it is not waited for; empty: it is
+  // What it has read for all digests, and until when that counts as progress with this one.
+  std::optional<std::uint64_t> compared_bytes = {};
+  Instant reading_until = {};
+
+  bool IsReading(Instant now) const { return digest.empty() && now < reading_until; }
 };
 struct CheckedShard {
   ShardId shard;
@@ -56,6 +62,7 @@ class ShardCheck : public std::enable_shared_from_this<ShardCheck> {
   void OnStatus(std::size_t index, const RpcResponse& response);
   void OnRound();
   bool MarkIsOld() const;
+  bool MayBeResumed() const;
   void After(Duration pause, std::function<void(ShardCheck&)> step);
   Instant Now() const { return port_->executor().Now(); }
   void Answer(const std::function<bool(const Waiter&)>& whom);

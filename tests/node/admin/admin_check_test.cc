@@ -73,5 +73,27 @@ TEST_F(AdminServiceTest, ACheckTakesTheTimeThatItsCallerHas) {
   EXPECT_EQ(patient, true);
 }
 
+TEST_F(AdminServiceTest, RepeatedChecksOfALargeShardShareOneMarkAndReportProgress) {
+  ModelShard& shard = world_.shard(ShardId{0});
+  const auto reading = [&] {
+    world_.clock().RunFor(2s);
+    const json::value check = json::parse(Ask("POST", "shards/0:check").body);
+    return check.at("replicas").at(0).at("reading").as_bool();
+  };
+  for (std::uint64_t bytes = 0; bytes < 20; ++bytes) {
+    shard.compared_bytes = bytes;
+    EXPECT_TRUE(reading());
+  }
+  EXPECT_EQ(shard.marks.size(), 1U);
+  for (int requests = 0; reading(); ++requests) ASSERT_LT(requests, 20) << "its disk hangs";
+  shard.compared_bytes.reset();
+  for (int second = 0; second < 10; ++second) {
+    Report();
+    world_.clock().RunFor(1s);
+  }
+  EXPECT_TRUE(json::parse(Ask("POST", "shards/0:check").body).at("equal").as_bool());
+  EXPECT_EQ(shard.marks.size(), 2U) << "a later check marks again";
+}
+
 }  // namespace
 }  // namespace decree::node

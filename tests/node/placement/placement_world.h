@@ -31,6 +31,7 @@ struct ModelShard {
   std::set<ReplicaId> with_rows;
   std::map<ReplicaId, std::string> problems;  // what keeps a replica from getting any rows
   std::vector<Slot> marks;
+  std::optional<std::uint64_t> compared_bytes;  // set: the digests of the marks are not ready
 };
 
 struct ModelNode {
@@ -288,6 +289,11 @@ class PlacementWorld : public PlacementPort {
       if (problem != shard.problems.end()) status.problem = problem->second;
       const std::string digest = corrupted.contains(id) ? "bad" : "good";
       for (const Slot mark : shard.marks) status.digests.push_back({mark, digest});
+      if (shard.compared_bytes) {
+        status.digests.clear();
+        status.comparing = shard.marks;
+        status.compared_bytes = *shard.compared_bytes;
+      }
     }
     RpcResponse response;
     response.body = Encode(status);
