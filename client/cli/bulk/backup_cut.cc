@@ -79,6 +79,7 @@ Status BackupCut::OpenAll(bool keep) {
     if (Interrupted()) return GivenUp();
     SourceChoice choice = sources_[shard];
     choice.cut_only = two_steps_;
+    choice.fenced = keep;
     auto files = FrozenFiles::Open(calls_, **map, shards_[shard], choice);
     // The shard may have moved, or be electing a leader. Transactions must not wait long for it.
     if (!files) {

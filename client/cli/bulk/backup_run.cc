@@ -21,6 +21,7 @@ constexpr int kMostFailedCuts = 5;                // in a row; each one pauses t
 constexpr int kTriesInTwoSteps = 3;
 constexpr int kTriesOfASurvivor = 3;
 constexpr std::chrono::seconds kPauseAfterFailedCut{1};
+constexpr std::chrono::seconds kCopyKeepAliveInterval{3};
 
 // Long enough to be renewed in every shard through an election.
 std::chrono::milliseconds FenceDuration(std::uint32_t shards, int failed_cuts) {
@@ -262,6 +263,9 @@ BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen,
     if (bytes) bytes_read_ += bytes->size();
     return bytes;
   };
+  // Checking the files of the base or of an earlier attempt reads nothing from the node, and can
+  // take longer than the minute for which it keeps unread files.
+  const PeriodicJob keep_alive(kCopyKeepAliveInterval, [&frozen] { frozen.KeepAlive(); });
   outcome.status = writer_.CopyShard(shard, source);
   // Damaged bytes may be its disk's: another replica has others.
   if (!outcome.status && outcome.status.error() == Errc::kCorruption) outcome.source_failed = true;

@@ -14,6 +14,9 @@ namespace {
 constexpr std::chrono::milliseconds kMapTimeout{2000};
 constexpr std::uint64_t kSlotMs = 2000;
 constexpr std::uint64_t kOpenMs = 15'000;  // it flushes
+// A flush may queue behind those of other large shards on a slow disk, and reports no progress.
+constexpr std::uint64_t kUnfencedOpenMs = 300'000;
+constexpr std::chrono::seconds kOpenProbeInterval{1};
 constexpr std::uint64_t kReadMs = 10'000;
 constexpr auto kFreezePause = std::chrono::milliseconds(50);
 constexpr auto kReopenPause = std::chrono::milliseconds(200);
@@ -62,14 +65,27 @@ Result<Barrier> AskLeader(client::NodeCalls& calls, ShardAtDepth shard,
                "shard " + ToString(shard.id) + " has no reachable leader: " + last.ToString());
 }
 
+// Gives up early if the node stops responding. Any node refuses the empty read without I/O.
+RpcResponse CallWhileResponsive(client::NodeCalls& calls, NodeId node, const RpcRequest& request) {
+  std::future<RpcResponse> answer = calls.Start(node, request);
+  while (answer.wait_for(kOpenProbeInterval) != std::future_status::ready) {
+    if (Interrupted()) return {.code = Errc::kCancelled, .detail = "interrupted"};
+    RpcResponse probe =
+        calls.Call(node, {Method::kBackupRead, request.shard, kOpenMs, Encode(BackupRead{})});
+    if (probe.code == Errc::kUnavailable || probe.code == Errc::kOutcomeUnknown) return probe;
+  }
+  return answer.get();
+}
+
 // A follower is a moment behind its leader.
 RpcResponse OpenOn(client::NodeCalls& calls, ShardAtDepth shard, NodeId node,
-                   const BackupOpen& open) {
+                   const BackupOpen& open, bool fenced = false) {
+  const std::uint64_t timeout_ms = fenced ? kOpenMs : kUnfencedOpenMs;
+  const RpcRequest request{Method::kBackupOpen, shard.id, timeout_ms, Encode(open), {shard.depth}};
   RpcResponse response;
   std::chrono::milliseconds pause{1};
   for (int tries = 0; tries < kBusyTries && !Interrupted(); ++tries) {
-    response =
-        calls.Call(node, {Method::kBackupOpen, shard.id, kOpenMs, Encode(open), {shard.depth}});
+    response = fenced ? calls.Call(node, request) : CallWhileResponsive(calls, node, request);
     if (response.code != Errc::kBusy) break;
     std::this_thread::sleep_for(pause);
     pause = std::min(2 * pause, kFreezePause);
@@ -127,7 +143,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
   if (choice.cut_only) open.cut.push_back(kNewCut);
   Error last;
   for (const NodeId node : nodes) {
-    const RpcResponse response = OpenOn(calls, shard, node, open);
+    const RpcResponse response = OpenOn(calls, shard, node, open, choice.fenced);
     auto frozen = Decode<FrozenShard>(response.body);
     if (response.code == Errc::kOk && frozen) {
       return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));

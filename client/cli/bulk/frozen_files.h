@@ -20,6 +20,7 @@ struct SourceChoice {
   NodeId wanted;
   NodeId failed = {};
   bool cut_only = false;  // take a cut (kv/api/backup.h), whose files come with OpenCut
+  bool fenced = false;    // transactions are paused, so a slow flush is not awaited
 };
 
 class FrozenFiles {

@@ -31,12 +31,16 @@ NodeCalls::~NodeCalls() {
 }
 
 RpcResponse NodeCalls::Call(NodeId node, RpcRequest request) {
+  return Start(node, std::move(request)).get();
+}
+
+std::future<RpcResponse> NodeCalls::Start(NodeId node, RpcRequest request) {
   const auto answer = std::make_shared<std::promise<RpcResponse>>();
-  loop_->Post([this, node, &request, answer] {  // the request waits here as long as we do
+  loop_->Post([this, node, request = std::move(request), answer]() mutable {
     courier_.Call(node, std::move(request),
                   [answer](RpcResponse response) { answer->set_value(std::move(response)); });
   });
-  return answer->get_future().get();
+  return answer->get_future();
 }
 
 Result<NodeCalls::Map> NodeCalls::FetchMap(std::chrono::milliseconds timeout) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <future>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,6 +26,8 @@ class NodeCalls {
   // Node 0: whichever answers. Without an answer: kUnavailable or kOutcomeUnknown, as
   // Courier::Call.
   RpcResponse Call(NodeId node, RpcRequest request);
+  // The same without blocking. The caller need not wait for the result.
+  std::future<RpcResponse> Start(NodeId node, RpcRequest request);
   // As a node knows it now; from then on its addresses are used. kUnavailable: nobody answers.
   using Map = std::shared_ptr<const ShardMap>;
   Result<Map> FetchMap(std::chrono::milliseconds timeout);

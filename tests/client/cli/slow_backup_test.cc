@@ -1,0 +1,86 @@
+// The steps of a backup that take long if a shard is large.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <sstream>
+
+#include "client/cli/bulk/backup_run.h"
+#include "client/cli/temp_dir.h"
+#include "tests/client/fake_server.h"
+
+namespace decree::cli {
+namespace {
+
+// The node holds back its answer to `slow_` until it gets a read without a file name.
+class SlowBackupTest : public ::testing::Test {
+ protected:
+  using Server = test::FakeServer;
+
+  void Handle(const RpcRequest& request, const Server::Respond& respond) {
+    const auto read = Decode<BackupRead>(request.body);
+    if (request.method == Method::kBackupRead && read->file.empty()) {
+      touched_id_ = read->id;
+      if (unreachable_) return respond({.code = Errc::kUnavailable});
+      if (held_) std::exchange(held_, {})(Answer(slow_));
+      return respond({.code = Errc::kNotFound});
+    }
+    if (request.method == Method::kBackupOpen) open_timeout_ms_ = request.timeout_ms;
+    if (request.method != slow_) return respond(Answer(request.method));
+    held_ = respond;
+  }
+  RpcResponse Answer(Method method) {
+    if (method == Method::kGetMap) return Server::Ok(Encode(server_.OneNodeMap(1)));
+    if (method == Method::kBackupOpen) return Server::Ok(Encode(FrozenShard{7, {{"1.sst", 1}}}));
+    if (method == Method::kBackupRead) return {.code = Errc::kNotFound};
+    if (method == Method::kBackupSlot && open_timeout_ms_ == 0)
+      return Server::Ok(Encode(BackupSlot{}));
+    return {.code = Errc::kUnauthorized};  // forbids a fence, and ends a second attempt
+  }
+  bool Open(SourceChoice choice) {
+    return FrozenFiles::Open(calls_, server_.OneNodeMap(1), {}, choice).has_value();
+  }
+
+  std::atomic<Method> slow_ = Method::kBackupOpen;
+  std::atomic<bool> unreachable_ = false;
+  std::atomic<std::uint64_t> touched_id_ = 0;
+  std::atomic<std::uint64_t> open_timeout_ms_ = 0;
+  Server server_{[this](const auto& request, const auto& respond) { Handle(request, respond); }};
+  Server::Respond held_;
+  client::NodeCalls calls_{{server_.address()}};
+};
+
+TEST_F(SlowBackupTest, AFlushMayTakeMinutesWhileItsNodeResponds) {
+  EXPECT_TRUE(Open({}));
+  EXPECT_GT(open_timeout_ms_, 120'000U);
+}
+
+TEST_F(SlowBackupTest, AnUnreachableNodeIsNotAwaited) {
+  unreachable_ = true;
+  const auto files = FrozenFiles::OpenStale(calls_, {}, NodeId{1}, {});
+  ASSERT_FALSE(files);
+  EXPECT_EQ(files.error(), Errc::kUnavailable) << "a timeout would be kOutcomeUnknown";
+}
+
+TEST_F(SlowBackupTest, PausedTransactionsDoNotWaitForMinutes) {
+  slow_ = Method::kBackupRead;
+  EXPECT_TRUE(Open({.fenced = true}));
+  EXPECT_LE(open_timeout_ms_, 15'000U);
+}
+
+TEST_F(SlowBackupTest, ABackupWithoutAFenceKeepsItsFilesOpen) {
+  slow_ = Method::kBackupRead;
+  const Result<TempDir> directory = TempDir::Make("decree-slow-backup-test");
+  std::stringstream text;
+  Context context(text, text, text);
+  ClientOptions options;
+  options.endpoints = {server_.address()};
+  const auto backend = client::ConnectRemote(options).value();
+  const auto writer =
+      BackupWriter::Begin({.directory = directory->path() + "/backup", .shards = 1});
+  EXPECT_FALSE(BackupRun(context, calls_, *backend, **writer, ShardRanges(1)).Run(nullptr));
+  backend->Close();
+  EXPECT_EQ(touched_id_, 7U);
+}
+
+}  // namespace
+}  // namespace decree::cli
