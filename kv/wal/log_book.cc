@@ -113,12 +113,11 @@ const std::vector<LogPlace>* LogBook::PlacesOf(ReplicaKey key) const {
   return it == replicas_.end() || !it->second.has_places ? nullptr : &it->second.places;
 }
 
-// A trimmed record adds nothing to HeadOf, and most records of a full log are trimmed.
+// A record without untrimmed slots adds nothing to HeadOf. Most records of a full log have none.
 void LogBook::EndRecovery() {
   recovering_ = false;
   for (auto& [key, state] : replicas_) {
     const Slot trimmed = state.trimmed;
-    if (!trimmed) continue;
     std::erase_if(state.places, [&](const LogPlace& place) { return place.highest <= trimmed; });
   }
 }

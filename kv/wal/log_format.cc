@@ -63,6 +63,11 @@ bool EvidenceOfDamage(const SegmentHeader& segment, std::string_view bytes, std:
   return false;
 }
 
+// Compares each byte with the next, because memcmp is many times faster than a loop over bytes.
+bool IsAllZeros(std::string_view bytes) {
+  return bytes.empty() || (bytes.front() == '\0' && bytes.starts_with(bytes.substr(1)));
+}
+
 }  // namespace
 
 std::string EncodeSegmentHeader(const SegmentHeader& header) {
@@ -152,8 +157,8 @@ Result<SegmentScan> ScanSegment(const SegmentHeader& segment, std::string_view b
     scan.complete = record->header.type == LogRecordType::kEnd;
   }
   if (scan.complete) return scan;
-  scan.damaged = EvidenceOfDamage(segment, bytes, scan.end);
-  scan.clean_tail = bytes.find_first_not_of('\0', scan.end) == std::string_view::npos;
+  scan.clean_tail = IsAllZeros(bytes.substr(scan.end));
+  scan.damaged = !scan.clean_tail && EvidenceOfDamage(segment, bytes, scan.end);
   return scan;
 }
 

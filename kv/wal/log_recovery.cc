@@ -18,12 +18,11 @@ Error Damaged(const LogSegments& segments, std::uint64_t sequence, std::uint64_t
 }
 
 // The newest segment knows the tail: its header has it as of its beginning, its records move it on.
-Result<std::uint64_t> FindFirst(const LogSegments& segments, std::uint64_t newest) {
-  const Result<SegmentBytes> segment = segments.Read(newest);
-  if (!segment) return segment.error();
-  std::uint64_t first = segment->header.first;
+Result<std::uint64_t> FindFirst(const LogSegments& segments, const SegmentBytes& segment) {
+  const std::uint64_t newest = segment.header.sequence;
+  std::uint64_t first = segment.header.first;
   const Result<SegmentScan> scan =
-      ScanSegment(segment->header, segment->bytes, [&](const LogRecord& record) -> Status {
+      ScanSegment(segment.header, segment.bytes, [&](const LogRecord& record) -> Status {
         if (record.header.type != LogRecordType::kTail) return {};
         const auto tail = Decode<std::uint64_t>(record.payload);
         if (!tail) return Damaged(segments, newest, record.offset, "malformed tail record");
@@ -60,10 +59,10 @@ Status Replay(const LogSegments& segments, std::uint64_t sequence, const LogReco
   return {};
 }
 
-Result<SegmentScan> ReplaySegment(const LogSegments& segments, std::uint64_t sequence, bool last,
-                                  RecoveredLog* log) {
-  const Result<SegmentBytes> segment = segments.Read(sequence);
+Result<SegmentScan> ReplaySegment(const LogSegments& segments, const Result<SegmentBytes>& segment,
+                                  bool last, RecoveredLog* log) {
   if (!segment) return segment.error();
+  const std::uint64_t sequence = segment->header.sequence;
   LogBook* const book = &log->book;
   book->AddSegment(sequence);
   log->sizes.push_back(segment->header.bytes);
@@ -111,9 +110,10 @@ Result<RecoveredLog> BeginEmpty(LogSegments& segments) {
 }
 
 // Opens the last segment for appending, or begins the next one if it is complete.
-Status OpenCurrent(LogSegments& segments, const SegmentScan& scan, RecoveredLog* log) {
+Status OpenCurrent(LogSegments& segments, const SegmentHeader& header, const SegmentScan& scan,
+                   RecoveredLog* log) {
   const std::uint64_t newest = log->live.back();
-  Result<OpenSegment> current = segments.Open(newest);
+  Result<OpenSegment> current = segments.Open(header);
   if (!current) return current.error();
   if (Status durable = MakeDurable(*current->file, scan, current->header.bytes); !durable) {
     return durable;
@@ -143,7 +143,9 @@ Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create) {
     return Error(Errc::kCorruption, segments.Path(1) + ": the log has no segments");
   }
   RecoveredLog log;
-  const Result<std::uint64_t> first = FindFirst(segments, found->back());
+  const Result<SegmentBytes> newest = segments.Read(found->back());
+  if (!newest) return newest.error();
+  const Result<std::uint64_t> first = FindFirst(segments, *newest);
   if (!first) return first.error();
   log.first = *first;
   for (const std::uint64_t sequence : *found) {
@@ -164,11 +166,13 @@ Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create) {
       return Error(Errc::kCorruption, segments.Path(sequence) + ": log segment is missing");
     }
     const Result<SegmentScan> scan =
-        ReplaySegment(segments, sequence, sequence == found->back(), &log);
+        sequence == found->back() ? ReplaySegment(segments, newest, true, &log)
+                                  : ReplaySegment(segments, segments.Read(sequence), false, &log);
     if (!scan) return scan.error();
     last = *scan;
   }
-  if (Status opened = OpenCurrent(segments, last, &log); !opened) return opened.error();
+  const Status opened = OpenCurrent(segments, newest->header, last, &log);
+  if (!opened) return opened.error();
   log.book.EndRecovery();
   return log;
 }

@@ -77,12 +77,10 @@ Result<SegmentBytes> LogSegments::Read(std::uint64_t sequence) const {
   return SegmentBytes{*header, *std::move(bytes)};
 }
 
-Result<OpenSegment> LogSegments::Open(std::uint64_t sequence) const {
-  Result<SegmentBytes> segment = Read(sequence);
-  if (!segment) return segment.error();
-  auto file = files_->Open(Path(sequence), File::Mode::kReadWrite);
+Result<OpenSegment> LogSegments::Open(const SegmentHeader& header) const {
+  auto file = files_->Open(Path(header.sequence), File::Mode::kReadWrite);
   if (!file) return file.error();
-  return OpenSegment{segment->header, *std::move(file)};
+  return OpenSegment{header, *std::move(file)};
 }
 
 Result<OpenSegment> LogSegments::Begin(std::uint64_t sequence, std::uint64_t first,
@@ -168,9 +166,7 @@ Result<OpenSegment> LogSegments::Name(const std::string& prepared, const Segment
     return renamed.error();
   }
   if (Status synced = SyncNames(); !synced) return synced.error();
-  auto file = files_->Open(Path(header.sequence), File::Mode::kReadWrite);
-  if (!file) return file.error();
-  return OpenSegment{header, *std::move(file)};
+  return Open(header);
 }
 
 void LogSegments::Unneeded(const std::string& path) const {

@@ -38,7 +38,7 @@ class LogSegments {
   // kCorruption, naming the file, unless it is the segment of this sequence in its full length;
   // kImpossible if another version of Decree wrote it.
   Result<SegmentBytes> Read(std::uint64_t sequence) const;
-  Result<OpenSegment> Open(std::uint64_t sequence) const;
+  Result<OpenSegment> Open(const SegmentHeader& header) const;  // as Read returned it
   // A segment that holds at least `least_bytes` of records: a spare one, or a new one of zeros. Its
   // header and its name are durable when this returns. After kBusy or kNoSpace it may be tried
   // again: whatever stands under the name by then is replaced.

@@ -86,7 +86,8 @@ TEST_F(LogBookTest, TrimmedRecordsAreNotReadAgain) {
 }
 
 TEST_F(LogBookTest, PlacesLastFromRecoveryToTheFirstAppend) {
-  Add(a_, 1, PromiseRecord(3));
+  Add(a_, 1, PromiseRecord(3));  // has no place, because the book knows the promise
+  Add(a_, 1, VoteRecord(2, 3, "v"));
   Add(a_, 2, VoteRecord(1, 3, "v"));
   book_.EndRecovery();
   ASSERT_NE(book_.PlacesOf(a_), nullptr);
