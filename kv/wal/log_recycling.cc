@@ -43,6 +43,7 @@ void FileLog::FitToBudget() {
   check_tail_ = true;
   segments_->LimitSpares(kTightSpares);
   if (appender_.segment_bytes() <= 2 * budget || !segments_->PrepareWhole()) return;
+  segments_->SetShort(false);
   if (Status rolled = appender_.Roll(first_, 0); !rolled) return Fail(rolled.error());
   marked_ = false;
   Mark();  // a segment becomes live with its first record
@@ -59,7 +60,7 @@ bool FileLog::Recyclable(std::uint64_t sequence) const {
   const bool overdue = live_bytes_ / 2 > std::min(budget, goal_segments_ * options_.segment_bytes);
   if (overdue && live <= budget && IsMostlyTrimmed(book_, live_, live_bytes_)) return true;
   if (Tight()) return live_bytes_ > budget / 2 && live <= sizes_[sequence - first_] / 8;
-  return live_.size() > goal_segments_ / 2 && live <= options_.segment_bytes / 8;
+  return IsLongerThan(goal_segments_ / 2) && live <= options_.segment_bytes / 8;
 }
 
 // Appends wait meanwhile, so this does a little at a time: a few segments without live votes, or a
@@ -170,7 +171,7 @@ void FileLog::Release(std::uint64_t first) {
   for (; first_ < first; ++first_) {
     book_.Drop(first_);
     live_.pop_front();
-    const bool reusable = !Tight() || sizes_.front() == segments_->segment_bytes();
+    const bool reusable = sizes_.front() == segments_->segment_bytes();
     reusable ? segments_->AddSpare(first_) : segments_->Remove(first_);
     live_bytes_ -= sizes_.front();
     sizes_.pop_front();

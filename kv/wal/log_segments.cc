@@ -89,10 +89,11 @@ Result<OpenSegment> LogSegments::Begin(std::uint64_t sequence, std::uint64_t fir
   header.sequence = sequence;
   header.salt = salts_.Next();
   header.first = first;
+  std::uint64_t bytes = segment_bytes_;
+  if (sequence == 1) bytes = std::min(bytes, kFirstSegmentBytes);
+  if (short_) bytes = std::min(bytes, kShortSegmentBytes);
   // One record larger than a segment gets a segment of its own.
-  header.bytes = std::max(sequence == 1 ? std::min(segment_bytes_, kFirstSegmentBytes)
-                                        : segment_bytes_,
-                          kSegmentHeaderBytes + least_bytes);
+  header.bytes = std::max(bytes, kSegmentHeaderBytes + least_bytes);
   if (spares_.empty() || header.bytes != segment_bytes_) return Create(header);
   return Recycle(header);
 }

@@ -16,6 +16,9 @@
 
 namespace decree::store {
 
+// Each segment is filled with zeros once, and read at every start. A short one keeps both cheap.
+inline constexpr std::uint64_t kShortSegmentBytes = std::uint64_t{1} << 20;
+
 struct OpenSegment {
   SegmentHeader header;
   std::unique_ptr<File> file;
@@ -50,6 +53,8 @@ class LogSegments {
   bool PrepareWhole();  // true if Begin will need no more space
   // Of the segments begun from now on. Spares and a prepared segment of another size are removed.
   void SetSegmentBytes(std::uint64_t bytes);
+  // While set, Begin limits segments to kShortSegmentBytes. Longer spares are kept for later.
+  void SetShort(bool is_short) { short_ = is_short; }
   std::uint64_t segment_bytes() const { return segment_bytes_; }
   std::uint64_t step() const { return segment_bytes_ / 64; }  // less is not worth it
 
@@ -79,6 +84,7 @@ class LogSegments {
   Random salts_;
   std::vector<std::uint64_t> spares_;
   Prepared prepared_;
+  bool short_ = false;
 };
 
 // Reads single records, one segment after the other: it keeps the last one open.

@@ -155,7 +155,7 @@ std::vector<ReplicaKey> FileLog::Replicas() {
 std::optional<ReplicaKey> FileLog::OldestPin() {
   const std::lock_guard lock(state_mutex_);
   const bool over_budget = Tight() && live_.size() > 1 && live_bytes_ > budget_bytes_;
-  if (live_.size() <= goal_segments_ && !over_budget) return std::nullopt;
+  if (!IsLongerThan(goal_segments_) && !over_budget) return std::nullopt;
   return book_.LargestShare(live_.front());
 }
 
@@ -308,8 +308,17 @@ void FileLog::Turn(Items items) {
   // The next segment is to be ready when this one is half full, also if this one is shorter.
   const auto scale =
       std::max<std::uint64_t>(1, segments_->segment_bytes() / appender_.segment_bytes());
-  if (!failed_) segments_->PrepareUpTo(2 * scale * appender_.end());
+  const std::uint64_t due = 2 * scale * appender_.end();
+  // The next start discards what is prepared, so it stays in proportion to what this run wrote.
+  const std::uint64_t earned = logged_bytes_ * (segments_->segment_bytes() / kShortSegmentBytes);
+  if (!failed_) segments_->PrepareUpTo(WantsShortSegments() ? std::min(due, earned) : due);
   written_ = 0;
+}
+
+// Not while space is short: the next segment must then be a spare or the prepared one.
+bool FileLog::WantsShortSegments() const {
+  if (Tight() || segments_->segment_bytes() <= kShortSegmentBytes) return false;
+  return logged_bytes_ < kShortSegmentBytes;
 }
 
 Status FileLog::Sync(const Items& items) {
@@ -390,6 +399,7 @@ void FileLog::Requeue(Items& items) {
 
 Result<LogPlace> FileLog::Write(const Item& item) {
   marked_ = item.type == LogRecordType::kMark;
+  segments_->SetShort(WantsShortSegments());
   return appender_.Add(item.type, item.key, first_, [&](std::string& out) {
     if (item.type == LogRecordType::kPersist) AppendEncoded(out, item.record);
     if (item.type == LogRecordType::kTrim || item.type == LogRecordType::kTail) {

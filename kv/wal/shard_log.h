@@ -106,6 +106,11 @@ class FileLog : public Log {
   void Requeue(Items& items);
   void RequestTurn();
   bool Tight() const { return budget_bytes_ < options_.goal_bytes; }
+  bool WantsShortSegments() const;
+  // Than so many segments of the full size.
+  bool IsLongerThan(std::uint64_t segments) const {
+    return live_.size() > segments && live_bytes_ > segments * options_.segment_bytes;
+  }
   // Then trims and recycling do not wait for an append, which may never come.
   bool WantsSpace() const {
     return Tight() || live_bytes_ > goal_segments_ * options_.segment_bytes;
