@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "kv/base/bug.h"
+#include "kv/base/check.h"
 #include "kv/base/codec.h"
 #include "kv/base/mark.h"
 #include "kv/wal/shard_log.h"
@@ -17,13 +18,17 @@ namespace {
 // Spares kept while space is short. No other program can take their space.
 constexpr std::size_t kTightSpares = 2;
 
+std::uint64_t NeededLogBytes(const LogBook& book, const std::deque<std::uint64_t>& segments) {
+  std::uint64_t needed = 0;
+  for (const std::uint64_t sequence : segments) needed += book.LiveBytes(sequence);
+  return needed;
+}
+
 // Copies can leave half of each new segment unused. With at most a third needed, copying them
 // still shortens the log, so it cannot go on forever.
 bool IsMostlyTrimmed(const LogBook& book, const std::deque<std::uint64_t>& segments,
                      std::uint64_t log_bytes) {
-  std::uint64_t needed = 0;
-  for (const std::uint64_t sequence : segments) needed += book.LiveBytes(sequence);
-  return needed <= log_bytes / 3;
+  return NeededLogBytes(book, segments) <= log_bytes / 3;
 }
 
 }  // namespace
@@ -49,13 +54,28 @@ void FileLog::FitToBudget() {
   Mark();  // a segment becomes live with its first record
 }
 
+// Every start reads all live segments, and a few old votes can keep half of the goal live. So if
+// little is needed, it moves to short segments. The margin keeps the next close from copying again.
+void FileLog::ShrinkBeforeClosing() {
+  if (failed_ || Tight()) return;
+  const std::uint64_t needed = NeededLogBytes(book_, live_);
+  if (needed > options_.segment_bytes || live_bytes_ / 4 <= needed + kShortSegmentBytes) return;
+  shrink_to_ = live_.back() + 1;
+  segments_->SetShort(true);
+  if (Status rolled = appender_.Roll(first_, 0); !rolled) return Fail(rolled.error());
+  marked_ = false;
+  Mark();  // a segment becomes live with its first record
+  DECREE_CHECK(failed_ || live_.back() == shrink_to_);
+  while (!failed_ && first_ < shrink_to_ && RecycleOldest()) written_ = 0;
+}
+
 // A segment without live votes costs a few promises to free. One with a few live votes is worth
 // copying once half of the goal is used up; one with many waits until their owner flushes
 // (OldestPin). A closed replica never does, so at twice the goal they are copied too, provided that
 // the budget has room for the copy.
 bool FileLog::Recyclable(std::uint64_t sequence) const {
   const std::uint64_t live = book_.LiveBytes(sequence);
-  if (live == 0) return true;
+  if (live == 0 || sequence < shrink_to_) return true;
   const std::uint64_t budget = budget_bytes_;
   const bool overdue = live_bytes_ / 2 > std::min(budget, goal_segments_ * options_.segment_bytes);
   if (overdue && live <= budget && IsMostlyTrimmed(book_, live_, live_bytes_)) return true;
@@ -65,10 +85,10 @@ bool FileLog::Recyclable(std::uint64_t sequence) const {
 
 // Appends wait meanwhile, so this does a little at a time: a few segments without live votes, or a
 // piece of one that has some.
-void FileLog::RecycleOldest() {
+bool FileLog::RecycleOldest() {
   constexpr std::uint64_t kFew = 4;
   std::unique_lock recycling(recycling_mutex_, std::try_to_lock);
-  if (!recycling) return;  // somebody reads: at the next turn
+  if (!recycling) return false;  // somebody reads: at the next turn
   check_tail_ = false;
   Items items;
   std::uint64_t first = first_;
@@ -77,7 +97,10 @@ void FileLog::RecycleOldest() {
   while (!more && first != live_.back() && Recyclable(first)) {
     const bool votes = book_.LiveBytes(first) != 0;
     const Result<bool> collected = CollectVotes(first, &items);
-    if (!collected && collected.error() != Errc::kBusy) return Fail(collected.error());
+    if (!collected && collected.error() != Errc::kBusy) {
+      Fail(collected.error());
+      return false;
+    }
     lacks_files = !collected;
     more = lacks_files || votes || first + 1 == first_ + kFew;  // too many open files: later
     if (!collected || !*collected) break;
@@ -92,13 +115,14 @@ void FileLog::RecycleOldest() {
     items.push_back(std::move(tail));
   }
   if (more && WantsSpace() && !lacks_files) RequestTurn();
-  if (items.empty()) return;
+  if (items.empty()) return !lacks_files;
   recycling_ = &recycling;
   Commit(items);
   recycling_ = nullptr;
-  if (failed_ || first == first_) return;
+  if (failed_ || first == first_) return !lacks_files;
   SOMETIMES(log_segments_freed);
   Release(first);
+  return !lacks_files;
 }
 
 // True once all votes of the segment that are still needed are among the items, of this turn or

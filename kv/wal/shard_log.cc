@@ -83,6 +83,7 @@ FileLog::~FileLog() {
     return;
   }
   for (Items items = TakeQueue(); !items.empty(); items = TakeQueue()) Turn(std::move(items));
+  ShrinkBeforeClosing();
   Mark();
 }
 
@@ -259,6 +260,7 @@ void FileLog::Run() {
     Turn(TakeQueue());
     Leave(false);
   }
+  ShrinkBeforeClosing();
   Mark();
 }
 
@@ -318,7 +320,7 @@ void FileLog::Turn(Items items) {
 // Not while space is short: the next segment must then be a spare or the prepared one.
 bool FileLog::WantsShortSegments() const {
   if (Tight() || segments_->segment_bytes() <= kShortSegmentBytes) return false;
-  return logged_bytes_ < kShortSegmentBytes;
+  return logged_bytes_ < kShortSegmentBytes || shrink_to_ != 0;
 }
 
 Status FileLog::Sync(const Items& items) {

@@ -119,7 +119,8 @@ class FileLog : public Log {
   // Recycling, on the writer thread (log_recycling.cc).
   std::uint64_t SegmentBytesFor(std::uint64_t budget_bytes) const;
   void FitToBudget();
-  void RecycleOldest();
+  void ShrinkBeforeClosing();
+  bool RecycleOldest();  // false: a segment could not be read, or is being read
   bool Recyclable(std::uint64_t sequence) const;
   Result<bool> CollectVotes(std::uint64_t sequence, Items* items);
   Status CollectVotesOf(const LogRecord& record, std::uint64_t sequence, Items* items) const;
@@ -173,6 +174,7 @@ class FileLog : public Log {
     std::uint64_t at = kSegmentHeaderBytes;
   };
   std::optional<Collecting> collecting_;
+  std::uint64_t shrink_to_ = 0;  // while closing: all segments below this one are to be recycled
 
   // For tasks that may come after the end, which waits for those that run.
   struct Self {
