@@ -24,7 +24,13 @@ void LogBook::Add(ReplicaKey key, LogPlace place, const consensus::Persist& reco
     state.watermark = record.watermark;
     state.watermark_at = place.segment;
   }
-  if (state.has_places) state.places.push_back(place);
+  if (!state.has_places || !place.highest) return;  // HeadOf covers a record without slots
+  const bool one_vote = record.votes.size() == 1 && record.chosen.empty();
+  if (one_vote && record.votes.front().decree == consensus::Decree{}) {
+    state.barriers.push_back({place.highest, record.votes.front().ballot});
+  } else {
+    state.places.push_back(place);
+  }
 }
 
 // Kept as durably as a promise: recovery must know what the rows have to hold (P9).
@@ -113,11 +119,23 @@ const std::vector<LogPlace>* LogBook::PlacesOf(ReplicaKey key) const {
   return it == replicas_.end() || !it->second.has_places ? nullptr : &it->second.places;
 }
 
-// A record without untrimmed slots adds nothing to HeadOf. Most records of a full log have none.
+consensus::Persist LogBook::BarriersOf(ReplicaKey key) const {
+  consensus::Persist record;
+  const auto it = replicas_.find(key);
+  if (it == replicas_.end()) return record;
+  record.votes.reserve(it->second.barriers.size());
+  for (const auto& [slot, ballot] : it->second.barriers) {
+    if (slot > it->second.trimmed) record.votes.push_back({slot, ballot, {}});
+  }
+  return record;
+}
+
+// A trimmed record adds nothing to HeadOf, and most records of a full log are trimmed.
 void LogBook::EndRecovery() {
   recovering_ = false;
   for (auto& [key, state] : replicas_) {
     const Slot trimmed = state.trimmed;
+    if (!trimmed) continue;
     std::erase_if(state.places, [&](const LogPlace& place) { return place.highest <= trimmed; });
   }
 }
@@ -127,6 +145,7 @@ void LogBook::ForgetPlaces(ReplicaKey key) {
   if (it == replicas_.end()) return;
   it->second.has_places = false;
   it->second.places = {};
+  it->second.barriers = {};
 }
 
 std::vector<std::uint64_t> LogBook::SegmentsOf(ReplicaKey key) const {

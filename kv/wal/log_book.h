@@ -51,6 +51,9 @@ class LogBook {
 
   // Until a replica's first append of this life, where its untrimmed records stand; then none.
   const std::vector<LogPlace>* PlacesOf(ReplicaKey key) const;
+  // For as long, its untrimmed votes for a leader's barrier, which PlacesOf leaves out. Each start
+  // adds one to every shard, and reading them back one by one costs more than remembering them.
+  consensus::Persist BarriersOf(ReplicaKey key) const;
   void ForgetPlaces(ReplicaKey key);
   // Those with votes or chosen values that the replica still needs.
   std::vector<std::uint64_t> SegmentsOf(ReplicaKey key) const;
@@ -64,6 +67,10 @@ class LogBook {
     Slot highest;             // of votes and chosen values; 0: only promise or watermark
     std::uint64_t bytes = 0;  // of records with votes or chosen values
   };
+  struct Barrier {
+    Slot slot;
+    consensus::Ballot ballot;
+  };
   struct ReplicaState {
     consensus::Ballot promised;
     std::uint64_t promised_at = 0;  // segment of its newest copy
@@ -73,6 +80,7 @@ class LogBook {
     std::uint64_t trimmed_at = 0;
     bool has_places = false;
     std::vector<LogPlace> places;
+    std::vector<Barrier> barriers;
   };
   bool Live(ReplicaKey key, const Share& share) const;
 

@@ -230,6 +230,7 @@ Result<consensus::Recovered> FileLog::Recover(ReplicaKey key) {
     const std::lock_guard lock(state_mutex_);
     if (failed_) return *failed_;
     merged.Add(book_.HeadOf(key));
+    merged.Add(book_.BarriersOf(key));
     trimmed = book_.TrimmedTo(key);
     if (const Places* remembered = book_.PlacesOf(key)) known = *remembered;
     segments = book_.SegmentsOf(key);
