@@ -9,6 +9,7 @@
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
 #include "server/node/replica/context/shard_options.h"
+#include "server/node/replica/storage/sole_voter.h"
 
 namespace decree::node {
 namespace {
@@ -92,6 +93,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& 
   recovered.range = stored.machine->facts().split.range;
   const Slot trimmed = recovered.trimmed;
   const Slot watermark = recovered.watermark;
+  recovered.watermark = WatermarkWithSoleVotes(key.replica, recovered);
   Slot last_vote;
   for (const consensus::Vote& vote : recovered.votes) last_vote = std::max(last_vote, vote.slot);
   const consensus::Options options = OptionsOfShard(key.shard, env.config().consensus);

@@ -132,6 +132,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void ApplyWaiting() { applier_.ApplyWaiting(); }
   void Flush() { truncator_.Flush(); }
   void ReleaseLog() { truncator_.ReleaseLog(); }
+  Slot flushed() const { return truncator_.flushed(); }
   CompactProgress Compact(std::uint64_t id) { return requested_compaction_.Poll(id); }
   using SnapshotFiles = SnapshotSender::Files;
   using SnapshotDone = SnapshotSender::Done;

@@ -47,6 +47,7 @@ class LogTruncator {
   void ReleaseLog();
   // Returns this replica's share of the node's memory budget.
   void Close();
+  Slot flushed() const { return flushed_; }
 
   LogArchive& archive() { return archive_; }
   rebalance::LogStatus Describe();
