@@ -275,8 +275,6 @@ COVERED_BY = {
         ("tests/node/control/control_test.cc", "joins, reports and administration"),
     "server/node/control/replica_manager.cc":
         ("tests/node/control/control_test.cc", "replicas come and go"),
-    "server/node/control/log_relief.cc":
-        ("tests/sim/scenarios/scenario_test.cc", "a cold shard and its disk's log"),
     "server/node/node_core.cc": ("tests/node/control/control_test.cc", "whole nodes"),
     "server/node/control/relay.cc":
         ("tests/sim/scenarios/scenario_links_test.cc", "BrokenLinkTest"),

@@ -136,7 +136,7 @@ class Node {
   // another cluster. kCorruption, kIo, kNoSpace name the file; kInvalidArgument the option.
   static Result<std::unique_ptr<Node>> Open(NodeOptions options);
 
-  ~Node();  // stops at once if Stop was not called
+  ~Node();  // stops without a grace if Stop was not called
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
@@ -177,6 +177,7 @@ class Node {
   Status ReadKeysAgain();
 
   // Hands over leaderships, finishes what is under way until the grace is over, closes the store.
+  // Flushing unreplicated shards, which speeds up the next Open, can add about 2 seconds.
   // Calls made later answer kShuttingDown. Again: nothing. Not inside a completion handler.
   void Stop(std::chrono::milliseconds grace);
 

@@ -11,6 +11,7 @@ namespace decree::node {
 namespace {
 
 constexpr Duration kStopPoll = 10ms;
+constexpr Duration kStopFlushTimeout = 2s;  // beyond the grace, which a destructor does not give
 
 ClockMonitor::Hooks ClockHooks(ControlContext& node) {
   const auto call = [&node](NodeId to, RpcRequest request, RpcReply reply) {
@@ -240,7 +241,11 @@ void Control::Stop(Duration grace, std::function<void()> done) {
   const Instant deadline = node_->control_executor().Now() + grace;
   HandOver(grace, [this, deadline, done = std::move(done)] {
     clocks_.Stop();
-    AwaitCallers(deadline, [this, done] { CloseWorkers(done); });
+    AwaitCallers(deadline, [this, done] {
+      node_->PostToWorkers(TrimFlushedLogs);
+      AwaitFlushes(node_->control_executor().Now() + kStopFlushTimeout,
+                   [this, done] { CloseWorkers(done); });
+    });
   });
 }
 
@@ -272,6 +277,14 @@ void Control::AwaitCallers(Instant deadline, std::function<void()> done) {
   SumOverWorkers(count, [this, deadline, done](std::size_t under_way) {
     if (under_way == 0 || node_->control_executor().Now() >= deadline) return done();
     node_->RunAfter(kStopPoll, [this, deadline, done] { AwaitCallers(deadline, done); });
+  });
+}
+
+// Closing a replica cancels its flush. What is unfinished at the deadline stays in the log.
+void Control::AwaitFlushes(Instant deadline, const std::function<void()>& done) {
+  SumOverWorkers(ReleaseLongLogs, [this, deadline, done](std::size_t flushing) {
+    if (flushing == 0 || node_->control_executor().Now() >= deadline) return done();
+    node_->RunAfter(kStopPoll, [this, deadline, done] { AwaitFlushes(deadline, done); });
   });
 }
 

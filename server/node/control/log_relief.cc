@@ -15,7 +15,44 @@ constexpr Duration kPressurePause = 100ms;
 constexpr Duration kAskAllPause = 500ms;
 constexpr Duration kUsualFlushWithin = 1s;
 
+// A flush gives the replica a database, which every start has to open. That costs about as much as
+// replaying a log of this length.
+constexpr std::uint64_t kLongLogSlots = 512;
+constexpr std::size_t kLongLogBytes = std::size_t{128} << 10;
+constexpr std::uint64_t kLongLogSlotsWithDatabase = 128;
+
+bool IsUnreplicated(const ShardHost& host) {
+  const consensus::Config& config = host.replica().config();
+  return config.voters.size() == 1 && config.learners.empty();
+}
+
+bool HasLongLog(const ShardHost& host) {
+  const consensus::Replica& replica = host.replica();
+  const std::uint64_t least = host.flushed() ? kLongLogSlotsWithDatabase : kLongLogSlots;
+  // Each start adds a slot to every shard. Different limits spread their flushes over many stops.
+  const std::uint64_t slots = least + (host.key().shard.value % least);
+  return replica.chosen().value > replica.trimmed().value + slots ||
+         replica.log_bytes() > kLongLogBytes;
+}
+
 }  // namespace
+
+void TrimFlushedLogs(Worker& worker) {
+  worker.ForEach([](ShardHost& host) {
+    if (IsUnreplicated(host) && host.flushed()) host.disk().log().Trim(host.key(), host.flushed());
+  });
+}
+
+std::size_t ReleaseLongLogs(Worker& worker) {
+  std::size_t flushing = 0;
+  worker.ForEach([&flushing](ShardHost& host) {
+    if (!IsUnreplicated(host) || !HasLongLog(host)) return;
+    if (host.engine().DiskFull()) return;  // the flush could only wait
+    host.ReleaseLog();
+    if (host.flushed() < host.replica().chosen()) ++flushing;
+  });
+  return flushing;
+}
 
 void LogRelief::Tick() {
   if (node_->stopping) return;

@@ -3,6 +3,7 @@
 // that is short of space all replicas are asked at once. Worker 0; they are asked by posts.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 
@@ -33,5 +34,12 @@ class LogRelief {
   // While a log stays over its budget: when all replicas may be asked again.
   std::map<const store::Disk*, Instant> ask_all_at_;
 };
+
+// For a node that stops: a store that only runs briefly would never flush, and would replay all of
+// its runs at each start. Flushes and trims the replicas with a long log that no other member
+// needs. Returns how many are still flushing. Runs on `worker`, and may be called repeatedly.
+std::size_t ReleaseLongLogs(Worker& worker);
+// Likewise: drops the tails that flushes, also of earlier runs, left for members that do not exist.
+void TrimFlushedLogs(Worker& worker);
 
 }  // namespace decree::node
