@@ -94,9 +94,11 @@ class MeasurementTest(unittest.TestCase):
         node = {"name": "OpenEmptyNode/iterations:1", "run_type": "iteration", "real_time": 12,
                 "disk_bytes": 2**21, "descriptors": 9}
         runs = [node, node | {"run_type": "aggregate", "real_time": 0},
-                {"name": "OpenEmptyRocks/iterations:1", "run_type": "iteration", "real_time": 4}]
+                {"name": "OpenEmptyRocks/iterations:1", "run_type": "iteration", "real_time": 4},
+                {"name": "ReopenNode/iterations:1", "run_type": "iteration", "first_cpu_ms": 20,
+                 "last_cpu_ms": 30, "last_written_bytes": 2**18}]
         figures = embedded.figures(json.dumps({"benchmarks": runs}))
-        self.assertEqual([figure.value for figure in figures], [2, 9, 12, 3])
+        self.assertEqual([figure.value for figure in figures], [2, 9, 12, 3, 1.5, 0.25])
 
     def test_the_spread_over_shard_counts_ignores_one_slow_round(self) -> None:
         self.assertEqual(native.spread_percent([[100, 10, 100], [75, 75, 200]]), 25)

@@ -1,6 +1,7 @@
 """An empty embedded store with default options, measured by bench/micro/open_bench.cc.
 
-Row embedded: allocated disk space, descriptors, and the time to open relative to RocksDB.
+Row embedded: allocated disk space, descriptors, and the time to open relative to RocksDB. Also
+the cost of the 120th run that opens a store, puts one key and closes it.
 """
 import json
 import statistics
@@ -30,10 +31,15 @@ def figures(output: str) -> Iterator[Figure]:
     yield Figure("embedded: open, ms", open_ms)
     yield Figure("embedded: open / RocksDB's", open_ms / median("OpenEmptyRocks", "real_time"),
                  at_most(6))
+    yield Figure("embedded: CPU of run 120 / run 1",
+                 median("ReopenNode", "last_cpu_ms") / median("ReopenNode", "first_cpu_ms"),
+                 at_most(2))
+    yield Figure("embedded: written by run 120, MiB",
+                 median("ReopenNode", "last_written_bytes") / 2**20, at_most(2))
 
 
 def measure(subject: Subject) -> Iterator[Figure]:
     yield from figures(subject.run(
-        "decree-bench-micro", "--benchmark_filter=OpenEmpty", "--benchmark_format=json",
+        "decree-bench-micro", "--benchmark_filter=OpenEmpty|ReopenNode", "--benchmark_format=json",
         f"--benchmark_repetitions={3 * subject.sizes.rounds}",
         "--benchmark_enable_random_interleaving"))

@@ -1,13 +1,17 @@
-// The cost of an empty embedded store with default options, beside that of an empty RocksDB.
+// The cost of an empty embedded store with default options, beside that of an empty RocksDB,
+// and the cost of reopening a store many times.
 // bench/large.py reads these cases and their counters by name.
 #include <benchmark/benchmark.h>
 #include <rocksdb/db.h>
 #include <sys/stat.h>
 
 #include <chrono>
+#include <ctime>
 #include <filesystem>
+#include <fstream>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "bench/micro/fresh_folder.h"
@@ -72,6 +76,52 @@ void OpenEmptyRocks(benchmark::State& state) {
   }
 }
 BENCHMARK(OpenEmptyRocks)->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond);
+
+// Counts the bytes of write calls. The kernel's `write_bytes` counts a whole folio of the page
+// cache for each small append.
+double BytesWrittenByProcess() {
+  std::ifstream counters("/proc/self/io");
+  std::string name;
+  for (double value = 0; counters >> name >> value;) {
+    if (name == "wchar:") return value;
+  }
+  return 0;
+}
+
+struct ReopenCost {
+  double cpu_ms = 0;  // of all threads
+  double written_bytes = 0;
+};
+
+std::optional<ReopenCost> OpenPutAndClose(const std::string& directory) {
+  const double written = BytesWrittenByProcess();
+  const std::clock_t start = std::clock();
+  NodeOptions options;
+  options.dirs = {directory};
+  auto node = Node::Open(options);
+  if (!node || !(*node)->client().Put("key", "value")) return std::nullopt;
+  node->reset();
+  return ReopenCost{1000 * static_cast<double>(std::clock() - start) / CLOCKS_PER_SEC,
+                    BytesWrittenByProcess() - written};
+}
+
+void ReopenNode(benchmark::State& state) {
+  constexpr int kRuns = 120;
+  for ([[maybe_unused]] auto iteration : state) {
+    const FreshFolder used;
+    std::optional<ReopenCost> last = ReopenCost{};
+    for (int run = 0; run < kRuns && last; ++run) last = OpenPutAndClose(used.path());
+    // Measured right afterwards, so that the load of the machine is the same for both.
+    const FreshFolder fresh;
+    const std::optional<ReopenCost> first = OpenPutAndClose(fresh.path());
+    if (!first || !last) return state.SkipWithError("an open or a put failed");
+    if (last->written_bytes == 0) return state.SkipWithError("cannot read /proc/self/io");
+    state.counters["first_cpu_ms"] = first->cpu_ms;
+    state.counters["last_cpu_ms"] = last->cpu_ms;
+    state.counters["last_written_bytes"] = last->written_bytes;
+  }
+}
+BENCHMARK(ReopenNode)->Iterations(1)->Unit(benchmark::kMillisecond);
 
 }  // namespace
 }  // namespace decree
