@@ -7,7 +7,8 @@
 
 namespace decree {
 
-// The body of kRelay; the response is that of the inner call. A relay inside a relay is refused.
+// The body of kRelay; the response is that of the inner call. A relay inside a relay is refused,
+// unless `to` is 0. From format level 4, that lets the receiver choose a route for the inner relay.
 struct RelayedCall {
   NodeId to;
   RpcRequest request;

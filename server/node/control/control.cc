@@ -58,7 +58,7 @@ Control::Control(ControlContext& node)
       reporter_(node, catalogs_, maps_, tokens_, restores_, clocks_, link_,
                 [this](const std::string& reason) { OnDuplicate(reason); }),
       dispatcher_(node, {maps_, replicas_, placement_, restores_, duplicates_, search_, clocks_,
-                         format_, [this] { OnPlacementHost(); }}) {}
+                         format_, relay_, [this] { OnPlacementHost(); }}) {}
 
 Control::~Control() = default;
 

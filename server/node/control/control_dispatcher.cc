@@ -96,12 +96,8 @@ void ControlDispatcher::Handle(NodeId from, RpcRequest&& request, RpcReply&& rep
       if (!destroy) return reply(Malformed());
       return to_.replicas.Destroy(*destroy, std::move(reply));
     }
-    case Method::kRelay: {
-      Result<RelayedCall> call = Decode<RelayedCall>(request.body);
-      if (!call || call->request.method == Method::kRelay) return reply(Malformed());
-      return node_->control_worker().Call(call->to, Channel::kControl, std::move(call->request),
-                                          std::move(reply));
-    }
+    case Method::kRelay:
+      return to_.relay.Forward(request, std::move(reply));
     default:
       reply(Refusal(Errc::kInvalidArgument,
                     "unknown method " + std::to_string(static_cast<unsigned>(request.method))));

@@ -8,6 +8,7 @@
 #include "server/node/control/cluster_search.h"
 #include "server/node/control/format_keeper.h"
 #include "server/node/control/placement_service.h"
+#include "server/node/control/relay.h"
 #include "server/node/control/replica_manager.h"
 #include "server/node/worker/worker_listener.h"
 
@@ -24,6 +25,7 @@ class ControlDispatcher final : public WorkerListener {
     ClusterSearch& search;
     ClockMonitor& clocks;
     FormatKeeper& format;
+    Relay& relay;
     Task placement_changed;
   };
 

@@ -25,7 +25,23 @@ NodeId Relay::SomebodyElse(NodeId than) {
   return others[node_->control_executor().RandomWord() % others.size()];
 }
 
+// Two leaders that have both lost links may have no neighbour in common. Each of them reaches a
+// majority, and so a node of the connected part of the cluster. Two relays are therefore enough.
 void Relay::Call(NodeId to, RpcRequest request, RpcReply reply) {
+  Send(to, std::move(request), node_->format_level >= kFormatLevel4, std::move(reply));
+}
+
+void Relay::Forward(const RpcRequest& request, RpcReply reply) {
+  Result<RelayedCall> call = Decode<RelayedCall>(request.body);
+  const bool routed = call && !call->to && call->request.method == Method::kRelay;
+  if (routed) call = Decode<RelayedCall>(call->request.body);
+  if (!call || call->request.method == Method::kRelay) return reply(Malformed());
+  if (routed) return Send(call->to, std::move(call->request), false, std::move(reply));
+  node_->control_worker().Call(call->to, Channel::kControl, std::move(call->request),
+                               std::move(reply));
+}
+
+void Relay::Send(NodeId to, RpcRequest request, bool two_relays, RpcReply reply) {
   const auto way = ways_.find(to);
   NodeId through = way == ways_.end() ? NodeId{} : way->second.through;
   const Instant now = node_->control_executor().Now();
@@ -36,6 +52,7 @@ void Relay::Call(NodeId to, RpcRequest request, RpcReply reply) {
   if (through) {
     SOMETIMES(relay_carries_a_call_on);
     request = RelayedTo(to, std::move(request));
+    if (two_relays) request.body = Encode(RelayedCall{{}, request});
   }
   node_->control_worker().Call(through ? through : to, Channel::kControl, std::move(request),
                                [this, to, through, reply = std::move(reply)](RpcResponse response) {

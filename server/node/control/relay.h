@@ -23,8 +23,11 @@ class Relay {
   // next call to that node takes the other way; a way round that has served for a while is left
   // for a try of the straight one.
   void Call(NodeId to, RpcRequest request, RpcReply reply);
+  // Serves a kRelay.
+  void Forward(const RpcRequest& request, RpcReply reply);
 
  private:
+  void Send(NodeId to, RpcRequest request, bool two_relays, RpcReply reply);
   struct Way {
     NodeId through;  // 0: straight
     Instant since;

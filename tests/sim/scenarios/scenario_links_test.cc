@@ -67,6 +67,37 @@ TEST_F(BrokenLinkTest, AMoveEndsThoughNoAnswerOfTheShardsLeaderComesBack) {
   ExpectDone(move);
 }
 
+TEST_F(BrokenLinkTest, AMoveEndsThoughTheTwoLeadersHaveNoNeighbourInCommon) {
+  FormAndChoose();
+  const MachineId source = Source();
+  MachineId neighbour = 0;  // the only one that the placement leader keeps
+  for (const consensus::Member& voter : VotersOf(kPlacementShard.value)) {
+    const MachineId at = voter.node.value;
+    if (at != placement_ && at != leader_ && at != source) neighbour = at;
+  }
+  ASSERT_NE(neighbour, 0u);
+  Patch(R"({"rebalance":"off","move_rate_bytes_per_s":1})");
+  const std::string move = StartMove(shard_, source, MachineWithout(shard_));
+  ASSERT_TRUE(WaitUntil([&] { return StageOf(move) == "snapshot"; }, 10 * kSeconds));
+  cluster_->network().CutForGood({{leader_, neighbour}, {neighbour, leader_}});
+  for (MachineId other = 1; other <= 5; ++other) {
+    if (other == placement_ || other == neighbour) continue;
+    cluster_->network().CutForGood({{placement_, other}, {other, placement_}});
+  }
+  const std::string path = "/v1/admin/moves/" + move;
+  const auto cancelled = cluster_->Admin(placement_, "DELETE", path, "");
+  ASSERT_TRUE(cancelled && cancelled->status < 300);
+  const auto rolled_back = [&] {
+    const auto answer = cluster_->Admin(placement_, "GET", path, "");
+    return answer && answer->body.find(R"("stage":"rolled_back")") != std::string::npos;
+  };
+  EXPECT_TRUE(WaitUntil(rolled_back, 60 * kSeconds));
+  EXPECT_EQ(AwaitLeader(kPlacementShard.value), placement_);
+  EXPECT_EQ(AwaitLeader(shard_), leader_);
+  cluster_->network().HealForGood();
+  ExpectAllIsWell();
+}
+
 TEST_F(BrokenLinkTest, ACallGoesRoundOnceOnly) {
   Form(3);
   const node::RelayedCall inner{NodeId{3}, {Method::kGetMap, ShardId{0}, 1'000, ""}};
