@@ -124,7 +124,8 @@ Status RocksDatabase::Flush() {
   Status flushed = Written(shared_->Flush(*db_));
   flush_refused_ = !flushed && flushed.error() == Errc::kBusy;
   const std::uint64_t earlier = flushed ? flushed_bytes_.exchange(before) : before;
-  if (earlier < before) sizing_.OnFlushed(before - earlier);
+  // RocksDB blocks writes while it stores new options, which a full disk could hold up.
+  if (earlier < before && !disk_full()) flushed = Written(sizing_.OnFlushed(before - earlier));
   has_blobs_ = Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0;
   ++flushes_;
   return flushed;

@@ -40,15 +40,16 @@ RocksSizing::RocksSizing(rocksdb::DB& db) : db_(db) {
 }
 
 // Moves and backups flush early, so a few small flushes must not shrink the levels.
-void RocksSizing::OnFlushed(std::uint64_t bytes) {
+rocksdb::Status RocksSizing::OnFlushed(std::uint64_t bytes) {
   const std::lock_guard lock(mutex_);
   recent_bytes_ = std::max(bytes, recent_bytes_ - recent_bytes_ / 16);
   const std::uint64_t flush = RoundFlushBytes(recent_bytes_);
-  if (flush == fitted_to_) return;
-  const rocksdb::Status changed =
+  if (flush == fitted_to_) return {};
+  rocksdb::Status changed =
       db_.SetOptions({{"write_buffer_size", std::to_string(kFlushesPerLevel * flush)},
                       {"max_bytes_for_level_base", std::to_string(Level1BytesFor(flush))}});
-  if (changed.ok()) fitted_to_ = flush;  // otherwise the next flush tries again
+  if (changed.ok()) fitted_to_ = flush;
+  return changed;
 }
 
 }  // namespace decree::store

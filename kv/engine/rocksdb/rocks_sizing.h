@@ -25,8 +25,9 @@ class RocksSizing {
   // `db` must outlive the last OnFlushed.
   explicit RocksSizing(rocksdb::DB& db);
 
-  // Call this after each flush, on any thread that may wait for the disk.
-  void OnFlushed(std::uint64_t bytes);
+  // Call this after each flush, on any thread that may wait for the disk. It may sync the
+  // database's manifest, so an error is a failed write.
+  rocksdb::Status OnFlushed(std::uint64_t bytes);
 
  private:
   rocksdb::DB& db_;
