@@ -79,13 +79,13 @@ RpcResponse CallWhileResponsive(client::NodeCalls& calls, NodeId node, const Rpc
 
 // A follower is a moment behind its leader.
 RpcResponse OpenOn(client::NodeCalls& calls, ShardAtDepth shard, NodeId node,
-                   const BackupOpen& open, bool fenced = false) {
-  const std::uint64_t timeout_ms = fenced ? kOpenMs : kUnfencedOpenMs;
+                   const BackupOpen& open, bool short_wait = false) {
+  const std::uint64_t timeout_ms = short_wait ? kOpenMs : kUnfencedOpenMs;
   const RpcRequest request{Method::kBackupOpen, shard.id, timeout_ms, Encode(open), {shard.depth}};
   RpcResponse response;
   std::chrono::milliseconds pause{1};
   for (int tries = 0; tries < kBusyTries && !Interrupted(); ++tries) {
-    response = fenced ? calls.Call(node, request) : CallWhileResponsive(calls, node, request);
+    response = short_wait ? calls.Call(node, request) : CallWhileResponsive(calls, node, request);
     if (response.code != Errc::kBusy) break;
     std::this_thread::sleep_for(pause);
     pause = std::min(2 * pause, kFreezePause);
@@ -143,7 +143,9 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
   if (choice.cut_only) open.cut.push_back(kNewCut);
   Error last;
   for (const NodeId node : nodes) {
-    const RpcResponse response = OpenOn(calls, shard, node, open, choice.fenced);
+    // A node with a hanging disk still responds, so only the last candidate gets minutes.
+    const bool short_wait = choice.fenced || node != nodes.back();
+    const RpcResponse response = OpenOn(calls, shard, node, open, short_wait);
     auto frozen = Decode<FrozenShard>(response.body);
     if (response.code == Errc::kOk && frozen) {
       return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));
