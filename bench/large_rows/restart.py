@@ -1,7 +1,7 @@
 """The time for a node to recover from kill -9 under write load.
 
 Row restart: one key per shard is written while the node is down. The time runs from its start until
-its own replicas have returned all those values to stale reads. A restart replays up to 4 MiB of log
+its own replicas have returned all those values to stale reads. A restart replays the unflushed log
 per shard, so its time depends on the rows that ran before.
 """
 import functools

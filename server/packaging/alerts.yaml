@@ -51,7 +51,7 @@ groups:
         expr: max by (job) (decree_alarms) > 0
         labels: {severity: critical}
         annotations:
-          summary: A move has stalled, replicas are stale or have diverged, a clock is wrong, or a disk is full or slow
+          summary: A move has stalled, copies again or slows writers, replicas are stale or have diverged, a clock is wrong, or a disk is full or slow
           action: 'Run `decree status` for details.'
       - alert: DecreeMovesRolledBack
         expr: sum by (job) (increase(decree_moves_total{outcome="rolled_back"}[1h])) > 3
