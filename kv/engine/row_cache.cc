@@ -52,7 +52,8 @@ RowCache::Lookup RowCache::Find(Owner owner, std::string_view key) {
 }
 
 bool RowCache::MissedRecently(Partition& partition, std::uint64_t hash) const {
-  if (partition.missed.empty()) partition.missed.resize(1 + partition_bytes_ / kBytesPerRememberedMiss);
+  if (partition.missed.empty())
+    partition.missed.resize(1 + partition_bytes_ / kBytesPerRememberedMiss);
   const auto fingerprint = static_cast<std::uint16_t>(hash >> 48 | 1);
   std::uint16_t& last = partition.missed[hash / kPartitions % partition.missed.size()];
   return std::exchange(last, fingerprint) == fingerprint;

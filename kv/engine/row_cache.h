@@ -37,7 +37,8 @@ class RowCache {
     std::uint64_t misses = 0;
   };
 
-  explicit RowCache(std::uint64_t capacity_bytes) : partition_bytes_(capacity_bytes / kPartitions) {}
+  explicit RowCache(std::uint64_t capacity_bytes)
+      : partition_bytes_(capacity_bytes / kPartitions) {}
 
   Owner NewOwner() { return ++last_owner_; }
   Lookup Find(Owner owner, std::string_view key);

@@ -15,7 +15,8 @@ class StagedScratchFile final : public ScratchFile {
   ~StagedScratchFile() override { DiscardStagedTree(*removals_, files_, path_); }
 
   Status Append(std::string_view bytes) override {
-    const auto file = files_->Open(path_, size_ == 0 ? File::Mode::kCreate : File::Mode::kReadWrite);
+    const auto file =
+        files_->Open(path_, size_ == 0 ? File::Mode::kCreate : File::Mode::kReadWrite);
     if (!file) return file.error();
     return WriteInPieces(**file, std::exchange(size_, size_ + bytes.size()), bytes);
   }
@@ -38,7 +39,8 @@ class StagedScratchFile final : public ScratchFile {
 std::unique_ptr<ScratchFile> MakeScratchFile(std::shared_ptr<Files> files,
                                              std::shared_ptr<BackgroundPool> removals,
                                              std::string path) {
-  return std::make_unique<StagedScratchFile>(std::move(files), std::move(removals), std::move(path));
+  return std::make_unique<StagedScratchFile>(std::move(files), std::move(removals),
+                                             std::move(path));
 }
 
 }  // namespace decree::store

@@ -329,11 +329,6 @@ std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) co
   return row;
 }
 
-Result<ScanResult> KvMachine::Scan(const ScanRequest& request, ReadMode mode) const {
-  return ScanPage(*impl_->engine.View(), request, impl_->facts.time_ms, mode,
-                  impl_->facts.split.range);
-}
-
 Result<WatchResult> KvMachine::Watch(const WatchRequest& request, std::uint64_t* read_bytes) const {
   const MachineFacts& facts = impl_->facts;
   return impl_->history.Read(*impl_->engine.View(), facts.last_version, facts.time_ms, request,

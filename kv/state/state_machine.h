@@ -135,7 +135,6 @@ class KvMachine : public StateMachine {
   // The same on any thread, while the worker applies. Nothing: it cannot be told from here whether
   // the key has expired, is locked, or belongs to this shard.
   std::optional<Result<ReadResult>> ReadBeside(std::string_view key) const;
-  Result<ScanResult> Scan(const ScanRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // For those who watch the shard. What it answers is whole only while history() says that the
   // shard is watched. Adds the size of the events that it passed to `read_bytes`.
   Result<WatchResult> Watch(const WatchRequest& request, std::uint64_t* read_bytes = nullptr) const;

@@ -166,7 +166,8 @@ void CatchUpController::Adjust(const Rates& rates, double affordable, std::strin
 
 std::string CatchUpController::Warning() const {
   std::string text;
-  if (copies_ > 1) text = "copy " + std::to_string(copies_) + " was needed because " + repeat_cause_;
+  if (copies_ > 1)
+    text = "copy " + std::to_string(copies_) + " was needed because " + repeat_cause_;
   if (write_limit_ == 0) return text;
   return text + (text.empty() ? "" : "; ") + "writes are limited to " +
          InMebibytes(static_cast<double>(write_limit_)) + "/s because " + limit_cause_;

@@ -24,7 +24,7 @@ class CatchUpController {
   // Call this after every poll. Without ReplicaStatus::log, it only notices repeated copies.
   void Observe(const MoveRecord& move, const MoveView& view, Instant now);
 
-  bool boosted() const { return boosted_; }                   // the copy needs the share of a repair
+  bool boosted() const { return boosted_; }  // the copy needs the share of a repair
   std::uint64_t write_limit() const { return write_limit_; }  // in bytes per second; 0: none
   std::uint32_t copies() const { return copies_; }            // including the first
   // How many slots a target may lag at its Seal. Large slots lower this.

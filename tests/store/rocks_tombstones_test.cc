@@ -5,8 +5,10 @@
 
 #include <filesystem>
 
+#include "kv/engine/empty_ranges.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
 #include "kv/state/earliest_expiry.h"
+#include "kv/state/kv_reads.h"
 #include "tests/store/machine_fixture.h"
 #include "tests/store/temp_dir.h"
 
@@ -49,6 +51,33 @@ class SkippedTombstonesTest : public testing::Test {
   std::unique_ptr<Engine> engine_;
   std::unique_ptr<KvMachine> machine_;
 };
+
+TEST_F(SkippedTombstonesTest, AScanSeeksPastARunThatWasMeasured) {
+  WriteTombstones(DataKey("queue/a"));
+  Apply(kStart, {PutCommand("queue/m", "v")});
+  WriteTombstones(DataKey("queue/z"));
+  const auto view = engine_->View();
+  for (const bool reverse : {false, true}) {
+    EmptyRanges ranges;
+    const SkippingView skipping(*view, ranges);
+    std::vector<std::string> keys;
+    const auto scan = [&] {
+      const std::string prefix = DataKey("queue/");
+      const auto cursor = skipping.NewPrefixCursor(
+          {.prefix = prefix, .mode = ReadMode::kNonBlocking, .reverse = reverse});
+      keys.clear();
+      cursor->Seek(reverse ? PrefixEnd(prefix) : prefix);
+      for (; cursor->Valid(); cursor->Next()) keys.emplace_back(cursor->key());
+      return cursor->status();
+    };
+    for (int run = 0; run < 2; ++run) {
+      ASSERT_TRUE(WouldBlock(scan()));
+      ranges.Add(MeasureRun(*view, skipping.tombstones().value()));
+    }
+    EXPECT_LT(SkippedBy([&] { EXPECT_TRUE(scan()); }), 3u);
+    EXPECT_EQ(keys, std::vector{DataKey("queue/m")});
+  }
+}
 
 TEST_F(SkippedTombstonesTest, APurgeLeavesRenewedTtlsToASearchElsewhere) {
   Apply(kStart, {PutCommand("due", "v", 100)});

@@ -6,12 +6,18 @@
 #include "kv/base/random.h"
 #include "kv/engine/row_buffer.h"
 #include "kv/state/kv_apply.h"
+#include "kv/state/kv_reads.h"
 #include "tests/store/machine_fixture.h"
 
 namespace decree::store {
 namespace {
 
-class StateMachineTest : public testing::Test, protected MachineOnDisk {};
+class StateMachineTest : public testing::Test, protected MachineOnDisk {
+ protected:
+  Result<ScanResult> Scan(const ScanRequest& request) {
+    return ScanPage(*engine().View(), request, machine().facts().time_ms, ReadMode::kBlocking, {});
+  }
+};
 
 TEST_F(StateMachineTest, PutCreatesThenReplacesWithRisingVersions) {
   const CommandResult first = Do(PutCommand("k", "one"));
@@ -208,7 +214,7 @@ TEST_F(StateMachineTest, PurgeIsBoundedAndExpiredKeysAreAbsentBeforeIt) {
   PassTime(5);
   EXPECT_EQ(RowsWith("d"), 10u);
   for (std::size_t i = 0; i < count; ++i) EXPECT_FALSE(Has("k" + std::to_string(i)));
-  EXPECT_TRUE(machine().Scan({})->rows.empty());
+  EXPECT_TRUE(Scan({})->rows.empty());
   EXPECT_LE(machine().NextExpiry(), time_ms()) << "the leader is asked for another batch";
   Apply({});
   EXPECT_EQ(RowsWith("d") + RowsWith("e"), 0u);
@@ -240,12 +246,12 @@ TEST_F(StateMachineTest, ScanPagesInKeyOrderWithinThePrefix) {
   ScanRequest request;
   request.prefix = "b/";
   request.limit = 2;
-  const ScanResult first = *machine().Scan(request);
+  const ScanResult first = *Scan(request);
   ASSERT_EQ(first.rows.size(), 2u);
   EXPECT_EQ(first.rows[0].key, "b/1");
   EXPECT_FALSE(first.complete);
   request.after = first.rows.back().key;
-  const ScanResult second = *machine().Scan(request);
+  const ScanResult second = *Scan(request);
   ASSERT_EQ(second.rows.size(), 1u);
   EXPECT_EQ(second.rows[0].key, "b/3");
   EXPECT_TRUE(second.complete);
@@ -254,7 +260,7 @@ TEST_F(StateMachineTest, ScanPagesInKeyOrderWithinThePrefix) {
 TEST_F(StateMachineTest, ScanPageIsBoundedByBytes) {
   for (char key = 'a'; key < 'h'; ++key)
     Do(PutCommand(std::string(1, key), std::string(kMaxValueBytes, 'v')));
-  const ScanResult page = *machine().Scan({});
+  const ScanResult page = *Scan({});
   EXPECT_EQ(page.rows.size(), 4u);
   EXPECT_FALSE(page.complete);
 }
@@ -345,7 +351,7 @@ TEST_F(StateMachineTest, FailedWriteLeavesFactsAndIsTriedAgainFromTheRows) {
 TEST_F(StateMachineTest, CorruptRowIsAnErrorNotACrash) {
   ASSERT_TRUE(engine().Write({{"dk", "\x7f not a row"}}));
   EXPECT_EQ(Read("k").error(), Errc::kCorruption);
-  EXPECT_EQ(machine().Scan({}).error(), Errc::kCorruption);
+  EXPECT_EQ(Scan({}).error(), Errc::kCorruption);
   EXPECT_EQ(machine().Apply({BatchDecree(Slot{1}, 1, {PutCommand("k", "v")})}).error(),
             Errc::kCorruption);
 }

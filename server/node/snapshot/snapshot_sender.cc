@@ -101,7 +101,8 @@ std::optional<Slot> SnapshotSender::LowestPin(Slot first, Slot flushed) {
   const consensus::Config& config = replica_.config();
   for (const auto* members : {&config.voters, &config.learners}) {
     for (const consensus::Member& member : *members) {
-      if (const auto durable = replica_.DurableChosenOf(member.id)) pins_.Advance(member.id, *durable);
+      if (const auto durable = replica_.DurableChosenOf(member.id))
+        pins_.Advance(member.id, *durable);
     }
   }
   return pins_.Lowest(context_.Now(), [&](const SnapshotPins::Pin& pin) {

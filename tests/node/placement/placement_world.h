@@ -252,7 +252,7 @@ class PlacementWorld : public PlacementPort {
       case Method::kReplicaStatus: {
         const auto asked = Decode<StatusRequest>(request.body);
         if (asked->pace) paces[asked->key.replica] = *asked->pace;
-        return Status(node, shard, asked->key);
+        return Status(node, shard, asked->key, asked->write_limit->has_value());
       }
       case Method::kCreateReplica:
         return Create(node, shard, *Decode<CreateReplica>(request.body));
@@ -271,9 +271,10 @@ class PlacementWorld : public PlacementPort {
     response.code = code;
     return response;
   }
-  RpcResponse Status(NodeId node, const ModelShard& shard, ReplicaKey key) {
+  RpcResponse Status(NodeId node, const ModelShard& shard, ReplicaKey key, bool with_log) {
     const ReplicaId id = key.replica;
     rebalance::ReplicaStatus status;
+    if (with_log) status.log = rebalance::LogStatus{};
     status.tombstone = Tombstone(node, key.shard);
     const auto found = shard.alive.find(id);
     if (found != shard.alive.end() && found->second == node) {
@@ -296,7 +297,7 @@ class PlacementWorld : public PlacementPort {
       }
     }
     RpcResponse response;
-    response.body = Encode(status);
+    response.body = EncodeStatus(status);
     return response;
   }
   RpcResponse Create(NodeId node, ModelShard& shard, const CreateReplica& create) {

@@ -36,6 +36,13 @@ TEST_F(FlushSchedulerTest, FlushesTheLargestReplicaEvenIfItIsIdle) {
   EXPECT_EQ(flushed_, Shards{1}) << "a running flush is going to free enough";
 }
 
+TEST_F(FlushSchedulerTest, FlushesGrowWithTheShardAsFarAsMemoryAllows) {
+  EXPECT_EQ(scheduler_.FlushBytes(4, 0), 4u);
+  EXPECT_EQ(scheduler_.FlushBytes(4, 130), 32u);
+  EXPECT_EQ(scheduler_.FlushBytes(4, 1'000'000), 64u);
+  EXPECT_EQ(scheduler_.FlushBytes(100, 1'000'000), 180u);
+}
+
 TEST_F(FlushSchedulerTest, ProposalsWaitAboveTheLimitUntilMemoryIsFree) {
   for (const std::uint32_t shard : {1, 2}) scheduler_.Update(KeyOfShard(shard), {1, 0});
   scheduler_.Update(KeyOfShard(0), {901, 0});

@@ -65,6 +65,22 @@ TEST_F(ColdRowsTest, ASlowReadDelaysNoOtherRead) {
   EXPECT_EQ(ValueOf(Await(slow)), "1");
 }
 
+TEST_F(ColdRowsTest, AKeyThatIsPutWhileItsRangeIsMeasuredIsNotSkipped) {
+  const auto start_scan = [this] {
+    Answer answer;
+    leader_->host->Scan(ScanRequest{.prefix = "queue/"}, Into(answer));
+    cluster_.executor().RunFor(10ms);
+    return answer;
+  };
+  const Answer first = start_scan();
+  leader_->read_delay = 1ms;
+  Verdict(cluster_.Put("queue/1", "v"));
+  ASSERT_FALSE(first->has_value());
+  cluster_.executor().RunFor(1s);
+  Verdict(cluster_.Put("queue/2", "v"));
+  EXPECT_EQ(Decode<ScanResult>(Await(start_scan()).body)->rows.size(), 2u);
+}
+
 TEST_F(ColdRowsTest, AGetThatMissedInlineDoesNotSearchTheMemoryAgain) {
   Verdict(cluster_.Put("warm", "1"));
   ASSERT_EQ(ValueOf(cluster_.Get("warm")), "1");

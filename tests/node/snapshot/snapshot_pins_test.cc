@@ -21,16 +21,14 @@ class NoFiles : public store::SnapshotSource {
 class SnapshotPinsTest : public testing::Test {
  protected:
   std::optional<Slot> Lowest() {
-    return pins_.Lowest(now_, [this](ReplicaId member) -> std::optional<Slot> {
-      const auto found = durable_.find(member);
-      if (found == durable_.end()) return std::nullopt;
-      return found->second;
-    });
+    for (const auto& [member, slot] : durable_) pins_.Advance(member, slot);
+    return pins_.Lowest(now_, [this](const auto& pin) { return pin.installed && !lagging_; });
   }
 
   SnapshotPins pins_;
   Instant now_{0};
   std::map<ReplicaId, Slot> durable_;
+  bool lagging_ = false;  // after the installation
   const ReplicaId a_{4};
   const ReplicaId b_{5};
 };
@@ -49,6 +47,17 @@ TEST_F(SnapshotPinsTest, ThePinHoldsFromBeforeTheFreezingUntilTheMemberReports) 
   durable_[a_] = Slot{99};
   EXPECT_EQ(Lowest(), Slot{100});
   durable_[a_] = Slot{100};
+  EXPECT_EQ(Lowest(), std::nullopt);
+}
+
+TEST_F(SnapshotPinsTest, ThePinFollowsAReaderForAsLongAsItMakesProgress) {
+  lagging_ = true;
+  pins_.Frozen(pins_.Begin(a_, Slot{100}), std::make_shared<NoFiles>());
+  for (std::uint64_t slot = 100; slot < 105; ++slot) {
+    durable_[a_] = Slot{slot};
+    EXPECT_EQ(Lowest(), Slot{slot});
+    now_ = now_ + SnapshotPins::kPatience;
+  }
   EXPECT_EQ(Lowest(), std::nullopt);
 }
 

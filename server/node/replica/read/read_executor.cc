@@ -29,7 +29,8 @@ Result<std::string> EncodeResult(const Result<T>& result) {
 }
 
 auto NonBlockingGet(const store::RowBuffer& rows) {
-  return [&rows](std::string_view key) { return rows.GetCached(key, store::ReadMode::kNonBlocking); };
+  return
+      [&rows](std::string_view key) { return rows.GetCached(key, store::ReadMode::kNonBlocking); };
 }
 
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
@@ -66,17 +67,17 @@ void ReadExecutor::Execute(const ReadRequest& request, RpcReply&& reply) {
   }
   auto done = Defer(std::move(reply));
   if (!done) return;
-  engine_.GetCachedInBackground(store::DataKey(request.key),
-                          [done = std::move(done), now = kv_->facts().time()](const auto& row) {
-                            done(EncodeResult(store::ToReadResult(row, now)));
-                          });
+  engine_.GetCachedInBackground(
+      store::DataKey(request.key),
+      [done = std::move(done), now = kv_->facts().time()](const auto& row) {
+        done(EncodeResult(store::ToReadResult(row, now)));
+      });
 }
 
 // All keys come from one state: one turn of the worker, or one view.
 void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
   const ShardTime now = kv_->facts().time();
-  const Result<ReadManyResult> result =
-      store::ReadKeys(NonBlockingGet(engine_), request, now);
+  const Result<ReadManyResult> result = store::ReadKeys(NonBlockingGet(engine_), request, now);
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
@@ -89,8 +90,8 @@ void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
 void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
   const ShardTime now = kv_->facts().time();
   const std::uint64_t version = kv_->facts().last_version;
-  const Result<CommandResult> result = store::EvaluateReads(
-      NonBlockingGet(engine_), request, now, version);
+  const Result<CommandResult> result =
+      store::EvaluateReads(NonBlockingGet(engine_), request, now, version);
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;

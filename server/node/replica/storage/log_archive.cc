@@ -49,9 +49,9 @@ void LogArchive::Trim(Slot slot) {
 void LogArchive::Abandon(std::string_view reason) {
   SOMETIMES(log_archive_abandoned);
   if (const LogSink& log = context_.config().log) {
-    log(LogLevel::kWarn, "replica " + ToString(context_.key()) +
-                             " dropped the log that the receiver of a snapshot needs: " +
-                             std::string(reason));
+    log(LogLevel::kWarn,
+        "replica " + ToString(context_.key()) +
+            " dropped the log that the receiver of a snapshot needs: " + std::string(reason));
   }
   Trim(Slot{UINT64_MAX});
 }
@@ -71,8 +71,9 @@ void LogArchive::StartWrite() {
   std::vector<Page> pages;
   auto page = std::ranges::partition_point(pages_, [](const Page& one) { return !one.unwritten; });
   while (page != pages_.end() && pages.size() < kPagesPerArchiveFile) pages.push_back(*page++);
-  auto done = context_.OnWorker(
-      [this](const std::vector<Page>& written, const Status& status) { OnWritten(written, status); });
+  auto done = context_.OnWorker([this](const std::vector<Page>& written, const Status& status) {
+    OnWritten(written, status);
+  });
   disk_.RunInBackground([file = std::shared_ptr(disk_.NewScratchFile()), pages = std::move(pages),
                          done = std::move(done)]() mutable {
     const Status status = WritePages(file, pages);

@@ -1,0 +1,43 @@
+#include "kv/engine/rocksdb/rocks_sizing.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+
+#include "kv/fs/posix_file.h"
+#include "tests/store/temp_dir.h"
+
+namespace decree::store {
+namespace {
+
+TEST(RocksSizingTest, LevelsGrowWithOneLargeFlushAndShrinkAfterManySmallOnes) {
+  const TempDir directory;
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.max_bytes_for_level_base = RocksSizing::kLevel1Bytes;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.Sub("rows"), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  RocksSizing sizing(*db);
+
+  sizing.OnFlushed(64 << 20);
+  for (int i = 0; i < 3; ++i) sizing.OnFlushed(1);
+  EXPECT_EQ(db->GetOptions().max_bytes_for_level_base, 256u << 20);
+  EXPECT_EQ(db->GetOptions().write_buffer_size, 256u << 20);
+
+  for (int i = 0; i < 50; ++i) sizing.OnFlushed(1);
+  EXPECT_EQ(db->GetOptions().max_bytes_for_level_base, RocksSizing::kLevel1Bytes);
+  EXPECT_EQ(db->GetOptions().write_buffer_size, RocksSizing::kMemtableBytes);
+}
+
+TEST(RocksSizingTest, ALargeDatabaseOpensWithLargeLevels) {
+  const TempDir directory;
+  rocksdb::Env& env = *rocksdb::Env::Default();
+  EXPECT_EQ(RocksSizing::Level1BytesAtOpen(env, directory.path()), RocksSizing::kLevel1Bytes);
+  ASSERT_TRUE(
+      SystemFiles()->Open(directory.Sub("1.sst"), File::Mode::kCreate).value()->Resize(128 << 20));
+  EXPECT_EQ(RocksSizing::Level1BytesAtOpen(env, directory.path()), 128u << 20);
+}
+
+}  // namespace
+}  // namespace decree::store
