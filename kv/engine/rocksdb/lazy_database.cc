@@ -187,6 +187,8 @@ void LazyDatabase::Close(std::uint64_t changes) {
   if (!is_settled()) return;
   auto read_only = OpenRocksDatabaseReadOnly(options_.path, options_.shared, options_.use);
   if (!read_only) return;  // the writable instance goes on, and reports damage when it meets it
+  // The next opening may size the levels differently, and must not compact under read-only views.
+  if ((*read_only)->NeedsCompaction()) return;
   const std::lock_guard lock(mutex_);
   if (!is_unused() || !is_settled()) return;
   SOMETIMES(idle_database_closed);
