@@ -85,7 +85,8 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
 
   void Handle(const RpcRequest& request, RpcReply reply);
   void OpenReplica(ReplicaId replica, const consensus::Config& genesis);
-  void Open(ReplicaId replica, const consensus::Config& genesis, ShardHost::Rows rows);
+  void Open(ReplicaId replica, const consensus::Config& genesis, ShardHost::Rows rows,
+            bool from_snapshot = false);
   void Crash();  // power loss: the host is gone, unsynced writes too
 
   struct OtherShardCall {
@@ -334,7 +335,7 @@ inline void HostNode::ReplaceRows(ShardHost& closed, std::unique_ptr<store::Stag
       host.reset();
       auto installed = ShardHost::Install(*disk, key, *received);
       if (!installed) failure = installed.error();
-      if (installed) Open(key.replica, {}, std::move(installed));
+      if (installed) Open(key.replica, {}, std::move(installed), true);
     });
   });
 }
@@ -344,10 +345,11 @@ inline void HostNode::OpenReplica(ReplicaId replica, const consensus::Config& ge
 }
 
 inline void HostNode::Open(ReplicaId replica, const consensus::Config& genesis,
-                           ShardHost::Rows rows) {
+                           ShardHost::Rows rows, bool from_snapshot) {
   const ReplicaKey key{HostCluster::kShard, replica};
   auto stored = ShardHost::Load(*disk, key, genesis, factory, std::move(rows));
   ASSERT_TRUE(stored) << stored.error().ToString();
+  stored->from_snapshot = from_snapshot;
   auto opened = ShardHost::Open(*this, driver, *disk, key, *std::move(stored));
   ASSERT_TRUE(opened) << opened.error().ToString();
   host = *opened;

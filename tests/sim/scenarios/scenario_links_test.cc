@@ -76,7 +76,11 @@ TEST_F(BrokenLinkTest, AMoveEndsThoughTheTwoLeadersHaveNoNeighbourInCommon) {
     if (at != placement_ && at != leader_ && at != source) neighbour = at;
   }
   ASSERT_NE(neighbour, 0u);
-  Patch(R"({"rebalance":"off","move_rate_bytes_per_s":1})");
+  Patch(R"({"rebalance":"off","move_rate_bytes_per_s":1024})");
+  for (int i = 0; i < 40; ++i) {
+    const std::string key = cluster_->KeyOf(ShardId{shard_}, "large" + std::to_string(i));
+    cluster_->Put(leader_, key, std::string(10'000, 'v'));
+  }
   const std::string move = StartMove(shard_, source, MachineWithout(shard_));
   ASSERT_TRUE(WaitUntil([&] { return StageOf(move) == "snapshot"; }, 10 * kSeconds));
   cluster_->network().CutForGood({{leader_, neighbour}, {neighbour, leader_}});
