@@ -10,8 +10,7 @@ namespace {
 
 class BrokenLinkTest : public ScenarioTest {
  protected:
-  void FormAndChoose() {
-    ClusterOptions options;
+  void FormAndChoose(ClusterOptions options = {}) {
     options.shards = 8;
     Form(5, options);
     placement_ = AwaitLeader(kPlacementShard.value);
@@ -68,7 +67,12 @@ TEST_F(BrokenLinkTest, AMoveEndsThoughNoAnswerOfTheShardsLeaderComesBack) {
 }
 
 TEST_F(BrokenLinkTest, AMoveEndsThoughTheTwoLeadersHaveNoNeighbourInCommon) {
-  FormAndChoose();
+  ClusterOptions options;
+  options.inline_snapshot_bytes = 0;  // so that the rate limit applies
+  FormAndChoose(options);
+  world_.RunFor(60 * kSeconds);  // other moves must not take this one's turn
+  placement_ = AwaitLeader(kPlacementShard.value);
+  ASSERT_TRUE(Choose());
   const MachineId source = Source();
   MachineId neighbour = 0;  // the only one that the placement leader keeps
   for (const consensus::Member& voter : VotersOf(kPlacementShard.value)) {
@@ -81,18 +85,21 @@ TEST_F(BrokenLinkTest, AMoveEndsThoughTheTwoLeadersHaveNoNeighbourInCommon) {
     const std::string key = cluster_->KeyOf(ShardId{shard_}, "large" + std::to_string(i));
     cluster_->Put(leader_, key, std::string(10'000, 'v'));
   }
+  world_.RunFor(5 * kSeconds);  // until every node knows the rate
   const std::string move = StartMove(shard_, source, MachineWithout(shard_));
-  ASSERT_TRUE(WaitUntil([&] { return StageOf(move) == "snapshot"; }, 10 * kSeconds));
+  const auto has_learner = [this] {
+    return !cluster_->network().core_checker().LatestConfig(ShardId{shard_}).learners.empty();
+  };
+  ASSERT_TRUE(world_.RunUntil(has_learner, 10 * kSeconds)) << StageOf(move);
   cluster_->network().CutForGood({{leader_, neighbour}, {neighbour, leader_}});
   for (MachineId other = 1; other <= 5; ++other) {
     if (other == placement_ || other == neighbour) continue;
     cluster_->network().CutForGood({{placement_, other}, {other, placement_}});
   }
-  const std::string path = "/v1/admin/moves/" + move;
-  const auto cancelled = cluster_->Admin(placement_, "DELETE", path, "");
+  const auto cancelled = cluster_->Admin(placement_, "DELETE", move, "");
   ASSERT_TRUE(cancelled && cancelled->status < 300);
   const auto rolled_back = [&] {
-    const auto answer = cluster_->Admin(placement_, "GET", path, "");
+    const auto answer = cluster_->Admin(placement_, "GET", move, "");
     return answer && answer->body.find(R"("stage":"rolled_back")") != std::string::npos;
   };
   EXPECT_TRUE(WaitUntil(rolled_back, 60 * kSeconds));
