@@ -24,9 +24,18 @@ TEST(WriteThrottleTest, ALimitThatIsNotRenewedEnds) {
   throttle.SetLimit(1'000, start);
   throttle.OnProposed(1'000'000, start);
   EXPECT_EQ(throttle.NextAt(start), end);
-  EXPECT_FALSE(throttle.IsBacklogged(1'000, start));
-  EXPECT_TRUE(throttle.IsBacklogged(1'001, start));
   EXPECT_FALSE(throttle.IsBacklogged(1'001, end));
+}
+
+TEST(WriteThrottleTest, NoWriteWaitsUntilItsClientResendsIt) {
+  const Instant start = Instant{} + 100s;
+  WriteThrottle throttle;
+  throttle.SetLimit(1'000, start);
+  EXPECT_FALSE(throttle.IsBacklogged(400, start));
+  EXPECT_TRUE(throttle.IsBacklogged(500, start));
+  throttle.OnProposed(1'000, start);
+  EXPECT_TRUE(throttle.IsBacklogged(0, start));
+  EXPECT_FALSE(throttle.IsBacklogged(0, start + 600ms));
 }
 
 }  // namespace

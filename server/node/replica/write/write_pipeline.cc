@@ -80,7 +80,7 @@ void WritePipeline::Write(PendingWrite&& write) {
   }
   stalled_since_.reset();
   if (throttle_.IsBacklogged(queue_.waiting_bytes(), write.reply.arrived) &&
-      !IsExemptFromAdmission(*write.command)) {
+      !IsExemptFromAdmission(*write.command) && (*write.command).kind != CommandKind::kWatch) {
     return write.reply.Send(context_.Busy("a move is slowing this shard's writes; retry later"));
   }
   if (kv_) write.touched_bytes = TouchedBytes(*write.command, *kv_);

@@ -27,18 +27,22 @@ class WriteThrottle {
   }
   void OnProposed(std::uint64_t bytes, Instant now) {
     if (!IsActive(now)) return;
-    const std::chrono::duration<double> cost(static_cast<double>(bytes) /
-                                             static_cast<double>(bytes_per_s_));
-    next_at_ = std::max(next_at_, now - kBurst) + std::chrono::duration_cast<Duration>(cost);
+    next_at_ = std::max(next_at_, now - kBurst) + TimeFor(bytes);
   }
-  // Whether so many waiting bytes take more than a second. More would only time out.
+  // Whether a write behind so many waiting bytes should be refused.
   bool IsBacklogged(std::uint64_t waiting_bytes, Instant now) const {
-    return IsActive(now) && waiting_bytes > bytes_per_s_;
+    return IsActive(now) && NextAt(now) - now + TimeFor(waiting_bytes) > kMaxWait;
   }
 
  private:
   static constexpr Duration kBurst = 50ms;  // makes up for late timers
+  // Clients resend a write after 600 ms without a response, and duplicates would use up the limit.
+  static constexpr Duration kMaxWait = 450ms;
 
+  Duration TimeFor(std::uint64_t bytes) const {
+    return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(
+        static_cast<double>(bytes) / static_cast<double>(bytes_per_s_)));
+  }
   bool IsActive(Instant now) const { return bytes_per_s_ != 0 && now < ends_at_; }
 
   std::uint64_t bytes_per_s_ = 0;
