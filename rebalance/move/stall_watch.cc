@@ -12,17 +12,6 @@ constexpr std::uint64_t kComparisons = 4;
 constexpr std::uint64_t kPiece = std::uint64_t{1} << 20;
 constexpr std::uint32_t kFreshSnapshots = 4;  // begun again, which still counts as progress
 
-// A target reads linked files once to verify them, and reports no progress meanwhile.
-Duration ChecksumTime(const MoveView& view) {
-  constexpr std::uint64_t kSlowestBytesPerSecond = std::uint64_t{32} << 20;
-  constexpr std::uint64_t kMaxSeconds = 86'400;
-  const ReplicaStatus* target = SlowestTarget(view);
-  if (target == nullptr || target->has_snapshot) return {};
-  if (target->snapshot_bytes_done < target->snapshot_bytes_total) return {};
-  return std::chrono::seconds(
-      std::min(target->snapshot_bytes_total / kSlowestBytesPerSecond, kMaxSeconds));
-}
-
 }  // namespace
 
 void StallWatch::Observe(const MoveRecord& move, const MoveView& view, Instant now) {
@@ -38,7 +27,7 @@ void StallWatch::Observe(const MoveRecord& move, const MoveView& view, Instant n
   if (view.source) progress |= Compares(move.source.replica, *view.source, verifies);
   if (view.target) progress |= Compares(move.target.replica, *view.target, verifies);
   for (const auto& [id, status] : view.others) progress |= Compares(id, status, verifies);
-  if (progress) since_ = now + ChecksumTime(view);
+  if (progress) since_ = now;
 }
 
 // Marks may follow each other for ever, and each is a comparison of all rows.

@@ -21,6 +21,7 @@ class StallWatch {
  public:
   explicit StallWatch(Instant now) : since_(now) {}
   void Observe(const MoveRecord& move, const MoveView& view, Instant now);
+  void NoteProgress(Instant now) { since_ = now; }  // that the view does not show
   Duration Idle(Instant now) const { return now > since_ ? now - since_ : Duration(); }
 
  private:

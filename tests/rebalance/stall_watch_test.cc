@@ -44,15 +44,6 @@ TEST_F(StallWatchTest, AStageIsProgress) {
   EXPECT_EQ(watch_.Idle(now_), Duration(1s));
 }
 
-TEST_F(StallWatchTest, ALargeSnapshotGetsTimeForItsChecksums) {
-  move_.stage = Stage::kSnapshot;
-  view_.target->has_snapshot = false;
-  view_.target->snapshot_bytes_done = view_.target->snapshot_bytes_total = std::uint64_t{4} << 30;
-  Look();
-  EXPECT_EQ(watch_.Idle(now_ + 100s), Duration::zero());
-  EXPECT_EQ(watch_.Idle(now_ + 129s), Duration(1s));
-}
-
 TEST_F(StallWatchTest, APauseIsNoStall) {
   move_.paused = true;
   EXPECT_TRUE(Look());

@@ -390,12 +390,14 @@ TEST_F(FileDiskTest, ALinkedTableThatIsDamagedIsFound) {
   auto source = *CheckpointAndWait(*engine);
   auto staging = *disk->Stage(Key(5, 3));
   for (const SnapshotFile& file : source->files()) {
-    ASSERT_TRUE(staging->Link(file.name, source->directory() + "/" + file.name));
     if (!file.name.ends_with(".sst")) continue;
     std::fstream damaged(source->directory() + "/" + file.name,
                          std::ios::in | std::ios::out | std::ios::binary);
     damaged.seekp(20);
     damaged.put('\x55');
+  }
+  for (const SnapshotFile& file : source->files()) {
+    ASSERT_TRUE(staging->Link(file.name, source->directory() + "/" + file.name));
   }
   EXPECT_EQ(staging->Prepare().error(), Errc::kCorruption);
 }

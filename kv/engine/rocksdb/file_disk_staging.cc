@@ -8,6 +8,7 @@
 #include "kv/engine/rocksdb/file_disk_rows.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/fs/file_removal.h"
+#include "kv/fs/io_scheduler.h"
 #include "kv/fs/staged_file.h"
 
 namespace decree::store {
@@ -58,15 +59,13 @@ class FileStaging : public Staging {
     prepared_ = false;
     if (Status made = MakeDirectoryOnce(); !made) return made;
     if (Status linked = files_->Link(path, Place(file)); !linked) return linked;
-    received_[file].linked = true;
-    const Result<std::uint64_t> size = SizeOf(Place(file));
-    if (size) {
-      received_[file].size = *size;
-      return {};
-    }
+    Received& received = received_[file] = Received();
+    received.linked = true;
+    Status read = ReadLinked(Place(file), received);
+    if (read) return {};
     if (Status removed = files_->RemoveFile(Place(file)); !removed) return removed;
     received_.erase(file);
-    return size.error();
+    return read;
   }
 
   Status KeepOnly(const std::set<std::string>& files) override {
@@ -97,9 +96,8 @@ class FileStaging : public Staging {
     for (const auto& [name, received] : received_) {
       if (received.linked) {
         if (Status synced = SyncAnew(Place(name)); !synced) return RememberFailedSync(synced);
-      } else if (received.in_order) {
-        sums.emplace(name, received.sum.Get());
       }
+      if (received.in_order) sums.emplace(name, received.sum.Get());
     }
     if (Status synced = files_->SyncDirectory(directory_); !synced) {
       return RememberFailedSync(synced);
@@ -153,10 +151,17 @@ class FileStaging : public Staging {
     return made;
   }
 
-  Result<std::uint64_t> SizeOf(const std::string& path) {
+  // Computing each checksum here, and not all in Prepare, lets the caller report progress.
+  Status ReadLinked(const std::string& path, Received& received) {
+    constexpr std::size_t kReadBytes = std::size_t{256} << 10;
     const auto file = files_->Open(path, File::Mode::kRead);
     if (!file) return file.error();
-    return (*file)->Size();
+    for (;; YieldToRequests()) {
+      const Result<std::string> bytes = (*file)->ReadAt(received.size, kReadBytes);
+      if (!bytes) return bytes.error();
+      received.Add(received.size, *bytes);
+      if (bytes->size() < kReadBytes) return {};
+    }
   }
 
   // The kernel reports a failed write-back once, so a later sync proves nothing. This also holds

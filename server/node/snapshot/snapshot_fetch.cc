@@ -110,6 +110,7 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   void Prepare();
   void TakeRoom(const std::set<std::string>& kept);
   void Fill(const std::set<std::string>& kept);
+  void LinkFrom(std::size_t index, const std::set<std::string>& kept);
   void StartChunks();
   Lane lane() const;
   bool held() const { return pace == FetchPace::kHeld; }
@@ -292,24 +293,38 @@ void SnapshotFetch::Pull::TakeRoom(const std::set<std::string>& kept) {
   Fill(kept);
 }
 
-// All that needs no chunks. Without a link a file of this machine is copied like any other.
+// All that needs no chunks.
 void SnapshotFetch::Pull::Fill(const std::set<std::string>& kept) {
-  const bool near = !info.directory.empty() && from.node == env->node();
-  const auto fill = [this, kept, near](store::Staging& to) -> Status {
+  const auto fill = [this](store::Staging& to) -> Status {
     for (std::size_t i = 0; i < info.contents.size(); ++i) {
       Status put = to.Append(info.files[i].name, 0, info.contents[i]);
       if (!put) return put;
     }
-    for (const store::SnapshotFile& file : info.files) {
-      if (!near || kept.contains(file.name)) continue;
-      const Status linked = to.Link(file.name, info.directory + "/" + file.name);
-      if (!linked && linked.error() == Errc::kImpossible) return to.KeepOnly(kept);
-      if (!linked) return linked;
-    }
     return {};
   };
-  InBackground(fill, [](Pull& pull, const Status& status) {
-    if (status) return pull.StartChunks();
+  InBackground(fill, [kept](Pull& pull, const Status& status) {
+    const bool near = !pull.info.directory.empty() && pull.from.node == pull.env->node();
+    for (const std::string& name : kept) pull.received += pull.staging->Size(name);
+    if (status) return near ? pull.LinkFrom(0, kept) : pull.StartChunks();
+    pull.staging.reset();
+    pull.Finish(status.error());
+  });
+}
+
+// Each link is a job of its own, because it reads the file: the move sees progress, and can change
+// the priority. Without a link a file of this machine is copied like any other.
+void SnapshotFetch::Pull::LinkFrom(std::size_t index, const std::set<std::string>& kept) {
+  while (index < info.files.size() && kept.contains(info.files[index].name)) ++index;
+  if (index == info.files.size()) return StartChunks();
+  const auto link = [this, index](store::Staging& to) {
+    return to.Link(info.files[index].name, info.directory + "/" + info.files[index].name);
+  };
+  InBackground(link, [index, kept](Pull& pull, const Status& status) {
+    if (status) {
+      pull.received += pull.info.files[index].bytes;
+      return pull.LinkFrom(index + 1, kept);
+    }
+    if (status.error() == Errc::kImpossible) return pull.StartChunks();
     pull.staging.reset();
     pull.Finish(status.error());
   });
@@ -317,6 +332,7 @@ void SnapshotFetch::Pull::Fill(const std::set<std::string>& kept) {
 
 void SnapshotFetch::Pull::StartChunks() {
   info.contents.clear();
+  received = 0;
   std::vector<ChunkWindow::File> files;
   for (const store::SnapshotFile& file : info.files) {
     const std::uint64_t have = std::min(staging->Size(file.name), file.bytes);
