@@ -41,13 +41,31 @@ std::optional<LogStatus> BestRetention(const MoveView& view) {
   return best;
 }
 
+// The planner calls such a move balancing, but it protects the shard against the loss of a zone.
+bool LeavesSharedZone(const MoveRecord& move, const MoveView& view) {
+  if (!view.leader) return false;
+  const auto voters_beside = [&](NodeId node) {
+    const auto zone = view.zones.find(node);
+    return std::ranges::count_if(view.leader->config.voters, [&](const consensus::Member& voter) {
+      const auto other = view.zones.find(voter.node);
+      return voter.id != move.source.replica && zone != view.zones.end() &&
+             other != view.zones.end() && other->second == zone->second;
+    });
+  };
+  return voters_beside(move.target.node) < voters_beside(move.source.node);
+}
+
 std::string InMebibytes(double bytes) { return FormatDecimal(bytes / (1 << 20), 1) + " MiB"; }
 
 }  // namespace
 
 void CatchUpController::Observe(const MoveRecord& move, const MoveView& view, Instant now) {
   // A split is often meant for a shard that is too busy, so it must not give up for that reason.
-  may_throttle_ = move.cause != MoveCause::kBalance || move.splits();
+  if (!may_throttle_ && failure_.empty()) {
+    may_throttle_ =
+        move.cause != MoveCause::kBalance || move.splits() || LeavesSharedZone(move, view);
+  }
+  gaining_ = false;
   const bool running = move.stage <= Stage::kSeal && !move.cancelled && !move.paused;
   // Slower writers do not help a target that stands still.
   if (!running || now - progress_at_ > 3 * kWindow) {
@@ -55,8 +73,9 @@ void CatchUpController::Observe(const MoveRecord& move, const MoveView& view, In
     losing_windows_ = 0;
   }
   if (!running) return window_.reset();
-  if (view.target) CountCopies(move.target.replica, *view.target);
-  for (const auto& [id, twin] : view.twins) CountCopies(id, twin);
+  if (const auto log = BestRetention(view)) log_budget_ = log->budget_bytes;
+  if (view.target) CountCopies(move.target.replica, *view.target, now);
+  for (const auto& [id, twin] : view.twins) CountCopies(id, twin, now);
 
   const std::optional<Sample> sample = SampleOf(view, now);
   if (!sample) return;
@@ -71,7 +90,7 @@ void CatchUpController::Observe(const MoveRecord& move, const MoveView& view, In
   DECREE_CHECK(may_throttle_ ? failure_.empty() : write_limit_ == 0);
 }
 
-void CatchUpController::CountCopies(ReplicaId id, const ReplicaStatus& target) {
+void CatchUpController::CountCopies(ReplicaId id, const ReplicaStatus& target, Instant now) {
   Copy& copy = targets_[id];
   if (!IsCopying(target)) copy.installed = copy.installed || target.has_snapshot;
   // A resumed copy reports no bytes until it has counted the files that it can keep.
@@ -84,6 +103,13 @@ void CatchUpController::CountCopies(ReplicaId id, const ReplicaStatus& target) {
   repeat_cause_ = before.installed ? "no replica has retained the log since the previous copy"
                                    : "the previous copy was interrupted";
   if (!may_throttle_ && copies_ > kMaxBalancingCopies) failure_ = Warning();
+  if (!may_throttle_ || !before.installed || log_budget_ == 0) return;
+  // Writers can use up a small budget before the first window ends, so this copy starts limited.
+  const double affordable = AffordableRate({.budget_bytes = log_budget_}, target);
+  write_limit_ = std::max(static_cast<std::uint64_t>(affordable), min_write_limit_);
+  limit_cause_ = DescribeCopy();
+  progress_at_ = now;
+  window_.reset();
 }
 
 std::optional<CatchUpController::Sample> CatchUpController::SampleOf(const MoveView& view,
@@ -106,6 +132,11 @@ std::optional<CatchUpController::Rates> CatchUpController::EndWindow(const Sampl
   const Sample first = window_.value_or(sample);
   const bool same_phase = first.copying == sample.copying;
   if (window_ && same_phase && sample.at - first.at < kWindow) return std::nullopt;
+  // A target that applies the log in bursts is only as fast as its average.
+  if (window_ && same_phase && !sample.copying && !caught_up_ &&
+      sample.received == first.received) {
+    return std::nullopt;
+  }
   window_ = sample;
   if (!same_phase || first.leader != sample.leader || first.target != sample.target ||
       first.at == sample.at || first.written > sample.written || first.received > sample.received) {
@@ -118,30 +149,42 @@ std::optional<CatchUpController::Rates> CatchUpController::EndWindow(const Sampl
   }
   const double seconds = std::chrono::duration<double>(sample.at - first.at).count();
   return Rates{static_cast<double>(written) / seconds,
-               static_cast<double>(sample.received - first.received) / seconds};
+               static_cast<double>(sample.received - first.received) / seconds, seconds};
 }
 
 void CatchUpController::JudgeCopy(const MoveView& view, const Rates& rates) {
   const ReplicaStatus& target = *SlowestTarget(view);
   const std::optional<LogStatus> log = BestRetention(view);
+  copy_rate_ = rates.target;
   if (!log) write_limit_ = 0;
   if (!log || !IsCopying(target)) return;
-  const double seconds_left =
-      static_cast<double>(target.snapshot_bytes_total - target.snapshot_bytes_done) / rates.target;
-  // Installing the snapshot and measuring the target's speed take a few windows more.
-  const double seconds_after = std::chrono::duration<double>(2 * kWindow).count();
-  const double affordable = std::max(0.0, RoomOf(*log)) / (seconds_left + seconds_after);
+  const double affordable = AffordableRate(*log, target);
   boosted_ = boosted_ || rates.writes > affordable / 2;
   // While most of the budget is left, a burst may pass and a slow start may speed up.
   if (write_limit_ == 0 && copies_ == 1 && log->retained_bytes < log->budget_bytes / 8) return;
-  Adjust(rates, affordable,
-         "the copy runs at " + InMebibytes(rates.target) + "/s and the log may grow to " +
-             InMebibytes(static_cast<double>(log->budget_bytes)));
+  Adjust(rates, affordable, DescribeCopy());
+}
+
+double CatchUpController::AffordableRate(const LogStatus& log, const ReplicaStatus& target) const {
+  DECREE_CHECK(IsCopying(target));
+  const auto left = static_cast<double>(target.snapshot_bytes_total - target.snapshot_bytes_done);
+  const double seconds_left = copy_rate_ > 0 ? left / copy_rate_ : 0;
+  // Installing the snapshot and measuring the target's speed take a few windows more.
+  const double seconds_after = std::chrono::duration<double>(2 * kWindow).count();
+  return std::max(0.0, RoomOf(log)) / (seconds_left + seconds_after);
+}
+
+std::string CatchUpController::DescribeCopy() const {
+  return (copy_rate_ > 0 ? "the copy runs at " + InMebibytes(copy_rate_) + "/s and " : "") +
+         "the log may grow to " + InMebibytes(static_cast<double>(log_budget_));
 }
 
 // A target that has caught up is only as fast as the writers, so its speed sets no limit.
 void CatchUpController::JudgeReplay(const Rates& rates) {
   if (caught_up_) return Adjust(rates, rates.writes / kWritersShare, limit_cause_);
+  const double gain = (rates.target - rates.writes) * rates.seconds;
+  gaining_ = write_limit_ != 0 && gain > setback_bytes_.value_or(0);
+  if (gaining_ || setback_bytes_) setback_bytes_ = std::max(0.0, setback_bytes_.value_or(0) - gain);
   Adjust(rates, may_throttle_ ? kWritersShare * rates.target : rates.target,
          "the target applies the log at " + InMebibytes(rates.target) + "/s");
 }

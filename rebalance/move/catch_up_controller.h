@@ -27,6 +27,8 @@ class CatchUpController {
   bool boosted() const { return boosted_; }  // the copy needs the share of a repair
   std::uint64_t write_limit() const { return write_limit_; }  // in bytes per second; 0: none
   std::uint32_t copies() const { return copies_; }            // including the first
+  // The write limit works: the target is nearer than at any time since it first gained.
+  bool gaining() const { return gaining_; }
   // How many slots a target may lag at its Seal. Large slots lower this.
   std::uint64_t max_gap() const { return max_gap_; }
   const std::string& failure() const { return failure_; }  // if set, cancel the move
@@ -51,12 +53,15 @@ class CatchUpController {
   struct Rates {
     double writes = 0;
     double target = 0;
+    double seconds = 0;  // the window's length
   };
 
   static std::optional<Sample> SampleOf(const MoveView& view, Instant now);
-  void CountCopies(ReplicaId id, const ReplicaStatus& target);
+  void CountCopies(ReplicaId id, const ReplicaStatus& target, Instant now);
   std::optional<Rates> EndWindow(const Sample& sample);
   void JudgeCopy(const MoveView& view, const Rates& rates);
+  double AffordableRate(const LogStatus& log, const ReplicaStatus& target) const;
+  std::string DescribeCopy() const;
   void JudgeReplay(const Rates& rates);
   void Adjust(const Rates& rates, double affordable, std::string cause);
 
@@ -71,6 +76,11 @@ class CatchUpController {
   bool caught_up_ = false;        // at some poll of this window
   Instant progress_at_;
   int losing_windows_ = 0;  // in a row
+  bool gaining_ = false;
+  std::optional<double> setback_bytes_;  // lost since it was nearest; none: it has never gained
+  // As last seen; 0: never.
+  double copy_rate_ = 0;
+  std::uint64_t log_budget_ = 0;
 
   bool boosted_ = false;
   std::uint64_t write_limit_ = 0;

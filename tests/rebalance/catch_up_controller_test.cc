@@ -28,6 +28,7 @@ class CatchUpControllerTest : public testing::Test {
     ReplicaStatus leader;
     leader.chosen = leader.applied = Slot{written_};
     leader.log = {written_ << 20, (written_ - replayed_) << 20, kBudget << 20};
+    leader.config.voters = {{ReplicaId{1}, NodeId{1}}, {ReplicaId{2}, NodeId{2}}};
     ReplicaStatus target;
     target.exists = true;
     target.has_snapshot = copied_ == kShard;
@@ -39,6 +40,7 @@ class CatchUpControllerTest : public testing::Test {
     view.source = view.leader = leader;
     view.leader_member = consensus::Member{ReplicaId{1}, NodeId{1}};
     view.target = target;
+    view.zones = zones_;
     view.catch_up_gap = controller_.max_gap();
     now_ = now_ + 1s;
     controller_.Observe(move_, view, now_);
@@ -67,6 +69,7 @@ class CatchUpControllerTest : public testing::Test {
   std::uint64_t slowest_writes_ = UINT64_MAX;
   Instant now_;
   MoveRecord move_;
+  NodeZones zones_;
   CatchUpController controller_{1 << 20};
 };
 
@@ -92,8 +95,26 @@ TEST_F(CatchUpControllerTest, ALosingCopyIsBoostedBeforeWritersAreSlowed) {
 TEST_F(CatchUpControllerTest, WritersAreSlowedBelowTheSpeedOfASlowTarget) {
   copy_rate_ = 500;
   replay_rate_ = 40;
+  Run(6);
+  EXPECT_FALSE(controller_.gaining());
+  Run(10);
+  EXPECT_TRUE(controller_.gaining());
   EXPECT_TRUE(CatchesUp());
   EXPECT_EQ(slowest_writes_, 30u);
+}
+
+TEST_F(CatchUpControllerTest, ATargetThatLosesMoreThanItWinsIsNotGaining) {
+  copy_rate_ = 500;
+  replay_rate_ = 40;
+  Run(16);
+  replay_rate_ = 0;
+  Run(4);
+  replay_rate_ = 40;
+  for (int i = 0; i < 3; ++i) {
+    Step();
+    EXPECT_FALSE(controller_.gaining());
+  }
+  EXPECT_TRUE(CatchesUp());
 }
 
 TEST_F(CatchUpControllerTest, ABalancingMoveGivesUpInstead) {
@@ -101,6 +122,25 @@ TEST_F(CatchUpControllerTest, ABalancingMoveGivesUpInstead) {
   EXPECT_FALSE(CatchesUp());
   EXPECT_TRUE(controller_.failure().starts_with("the shard is written at 100.0 MiB/s, but"));
   EXPECT_EQ(slowest_writes_, 100u);
+}
+
+TEST_F(CatchUpControllerTest, AMoveOutOfASharedZoneDoesNotGiveUp) {
+  move_.cause = MoveCause::kBalance;
+  move_.source.replica = ReplicaId{1};
+  move_.source.node = NodeId{1};
+  move_.target.node = NodeId{3};
+  zones_ = {{NodeId{1}, "a"}, {NodeId{2}, "a"}, {NodeId{3}, "b"}};
+  EXPECT_TRUE(CatchesUp());
+}
+
+TEST_F(CatchUpControllerTest, ACopyThatFollowsALostLogStartsWithALimit) {
+  write_rate_ = 1;
+  ASSERT_TRUE(CatchesUp());
+  copied_ = 0;
+  Step();
+  EXPECT_EQ(controller_.write_limit() >> 20, 29u) << "3,000 MiB in 99 + 4 s";
+  Run(4);
+  EXPECT_EQ(controller_.write_limit(), 0u) << "these writers need none";
 }
 
 TEST_F(CatchUpControllerTest, APauseOrAStuckTargetLiftsTheLimit) {

@@ -339,6 +339,8 @@ void MoveDriver::CheckStall(const TaskPtr& task, const rebalance::MoveRecord& mo
   const Instant now = port_->executor().Now();
   rebalance::MoveView& view = task->view;
   task->stall.Observe(move, view, now);
+  // The gap grew until the writers were slowed, so it may take long to reach a new minimum.
+  if (task->catch_up.gaining()) task->stall.NoteProgress(now);
   Duration allowed = std::chrono::seconds(port_->state()->settings().move_stall_s);
   const Duration idle = task->stall.Idle(now);
   const std::int64_t alarms = idle / (allowed / 2);
