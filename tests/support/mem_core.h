@@ -54,6 +54,7 @@ struct MemCore {
   ReadFaults reads;
   std::uint64_t compactions = 0;
   MemImage image;
+  int scratch_refusals = 0;
   bool dead = false;
   bool full = false;
   SpacePressure pressure = SpacePressure::kNone;

@@ -117,6 +117,10 @@ class MemScratchFile : public ScratchFile {
   Status Append(std::string_view bytes) override {
     const std::lock_guard lock(core_->mutex);
     if (core_->full) return Error(Errc::kNoSpace, "injected: the disk is full");
+    if (core_->scratch_refusals > 0) {
+      --core_->scratch_refusals;
+      return Error(Errc::kBusy, "injected: too many open files");
+    }
     bytes_->append(bytes);
     return {};
   }
@@ -239,6 +243,11 @@ std::uint64_t MemDisk::scratch_bytes() const {
     if (const auto file = weak.lock()) bytes += file->size();
   }
   return bytes;
+}
+
+void MemDisk::RefuseScratchWrites(int count) {
+  const std::lock_guard lock(impl_->core->mutex);
+  impl_->core->scratch_refusals = count;
 }
 
 void MemDisk::DamageScratchFiles() {

@@ -77,6 +77,7 @@ class MemDisk : public Disk {
   bool DamageRows(Random& random);  // some row of some open replica; false: there is none
   void DamageNextSnapshot();
   void DamageScratchFiles();
+  void RefuseScratchWrites(int count);  // with kBusy
   // Rows of a replica, or a fact, as they were: to be put back after later ones. Only while no node
   // uses the disk.
   struct Backup;

@@ -314,7 +314,7 @@ void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
 }
 
 void ShardHost::OnSnapshotNeeded(const consensus::SnapshotNeed& need) {
-  if (auto requests = log_search_.OnLogMissing()) return SendAll(*requests);
+  if (auto requests = log_search_.OnLogMissing(facts().data_bytes)) return SendAll(*requests);
   receiver_.OnNeeded(need, facts().data_bytes);
 }
 

@@ -1,5 +1,7 @@
 #include "server/node/snapshot/log_search.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -20,13 +22,15 @@ void LogSearch::OnMessage(const consensus::Message& message) {
 }
 
 // Other voters do not search, because no log was retained for them and the quorum may be waiting.
-std::optional<std::vector<consensus::Outgoing>> LogSearch::OnLogMissing() {
+std::optional<std::vector<consensus::Outgoing>> LogSearch::OnLogMissing(std::uint64_t shard_bytes) {
   const ReplicaId self = context_.key().replica;
   if (!after_snapshot_ && !replica_.config().IsLearner(self)) return std::nullopt;
   const Instant now = context_.Now();
   const consensus::Options& options = context_.config().consensus;
   if (const Slot next = replica_.chosen().Next(); std::exchange(wanted_, next) != next) {
-    deadline_ = now + 2 * options.election_max;
+    // A page may wait for a busy disk. The longer a copy would take, the more patience pays off.
+    const std::chrono::seconds extra(std::min<std::uint64_t>(shard_bytes / (128 << 20), 15));
+    deadline_ = now + 2 * options.election_max + extra;
     next_request_ = now + options.heartbeat / 2;  // the page may be on its way already
   }
   if (now >= deadline_ || DECREE_BUG_ONLY_LEADER_ASKED_FOR_LOG) {

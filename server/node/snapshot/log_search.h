@@ -3,6 +3,7 @@
 // therefore asks all voters for the log before it fetches another snapshot.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -21,7 +22,7 @@ class LogSearch {
   void OnMessage(const consensus::Message& message);
   // Call this whenever consensus asks for a snapshot. It returns the requests to send instead,
   // which may be empty, or none if the snapshot should be fetched.
-  std::optional<std::vector<consensus::Outgoing>> OnLogMissing();
+  std::optional<std::vector<consensus::Outgoing>> OnLogMissing(std::uint64_t shard_bytes);
 
  private:
   const ReplicaContext& context_;

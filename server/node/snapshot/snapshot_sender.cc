@@ -25,6 +25,7 @@ class NoFiles : public store::SnapshotSource {
 
 // Time for this replica to step down, and for the others to elect a leader.
 constexpr int kIsolatedElections = 6;
+constexpr std::uint64_t kCaughtUpSlots = 16;  // more than a leader has in flight
 
 Error SnapshotSourceClosing() { return Error(Errc::kUnavailable, "the replica is closing"); }
 
@@ -110,7 +111,9 @@ std::optional<Slot> SnapshotSender::LowestPin(Slot first, Slot flushed) {
     if (pin.copying() || config.IsLearner(pin.reader)) return false;
     if (!config.IsVoter(pin.reader)) return true;
     // A learner that became a voter without asking here has caught up from another member.
-    return pin.installed ? pin.slot >= flushed : !pin.for_voter;
+    if (!pin.installed) return !pin.for_voter;
+    // The next flush would drop what a voter lacks, even if all of that is in memory now.
+    return pin.slot >= flushed && pin.slot.value + kCaughtUpSlots >= machine_.facts().applied.value;
   });
 }
 

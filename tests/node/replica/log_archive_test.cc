@@ -18,6 +18,12 @@ TEST_F(LogArchiveTest, ATargetCatchesUpFromDiskAndTheFilesAreFreed) {
   EXPECT_EQ(source_->disk->scratch_bytes(), 0u);
 }
 
+TEST_F(LogArchiveTest, ABriefLackOfDescriptorsLosesNothing) {
+  source_->disk->RefuseScratchWrites(2);
+  Put(200);
+  EXPECT_EQ(CopiesNeeded(), 1);
+}
+
 TEST_F(LogArchiveTest, ADamagedFileCostsAnotherCopy) {
   Put(200);
   source_->disk->DamageScratchFiles();

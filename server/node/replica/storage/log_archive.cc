@@ -14,6 +14,9 @@ namespace {
 
 // Memory and disk space are both freed one file at a time.
 constexpr std::size_t kPagesPerArchiveFile = 16;
+// After a lack of descriptors. The retries are few, because writers may be waiting for the memory.
+constexpr int kArchiveRetries = 10;
+constexpr Duration kArchiveRetryDelay = 100ms;
 
 }  // namespace
 
@@ -96,7 +99,15 @@ Status LogArchive::WritePages(const std::shared_ptr<store::ScratchFile>& file,
 
 void LogArchive::OnWritten(const std::vector<Page>& pages, const Status& status) {
   DECREE_CHECK(writing_);
+  if (!status && status.error() == Errc::kBusy && ++refused_writes_ <= kArchiveRetries) {
+    context_.env().executor().RunAt(context_.Now() + kArchiveRetryDelay, context_.Guard([this] {
+      writing_ = false;
+      StartWrite();
+    }));
+    return;
+  }
   writing_ = false;
+  refused_writes_ = 0;
   if (!status) Abandon(status.error().ToString());
   for (const Page& written : pages) {
     Page* page = Find(written.first);

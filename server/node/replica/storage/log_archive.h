@@ -80,6 +80,7 @@ class LogArchive {
   std::uint64_t bytes_ = 0;
   std::uint64_t unwritten_bytes_ = 0;
   bool writing_ = false;
+  int refused_writes_ = 0;       // in a row
   std::set<ReplicaId> readers_;  // for whom a page is being read
   std::vector<consensus::Outgoing> answers_;
 };
