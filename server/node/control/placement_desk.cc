@@ -49,6 +49,7 @@ void PlacementDesk::Stop() {
   ended_moves_.Stop();
   leader_.Stop();
   reports_ = {};
+  repeated_copies_ = {};
 }
 
 Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request, FormatLevel* used) {
@@ -68,6 +69,7 @@ Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request, Format
 void PlacementDesk::OnReport(NodeReport report, FormatLevel used) {
   if (!leading_) return;
   upgrader_.OnReport(report.node.id, used);
+  repeated_copies_.OnReport(report, executor().Now());
   leader_.OnReport(std::move(report));
 }
 
@@ -115,6 +117,7 @@ ReplicaFindings PlacementDesk::Findings() {
   ReplicaFindings findings;
   if (!leading_ || !state()) return findings;
   replacer_.AddFindings(findings);
+  repeated_copies_.AddAlarms(findings, executor().Now());
   for (const auto& [shard, difference] : check_.Differences()) {
     findings.alarms.push_back({shard, difference});
     findings.differing.insert(shard);

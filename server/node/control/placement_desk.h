@@ -21,6 +21,7 @@
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "server/node/placement/placement_port.h"
+#include "server/node/placement/repeated_copies.h"
 #include "server/node/placement/report_changes.h"
 #include "server/node/placement/stale_replacer.h"
 #include "server/node/replica/shard_host.h"
@@ -80,6 +81,7 @@ class PlacementDesk : public PlacementPort {
   MoveDriver mover_;
   EndedMoves ended_moves_;
   ReportDecoder reports_;
+  RepeatedCopies repeated_copies_;
   FormatUpgrader upgrader_;
   BackgroundCheck check_;
   StaleReplacer replacer_;
