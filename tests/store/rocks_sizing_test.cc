@@ -28,6 +28,11 @@ TEST(RocksSizingTest, LevelsGrowWithOneLargeFlushAndShrinkAfterManySmallOnes) {
   for (int i = 0; i < 50; ++i) sizing.OnFlushed(1);
   EXPECT_EQ(db->GetOptions().max_bytes_for_level_base, RocksSizing::kLevel1Bytes);
   EXPECT_EQ(db->GetOptions().write_buffer_size, RocksSizing::kMemtableBytes);
+
+  // As after reopening a large database whose level 1 is small.
+  ASSERT_TRUE(db->SetOptions({{"max_bytes_for_level_base", "256M"}}).ok());
+  RocksSizing(*db).OnFlushed(1);
+  EXPECT_EQ(db->GetOptions().max_bytes_for_level_base, RocksSizing::kLevel1Bytes);
 }
 
 TEST(RocksSizingTest, ALargeDatabaseOpensWithLargeLevels) {

@@ -33,10 +33,14 @@ std::uint64_t RocksSizing::Level1BytesAtOpen(rocksdb::Env& env, const std::strin
 }
 
 // A large database starts with small memtables, because their filters take memory even when idle.
-RocksSizing::RocksSizing(rocksdb::DB& db) : db_(db) {
-  const std::uint64_t level1 = db.GetOptions().max_bytes_for_level_base;
-  recent_bytes_ = level1 > kLevel1Bytes ? level1 / kFlushesPerLevel : 0;
-  fitted_to_ = level1 > kLevel1Bytes ? 0 : kSmallestFlush;
+RocksSizing::RocksSizing(rocksdb::DB& db) : db_(db), fitted_to_(kSmallestFlush) {
+  if (db.GetOptions().max_bytes_for_level_base <= kLevel1Bytes) return;
+  // That option is only an upper bound. What the levels hold shows how large the flushes were.
+  rocksdb::ColumnFamilyMetaData tables;
+  db.GetColumnFamilyMetaData(&tables);
+  recent_bytes_ =
+      std::max(tables.levels.at(1).size, tables.levels.at(2).size / 10) / kFlushesPerLevel;
+  fitted_to_ = 0;
 }
 
 // Moves and backups flush early, so a few small flushes must not shrink the levels.

@@ -32,7 +32,7 @@ class RocksSizing {
  private:
   rocksdb::DB& db_;
   std::mutex mutex_;
-  std::uint64_t recent_bytes_;  // the largest flush, fading with each smaller one
+  std::uint64_t recent_bytes_ = 0;  // the largest flush, fading with each smaller one
   std::uint64_t fitted_to_;     // the flush size that the options suit
 };
 

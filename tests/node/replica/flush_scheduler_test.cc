@@ -38,9 +38,18 @@ TEST_F(FlushSchedulerTest, FlushesTheLargestReplicaEvenIfItIsIdle) {
 
 TEST_F(FlushSchedulerTest, FlushesGrowWithTheShardAsFarAsMemoryAllows) {
   EXPECT_EQ(scheduler_.FlushBytes(4, 0), 4u);
-  EXPECT_EQ(scheduler_.FlushBytes(4, 130), 32u);
+  EXPECT_EQ(scheduler_.FlushBytes(4, 70), 32u);
   EXPECT_EQ(scheduler_.FlushBytes(4, 1'000'000), 64u);
   EXPECT_EQ(scheduler_.FlushBytes(100, 1'000'000), 180u);
+}
+
+TEST(FlushSizeTest, WithoutABudgetOnlyFewReplicasGetLargeFlushes) {
+  const MemoryBudget unlimited;
+  FlushScheduler scheduler(unlimited);
+  EXPECT_EQ(scheduler.FlushBytes(4, 1'000'000), 64u);
+  for (std::uint32_t shard = 0; shard < 64; ++shard)
+    scheduler.Add(KeyOfShard(shard), {[] {}, [] {}});
+  EXPECT_EQ(scheduler.FlushBytes(4, 1'000'000), 4u);
 }
 
 TEST_F(FlushSchedulerTest, ProposalsWaitAboveTheLimitUntilMemoryIsFree) {

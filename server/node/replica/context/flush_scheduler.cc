@@ -63,8 +63,13 @@ bool FlushScheduler::AdmitOverLimit(Entry& entry, std::uint64_t bytes) {
 // as a row and in the log, so a fifth of the limit lets the next flush fill while one is running.
 std::uint64_t FlushScheduler::FlushBytes(std::uint64_t smallest, std::uint64_t data_bytes) const {
   constexpr std::uint64_t kMaxGrowth = 16;
-  return std::max(smallest,
-                  std::min({std::bit_floor(data_bytes / 4), kMaxGrowth * smallest, Limit() / 5}));
+  // A few replicas may share what 32 small ones would hold. More than that needs a budget.
+  const std::uint64_t share = 2 * kMaxGrowth * smallest / std::max<std::size_t>(entries_.size(), 1);
+  std::uint64_t wanted = std::min(std::bit_floor(data_bytes / 2), share);
+  if (budget_.unflushed_bytes != kUnlimitedBytes) {
+    wanted = std::max(wanted, std::bit_floor(data_bytes / 4));
+  }
+  return std::max(smallest, std::min({wanted, kMaxGrowth * smallest, Limit() / 5}));
 }
 
 // With less than half, flushes would become too small to keep up.
