@@ -56,7 +56,7 @@ spec:
       labels: {app: decree}
     spec:
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30  # time to transfer leadership and finish requests
+      terminationGracePeriodSeconds: 45  # time to transfer leadership and finish requests
       securityContext:
         runAsNonRoot: true
         runAsUser: 4740

@@ -12,6 +12,7 @@ namespace {
 
 constexpr Duration kStopPoll = 10ms;
 constexpr Duration kStopFlushTimeout = 2s;  // beyond the grace, which a destructor does not give
+constexpr Duration kStopStallTimeout = 15s;
 
 ClockMonitor::Hooks ClockHooks(ControlContext& node) {
   const auto call = [&node](NodeId to, RpcRequest request, RpcReply reply) {
@@ -283,8 +284,18 @@ void Control::AwaitCallers(Instant deadline, std::function<void()> done) {
 // Closing a replica cancels its flush. What is unfinished at the deadline stays in the log.
 void Control::AwaitFlushes(Instant deadline, const std::function<void()>& done) {
   SumOverWorkers(ReleaseLongLogs, [this, deadline, done](std::size_t flushing) {
-    if (flushing == 0 || node_->control_executor().Now() >= deadline) return done();
+    const Instant now = node_->control_executor().Now();
+    if (flushing == 0 || now >= deadline) return AwaitCompactions(now + kStopStallTimeout, done);
     node_->RunAfter(kStopPoll, [this, deadline, done] { AwaitFlushes(deadline, done); });
+  });
+}
+
+// Closing cancels compactions too. A program whose runs are all shorter than one compaction would
+// otherwise reach a write stall and never get out of it.
+void Control::AwaitCompactions(Instant deadline, const std::function<void()>& done) {
+  SumOverWorkers(CountStalled, [this, deadline, done](std::size_t stalled) {
+    if (stalled == 0 || node_->control_executor().Now() >= deadline) return done();
+    node_->RunAfter(kStopPoll, [this, deadline, done] { AwaitCompactions(deadline, done); });
   });
 }
 

@@ -47,6 +47,7 @@ class Control {
                       const std::function<void(std::size_t)>& done);
   void AwaitHandover(Instant deadline, std::function<void()> done);
   void AwaitCallers(Instant deadline, std::function<void()> done);
+  void AwaitCompactions(Instant deadline, const std::function<void()>& done);
   void AwaitFlushes(Instant deadline, const std::function<void()>& done);
   void CloseWorkers(std::function<void()> done);
 

@@ -54,6 +54,14 @@ std::size_t ReleaseLongLogs(Worker& worker) {
   return flushing;
 }
 
+std::size_t CountStalled(Worker& worker) {
+  std::size_t stalled = 0;
+  worker.ForEach([&stalled](ShardHost& host) {
+    if (IsUnreplicated(host) && host.engine().Stalled()) ++stalled;
+  });
+  return stalled;
+}
+
 void LogRelief::Tick() {
   if (node_->stopping) return;
   Duration pause = kIdlePause;

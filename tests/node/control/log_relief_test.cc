@@ -76,6 +76,16 @@ TEST_F(LogReliefTest, AStopTrimsTheTailThatAnEarlierRunKept) {
   EXPECT_TRUE(ShardLog().trimmed);
 }
 
+TEST_F(LogReliefTest, AStopWaitsForTheEndOfAWriteStall) {
+  Restart();
+  node().disk(0).SetStalled(true);
+  const Instant end = world().clock().Now() + 3s;
+  world().clock().RunAt(end, [this] { node().disk(0).SetStalled(false); });
+  node().Stop();
+  EXPECT_GE(world().clock().Now(), end);
+  EXPECT_LT(world().clock().Now(), end + 1s);
+}
+
 TEST_F(LogReliefTest, AStopGivesUpOnAFlushThatHangs) {
   Restart();
   Put(200'000);
