@@ -3,8 +3,9 @@
 Rows busy-paced, busy-small and busy-large: three nodes with --memory 512MiB hold one shard of
 2 GiB. A fourth node joins and the third is drained; then the same again, but it is killed instead.
 The writers overwrite random keys through the native client. Paced ones write values of 100 kB at
-half of the move's rate limit. The others keep 64 puts of 256 bytes or of 100 kB in flight. Their
-rate is compared with that of the interval before the move.
+half of the move's rate limit, which is lowered to what a disk shared by four nodes sustains. The
+others keep 64 puts of 256 bytes or of 100 kB in flight. Their rate is compared with that of the
+interval before the move.
 
 Row one-shard: one node imports 1 GB in random order, into one shard and into 64. Table bytes are
 counted once compactions have ended. The node is then killed under saturated puts, and timed until
@@ -27,6 +28,7 @@ from .subject import Subject
 _MEMORY_MIB = 512
 _MOVE_TIMEOUT_S = 900
 _LARGE_VALUE_BYTES = 100_000
+_PACED_COPY_BYTES_PER_S = 24 << 20
 
 
 class Writers(NamedTuple):
@@ -63,8 +65,10 @@ def _replace_node(subject: Subject, cluster: Cluster, writers: Writers, keys: in
                   cause: str) -> Iterator[Figure]:
     leaving, index = cluster.nodes[-1], len(_shard_moves(cluster))
     cluster.add_node()
-    copy_rate = cluster.entry.admin("settings")["move_rate_bytes_per_s"]
-    rate = copy_rate // 2 // writers.value_bytes if writers.paced else None
+    rate = None
+    if writers.paced:
+        cluster.entry.admin("settings", "PATCH", {"move_rate_bytes_per_s": _PACED_COPY_BYTES_PER_S})
+        rate = _PACED_COPY_BYTES_PER_S // 2 // writers.value_bytes
     with contextlib.closing(
             subject.native_load(cluster, keys, writers.value_bytes, 100, rate=rate)) as load:
         time.sleep(subject.sizes.control_s)
@@ -94,8 +98,11 @@ def move(writers: Writers, subject: Subject) -> Iterator[Figure]:
     keys = (subject.sizes.large_shard_mib << 20) // writers.value_bytes
     with subject.temporary_cluster(1, flags=["--memory", f"{_MEMORY_MIB}MiB"]) as cluster:
         subject.fill(cluster, records.tsv(range(keys), writers.value_bytes))
+        usual_rate = cluster.entry.admin("settings")["move_rate_bytes_per_s"]
+        cluster.entry.admin("settings", "PATCH", {"move_rate_bytes_per_s": 1 << 30})
         cluster.grow_to_three(_MOVE_TIMEOUT_S)
-        cluster.entry.admin("settings", "PATCH", {"rebalance": "off", "dead_node_delay_s": 5})
+        cluster.entry.admin("settings", "PATCH", {"rebalance": "off", "dead_node_delay_s": 5,
+                                                  "move_rate_bytes_per_s": usual_rate})
         for cause in ("drain", "repair"):
             yield from _replace_node(subject, cluster, writers, keys, cause)
 
