@@ -33,7 +33,7 @@ class RocksSizing {
   rocksdb::DB& db_;
   std::mutex mutex_;
   std::uint64_t recent_bytes_ = 0;  // the largest flush, fading with each smaller one
-  std::uint64_t fitted_to_;     // the flush size that the options suit
+  std::uint64_t fitted_to_;         // the flush size that the options suit
 };
 
 }  // namespace decree::store

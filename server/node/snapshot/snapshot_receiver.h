@@ -59,11 +59,11 @@ class SnapshotReceiver {
 
   std::unique_ptr<SnapshotFetch> fetch_;
   std::shared_ptr<SpacePromise> reservation_;
-  PartialSnapshot partial_;     // left by a failed fetch; empty while one is running
-  std::uint64_t partials_ = 0;  // numbers them, so that a timer discards only its own
-  ReplicaId avoid_;             // the source that failed last
-  bool in_chunks_ = false;      // opening timed out, so do not ask for inline files
-  int referral_failures_ = 0;   // failed sources that another member referred to
+  PartialSnapshot partial_;        // left by a failed fetch; empty while one is running
+  std::uint64_t partials_ = 0;     // numbers them, so that a timer discards only its own
+  ReplicaId avoid_;                // the source that failed last
+  bool in_chunks_ = false;         // opening timed out, so do not ask for inline files
+  int referral_failures_ = 0;      // failed sources that another member referred to
   std::uint64_t shard_bytes_ = 0;  // the largest estimate so far
   Instant next_fetch_;
   FetchPace pace_ = FetchPace::kUsual;
