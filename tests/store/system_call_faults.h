@@ -36,13 +36,13 @@ class SystemCallFaults {
   using Hook = std::function<int(const SystemCall&)>;
 
   explicit SystemCallFaults(Hook hook) : hook_(std::move(hook)) {
-    const std::lock_guard lock(mutex_);
-    DECREE_CHECK(active_ == nullptr);
-    active_ = this;
+    const std::lock_guard lock(active_mutex);
+    DECREE_CHECK(active == nullptr);
+    active = this;
   }
   ~SystemCallFaults() {
-    const std::lock_guard lock(mutex_);
-    active_ = nullptr;
+    const std::lock_guard lock(active_mutex);
+    active = nullptr;
   }
   SystemCallFaults(const SystemCallFaults&) = delete;
   SystemCallFaults& operator=(const SystemCallFaults&) = delete;
@@ -59,10 +59,10 @@ class SystemCallFaults {
   template <class Returned = int, class Target, class... Rest>
   static Returned Call(SystemCall call, Target target, Rest... rest) {
     // Other tests take no lock, which would hide races from the thread sanitizer.
-    if (active_.load(std::memory_order_relaxed) != nullptr) {
+    if (active.load(std::memory_order_relaxed) != nullptr) {
       call.path = PathOf(target);
-      const std::lock_guard lock(mutex_);
-      const SystemCallFaults* faults = active_;
+      const std::lock_guard lock(active_mutex);
+      const SystemCallFaults* faults = active;
       if (const int error = faults != nullptr ? faults->hook_(call) : 0) {
         errno = error;
         return -1;
@@ -80,8 +80,8 @@ class SystemCallFaults {
     return std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd), ignored);
   }
 
-  static inline std::mutex mutex_;
-  static inline std::atomic<const SystemCallFaults*> active_ = nullptr;
+  static inline std::mutex active_mutex;
+  static inline std::atomic<const SystemCallFaults*> active = nullptr;
   const Hook hook_;
 };
 
