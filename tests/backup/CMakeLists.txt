@@ -1,3 +1,3 @@
 # Backups as files, without a cluster; tests/cluster makes them of a live one.
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
-decree_test(backup_test SOURCES ${sources} DEPS decree_node)
+decree_test(backup_test SOURCES ${sources} ../store/system_call_faults.cc DEPS decree_node)

@@ -1,4 +1,4 @@
-// Replaces the C library's calls that change files, in the whole test program that includes it.
+// Replaces the C library's calls that change files, in the whole test program that links it.
 // Unlike faulty_files.h, it also tests posix_file.cc, RocksDB and code that takes no Files.
 #pragma once
 
@@ -86,33 +86,3 @@ class SystemCallFaults {
 };
 
 }  // namespace decree::store
-
-// NOLINTBEGIN(readability-*): the C library dictates these names.
-extern "C" {
-[[gnu::used]] inline ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) {
-  return decree::store::SystemCallFaults::Call<ssize_t>({"pwrite"}, fd, bytes, size, offset);
-}
-[[gnu::used]] inline int sync_file_range(int fd, off64_t offset, off64_t size, unsigned flags) {
-  return decree::store::SystemCallFaults::Call({"sync_file_range", {}, offset + size}, fd, offset,
-                                               size, flags);
-}
-[[gnu::used]] inline int fdatasync(int fd) {
-  return decree::store::SystemCallFaults::Call({"fdatasync"}, fd);
-}
-[[gnu::used]] inline int fsync(int fd) {
-  return decree::store::SystemCallFaults::Call({"fsync"}, fd);
-}
-[[gnu::used]] inline int mkdir(const char* path, mode_t mode) noexcept {
-  return decree::store::SystemCallFaults::Call({"mkdir"}, path, mode);
-}
-[[gnu::used]] inline int link(const char* from, const char* to) noexcept {
-  return decree::store::SystemCallFaults::Call({"link"}, from, to);
-}
-[[gnu::used]] inline int rename(const char* from, const char* to) noexcept {
-  return decree::store::SystemCallFaults::Call({"rename"}, from, to);
-}
-[[gnu::used]] inline int unlink(const char* path) noexcept {
-  return decree::store::SystemCallFaults::Call({"unlink"}, path);
-}
-}
-// NOLINTEND(readability-*)
