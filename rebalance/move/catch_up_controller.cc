@@ -183,7 +183,7 @@ std::string CatchUpController::DescribeCopy() const {
 void CatchUpController::JudgeReplay(const Rates& rates) {
   if (caught_up_) return Adjust(rates, rates.writes / kWritersShare, limit_cause_);
   const double gain = (rates.target - rates.writes) * rates.seconds;
-  gaining_ = write_limit_ != 0 && gain > setback_bytes_.value_or(0);
+  gaining_ = gain > setback_bytes_.value_or(0);
   if (gaining_ || setback_bytes_) setback_bytes_ = std::max(0.0, setback_bytes_.value_or(0) - gain);
   Adjust(rates, may_throttle_ ? kWritersShare * rates.target : rates.target,
          "the target applies the log at " + InMebibytes(rates.target) + "/s");

@@ -27,7 +27,7 @@ class CatchUpController {
   bool boosted() const { return boosted_; }  // the copy needs the share of a repair
   std::uint64_t write_limit() const { return write_limit_; }  // in bytes per second; 0: none
   std::uint32_t copies() const { return copies_; }            // including the first
-  // The write limit works: the target is nearer than at any time since it first gained.
+  // The target lacks fewer bytes of log than at any time since it first gained.
   bool gaining() const { return gaining_; }
   // How many slots a target may lag at its Seal. Large slots lower this.
   std::uint64_t max_gap() const { return max_gap_; }

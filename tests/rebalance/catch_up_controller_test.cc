@@ -103,6 +103,15 @@ TEST_F(CatchUpControllerTest, WritersAreSlowedBelowTheSpeedOfASlowTarget) {
   EXPECT_EQ(slowest_writes_, 30u);
 }
 
+TEST_F(CatchUpControllerTest, ATargetCanGainWithoutALimit) {
+  copy_rate_ = 100;
+  write_rate_ = 20;
+  replay_rate_ = 40;
+  Run(24);
+  EXPECT_EQ(controller_.write_limit(), 0u);
+  EXPECT_TRUE(controller_.gaining());
+}
+
 TEST_F(CatchUpControllerTest, ATargetThatLosesMoreThanItWinsIsNotGaining) {
   copy_rate_ = 500;
   replay_rate_ = 40;

@@ -339,7 +339,7 @@ void MoveDriver::CheckStall(const TaskPtr& task, const rebalance::MoveRecord& mo
   const Instant now = port_->executor().Now();
   rebalance::MoveView& view = task->view;
   task->stall.Observe(move, view, now);
-  // The gap grew until the writers were slowed, so it may take long to reach a new minimum.
+  // The gap in slots can hide progress: slots differ in size, and it grows until a limit acts.
   if (task->catch_up.gaining()) task->stall.NoteProgress(now);
   Duration allowed = std::chrono::seconds(port_->state()->settings().move_stall_s);
   const Duration idle = task->stall.Idle(now);

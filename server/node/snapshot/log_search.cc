@@ -28,7 +28,7 @@ std::optional<std::vector<consensus::Outgoing>> LogSearch::OnLogMissing(std::uin
   const Instant now = context_.Now();
   const consensus::Options& options = context_.config().consensus;
   if (const Slot next = replica_.chosen().Next(); std::exchange(wanted_, next) != next) {
-    // A page may wait for a busy disk. The longer a copy would take, the more patience pays off.
+    // A page may wait for a busy disk. A longer copy justifies a longer timeout.
     const std::chrono::seconds extra(std::min<std::uint64_t>(shard_bytes / (128 << 20), 15));
     deadline_ = now + 2 * options.election_max + extra;
     next_request_ = now + options.heartbeat / 2;  // the page may be on its way already
