@@ -32,6 +32,7 @@ run_tests() {
     [TWIN_IDS_REUSED]=${planner}NoReplicaIdIsUsedTwiceUnderOneRoot
     [TWIN_GETS_LATER_SNAPSHOT]=${sim}AParentGivesNoLaterSnapshotToATwin
     [SURVIVOR_KEEPS_RANGE]="build-bugs/tests/consensus/consensus_test --gtest_filter=SplitTest.*"
+    [CACHE_SURVIVES_SPLIT]="build-bugs/tests/store/store_test --gtest_filter=RowCacheTest.*"
     [BACKUP_READS_FOREIGN_ROWS]="$splits a_backup_holds_each_key_once"
     [FINALIZE_TURNS_SPLIT_ON]="$splits a_split_that_cannot_start"
     [OLD_CLIENT_GETS_CHILDREN]="$old a_released_client_keeps"
@@ -39,7 +40,7 @@ run_tests() {
     [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
     [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
-    consensus_test >&2
+    consensus_test store_test >&2
   DECREE_RELEASE_BUILD=$(scripts/build-release.sh 0.2.0)
   export DECREE_RELEASE=0.2.0 DECREE_RELEASE_BUILD
   local bug command status=0
