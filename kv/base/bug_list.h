@@ -281,7 +281,7 @@
       "a row that expiry has removed stays in the cache")                                         \
   BUG(CACHE_SURVIVES_SNAPSHOT, "reads", "server/node/replica/shard_host.cc",                      \
       "cached rows are served after a snapshot has replaced them")                                \
-  BUG(CACHE_SURVIVES_SPLIT, "split", "kv/state/state_machine.cc",                                 \
+  BUG(CACHE_SURVIVES_SPLIT, "test", "kv/state/state_machine.cc",                                  \
       "a cached row is served although a split gave its key to the other half")                   \
   BUG(PUT_LEAVES_RANGE_EMPTY, "reads", "kv/engine/empty_ranges.cc",                               \
       "scans skip a key that was put into a range of tombstones")                                 \
