@@ -27,7 +27,11 @@ run_tests() {
   local sim="build-bugs/tests/sim/sim_test --gtest_filter=SplitScenarioTest."
   local planner="build-bugs/tests/rebalance/rebalance_test --gtest_filter=SplitTest."
   local old="python3 -B tests/cluster/run.py --build build-bugs --directory tests/compat -k"
+  local foreign="build-bugs/tests/store/store_test --gtest_filter=ForeignRowsTest.*"
   local -A tests=(
+    [RECOUNT_IGNORES_DEPTH]=$foreign
+    [RECOUNT_APPLIED_TWICE]=$foreign
+    [SPLIT_WAITS_FORGOTTEN]=${sim/Split/Growth}ElectionsDoNotRestartTheWait
     [SHALLOWER_REPLICA_SERVES]=${sim}AReplicaThatLacksTheSplitServesNoHalf
     [TWIN_IDS_REUSED]=${planner}NoReplicaIdIsUsedTwiceUnderOneRoot
     [TWIN_GETS_LATER_SNAPSHOT]=${sim}AParentGivesNoLaterSnapshotToATwin

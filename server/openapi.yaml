@@ -194,7 +194,8 @@ paths:
         reported as a delete, and a batch as one event per key. The response starts once all later
         writes are guaranteed to be delivered, which can take up to `timeout` (default 10 seconds).
         After a disconnect, send `Last-Event-ID` to any node to resume. History is kept for ten
-        minutes, up to 16 MiB per shard. If the position is no longer available, one `event: reset`
+        minutes, up to 16 MiB per shard, or more in a store with fewer than 64.
+        If the position is no longer available, one `event: reset`
         marks the gap and the stream is complete from there on. A keep-alive comment is sent at
         least every 5 seconds, with a newer `id` when the stream is idle. A request that resumes, or
         whose Accept header names `text/event-stream`, gets no 503 or 429 for a temporary failure,
@@ -514,6 +515,7 @@ paths:
               type: object
               properties:
                 force: {type: [boolean, 'null'], description: Split although a client library that cannot follow was served within the last day}
+                during_sweep: {type: [boolean, 'null'], description: 'From format level 4, split although the shard is `sweeping`. One compaction then serves both splits'}
       responses:
         '202':
           description: The split has started, as a move of kind `split`
@@ -1016,7 +1018,9 @@ components:
         replicas: {type: integer}
         split: {$ref: '#/components/schemas/Switch'}
         root_shards: {type: integer, description: 'Number of shards that the store was created with. Absent before release 0.3.0'}
-        shards_sweeping: {type: integer, description: 'Shards that are removing keys after a split. Absent before release 0.3.0'}
+        shards_sweeping: {type: integer, description: 'Shards whose counters include keys that a split gave away. Absent before release 0.3.0'}
+        shards_compacting: {type: integer, description: 'Shards with a replica that still stores such keys. Absent before release 0.4.0'}
+        splits_pending: {$ref: '#/components/schemas/PendingSplits'}
         shards_healthy: {type: integer}
         shards_under_replicated: {type: integer}
         shards_leaderless: {type: integer}
@@ -1045,17 +1049,29 @@ components:
         upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
         alarms:
           type: array
-          description: Stalled moves, digest mismatches, wrong clocks, full, slow or restored disks, and zones with too many voters. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
+          description: Stalled moves, digest mismatches, wrong clocks, full, slow or restored disks, shards near a limit, and zones with too many voters. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
           items:
             type: object
             required: [shard, move, reason]
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
-              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow` or `zone_majority`; absent for an alarm about a shard'}
+              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
+              limit: {type: string, description: 'For `shard_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
               reason_text: {$ref: '#/components/schemas/DisplayText'}
+    PendingSplits:
+      type: array
+      description: Up to eight splits that have a cause but have not started, the soonest first. Absent before release 0.4.0
+      items:
+        type: object
+        required: [shard, starts_in_s, rule, reason]
+        properties:
+          shard: {type: integer}
+          starts_in_s: {type: [integer, 'null'], description: 'Null if `rule` prevents the split'}
+          rule: {type: string, description: '`split_pending`, or the name of an obstacle'}
+          reason: {type: string}
     Node:
       type: object
       required: [id, name, rpc, http, zone, state, maintained_until, disks, replicas, leaders, bytes, ops_per_s]
@@ -1110,7 +1126,8 @@ components:
         hash_start: {type: [string, 'null']}
         hash_end: {type: [string, 'null']}
         depth: {type: [integer, 'null'], description: 'Number of leading bits that its hashes share. Absent before release 0.3.0'}
-        sweeping: {type: boolean, description: 'It is still removing keys after a split; `keys` and `bytes` include them. Absent before release 0.3.0'}
+        sweeping: {type: boolean, description: '`keys` and `bytes` still include keys that a split gave away. Absent before release 0.3.0'}
+        compacting: {type: boolean, description: 'A replica still stores such keys. Always false below format level 4. Absent before release 0.4.0'}
         epoch: {type: integer}
         leader: {$ref: '#/components/schemas/NullableId'}
         replicas:
@@ -1204,6 +1221,7 @@ components:
               rule: {type: string}
               reason: {type: string}
               reason_text: {$ref: '#/components/schemas/DisplayText'}
+        splits_pending: {$ref: '#/components/schemas/PendingSplits'}
         rejected_more: {type: integer, description: Number of rejections omitted; only the first three per shard are listed}
         bytes: {type: integer}
         seconds: {type: number}

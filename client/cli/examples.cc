@@ -40,6 +40,7 @@ constexpr const char* kCommandExamples[] = {
     "decree node remove 3",
     "decree shard show 7",
     "decree shard split 7 --watch",
+    "decree shard split --to 16 --watch",
     "decree shard transfer-leader 7 --to 2",
     "decree check --shard 7",
     "decree upgrade finalize",

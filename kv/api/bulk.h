@@ -24,7 +24,7 @@ inline bool IsBulk(const CommandView& command) {
 // Whether bulk work yields to the command. Bulk work opens sessions too.
 inline bool IsForeground(const CommandView& command) {
   return command.kind != CommandKind::kOpenSession && command.kind != CommandKind::kSweep &&
-         !IsBulk(command);
+         command.kind != CommandKind::kRecount && !IsBulk(command);
 }
 
 }  // namespace decree

@@ -33,7 +33,8 @@ enum class CommandKind : std::uint8_t {
   kTransactionStep = 10,  // `value` is a txn::Step, and `ops` are this shard's part of the batch
   kFence = 11,            // `value` is a txn::Fence
   kSweep = 12,            // format level 3; see kv/api/split.h
-  kMax = kSweep
+  kRecount = 13,          // format level 4; see kv/api/split.h
+  kMax = kRecount
 };
 
 // Format level 3: the `value` of a kMark that asks for the apply hash, so that no row is read.

@@ -8,8 +8,12 @@
 namespace decree {
 namespace {
 
+bool IsHashed(std::string_view payload) {
+  return payload.starts_with(kHashedPayloadFormat) || payload.starts_with(kRootDepthPayloadFormat);
+}
+
 bool HasHeader(std::string_view payload) {
-  return payload.starts_with(kPayloadFormat) || payload.starts_with(kHashedPayloadFormat);
+  return payload.starts_with(kPayloadFormat) || IsHashed(payload);
 }
 
 bool HasKnownFormat(std::string_view payload) {
@@ -30,14 +34,15 @@ PayloadParts SplitPayload(std::string_view payload) {
 
 void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& header) {
   if (!header) return payload.push_back(static_cast<char>(kPlainPayloadFormat));
-  payload.push_back(static_cast<char>(header->hashed ? kHashedPayloadFormat : kPayloadFormat));
+  const std::uint8_t earlier = header->hashed ? kHashedPayloadFormat : kPayloadFormat;
+  payload.push_back(static_cast<char>(*header->root_depth ? kRootDepthPayloadFormat : earlier));
   Writer(payload).Sized(Encode(*header));
 }
 
 Status CheckPayloadFormat(std::string_view payload) {
   if (payload.empty() || HasKnownFormat(payload)) return {};
   return UnknownFormat("a batch of commands in the log", static_cast<std::uint8_t>(payload.front()),
-                       kHashedPayloadFormat);
+                       kRootDepthPayloadFormat);
 }
 
 // Unlike Decode, it keeps the capacity of the vectors in `into`.
@@ -83,7 +88,7 @@ std::optional<PayloadHeader> DecodePayloadHeader(std::string_view payload) {
   if (!HasHeader(payload)) return std::nullopt;
   Result<PayloadHeader> header = Decode<PayloadHeader>(*SplitPayload(payload).header);
   if (!header) return std::nullopt;
-  header->hashed = payload.starts_with(kHashedPayloadFormat);
+  header->hashed = IsHashed(payload);
   return std::move(*header);
 }
 
@@ -126,7 +131,7 @@ DecodedPayload::DecodedPayload(const Blob& payload) : parts_(std::move(Spare()))
   if (!split.header || !DecodeInto(*split.header, header ? *header : header.emplace())) {
     header.reset();
   }
-  if (header) header->hashed = payload->starts_with(kHashedPayloadFormat);
+  if (header) header->hashed = IsHashed(*payload);
   parts_->has_batch = known && DecodeInto(split.batch, parts_->batch);
 }
 

@@ -16,12 +16,14 @@
 #include "decree/result.h"
 #include "kv/api/command.h"
 #include "kv/base/ids.h"
+#include "kv/base/shard_range.h"
 
 namespace decree {
 
 inline constexpr std::uint8_t kPlainPayloadFormat = 3;  // format level 1: only the batch
 inline constexpr std::uint8_t kPayloadFormat = 4;       // a PayloadHeader, then the batch
 inline constexpr std::uint8_t kHashedPayloadFormat = 5;  // level 3: as 4, with `hashed` set
+inline constexpr std::uint8_t kRootDepthPayloadFormat = 6;  // level 4: as 5, with `root_depth`
 
 // What applying a write needs to know of the row under its key.
 struct RowHead {
@@ -42,7 +44,10 @@ struct PayloadHeader {
   std::optional<std::int64_t> clock_offset_ms = {};  // MachineFacts has it from this slot on
   // The shard keeps an apply hash from this slot on. Encoded as the payload's format.
   bool hashed = false;
-  DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms)
+  // The depth of the shards that the store began with. The first slot that names it moves the shard
+  // to format level 4.
+  Trailing<std::optional<Depth>> root_depth = {};
+  DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms, root_depth)
 };
 
 // How a command uses one key.

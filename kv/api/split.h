@@ -37,4 +37,13 @@ struct SweepStep {
   DECREE_FIELDS(depth, next)
 };
 
+// The `value` of a kRecount: what the shard's counters include of the other halves at this depth.
+// Hidden rows never change, so it stays true however many writes precede the command.
+struct Recount {
+  Depth depth = 0;
+  std::uint64_t foreign_keys = 0;
+  std::uint64_t foreign_bytes = 0;
+  DECREE_FIELDS(depth, foreign_keys, foreign_bytes)
+};
+
 }  // namespace decree

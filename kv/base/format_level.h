@@ -13,7 +13,8 @@ inline constexpr FormatLevel kFirstFormatLevel = 1;  // what release 0.1.0 write
 inline constexpr FormatLevel kFormatLevel2 = 2;
 // Replicas keep a hash of what they apply, and moves compare that instead of all rows.
 inline constexpr FormatLevel kFormatLevel3 = 3;
-// A move learns how fast its shard is written, and can limit that rate.
+// A move can limit the rate at which its shard is written. Compaction removes the keys that a split
+// gave away, and a shard's limits grow with its hash range.
 inline constexpr FormatLevel kFormatLevel4 = 4;
 inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel4;
 

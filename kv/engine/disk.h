@@ -30,7 +30,8 @@ class Staging {
   virtual ~Staging() = default;  // uncommitted: dropped
   virtual Status Append(const std::string& file, std::uint64_t offset, std::string_view bytes) = 0;
   // Takes a whole file that lies on this machine as it is, without a copy; nobody may change it
-  // from now on. kImpossible if that cannot be: append its bytes instead.
+  // from now on. kImpossible if that cannot be: append its bytes instead. It reads the whole
+  // file, for its checksum.
   virtual Status Link(const std::string& file, const std::string& path) = 0;
   // Drops all files but these, which go on where they ended: with other files of a later snapshot
   // they are as good as fetched again.

@@ -111,6 +111,17 @@ class SnapshotSource {
   }
 };
 
+// What compactions do with rows that nobody needs any more. Called on any thread.
+class CompactionFilter {
+ public:
+  enum class Decision : std::uint8_t { kKeep, kDrop, kNeedsValue };
+
+  virtual ~CompactionFilter() = default;
+  virtual Decision Decide(std::string_view key) const = 0;
+  // After kNeedsValue: the row's new value, or none to keep it.
+  virtual std::optional<std::string> Rewrite(std::string_view value) const = 0;
+};
+
 class Engine {
  public:
   using Done = std::function<void(Status)>;
@@ -149,6 +160,12 @@ class Engine {
   // Rewrites everything written before the call without the deleted and replaced rows, in the
   // background. `done` may be null, and runs as that of Flush. kNoSpace: the disk is too full.
   virtual void Compact(Done done) = 0;
+  // From now on the engine may apply the filter to any row at any time, also to the durable rows
+  // and those of existing views. Null removes it. Not durable.
+  virtual void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) = 0;
+  // Applies the filter to all flushed rows, and frees their space. Otherwise as Compact. It may end
+  // with kBusy if the filter changes.
+  virtual void RunCompactionFilter(Done done) = 0;
 
   virtual std::uint64_t ApproximateBytes() const = 0;
   virtual std::uint64_t UnflushedBytes() const = 0;

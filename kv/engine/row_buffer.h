@@ -54,6 +54,10 @@ class RowBuffer : public Engine {
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;
+  void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override {
+    engine_->SetCompactionFilter(std::move(filter));
+  }
+  void RunCompactionFilter(Done done) override { engine_->RunCompactionFilter(std::move(done)); }
   // These hand on first what is here.
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;

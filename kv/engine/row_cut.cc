@@ -1,5 +1,6 @@
 #include "kv/engine/row_cut.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/bug.h"
@@ -22,7 +23,9 @@ bool RowCut::OnWrite(const RowBatch& batch) {
   if (!view_) return false;
   std::size_t added = 0;
   for (const RowWrite& row : batch) {
-    if (!row.key.starts_with(options_.prefix) || !written_.insert(row.key).second) continue;
+    const bool restored =
+        row.key.starts_with(options_.prefix) || std::ranges::count(options_.metadata, row.key) > 0;
+    if (!restored || !written_.insert(row.key).second) continue;
     added += kBytesPerWrittenKey + row.key.size();
   }
   written_bytes_ += added;

@@ -31,6 +31,7 @@ struct RowCutOptions {
   std::string prefix;                 // of the rows that are restored
   std::vector<std::string> metadata;  // rows that are restored with them
   CutMemory memory = std::make_shared<std::atomic<std::size_t>>(0);
+  std::shared_ptr<const void> pin = {};  // held for as long as the cut exists
 };
 
 // Thread-safe.
@@ -42,7 +43,7 @@ class RowCut {
   // Before the batch reaches the engine. False: the cut has ended, and needs no more calls.
   bool OnWrite(const RowBatch& batch);
   void Abandon();  // releases the view
-  // Ends the cut, and adds the file unless no row with the prefix was written. It reads rows.
+  // Ends the cut, and adds the file unless none of its rows was written. It reads rows.
   // kUnavailable: the cut was abandoned, or too many rows were written.
   Status AddUndoFile(SnapshotSource& checkpoint);
 

@@ -21,8 +21,8 @@ struct RowDigest::State {
   }
 };
 
-RowDigest::RowDigest(std::shared_ptr<const RowView> view)
-    : view_(std::move(view)), state_(std::make_unique<State>()) {
+RowDigest::RowDigest(std::shared_ptr<const RowView> view, Skip skip)
+    : view_(std::move(view)), state_(std::make_unique<State>()), skip_(std::move(skip)) {
   XXH3_128bits_reset(&state_->hash);
 }
 
@@ -35,9 +35,10 @@ Result<bool> RowDigest::More(std::uint64_t bytes) {
     cursor_->Seek("");
   }
   for (std::uint64_t read = 0; read < bytes && cursor_->Valid(); cursor_->Next()) {
+    read += cursor_->key().size() + cursor_->value().size();
+    if (skip_ && skip_(cursor_->key(), cursor_->value())) continue;
     state_->Add(cursor_->key());
     state_->Add(cursor_->value());
-    read += cursor_->key().size() + cursor_->value().size();
   }
   if (cursor_->Valid()) return true;
   const Status status = cursor_->status();
@@ -59,8 +60,8 @@ std::string RowDigest::Hex() const {
   return hex;
 }
 
-Result<std::string> DigestRows(const RowView& view) {
-  RowDigest digest({std::shared_ptr<const RowView>(), &view});  // not owned
+Result<std::string> DigestRows(const RowView& view, RowDigest::Skip skip) {
+  RowDigest digest({std::shared_ptr<const RowView>(), &view}, std::move(skip));  // not owned
   const Result<bool> more = digest.More(UINT64_MAX);
   if (!more) return more.error();
   return digest.Hex();

@@ -15,7 +15,10 @@ namespace decree::store {
 // One thread at a time; waits for the disk.
 class RowDigest {
  public:
-  explicit RowDigest(std::shared_ptr<const RowView> view);
+  // Whether a row is left out, because replicas may differ in it.
+  using Skip = std::function<bool(std::string_view key, std::string_view value)>;
+
+  explicit RowDigest(std::shared_ptr<const RowView> view, Skip skip = {});
   RowDigest(const RowDigest&) = delete;
   RowDigest& operator=(const RowDigest&) = delete;
   ~RowDigest();
@@ -28,9 +31,10 @@ class RowDigest {
   std::shared_ptr<const RowView> view_;
   std::unique_ptr<RowCursor> cursor_;  // goes before the view
   const std::unique_ptr<State> state_;
+  const Skip skip_;
 };
 
 // In one go.
-Result<std::string> DigestRows(const RowView& view);
+Result<std::string> DigestRows(const RowView& view, RowDigest::Skip skip = {});
 
 }  // namespace decree::store

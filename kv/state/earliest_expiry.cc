@@ -8,9 +8,14 @@
 
 namespace decree::store {
 
-Result<WallMs> FindExpiry(const RowView& view, WallMs from, ReadMode mode) {
+Result<WallMs> FindExpiry(const RowView& view, WallMs from, ReadMode mode,
+                          const ForeignRows& hidden) {
   const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({"e", mode});
   cursor->Seek(ExpiryKey(from, {}));
+  for (std::size_t skipped = 0; cursor->Valid() && hidden.HasRow(cursor->key()); cursor->Next()) {
+    if (mode == ReadMode::kNonBlocking && ++skipped > kMaxNonBlockingForeignRows)
+      return Errc::kBusy;
+  }
   if (!cursor->status()) return cursor->status().error();
   if (!cursor->Valid() || !cursor->key().starts_with('e')) return kNoExpiry;
   const Result<ExpiryRow> row = ParseExpiryRow(cursor->key(), cursor->value());

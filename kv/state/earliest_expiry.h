@@ -10,12 +10,14 @@
 #include "decree/result.h"
 #include "kv/base/time.h"
 #include "kv/engine/engine.h"
+#include "kv/state/foreign_rows.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::store {
 
 // The first expiry time in the index at or after `from`; kNoExpiry if there is none.
-Result<WallMs> FindExpiry(const RowView& view, WallMs from, ReadMode mode);
+Result<WallMs> FindExpiry(const RowView& view, WallMs from, ReadMode mode,
+                          const ForeignRows& hidden = {});
 
 class EarliestExpiry {
  public:

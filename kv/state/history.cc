@@ -72,10 +72,7 @@ void History::Watch(WallMs now, std::uint64_t last_version, std::string_view pre
   facts_.watched_until_ms = now + limits_.keep_ms + limits_.renew_ms;
   changed_ = true;
   const auto named = Decode<std::vector<std::string>>(prefixes);
-  if (!named) return;
-  for (const std::string& prefix : *named) {
-    prefixes_.Watch(prefix, {facts_.whole_after, facts_.whole_from_ms}, now);
-  }
+  if (named) prefixes_.Watch(*named, {facts_.whole_after, facts_.whole_from_ms}, now);
 }
 
 void History::Add(std::uint64_t version, const HistoryRow& event, RowOverlay& rows) {
@@ -106,7 +103,7 @@ bool History::Wanted(const Row& row, std::uint64_t bytes, WallMs now) const {
 }
 
 // More rows go than came, so that the history shrinks to its limits whatever is written.
-Status History::Trim(WallMs now, RowOverlay& rows) {
+Status History::Trim(WallMs now, const ForeignRows& hidden, RowOverlay& rows) {
   const std::size_t most = limits_.trims_per_slot + 2 * std::exchange(added_, 0);
   if (Status trimmed = prefixes_.Trim(now, rows); !trimmed) return trimmed;
   if (!Overdue(now)) return {};
@@ -132,7 +129,8 @@ Status History::Trim(WallMs now, RowOverlay& rows) {
       left.whole_after = std::max(left.whole_after, row->version);
       left.whole_from_ms = std::max(left.whole_from_ms, row->event.time_ms + 1);
     }
-    if (prefixes_.Keeps(row->version, row->event, now)) {
+    const bool foreign = hidden.HasKey(row->event.key) && !DECREE_BUG_FOREIGN_EVENT_KEPT;
+    if (!foreign && prefixes_.Keeps(row->version, row->event, now)) {
       kept.push_back(
           {HistoryKey(row->version, kPrefixHistoryPrefix), std::string(row_value), true});
     }

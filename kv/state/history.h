@@ -18,6 +18,7 @@
 #include "kv/api/watch.h"
 #include "kv/base/shard_range.h"
 #include "kv/engine/row_overlay.h"
+#include "kv/state/foreign_rows.h"
 #include "kv/state/prefix_history.h"
 #include "kv/state/row_range.h"
 
@@ -47,13 +48,17 @@ class History {
   explicit History(HistoryLimits limits) : limits_(limits), prefixes_(limits) {}
 
   Status Load(const RowView& view);  // after start-up, a snapshot, or a write that failed
+  void SetLimits(std::uint64_t bytes, std::size_t prefixes) {
+    limits_.bytes = bytes;
+    prefixes_.SetLimits(bytes, prefixes);
+  }
 
   // ---- applying; `now` is replicated time ----
   // `prefixes` is empty, or an encoded vector of the prefixes that are being watched.
   void Watch(WallMs now, std::uint64_t last_version, std::string_view prefixes);
   void Add(std::uint64_t version, const HistoryRow& event, RowOverlay& rows);
-  Status Trim(WallMs now, RowOverlay& rows);  // at the end of a slot
-  void WriteFacts(RowOverlay& rows);          // at the end of a batch
+  Status Trim(WallMs now, const ForeignRows& hidden, RowOverlay& rows);  // at the end of a slot
+  void WriteFacts(RowOverlay& rows);                                     // at the end of a batch
   // The first rows that Trim would read at that time, if any.
   std::optional<RowRange> TrimRange(WallMs now) const;
 

@@ -79,7 +79,7 @@ Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& to
     }
     Forget(known->expires_at_ms, token, kAnswerBytes + (*row)->size(), rows);
   }
-  if (bytes_ < limits_.bytes) return std::optional<CommandResult>();
+  if (HasRoom(limits_.bytes)) return std::optional<CommandResult>();
   SOMETIMES(idempotency_keys_over_limit);
   return FailedResult(Errc::kBusy, "this shard can remember no more idempotency keys for now");
 }
@@ -118,6 +118,7 @@ void IdempotencyTable::Forget(WallMs expires_at_ms, const OnceToken& token, std:
 }
 
 Status IdempotencyTable::Purge(WallMs now, RowOverlay& rows) {
+  purge_is_behind_ = false;
   if (first_expiry_ > now) return {};
   std::vector<std::pair<OnceExpiry, std::uint64_t>> due;
   Status parsed;
@@ -132,6 +133,7 @@ Status IdempotencyTable::Purge(WallMs now, RowOverlay& rows) {
     }
     if (!HasExpired(expiry->expires_at_ms, now) || due.size() == limits_.purged_per_slot) {
       first_expiry_ = expiry->expires_at_ms;
+      purge_is_behind_ = HasExpired(first_expiry_, now);
       return false;
     }
     due.emplace_back(*expiry, *bytes);

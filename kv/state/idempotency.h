@@ -36,6 +36,12 @@ class IdempotencyTable {
 
   // After start-up, a snapshot, or a batch that could not be written.
   Status Load(const RowView& view);
+  // `admits_during_purge`: nothing is refused while the last Purge has left expired answers, of
+  // which a shard that was idle since its split may have more than its limit.
+  void SetLimit(std::uint64_t bytes, bool admits_during_purge) {
+    limits_.bytes = bytes;
+    admits_during_purge_ = admits_during_purge;
+  }
 
   // What becomes of a command: a result means "answer this, do not execute"; none means "execute,
   // then Remember". `renews`: a repeat starts the time for which its answer is kept again.
@@ -48,7 +54,7 @@ class IdempotencyTable {
   static Result<std::optional<CommandResult>> Find(const OnceToken& token, WallMs now,
                                                    const RowOverlay& rows);
   // Beyond the limit, so that idempotency keys alone cannot stop transactions.
-  bool HasRoomToKeep() const { return bytes_ < limits_.bytes + limits_.bytes / 2; }
+  bool HasRoomToKeep() const { return HasRoom(limits_.bytes + limits_.bytes / 2); }
   // Forgets what is over, a bounded number; the rest counts as unknown already.
   Status Purge(WallMs now, RowOverlay& rows);
   // Writes the sum of the sizes if it changed since the last call.
@@ -58,14 +64,20 @@ class IdempotencyTable {
   std::optional<RowRange> PurgeRange(WallMs now) const;
 
   std::uint64_t bytes() const { return bytes_; }
+  WallMs first_expiry() const { return first_expiry_; }
 
  private:
+  bool HasRoom(std::uint64_t limit) const {
+    return bytes_ < limit || (admits_during_purge_ && purge_is_behind_);
+  }
   void Forget(WallMs expires_at_ms, const OnceToken& token, std::uint64_t bytes, RowOverlay& rows);
 
   IdempotencyLimits limits_;
   std::uint64_t bytes_ = 0;
   std::uint64_t written_bytes_ = 0;  // as the rows have it
   WallMs first_expiry_ = kNoExpiry;  // at or below the earliest
+  bool admits_during_purge_ = false;
+  bool purge_is_behind_ = false;
 };
 
 }  // namespace decree::store

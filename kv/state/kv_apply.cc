@@ -43,8 +43,41 @@ void KvApply::ApplyMembership(const consensus::ChosenDecree& chosen) {
   const std::optional<ShardRange> divided = consensus::DividedRange(chosen.decree);
   if (!divided || facts_.config.epoch == before) return;
   facts_.split = {divided->HalfOf(shard_), std::string()};
+  if (facts_.limits) {
+    facts_.limits = {facts_.limits->root_depth, facts_.time_ms, tables_.Usage(facts_.time_ms)};
+    if (!DECREE_BUG_INHERITANCE_NOT_STORED)
+      rows_.Put(std::string(kLimitsKey), Encode(*facts_.limits));
+    tables_.UpdateQuotas(facts_);
+    // A search in the background then passes the foreign rows, which a purge would do on the
+    // worker.
+    key_expiry_.SetEstimate(key_expiry_.value());
+  }
   if (facts_.split.range != divided->Upper()) return;
   if (DECREE_BUG_CHILD_RESTARTS_VERSIONS) facts_.last_version = 0;
+}
+
+// A sweep that is under way ends here, and compaction removes what it has left.
+void KvApply::EnterLevel4(Depth root_depth) {
+  if (facts_.split.sweep_from) SOMETIMES(sweep_ended_by_the_upgrade);
+  if (DECREE_BUG_UPGRADE_FORGETS_SWEEP) facts_.split.sweep_from.reset();
+  facts_.limits = {.root_depth = root_depth};
+  compacted_depth_ = std::max(root_depth, facts_.split.swept_depth());
+  rows_.Put(std::string(kLimitsKey), Encode(*facts_.limits));
+  rows_.Put(std::string(kCompactedDepthKey), Encode(*compacted_depth_));
+}
+
+// Answers the number of keys that it took off. Several leaders may have counted, also before a
+// further split.
+CommandResult KvApply::ApplyRecount(const CommandView& command) {
+  const Result<Recount> recount = Decode<Recount>(command.value);
+  if (!recount || !facts_.hides_foreign_rows()) return {};
+  if (recount->depth != facts_.split.range.depth && !DECREE_BUG_RECOUNT_IGNORES_DEPTH) return {};
+  if (!facts_.split.sweep_from && !DECREE_BUG_RECOUNT_APPLIED_TWICE) return {};
+  SOMETIMES(keys_recounted);
+  facts_.split.sweep_from.reset();
+  facts_.keys -= recount->foreign_keys;
+  facts_.data_bytes -= recount->foreign_bytes;
+  return {.version = recount->foreign_keys};
 }
 
 // X12. The keys live on in the other half, so no version is assigned and no event recorded.
@@ -52,6 +85,8 @@ Result<CommandResult> KvApply::Sweep(const CommandView& command) {
   const Result<SweepStep> step = Decode<SweepStep>(command.value);
   SplitFacts& split = facts_.split;
   if (!step || step->depth != split.range.depth || !split.sweep_from) return CommandResult{};
+  // Some replicas may have dropped these rows already.
+  if (facts_.hides_foreign_rows() && !DECREE_BUG_LATE_SWEEP_APPLIED) return CommandResult{};
   for (std::size_t i = 0; i < command.ops.size(); ++i) {
     const std::string_view key = command.ops[i].key;
     if (Owns(split.range, key)) continue;
@@ -87,6 +122,8 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
     facts_.clock_offset_ms = *header->clock_offset_ms;
     if (!DECREE_BUG_CLOCK_OFFSET_NOT_STORED) rows_.Write(ClockOffsetRow(facts_.clock_offset_ms));
   }
+  if (header && *header->root_depth && !facts_.limits) EnterLevel4(**header->root_depth);
+  tables_.UpdateQuotas(facts_);
   if (const Status purged = PurgeExpired(PurgeLimit(header)); !purged) return purged;
   if (const Status purged = answers_.Purge(facts_.time_ms, rows_); !purged) return purged;
   sessions_.ExpireIdle(facts_.time_ms, rows_);
@@ -100,7 +137,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
     VisitKeys(command, [&keys](const KeyAccess&) { ++keys; });
     hints_ = hints_.subspan(std::min(keys, hints_.size()));
   }
-  return history_.Trim(facts_.time_ms, rows_);
+  return history_.Trim(facts_.time_ms, facts_.hidden(), rows_);
 }
 
 Status KvApply::PurgeExpired(std::size_t limit) {
@@ -116,7 +153,9 @@ Status KvApply::PurgeExpired(std::size_t limit) {
   const std::string from = ExpiryKey(key_expiry_.value(), {});
   const WallMs not_due = std::min(facts_.time_ms, kNoExpiry - 1) + 1;
   WallMs first_left = kNoExpiry;
+  const ForeignRows hidden = facts_.hidden();
   const auto visit = [&](std::string_view key, std::string_view value) {
+    if (hidden.HasRow(key) && !DECREE_BUG_FOREIGN_KEY_EXPIRES) return true;
     const Result<ExpiryRow> row = ParseExpiryRow(key, value);
     if (!row) {
       error = row.error();
@@ -190,9 +229,11 @@ Result<CommandResult> KvApply::Execute(const CommandView& command, AppliedSlot* 
 Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* applied) {
   if (command.kind == CommandKind::kTransactionStep || command.kind == CommandKind::kFence) {
     TransactionRows records(rows_, answers_, facts_.time_ms);
-    return transactions_.Apply(command, {*this, records, {facts_.config.epoch, slot_}});
+    return transactions_.Apply(
+        command, {*this, records, {facts_.config.epoch, slot_}, tables_.quotas.scale});
   }
   if (command.kind == CommandKind::kSweep) return Sweep(command);
+  if (command.kind == CommandKind::kRecount) return ApplyRecount(command);
   if (transactions_.locks().Blocks(command, facts_.time_ms)) return txn::LockConflict();
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
     return Mutate(command);

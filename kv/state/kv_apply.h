@@ -19,6 +19,7 @@
 #include "kv/state/kv_rows.h"
 #include "kv/state/row_heads.h"
 #include "kv/state/sessions.h"
+#include "kv/state/shard_tables.h"
 #include "kv/state/state_machine.h"
 #include "kv/txn/shard_state.h"
 
@@ -34,15 +35,12 @@ void AddSummaryRows(const MachineFacts& facts, SessionHeaders& headers, RowBatch
 
 class KvApply final : private txn::KeyStore {
  public:
-  KvApply(const Engine& engine, const MachineFacts& facts, SessionTable& sessions,
-          IdempotencyTable& answers, History& history, txn::ShardState& transactions,
-          RowHeads& heads, EarliestExpiry& key_expiry, ShardId shard)
+  KvApply(const Engine& engine, const MachineFacts& facts, ShardTables& tables,
+          txn::ShardState& transactions, RowHeads& heads, EarliestExpiry& key_expiry, ShardId shard)
       : rows_(engine),
         heads_(heads),
         facts_(facts),
-        sessions_(sessions),
-        answers_(answers),
-        history_(history),
+        tables_(tables),
         transactions_(transactions),
         key_expiry_(key_expiry),
         shard_(shard) {}
@@ -53,6 +51,7 @@ class KvApply final : private txn::KeyStore {
 
   const MachineFacts& facts() const { return facts_; }
   const Removals& removals() const { return removals_; }
+  const std::optional<Depth>& compacted_depth() const { return compacted_depth_; }  // if written
 
  private:
   using Current = txn::KeyState;
@@ -66,6 +65,8 @@ class KvApply final : private txn::KeyStore {
   Result<CommandResult> Run(const CommandView& command, AppliedSlot* applied);
   Result<CommandResult> Mutate(const CommandView& command);
   void ApplyMembership(const consensus::ChosenDecree& chosen);
+  void EnterLevel4(Depth root_depth);
+  CommandResult ApplyRecount(const CommandView& command);
   Result<CommandResult> Sweep(const CommandView& command);
   Result<Current> Load(const KeyAccess& access, std::size_t index) const override;
   ShardTime time() const override { return facts_.time(); }
@@ -83,15 +84,17 @@ class KvApply final : private txn::KeyStore {
   RowOverlay rows_;
   RowHeads& heads_;
   MachineFacts facts_;
-  SessionTable& sessions_;
-  IdempotencyTable& answers_;
-  History& history_;
+  ShardTables& tables_;
+  SessionTable& sessions_ = tables_.sessions;
+  IdempotencyTable& answers_ = tables_.answers;
+  History& history_ = tables_.history;
   txn::ShardState& transactions_;
   EarliestExpiry& key_expiry_;
   const ShardId shard_;
   Slot slot_;
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
   Removals removals_;
+  std::optional<Depth> compacted_depth_;
   std::size_t unhashed_writes_ = 0;  // of the slots before the apply hash began
   bool verify_heads_ = false;
 };

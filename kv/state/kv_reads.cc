@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/api/shard_ranges.h"
-#include "kv/base/bug.h"
+#include "kv/state/foreign_rows.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::store {
@@ -48,7 +48,7 @@ std::unique_ptr<RowCursor> SeekPage(const RowView& view, const std::string& pref
 }
 
 bool IsForeign(std::string_view key, const PageBounds& bounds) {
-  return !Owns(bounds.range, key) && !DECREE_BUG_SCAN_SHOWS_FOREIGN_KEYS;
+  return ForeignRows(bounds.range).HasKey(key);
 }
 
 bool IsPastPage(std::string_view key, const PageBounds& bounds) {

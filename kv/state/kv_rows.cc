@@ -79,6 +79,12 @@ Result<ExpiryRow> ParseExpiryRow(std::string_view row_key, std::string_view row_
   return row;
 }
 
+std::optional<std::string_view> UserKeyOf(std::string_view row_key) {
+  if (row_key.starts_with('d')) return row_key.substr(1);
+  if (row_key.starts_with('e') && row_key.size() > kWord) return row_key.substr(1 + kWord);
+  return std::nullopt;
+}
+
 std::string SessionKey(std::uint64_t client) {
   std::string row("s");
   AppendBig(row, client);

@@ -5,6 +5,8 @@
 //   "mclock"                   MachineFacts::clock_offset_ms, unless it is 0
 //   "mhash"                    MachineFacts::apply_hash, once it has begun
 //   "mfacts"                   format, MachineFacts; in format 2 also SplitFacts
+//   "mlimits"                  MachineFacts::limits, from format level 4 on
+//   "lcompacted"               KvMachine::compacted_depth; the only row that is not replicated
 //   "d" key                    format, version, expires_at_ms (0: never), value bytes to the end
 //   "e" expires_at_ms key      size of the value: which data rows expire, earliest first
 //   "s" client                 session header
@@ -37,6 +39,8 @@ inline constexpr char kRowFormat = 1;
 inline constexpr std::string_view kFactsKey = "mfacts";
 inline constexpr std::string_view kClockOffsetKey = "mclock";
 inline constexpr std::string_view kApplyHashKey = "mhash";
+inline constexpr std::string_view kLimitsKey = "mlimits";
+inline constexpr std::string_view kCompactedDepthKey = "lcompacted";
 inline constexpr std::string_view kOnceBytesKey = "monce";
 inline constexpr WallMs kNoExpiry = UINT64_MAX;
 
@@ -62,6 +66,9 @@ struct ExpiryRow {
 std::string ExpiryKey(WallMs expires_at_ms, std::string_view key);
 std::string ExpiryValue(std::uint64_t value_bytes);
 Result<ExpiryRow> ParseExpiryRow(std::string_view row_key, std::string_view row_value);
+
+// The client's key in the key of a data or expiry row; none for all other rows.
+std::optional<std::string_view> UserKeyOf(std::string_view row_key);
 
 struct SessionHeader {
   Slot opened;

@@ -34,6 +34,7 @@ PrefixHistory::PrefixHistory(const HistoryLimits& limits)
 
 Status PrefixHistory::Load(const RowView& view) {
   facts_ = {};
+  Reindex();
   changed_ = false;
   const auto row = view.Get(kPrefixFactsKey);
   if (!row) return row.error();
@@ -45,54 +46,95 @@ Status PrefixHistory::Load(const RowView& view) {
   Result<Facts> facts = Decode<Facts>(bytes.substr(1));
   if (!facts) return facts.error();
   facts_ = *std::move(facts);
+  Reindex();
   return {};
 }
 
-// A connected watcher renews its prefix more often than this.
-bool PrefixHistory::IsReplaceable(const Prefix& prefix, WallMs now) const {
-  return prefix.watched_ms + 3 * renew_ms_ < now;
+void PrefixHistory::SetLimits(std::uint64_t history_bytes, std::size_t prefixes) {
+  allowance_bytes_ = history_bytes / kAllowancePeriods;
+  max_prefixes_ = prefixes;
 }
 
-void PrefixHistory::Watch(std::string_view prefix, HistoryStart start, WallMs now) {
-  prefix = prefix.substr(0, kMaxWatchedPrefixBytes);
+void PrefixHistory::Reindex() {
+  positions_.clear();
+  lengths_.clear();
+  oldest_watched_ms_ = kNoExpiry;
+  for (const Prefix& prefix : facts_.prefixes) {
+    positions_.emplace(prefix.text, positions_.size());
+    lengths_.insert(prefix.text.size());
+    oldest_watched_ms_ = std::min(oldest_watched_ms_, prefix.watched_ms);
+  }
+}
+
+// A connected watcher renews its prefix more often than this.
+bool PrefixHistory::IsReplaceable(WallMs watched_ms, WallMs now) const {
+  return watched_ms + 3 * renew_ms_ < now;
+}
+
+// The order of the prefixes is stored, so it must stay that of their arrival.
+void PrefixHistory::Watch(const std::vector<std::string>& named, HistoryStart start, WallMs now) {
+  if (named.empty()) return;
   std::vector<Prefix>& prefixes = facts_.prefixes;
   changed_ = true;
-  std::erase_if(prefixes, [&](const Prefix& old) {
-    return IsReplaceable(old, now - std::min(now, keep_ms_));
-  });
-  if (const auto known = std::ranges::find(prefixes, prefix, &Prefix::text);
-      known != prefixes.end()) {
-    known->watched_ms = now;
-    return;
+  std::set<std::pair<WallMs, std::size_t>> replaceable;  // with their positions, oldest first
+  for (std::size_t i = 0; i < prefixes.size(); ++i) {
+    const WallMs watched_ms = prefixes[i].watched_ms;
+    if (IsReplaceable(watched_ms, now - std::min(now, keep_ms_))) {
+      positions_.erase(prefixes[i].text);
+    } else if (IsReplaceable(watched_ms, now)) {
+      replaceable.emplace(watched_ms, i);
+    }
   }
-  if (prefixes.size() >= kMaxWatchedPrefixes) {
-    const auto oldest = std::ranges::min_element(prefixes, {}, &Prefix::watched_ms);
-    if (!IsReplaceable(*oldest, now)) return;
-    prefixes.erase(oldest);
+  for (const std::string& whole : named) {
+    const std::string text = whole.substr(0, kMaxWatchedPrefixBytes);
+    if (const auto known = positions_.find(text); known != positions_.end()) {
+      replaceable.erase({std::exchange(prefixes[known->second].watched_ms, now), known->second});
+      continue;
+    }
+    if (positions_.size() >= max_prefixes_) {
+      if (replaceable.empty()) continue;
+      positions_.erase(prefixes[replaceable.extract(replaceable.begin()).value().second].text);
+    }
+    positions_.emplace(text, prefixes.size());
+    prefixes.push_back({text, now, start, 0, now});
   }
-  prefixes.push_back({std::string(prefix), now, start, 0, now});
+  std::vector<Prefix> all = std::exchange(prefixes, {});
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto kept = positions_.find(all[i].text);
+    if (kept != positions_.end() && kept->second == i) prefixes.push_back(std::move(all[i]));
+  }
+  Reindex();
 }
 
 bool PrefixHistory::NeedsWatch(std::string_view prefix, WallMs now) const {
-  const std::vector<Prefix>& prefixes = facts_.prefixes;
-  const auto known =
-      std::ranges::find(prefixes, prefix.substr(0, kMaxWatchedPrefixBytes), &Prefix::text);
-  if (known != prefixes.end()) return known->watched_ms + 2 * renew_ms_ < now;
-  return prefixes.size() < kMaxWatchedPrefixes ||
-         std::ranges::any_of(prefixes, [&](const Prefix& old) { return IsReplaceable(old, now); });
+  const auto known = positions_.find(prefix.substr(0, kMaxWatchedPrefixBytes));
+  if (known != positions_.end()) {
+    return facts_.prefixes[known->second].watched_ms + 2 * renew_ms_ < now;
+  }
+  return positions_.size() < max_prefixes_ || IsReplaceable(oldest_watched_ms_, now);
+}
+
+std::size_t PrefixHistory::CountInUse(WallMs now) const {
+  const auto in_use = [&](const Prefix& prefix) { return !IsReplaceable(prefix.watched_ms, now); };
+  return static_cast<std::size_t>(std::ranges::count_if(facts_.prefixes, in_use));
 }
 
 void PrefixHistory::Restart() {
   changed_ |= !facts_.prefixes.empty();
   facts_.prefixes.clear();
+  Reindex();
 }
 
 bool PrefixHistory::Keeps(std::uint64_t version, const HistoryRow& event, WallMs now) {
   const std::uint64_t bytes = EventBytes(event.key.size(), event.value.size());
   const bool expired = event.time_ms + keep_ms_ < now;
   bool keeps = false;
-  for (Prefix& prefix : facts_.prefixes) {
-    if (version <= prefix.start.after || !event.key.starts_with(prefix.text)) continue;
+  for (const std::size_t length : lengths_) {
+    if (length > event.key.size()) break;
+    const auto position = positions_.find(event.key.substr(0, length));
+    if (position == positions_.end()) continue;
+    Prefix& prefix = facts_.prefixes[position->second];
+    if (version <= prefix.start.after) continue;
     changed_ = true;
     if (prefix.bytes_since_ms + keep_ms_ / kAllowancePeriods < now) {
       prefix.bytes = 0;

@@ -7,18 +7,20 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "decree/result.h"
 #include "kv/api/watch.h"
+#include "kv/base/flat_map.h"
 #include "kv/engine/row_overlay.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::store {
 
-inline constexpr std::size_t kMaxWatchedPrefixes = 64;      // of a shard
+inline constexpr std::size_t kMaxWatchedPrefixes = 64;      // before scaling (shard_quotas.h)
 inline constexpr std::size_t kMaxWatchedPrefixBytes = 128;  // a longer one is shortened
 
 // Every event above this version, and from this time on, is stored.
@@ -37,10 +39,11 @@ class PrefixHistory {
   explicit PrefixHistory(const HistoryLimits& limits);
 
   Status Load(const RowView& view);
+  void SetLimits(std::uint64_t history_bytes, std::size_t prefixes);
 
   // ---- applying; `now` is replicated time ----
-  // Starts or renews a prefix, unless too many are in use. `start` is that of the History.
-  void Watch(std::string_view prefix, HistoryStart start, WallMs now);
+  // Starts or renews prefixes, unless too many are in use. `start` is that of the History.
+  void Watch(const std::vector<std::string>& named, HistoryStart start, WallMs now);
   void Restart();  // the History has a gap, so nothing older is of use
   // For each event that leaves the History, in order. True: the caller must store its row.
   bool Keeps(std::uint64_t version, const HistoryRow& event, WallMs now);
@@ -53,6 +56,8 @@ class PrefixHistory {
   // The version above which the rows hold what the request asks for; none if they do not.
   std::optional<std::uint64_t> StartFor(const WatchRequest& request) const;
   WallMs NextExpiry() const;  // 0: there are no rows
+  std::size_t size() const { return facts_.prefixes.size(); }
+  std::size_t CountInUse(WallMs now) const;  // those that no other can replace
 
  private:
   struct Prefix {
@@ -71,13 +76,19 @@ class PrefixHistory {
     DECREE_FIELDS(prefixes, start, first, first_ms)
   };
 
-  bool IsReplaceable(const Prefix& prefix, WallMs now) const;
+  bool IsReplaceable(WallMs watched_ms, WallMs now) const;
+  void Reindex();
 
   const WallMs keep_ms_;
   const WallMs renew_ms_;
-  const std::uint64_t allowance_bytes_;  // of a prefix, for each period
+  std::uint64_t allowance_bytes_;  // of a prefix, for each period
+  std::size_t max_prefixes_ = kMaxWatchedPrefixes;
   const std::size_t trims_per_slot_;
   Facts facts_;
+  // Derived from the prefixes, of which there may be thousands.
+  FlatMap<std::string, std::size_t> positions_;
+  std::set<std::size_t> lengths_;
+  WallMs oldest_watched_ms_ = 0;
   bool changed_ = false;  // the facts row is behind
 };
 

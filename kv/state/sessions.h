@@ -32,6 +32,9 @@ struct SessionLimits {
   WallMs idle_ms = 10 * 60 * 1000;                // replicated time without a command
   std::size_t expiries_per_slot = 64;             // bounds the work of one batch
   IdempotencyLimits idempotency;                  // what outlives every session
+  // All limits of a shard, also those of its history, double with each level that it is shallower
+  // than this (shard_quotas.h).
+  Depth unscaled_depth = 6;
 };
 
 // When a command is applied.
@@ -49,6 +52,10 @@ class SessionTable {
 
   // Rebuilds the table from rows: after start-up, a snapshot, or a batch that could not be written.
   Status Load(const RowView& view);
+  void SetLimits(std::size_t sessions, std::uint64_t bytes) {
+    limits_.sessions = sessions;
+    limits_.bytes = bytes;
+  }
 
   // kOpenSession: opening an open one is fine and counts as use.
   CommandResult Open(std::uint64_t client, ApplyMoment moment, RowOverlay& rows);

@@ -39,6 +39,18 @@ Result<MachineFacts> DecodeFacts(std::string_view row) {
   return std::move(both->first);
 }
 
+// Leaves `into` as it is if there is no such row.
+template <class T, class Rows, class Into>
+Status LoadRow(const Rows& rows, std::string_view key, Into& into) {
+  const StoredRow row = rows.Get(key);
+  if (!row) return row.error();
+  if (!*row) return {};
+  const Result<T> value = Decode<T>(**row);
+  if (!value) return value.error();
+  into = *value;
+  return {};
+}
+
 template <class Rows>
 Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
   const Result<std::optional<std::string>> row = rows.Get(kFactsKey);
@@ -48,20 +60,10 @@ Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
   if (bytes.empty()) return Error(Errc::kCorruption, "the replica metadata is empty");
   Result<MachineFacts> facts = DecodeFacts(bytes);
   if (!facts) return facts.error();
-  const Result<std::optional<std::string>> offset_row = rows.Get(kClockOffsetKey);
-  if (!offset_row) return offset_row.error();
-  if (*offset_row) {
-    const Result<std::int64_t> offset = Decode<std::int64_t>(**offset_row);
-    if (!offset) return offset.error();
-    facts->clock_offset_ms = *offset;
-  }
-  const Result<std::optional<std::string>> hash_row = rows.Get(kApplyHashKey);
-  if (!hash_row) return hash_row.error();
-  if (*hash_row) {
-    const Result<std::uint64_t> hash = Decode<std::uint64_t>(**hash_row);
-    if (!hash) return hash.error();
-    facts->apply_hash = *hash;
-  }
+  Status loaded = LoadRow<std::int64_t>(rows, kClockOffsetKey, facts->clock_offset_ms);
+  if (loaded) loaded = LoadRow<std::uint64_t>(rows, kApplyHashKey, facts->apply_hash);
+  if (loaded) loaded = LoadRow<LimitFacts>(rows, kLimitsKey, facts->limits);
+  if (!loaded) return loaded.error();
   return std::optional(std::move(*facts));
 }
 
@@ -76,9 +78,7 @@ struct KvMachine::Impl {
   Engine& engine;
   consensus::Config genesis;
   MachineFacts facts;
-  SessionTable sessions;
-  IdempotencyTable answers;
-  History history;
+  ShardTables tables;
   RowHeads heads;
   EarliestExpiry key_expiry;
   bool behind = false;  // a batch could not be written: what is in memory ran ahead of the rows
@@ -99,6 +99,7 @@ struct KvMachine::Impl {
   const RowBuffer* buffer = nullptr;  // the engine, once the summary rows are deferred
   bool summary_unwritten = false;
 
+  Depth compacted_depth = 0;  // from format level 4 on
   bool verify_heads = false;
   std::string loaded_ranges{};  // the first keys of those that the last Prefetch with any found
   WallMs next_expiry = 0;       // kept, because a leader asks after every event
@@ -116,18 +117,20 @@ Status KvMachine::Impl::Load() {
   const std::unique_ptr<RowView> view = engine.View();
   Result<std::optional<MachineFacts>> stored = ReadFacts(*view);
   if (!stored) return stored.error();
-  const Result<WallMs> expiry = FindExpiry(*view, 0, ReadMode::kBlocking);
+  const Result<WallMs> expiry =
+      FindExpiry(*view, 0, ReadMode::kBlocking, *stored ? (*stored)->hidden() : ForeignRows());
   if (!expiry) return expiry.error();
-  if (const Status loaded = sessions.Load(*view); !loaded) return loaded;
-  if (const Status loaded = answers.Load(*view); !loaded) return loaded;
-  if (const Status loaded = history.Load(*view); !loaded) return loaded;
+  if (Status got = LoadRow<Depth>(*view, kCompactedDepthKey, compacted_depth); !got) return got;
+  if (const Status loaded = tables.sessions.Load(*view); !loaded) return loaded;
+  if (const Status loaded = tables.answers.Load(*view); !loaded) return loaded;
+  if (const Status loaded = tables.history.Load(*view); !loaded) return loaded;
   Result<txn::ShardState> stored_transactions = LoadTransactions(*view);
   if (!stored_transactions) return stored_transactions.error();
   transactions = *std::move(stored_transactions);
   has_locks = !transactions.locks().empty();
-  facts = MachineFacts{};
-  facts.config = genesis;
-  if (*stored) facts = std::move(**stored);
+  facts = std::move(*stored).value_or(MachineFacts{.config = genesis});
+  tables.UpdateQuotas(facts);
+  if (DECREE_BUG_COMPACTION_FORGOTTEN) compacted_depth = facts.split.range.depth;
   heads.Reset(facts.applied);
   key_expiry.Set(*expiry);
   read_time_ms = facts.time_ms;
@@ -140,8 +143,20 @@ Status KvMachine::Impl::Load() {
 
 void KvMachine::Impl::UpdateNextExpiry() {
   WallMs next = key_expiry.value();
-  for (const WallMs due : {sessions.NextExpiry(), history.NextExpiry()}) {
+  for (const WallMs due : {tables.sessions.NextExpiry(), tables.history.NextExpiry()}) {
     if (due != 0) next = std::min(next, due);
+  }
+  // Otherwise an idle shard would keep its alarms, and its copy of its parent's answers.
+  const bool inherited =
+      facts.limits && tables.answers.first_expiry() <=
+                          facts.limits->split_ms + tables.session_limits.idempotency.kept_ms;
+  if (inherited ||
+      tables.quotas.answer_bytes.Percent(tables.answers.bytes()) >= kQuotaAlarmPercent) {
+    next = std::min(next, tables.answers.first_expiry());
+  }
+  if (tables.quotas.prefixes.Percent(tables.history.prefixes().size()) >= kQuotaAlarmPercent &&
+      tables.history.facts().watched_until_ms > facts.time_ms) {
+    next = std::min(next, tables.history.facts().watched_until_ms);
   }
   next_expiry = next == kNoExpiry ? 0 : next;
 }
@@ -153,7 +168,8 @@ void KvMachine::Impl::FindColdRanges(WallMs now, std::size_t purge_limit,
   if (purge_limit > 0 && key_expiry.value() <= now) {
     expired = {ExpiryKey(key_expiry.value(), {}), ExpiryKey(now + 1, {}), purge_limit, false};
   }
-  const std::array ranges = {std::move(expired), answers.PurgeRange(now), history.TrimRange(now)};
+  const std::array ranges = {std::move(expired), tables.answers.PurgeRange(now),
+                             tables.history.TrimRange(now)};
   std::string first_keys;
   for (const std::optional<RowRange>& range : ranges) {
     if (range) first_keys += range->from;
@@ -179,16 +195,8 @@ Result<std::unique_ptr<KvMachine>> KvMachine::OpenWith(const SessionLimits& sess
                                                        const consensus::Config& genesis,
                                                        const HistoryLimits& history,
                                                        ShardId shard) {
-  std::unique_ptr<Impl> impl(new Impl{engine,
-                                      genesis,
-                                      {},
-                                      SessionTable(sessions),
-                                      IdempotencyTable(sessions.idempotency),
-                                      History(history),
-                                      {},
-                                      {},
-                                      false,
-                                      shard});
+  std::unique_ptr<Impl> impl(
+      new Impl{engine, genesis, {}, {sessions, history}, {}, {}, false, shard});
   if (const Status loaded = impl->Load(); !loaded) return loaded.error();
   return std::unique_ptr<KvMachine>(new KvMachine(std::move(impl)));
 }
@@ -202,8 +210,8 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   if (decrees.empty()) return applied;
   applied.reserve(decrees.size());
   impl_->behind = true;  // until the batch is written
-  KvApply apply(impl_->engine, impl_->facts, impl_->sessions, impl_->answers, impl_->history,
-                impl_->transactions, impl_->heads, impl_->key_expiry, impl_->shard);
+  KvApply apply(impl_->engine, impl_->facts, impl_->tables, impl_->transactions, impl_->heads,
+                impl_->key_expiry, impl_->shard);
   if (impl_->verify_heads) apply.VerifyHeads();
   for (const consensus::ChosenDecree& decree : decrees) {
     Result<AppliedSlot> slot = apply.ApplyDecree(decree);
@@ -212,9 +220,12 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   }
   RowBatch batch = apply.TakeBatch();
   if (!impl_->buffer) {
-    impl_->sessions.TakeHeaders(impl_->unwritten_headers);
+    impl_->tables.sessions.TakeHeaders(impl_->unwritten_headers);
     AddSummaryRows(apply.facts(), impl_->unwritten_headers, batch);
   }
+  const bool has_split = impl_->facts.split.range != apply.facts().split.range;
+  // A backup's cut sees no deferred row, and must know that it has to restore the earlier range.
+  if (has_split && !DECREE_BUG_CUT_MISSES_SPLIT) batch.push_back(FactsRow(apply.facts()));
   ++impl_->turn;
   const Status written = impl_->engine.Write(std::move(batch));
   if (written) {
@@ -225,13 +236,14 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   }
   ++impl_->turn;
   if (!written) return written.error();
-  const bool has_split = impl_->facts.split.range != apply.facts().split.range;
   impl_->facts = apply.facts();
+  impl_->compacted_depth = apply.compacted_depth().value_or(impl_->compacted_depth);
   if (has_split) impl_->PublishRange();
-  impl_->sessions.TakeHeaders(impl_->unwritten_headers);
+  impl_->tables.sessions.TakeHeaders(impl_->unwritten_headers);
   impl_->summary_unwritten = impl_->buffer;
   if (const std::optional<WallMs> from = BeginExpirySearch()) {
-    impl_->key_expiry.EndSearch(FindExpiry(*impl_->engine.View(), *from, ReadMode::kNonBlocking));
+    impl_->key_expiry.EndSearch(
+        FindExpiry(*impl_->engine.View(), *from, ReadMode::kNonBlocking, impl_->facts.hidden()));
   }
   impl_->heads.ReleasePrefetched(impl_->facts.applied);
   impl_->removals.keys += apply.removals().keys;
@@ -296,6 +308,21 @@ void KvMachine::LimitHeads(std::size_t bytes) { impl_->heads.SetLimit(bytes); }
 
 const Removals& KvMachine::removals() const { return impl_->removals; }
 
+const ShardQuotas& KvMachine::quotas() const { return impl_->tables.quotas; }
+
+QuotaUsage KvMachine::Usage() const { return impl_->tables.Usage(impl_->facts.time_ms); }
+
+Depth KvMachine::compacted_depth() const {
+  return facts().hides_foreign_rows() ? impl_->compacted_depth : facts().split.swept_depth();
+}
+
+Status KvMachine::SetCompactedDepth(Depth depth) {
+  DECREE_CHECK(facts().hides_foreign_rows() && depth <= facts().split.range.depth);
+  Status written = impl_->engine.Write({{std::string(kCompactedDepthKey), Encode(depth)}});
+  if (written) impl_->compacted_depth = depth;
+  return written;
+}
+
 void KvMachine::Rest() { impl_->heads.Reset(impl_->facts.applied); }
 
 const MachineFacts& KvMachine::facts() const { return impl_->facts; }
@@ -331,8 +358,8 @@ std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) co
 
 Result<WatchResult> KvMachine::Watch(const WatchRequest& request, std::uint64_t* read_bytes) const {
   const MachineFacts& facts = impl_->facts;
-  return impl_->history.Read(*impl_->engine.View(), facts.last_version, facts.time_ms, request,
-                             read_bytes, facts.split.range);
+  return impl_->tables.history.Read(*impl_->engine.View(), facts.last_version, facts.time_ms,
+                                    request, read_bytes, facts.split.range);
 }
 
 Status KvMachine::VisitEventKeys(std::uint64_t after,
@@ -340,9 +367,11 @@ Status KvMachine::VisitEventKeys(std::uint64_t after,
   return History::VisitKeys(*impl_->engine.View(), after, visit);
 }
 
-const HistoryFacts& KvMachine::history() const { return impl_->history.facts(); }
+const HistoryFacts& KvMachine::history() const { return impl_->tables.history.facts(); }
 
-const PrefixHistory& KvMachine::watched_prefixes() const { return impl_->history.prefixes(); }
+const PrefixHistory& KvMachine::watched_prefixes() const {
+  return impl_->tables.history.prefixes();
+}
 
 WallMs KvMachine::NextExpiry() const { return impl_->next_expiry; }
 

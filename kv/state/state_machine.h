@@ -22,9 +22,11 @@
 #include "kv/api/payload.h"
 #include "kv/base/shard_range.h"
 #include "kv/engine/engine.h"
+#include "kv/state/foreign_rows.h"
 #include "kv/state/history.h"
 #include "kv/state/row_range.h"
 #include "kv/state/sessions.h"
+#include "kv/state/shard_quotas.h"
 #include "kv/txn/shard_state.h"
 
 namespace decree::store {
@@ -47,8 +49,9 @@ bool HoldsMark(const consensus::Decree& decree);
 
 struct SplitFacts {
   ShardRange range;  // depth 0: the shard has never split
-  // Where the sweep continues. None: no key of the other half is left.
+  // Set while the counters include foreign keys. Below format level 4, the sweep continues here.
   std::optional<std::string> sweep_from;
+  Depth swept_depth() const { return sweep_from ? range.depth - 1 : range.depth; }
   DECREE_FIELDS(range, sweep_from)
 };
 
@@ -67,7 +70,14 @@ struct MachineFacts {
   // See apply_hash.h. It has a row of its own, from the shard's first slot at format level 3 on.
   std::optional<std::uint64_t> apply_hash = {};
   SplitFacts split = {};  // follows the others in their row, from the first split on
+  // It has a row of its own, from the shard's first slot at format level 4 on.
+  std::optional<LimitFacts> limits = {};
   ShardTime time() const { return {time_ms, clock_offset_ms}; }
+  // Below format level 4, foreign rows are replicated state: they expire and are digested.
+  bool hides_foreign_rows() const { return limits.has_value(); }
+  ForeignRows hidden() const {
+    return ForeignRows(hides_foreign_rows() ? split.range : ShardRange());
+  }
   DECREE_FIELDS(applied, config, time_ms, last_version, keys, data_bytes, session_bytes, sessions)
 };
 
@@ -126,6 +136,14 @@ class KvMachine : public StateMachine {
   void VerifyHeads();
   void LimitHeads(std::size_t bytes);  // see RowHeads::SetLimit
   const Removals& removals() const;  // since the machine was opened
+  const ShardQuotas& quotas() const;
+  QuotaUsage Usage() const;
+
+  // This replica holds no key outside the range that its shard had at this depth. It is stored with
+  // the rows, so a snapshot carries the value of its source.
+  Depth compacted_depth() const;
+  Status SetCompactedDepth(Depth depth);
+  bool HasForeignRows() const { return compacted_depth() < facts().split.range.depth; }
 
   // As of the applied slot. A linearizable read must wait for the locks in it.
   const txn::ShardState& transactions() const;

@@ -56,7 +56,7 @@ Result<CommandResult> Participant::OnPrepare(const Prepare& prepare,
   if (!fences_.empty() && !DECREE_BUG_FENCE_IGNORED) {
     return FailedResult(Errc::kBusy, "a backup is pausing batches across shards; retry later");
   }
-  if (locks_.bytes() >= kMaxIntentBytes || !shard.records.HasRoomForResults()) {
+  if (locks_.bytes() >= shard.limit_scale * kMaxIntentBytes || !shard.records.HasRoomForResults()) {
     return FailedResult(Errc::kBusy, "a shard holds too many transactions; retry later");
   }
   const auto blocked = [&](const BatchOpView& op) {

@@ -40,6 +40,7 @@ struct ShardContext {
   KeyStore& keys;
   RecordStore& records;
   LogPosition position;
+  std::uint64_t limit_scale = 1;  // the factor of kMaxIntentBytes
   WallMs now() const { return keys.time().now; }
 };
 

@@ -111,6 +111,7 @@ void Describe(const ApprovePlan& change, DecreeRecord& record) {
   }
 }
 void Describe(const RememberAnswer& /*change*/, DecreeRecord& /*record*/) {}  // never recorded
+void Describe(const SetSplitWaits& /*change*/, DecreeRecord& /*record*/) {}   // likewise
 void Describe(const NoteTransfer& change, DecreeRecord& record) {
   record.kind = "leader_transfer";
   record.shard = change.shard;
@@ -218,6 +219,9 @@ std::uint32_t PlacementState::WantedCopies(ShardId shard, NodeId leaving) const 
 CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCommand& command) {
   if (const auto* answer = std::get_if<RememberAnswer>(&command.change)) {
     return On(*answer, {slot, time_ms});
+  }
+  if (const auto* waits = std::get_if<SetSplitWaits>(&command.change)) {
+    return On(*waits, {slot, time_ms});
   }
   DecreeRecord record;
   record.slot = slot.value;

@@ -20,6 +20,7 @@
 #include "kv/base/format_level.h"
 #include "kv/base/ids.h"
 #include "kv/base/token_entry.h"
+#include "rebalance/placement/split_waits.h"
 
 namespace decree::rebalance {
 
@@ -376,7 +377,7 @@ using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
-                 NoteComparison, ChangeLevel3Settings, StartSplit>;
+                 NoteComparison, ChangeLevel3Settings, StartSplit, SetSplitWaits>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;
@@ -437,6 +438,7 @@ class PlacementState {
   const ShardRanges& ranges() const { return ranges_; }
   // kImpossible or kConflict if StartSplit would be refused.
   Status CheckSplit(ShardId shard) const;
+  const SplitWaits& split_waits() const { return split_waits_; }
   bool IsSplitting(ShardId id) const;
   bool IsNextChild(ShardId id) const;  // the id that the next split of its parent creates
   const ShardRecord& placement() const { return placement_; }
@@ -509,6 +511,7 @@ class PlacementState {
   CommandResult On(const NoteComparison& change, const Moment& now);
   CommandResult On(const ChangeLevel3Settings& change, const Moment& now);
   CommandResult On(const StartSplit& change, const Moment& now);
+  CommandResult On(const SetSplitWaits& change, const Moment& now);
   CommandResult Register(const RegisterNode& change, const Moment& now);
   CommandResult Start(const StartMove& change, ShardRecord& shard, bool approved,
                       const Moment& now);
@@ -543,6 +546,7 @@ class PlacementState {
   void SetLeaderZones(std::vector<std::string> zones);
   void SetSplitSettings(const SplitSettings& split);
   void TouchRoots();
+  void TouchSplitWaits();
   void TouchNode(NodeId id);
   void TouchShard(ShardId id);
   void TouchMove(MoveId id);
@@ -562,6 +566,7 @@ class PlacementState {
   std::map<NodeId, NodeRecord> nodes_;
   std::vector<ShardRecord> shards_;
   ShardRanges ranges_;
+  SplitWaits split_waits_;
   ShardRecord placement_;
   std::map<MoveId, MoveRecord> moves_;
   MoveId last_move_;

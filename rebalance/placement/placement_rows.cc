@@ -12,6 +12,7 @@
 //   pt                    slot of the last change of a token
 //   pt + name             TokenEntry
 //   pv                    the setting move_verify; from level 3 on
+//   pw                    SplitWaits, once there were any; from level 4 on
 //   px + shard (4 bytes)  how its replicas differ; from level 2 on
 //   pz                    the setting leader_zones, once it was set; from level 3 on
 //   pd + slot (8 bytes), position (4 bytes)   DecreeRecord
@@ -30,6 +31,7 @@ constexpr char kMoveVerifyRow[] = "pv";
 constexpr char kLeaderZonesRow[] = "pz";
 constexpr char kRootsRow[] = "pr";
 constexpr char kSplitSettingsRow[] = "pl";
+constexpr char kSplitWaitsRow[] = "pw";
 
 struct Head {
   ClusterId cluster;
@@ -99,6 +101,7 @@ void PlacementState::SetSplitSettings(const SplitSettings& split) {
 }
 
 void PlacementState::TouchRoots() { changed_.insert(kRootsRow); }
+void PlacementState::TouchSplitWaits() { changed_.insert(kSplitWaitsRow); }
 void PlacementState::TouchNode(NodeId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchShard(ShardId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchMove(MoveId id) { changed_.insert(RowKey(id)); }
@@ -129,6 +132,8 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(settings_.leader_zones);
     case 'l':
       return Encode(settings_.split);
+    case 'w':
+      return Encode(split_waits_);
     case 'r':
       return Encode(ranges_.roots());
     case 'n':
@@ -176,6 +181,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kMoveVerifyRow) return DecodeInto(settings_.move_verify, value);
   if (key == kLeaderZonesRow) return DecodeInto(settings_.leader_zones, value);
   if (key == kSplitSettingsRow) return DecodeInto(settings_.split, value);
+  if (key == kSplitWaitsRow) return DecodeInto(split_waits_, value);
   if (key.size() < 3 || key[0] != 'p') return false;
   const std::string_view id = std::string_view(key).substr(2);
   if (key[1] == 't') return DecodeInto(tokens_[std::string(id)], value);

@@ -82,6 +82,12 @@ CommandResult PlacementState::On(const StartSplit& change, const Moment& now) {
   return AddMove(std::move(move), shard, now);
 }
 
+CommandResult PlacementState::On(const SetSplitWaits& change, const Moment& /*now*/) {
+  split_waits_ = change.waits;
+  TouchSplitWaits();
+  return Accept();
+}
+
 void PlacementState::AddChild(ShardId id, ShardEntry entry, const Moment& now) {
   DECREE_CHECK(IsNextChild(id));
   SOMETIMES(placement_child_added);

@@ -22,8 +22,10 @@ struct ShardLoad {
   double ops_per_s = 0;
   NodeId leader;
   std::optional<double> lasting_ops_per_s = {};  // over the last half minute; none: as now
-  bool sweeping = false;  // it may still hold keys that a split gave to another shard
+  bool sweeping = false;  // `bytes` may include keys that a split gave to another shard
   bool hot_tag = false;   // most of its requests are for keys with one hash
+  Depth uncompacted_splits = 0;    // of how many splits some replica still stores the other half
+  std::uint64_t answer_bytes = 0;  // of idempotency keys, which both halves of a split keep
 };
 
 struct ClusterView {
@@ -43,6 +45,8 @@ struct ClusterView {
   WallMs time_ms = 0;  // replicated time; 0: unknown, and no shard rests
   std::size_t workers = 0;  // of all nodes that are alive
   std::string old_client;   // the address of a recent client that cannot follow a split
+  std::set<ShardId> differing;  // their replicas are evidence, which a split would rewrite
+  std::set<ShardId> shrinking;  // as in SplitAdvice
 };
 
 struct PlannedMove {

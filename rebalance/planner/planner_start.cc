@@ -275,6 +275,8 @@ Startable StartableNow(const ClusterView& view, const Plan& plan) {
       starter.Block(move, "urgent_first", "repairs, fill-ups and drains go before balance");
     } else if (!view.state->approved().empty()) {
       starter.Block(move, "approved_first", "an approved plan has not had all its turns");
+    } else if (view.shrinking.contains(move.start.shard)) {
+      starter.Block(move, "split_first", "the shard moves once it has split and is compacted");
     } else {
       starter.Offer(move);
     }

@@ -2,26 +2,31 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <set>
+#include <utility>
 
 #include "kv/base/bug.h"
 
 namespace decree::rebalance {
 namespace {
 
-using SplitCause = SplitPlanner::Cause;
-
-constexpr std::array<SplitCause, 3> kSplitCauses = {SplitCause::kSize, SplitCause::kNodes,
-                                                    SplitCause::kLoad};
 constexpr std::size_t kReplicasPerDisk = 4;
 constexpr std::size_t kShardsPerWorker = 4;
 constexpr WallMs kRestAfterSplitMs = 600'000;
 constexpr WallMs kRestAfterRollbackMs = 60'000;
 constexpr double kLopsidedShare = 0.9;
+// Below both, a store gains nothing from more nodes, and more shards would slow its scans.
+constexpr std::uint64_t kMinBytesToSpread = std::uint64_t{16} << 20;
+constexpr double kMinOpsToSpread = 100;
+// Each one doubles the rows that scans and compactions have to pass.
+constexpr Depth kMaxUncompactedSplits = 3;
+// A new leader's averages of the load need this long, and shards may have had elections too.
+constexpr WallMs kInheritedWaitGraceMs = 60'000;
 
-Duration HoldTimeOf(SplitCause cause) {
-  constexpr std::array<Duration, 3> kTimes = {1min, 10min, 5min};
-  return kTimes.at(static_cast<std::size_t>(cause));
+WallMs HoldTimeOf(SplitCause cause) {
+  constexpr std::array<WallMs, 3> kTimesMs = {60'000, 10'000, 300'000};
+  return kTimesMs.at(static_cast<std::size_t>(cause));
 }
 
 ShardLoad LoadOfShard(const ClusterView& view, ShardId shard) {
@@ -29,31 +34,65 @@ ShardLoad LoadOfShard(const ClusterView& view, ShardId shard) {
   return load == view.loads.end() ? ShardLoad{} : load->second;
 }
 
-// Whether there are disks to spread over, and too few replicas to spread.
-bool HasIdleDisks(const ClusterView& view) {
+double LastingOps(const ShardLoad& load) { return load.lasting_ops_per_s.value_or(load.ops_per_s); }
+
+struct DiskDemand {
+  std::size_t min_shards = 1;  // below this, splitting begins
+  std::size_t shards = 1;      // it goes on to a power of two, so that the shards have equal sizes
+  bool has_empty_disks = false;
+};
+
+DiskDemand DemandOfDisks(const PlacementState& state) {
+  std::size_t nodes = 0;
   std::size_t disks = 0;
-  for (const auto& [id, node] : view.state->nodes()) {
-    if (node.state != NodeState::kUp) continue;
-    disks += static_cast<std::size_t>(
-        std::ranges::count(node.disks, DiskState::kOk, &DiskRecord::state));
+  for (const auto& [id, node] : state.nodes()) {
+    const auto working = std::ranges::count(node.disks, DiskState::kOk, &DiskRecord::state);
+    if (node.state != NodeState::kUp || working == 0) continue;
+    ++nodes;
+    disks += static_cast<std::size_t>(working);
   }
-  std::size_t replicas = 0;
-  std::size_t most = 0;
-  for (const ShardRecord& shard : view.state->shards()) {
-    replicas += shard.entry.replicas.size();
-    most = std::max(most, shard.entry.replicas.size());
-  }
-  return disks > most && replicas < kReplicasPerDisk * disks;
+  const std::size_t copies = std::min<std::size_t>(state.settings().replicas, nodes);
+  if (copies == 0 || disks <= copies) return {};
+  const std::size_t shards = (kReplicasPerDisk * disks + copies - 1) / copies;
+  return {shards, std::bit_ceil(shards), disks > copies * state.shards().size()};
 }
 
-bool CauseHolds(const ClusterView& view, ShardId shard, SplitCause cause, bool idle_disks) {
-  const SplitSettings& settings = view.state->settings().split;
-  const ShardLoad load = LoadOfShard(view, shard);
-  if (cause == SplitCause::kNodes) return idle_disks;
-  if (cause == SplitCause::kSize) return load.bytes > settings.bytes && !load.sweeping;
-  return load.lasting_ops_per_s.value_or(load.ops_per_s) >
-             static_cast<double>(settings.ops_per_s) &&
-         view.state->shards().size() < kShardsPerWorker * view.workers;
+bool IsSmallAndIdle(const ClusterView& view) {
+  std::uint64_t bytes = 0;
+  double ops_per_s = 0;
+  for (const auto& [shard, load] : view.loads) {
+    if (shard == kPlacementShard) continue;
+    bytes += load.bytes;
+    ops_per_s += load.ops_per_s;
+  }
+  return bytes < kMinBytesToSpread && ops_per_s < kMinOpsToSpread;
+}
+
+// The causes that hold now, each with its time in `earlier` or else the present one.
+SplitWaits FindCauses(const ClusterView& view, const SplitWaits& earlier) {
+  const PlacementState& state = *view.state;
+  const SplitSettings& settings = state.settings().split;
+  SplitWaits causes;
+  if (!settings.automatic) return causes;
+  const auto add = [&](ShardId shard, SplitCause cause) {
+    const auto known = earlier.find({shard, cause});
+    causes[{shard, cause}] = known == earlier.end() ? view.time_ms : known->second;
+  };
+  const std::size_t shards = state.shards().size();
+  const DiskDemand demand = DemandOfDisks(state);
+  const auto since = earlier.find({{}, SplitCause::kNodes});
+  const bool begun =
+      since != earlier.end() && view.time_ms >= since->second + HoldTimeOf(SplitCause::kNodes);
+  if (begun ? shards < demand.shards : shards < demand.min_shards && !IsSmallAndIdle(view)) {
+    add({}, SplitCause::kNodes);
+  }
+  for (const ShardRecord& shard : state.shards()) {
+    const ShardLoad load = LoadOfShard(view, shard.id);
+    if (load.bytes > settings.bytes && !load.sweeping) add(shard.id, SplitCause::kSize);
+    const bool busy = LastingOps(load) > static_cast<double>(settings.ops_per_s);
+    if (busy && shards < kShardsPerWorker * view.workers) add(shard.id, SplitCause::kLoad);
+  }
+  return causes;
 }
 
 std::string ReasonToSplit(SplitCause cause) {
@@ -91,6 +130,10 @@ std::optional<std::pair<std::string, std::string>> WhyLeftAlone(const ClusterVie
       !DECREE_BUG_HOT_TAG_IGNORED) {
     return {{"hot_tag", "most requests are for one key or tag, which a split cannot divide"}};
   }
+  if (view.differing.contains(shard)) return {{"unhealthy", "its replicas differ"}};
+  if (LoadOfShard(view, shard).uncompacted_splits >= kMaxUncompactedSplits) {
+    return {{"compacting", "it still stores the keys of several earlier splits"}};
+  }
   const MoveRecord* last = LastSplitOf(*view.state, shard);
   if (last == nullptr) return std::nullopt;
   const bool done = last->stage == Stage::kDone;
@@ -123,15 +166,126 @@ std::optional<SplitObstacle> FindFullDisk(const ClusterView& view, const Replica
                               "of the shard; free space first"}};
 }
 
+// Collects the advice for one view. A disk runs one split at a time.
+class SplitAdviser {
+ public:
+  explicit SplitAdviser(const ClusterView& view)
+      : view_(view), state_(*view.state), demand_(DemandOfDisks(state_)) {
+    for (const MoveRecord* move : state_.ActiveMoves()) {
+      for (const ReplicaPlace& twin : move->split->twins) busy_disks_.insert(twin.disk);
+      shards_ += move->splits() ? 1 : 0;
+      splitting_ |= move->splits() && !move->paused;
+    }
+  }
+
+  SplitAdvice Advise(const SplitWaits& causes) && {
+    std::vector<ShardId> shards;
+    for (const ShardRecord& shard : state_.shards()) shards.push_back(shard.id);
+    if (!causes.empty()) std::ranges::stable_sort(shards, {}, [&](auto id) { return DepthOf(id); });
+    const auto for_disks = causes.find({{}, SplitCause::kNodes});
+    for_disks == causes.end() ? ExplainTooFewShards() : SplitForDisks(shards, for_disks->second);
+    for (const ShardId shard : shards) {
+      if (IsBeingCompacted(shard)) advice_.shrinking.insert(shard);
+      for (const SplitCause cause : {SplitCause::kSize, SplitCause::kLoad}) {
+        const auto since = causes.find({shard, cause});
+        if (since == causes.end() || state_.IsSplitting(shard)) continue;
+        advice_.pending.push_back(Consider(shard, cause, since->second));
+      }
+    }
+    return std::move(advice_);
+  }
+
+ private:
+  Depth DepthOf(ShardId shard) const { return state_.ranges().RangeOf(shard).depth; }
+
+  // A compaction that lacks space must not hold up for good the moves that would free some.
+  bool IsBeingCompacted(ShardId shard) const {
+    const ShardLoad load = LoadOfShard(view_, shard);
+    if (load.uncompacted_splits == 0 && !load.sweeping) return false;
+    const MoveRecord* split = LastSplitOf(state_, shard);
+    return split != nullptr && view_.time_ms < split->finished_ms + kRestAfterSplitMs;
+  }
+
+  void ExplainTooFewShards() {
+    if (shards_ >= demand_.min_shards) return;
+    if (state_.settings().split.automatic) {
+      advice_.pending.push_back(
+          {{},
+           {},
+           "small_and_idle",
+           "no split: the store is too small and idle to gain from more disks; it splits at " +
+               std::to_string(kMinBytesToSpread >> 20) + " MiB or " +
+               std::to_string(static_cast<int>(kMinOpsToSpread)) + " requests/s"});
+    } else if (demand_.has_empty_disks) {
+      advice_.pending.push_back(
+          {{},
+           {},
+           "split_off",
+           "no split: some disks stay empty, because the setting split is off; run `decree shard "
+           "split --to " +
+               std::to_string(demand_.shards) + "`"});
+    }
+  }
+
+  // Reports only the next of these splits, or else the first obstacle.
+  void SplitForDisks(const std::vector<ShardId>& shards, WallMs since_ms) {
+    std::optional<PendingSplit> next;
+    for (const ShardId shard : shards) {
+      if (shards_ >= demand_.shards || (std::size_t{1} << DepthOf(shard)) >= demand_.shards) break;
+      if (state_.IsSplitting(shard)) continue;
+      PendingSplit split = Consider(shard, SplitCause::kNodes, since_ms);
+      if (!next || (!next->starts_in_s && split.starts_in_s)) next = std::move(split);
+    }
+    if (!next) return;
+    const bool paused = !splitting_ && advice_.start.empty() && !busy_disks_.empty();
+    if (next->starts_in_s && !paused) advice_.shrinking.insert(shards.begin(), shards.end());
+    next->reason += "; the disks need " + std::to_string(demand_.shards) + " shards";
+    advice_.pending.push_back(*std::move(next));
+  }
+
+  // Starts the split if it is due.
+  PendingSplit Consider(ShardId shard, SplitCause cause, WallMs since_ms) {
+    auto refusal = WhyLeftAlone(view_, shard, cause);
+    if (const auto obstacle = FindSplitObstacle(view_, shard, false, /*during_sweep=*/true)) {
+      refusal = {obstacle->rule, obstacle->error.detail()};
+    }
+    if (refusal) return {shard, {}, refusal->first, "no split: " + refusal->second};
+    const WallMs due_ms = std::max(since_ms + HoldTimeOf(cause), view_.time_ms);
+    const std::uint64_t seconds = (due_ms - view_.time_ms + 999) / 1000;
+    const ShardEntry& entry = state_.Shard(shard)->entry;
+    const auto busy = [&](const ReplicaPlace& place) { return busy_disks_.contains(place.disk); };
+    if (seconds == 0 && std::ranges::none_of(entry.replicas, busy)) {
+      for (const ReplicaPlace& place : entry.replicas) busy_disks_.insert(place.disk);
+      ++shards_;
+      advice_.start.push_back({shard, entry.epoch, MoveCause::kBalance, ReasonToSplit(cause)});
+    }
+    const std::string when = seconds > 0 ? "in " + std::to_string(seconds) + " s"
+                                         : "now, after any repair, drain or other split";
+    return {shard, seconds, "split_pending",
+            "shard " + ToString(shard) + " splits " + when + ": " + ReasonToSplit(cause)};
+  }
+
+  const ClusterView& view_;
+  const PlacementState& state_;
+  const DiskDemand demand_;
+  std::size_t shards_ = state_.shards().size();  // with those that are being split off
+  bool splitting_ = false;
+  std::set<Incarnation> busy_disks_;
+  SplitAdvice advice_;
+};
+
 }  // namespace
 
-std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId shard, bool force) {
+std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId shard, bool force,
+                                               bool during_sweep) {
   if (const Status possible = view.state->CheckSplit(shard); !possible) {
     const bool moves = possible.error() == Errc::kConflict;
     return SplitObstacle{moves ? "in_flight" : "cannot_split", possible.error()};
   }
   const std::string name = "shard " + ToString(shard);
   const ShardLoad load = LoadOfShard(view, shard);
+  // Each half that still shares files gets its own copy when it is compacted.
+  const std::uint64_t answer_copies = load.answer_bytes * ((2U << load.uncompacted_splits) - 1);
   for (const ReplicaPlace& place : view.state->Shard(shard)->entry.replicas) {
     const auto alive = view.alive.find(place.node);
     if (alive == view.alive.end() || !alive->second ||
@@ -141,9 +295,9 @@ std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId 
           {Errc::kImpossible, "the replica of " + name + " on node " + ToString(place.node) +
                                   " is not responding or is behind"}};
     }
-    if (auto full = FindFullDisk(view, place, load.bytes)) return full;
+    if (auto full = FindFullDisk(view, place, load.bytes + answer_copies)) return full;
   }
-  if (load.sweeping) {
+  if (load.sweeping && (!during_sweep || view.state->format_level() < kFormatLevel4)) {
     return SplitObstacle{"sweeping",
                          {Errc::kConflict, name + " is still removing the keys of its last split"}};
   }
@@ -155,58 +309,20 @@ std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId 
                               "it, or use --force to split regardless"}};
 }
 
-void SplitPlanner::Observe(const ClusterView& view, Instant now) {
-  if (!view.state->settings().split.automatic) return since_.clear();
-  const bool idle_disks = HasIdleDisks(view);
-  for (const ShardRecord& shard : view.state->shards()) {
-    for (const SplitCause cause : kSplitCauses) {
-      if (!CauseHolds(view, shard.id, cause, idle_disks)) {
-        since_.erase({shard.id, cause});
-        continue;
-      }
-      // The lack of shards is the cluster's, so a new child need not wait for it again.
-      const auto first = since_.find({ShardId{0}, SplitCause::kNodes});
-      const bool inherits = cause == SplitCause::kNodes && first != since_.end();
-      since_.try_emplace({shard.id, cause}, inherits ? first->second : now);
-    }
+void SplitPlanner::Observe(const ClusterView& view) {
+  if (!first_observed_ms_) {
+    first_observed_ms_ = view.time_ms;
+    if (!DECREE_BUG_SPLIT_WAITS_FORGOTTEN) waits_ = inherited_ = view.state->split_waits();
   }
+  waits_ = FindCauses(view, waits_);
+  std::erase_if(inherited_, [&](const auto& wait) { return waits_.contains(wait.first); });
+  if (view.time_ms >= *first_observed_ms_ + kInheritedWaitGraceMs) inherited_.clear();
+  waits_.insert(inherited_.begin(), inherited_.end());
 }
 
-SplitAdvice SplitPlanner::Advise(const ClusterView& view, Instant now) const {
-  const PlacementState& state = *view.state;
-  std::vector<std::pair<ShardId, SplitCause>> due;
-  for (const auto& [key, since] : since_) {
-    if (now - since >= HoldTimeOf(key.second)) due.push_back(key);
-  }
-  std::ranges::sort(
-      due, {}, [&](auto key) { return std::pair(state.ranges().RangeOf(key.first).depth, key); });
-  std::set<Incarnation> busy_disks;
-  bool splitting = false;
-  for (const MoveRecord* move : state.ActiveMoves()) {
-    for (const ReplicaPlace& twin : move->split->twins) busy_disks.insert(twin.disk);
-    splitting = splitting || move->splits();
-  }
-  SplitAdvice advice;
-  for (const auto& [id, cause] : due) {
-    const ShardEntry& entry = state.Shard(id)->entry;
-    const auto busy = [&](const ReplicaPlace& place) { return busy_disks.contains(place.disk); };
-    // One more shard may be enough for the disks, so those splits go one at a time.
-    if (std::ranges::any_of(entry.replicas, busy) || (splitting && cause == SplitCause::kNodes)) {
-      continue;
-    }
-    auto refusal = WhyLeftAlone(view, id, cause);
-    if (const auto obstacle = FindSplitObstacle(view, id, false)) {
-      refusal = {obstacle->rule, obstacle->error.detail()};
-    }
-    if (refusal) {
-      advice.rejected.push_back({id, {}, {}, refusal->first, "no split: " + refusal->second});
-      continue;
-    }
-    for (const ReplicaPlace& place : entry.replicas) busy_disks.insert(place.disk);
-    splitting = true;
-    advice.start.push_back({id, entry.epoch, MoveCause::kBalance, ReasonToSplit(cause)});
-  }
-  return advice;
+SplitAdvice SplitPlanner::Advise(const ClusterView& view) const {
+  const SplitWaits& known = first_observed_ms_ ? waits_ : view.state->split_waits();
+  return SplitAdviser(view).Advise(FindCauses(view, known));
 }
 
 }  // namespace decree::rebalance

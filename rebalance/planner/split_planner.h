@@ -1,10 +1,9 @@
 // X25: which shards should split, and why one cannot. Pure: time comes in with the view.
 #pragma once
 
-#include <map>
 #include <optional>
+#include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "kv/base/time.h"
@@ -18,24 +17,38 @@ struct SplitObstacle {
 };
 
 // What keeps the shard from splitting now. `force`: although old clients were seen (X24).
-std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId shard, bool force);
+// `during_sweep` counts from format level 4 on, where one compaction can serve several splits.
+std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId shard, bool force,
+                                               bool during_sweep = false);
+
+// A split that has a cause, but has not started.
+struct PendingSplit {
+  ShardId shard;
+  std::optional<std::uint64_t> starts_in_s;  // none: `rule` prevents it
+  std::string rule;
+  std::string reason;  // a whole sentence
+};
 
 struct SplitAdvice {
   std::vector<StartSplit> start;
-  std::vector<RejectedMove> rejected;
+  std::vector<PendingSplit> pending;  // those of `start` too
+  // These are about to become much cheaper to copy, so balancing leaves them for now.
+  std::set<ShardId> shrinking;
 };
 
-// Remembers since when each cause has held, so that a passing peak splits nothing.
+// Remembers since when each cause has held, so that a passing peak splits nothing. One object
+// serves one placement leadership, and continues the waits that are in the placement state.
 class SplitPlanner {
  public:
-  enum class Cause : std::uint8_t { kSize, kNodes, kLoad };
-
-  // Call regularly. Nothing is advised while the setting `split` is off.
-  void Observe(const ClusterView& view, Instant now);
-  SplitAdvice Advise(const ClusterView& view, Instant now) const;
+  // Call regularly. No split starts while the setting `split` is off.
+  void Observe(const ClusterView& view);
+  SplitAdvice Advise(const ClusterView& view) const;
+  const SplitWaits& waits() const { return waits_; }
 
  private:
-  std::map<std::pair<ShardId, Cause>, Instant> since_;
+  SplitWaits waits_;
+  std::optional<WallMs> first_observed_ms_;
+  SplitWaits inherited_;  // whose cause this leader has not seen yet
 };
 
 }  // namespace decree::rebalance

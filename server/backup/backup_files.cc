@@ -81,7 +81,7 @@ Status VisitRows(const store::RowView& rows, const ShardRange& range,
   const auto cursor = rows.NewCursor();
   for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
     if (!cursor->key().starts_with(first)) break;
-    const bool foreign = !Owns(range, cursor->key().substr(first.size()));  // X11
+    const bool foreign = store::ForeignRows(range).HasRow(cursor->key());
     if (foreign && !DECREE_BUG_BACKUP_READS_FOREIGN_ROWS) continue;
     const Result<store::DataRow> row = store::ParseDataValue(cursor->value());
     if (!row) return row.error();

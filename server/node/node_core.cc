@@ -80,9 +80,8 @@ void NodeCore::CheckStrictReadiness(ReadinessScope scope,
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 
 void NodeCore::OnOldClient(const std::string& address) {
-  impl_->control_executor().Post([node = impl_.get(), address] {
-    node->old_clients.Note(address, node->control_executor().Now());
-  });
+  impl_->control_executor().Post(
+      [node = impl_.get(), address] { node->control->OnOldClient(address); });
 }
 
 bool NodeCore::HasSplit(ShardId shard) const { return impl_->old_clients.HasSplit(shard); }

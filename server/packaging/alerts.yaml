@@ -47,6 +47,13 @@ groups:
         annotations:
           summary: '{{ $value }} shards would stop if one zone were lost, although they could be spread'
           action: 'Run `decree plan --explain` to see why their replicas do not move.'
+      - alert: DecreeShardLimit
+        expr: max by (job, limit) (decree_shard_limit_usage_ratio) >= 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A shard is close to its limit on {{ $labels.limit }}'
+          action: 'Run `decree status` to see which. Reduce that load, or split to more than 64 shards.'
       - alert: DecreeAlarm
         expr: max by (job) (decree_alarms) > 0
         labels: {severity: critical}

@@ -111,6 +111,8 @@ export function showRebalance(facts) {
   const parts = active.length ? showProgress(facts, active) : ['No active moves'];
   const sweeping = facts.cluster.shards_sweeping;
   if (sweeping) parts.push(`${plural(sweeping, 'shard')} sweeping after a split`);
+  const compacting = facts.cluster.shards_compacting;
+  if (compacting) parts.push(`${plural(compacting, 'shard')} compacting after a split`);
   const off = ['rebalance', 'repair', 'drain'].filter((name) => facts.cluster[name] === 'off');
   if (off.length) parts.push(`switched off: ${off.join(', ')}`);
   say(find('#moves-hint'), parts.join(' · '));

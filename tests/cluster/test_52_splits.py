@@ -1,7 +1,9 @@
 """Shards split while clients keep working, and the tools work on a store that has split."""
 import json
+import os
 import shutil
 import subprocess
+from pathlib import Path
 
 from bank_probe import expect_no_transaction_left
 from harness import expect, wait_until
@@ -25,7 +27,8 @@ def fill(cluster):
 def await_sweeps(cluster):
     def at_rest():
         facts = cluster.live()[0].get_json("/v1/admin/cluster")
-        return facts["shards_sweeping"] == 0 and cluster.healthy()
+        return (facts["shards_sweeping"] + facts.get("shards_compacting", 0) == 0
+                and cluster.healthy())
     wait_until("no shard moves or sweeps", at_rest, 120)
 
 
@@ -86,6 +89,29 @@ def test_one_shard_becomes_four_under_load(cluster):
     expect(b"4 shards" in run(cluster, "check").stdout, "the check covers every shard")
 
 
+def test_split_to_takes_the_largest_first_and_frees_the_space(cluster):
+    node = cluster.first("auto")
+    fill(cluster)
+    for number in range(40):
+        node.call("PUT", f"/v1/kv/%7Blarge%7D{number}?ttl=1h&timeout=20s", os.urandom(100_000))
+    done = run(cluster, "shard", "split", "--to", "3", "--watch")
+    expect(b"3 shards" in done.stdout and b"2 of 3 shards" in done.stderr, f"no progress: {done}")
+    expect(max(cluster.shards(), key=lambda shard: shard["bytes"])["depth"] == 2, "largest first")
+    made = json.loads(run(cluster, "-o", "json", "shard", "split", "--to", "8", "--watch").stdout)
+    expect((made["shards"], len(made["moves"])) == (8, 5), str(made))
+    shards = cluster.shards()
+    expect({shard["depth"] for shard in shards} == {3}, f"one tag skewed the ranges: {shards}")
+    expect(sum(shard["keys"] for shard in shards) == len(RECORDS) + 40, str(shards))
+    run(cluster, "shard", "split", "--to", "2")
+    for wrong in ([], ["--to", "0"], ["--to", "4097"], ["--to", "-1"], ["1", "--to", "9"]):
+        run(cluster, "shard", "split", *wrong, status=2)
+    expect(len(cluster.shards()) == 8, "a needless or refused command split a shard")
+    expect_records(cluster)
+    node.terminate(60)
+    blobs = sum(file.stat().st_size for file in Path(node.folder, "rows").rglob("*.blob"))
+    expect(4_000_000 < blobs < 4_100_000, f"the blob files take {blobs} bytes")
+
+
 def test_a_split_that_cannot_start_says_why(cluster):
     node = cluster.first(2, "--format-level", "2")
 
@@ -96,6 +122,8 @@ def test_a_split_that_cannot_start_says_why(cluster):
     cluster.wait_healthy()
     status, why = refusal(0)
     expect(status == 422 and "upgrade finalize" in why, f"at level 2: {status} {why}")
+    done = run(cluster, "shard", "split", "--to", "4", status=1)
+    expect(b"upgrade finalize" in done.stderr, f"--to at level 2: {done}")
     run(cluster, "upgrade", "finalize")
     expect(node.get_json("/v1/admin/settings")["split"] == "off", "finalizing turned splitting on")
     expect(refusal(2)[0] == 404, "a shard that does not exist")
@@ -109,7 +137,7 @@ def test_a_split_that_cannot_start_says_why(cluster):
 
 
 def test_a_backup_holds_each_key_once_and_restores_into_a_split_store(cluster):
-    source = cluster.first(2)
+    source = cluster.first(2, "--format-level", "3")
     fill(cluster)
     split(cluster, 1)
     with Load(cluster):  # which slows the sweep, so that the files hold keys of the other half

@@ -3,9 +3,9 @@ import subprocess
 
 import release
 from harness import Skipped, expect, wait_until
-from load import keys_of_every_shard, kv
+from load import Load, keys_of_every_shard, kv
 from release import run_cli
-from test_52_splits import RECORDS, await_sweeps, expect_records, fill, split
+from test_52_splits import RECORDS, await_sweeps, expect_records, fill, run, split
 
 
 def _old(cluster, *arguments):
@@ -71,6 +71,39 @@ def test_a_mixed_cluster_splits_and_a_released_client_follows(cluster):
     wait_until("each key is in one shard",
                lambda: sum(shard["keys"] for shard in cluster.shards()) == len(RECORDS), 60)
     run_cli(cluster, "check", program=release.CLI)
+
+
+def test_an_upgrade_in_mid_sweep_ends_with_exact_counts(cluster):
+    if release.LEVEL != 3:
+        raise Skipped(f"release {release.VERSION} does not sweep")
+    release.start_nodes_with(cluster, release.DAEMON)
+    nodes = cluster.of(3, 1)
+    fill(cluster)
+    more = 300_000
+    run(cluster, "import", "--format", "tsv", "-",
+        stdin="".join(f"more/{i}\tv\n" for i in range(more)).encode())
+
+    def keys():
+        return sum(shard["keys"] for shard in cluster.shards())
+
+    with Load(cluster) as load:  # which slows the sweep
+        split(cluster, 0)
+        wait_until("both halves are sweeping", lambda: all(
+            0 < shard["keys"] < more for shard in cluster.shards()), 60)
+        for node in nodes:
+            node.kill()
+        for node in nodes:
+            node.program = cluster.program("decreed")
+            node.start()
+        wait_until("the sweep goes on", lambda: keys() > 1.2 * more, 60)
+        wait_until("the upgrade is finalized",
+                   lambda: cluster.cli("upgrade", "finalize").returncode == 0, 60)
+        await_sweeps(cluster)
+    load.expect_all_read_back()
+    loaded = nodes[0].get_json("/v1/kv?prefix=load/&count=true")["count"]
+    wait_until("each key is in one shard", lambda: keys() == len(RECORDS) + more + loaded, 60)
+    expect_records(cluster)
+    run(cluster, "check")
 
 
 def test_a_release_reads_or_refuses_the_backup_of_a_store_that_has_split(cluster):

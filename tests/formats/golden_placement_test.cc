@@ -91,7 +91,9 @@ TEST(GoldenPlacementTest, CommandsSayWhatTheySaid) {
   const auto changes = SomeChanges();
   constexpr std::size_t kOfLevel2 = 4;  // in golden_level_2_test.cc
   constexpr std::size_t kOfLevel3 = 2;  // in golden_level_3_test.cc
-  EXPECT_EQ(changes.size() + kOfLevel2 + kOfLevel3, std::variant_size_v<PlacementChange>)
+  constexpr std::size_t kOfLevel4 = 1;  // in golden_level_4_test.cc
+  EXPECT_EQ(changes.size() + kOfLevel2 + kOfLevel3 + kOfLevel4,
+            std::variant_size_v<PlacementChange>)
       << "a command is not recorded";
   for (const auto& [name, change] : changes) {
     file.Says(name, PlacementCommand{NodeId{200}, change});

@@ -45,10 +45,14 @@ class SplitTest : public testing::Test, protected PlannedCluster {
   // What the planner says once the present view has lasted that long.
   std::string AdviceAfter(Duration time) {
     SplitPlanner planner;
-    planner.Observe(Look(), {});
-    const SplitAdvice advice = planner.Advise(Look(), Instant{} + time);
+    planner.Observe(Look());
+    ClusterView later = Look();
+    later.time_ms += static_cast<WallMs>(time / 1ms);
+    const SplitAdvice advice = planner.Advise(later);
     if (!advice.start.empty()) return "split " + ToString(advice.start.front().shard);
-    return advice.rejected.empty() ? "" : advice.rejected.front().rule;
+    if (advice.pending.empty()) return "";
+    const PendingSplit& next = advice.pending.front();
+    return next.starts_in_s ? "in " + std::to_string(*next.starts_in_s) + " s" : next.rule;
   }
 };
 
@@ -129,14 +133,14 @@ TEST_F(SplitTest, NothingSplitsUnlessAskedFor) {
   view.loads[{1}].bytes = std::uint64_t{1} << 36;
   EXPECT_EQ(AdviceAfter(60min), "");
   TurnOn();
-  EXPECT_EQ(AdviceAfter(59s), "");
+  EXPECT_EQ(AdviceAfter(59s), "in 1 s");
   EXPECT_EQ(AdviceAfter(1min), "split 1");
 }
 
 TEST_F(SplitTest, SplitsForLoadUnlessOneTagHasIt) {
   TurnOn();
   view.loads[{0}].ops_per_s = 20'000;
-  EXPECT_EQ(AdviceAfter(4min), "");
+  EXPECT_EQ(AdviceAfter(4min), "in 60 s");
   EXPECT_EQ(AdviceAfter(5min), "split 0");
   view.loads[{0}].hot_tag = true;
   EXPECT_EQ(AdviceAfter(5min), "hot_tag");
@@ -146,8 +150,70 @@ TEST_F(SplitTest, SplitsForIdleDisks) {
   TurnOn();
   EXPECT_EQ(AdviceAfter(60min), "");
   Do(JoinAtLevel{{MakeNode(2)}, kFormatLevel3});
-  EXPECT_EQ(AdviceAfter(9min), "");
-  EXPECT_EQ(AdviceAfter(10min), "split 0");
+  EXPECT_EQ(AdviceAfter(60min), "small_and_idle");
+  view.loads[{1}].ops_per_s = 100;
+  EXPECT_EQ(AdviceAfter(10s), "split 0");
+  view.loads[{1}] = {.bytes = 15 << 20};
+  EXPECT_EQ(AdviceAfter(3s), "in 7 s");
+  EXPECT_EQ(SplitPlanner().Advise(Look()).shrinking.size(), 2U);
+  EXPECT_EQ(AdviceAfter(10s), "split 0");
+}
+
+TEST_F(SplitTest, GoesOnToAPowerOfTwoButDoesNotBeginForThat) {
+  TurnOn();
+  for (const std::uint32_t node : {2U, 3U}) Do(JoinAtLevel{{MakeNode(node)}, kFormatLevel3});
+  view.loads[{0}].ops_per_s = 100;
+  SplitPlanner planner;
+  planner.Observe(Look());
+  view.time_ms += 3'600'000;
+  for (std::size_t shards = 2; shards < 16; ++shards) {
+    EXPECT_EQ(AdviceAfter(1min).empty(), shards >= 12);
+    Split(planner.Advise(Look()).start.at(0).shard.value);
+  }
+  EXPECT_TRUE(planner.Advise(Look()).pending.empty());
+}
+
+TEST_F(SplitTest, NeedsSpaceForCopiesOfTheStoredAnswers) {
+  view.disk_used_bytes[Incarnation{100}] = 0;
+  view.loads[{0}].answer_bytes = state.Node({1})->disks.front().capacity_bytes / 4;
+  EXPECT_FALSE(FindSplitObstacle(Look(), {0}, false));
+  view.loads[{0}].uncompacted_splits = 2;
+  EXPECT_TRUE(FindSplitObstacle(Look(), {0}, false));
+}
+
+TEST_F(SplitTest, SaysThatDisksStayEmptyWhileSplittingIsOff) {
+  Do(JoinAtLevel{{MakeNode(2)}, kFormatLevel3});
+  EXPECT_EQ(AdviceAfter(0s), "");
+  Do(JoinAtLevel{{MakeNode(3)}, kFormatLevel3});
+  EXPECT_EQ(AdviceAfter(0s), "split_off");
+}
+
+TEST_F(SplitTest, FromLevel4AFurtherSplitWaitsOnlyForALongBacklog) {
+  TurnOn();
+  Do(JoinAtLevel{{MakeNode(2)}, kFormatLevel3});
+  view.loads[{0}] = view.loads[{1}] = {.ops_per_s = 100, .sweeping = true, .uncompacted_splits = 2};
+  EXPECT_EQ(AdviceAfter(10s), "sweeping");
+  Do(RaiseFormatLevel{kFormatLevel4, state.Members()});
+  EXPECT_EQ(AdviceAfter(10s), "split 0");
+  view.loads[{0}].uncompacted_splits = view.loads[{1}].uncompacted_splits = 3;
+  EXPECT_EQ(AdviceAfter(10s), "compacting");
+  EXPECT_TRUE(SplitPlanner().Advise(Look()).shrinking.empty());
+}
+
+TEST_F(SplitTest, ANewLeaderContinuesTheWaitOnceItSeesTheLoad) {
+  TurnOn();
+  Do(SetSplitWaits{{{{{0}, SplitCause::kLoad}, 1000}, {{{1}, SplitCause::kLoad}, 1000}}});
+  state = PlacementState::FromRows({rows.begin(), rows.end()}).value();
+  SplitPlanner planner;
+  view.time_ms = 301'000;
+  planner.Observe(Look());
+  EXPECT_TRUE(planner.Advise(Look()).start.empty());
+  view.loads[{0}].ops_per_s = 20'000;
+  planner.Observe(Look());
+  EXPECT_EQ(planner.Advise(Look()).start.size(), 1U);
+  view.time_ms += 60'000;
+  planner.Observe(Look());
+  EXPECT_EQ(planner.waits().size(), 1U) << "the load of shard 1 has passed";
 }
 
 TEST_F(SplitTest, SaysWhyItDoesNotSplit) {

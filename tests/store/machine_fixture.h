@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "consensus/split.h"
 #include "kv/api/payload.h"
 #include "kv/engine/row_digest.h"
 #include "kv/state/state_machine.h"
@@ -86,8 +87,8 @@ class MachineOnDisk {
     Reopen();
   }
   // A new machine over the same rows, as after a restart that lost nothing.
-  void Reopen(const HistoryLimits& history = {}) {
-    machine_ = KvMachine::OpenWith({}, *engine_, GenesisConfig(), history).value();
+  void Reopen(const HistoryLimits& history = {}, const SessionLimits& sessions = {}) {
+    machine_ = KvMachine::OpenWith(sessions, *engine_, GenesisConfig(), history).value();
   }
 
   std::vector<CommandResult> Apply(std::vector<Command> commands) {
@@ -97,6 +98,19 @@ class MachineOnDisk {
     return applied ? std::move(applied->front().results) : std::vector<CommandResult>();
   }
   CommandResult Do(Command command) { return Apply({std::move(command)}).at(0); }
+  void EnterLevel4(Depth root_depth = 0) {
+    consensus::ChosenDecree chosen = BatchDecree(facts().applied.Next(), 0, {});
+    chosen.decree.payload = std::make_shared<const std::string>(
+        EncodePayload({.hashed = true, .root_depth = {root_depth}}, {time_ms_, {}}));
+    EXPECT_TRUE(machine_->Apply({chosen}));
+  }
+  // It becomes the lower half.
+  void Split() {
+    const Depth depth = facts().split.range.depth;
+    const auto split = consensus::MakeSplit({}, facts().split.range, {{{100 + depth}, {1}}}, {});
+    EXPECT_TRUE(machine_->Apply({{facts().applied.Next(), split}}));
+    EXPECT_EQ(facts().split.range.depth, depth + 1);
+  }
   void PassTime(WallMs ms) {
     time_ms_ += ms;
     Apply({});
@@ -104,7 +118,9 @@ class MachineOnDisk {
 
   Result<ReadResult> Read(std::string key) const { return machine_->Read({std::move(key), {}}); }
   bool Has(std::string key) const { return static_cast<bool>(Read(std::move(key))); }
-  std::string Digest() const { return *DigestRows(*engine_->View()); }
+  std::string Digest() const {
+    return *DigestRows(*engine_->View(), facts().hidden().DigestSkip());
+  }
   std::size_t RowsWith(std::string_view prefix) const {
     std::size_t count = 0;
     const auto view = engine_->View();

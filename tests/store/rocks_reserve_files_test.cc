@@ -143,9 +143,12 @@ TEST_F(RocksReserveFilesTest, ACompactionWithoutSpaceLeavesTheDatabaseUsable) {
     ASSERT_TRUE(FlushAndWait(*engine_));
   }
   faults_.writes = 1'000'000;
+  const auto run_filter = [&](const auto& done) { engine_->RunCompactionFilter(done); };
+  EXPECT_EQ(Await<Status>(run_filter).error(), Errc::kNoSpace);
   EXPECT_EQ(Compact().error(), Errc::kNoSpace);
   EXPECT_TRUE(engine_->Write({{"1", std::nullopt}}));
   faults_.writes = 0;
+  EXPECT_TRUE(Await<Status>(run_filter));
   EXPECT_TRUE(Compact());
   EXPECT_EQ(engine_->Get("2").value(), "b15838");
 }

@@ -176,6 +176,29 @@ void MemEngine::ReadInBackground(std::function<void(const RowView&)> job) {
   });
 }
 
+void MemEngine::SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) {
+  table_->ApplyFilter(filter.get(), 3, *core_, key_);
+  table_->SetFilter(std::move(filter));
+}
+
+// It takes several slow reads, so that crashes, moves and further splits meet it. A filter that is
+// set meanwhile comes too late for it.
+void MemEngine::RunCompactionFilter(Done done) {
+  Task step = [core = core_, key = key_, table = table_, filter = table_->filter(), done] {
+    if (Dead(*core)) return;
+    if (core->reads.fails()) return done(InjectedReadError());
+    table->ApplyFilter(filter.get(), 1, *core, key);
+    done({});
+  };
+  for (int i = 0; i < 4; ++i) {
+    step = [core = core_, key = key_, table = table_, step] {
+      table->ApplyFilter(table->filter().get(), 8, *core, key);
+      if (!Dead(*core)) core->reads.run(step);
+    };
+  }
+  step();
+}
+
 void MemEngine::Compact(Done done) {
   if (done) Flush(std::move(done));
   const std::lock_guard lock(core_->mutex);

@@ -39,6 +39,11 @@ class MemTable {
   void Unpin(std::uint64_t sequence);
   // Copies the changes since the last flush into the core's image. kCancelled after Close.
   Status Flush(MemCore& core, ReplicaKey key);
+  void SetFilter(std::shared_ptr<const CompactionFilter> filter);
+  std::shared_ptr<const CompactionFilter> filter();
+  // Applies a filter to about one in `one_in` rows, as RocksDB does: also under views, and durably.
+  void ApplyFilter(const CompactionFilter* filter, std::uint64_t one_in, MemCore& core,
+                   ReplicaKey key);
   void Close();
   bool closed() const { return closed_; }
   std::uint64_t bytes();
@@ -61,6 +66,7 @@ class MemTable {
   std::set<std::string> stale_;  // rows with more cells than the newest state needs
   std::set<std::string> dirty_;
   std::string damaged_;
+  std::shared_ptr<const CompactionFilter> filter_;
   std::uint64_t bytes_ = 0;
   std::uint64_t dirty_bytes_ = 0;
   std::atomic<bool> closed_{false};
@@ -80,6 +86,8 @@ class MemEngine : public Engine {
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
   void Compact(Done done) override;
+  void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override;
+  void RunCompactionFilter(Done done) override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/frame.h"
 #include "tests/support/mem_engine.h"
 
 namespace decree::store {
@@ -142,6 +143,41 @@ Status MemTable::Flush(MemCore& core, ReplicaKey key) {
   dirty_.clear();
   dirty_bytes_ = 0;
   return {};
+}
+
+void MemTable::SetFilter(std::shared_ptr<const CompactionFilter> filter) {
+  const std::lock_guard lock(mutex_);
+  filter_ = std::move(filter);
+}
+
+std::shared_ptr<const CompactionFilter> MemTable::filter() {
+  const std::lock_guard lock(mutex_);
+  return filter_;
+}
+
+void MemTable::ApplyFilter(const CompactionFilter* filter, std::uint64_t one_in, MemCore& core,
+                           ReplicaKey key) {
+  const std::lock_guard table_lock(mutex_);
+  const std::lock_guard core_lock(core.mutex);
+  if (filter == nullptr || closed_ || core.dead) return;
+  const std::string salt = Encode(key) + Encode(sequence_);
+  const auto apply = [&](const std::string& row, MemValue& value) {
+    const CompactionFilter::Decision decision = filter->Decide(row);
+    if (!value || decision == CompactionFilter::Decision::kKeep) return;
+    if (Hash64(salt + row) % one_in != 0) return;
+    if (decision == CompactionFilter::Decision::kDrop) return value.reset();
+    if (auto changed = filter->Rewrite(*value)) value = std::make_shared<std::string>(*changed);
+  };
+  bytes_ = 0;
+  for (auto& [row, cells] : rows_) {
+    for (Cell& cell : cells) apply(row, cell.value);
+    if (cells.back().value) bytes_ += row.size() + cells.back().value->size();
+  }
+  const auto durable = core.image.rows.find(key);
+  if (durable == core.image.rows.end()) return;
+  core.image.row_bytes.reset();
+  for (auto& [row, value] : durable->second) apply(row, value);
+  std::erase_if(durable->second, [](const auto& row) { return !row.second; });
 }
 
 void MemTable::Close() {

@@ -152,6 +152,16 @@ COVERED_BY = {
         ("tests/cluster/test_30_last_resort.py", "locks of a stopped node"),
     "server/node/replica/storage/sweeper.cc":
         ("tests/sim/scenarios/scenario_split_test.cc", "sweeps of whole nodes"),
+    "kv/engine/rocksdb/rocks_filter_pass.cc":
+        ("tests/store/rocks_filter_test.cc", "it runs the filter"),
+    "server/node/replica/storage/recounter.cc":
+        ("tests/sim/scenarios/scenario_split_test.cc", "the checkers count each replica's keys"),
+    "server/node/replica/storage/split_compactor.cc":
+        ("tests/sim/scenarios/scenario_split_test.cc", "the checkers look for foreign rows"),
+    "server/node/placement/split_cleanup.cc":
+        ("tests/sim/scenarios/scenario_split_test.cc", "it needs the reports of whole nodes"),
+    "server/node/control/old_client_record.cc":
+        ("tests/sim/scenarios/scenario_growth_test.cc", "it needs a node that restarts"),
     "rebalance/placement/placement_splits.cc":
         ("tests/rebalance/split_planner_test.cc", "shares its fixture"),
     "client/cli/bulk/surviving_parts.cc":

@@ -2,20 +2,15 @@
 
 #include <chrono>
 #include <iostream>
-#include <thread>
 #include <utility>
 
+#include "client/cli/commands/admin_poll.h"
 #include "client/cli/commands/move_progress.h"
 #include "client/cli/interrupt.h"
 
 namespace decree::cli {
 namespace {
 
-using PollClock = std::chrono::steady_clock;
-
-constexpr auto kMovePollInterval = std::chrono::milliseconds(500);
-constexpr auto kLongestMovePollInterval = std::chrono::seconds(5);
-constexpr auto kInterruptPollInterval = std::chrono::milliseconds(50);
 constexpr char kActiveMovesTarget[] = "/v1/admin/moves?ended=0";
 
 // Redraws one line on a terminal. Elsewhere, prints a line whenever the percentage changes.
@@ -54,43 +49,6 @@ class MoveProgressPrinter {
   std::string printed_step_;
   bool line_open_ = false;
 };
-
-// One request. A status of 400 or more is an error.
-Result<json::value> PollAdminOnce(Context& context, const char* method, const char* target) {
-  const auto reply = context.db().Admin(method, target, {}, context.timeout());
-  if (!reply) return reply.error();
-  boost::system::error_code malformed;
-  json::value body = json::parse(reply->body, malformed);
-  if (!malformed && reply->status < 400) return body;
-  const Errc code = reply->status >= 503 || reply->status == 429 ? Errc::kUnavailable : Errc::kIo;
-  return Error(code, malformed ? Excerpt(reply->body) : Field(body, "detail"));
-}
-
-bool IsTemporary(const Error& error) {
-  return IsRetryable(error.code()) || MaybeApplied(error.code());
-}
-
-// Moves include those of the placement group, so its leader may change during the wait.
-Result<json::value> PollAdmin(Context& context, const char* target) {
-  const auto deadline = PollClock::now() + context.patience();
-  while (!Interrupted()) {
-    auto answer = PollAdminOnce(context, "GET", target);
-    if (answer || !IsTemporary(answer.error())) return answer;
-    if (PollClock::now() >= deadline) return Error(Errc::kUnavailable, answer.error().detail());
-    std::this_thread::sleep_for(kInterruptPollInterval);
-  }
-  return GivenUp();
-}
-
-// Planning thousands of shards is slow, so a poll takes at most a tenth of the leader's time.
-void PauseAfterPoll(PollClock::time_point poll_began) {
-  const auto now = PollClock::now();
-  const auto until = now + std::clamp<PollClock::duration>(
-                               9 * (now - poll_began), kMovePollInterval, kLongestMovePollInterval);
-  while (!Interrupted() && PollClock::now() < until) {
-    std::this_thread::sleep_for(kInterruptPollInterval);
-  }
-}
 
 Status PollDrain(Context& context, const std::string& id) {
   MoveProgressPrinter printer(context.err, context.err_is_terminal, false, "drain");
@@ -136,7 +94,11 @@ Status PollRebalance(Context& context) {
     if (remaining.moves > 0) printer.Show(remaining);
     // A move that starts between the two requests is in neither answer, so one idle poll is not
     // enough.
-    const bool idle = plan && remaining.moves == 0;
+    const auto is_coming = [](const json::value& split) {
+      return !At(split, "starts_in_s").is_null();
+    };
+    const bool idle = plan && remaining.moves == 0 &&
+                      std::ranges::none_of(List(*plan, "splits_pending"), is_coming);
     if (std::exchange(was_idle, idle) && idle) break;
     PauseAfterPoll(began);
   }

@@ -81,6 +81,12 @@ int ShowStatus(Context& context) {
     add("format level", Field(*cluster, "format_level") + note);
   }
   if (plain) add("cluster", Field(*cluster, "cluster_id"));  // a table has it as its heading
+  if (Number(*cluster, "shards_compacting") > 0) {
+    add("compacting", Field(*cluster, "shards_compacting") + " of the shards, after a split");
+  }
+  for (const json::value& split : List(*cluster, "splits_pending")) {
+    add("split", Field(split, "reason"));
+  }
   for (const std::string& warning : ReplicationWarnings(*cluster)) add("WARNING", warning);
   for (const json::value& repair : List(*cluster, "repairs_pending")) {
     add("WARNING", Field(repair, "reason"));

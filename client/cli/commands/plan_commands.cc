@@ -57,7 +57,14 @@ int Plan(Context& context, bool explain) {
     }
   }
   ShowTransfers(context, *plan, context.format() == Format::kPlain && moves.rows.empty());
-  if (!explain) return kExitOk;
+  if (!explain) {
+    // Scripts take each plain line for a move or a transfer.
+    std::ostream& out = context.format() == Format::kTable ? context.out : context.err;
+    for (const json::value& split : List(*plan, "splits_pending")) {
+      out << Printable(Field(split, "reason")) << '\n';
+    }
+    return kExitOk;
+  }
   Table rejected{{"SHARD", "FROM", "TO", "RULE", "REASON REJECTED"}, {}, "No move was rejected."};
   for (const json::value& one : List(*plan, "rejected")) {
     rejected.rows.push_back({Field(one, "shard"), Field(one, "from"), Field(one, "to"),

@@ -3,6 +3,7 @@
 
 #include "client/cli/commands/move_commands.h"
 #include "client/cli/commands/node_names.h"
+#include "client/cli/commands/split_to.h"
 #include "client/cli/context.h"
 
 namespace decree::cli {
@@ -56,11 +57,13 @@ int ShardShow(Context& context, const std::string& name) {
 struct ShardArgs {
   std::string shard;
   std::string to;
+  std::uint32_t count = 0;
   bool watch = false;
   bool force = false;
 };
 
 int ShardSplit(Context& context, const ShardArgs& args) {
+  if (args.count != 0) return SplitTo(context, {args.count, args.force, args.watch});
   int exit = kExitOk;
   const auto move = context.Admin("POST", "/v1/admin/shards/" + args.shard + ":split",
                                   json::object{{"force", args.force}}, &exit);
@@ -71,13 +74,20 @@ void AddShardSplit(CLI::App* group, Context& context) {
   auto args = std::make_shared<ShardArgs>();
   auto* split = group->add_subcommand(
       "split", "Split a shard in two while it serves requests. This cannot be undone.");
-  split->add_option("SHARD", args->shard, "Shard number.")->required()->check(ShardNames());
+  split->add_option("SHARD", args->shard, "Shard number.")->check(ShardNames());
+  split->add_option("--to", args->count, "Split the largest shards until there are at least N.")
+      ->type_name("N")
+      ->check(CLI::Range(1U, kMaxShards))
+      ->excludes("SHARD");
   split->add_flag("--watch", args->watch,
-                  "Show progress until the split ends. Exit with status 1 if it is rolled back.");
+                  "Show progress until the split ends. Exit with status 1 if it is rolled back. "
+                  "With --to, also wait until the disk space is free again.");
   split->add_flag("--force", args->force,
                   "Split although client libraries that cannot follow were served within a day.");
-  split->callback(
-      [&context, args] { context.run = [args](Context& c) { return ShardSplit(c, *args); }; });
+  split->callback([&context, args] {
+    if (args->shard.empty() && args->count == 0) throw CLI::RequiredError("SHARD or --to");
+    context.run = [args](Context& c) { return ShardSplit(c, *args); };
+  });
 }
 
 }  // namespace

@@ -158,7 +158,7 @@ Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::O
     if (!settled) return settled.error();
     if (*settled) return std::make_shared<LazyDatabase>(std::move(options), nullptr, *settled);
   }
-  auto writable = OpenRocksDatabase(options.path, false, shared_, options.use);
+  auto writable = OpenRocksDatabase(options.path, false, shared_, options.use, options.filter);
   if (!writable) return writable.error();
   return std::make_shared<LazyDatabase>(std::move(options), *std::move(writable), nullptr);
 }

@@ -100,7 +100,8 @@ Result<std::shared_ptr<RocksDatabase>> LazyDatabase::OpenWritable(RocksDatabase*
     const Status named = options_.shared->files()->SyncDirectory(DirectoryOf(options_.path));
     if (!named) return named.error();
   }
-  auto database = OpenRocksDatabase(options_.path, create, options_.shared, options_.use);
+  auto database =
+      OpenRocksDatabase(options_.path, create, options_.shared, options_.use, options_.filter);
   if (database && read_only != nullptr) {
     SOMETIMES(read_only_database_opened_for_writing);
     RocksDatabase::PinFiles(*database, *read_only);  // its views may outlive the next compaction

@@ -33,6 +33,7 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
     EnginePools pools;
     std::shared_ptr<RowsUse> use;
     LazyLimits limits = {};
+    std::shared_ptr<CurrentFilter> filter = std::make_shared<CurrentFilter>();
   };
   // Where the rows are: in `writable`, or else in `changes` on top of `read_only`.
   struct Layers {

@@ -79,6 +79,12 @@ class LazyEngine : public Engine {
     if (!layers.writable && !layers.read_only) return SucceedLater(std::move(done));
     OnWritable(layers, &Engine::Compact, std::move(done));
   }
+  void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override {
+    options().filter->Set(std::move(filter));
+  }
+  void RunCompactionFilter(Done done) override {
+    OnWritable(database_->LayersToChange(), &Engine::RunCompactionFilter, std::move(done));
+  }
   void RunInBackground(std::function<void()> job) override {
     options().pools.paced->Submit(options().use, std::move(job));
   }

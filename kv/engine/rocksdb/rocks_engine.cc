@@ -6,11 +6,13 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_files.h"
+#include "kv/engine/rocksdb/rocks_filter_pass.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_view.h"
@@ -77,25 +79,54 @@ Error EngineClosed(const RocksDatabase& database) {
 Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
                                                     rocksdb::Options options, RocksAccess access,
                                                     std::shared_ptr<RocksShared> shared,
-                                                    std::shared_ptr<RowsUse> use) {
+                                                    std::shared_ptr<RowsUse> use,
+                                                    std::shared_ptr<CurrentFilter> filter) {
+  options.compaction_filter_factory = NewFilterFactory(filter);
   options.max_bytes_for_level_base = RocksSizing::Level1BytesAtOpen(*options.env, path);
   std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
     return RocksError(status, path);
   }
   return std::make_shared<RocksDatabase>(path, std::move(db), access, std::move(shared),
-                                         std::move(use));
+                                         std::move(use), std::move(filter));
 }
+
+// Each step goes to the end of the queue, and does not hold the database while it waits there.
+struct FilterJob {
+  BackgroundPool* pool;
+  std::weak_ptr<RocksDatabase> database;
+  std::shared_ptr<RowsUse> use;
+  std::shared_ptr<FilterPass> pass;
+  std::uint64_t filter_version;
+  Engine::Done done;
+
+  void operator()() const {
+    Status status = Error(Errc::kCancelled, "the database is closed");
+    use->JobQueued();
+    if (const auto open = database.lock()) {
+      const bool current = open->filter().version() == filter_version;
+      status = current ? open->FilterStep(*pass) : Error(Errc::kBusy, "the filter has changed");
+    }
+    if (status && !pass->finished()) {
+      pool->Submit(nullptr, *this);
+    } else {
+      done(status);
+    }
+    use->JobDone();
+  }
+};
 
 }  // namespace
 
 RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, RocksAccess access,
-                             std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use)
+                             std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use,
+                             std::shared_ptr<CurrentFilter> filter)
     : path_(std::move(path)),
       access_(access),
       shared_(std::move(shared)),
       db_(std::move(db)),
       use_(std::move(use)),
+      filter_(std::move(filter)),
       has_blobs_(Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0) {
   use_->DatabaseOpened();
   shared_->OnDatabaseOpened();
@@ -137,7 +168,7 @@ std::uint64_t RocksDatabase::bytes() const { return LiveFileBytes(*db_) + unflus
 bool RocksDatabase::NeedsCompaction() const {
   using Properties = rocksdb::DB::Properties;
   return Property(*db_, Properties::kCompactionPending) > 0 ||
-         Property(*db_, Properties::kNumRunningCompactions) > 0;
+         Property(*db_, Properties::kNumRunningCompactions) > 0 || pass_token_.use_count() > 1;
 }
 
 bool RocksDatabase::HadBackgroundError() const {
@@ -193,12 +224,39 @@ Status RocksDatabase::RewriteUpTo(std::uint64_t last_blob_file) {
   options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
   options.blob_garbage_collection_age_cutoff = BlobAgeCutoff(BlobFilesOf(*db_), last_blob_file);
   options.canceled = &closing_;
-  const rocksdb::Status compacted = db_->CompactRange(options, nullptr, nullptr);
+  return CompactionResult(db_->CompactRange(options, nullptr, nullptr));
+}
+
+std::shared_ptr<FilterPass> RocksDatabase::NewFilterPass() {
+  return {new FilterPass, [token = pass_token_](FilterPass* pass) { delete pass; }};
+}
+
+Status RocksDatabase::FilterStep(FilterPass& pass) {
+  constexpr auto kConflictPause = std::chrono::milliseconds(20);
   if (closing_) return EngineClosed(*this);
-  if (IsTableWithoutSpace(compacted)) {
+  const rocksdb::Status step = [&] {
+    const PacedScope paced(shared_->scheduler(), [this] {
+      return closing_ ? IoPriority::kUrgent : shared_->CompactionPriority();
+    });
+    return pass.Step(*db_, *filter_);
+  }();
+  if (step.IsAborted()) {
+    std::this_thread::sleep_for(kConflictPause);
+    return {};
+  }
+  shared_->counts().LookAt(*db_);
+  const auto has_garbage = [](const auto& file) { return file.garbage_blob_bytes > 0; };
+  if (pass.finished() && std::ranges::any_of(BlobFilesOf(*db_), has_garbage))
+    return Rewrite(SIZE_MAX);
+  return CompactionResult(step);
+}
+
+Status RocksDatabase::CompactionResult(const rocksdb::Status& status) const {
+  if (closing_) return EngineClosed(*this);
+  if (IsTableWithoutSpace(status)) {
     return Error(Errc::kNoSpace, path_ + ": compaction needs free space for the remaining keys");
   }
-  return ToStatus(compacted, path_);
+  return ToStatus(status, path_);
 }
 
 RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools,
@@ -264,6 +322,12 @@ void RocksEngine::Compact(Done done) {
   SubmitCompaction(&RocksDatabase::Compact, std::move(done));
 }
 
+void RocksEngine::RunCompactionFilter(Done done) {
+  pools_.compactions->Submit(nullptr, FilterJob{pools_.compactions.get(), database_,
+                                                database_->use(), database_->NewFilterPass(),
+                                                database_->filter().version(), std::move(done)});
+}
+
 // A queued compaction does not hold the database: closing it would wait for the compactions of
 // other replicas.
 void RocksEngine::SubmitCompaction(Status (RocksDatabase::*compact)(), Done done) {
@@ -311,16 +375,19 @@ std::uint64_t RocksEngine::UnflushedBytes() const { return database_->unflushed_
 
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(const std::string& path, bool create,
                                                          std::shared_ptr<RocksShared> shared,
-                                                         std::shared_ptr<RowsUse> use) {
+                                                         std::shared_ptr<RowsUse> use,
+                                                         std::shared_ptr<CurrentFilter> filter) {
   rocksdb::Options options = shared->RowOptions();
   options.create_if_missing = create;
-  return OpenInstance(path, options, RocksAccess::kReadWrite, std::move(shared), std::move(use));
+  return OpenInstance(path, options, RocksAccess::kReadWrite, std::move(shared), std::move(use),
+                      std::move(filter));
 }
 
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabaseReadOnly(
     const std::string& path, std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use) {
   const rocksdb::Options options = shared->ReadOnlyRowOptions();
-  return OpenInstance(path, options, RocksAccess::kReadOnly, std::move(shared), std::move(use));
+  return OpenInstance(path, options, RocksAccess::kReadOnly, std::move(shared), std::move(use),
+                      std::make_shared<CurrentFilter>());
 }
 
 }  // namespace decree::store

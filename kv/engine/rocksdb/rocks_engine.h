@@ -8,6 +8,7 @@
 #include <string>
 
 #include "kv/engine/engine.h"
+#include "kv/engine/rocksdb/rocks_filter.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
 #include "kv/engine/rocksdb/rocks_sizing.h"
 #include "kv/fs/background_pool.h"
@@ -19,10 +20,13 @@ class Iterator;
 
 namespace decree::store {
 
+class FilterPass;
+
 class RocksDatabase {
  public:
   RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, RocksAccess access,
-                std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use);
+                std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use,
+                std::shared_ptr<CurrentFilter> filter);
   ~RocksDatabase();
   RocksDatabase(const RocksDatabase&) = delete;
   RocksDatabase& operator=(const RocksDatabase&) = delete;
@@ -37,6 +41,10 @@ class RocksDatabase {
   // As QueueCompaction, for CollectBlobs. Also false if there are no blob files.
   bool QueueBlobCollection() { return has_blobs_ && !collection_queued_.exchange(true); }
   Status CollectBlobs();  // as Compact, but only if enough of the blob files is garbage
+  // Call FilterStep until it fails or the pass has finished. While the pass exists, the database
+  // needs compaction.
+  std::shared_ptr<FilterPass> NewFilterPass();
+  Status FilterStep(FilterPass& pass);
   bool disk_full() const { return shared_->disk_full(); }
   bool opens_blob_file() const { return shared_->blob_openings().AnyIn(path_); }
   bool NeedsCompaction() const;  // or one is running
@@ -55,12 +63,14 @@ class RocksDatabase {
   std::uint64_t stage() const { return flushes_ + written_bytes_ / (std::uint64_t{256} << 10); }
   Status Written(const rocksdb::Status& status) const { return shared_->Written(status, path_); }
   const std::shared_ptr<RowsUse>& use() const { return use_; }
+  CurrentFilter& filter() const { return *filter_; }
   void CountStall() const { shared_->counts().CountStall(); }
   void CountBackgroundRead() const { shared_->counts().CountBackgroundRead(); }
 
  private:
   Status Rewrite(std::size_t blob_files);  // all tables, and so many of the oldest blob files
   Status RewriteUpTo(std::uint64_t last_blob_file);
+  Status CompactionResult(const rocksdb::Status& status) const;
 
   const std::string path_;
   const RocksAccess access_;
@@ -68,6 +78,7 @@ class RocksDatabase {
   std::unique_ptr<rocksdb::DB> db_;
   RocksSizing sizing_{*db_};
   const std::shared_ptr<RowsUse> use_;
+  const std::shared_ptr<CurrentFilter> filter_;
   std::shared_ptr<RocksDatabase> successor_;         // see PinFiles
   std::unique_ptr<rocksdb::Iterator> pinned_files_;  // of successor_
   std::atomic<std::uint64_t> written_bytes_{0};
@@ -77,6 +88,7 @@ class RocksDatabase {
   std::atomic<bool> compaction_queued_{false};
   std::atomic<bool> has_blobs_{false};  // as of the opening or the last flush
   std::atomic<bool> collection_queued_{false};
+  const std::shared_ptr<const void> pass_token_ = std::make_shared<char>();  // each pass holds it
   std::atomic<bool> closing_{false};
 };
 
@@ -107,6 +119,10 @@ class RocksEngine : public Engine {
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
   void Compact(Done done) override;
+  void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override {
+    database_->filter().Set(std::move(filter));
+  }
+  void RunCompactionFilter(Done done) override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;
@@ -129,7 +145,8 @@ class RocksEngine : public Engine {
 // Opens the rows in a directory; `create` makes an empty database of a missing or empty directory.
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(
     const std::string& path, bool create, std::shared_ptr<RocksShared> shared,
-    std::shared_ptr<RowsUse> use = std::make_shared<RowsUse>());
+    std::shared_ptr<RowsUse> use = std::make_shared<RowsUse>(),
+    std::shared_ptr<CurrentFilter> filter = std::make_shared<CurrentFilter>());
 // Writes nothing, holds no descriptor of its own, and is not visited by RocksDB's timer.
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabaseReadOnly(
     const std::string& path, std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use);

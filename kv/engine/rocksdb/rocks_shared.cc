@@ -223,6 +223,7 @@ rocksdb::Options RocksShared::RowOptions() const {
   // No compaction starts because of a table's age: opening an idle database must not delete tables
   // before they are pinned for the readers of its read-only instance.
   options.ttl = 0;
+  options.compaction_readahead_size = 256 << 10;    // RocksDB 7.8 would read block by block
   options.allow_concurrent_memtable_write = false;  // one writer
   options.enable_write_thread_adaptive_yield = false;
   options.avoid_flush_during_shutdown = true;

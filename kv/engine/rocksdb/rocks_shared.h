@@ -73,6 +73,7 @@ class RocksShared {
   Status CheckRoom(std::uint64_t bytes, const std::string& path) const;
   IoPriority FlushPriority() const;
   IoPriority CompactionPriority() const;
+  IoScheduler& scheduler() const { return *options_.scheduler; }
   RocksCounts& counts() const { return *counts_; }
   // Of the rows. Returns when they are durable.
   rocksdb::Status Flush(rocksdb::DB& db) const;

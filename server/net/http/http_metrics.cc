@@ -267,8 +267,12 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
   text.Gauge("decree_shards_under_replicated", "Shards with fewer live voters than the target.",
              cluster.shards_under_replicated);
   text.Gauge("decree_shards_leaderless", "Shards without a leader.", cluster.shards_leaderless);
-  text.Gauge("decree_shards_sweeping", "Shards that are removing keys after a split.",
+  text.Gauge("decree_shards_sweeping",
+             "Shards whose counters still include keys that a split gave away.",
              cluster.shards_sweeping);
+  text.Gauge("decree_shards_compacting",
+             "Shards with a replica that still stores keys that a split gave away.",
+             cluster.shards_compacting);
   text.Gauge("decree_shards_missing_copies",
              "Shards with fewer live replicas than the target, counting learners.",
              cluster.shards_missing_copies);
@@ -296,7 +300,18 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
                       placement.plans);
 }
 
+void Add(Text& text, const std::vector<node::LimitUsage>& limits) {
+  text.Family("decree_shard_limit_usage_ratio", "gauge",
+              "Highest fraction of a per-shard limit that a replica on this node uses.");
+  for (std::size_t i = 0; i < limits.size(); ++i) {
+    const std::string name = node::kShardLimits.at(i).name;
+    text.Sample("decree_shard_limit_usage_ratio{limit=\"" + name + "\"}",
+                FormatDecimal(limits[i].percent / 100.0, 2));
+  }
+}
+
 void Add(Text& text, const node::NodeFigures& figures) {
+  Add(text, figures.limits);
   text.Gauge("decree_replicas", "Replicas on this node.", figures.replicas);
   text.Gauge("decree_leaders", "Shards that this node leads.", figures.leaders);
   text.Gauge("decree_replicas_behind", "Replicas on this node that are waiting for a snapshot.",

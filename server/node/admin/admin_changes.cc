@@ -196,13 +196,17 @@ void Impl::SplitShard(AdminCall&& call) {
   if (!shard) return call.Fail(shard.error());
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
-  const json::value* force = fields->if_contains("force");
-  if (force != nullptr && !force->is_bool()) {
-    return call.Fail(
-        {Errc::kInvalidArgument, "'force' must be true or false, found " + JsonExcerpt(*force)});
+  std::map<std::string, bool> flags = {{"force", false}, {"during_sweep", false}};
+  for (auto& [name, flag] : flags) {
+    const json::value* given = fields->if_contains(name);
+    if (given != nullptr && !given->is_bool()) {
+      return call.Fail({Errc::kInvalidArgument,
+                        "'" + name + "' must be true or false, found " + JsonExcerpt(*given)});
+    }
+    flag = given != nullptr && *given == true;
   }
-  const bool forced = force != nullptr && *force == true;
-  if (const auto obstacle = rebalance::FindSplitObstacle(leader.View(), *shard, forced)) {
+  if (const auto obstacle = rebalance::FindSplitObstacle(leader.View(), *shard, flags["force"],
+                                                         flags["during_sweep"])) {
     return call.Fail({obstacle->error.code(), rebalance::DisplayText(obstacle->error.detail())});
   }
   const rebalance::StartSplit start{*shard, port.state()->Shard(*shard)->entry.epoch,

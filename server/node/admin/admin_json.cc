@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kv/base/json_numbers.h"
+#include "kv/state/shard_quotas.h"
 #include "rebalance/placement/display_text.h"
 #include "rebalance/placement/pending_repairs.h"
 #include "rebalance/placement/zones.h"
@@ -194,6 +195,50 @@ json::array PendingRepairsJson(const AdminView& view) {
   return repairs;
 }
 
+// The soonest first. A plan's rejected moves have all of them.
+json::array PendingSplitsJson(std::vector<rebalance::PendingSplit> pending) {
+  constexpr std::size_t kMaxShown = 8;
+  std::ranges::stable_sort(pending, {},
+                           [](auto& split) { return split.starts_in_s.value_or(UINT64_MAX); });
+  pending.resize(std::min(pending.size(), kMaxShown));
+  json::array splits;
+  for (const rebalance::PendingSplit& split : pending) {
+    splits.push_back(
+        {{"shard", split.shard.value},
+         {"starts_in_s", split.starts_in_s ? json::value(*split.starts_in_s) : json::value()},
+         {"rule", split.rule},
+         {"reason", DisplayText(split.reason)}});
+  }
+  return splits;
+}
+
+// For each limit, of the shard that is closest to it.
+void AddLimitAlarms(const AdminView& view, json::array& alarms) {
+  for (std::size_t i = 0; i < kShardLimits.size(); ++i) {
+    LimitUsage highest;
+    NodeId at;
+    for (const auto& [node, heard] : view.leader.heard()) {
+      const std::vector<LimitUsage>& limits = heard.report.limits;
+      if (i >= limits.size() || limits[i].percent <= highest.percent || !view.leader.Alive(node))
+        continue;
+      highest = limits[i];
+      at = node;
+    }
+    if (highest.percent < store::kQuotaAlarmPercent) continue;
+    const ShardLimit& limit = kShardLimits.at(i);
+    const std::string reason = "shard " + ToString(highest.shard) + " uses " +
+                               std::to_string(highest.percent) + " % of its limit on " +
+                               limit.name + "; at the limit, " + limit.consequence;
+    alarms.push_back({{"shard", highest.shard.value},
+                      {"move", 0},
+                      {"kind", "shard_limit"},
+                      {"node", at.value},
+                      {"limit", limit.name},
+                      {"reason", reason},
+                      {"reason_text", reason}});
+  }
+}
+
 }  // namespace
 
 std::string JsonExcerpt(const json::value& value) {
@@ -264,6 +309,7 @@ json::array AlarmsJson(const AdminView& view) {
   for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
     add_of_node("zone_majority", {}, ZoneMajorityReason(zone, shards));
   }
+  AddLimitAlarms(view, alarms);
   return alarms;
 }
 
@@ -286,7 +332,9 @@ ClusterCounts CountCluster(const AdminView& view) {
     const ShardHealth health = HealthOf(view, reported, view.state.Shard(reported)->entry);
     const bool led = health.leader || view.leader.LedLately(reported);
     counts.shards_healthy += led && health.full() && !view.findings.differing.contains(shard.id);
-    counts.shards_sweeping += view.leader.IsSweeping(shard.id);
+    const SplitCleanup cleanup = view.leader.CleanupOf(shard.id);
+    counts.shards_sweeping += cleanup.sweeping;
+    counts.shards_compacting += cleanup.uncompacted_splits > 0;
     counts.shards_under_replicated += !health.full();
     counts.shards_missing_copies += health.live_copies < health.copies_wanted;
     counts.shards_leaderless += !led;
@@ -296,6 +344,7 @@ ClusterCounts CountCluster(const AdminView& view) {
 
 json::object ClusterJson(const AdminView& view) {
   const ClusterCounts counts = CountCluster(view);
+  const rebalance::ClusterView planned = view.leader.View();
   return {{"cluster_id", Hex(view.state.cluster().value)},
           {"leader", view.self.value},
           {"nodes_up", counts.nodes_up},
@@ -303,6 +352,7 @@ json::object ClusterJson(const AdminView& view) {
           {"shards", view.state.shards().size()},
           {"root_shards", view.state.ranges().roots()},
           {"shards_sweeping", counts.shards_sweeping},
+          {"shards_compacting", counts.shards_compacting},
           {"replicas", view.state.settings().replicas},
           {"shards_healthy", counts.shards_healthy},
           {"shards_under_replicated", counts.shards_under_replicated},
@@ -312,12 +362,13 @@ json::object ClusterJson(const AdminView& view) {
           {"shards_zone_majority", counts.shards_zone_majority},
           {"replicas_stale", counts.replicas_stale},
           {"repairs_pending", PendingRepairsJson(view)},
+          {"splits_pending", PendingSplitsJson(view.leader.PendingSplits(planned))},
           {"moves_active", view.state.ActiveMoves().size()},
           {"rebalance", OnOff(view.state.settings().rebalance)},
           {"split", OnOff(view.state.settings().split.automatic)},
           {"repair", OnOff(view.state.settings().repair)},
           {"drain", OnOff(view.state.settings().drain)},
-          {"spread", rebalance::Spread(view.leader.View())},
+          {"spread", rebalance::Spread(planned)},
           {"time", view.clocks.cluster.earliest},
           {"alarms", AlarmsJson(view)}};
 }
@@ -369,11 +420,13 @@ json::object ShardJson(const AdminView& view, ShardId shard) {
   }
   const bool numbered = shard != kPlacementShard;
   const ShardRange range = numbered ? view.state.ranges().RangeOf(shard) : ShardRange{};
+  const SplitCleanup cleanup = view.leader.CleanupOf(shard);
   return {{"id", ShardNumber(shard)},
           {"hash_start", numbered ? json::value(Hex(range.first())) : json::value()},
           {"hash_end", numbered ? json::value(Hex(range.last())) : json::value()},
           {"depth", numbered ? json::value(range.depth) : json::value()},
-          {"sweeping", view.leader.IsSweeping(shard)},
+          {"sweeping", cleanup.sweeping},
+          {"compacting", cleanup.uncompacted_splits > 0},
           {"epoch", entry.epoch.value},
           {"leader", OrNull(HealthOf(view, shard, entry).leader)},
           {"replicas", std::move(replicas)},
@@ -509,6 +562,7 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
           {"moves", std::move(moves)},
           {"more", plan.more},
           {"transfers", std::move(transfers)},
+          {"splits_pending", PendingSplitsJson(view.leader.PendingSplits(view.leader.View()))},
           {"rejected", std::move(rejected)},
           {"rejected_more", plan.unsaid},
           {"bytes", bytes},

@@ -163,10 +163,11 @@ void AdminService::Handle(AdminRequest request, std::function<void(AdminResponse
 }
 
 // A zone majority has a metric of its own, since it is usually being corrected and should not page.
+// So do the limits of shards, whose alarms are early warnings.
 std::size_t AdminService::CountAlarms() const {
   const auto pages = [](const json::value& alarm) {
     const json::value* kind = alarm.get_object().if_contains("kind");
-    return kind == nullptr || *kind != "zone_majority";
+    return kind == nullptr || (*kind != "zone_majority" && *kind != "shard_limit");
   };
   return static_cast<std::size_t>(std::ranges::count_if(AlarmsJson(impl_->View()), pages));
 }

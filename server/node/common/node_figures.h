@@ -11,6 +11,7 @@
 #include "kv/base/ids.h"
 #include "kv/engine/row_cache.h"
 #include "kv/fs/disk_counts.h"
+#include "server/node/common/limit_usage.h"
 
 namespace decree::node {
 
@@ -79,6 +80,7 @@ struct ClusterCounts {
   std::size_t shards_under_replicated = 0;
   std::size_t shards_leaderless = 0;
   std::size_t shards_sweeping = 0;
+  std::size_t shards_compacting = 0;
   std::size_t shards_missing_copies = 0;  // those without a vote counted, too
   std::size_t shards_diverged = 0;        // their replicas differed at the last comparison
   std::size_t shards_zone_majority = 0;   // see AvoidableZoneMajorities
@@ -101,6 +103,7 @@ struct NodeFigures {
   std::uint64_t bytes = 0;   // of keys and values, in all replicas
   std::vector<DiskFigures> disks;
   std::vector<PeerFigures> peers;
+  std::vector<LimitUsage> limits;  // for each of kShardLimits
   HostTimes times;
   MoveCounts ended_moves;  // while this node led the placement group
   double move_share = 1;   // the lowest background share of a disk, at most 1

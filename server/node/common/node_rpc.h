@@ -18,6 +18,7 @@
 #include "kv/engine/engine.h"
 #include "rebalance/move/move.h"
 #include "rebalance/placement/placement.h"
+#include "server/node/common/limit_usage.h"
 #include "server/node/common/move_gate.h"
 
 namespace decree::node {
@@ -83,6 +84,13 @@ struct SplitReport {
   DECREE_FIELDS(depth, sweeping, hot_tag)
 };
 
+struct StorageReport {
+  std::optional<Depth> compacted_depth;  // as in KvMachine; none below format level 4
+  std::uint64_t answer_bytes = 0;
+  bool operator==(const StorageReport&) const = default;
+  DECREE_FIELDS(compacted_depth, answer_bytes)
+};
+
 // kReport -> ReportAnswer; every report_every, to the placement leader.
 struct ReplicaReport {
   ReplicaKey key;
@@ -96,6 +104,8 @@ struct ReplicaReport {
   std::uint64_t bytes = 0;
   double ops_per_s = 0;
   SplitReport split = {};  // travels in Level3Report
+  StorageReport storage = {};  // travels in Level4Report
+  LimitPercents limits = {};   // stays on its node
   bool operator==(const ReplicaReport&) const = default;
   DECREE_FIELDS(key, disk, leader, voter, behind, epoch, applied, keys, bytes, ops_per_s)
 };
@@ -139,6 +149,7 @@ struct NodeReport {
   bool guarded = false;             // its doors ask who comes
   NodeLatencies latencies;          // travel in Level3Report
   NodeSplitReport split = {};       // likewise
+  std::vector<LimitUsage> limits = {};  // for each of kShardLimits; travel in Level4Report
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 // kReportChanges -> ReportAnswer; in place of kReport from format level 2 on. Refused (kConflict)
@@ -151,13 +162,20 @@ struct ReportChanges {
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
 };
+struct Level4Report {
+  std::vector<LimitUsage> limits;
+  std::vector<StorageReport> storage;  // of the replicas in `changes`
+  bool operator==(const Level4Report&) const = default;
+  DECREE_FIELDS(limits, storage)
+};
 struct Level3Report {
   ReportChanges changes;
   FormatLevel level = 0;  // that the sender uses
   NodeLatencies latencies;
   NodeSplitReport split = {};
   std::vector<SplitReport> replica_splits = {};  // of the replicas in `changes`
-  DECREE_FIELDS(changes, level, latencies, split, replica_splits)
+  Trailing<Level4Report> level4 = {};
+  DECREE_FIELDS(changes, level, latencies, split, replica_splits, level4)
 };
 struct ReportAnswer {
   std::optional<ShardMap> map;  // set if newer than the reporter's

@@ -1,5 +1,6 @@
 #include "server/node/common/read_door.h"
 
+#include <array>
 #include <thread>
 #include <utility>
 
@@ -53,7 +54,8 @@ std::optional<Result<ReadResult>> ReadDoor::Read(std::string_view key, Executor&
   const bool in_time = clock.Now().ns < until;
   if (!in_time || turn_ != turn) return std::nullopt;
   SOMETIMES(read_by_the_asking_thread);
-  reads_.fetch_add(1, std::memory_order_relaxed);
+  const std::uint64_t number = reads_.fetch_add(1, std::memory_order_relaxed);
+  if (row && HotTagDetector::Samples(number)) hot_tag_.Add(number, std::array{HashOfKey(key)});
   return row;
 }
 

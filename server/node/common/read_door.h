@@ -16,6 +16,7 @@
 #include "kv/api/shard_map.h"
 #include "kv/base/executor.h"
 #include "kv/state/state_machine.h"
+#include "server/node/common/hot_tag_detector.h"
 
 namespace decree::node {
 
@@ -35,6 +36,8 @@ class alignas(64) ReadDoor {
   std::optional<Result<ReadResult>> Read(std::string_view key, Executor& clock) const;
   bool has_rows() const { return rows_ != nullptr; }
   std::uint64_t reads() const { return reads_.load(std::memory_order_relaxed); }  // so far
+  // Of all requests to the shard. It is kept here because direct reads reach no worker.
+  HotTagDetector& hot_tag() const { return hot_tag_; }
 
  private:
   void AwaitReaders() const;
@@ -44,6 +47,7 @@ class alignas(64) ReadDoor {
   mutable std::atomic<std::uint64_t> turn_{0};  // grows whenever the door shuts
   mutable std::atomic<std::uint32_t> inside_{0};
   mutable std::atomic<std::uint64_t> reads_{0};
+  mutable HotTagDetector hot_tag_;
   bool open_ = false;  // of the worker
 };
 
@@ -53,6 +57,7 @@ class ReadDoors {
   // Once, as soon as the number of roots is known; until then there are none. Splits need no
   // further call, because there is a door for every possible id.
   void Make(std::uint32_t shards);
+  std::uint32_t roots() const { return shards_; }  // 0 before that
   // Any thread. Null: there is none yet.
   ReadDoor* Find(ShardId shard) const;
   // X14: a guess at the key's owner. The read itself checks the range.

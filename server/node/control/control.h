@@ -28,6 +28,7 @@ class Control {
   void Stop(Duration grace, std::function<void()> done);
   NodeFigures Figures();
   void CheckReadiness(ReadinessScope scope, StrictReadiness::Done done);
+  void OnOldClient(std::string address) { reporter_.old_clients().Note(std::move(address)); }
 
  private:
   void OnBooted(Result<BootResult> boot);

@@ -39,9 +39,9 @@ class LogRelief {
 // its runs at each start. Flushes and trims the replicas with a long log that no other member
 // needs. Returns how many are still flushing. Runs on `worker`, and may be called repeatedly.
 std::size_t ReleaseLongLogs(Worker& worker);
-// Counts the replicas without peers that refuse writes until a compaction ends.
-std::size_t CountStalled(Worker& worker);
 // Likewise: drops the tails that flushes, also of earlier runs, left for members that do not exist.
 void TrimFlushedLogs(Worker& worker);
+// Counts the replicas without peers that refuse writes until a compaction ends.
+std::size_t CountStalled(Worker& worker);
 
 }  // namespace decree::node

@@ -23,7 +23,8 @@ ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker) {
       continue;
     }
     const ReplicaReport& report = changes.changed.emplace_back(Describe(*host, elapsed));
-    if (report.ops_per_s > 0 || report.behind) unsettled_.push_back(key);
+    const bool alarms = std::ranges::max(report.limits) >= store::kQuotaAlarmPercent;
+    if (report.ops_per_s > 0 || report.behind || alarms) unsettled_.push_back(key);
   }
   return changes;
 }
@@ -43,6 +44,9 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   if (split.range.IsAfterSplitOf(host.key().shard)) {
     report.split = {split.range.depth, split.sweep_from.has_value()};
   }
+  if (host.facts().hides_foreign_rows())
+    report.storage = {host.compacted_depth(), host.answer_bytes()};
+  report.limits = host.MeasureLimits();
   const std::uint64_t operations = host.operations();
   const auto known = operations_.try_emplace(host.key(), operations).first;
   // The count starts again when a replica is reopened.

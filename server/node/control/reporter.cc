@@ -7,6 +7,20 @@
 #include "server/node/control/boot.h"
 
 namespace decree::node {
+namespace {
+
+std::vector<LimitUsage> HighestUsage(const std::vector<ReplicaReport>& replicas) {
+  std::vector<LimitUsage> highest(kShardLimits.size());
+  for (const ReplicaReport& replica : replicas) {
+    for (std::size_t i = 0; i < highest.size(); ++i) {
+      const std::uint32_t percent = replica.limits.at(i);
+      if (percent > highest[i].percent) highest[i] = {replica.key.shard, percent};
+    }
+  }
+  return highest;
+}
+
+}  // namespace
 
 struct Reporter::Collection {
   NodeReport report;
@@ -17,6 +31,7 @@ struct Reporter::Collection {
 
 void Reporter::Start() {
   for (const auto& worker : node_->workers) surveys_[worker.get()];
+  old_clients_.Load();
   Tick();
 }
 
@@ -37,7 +52,7 @@ void Reporter::Collect() {
   collection->report.admin_http = node_->config.advertise_admin_http;
   collection->report.guarded = node_->config.guarded;
   collection->report.split = {static_cast<std::uint32_t>(node_->workers.size()),
-                              node_->old_clients.Recent(node_->control_executor().Now())};
+                              old_clients_.Recent()};
   for (const store::Disk* disk : node_->disks) {
     const store::DiskSpace space = disk->space();
     const bool full = space.pressure >= store::SpacePressure::kFull;  // see FindFullDisks
@@ -53,6 +68,7 @@ void Reporter::Collect() {
       collection->times.Merge(*times);
       if (--collection->missing > 0) return;
       collection->report.replicas = replicas_;
+      collection->report.limits = HighestUsage(replicas_);
       times_.Merge(collection->times);
       figures_ = Sum(collection->report);
       collection->report.latencies = MeasureLatencies();
@@ -78,6 +94,7 @@ NodeFigures Reporter::Sum(const NodeReport& report) const {
                          space.pressure >= store::SpacePressure::kFull});
     sum.move_share = std::min(sum.move_share, sum.disks.back().counts.background_share);
   }
+  sum.limits = report.limits;
   sum.times = times_;
   sum.peers = node_->transport->Figures();
   return sum;

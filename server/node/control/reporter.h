@@ -16,6 +16,7 @@
 #include "server/node/clock/clock_monitor.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/node_rpc.h"
+#include "server/node/control/old_client_record.h"
 #include "server/node/control/placement_link.h"
 #include "server/node/control/replica_survey.h"
 #include "server/node/control/restore_guard.h"
@@ -30,7 +31,7 @@ class Reporter {
   // The placement leader found another process that runs as this node.
   using OnDuplicate = std::function<void(const std::string& reason)>;
 
-  Reporter(ControlContext& node, const Catalogs& catalogs, MapCache& maps, TokenKeeper& tokens,
+  Reporter(ControlContext& node, Catalogs& catalogs, MapCache& maps, TokenKeeper& tokens,
            RestoreGuard& restores, const ClockMonitor& clocks, PlacementLink& link,
            OnDuplicate on_duplicate)
       : node_(&node),
@@ -40,9 +41,11 @@ class Reporter {
         restores_(restores),
         clocks_(clocks),
         link_(link),
-        on_duplicate_(std::move(on_duplicate)) {}
+        on_duplicate_(std::move(on_duplicate)),
+        old_clients_(node, catalogs) {}
   void Start();
   void Stop() { scope_.Cancel(); }
+  OldClientRecord& old_clients() { return old_clients_; }
   const NodeFigures& figures() const { return figures_; }
 
  private:
@@ -66,6 +69,7 @@ class Reporter {
   const ClockMonitor& clocks_;
   PlacementLink& link_;
   const OnDuplicate on_duplicate_;
+  OldClientRecord old_clients_;
   Scope scope_;
   // Only that worker touches its element.
   std::map<const Worker*, ReplicaSurvey> surveys_;

@@ -310,6 +310,7 @@ rebalance::ClusterView PlacementLeader::View() const {
   }
   view.load_lasts = load_uneven_since_ && now - *load_uneven_since_ >= kLoadLasts;
   AddLoads(view);
+  for (const ShardId shard : port_->Findings().differing) view.differing.insert(shard);
   return view;
 }
 
@@ -327,6 +328,7 @@ void PlacementLeader::AddLoads(rebalance::ClusterView& view) const {
       const bool whole = alive && replica.voter;
       std::uint64_t& bytes = whole ? load.bytes : otherwise[replica.key.shard];
       bytes = std::max(bytes, replica.bytes);
+      load.answer_bytes = std::max(load.answer_bytes, replica.storage.answer_bytes);
       if (alive) load.ops_per_s += replica.ops_per_s;
       if (replica.behind) view.behind.insert({replica.key.shard, replica.key.replica});
       if (!alive || !replica.leader || replica.epoch < led[replica.key.shard]) continue;
@@ -335,9 +337,15 @@ void PlacementLeader::AddLoads(rebalance::ClusterView& view) const {
       load.hot_tag = replica.split.hot_tag;
     }
   }
+  // A child that has not reported yet must not look like an empty shard that is ready to move.
+  for (const rebalance::ShardRecord& shard : view.state->shards()) {
+    if (shard.id.value >= view.state->ranges().roots()) view.loads.try_emplace(shard.id);
+  }
   for (auto& [shard, load] : view.loads) {
     if (load.bytes == 0) load.bytes = otherwise[shard];
-    load.sweeping = IsSweeping(shard);
+    const SplitCleanup cleanup = CleanupOf(shard);
+    load.sweeping = cleanup.sweeping;
+    load.uncompacted_splits = cleanup.uncompacted_splits;
     const auto lasting = lasting_ops_.find(shard);
     if (lasting != lasting_ops_.end()) load.lasting_ops_per_s = lasting->second;
   }
@@ -362,18 +370,8 @@ NodeId PlacementLeader::LeaderOf(ShardId shard) const {
   return leader;
 }
 
-bool PlacementLeader::IsSweeping(ShardId shard) const {
-  const Depth depth = port_->state()->ranges().DepthOf(shard);
-  const auto has_ended = [&](const auto& heard) {
-    const auto replicas = std::ranges::equal_range(heard.second.report.replicas, shard, {},
-                                                   [](const auto& r) { return r.key.shard; });
-    return std::ranges::any_of(replicas, [&](const ReplicaReport& replica) {
-      return replica.split.depth == depth && !replica.split.sweeping;
-    });
-  };
-  // A lost child has no epoch (MapReconciler::AddLostChildren).
-  return depth != 0 && port_->state()->Shard(shard)->entry.epoch &&
-         std::ranges::none_of(heard_, has_ended);
+SplitCleanup PlacementLeader::CleanupOf(ShardId shard) const {
+  return FindSplitCleanup(*port_->state(), shard, heard_, [this](NodeId id) { return Alive(id); });
 }
 
 std::string PlacementLeader::DrainObstacle(NodeId node) const {
@@ -388,9 +386,12 @@ rebalance::Plan PlacementLeader::Plan() const {
   rebalance::ClusterView view = View();
   const std::size_t shards = view.state->shards().size();
   view.reasons_a_shard = std::clamp<std::size_t>(kShownReasons / shards, 3, 50);
+  const rebalance::SplitAdvice splits = splits_.Advise(view);
+  view.shrinking = splits.shrinking;
   rebalance::Plan plan = rebalance::PlanToShow(view, kShownMoves);
-  std::ranges::move(splits_.Advise(view, port_->executor().Now()).rejected,
-                    std::back_inserter(plan.rejected));
+  for (const rebalance::PendingSplit& split : splits.pending) {
+    plan.rejected.push_back({split.shard, {}, {}, split.rule, split.reason});
+  }
   return plan;
 }
 
@@ -433,7 +434,7 @@ void PlacementLeader::StartMoves() {
   if (idle && now - planned_at_ < kReplanIdleEvery) return;
   planned_at_ = now;
   planned_for_ = seen;
-  const rebalance::ClusterView view = View();
+  rebalance::ClusterView view = View();
   if (now - followed_at_ >= kReplanEvery) FollowLoads(view, now);
   const rebalance::Plan plan = rebalance::MakePlan(view, kPlanLimit);
   plan_times_.Record(port_->executor().Now() - now);
@@ -445,19 +446,29 @@ void PlacementLeader::StartMoves() {
   if (!plan.load_is_uneven) load_uneven_since_.reset();
   if (plan.load_is_uneven && !load_uneven_since_) load_uneven_since_ = now;
   HandLeadersOver(plan);
+  splits_.Observe(view);
+  if (!splits_.waits().empty()) idle_since_.reset();
+  const rebalance::SplitAdvice splits = splits_.Advise(view);
+  view.shrinking = splits.shrinking;
   const rebalance::Startable moves = rebalance::StartableNow(view, plan);
-  if (StartSplits(view, moves)) return;
-  for (const rebalance::PlannedMove& move : moves.start) StartOne(move);
+  // Splits come after repairs and drains, and before balancing.
+  if (moves.urgent || !StartSplits(splits.start)) {
+    for (const rebalance::PlannedMove& move : moves.start) StartOne(move);
+  }
+  StoreSplitWaits();
 }
 
-// X25: after repairs and drains, and before balancing.
-bool PlacementLeader::StartSplits(const rebalance::ClusterView& view,
-                                  const rebalance::Startable& moves) {
-  const Instant now = port_->executor().Now();
-  splits_.Observe(view, now);
-  if (moves.urgent) return false;
-  for (const rebalance::StartSplit& split : splits_.Advise(view, now).start) {
-    if (port_->Findings().differing.contains(split.shard)) continue;
+void PlacementLeader::StoreSplitWaits() {
+  const rebalance::PlacementState* state = port_->state();
+  if (!state || state->format_level() < kFormatLevel4) return;
+  if (state->split_waits() == splits_.waits()) return;
+  ++proposing_moves_;
+  port_->Propose(rebalance::SetSplitWaits{splits_.waits()},
+                 scope_.Guard([this](const CommandResult&) { --proposing_moves_; }));
+}
+
+bool PlacementLeader::StartSplits(const std::vector<rebalance::StartSplit>& splits) {
+  for (const rebalance::StartSplit& split : splits) {
     ++proposing_moves_;
     port_->Propose(split, scope_.Guard([this](const CommandResult&) { --proposing_moves_; }));
   }

@@ -20,6 +20,7 @@
 #include "server/node/common/node_rpc.h"
 #include "server/node/placement/map_reconciler.h"
 #include "server/node/placement/placement_port.h"
+#include "server/node/placement/split_cleanup.h"
 
 namespace decree::node {
 
@@ -56,8 +57,10 @@ class PlacementLeader {
   // Of a move that an operator asked for.
   rebalance::Turn TurnOf(MoveId move);
   NodeId LeaderOf(ShardId shard) const;  // who reported to lead it; 0: nobody that lives
-  bool IsSweeping(
-      ShardId shard) const;  // it has split, and no replica has reported the sweep's end
+  SplitCleanup CleanupOf(ShardId shard) const;
+  std::vector<rebalance::PendingSplit> PendingSplits(const rebalance::ClusterView& view) const {
+    return splits_.Advise(view).pending;
+  }
   rebalance::ClusterView View() const;
   rebalance::Plan Plan() const;  // what the rules want now
   const Histogram& plan_times() const { return plan_times_; }
@@ -73,7 +76,8 @@ class PlacementLeader {
   void StartMoves();
   void StartOne(const rebalance::PlannedMove& move);
   // False: none starts, so the shards may be balanced.
-  bool StartSplits(const rebalance::ClusterView& view, const rebalance::Startable& moves);
+  bool StartSplits(const std::vector<rebalance::StartSplit>& splits);
+  void StoreSplitWaits();
   void HandLeadersOver(const rebalance::Plan& plan);
   void Transfer(const rebalance::PlannedTransfer& transfer, std::function<void(bool)> done);
   void TransferBy(const rebalance::PlannedTransfer& transfer, Instant deadline);

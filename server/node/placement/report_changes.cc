@@ -68,7 +68,9 @@ Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level) {
   Level3Report report{changes, level, changes.report.latencies, changes.report.split};
   for (const ReplicaReport& replica : changes.report.replicas) {
     report.replica_splits.push_back(replica.split);
+    if (level >= kFormatLevel4) report.level4->storage.push_back(replica.storage);
   }
+  if (level >= kFormatLevel4) report.level4->limits = changes.report.limits;
   return report;
 }
 
@@ -76,9 +78,12 @@ ReportChanges FromLevel3(Level3Report report) {
   NodeReport& node = report.changes.report;
   node.latencies = std::move(report.latencies);
   node.split = std::move(report.split);
+  node.limits = std::move(report.level4->limits);
+  report.level4->storage.resize(node.replicas.size());
   report.replica_splits.resize(node.replicas.size());
   for (std::size_t i = 0; i < node.replicas.size(); ++i) {
     node.replicas[i].split = report.replica_splits[i];
+    node.replicas[i].storage = report.level4->storage[i];
   }
   return std::move(report.changes);
 }

@@ -60,7 +60,9 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       receiver_(context_, *this, *replica_, disk),
       log_search_(context_, *replica_),
       watches_(context_, *this, kv_, leadership_, writes_),
-      sweeper_(context_, *this, *replica_, *engine_, *machine_, writes_) {
+      sweeper_(context_, *this, *replica_, *engine_, *machine_, writes_),
+      split_compactor_(context_, *this, *engine_, kv_),
+      recounter_(context_, *this, *replica_, *engine_, *machine_, writes_, split_compactor_) {
   if (kv_) kv_->DeferSummaryRows(*engine_);
 }
 
@@ -105,6 +107,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& 
   const Status whole = host->CheckRows(trimmed, watermark);
   if (!whole) return whole.error();
   host->truncator_.Open();
+  host->split_compactor_.Advance();
   if (stored.from_snapshot) host->log_search_.OnSnapshotInstalled();
   // The stored watermark is a slot behind the last vote of an idle shard. Later votes may never be
   // chosen, and new marks may then take their slots.
@@ -230,6 +233,7 @@ bool ShardHost::Tick() {
   locks_.RunIfDue();
   compactions_.CompactIfDue(now);
   sweeper_.RunIfDue();
+  recounter_.RunIfDue();
   if (watchdog_.CheckStall(now) || writes_.CheckStall()) HandOver();
   watches_.Serve();
   return writes_.IsExpiryDue();
@@ -238,7 +242,8 @@ bool ShardHost::Tick() {
 Instant ShardHost::FirstDeadline() const {
   return std::min({replica_wake_at_, membership_.deadline(), watches_.deadline(),
                    watchdog_.deadline(), compactions_.deadline(), leadership_.deadline(),
-                   recovery_.deadline(), locks_.deadline(), sweeper_.deadline()});
+                   recovery_.deadline(), locks_.deadline(), sweeper_.deadline(),
+                   recounter_.deadline()});
 }
 
 // All parts are asked only once the timer is used up, or dropped for sleep. Otherwise they call
@@ -253,7 +258,7 @@ void ShardHost::ScheduleDeadlines(bool ticked) {
   if (ticked || asleep) WakeAt(FirstDeadline());
   if (std::exchange(state_changed_, false) || ticked || asleep) {
     WakeAt(std::min({compactions_.deadline(), recovery_.deadline(), sweeper_.deadline(),
-                     writes_.ScheduleExpiry()}));
+                     recounter_.deadline(), writes_.ScheduleExpiry()}));
   }
   if (env().config().watch) DECREE_CHECK(requests_.tick || tick_at_ <= OnTickGrid(FirstDeadline()));
 }
@@ -329,7 +334,8 @@ void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant end
   }
   locks_.OnApplied();
   const consensus::ChosenDecree& last = run.decrees.back();
-  if (store::HoldsMark(last.decree)) digests_.Start(last, machine_->facts());
+  if (store::HoldsMark(last.decree))
+    digests_.Start(last, machine_->facts(), split_compactor_.PinRows());
 }
 
 void ShardHost::OnAppliedSlotAdvanced() {
@@ -339,6 +345,7 @@ void ShardHost::OnAppliedSlotAdvanced() {
   if (!kv_) driver_.owner().HostChanged(*this);
   engine_->SetLimit(RowBufferBytes(env()));
   truncator_.MaybeFlush();
+  split_compactor_.Advance();
 }
 
 void ShardHost::OnLeadershipChange() {
@@ -399,7 +406,8 @@ void ShardHost::OpenSnapshot(ReplicaId reader, SnapshotDone done) {
 std::shared_ptr<store::RowCut> ShardHost::TakeCut(store::CutMemory memory) {
   return engine_->TakeCut({store::DataKey(""),
                            {std::string(store::kFactsKey), std::string(store::kClockOffsetKey)},
-                           std::move(memory)});
+                           std::move(memory),
+                           split_compactor_.PinRows()});
 }
 
 void ShardHost::OpenCut(std::shared_ptr<store::RowCut> cut, SnapshotDone done) {
@@ -448,6 +456,29 @@ rebalance::ReplicaStatus ShardHost::Describe() const {
   return status;
 }
 
+bool ShardHost::HasHotTag() const {
+  const ReadDoor* door = env().read_door(key().shard);
+  return door != nullptr && door->hot_tag().found();
+}
+
+LimitPercents ShardHost::MeasureLimits() const {
+  if (kv_ == nullptr) return {};
+  const store::ShardQuotas& quotas = kv_->quotas();
+  const store::QuotaUsage used = kv_->Usage();
+  const store::Quota intents{quotas.scale * txn::kMaxIntentBytes};
+  // A full history is normal, and a danger only if it reaches back less than a minute.
+  constexpr WallMs kMinuteMs = 60'000;
+  const WallMs span_ms = std::max(facts().time_ms - kv_->history().first_ms, kMinuteMs);
+  return {quotas.answer_bytes.Percent(used.answer_bytes),
+          std::max(quotas.sessions.Percent(used.sessions),
+                   quotas.session_bytes.Percent(used.session_bytes)),
+          quotas.history_bytes.Percent(used.history_bytes * kMinuteMs / span_ms),
+          quotas.prefixes.Percent(used.prefixes),
+          executor_.UsagePercent(),
+          locks_.UsagePercent(),
+          intents.Percent(kv_->transactions().locks().bytes())};
+}
+
 void ShardHost::Fail(const Error& error) {
   if (closed()) return;
   Close();
@@ -462,6 +493,7 @@ void ShardHost::Close() {
   applier_.Close();
   receiver_.Close();
   digests_.Close();
+  recounter_.Close();
   truncator_.Close();
   sender_.Close();
   RpcResponse answer;

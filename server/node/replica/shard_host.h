@@ -18,6 +18,7 @@
 #include "kv/engine/row_buffer.h"
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
+#include "server/node/common/limit_usage.h"
 #include "server/node/replica/context/host_env.h"
 #include "server/node/replica/context/leadership_tracker.h"
 #include "server/node/replica/context/read_watchdog.h"
@@ -31,7 +32,9 @@
 #include "server/node/replica/storage/compaction_trigger.h"
 #include "server/node/replica/storage/digest_runner.h"
 #include "server/node/replica/storage/log_truncator.h"
+#include "server/node/replica/storage/recounter.h"
 #include "server/node/replica/storage/requested_compaction.h"
+#include "server/node/replica/storage/split_compactor.h"
 #include "server/node/replica/storage/sweeper.h"
 #include "server/node/replica/write/write_pipeline.h"
 #include "server/node/snapshot/log_search.h"
@@ -166,7 +169,10 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   RpcResponse Refusal() const { return context_.Refusal(); }
   RpcResponse SplitRefusal() const { return context_.SplitRefusal(); }
   Depth depth() const { return facts().split.range.depth; }  // as applied
-  bool HasHotTag() const { return membership_.HasHotTag(); }
+  Depth compacted_depth() const { return kv_ != nullptr ? kv_->compacted_depth() : 0; }
+  std::uint64_t answer_bytes() const { return kv_ != nullptr ? kv_->Usage().answer_bytes : 0; }
+  bool HasHotTag() const;
+  LimitPercents MeasureLimits() const;
   RpcResponse Redirect() override;
 
  private:
@@ -243,6 +249,8 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   LogSearch log_search_;
   WatchService watches_;
   Sweeper sweeper_;
+  SplitCompactor split_compactor_;
+  Recounter recounter_;
 };
 
 }  // namespace decree::node

@@ -112,10 +112,14 @@ txn::Age LockQueue::AgeOf(const Waiter& waiter) {
   return {AddMs(0, wall_ms - (now - waiter.arrived) / 1ms), 0};
 }
 
+std::uint32_t LockQueue::UsagePercent() const {
+  return store::Quota{kv_->quotas().scale * kMaxLockWaiters}.Percent(waiters_.size());
+}
+
 void LockQueue::Add(txn::Age age, Waiter waiter) {
   DECREE_CHECK(waiter.waits());
   if (context_.closed()) return waiter.Refuse(context_.Refusal());
-  if (waiters_.size() >= kMaxLockWaiters) {
+  if (UsagePercent() >= 100) {
     return waiter.Refuse(context_.Busy("too many requests are waiting for locks; retry later"));
   }
   ++context_.env().times().lock_waits;

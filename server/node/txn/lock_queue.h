@@ -45,6 +45,7 @@ class LockQueue {
   void Pass();
   Instant deadline() const { return waiters_.empty() ? kNever : next_pass_; }
   void FailAll(const RpcResponse& answer);
+  std::uint32_t UsagePercent() const;  // of the limit on waiters
 
  private:
   using Place = std::pair<txn::Age, std::uint64_t>;

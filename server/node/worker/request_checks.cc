@@ -79,7 +79,8 @@ Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* m
 
 Status CheckRequest(const CommandView& command, ShardId shard, const ShardMap* map,
                     FormatLevel level, Depth depth) {
-  if (command.kind == CommandKind::kPlacement || command.kind == CommandKind::kSweep) {
+  if (command.kind == CommandKind::kPlacement || command.kind == CommandKind::kSweep ||
+      command.kind == CommandKind::kRecount) {
     return Error(Errc::kInvalidArgument);
   }
   Status status = CheckLimits(command);

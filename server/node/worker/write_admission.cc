@@ -33,7 +33,8 @@ void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& wri
   const std::size_t bytes = SizeBound(command);
   const std::size_t held = sizeof write + std::max(bytes, write.command.bytes().size());
   const bool redirects = !leads && host.replica().leader().has_value();
-  if (!redirects && !exempt && !budget_.Admits(shard, held, timeout)) {
+  const bool only_shard = host.depth() == 0 && worker_.root_depth() == 0;
+  if (!redirects && !exempt && !budget_.Admits(shard, held, timeout, only_shard)) {
     return write.reply.Send(Overloaded());
   }
   budget_.Take(shard, held);

@@ -20,11 +20,11 @@ class WriteBudget {
   explicit WriteBudget(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
   // `timeout` is the sender's. A shard may hold no more than what is still free, so shards that are
-  // stuck always leave room for the others.
-  bool Admits(ShardId shard, std::size_t bytes, Duration timeout) const {
+  // stuck always leave room for the others. A store's `only_shard` needs to leave none.
+  bool Admits(ShardId shard, std::size_t bytes, Duration timeout, bool only_shard = false) const {
     if (writes_ >= kFewWrites && last_latency_ > timeout / 2) return false;
     const auto held = shard_bytes_.find(shard.value);
-    const std::size_t of_shard = held == shard_bytes_.end() ? 0 : held->second;
+    const std::size_t of_shard = only_shard || held == shard_bytes_.end() ? 0 : held->second;
     return writes_ == 0 || total_bytes_ + of_shard + bytes <= max_bytes_;
   }
   void Take(ShardId shard, std::size_t bytes) {

@@ -115,17 +115,29 @@ void AppliedChecker::Applied(ReplicaKey key, const node::AppliedRun& run) {
 }
 
 void AppliedChecker::CheckSwept(ReplicaKey key, const node::AppliedRun& run) {
-  const store::SplitFacts& split = run.machine.facts().split;
-  if (split.range.depth == 0 || split.sweep_from) return;
+  const store::MachineFacts& facts = run.machine.facts();
+  const store::SplitFacts& split = facts.split;
+  if (split.range.depth == 0) return;
+  const bool may_have_foreign = dynamic_cast<const store::KvMachine&>(run.machine).HasForeignRows();
   const auto view = run.rows.View();
   const auto cursor = view->NewCursor();
+  std::pair<std::uint64_t, std::uint64_t> keys_and_bytes;
   // Both kinds of rows end with the key.
   for (const std::string& first : {store::DataKey(""), store::ExpiryKey(0, "")}) {
     for (cursor->Seek(first); cursor->Valid() && cursor->key()[0] == first[0]; cursor->Next()) {
       const std::string found(cursor->key().substr(first.size()));
-      if (Owns(split.range, found)) continue;
-      return Fail(key, run.decrees.back().slot, "the sweep has left a row of " + found);
+      const bool own = Owns(split.range, found);
+      if (!own && !may_have_foreign) {
+        return Fail(key, facts.applied, "the sweep has left a row of " + found);
+      }
+      if (!own || first != store::DataKey("")) continue;
+      ++keys_and_bytes.first;
+      keys_and_bytes.second += found.size() + store::ParseDataValue(cursor->value())->value.size();
     }
+    if (!cursor->status()) return;
+  }
+  if (!split.sweep_from && keys_and_bytes != std::pair(facts.keys, facts.data_bytes)) {
+    Fail(key, facts.applied, "the sweep has left wrong counters");
   }
 }
 
@@ -150,7 +162,7 @@ void AppliedChecker::CompareMachine(ReplicaKey key, const node::AppliedRun& run)
   const store::MachineFacts& facts = run.machine.facts();
   const std::uint64_t hash =
       1 | Hash64(Encode(facts) + Encode(facts.clock_offset_ms) + Encode(facts.apply_hash) +
-                 Encode(facts.split));
+                 Encode(facts.split) + Encode(facts.limits));
   std::uint64_t& known = slots_[{key.shard, run.decrees.back().slot}].machine;
   if (known == 0) known = hash;
   if (known != hash) Fail(key, run.decrees.back().slot, "its machine's facts are not a peer's");
@@ -158,7 +170,8 @@ void AppliedChecker::CompareMachine(ReplicaKey key, const node::AppliedRun& run)
 
 void AppliedChecker::CompareRows(ReplicaKey key, const node::AppliedRun& run) {
   const Slot slot = run.decrees.back().slot;
-  const Result<std::string> digest = store::DigestRows(*run.rows.View());
+  const Result<std::string> digest =
+      store::DigestRows(*run.rows.View(), run.machine.facts().hidden().DigestSkip());
   if (!digest) return;  // a disk that cannot be read is another matter
   std::string& known = slots_[{key.shard, slot}].rows;
   if (known.empty()) {

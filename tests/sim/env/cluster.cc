@@ -209,7 +209,8 @@ std::optional<ClusterFacts> Cluster::Facts(MachineId at) {
     return json.at(name).to_number<std::uint64_t>();
   };
   return ClusterFacts{number("moves_active"), number("shards_under_replicated"),
-                      number("shards_leaderless"), number("nodes_up"), number("shards_sweeping")};
+                      number("shards_leaderless"), number("nodes_up"),
+                      number("shards_sweeping") + number("shards_compacting")};
 }
 
 std::map<std::string, std::uint64_t> Cluster::MoveStages() {

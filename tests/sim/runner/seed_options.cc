@@ -139,6 +139,7 @@ LoadOptions WithRangesAndLocks(LoadOptions load, std::uint64_t seed) {
 ClusterOptions WithAnswers(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x616e7377657273);
   options.sessions.idempotency.kept_ms = 600'000;
+  options.sessions.unscaled_depth = static_cast<Depth>(seed % 3);  // or no limit would be reached
   if (random.Chance(0.1)) options.sessions.idempotency.bytes = random.Between(300, 5'000);
   if (random.Chance(0.4)) {  // the values that batches read are above their first limit
     options.memory.batch_get_bytes = static_cast<std::uint32_t>(random.Between(1, 8));
@@ -280,7 +281,9 @@ LoadOptions LoadOf(Random& random, std::uint64_t seed, bool splits) {
     load.batches = load.keyed = load.crossing = 0.7;
     load.keys = std::max<std::size_t>(load.keys, 8);
   }
-  return WithRangesAndLocks(WithTransactions(WithManyReads(load, seed), seed), seed);
+  load = WithRangesAndLocks(WithTransactions(WithManyReads(load, seed), seed), seed);
+  if (splits) load.transactions.backups *= 2;
+  return load;
 }
 
 ClusterOptions OptionsOf(Random& random, const RunOptions& run) {

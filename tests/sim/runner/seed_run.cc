@@ -174,9 +174,15 @@ class Run {
 
   // Again and again among the faults: most attempts meet an old or a silent node.
   void TryToFinalize(Nanos until) {
-    world_.After(world_.Between(0, 6 * kSeconds), [this, until] {
+    const auto awaits_split = [this, before = cluster_.ranges().splits()] {  // to meet its sweep
+      const ClusterOptions& options = cluster_.options();
+      return options.splits && options.format_level == kFormatLevel3 &&
+             cluster_.ranges().splits() == before;
+    };
+    const Nanos longest = awaits_split() ? 400 * kMillis : 6 * kSeconds;
+    world_.After(world_.Between(0, longest), [this, until, awaits_split] {
       if (world_.now() >= until) return;
-      if (const auto door = cluster_.AnyUp()) {
+      if (const auto door = awaits_split() ? std::nullopt : cluster_.AnyUp()) {
         cluster_.StartAdmin(*door, {"POST", "/v1/admin/upgrade:finalize", ""},
                             [](const AdminResponse&) {});
       }

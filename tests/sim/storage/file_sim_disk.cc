@@ -166,6 +166,16 @@ class WatchedEngine : public store::Engine {
   void Compact(Done done) override {
     if (done) Flush(std::move(done));
   }
+  // Likewise, so deletes stand in for it. Automatic compactions use the real filter.
+  void RunCompactionFilter(Done done) override {
+    Flush([dropped = DeleteFilteredRows(), done](const Status& flushed) {
+      done(dropped ? flushed : dropped);
+    });
+  }
+  void SetCompactionFilter(std::shared_ptr<const store::CompactionFilter> filter) override {
+    filter_ = filter;
+    engine_->SetCompactionFilter(std::move(filter));
+  }
   void Flush(Done done) override {
     engine_->Flush([flush_end = watch_.flush_end, done = std::move(done)](const Status& status) {
       flush_end([done, status] {
@@ -181,7 +191,19 @@ class WatchedEngine : public store::Engine {
   std::uint64_t UnflushedBytes() const override { return engine_->UnflushedBytes(); }
 
  private:
+  Status DeleteFilteredRows() {
+    store::RowBatch deletes;
+    const auto view = View();
+    const auto cursor = view->NewCursor();
+    for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+      if (filter_->Decide(cursor->key()) != store::CompactionFilter::Decision::kDrop) continue;
+      deletes.push_back({std::string(cursor->key()), std::nullopt});
+    }
+    return cursor->status() ? Write(std::move(deletes)) : cursor->status();
+  }
+
   std::unique_ptr<store::Engine> engine_;
+  std::shared_ptr<const store::CompactionFilter> filter_;
   const EngineWatch watch_;
 };
 

@@ -6,6 +6,7 @@
 
 #include "kv/api/transaction.h"
 #include "kv/state/kv_rows.h"
+#include "kv/state/state_machine.h"
 
 namespace decree::sim {
 namespace {
@@ -246,13 +247,17 @@ void BankLoad::JudgeCopies(const Copies& copies) {
     const std::unique_ptr<store::RowView> rows = copy->Rows();
     if (!rows) return;
     const ShardRange range = RangeOf(copy->shard(), client_.cluster().options().shards);
+    // A restore goes by the range in the files, not by the one that was asked for.
+    const ShardRange stored = store::ReadFacts(*rows)->value_or(store::MachineFacts()).split.range;
+    const store::ForeignRows foreign(stored.depth == 0 ? range : stored);
     for (const std::string& account : accounts_) {
-      if (!Owns(range, account)) continue;
+      if (foreign.HasKey(account)) continue;
       const std::optional<std::string> row = *rows->Get(store::DataKey(account));
       if (row) balances[account] += BalanceOf(std::string(store::ParseDataValue(*row)->value));
     }
   }
   ++copies_judged_;
+  split_copies_judged_ += copies.size() > client_.cluster().options().shards ? 1 : 0;
   judge_.SawAll("the files of a backup", balances);
 }
 

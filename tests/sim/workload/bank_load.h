@@ -25,6 +25,7 @@ class BankLoad {
 
   const std::vector<std::string>& accounts() const { return accounts_; }
   std::uint64_t totals_judged() const { return judge_.judged(); }
+  std::uint64_t split_copies_judged() const { return split_copies_judged_; }
   std::uint64_t backups_judged() const { return backups_judged_; }
   std::uint64_t copies_judged() const { return copies_judged_; }
 
@@ -65,6 +66,7 @@ class BankLoad {
   bool backing_up_ = false;
   std::uint64_t backups_judged_ = 0;
   std::uint64_t copies_judged_ = 0;  // backups of files
+  std::uint64_t split_copies_judged_ = 0;
 };
 
 }  // namespace decree::sim

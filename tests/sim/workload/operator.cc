@@ -127,7 +127,8 @@ void Operator::Split(MachineId door, Random random, unsigned retries) {
   });
   if (shards.empty() || ranges.splits() >= kMostSplits) return;
   const std::string target = "/v1/admin/shards/" + ToString(Pick(random, shards).id) + ":split";
-  Ask(door, "split", {"POST", target, ""}, [=, this](const AdminResponse& answer) {
+  const char* const body = random.Chance(0.7) ? R"({"during_sweep":true})" : "";
+  Ask(door, "split", {"POST", target, body}, [=, this](const AdminResponse& answer) {
     if (answer.status == 202 || retries == 0) return;
     world_.After(kLookAgain, [=, this] {
       if (!settling_) Split(door, random, retries - 1);

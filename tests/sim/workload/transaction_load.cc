@@ -113,6 +113,7 @@ std::map<std::string, std::uint64_t> TransactionLoad::Compared() const {
   return {{"totals of accounts", bank_.totals_judged()},
           {"totals of backups", bank_.backups_judged()},
           {"totals of backup files", bank_.copies_judged()},
+          {"totals of backup files after splits", bank_.split_copies_judged()},
           {"list transactions", lists_.judged()},
           {"keys that expire in batches", expiry_.judged()}};
 }

@@ -2,8 +2,10 @@
 // product implementation of the calls.
 #pragma once
 
+#include <bit>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -40,6 +42,10 @@ class HostEnv {
   const NodeConfig& config() const { return state_.config; }
   std::uint64_t map_version() const { return state_.map_version.load(std::memory_order_relaxed); }
   FormatLevel format_level() const { return state_.format_level; }  // it never falls
+  std::optional<Depth> root_depth() const {                         // none until the node has a map
+    const std::uint32_t roots = state_.read_doors.roots();
+    return roots == 0 ? std::nullopt : std::optional(static_cast<Depth>(std::countr_zero(roots)));
+  }
   KeptLog& kept_log() { return state_.kept_log; }
   const std::shared_ptr<store::RowCache>& row_cache() const { return state_.row_cache; }
   MoveGate& move_gate(const store::Disk& disk) { return state_.move_gates.at(&disk); }

@@ -2,11 +2,14 @@
 // still open. Parts hold it by const reference; only the host changes it.
 #pragma once
 
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "consensus/replica.h"
 #include "decree/result.h"
 #include "kv/api/rpc.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/base/scope.h"
 #include "server/node/replica/context/host_env.h"
 
@@ -36,6 +39,16 @@ class ReplicaContext {
   RpcResponse Refusal() const;      // the response of a replica that does not lead
   RpcResponse Busy(const char* detail) const;
   RpcResponse SplitRefusal() const;  // for a request that was admitted before a split
+
+  // Call for every request that counts as load. `for_each_key` passes its keys to a visitor.
+  template <class ForEachKey>
+  void SampleKeys(std::uint64_t request, const ForEachKey& for_each_key) const {
+    const ReadDoor* door = HotTagDetector::Samples(request) ? env_.read_door(key_.shard) : nullptr;
+    if (door == nullptr) return;
+    std::vector<std::uint64_t> hashes;
+    for_each_key([&hashes](std::string_view key) { hashes.push_back(HashOfKey(key)); });
+    door->hot_tag().Add(request, hashes);
+  }
 
   // Wraps a callback that is called on this worker. `step` is skipped if the host is closed or
   // destroyed, so it may capture a part's `this`.

@@ -1,11 +1,9 @@
 #include "server/node/replica/membership/cache_warmer.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "kv/api/read_many.h"
-#include "kv/api/shard_ranges.h"
 
 namespace decree::node {
 namespace {
@@ -25,13 +23,6 @@ void CacheWarmer::Sample(std::string_view key) {
   } else {
     keys_[requests_ / kSampleEvery % kMaxKeys] = key;
   }
-}
-
-bool CacheWarmer::HasHotTag() const {
-  if (keys_.size() < kMaxKeys) return false;
-  std::map<std::string_view, std::size_t> counts;
-  return std::ranges::any_of(
-      keys_, [&](const std::string& key) { return ++counts[HashedPart(key)] > kMaxKeys / 2; });
 }
 
 bool CacheWarmer::Warm(NodeId successor, Task done) {

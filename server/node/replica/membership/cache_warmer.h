@@ -30,10 +30,6 @@ class CacheWarmer {
   // whatever the outcome, unless the host has closed.
   bool Warm(NodeId successor, Task done);
 
-  // X25: whether over half of a full sample has one hash, so that a split would not divide the
-  // load.
-  bool HasHotTag() const;
-
  private:
   void Sample(std::string_view key);
 

@@ -1,5 +1,7 @@
 #include "server/node/replica/membership/member_change.h"
 
+#include <algorithm>
+
 #include "consensus/split.h"
 #include "kv/base/mark.h"
 #include "server/node/common/node_rpc.h"
@@ -43,10 +45,11 @@ Duration Patience(const ChangeMembers& request) {
 }  // namespace
 
 MemberChange::MemberChange(ChangeMembers request, RpcReply reply, Instant now,
-                           Duration election_wait)
+                           Duration election_wait, Duration transaction_wait)
     : request_(std::move(request)),
       reply_(std::move(reply)),
       deadline_(now + Patience(request_)),
+      transaction_deadline_(std::max(deadline_, now + transaction_wait)),
       election_wait_(election_wait) {}
 
 MemberChange::Progress MemberChange::Finish(consensus::Replica& replica, Errc code,
@@ -103,9 +106,12 @@ MemberChange::Progress MemberChange::TryPropose(consensus::Replica& replica, Ins
     // Only the log can end a transaction, so writes must flow meanwhile.
     SOMETIMES(split_waits_for_transactions);
     if (std::exchange(holding_, false)) replica.ResumeProposals();
+    waits_for_transactions_ = true;
+    deadline_ = transaction_deadline_;
     if (now < deadline_) return Progress::kWaiting;
     return Finish(replica, Errc::kBusy, "a transaction or a backup is under way");
   }
+  if (std::exchange(waits_for_transactions_, false)) deadline_ = now + Patience(request_);
   if (EndsEpoch(request_) && !holding_ && replica.ReadyLeader()) {
     replica.HoldProposals();
     holding_ = true;

@@ -15,7 +15,9 @@ namespace decree::node {
 class MemberChange {
  public:
   // A transfer waits for `election_wait` to see its successor ready, and succeeds even if not.
-  MemberChange(ChangeMembers request, RpcReply reply, Instant now, Duration election_wait);
+  // A Split waits for `transaction_wait` to see the open transactions end.
+  MemberChange(ChangeMembers request, RpcReply reply, Instant now, Duration election_wait,
+               Duration transaction_wait);
 
   enum class Progress {
     kWaiting,
@@ -50,10 +52,12 @@ class MemberChange {
   ChangeMembers request_;
   RpcReply reply_;
   Instant deadline_;
+  Instant transaction_deadline_;
   Duration election_wait_;
   bool proposed_ = false;
   bool holding_ = false;
   bool transactions_open_ = false;
+  bool waits_for_transactions_ = false;
   bool transfer_asked_ = false;
   Slot last_chosen_;  // while this replica led
   bool stepped_down_ = false;

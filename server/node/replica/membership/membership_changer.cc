@@ -1,5 +1,6 @@
 #include "server/node/replica/membership/membership_changer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/bug.h"
@@ -8,6 +9,14 @@
 #include "server/node/replica/context/leadership_tracker.h"
 
 namespace decree::node {
+namespace {
+
+// A transaction takes several round trips to end. Only new transactions wait meanwhile, so each
+// attempt of a split may wait longer, within the timeout of the driver's request.
+constexpr Duration kMinTransactionWait = 600ms;
+constexpr Duration kMaxTransactionWait = 2400ms;
+
+}  // namespace
 
 void MembershipChanger::Start(ChangeMembers&& change, RpcReply&& reply) {
   if (context_.closed()) return reply(context_.Refusal());
@@ -23,9 +32,23 @@ void MembershipChanger::Start(ChangeMembers&& change, RpcReply&& reply) {
       loop_.Mark();
     });
   }
+  if (change.kind == ChangeKind::kSplit) {
+    if (std::exchange(last_split_, change.move) != change.move) transaction_wait_ = {};
+    transaction_wait_ = std::clamp(2 * transaction_wait_, kMinTransactionWait, kMaxTransactionWait);
+  }
   change_.emplace(std::move(change), std::move(reply), context_.Now(),
-                  MaxElectionWait(context_.config().consensus));
+                  MaxElectionWait(context_.config().consensus),
+                  HasStuckIntent() ? Duration() : transaction_wait_);
   loop_.Mark();
+}
+
+// Waiting for one that has already taken longer than the wait would only fail other transactions.
+bool MembershipChanger::HasStuckIntent() const {
+  if (kv_ == nullptr) return false;
+  const auto wait_ms = static_cast<WallMs>(transaction_wait_ / 1ms);
+  return std::ranges::any_of(kv_->transactions().locks().intents(), [&](const auto& intent) {
+    return intent.second.prepared_at_ms + wait_ms < kv_->facts().time_ms;
+  });
 }
 
 bool MembershipChanger::Excludes(const CommandView& command) const {

@@ -26,7 +26,6 @@ class MembershipChanger {
 
   // A client reads or writes this key.
   void OnRequest(std::string_view key) { warmer_.OnRequest(key); }
-  bool HasHotTag() const { return warmer_.HasHotTag(); }
   // X5: no new transaction may prepare while a Split waits for the open ones.
   bool Excludes(const CommandView& command) const;
 
@@ -38,6 +37,8 @@ class MembershipChanger {
   void Close(const RpcResponse& answer);
 
  private:
+  bool HasStuckIntent() const;
+
   const ReplicaContext& context_;
   HostLoop& loop_;
   consensus::Replica& replica_;
@@ -46,6 +47,8 @@ class MembershipChanger {
 
   CacheWarmer warmer_;
   std::optional<MemberChange> change_;
+  MoveId last_split_;
+  Duration transaction_wait_{};  // of its latest attempt
   bool warming_ = false;  // change_ is a transfer that waits for warmer_
 };
 

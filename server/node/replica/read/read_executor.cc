@@ -15,6 +15,7 @@
 #include "kv/base/mark.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
+#include "kv/state/own_keys_view.h"
 
 namespace decree::node {
 namespace {
@@ -31,6 +32,10 @@ Result<std::string> EncodeResult(const Result<T>& result) {
 auto NonBlockingGet(const store::RowBuffer& rows) {
   return
       [&rows](std::string_view key) { return rows.GetCached(key, store::ReadMode::kNonBlocking); };
+}
+
+ShardRange ScannedRange(const store::KvMachine& kv) {
+  return DECREE_BUG_SCAN_SHOWS_FOREIGN_KEYS ? ShardRange() : kv.facts().split.range;
 }
 
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
@@ -104,11 +109,13 @@ void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
 
 template <class Read>
 void ReadExecutor::Scan(std::string_view prefix, Read read, RpcReply&& reply) {
+  const ShardRange own = kv_->HasForeignRows() ? ScannedRange(*kv_) : ShardRange();
   Body body = [&] {
     const std::unique_ptr<store::RowView> view = engine_.View();
-    const store::SkippingView skipping(*view, tombstones_.ranges());
+    const store::OwnKeysView own_keys(*view, own, kMaxScanBytes);
+    const store::SkippingView skipping(own_keys, tombstones_.ranges());
     Body page = read(skipping, store::ReadMode::kNonBlocking);
-    if (skipping.tombstones()) tombstones_.Measure(*skipping.tombstones());
+    if (skipping.tombstones()) tombstones_.Measure(*skipping.tombstones(), own);
     return page;
   }();
   if (!store::WouldBlock(body)) return Answer(std::move(body), reply);
@@ -117,14 +124,15 @@ void ReadExecutor::Scan(std::string_view prefix, Read read, RpcReply&& reply) {
   const std::string first = store::DataKey(prefix);
   store::EmptyRanges ranges;
   ranges.Add(tombstones_.ranges(), {first, store::PrefixEnd(first)});
-  engine_.ReadInBackground([done = std::move(done), read = std::move(read),
+  engine_.ReadInBackground([done = std::move(done), read = std::move(read), own,
                             ranges = std::move(ranges)](const store::RowView& view) {
-    done(read(store::SkippingView(view, ranges), store::ReadMode::kBlocking));
+    const store::OwnKeysView own_keys(view, own, kMaxScanBytes);
+    done(read(store::SkippingView(own_keys, ranges), store::ReadMode::kBlocking));
   });
 }
 
 void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
-  auto read = [request, now = kv_->facts().time_ms, range = kv_->facts().split.range](
+  auto read = [request, now = kv_->facts().time_ms, range = ScannedRange(*kv_)](
                   const store::RowView& view, store::ReadMode mode) {
     return EncodeResult(store::ScanPage(view, request, now, mode, range));
   };
@@ -132,7 +140,7 @@ void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
 }
 
 void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
-  auto read = [scan, cut = *scan.cut, now = kv_->facts().time(), range = kv_->facts().split.range](
+  auto read = [scan, cut = *scan.cut, now = kv_->facts().time(), range = ScannedRange(*kv_)](
                   const store::RowView& view, store::ReadMode mode) {
     return ReadPart(view, scan, cut, now, range, mode);
   };
@@ -150,9 +158,13 @@ void ReadExecutor::Answer(Body body, const RpcReply& reply) const {
   reply(std::move(response));
 }
 
+std::uint32_t ReadExecutor::UsagePercent() const {
+  return store::Quota{kv_->quotas().scale * kMaxPendingReads}.Percent(pending_.size());
+}
+
 std::function<void(ReadExecutor::Body)> ReadExecutor::Defer(RpcReply&& reply) {
   DECREE_CHECK(!context_.closed());  // or the read would never be answered
-  if (pending_.size() >= kMaxPendingReads) {
+  if (UsagePercent() >= 100) {
     reply(context_.Busy("too many reads are waiting for this shard's disk; retry later"));
     return nullptr;
   }
@@ -172,7 +184,7 @@ void ReadExecutor::Finish(std::uint64_t id, Body body) {
   const Instant now = context_.Now();
   watchdog_.OnFinished(now);
   context_.env().slow_log().NoteRead(context_.key().shard, {read.started, read.started, now});
-  // X11: a sweep may have removed the rows meanwhile.
+  // After a split, the rows may have been removed meanwhile.
   if (read.depth != kv_->facts().split.range.depth) return read.reply(context_.SplitRefusal());
   Answer(std::move(body), read.reply);
 }

@@ -53,6 +53,7 @@ class ReadExecutor {
   void Execute(const ShardScan& scan, RpcReply&& reply);  // the response has no body
   // Answers the reads that are still in the background.
   void Close(const RpcResponse& answer);
+  std::uint32_t UsagePercent() const;  // of the limit on reads in the background
 
  private:
   using Body = Result<std::string>;  // an encoded result

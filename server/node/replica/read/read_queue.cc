@@ -79,17 +79,22 @@ bool ReadQueue::HoldsLease() const {
          (replica_.applied() == replica_.chosen() || DECREE_BUG_LEASED_READ_BEFORE_APPLY);
 }
 
+// A scan counts with its prefix. Either that has a tag, or both halves would get the scan.
+void ReadQueue::Count(std::string_view key) {
+  context_.SampleKeys(++operations_, [key](const auto& visit) { visit(key); });
+}
+
 std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
   if (!HoldsLease() || !Owns(kv_->facts().split.range, request.key)) return std::nullopt;
   if (!locks_.idle() && !DECREE_BUG_INLINE_READ_IGNORES_LOCKS) return std::nullopt;
   std::optional<Result<ReadResult>> result = executor_.TryRead(request);
-  if (result) ++operations_;
+  if (result) Count(request.key);
   return result;
 }
 
 void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply, Duration timeout) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
-  ++operations_;
+  Count(request.key);
   Consistency consistency = request.consistency;
   if (DECREE_BUG_REMOVED_MEMBER_SERVES_READS && !replica_.config().Find(context_.key().replica)) {
     consistency = Consistency::kStale;
@@ -99,27 +104,27 @@ void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply, Duration timeout) 
 
 void ReadQueue::ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
-  operations_ += request.keys.size();
+  for (const std::string& key : request.keys) Count(key);
   const Consistency consistency = request.consistency;
   Submit(consistency, std::move(request), std::move(reply), timeout);
 }
 
 void ReadQueue::ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
-  operations_ += request.ops.size();
+  for (const BatchOp& op : request.ops) Count(op.key);
   Submit(Consistency::kLinearizable, std::move(request), std::move(reply), timeout);
 }
 
 void ReadQueue::Scan(ScanRequest&& request, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
-  ++operations_;
+  Count(request.prefix);
   const Consistency consistency = request.consistency;
   Submit(consistency, std::move(request), std::move(reply));
 }
 
 void ReadQueue::Scan(ShardScan&& scan, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
-  ++operations_;
+  Count(scan.bounds.prefix);
   const Consistency consistency = scan.consistency;
   Submit(consistency, std::move(scan), std::move(reply));
 }

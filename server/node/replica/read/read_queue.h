@@ -73,6 +73,7 @@ class ReadQueue {
   template <class Run>
   Query UnlessSplit(Run run) const;
   bool HoldsLease() const;
+  void Count(std::string_view key);
   void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
 
   const ReplicaContext& context_;

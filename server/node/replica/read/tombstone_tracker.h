@@ -20,7 +20,8 @@ class TombstoneTracker {
   // As of the last write. A read on another thread needs a copy.
   const store::EmptyRanges& ranges() const { return ranges_; }
   // Finds the end of the run in the background, unless it is already measuring another one.
-  void Measure(const store::TombstoneRun& run);
+  // Rows outside `own` count as tombstones, which holds for good because a range never grows.
+  void Measure(const store::TombstoneRun& run, const ShardRange& own);
 
  private:
   void OnWrite(const store::RowBatch& batch);

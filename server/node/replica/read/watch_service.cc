@@ -49,7 +49,7 @@ bool WatchService::IsWatched() {
 // The empty prefix would gain nothing: all of the history is its own.
 void WatchService::NotePrefix(std::string_view prefix) {
   if (prefix.empty() || context_.env().format_level() < kFormatLevel3) return;
-  if (prefixes_.size() >= store::kMaxWatchedPrefixes) return;
+  if (prefixes_.size() >= kv_->quotas().prefixes.own) return;
   prefixes_.emplace(prefix.substr(0, store::kMaxWatchedPrefixBytes));
   prefix_due_ |= kv_->watched_prefixes().NeedsWatch(prefix, writes_.clock().Time());
 }
@@ -57,7 +57,12 @@ void WatchService::NotePrefix(std::string_view prefix) {
 // The command also advances replicated time on an idle shard, so that a watch resumes close to
 // where it ended.
 void WatchService::RenewHistory() {
-  if (renewing_ || (IsWatched() && !prefix_due_)) return;
+  if (renewing_ || (IsWatched() && (!prefix_due_ || context_.Now() < next_prefixes_at_))) return;
+  // Each command rewrites the whole list of prefixes, so a long list changes in fewer steps.
+  constexpr Duration kLongListPause = 1s;
+  if (kv_->watched_prefixes().size() > store::kMaxWatchedPrefixes) {
+    next_prefixes_at_ = context_.Now() + kLongListPause;
+  }
   renewing_ = true;
   prefix_due_ = false;
   Command renewal;

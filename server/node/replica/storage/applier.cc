@@ -189,9 +189,10 @@ void Applier::SearchExpiry() {
     kv_->EndExpirySearch(found);
     loop_.WakeAt(context_.Now());  // to schedule the expiry anew
   });
-  engine_.ReadInBackground([from = *from, done](const store::RowView& view) mutable {
-    done(store::FindExpiry(view, from, store::ReadMode::kBlocking));
-  });
+  engine_.ReadInBackground(
+      [from = *from, hidden = kv_->facts().hidden(), done](const store::RowView& view) mutable {
+        done(store::FindExpiry(view, from, store::ReadMode::kBlocking, hidden));
+      });
 }
 
 void Applier::Close() {

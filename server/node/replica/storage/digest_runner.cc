@@ -17,8 +17,13 @@ constexpr std::uint64_t kDigestPiece = std::uint64_t{1} << 20;
 }  // namespace
 
 struct DigestRunner::Job {
-  Job(Slot of, std::shared_ptr<const store::RowView> view) : slot(of), rows(std::move(view)) {}
+  Job(const store::MachineFacts& facts, std::shared_ptr<const void> held,
+      std::shared_ptr<const store::RowView> view)
+      : slot(facts.applied),
+        pin(std::move(held)),
+        rows(std::move(view), facts.hidden().DigestSkip()) {}
   Slot slot;
+  std::shared_ptr<const void> pin;
   store::RowDigest rows;
 };
 
@@ -27,7 +32,8 @@ void DigestRunner::Finish(Slot slot, std::string digest) {
   finished_.push_back({slot, std::move(digest)});
 }
 
-void DigestRunner::Start(const consensus::ChosenDecree& marked, const store::MachineFacts& facts) {
+void DigestRunner::Start(const consensus::ChosenDecree& marked, const store::MachineFacts& facts,
+                         std::shared_ptr<const void> pin) {
   const Slot slot = marked.slot;
   DECREE_CHECK(facts.applied == slot);
   if (std::optional<std::string> hash = store::HashForMark(marked.decree, facts)) {
@@ -35,7 +41,7 @@ void DigestRunner::Start(const consensus::ChosenDecree& marked, const store::Mac
     return Finish(slot, *std::move(hash));
   }
   if (slot <= skip_through_) return;
-  running_.push_back(std::make_shared<Job>(slot, engine_.View()));
+  running_.push_back(std::make_shared<Job>(facts, std::move(pin), engine_.View()));
   ReadPiece(running_.back());
 }
 

@@ -29,8 +29,9 @@ class DigestRunner {
   // read most of a node's data after each restart; a requester that still waits marks again.
   void SkipThrough(Slot slot) { skip_through_ = slot; }
   // Reports the apply hash at once if the mark allows it, and else takes a view of the rows. Call
-  // after the marked slot is applied and before any later slot is.
-  void Start(const consensus::ChosenDecree& marked, const store::MachineFacts& facts);
+  // after the marked slot is applied and before any later slot is. `pin` is held with the view.
+  void Start(const consensus::ChosenDecree& marked, const store::MachineFacts& facts,
+             std::shared_ptr<const void> pin);
   void Close();
 
   std::vector<Slot> RunningSlots() const;

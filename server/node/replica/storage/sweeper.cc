@@ -15,8 +15,8 @@ constexpr Duration kSweepRetryPause = 200ms;
 }  // namespace
 
 Instant Sweeper::deadline() const {
-  const bool due = machine_.facts().split.sweep_from && !stepping_ && replica_.ReadyLeader();
-  return due ? next_step_ : kNever;
+  const bool due = machine_.facts().split.sweep_from && !machine_.facts().hides_foreign_rows();
+  return due && !stepping_ && replica_.ReadyLeader() ? next_step_ : kNever;
 }
 
 // It shares the budget of expiry while clients are active. Each write pays for one more key, so
@@ -48,7 +48,8 @@ void Sweeper::Propose(Depth depth, Result<store::ForeignKeys> found) {
     sweep.ops.push_back({.kind = BatchOpKind::kDelete, .key = std::move(key)});
   }
   RpcReply reply = context_.Guard([this, keys = sweep.ops.size()](const RpcResponse& response) {
-    if (response.code == Errc::kOk) context_.env().times().swept_keys += keys;
+    const bool swept = response.code == Errc::kOk && !machine_.facts().hides_foreign_rows();
+    if (swept) context_.env().times().swept_keys += keys;
     EndStep(response.code == Errc::kOk);
   });
   writes_.Write({EncodedCommand(sweep), {std::move(reply), context_.Now()}});

@@ -1,5 +1,6 @@
 // X12: the part of a shard's leader that removes the keys which a split gave to the other half. It
 // finds them on a read thread and deletes them through the log, so that replicas stay equal.
+// Format level 3 only: SplitCompactor and Recounter replace it.
 #pragma once
 
 #include <cstdint>

@@ -65,7 +65,9 @@ void WritePipeline::Write(PendingWrite&& write) {
   if (write.reply.depth && *write.reply.depth < depth_) {
     return write.reply.Send(context_.SplitRefusal());
   }
-  ++operations_;
+  context_.SampleKeys(++operations_, [&](const auto& visit) {
+    VisitKeys(*write.command, [&](const KeyAccess& access) { visit(access.key); });
+  });
   if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
   if (DECREE_BUG_CAS_AT_PROPOSE && kv_) {
     Command command = *Decode<Command>(write.command.bytes());
@@ -159,6 +161,9 @@ std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallM
   header.clock_offset_ms = offset;
   header.hashed =
       kv_ && (context_.env().format_level() >= kFormatLevel3 || DECREE_BUG_HASH_BEGUN_AT_LEVEL_2);
+  if (header.hashed && context_.env().format_level() >= kFormatLevel4 && !kv_->facts().limits) {
+    *header.root_depth = context_.env().root_depth();
+  }
   if (kv_ && kv_->HasExpiredKeys(time_ms)) {
     std::size_t expiring = 0;
     for (std::size_t i = 0; i < commands; ++i) expiring += CountExpiringPuts(*queue_.At(i));

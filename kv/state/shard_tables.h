@@ -1,0 +1,36 @@
+// The parts of a shard's state that are kept for clients and have limits.
+#pragma once
+
+#include <optional>
+
+#include "kv/state/history.h"
+#include "kv/state/idempotency.h"
+#include "kv/state/sessions.h"
+#include "kv/state/shard_quotas.h"
+#include "kv/state/state_machine.h"
+
+namespace decree::store {
+
+struct ShardTables {
+  const SessionLimits session_limits;
+  const HistoryLimits history_limits;
+  SessionTable sessions{session_limits};
+  IdempotencyTable answers{session_limits.idempotency};
+  History history{history_limits};
+  ShardQuotas quotas = {};
+
+  // Call whenever the time, the range or the limits in the facts have changed.
+  void UpdateQuotas(const MachineFacts& facts) {
+    quotas = QuotasOf(session_limits, history_limits, facts.limits, facts.split.range.depth,
+                      facts.time_ms);
+    sessions.SetLimits(quotas.sessions.total(), quotas.session_bytes.total());
+    answers.SetLimit(quotas.answer_bytes.total(), /*admits_during_purge=*/facts.limits.has_value());
+    history.SetLimits(quotas.history_bytes.total(), quotas.prefixes.total());
+  }
+  QuotaUsage Usage(WallMs now) const {
+    return {answers.bytes(), sessions.count(), sessions.bytes(), history.facts().bytes,
+            history.prefixes().CountInUse(now)};
+  }
+};
+
+}  // namespace decree::store

@@ -1,0 +1,36 @@
+#include "server/node/placement/split_cleanup.h"
+
+#include <algorithm>
+
+namespace decree::node {
+
+SplitCleanup FindSplitCleanup(const rebalance::PlacementState& state, ShardId shard,
+                              const std::map<NodeId, ReceivedReport>& reports,
+                              const std::function<bool(NodeId)>& alive) {
+  const Depth depth = state.ranges().DepthOf(shard);
+  // A lost child has no epoch (MapReconciler::AddLostChildren).
+  if (depth == 0 || !state.Shard(shard)->entry.epoch) return {};
+  const std::vector<ReplicaPlace>& members = state.Shard(shard)->entry.replicas;
+  SplitCleanup cleanup{.sweeping = true};
+  bool any_live = false;
+  for (const auto& [node, received] : reports) {
+    const auto shard_of = [](const ReplicaReport& replica) { return replica.key.shard; };
+    for (const ReplicaReport& replica :
+         std::ranges::equal_range(received.report.replicas, shard, {}, shard_of)) {
+      if (replica.split.depth == depth && !replica.split.sweeping) cleanup.sweeping = false;
+      const bool member =
+          std::ranges::count(members, replica.key.replica, &ReplicaPlace::replica) > 0;
+      if (!member || !alive(node) || !replica.storage.compacted_depth) continue;
+      any_live = true;
+      const Depth splits = depth - std::min(depth, *replica.storage.compacted_depth);
+      cleanup.uncompacted_splits = std::max(cleanup.uncompacted_splits, splits);
+    }
+  }
+  // A new child that has not reported yet has at most what all of its ancestors left.
+  if (!any_live && cleanup.sweeping && state.format_level() >= kFormatLevel4) {
+    cleanup.uncompacted_splits = depth;
+  }
+  return cleanup;
+}
+
+}  // namespace decree::node

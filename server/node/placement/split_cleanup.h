@@ -1,0 +1,21 @@
+// How far a shard's replicas have got with the keys that its splits gave away, by their reports.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "rebalance/placement/placement.h"
+#include "server/node/placement/map_reconciler.h"
+
+namespace decree::node {
+
+struct SplitCleanup {
+  bool sweeping = false;         // no replica has reported exact counters
+  Depth uncompacted_splits = 0;  // as in ShardLoad, of the live members; 0 below format level 4
+};
+
+SplitCleanup FindSplitCleanup(const rebalance::PlacementState& state, ShardId shard,
+                              const std::map<NodeId, ReceivedReport>& reports,
+                              const std::function<bool(NodeId)>& alive);
+
+}  // namespace decree::node
