@@ -111,6 +111,8 @@ ROWS = {
     "tenfold": Row((tenfold.measure,), default=False),
     "crowds": Row((tenfold.measure_crowds,), default=False),
     "split": Row((split.measure,), default=False),
+    "split-4": Row((split.measure_four,), max_rounds=None, default=False),
+    "grow": Row((split.measure_growth,), max_rounds=None, default=False),
     "split-import": Row((split.measure_import,), max_rounds=None, default=False),
     **{writers.name: Row((functools.partial(large_shard.move, writers),), default=False)
        for writers in (large_shard.PACED, large_shard.SMALL, large_shard.LARGE)},

@@ -1,34 +1,42 @@
-"""One shard becomes 16 under an open loop over HTTP, half puts. Then a fourth node joins.
+"""One shard on three nodes is split under 1,000 HTTP requests/s, half puts, and beside one watch.
 
-Row split offers 1,000 requests/s beside one watch. It splits every shard in rounds, and waits for
-the sweeps and compactions of each round. A round's control is the mean of the intervals before and
-after it. Disk use is that of one node's databases, including the watch's history. At the end every
-key is read back, and the rates are compared with a store that was created with 16 shards.
+Row split-4 goes to 4 shards and row split to 16, by `decree shard split --to N --watch`. Time and
+CPU are relative to the import of the same keys into those nodes, and the CPU includes that of the
+load. The control is the interval before the split. Disk use is that of one node's databases,
+including the watch's history. At the end every key is read back. Row split then compares the rates
+with a store that was created with 16 shards.
+
+Row grow fills one node with `--shards auto`, and starts five more under the same load. It ends when
+the numbers of replicas and of leaders differ by at most one between the nodes.
 
 Row split-import compares imports into `--shards auto` and into 64 shards.
 """
 import contextlib
 import http.client
-import statistics
 import subprocess
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from . import intervals, records, wrk
 from .cluster import Cluster
 from .node import wait_until
 from .page_cache import locked_tables
-from .rebalance import run_step, run_steps, timed
-from .report import Figure, at_least, at_most
+from .rebalance import run_steps, timed
+from .report import Figure, Target, at_least, at_most
 from .subject import Subject
 from .tail import http_load
 
 _RATE = 1000
-_ROUNDS = 4
-_SHARDS = 2 ** _ROUNDS
-_SWEEP_TIMEOUT_S = 4 * 3600
+_SHARDS = 16
+_TIMEOUT_S = 3600
+
+
+class _Cost(NamedTuple):
+    seconds: float
+    cpu_seconds: float
 
 
 def _disk_bytes(directory: Path) -> int:
@@ -67,36 +75,18 @@ def _watching(cluster: Cluster) -> Iterator[list[bytes]]:
         connection.close()
 
 
-def _split(cluster: Cluster, shard: int) -> None:
-    """A refusal raises OSError: the shard is still sweeping, or a replica is behind."""
-    move = wait_until(f"shard {shard} can split",
-                      lambda: cluster.entry.admin(f"shards/{shard}:split", "POST", {})["id"],
-                      _SWEEP_TIMEOUT_S, every=0.5)
-    ended = wait_until("the split ends",
-                       lambda: cluster.entry.admin(f"moves/{move}")["finished"], every=0.2)
-    if ended and (state := cluster.entry.admin(f"moves/{move}"))["stage"] != "done":
-        raise RuntimeError(f"the split of shard {shard} failed: {state['error']}")
-
-
 def _is_quiet(cluster: Cluster) -> bool:
-    """A compaction follows each sweep within 2 s. The planner rests long enough for it."""
     before = cluster.metric("decree_disk_background_running_seconds_total")
     time.sleep(4)
     return cluster.metric("decree_disk_background_running_seconds_total") - before < 0.2
 
 
-def _split_every_shard(cluster: Cluster) -> None:
-    for shard in cluster.shards():
-        _split(cluster, shard["id"])
-    time.sleep(2)  # The nodes report their sweeps once a second.
-    wait_until("the sweeps end", lambda: cluster.entry.admin("cluster")["shards_sweeping"] == 0,
-               _SWEEP_TIMEOUT_S, every=0.5)
-    wait_until("the compactions end", lambda: _is_quiet(cluster), _SWEEP_TIMEOUT_S)
-
-
-def _fill(subject: Subject, cluster: Cluster) -> None:
-    subject.fill(cluster, records.tsv(range(subject.sizes.keys), subject.sizes.value_bytes))
-    cluster.grow_to_three(timeout_s=3600)
+def _import(subject: Subject, cluster: Cluster) -> _Cost:
+    """With the default options of `decree import`."""
+    sizes, cpu_before = subject.sizes, cluster.cpu_seconds()
+    seconds = records.run_import(subject.cli(cluster, "import", "-"),
+                                 records.tsv(range(sizes.keys), sizes.value_bytes))
+    return _Cost(seconds, cluster.cpu_seconds() - cpu_before)
 
 
 def _missing_keys(subject: Subject, cluster: Cluster) -> int:
@@ -110,39 +100,58 @@ def _missing_keys(subject: Subject, cluster: Cluster) -> int:
     return len(set(range(subject.sizes.keys)) - set(found)) + len(found) - len(set(found))
 
 
-def _under_load(subject: Subject, cluster: Cluster) -> Iterator[Figure]:
-    sizes, data = subject.sizes, cluster.entry.data / "rows"
-    used = [_disk_bytes(data)]
+def _under_load(subject: Subject, cluster: Cluster, name: str, action: Callable[[], None],
+                p99_target: Target | None) -> Generator[Figure, None, _Cost]:
+    wait_until("the compactions end", lambda: _is_quiet(cluster), _TIMEOUT_S)
+    cpu = []
 
-    def split() -> None:
-        with intervals.repeating(lambda _: used.append(_disk_bytes(data)), 1):
-            _split_every_shard(cluster)
-        used.append(_disk_bytes(data))
+    def run() -> None:
+        cpu.append(cluster.cpu_seconds())
+        action()
+        cpu.append(cluster.cpu_seconds())
 
     with locked_tables(cluster), _watching(cluster) as events:
-        load = http_load(subject, cluster, sizes.keys, sizes.rate or _RATE)
-        measured, outcomes = run_steps(
-            subject, load,
-            [*[lambda: timed(split)] * _ROUNDS, lambda: run_step(cluster, cluster.add_and_fill)])
-    # A cutover that no write met reports 0, which would hide the pauses of the others.
-    pauses = [move["switch_pause_ms"] for move in cluster.entry.admin("moves")["moves"]
-              if move["kind"] == "split" and move["switch_pause_ms"]] or [0]
-    yield Figure("split: failed requests", sum(one.failed for one in measured), at_most(0))
-    yield Figure("split: watch resets", events.count(b"reset") + events.count(b"closed"),
+        load = http_load(subject, cluster, subject.sizes.keys, subject.sizes.rate or _RATE)
+        measured, (outcome,) = run_steps(subject, load, [lambda: timed(run)])
+    before, during = (one.put_p99_ms for one in measured[1:3])
+    yield Figure(f"{name}: failed requests", sum(one.failed for one in measured), at_most(0))
+    yield Figure(f"{name}: watch resets", events.count(b"reset") + events.count(b"closed"),
                  at_most(0))
-    yield Figure("split: s with sweeps and compactions",
-                 sum(outcome.seconds for outcome in outcomes[:_ROUNDS]))
-    yield Figure("split: cutovers in which a write waited", sum(map(bool, pauses)))
-    yield Figure("split: median write pause, ms", statistics.median(pauses), at_most(15))
-    yield Figure("split: longest write pause, ms", max(pauses), at_most(100))
-    for number in range(_ROUNDS):
-        before, during, after = (one.put_p99_ms for one in measured[2 * number + 1:2 * number + 4])
-        name, control_ms = f"split to {2 << number} shards", (before + after) / 2
-        yield Figure(f"{name}: control put p99, ms", control_ms)
-        yield Figure(f"{name}: put p99, ms", during)
-        yield Figure(f"{name}: put p99 / control", during / control_ms, at_most(2.5))
-    yield Figure("split: peak disk use / before", max(used) / used[0], at_most(2))
-    yield Figure("split: disk use afterwards / before", used[-1] / used[0], at_most(1.3))
+    yield Figure(f"{name}: s", outcome.seconds)
+    yield Figure(f"{name}: control put p99, ms", before)
+    yield Figure(f"{name}: put p99 / control", during / before, p99_target)
+    yield Figure(f"{name}: longest write pause, ms", max(
+        move["switch_pause_ms"] or 0 for move in cluster.entry.admin("moves")["moves"]),
+        at_most(100))
+    yield Figure(f"{name}: keys miscounted", abs(cluster.key_count() - subject.sizes.keys),
+                 at_most(0))
+    yield Figure(f"{name}: keys missing or repeated", _missing_keys(subject, cluster), at_most(0))
+    return _Cost(outcome.seconds, cpu[1] - cpu[0])
+
+
+def _split(subject: Subject, cluster: Cluster, shards: int) -> Iterator[Figure]:
+    name, data, used = f"split to {shards}", cluster.entry.data / "rows", []
+    cluster.grow_to_three()
+    cluster.entry.admin("settings", "PATCH", {"split": "off"})  # The row decides when.
+    imported = _import(subject, cluster)
+
+    def split() -> None:
+        used.append(_disk_bytes(data))
+        with intervals.repeating(lambda _: used.append(_disk_bytes(data)), 0.25):
+            subprocess.run(subject.cli(cluster, "shard", "split", "--to", str(shards), "--watch"),
+                           check=True, capture_output=True)
+        used.append(_disk_bytes(data))
+
+    def target(limit: float) -> Target | None:
+        return at_most(limit) if shards == 4 else None
+
+    cost = yield from _under_load(subject, cluster, name, split, target(2.5))
+    yield Figure(f"{name}: import, s", imported.seconds)
+    yield Figure(f"{name}: time / import", cost.seconds / imported.seconds, target(4))
+    yield Figure(f"{name}: CPU, s", cost.cpu_seconds)
+    yield Figure(f"{name}: CPU / import", cost.cpu_seconds / imported.cpu_seconds, target(1))
+    yield Figure(f"{name}: peak disk use / before", max(used) / used[0], at_most(2))
+    yield Figure(f"{name}: disk use afterwards / before", used[-1] / used[0], at_most(1.3))
 
 
 def _compare(subject: Subject, split: Cluster, fixed: Cluster) -> Iterator[Figure]:
@@ -158,7 +167,7 @@ def _compare(subject: Subject, split: Cluster, fixed: Cluster) -> Iterator[Figur
         # split store has had random writes.
         for kind in ("put", "get", "scan"):
             wait_until("the compactions end", lambda: _is_quiet(split) and _is_quiet(fixed),
-                       _SWEEP_TIMEOUT_S)
+                       _TIMEOUT_S)
             with locked_tables(split), locked_tables(fixed):
                 for _ in range(3 * sizes.rounds):
                     yield Figure(f"split: {kind}s / those of {_SHARDS} fixed shards",
@@ -167,26 +176,49 @@ def _compare(subject: Subject, split: Cluster, fixed: Cluster) -> Iterator[Figur
 
 def measure(subject: Subject) -> Iterator[Figure]:
     with subject.temporary_cluster("auto") as cluster:
-        _fill(subject, cluster)
-        cluster.entry.admin("settings", "PATCH", {"split": "off"})  # The row decides when.
-        wait_until("the compactions end", lambda: _is_quiet(cluster), _SWEEP_TIMEOUT_S)
-        yield from _under_load(subject, cluster)
-        yield Figure("split: keys missing or repeated", _missing_keys(subject, cluster), at_most(0))
-        cluster.drain(cluster.nodes[-1])
-        cluster.remove_drained(cluster.nodes[-1])
-        cluster.wait_until_settled()
+        yield from _split(subject, cluster, _SHARDS)
         with subject.temporary_cluster(_SHARDS) as fixed:
-            _fill(subject, fixed)
+            _import(subject, fixed)
+            fixed.grow_to_three(timeout_s=3600)
             yield from _compare(subject, cluster, fixed)
 
 
+def measure_four(subject: Subject) -> Iterator[Figure]:
+    with subject.temporary_cluster("auto") as cluster:
+        yield from _split(subject, cluster, 4)
+
+
+def _has_fair_shares(cluster: Cluster) -> bool:
+    nodes = cluster.entry.admin("nodes")["nodes"]
+    counts = [[node[kind] for node in nodes] for kind in ("replicas", "leaders")]
+    return cluster.is_healthy() and all(0 < min(each) >= max(each) - 1 for each in counts)
+
+
+def measure_growth(subject: Subject) -> Iterator[Figure]:
+    with subject.temporary_cluster("auto") as cluster:
+        imported, began = _import(subject, cluster), []
+
+        def grow() -> None:
+            began.append(time.time())
+            while len(cluster.nodes) < 6:
+                cluster.add_node()
+            wait_until("the nodes have fair shares", lambda: _has_fair_shares(cluster), 1800,
+                       every=0.5)
+
+        cost = yield from _under_load(subject, cluster, "grow", grow, None)
+        last_split = max(move["finished"] for move in cluster.entry.admin("moves")["moves"]
+                         if move["kind"] == "split")
+        yield Figure("grow: s until the last split", last_split / 1000 - began[0], at_most(60))
+        yield Figure("grow: import, s", imported.seconds)
+        yield Figure("grow: time / import", cost.seconds / imported.seconds, at_most(10))
+
+
 def measure_import(subject: Subject) -> Iterator[Figure]:
-    """Into three nodes, with the default options of `decree import`."""
+    """Into three nodes."""
     sizes, seconds = subject.sizes, []
     for shards in ("auto", "64"):
         with subject.temporary_cluster(shards) as cluster:
             cluster.grow_to_three()
-            seconds.append(records.run_import(subject.cli(cluster, "import", "-"),
-                                              records.tsv(range(sizes.keys), sizes.value_bytes)))
+            seconds.append(_import(subject, cluster).seconds)
     yield Figure("split: records/s imported into auto", sizes.keys / seconds[0])
     yield Figure("split: import into auto / into 64 shards", seconds[1] / seconds[0], at_least(0.8))
