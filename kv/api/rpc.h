@@ -111,6 +111,8 @@ enum class FrameType : std::uint16_t {
   kRequest = 2,    // varint call id, RpcRequest
   kResponse = 3,   // varint call id, RpcResponse
   kConsensus = 4,  // sequence of consensus::Envelope
+  // 5 is kTokenFrame (kv/auth/token.h).
+  kClaim = 6,  // empty, before Hello: the sender's cluster has a member at the dialled address
 };
 
 }  // namespace decree

@@ -92,6 +92,10 @@ void MapFetcher::Retry(Errc reason, std::string detail) {
   const bool same_code = reason == last_code_ && !detail.empty();
   last_error_ = same_code ? std::move(detail) : Error(reason, std::move(detail)).ToString();
   const std::uint64_t attempt = ++attempt_;
+  // The endpoints are wrong, so waiting would only turn this error into a timeout.
+  if (reason == Errc::kWrongCluster) {
+    for (Waiter& waiter : waiters_) waiter.until = executor_.Now();
+  }
   if (!DropExpired()) return;
   After(FullJitter(executor_, options_, pauses_++), [attempt](MapFetcher& self) {
     if (attempt == self.attempt_ && self.DropExpired()) self.Attempt();

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 
+#include "kv/base/cluster_name.h"
 #include "kv/fs/file_limit.h"
 #include "server/daemon/config.h"
 #include "server/daemon/daemon_log.h"
@@ -21,7 +22,6 @@
 #include "server/daemon/service_notify.h"
 #include "server/embedded/server.h"
 #include "server/net/address.h"
-#include "server/net/names.h"
 
 namespace decree {
 namespace {
@@ -211,7 +211,7 @@ bool Daemon::OnReady() {
     return false;
   }
   const std::string who = "node " + ToString(server_->core().id()) + " of cluster " +
-                          net::ClusterName(server_->core().cluster());
+                          ClusterName(server_->core().cluster());
   Log(LogLevel::kInfo, who + " is serving");
   for (const std::string& dir : config_.server.dirs) {
     const Status begun = ReleaseOrphanedLocks(dir, *server_);

@@ -9,7 +9,7 @@
 
 #include "server/daemon/last_resort.h"
 #include "server/daemon/settings.h"
-#include "server/net/names.h"
+#include "kv/base/cluster_name.h"
 #include "server/node/admin/admin_target.h"
 
 namespace decree {
@@ -171,7 +171,7 @@ RecoverOutcome Recover(const DaemonConfig& config) {
                     (findings.empty() ? "" : "\n" + findings));
   }
   std::string text = "node " + ToString(recovery->node) + " of cluster " +
-                     net::ClusterName(recovery->cluster) + ":\n";
+                     ClusterName(recovery->cluster) + ":\n";
   for (const node::LoneReplica& lone : recovery->lone) text += Describe(lone, recovery->node);
   text += findings;
   text += kWarning;

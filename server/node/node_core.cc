@@ -77,6 +77,10 @@ void NodeCore::CheckStrictReadiness(ReadinessScope scope,
       [impl = impl_.get(), scope, done] { impl->control->CheckReadiness(scope, done); });
 }
 
+void NodeCore::OnClaimed(ClusterId by) {
+  impl_->control_executor().Post([impl = impl_.get(), by] { impl->control->OnClaimed(by); });
+}
+
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 
 void NodeCore::OnOldClient(const std::string& address) {

@@ -51,6 +51,7 @@ class NodeCore final : public NodeDoor {
   void OnRequest(NodeId from, RpcRequest request, RpcReply reply) override;
   // A link to that node, over which something was sent, went down.
   void OnLinkDown(NodeId node) override;
+  void OnClaimed(ClusterId by) override;
   void OnOldClient(const std::string& address) override;
   bool HasSplit(ShardId shard) const override;
 

@@ -156,7 +156,7 @@ TEST_F(LinkTest, ANodeOfAnotherClusterIsRefused) {
   Dial(server.address());
   const RpcResponse response = Call();
   EXPECT_EQ(response.code, Errc::kWrongCluster);
-  EXPECT_NE(response.detail.find("cluster 5"), std::string::npos) << response.detail;
+  EXPECT_NE(response.detail.find("cluster 0000000000000005"), std::string::npos) << response.detail;
 }
 
 TEST_F(LinkTest, TheFirstHelloFixesTheCluster) {

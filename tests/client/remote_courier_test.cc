@@ -78,5 +78,18 @@ TEST_F(RemoteCourierTest, ACallForAnyNodePassesAnEndpointThatNeverGreets) {
   EXPECT_EQ(calls.Call(NodeId{}, {Method::kRead, ShardId{1}, 60'000, "key"}).body, "local key");
 }
 
+TEST_F(RemoteCourierTest, EndpointsOfTwoClustersAreRefusedUntilOneHasGone) {
+  Connect(kClientRelayProtocol);
+  auto other = std::make_unique<test::FakeServer>(
+      [](const RpcRequest&, const auto& respond) { respond(test::FakeServer::Ok("other")); },
+      ClusterId{78});
+  const auto port = other->port();
+  NodeCalls calls({other->address(), server_->address()});
+  const RpcRequest read{Method::kRead, ShardId{1}, 60'000, "key"};
+  EXPECT_EQ(calls.Call(NodeId{}, read).code, Errc::kWrongCluster);
+  other.reset();
+  EXPECT_EQ(calls.Call(NodeId{}, read).body, "local key");
+}
+
 }  // namespace
 }  // namespace decree::client

@@ -1,10 +1,11 @@
 """Speaks to a node as another node of its cluster would, to say late what was said long ago. The
 formats are those of docs/storage-formats.md."""
+import contextlib
 import ctypes
 import socket
 import struct
 
-_HELLO, _REQUEST, _CONSENSUS = 1, 2, 4  # frames
+_HELLO, _REQUEST, _CONSENSUS, _CLAIM = 1, 2, 4, 6  # frames
 _CREATE, _DESTROY = 19, 20  # calls
 _PREPARE = 2  # message
 
@@ -29,6 +30,14 @@ def _frame(kind, payload):
     covered = head + payload
     checksum = _xxhash.XXH3_64bits(covered, ctypes.c_size_t(len(covered)))
     return head + struct.pack("<Q", checksum) + payload
+
+
+def claim(connection, cluster_id):
+    """Says that another cluster has a member at this address, and waits to be disconnected."""
+    connection.sendall(_frame(_CLAIM, b"") + _frame(_HELLO, _numbers(4, 1, cluster_id, 2)))
+    with contextlib.suppress(OSError):
+        while connection.recv(4096):
+            pass
 
 
 class Peer:

@@ -7,6 +7,7 @@
 #include "kv/api/relay.h"
 #include "kv/auth/token.h"
 #include "kv/base/check.h"
+#include "kv/base/cluster_name.h"
 #include "kv/base/frame.h"
 
 namespace decree::client {
@@ -185,10 +186,11 @@ void Link::OnHello(std::string_view payload) {
   if (!hello) return OnForeignBytes();
   const auto protocol = CommonProtocol({}, *hello);
   if (!protocol) return Fail(Errc::kUnavailable, address_ + ": " + protocol.error().detail());
+  cluster_ = hello->cluster;
   if (hello->cluster && shared_->cluster && hello->cluster != shared_->cluster) {
     return Fail(shared_->has_map ? Errc::kUnavailable : Errc::kWrongCluster,
-                address_ + " belongs to cluster " + ToString(hello->cluster) + ", not to " +
-                    ToString(shared_->cluster));
+                address_ + " belongs to cluster " + ClusterName(hello->cluster) + ", not to " +
+                    ClusterName(shared_->cluster));
   }
   if (hello->cluster) shared_->cluster = hello->cluster;
   state_ = State::kOpen;
@@ -198,6 +200,7 @@ void Link::OnHello(std::string_view payload) {
   for (const auto& [id, pending] : pending_) ids.push_back(id);
   std::sort(ids.begin(), ids.end());
   for (const std::uint64_t id : ids) Send(id, pending_.at(id));
+  if (shared_->on_link_changed) shared_->on_link_changed();
 }
 
 void Link::OnResponse(std::string_view payload) {
@@ -291,6 +294,7 @@ void Link::Fail(Errc code, const std::string& why) {
   next_attempt_ = loop_.Now() + Duration(static_cast<std::int64_t>(loop_.RandomWord() % ceiling));
   backoff_ = std::min(backoff_ * 2, options_.backoff_max);
   AnswerAll(code, why);
+  if (shared_->on_link_changed) shared_->on_link_changed();
 }
 
 void Link::AnswerAll(Errc unsent, const std::string& why) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -35,6 +36,7 @@ struct LinkShared {
   ClusterId cluster;
   bool has_map = false;
   std::shared_ptr<Resolver> resolver = std::make_shared<Resolver>();
+  std::function<void()> on_link_changed = nullptr;  // a link has opened or failed
 };
 
 class Link final : public FrameLink::Owner, public std::enable_shared_from_this<Link> {
@@ -60,8 +62,10 @@ class Link final : public FrameLink::Owner, public std::enable_shared_from_this<
   void Close();
 
   bool open() const { return state_ == State::kOpen; }
+  bool dialling() const { return state_ == State::kConnecting || state_ == State::kGreeting; }
   bool failed() const { return failed_; }  // and no call was answered since
   NodeId node() const { return node_; }    // as of the last Hello; 0: unknown
+  ClusterId cluster() const { return cluster_; }  // likewise, even if it was refused
   // In the pause after a failure: a call would be refused at once.
   bool resting() const { return state_ == State::kIdle && loop_.Now() < next_attempt_; }
   // Calls have timed out since anything was heard: somebody else may know better.
@@ -107,6 +111,7 @@ class Link final : public FrameLink::Owner, public std::enable_shared_from_this<
   State state_ = State::kIdle;
   std::uint64_t protocol_ = 0;
   NodeId node_;
+  ClusterId cluster_;
   Dialer dialer_;
   Scope handshakes_;          // of the current connection
   std::optional<Wire> wire_;  // until frames_ takes it

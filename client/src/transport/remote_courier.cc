@@ -18,7 +18,26 @@ constexpr Duration kGreetingCheckInterval = 5ms;
 
 RemoteCourier::RemoteCourier(IoLoop& loop, std::shared_ptr<LinkShared> shared,
                              std::vector<std::string> endpoints)
-    : loop_(loop), shared_(std::move(shared)), endpoints_(std::move(endpoints)) {}
+    : loop_(loop), shared_(std::move(shared)), endpoints_(std::move(endpoints)) {
+  shared_->on_link_changed = [this] { check_.OnLinkChanged(); };
+}
+
+EndpointCheck::Hooks RemoteCourier::CheckHooks() {
+  const auto links = [this] {
+    std::vector<Link*> all;
+    all.reserve(endpoints_.size());
+    for (const std::string& endpoint : endpoints_) all.push_back(&LinkTo(endpoint));
+    return all;
+  };
+  const auto send = [this](RpcRequest request, RpcReply reply) {
+    AnyLink().Call(std::move(request), std::move(reply));
+  };
+  const auto reset = [this] {
+    shared_->cluster = {};
+    for (const auto& [address, link] : std::exchange(links_, {})) link->Close();
+  };
+  return {links, send, reset};
+}
 
 void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
   if (closed_) {
@@ -31,6 +50,9 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
     return;
   }
   const auto map = map_ ? map_() : nullptr;
+  if (!map && endpoints_.size() > 1 && !check_.passed()) {
+    return check_.Hold(std::move(request), std::move(reply));
+  }
   shared_->has_map = map != nullptr;
   const NodeAddress* address = node && map ? map->Address(node) : nullptr;
   if (address && !address->rpc.empty()) {
@@ -136,6 +158,8 @@ Link* RemoteCourier::RelayEndpoint() {
 void RemoteCourier::Close() {
   closed_ = true;
   scope_.Cancel();
+  shared_->on_link_changed = nullptr;
+  check_.Close();
   const auto links = links_;  // replies may come back here
   for (const auto& [address, link] : links) link->Close();
 }

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "client/src/transport/endpoint_check.h"
 #include "client/src/transport/link.h"
 #include "kv/base/scope.h"
 #include "kv/routing/caller.h"
@@ -38,6 +39,7 @@ class RemoteCourier : public Courier {
     Instant next_probe{};  // kNever while one is in flight
   };
 
+  EndpointCheck::Hooks CheckHooks();
   void CallNode(NodeId node, const std::string& address, RpcRequest request, RpcReply reply);
   void DialOthersLater(Link& link, std::uint64_t call, Duration delay);
   void ProbeLater(NodeId node, const std::string& address);
@@ -56,6 +58,7 @@ class RemoteCourier : public Courier {
   std::map<std::string, std::shared_ptr<Link>> links_;
   std::size_t next_endpoint_ = 0;
   std::map<NodeId, RelayState> relays_;
+  EndpointCheck check_{loop_, CheckHooks()};
   bool closed_ = false;
   Scope scope_;  // until Close: timers and late replies may outlive the courier
 };

@@ -8,8 +8,8 @@
 #include "kv/api/command.h"
 #include "kv/api/relay.h"
 #include "kv/api/split.h"
+#include "kv/base/cluster_name.h"
 #include "server/net/auth/access.h"
-#include "server/net/names.h"
 #include "server/net/rpc/client_relay.h"
 #include "server/net/rpc/old_client.h"
 #include "server/net/rpc/peer.h"
@@ -136,6 +136,7 @@ bool NativeSession::IsPeer() const {
 void NativeSession::OnFrame(const Frame& frame) {
   const auto type = static_cast<FrameType>(frame.type);
   if (type == FrameType::kHello) return OnHello(frame);
+  if (type == FrameType::kClaim && !greeted_ && !std::exchange(claims_, true)) return;
   if (!greeted_) return Close("the first frame is not a Hello handshake");
   if (type == FrameType::kRequest) return OnRequest(frame);
   if (type == FrameType::kConsensus) return OnConsensus(frame);
@@ -151,12 +152,14 @@ void NativeSession::OnHello(const Frame& frame) {
       CommonProtocol(hello->node ? identity_.ToPeerHello() : identity_.ToHello(), *hello);
   if (!protocol) return Close(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};
+  const bool may_be_node = guard_ == nullptr || guard_->AdmitsNode(visitor_);
   if (ours && hello->cluster && hello->cluster != ours) {
+    if (claims_ && hello->node && may_be_node) door_.OnClaimed(hello->cluster);
     return Close("the remote side belongs to cluster " + ClusterName(hello->cluster) +
                  ", this node to " + ClusterName(ours));
   }
   if (hello_.node && hello->node != hello_.node) return Close("the peer changed its node ID");
-  if (hello->node && guard_ != nullptr && !guard_->AdmitsNode(visitor_)) {
+  if (hello->node && !may_be_node) {
     return Close("the peer claims to be node " + ToString(hello->node) +
                  " but presented no node certificate");
   }

@@ -76,6 +76,7 @@ class NativeSession final : public FrameLink::Owner,
   Outbox outbox_;
   std::shared_ptr<FrameLink> link_;
   bool greeted_ = false;
+  bool claims_ = false;                      // it has sent FrameType::kClaim
   Hello hello_;                              // the other side's
   std::atomic<std::uint64_t> protocol_ = 0;  // of all frames after it
   Instant heard_;

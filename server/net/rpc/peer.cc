@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/cluster_name.h"
 #include "kv/base/period.h"
-#include "server/net/names.h"
 
 namespace decree::net {
 namespace {
@@ -201,7 +201,9 @@ void Peer::OnConnected() {
   link_ = std::make_shared<FrameLink>(std::move(wire), shared_from_this(), outbox_);
   const Hello hello = identity_.ToPeerHello();
   said_node_ = hello.node.value;
-  link_->Start(EncodeFrame(FrameType::kHello, hello));
+  std::string greeting;
+  if (claims_) AppendFrame(greeting, static_cast<std::uint16_t>(FrameType::kClaim), {});
+  link_->Start(greeting + EncodeFrame(FrameType::kHello, hello));
 }
 
 void Peer::OnFrame(const Frame& frame) {
@@ -218,15 +220,7 @@ void Peer::OnHello(const Frame& frame) {
   const auto protocol = CommonProtocol(identity_.ToPeerHello(), *hello);
   if (!protocol) return CloseLink(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};
-  if (ours && hello->cluster && hello->cluster != ours) {
-    const char* const consequence =
-        node_ ? ""
-              : "; this address is ignored and the node stays in its cluster, because --join can "
-                "add only a node with an empty data directory to another cluster";
-    return CloseLink("the remote side belongs to cluster " + ClusterName(hello->cluster) +
-                         ", this node to " + ClusterName(ours) + consequence,
-                     Errc::kWrongCluster);
-  }
+  if (ours && hello->cluster && hello->cluster != ours) return OnOtherCluster(hello->cluster, ours);
   if (node_ && hello->node != node_) {
     return CloseLink("node " + ToString(hello->node) + " is listening at that address instead");
   }
@@ -244,6 +238,22 @@ void Peer::OnHello(const Frame& frame) {
   told_ = false;
   SweepAfter(worker_.Now());
   link_->OpenOutbox();
+}
+
+// The process at a member's address may be that member after the loss of its data, so it is told
+// (founder_guard.h). That takes a second connection: releases before 0.4.0 reject the frame, so it
+// cannot precede every Hello.
+void Peer::OnOtherCluster(ClusterId theirs, ClusterId ours) {
+  const bool claim = node_ && !claims_;
+  const char* const consequence =
+      node_ ? ""
+            : "; this address is ignored and the node stays in its cluster, because --join can "
+              "add only a node with an empty data directory to another cluster";
+  CloseLink("the remote side belongs to cluster " + ClusterName(theirs) + ", this node to " +
+                ClusterName(ours) + consequence,
+            Errc::kWrongCluster);
+  claims_ = claim;
+  if (claim) Dial();
 }
 
 void Peer::OnResponse(const Frame& frame) {
@@ -276,6 +286,7 @@ void Peer::Down(const std::string& reason, Errc unsent) {
   }
   ++attempt_;
   state_ = State::kBackoff;
+  claims_ = false;
   const bool was_up = up_.exchange(false);
   if (was_up) ++losses_;
   state_deadline_ = kNever;
@@ -286,7 +297,8 @@ void Peer::Down(const std::string& reason, Errc unsent) {
     log_(unsent == Errc::kWrongCluster || http_port_ ? LogLevel::kError : LogLevel::kInfo,
          "connection to " + Name() + " is down: " + reason);
   }
-  FailCalls(outbox_.Drop(), unsent, Name() + ": " + reason);
+  // A member is simply down, whatever answers at its address: callers must try other replicas.
+  FailCalls(outbox_.Drop(), node_ ? Errc::kUnavailable : unsent, Name() + ": " + reason);
   if (was_up && on_down_) on_down_();
 }
 

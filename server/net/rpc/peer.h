@@ -80,6 +80,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   void Secure(const TlsContext& tls, const std::string& host, std::uint64_t attempt);
   void OnConnected();
   void OnHello(const Frame& frame);
+  void OnOtherCluster(ClusterId theirs, ClusterId ours);
   void OnResponse(const Frame& frame);
   void Down(const std::string& reason, Errc unsent = Errc::kUnavailable);
   void CloseLink(const std::string& reason, Errc unsent = Errc::kUnavailable);
@@ -121,6 +122,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   Instant retry_at_{};
   Instant measure_at_{};
   Duration backoff_{};
+  bool claims_ = false;     // this connection starts with FrameType::kClaim
   bool told_ = false;       // the failure was logged; once until it works again
   bool http_port_ = false;  // the last connection was answered in HTTP
   Dialer dialer_;

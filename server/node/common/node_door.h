@@ -27,6 +27,8 @@ class NodeDoor {
   virtual void OnEnvelopes(std::vector<consensus::Envelope> envelopes) = 0;
   virtual void OnRequest(NodeId from, RpcRequest request, RpcReply reply) = 0;
   virtual void OnLinkDown(NodeId) {}
+  // An authenticated node of another cluster expects a member at this address.
+  virtual void OnClaimed(ClusterId /*by*/) {}
   // A client that cannot follow a split has sent a request (X24).
   virtual void OnOldClient(const std::string& /*address*/) {}
   virtual bool HasSplit(ShardId /*shard*/) const { return false; }  // as far as the map knows

@@ -12,6 +12,7 @@ constexpr const char* kFormatLevelKey = "format";
 constexpr const char* kMapKey = "map";
 constexpr const char* kTokensKey = "tokens";
 constexpr const char* kHistoryKey = "history";
+constexpr const char* kClaimKey = "claim";
 constexpr const char* kShellPrefix = "replica/";
 
 std::string ShellKey(ReplicaKey key) { return kShellPrefix + ToString(key); }
@@ -40,6 +41,14 @@ Result<std::optional<Identity>> Catalog::LoadIdentity() {
 Status Catalog::SaveIdentity(const Identity& identity) {
   return disk_->PutMeta(kIdentityKey, Encode(identity));
 }
+
+Result<std::optional<ClusterId>> Catalog::LoadClaim() {
+  return LoadFact<ClusterId>(*disk_, kClaimKey);
+}
+
+Status Catalog::SaveClaim(ClusterId by) { return disk_->PutMeta(kClaimKey, Encode(by)); }
+
+Status Catalog::DropClaim() { return disk_->DeleteMeta(kClaimKey); }
 
 Result<FormatLevel> Catalog::LoadFormatLevel() {
   const auto level = LoadFact<FormatLevel>(*disk_, kFormatLevelKey);

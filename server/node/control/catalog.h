@@ -64,6 +64,11 @@ class Catalog {
   Result<std::optional<rebalance::TokenList>> LoadTokens();
   Status SaveTokens(const rebalance::TokenList& tokens);
 
+  // The other cluster that has a member at this node's address (founder_guard.h).
+  Result<std::optional<ClusterId>> LoadClaim();
+  Status SaveClaim(ClusterId by);
+  Status DropClaim();
+
   // Empty if none was saved.
   Result<DiskHistory> LoadHistory();
   Status SaveHistory(const DiskHistory& history);

@@ -90,6 +90,7 @@ void Control::Start(std::function<void(Status)> ready) {
 void Control::OnBooted(Result<BootResult> boot) {
   if (node_->stopping) return;
   if (!boot) return FinishStart(boot.error());
+  if (Status allowed = founder_.Start(*boot); !allowed) return FinishStart(std::move(allowed));
   identity_ = boot->identity;
   node_->node_id = identity_.node.value;
   node_->cluster_id = identity_.cluster.value;
@@ -224,6 +225,12 @@ void Control::OnDuplicate(const std::string& reason) {
   CloseWorkers(nullptr);
   if (!node_->config.on_removed) return node_->Log(LogLevel::kError, reason);
   node_->config.on_removed(reason, true);
+}
+
+void Control::OnClaimed(ClusterId by) {
+  founder_.OnClaimed(by, [this](const Error& error) {
+    ready_ ? FinishStart(error) : OnDuplicate(error.ToString());
+  });
 }
 
 // ---- the end ----

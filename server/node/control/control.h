@@ -9,6 +9,7 @@
 #include "server/node/clock/clock_monitor.h"
 #include "server/node/control/boot.h"
 #include "server/node/control/control_dispatcher.h"
+#include "server/node/control/founder_guard.h"
 #include "server/node/control/log_relief.h"
 #include "server/node/control/reporter.h"
 #include "server/node/control/strict_readiness.h"
@@ -26,6 +27,7 @@ class Control {
   void Start(std::function<void(Status)> ready);
   void HandOver(Duration grace, std::function<void()> done);
   void Stop(Duration grace, std::function<void()> done);
+  void OnClaimed(ClusterId by);
   NodeFigures Figures();
   void CheckReadiness(ReadinessScope scope, StrictReadiness::Done done);
   void OnOldClient(std::string address) { reporter_.old_clients().Note(std::move(address)); }
@@ -41,7 +43,7 @@ class Control {
   void OnPlacementHost();  // a replica of the placement group on this node changed
   void OnMapChanged(const ShardMap& map);
   void OnDiskFailed(store::Disk& disk, const Error& error);
-  // The placement leader found another process that runs as this node.
+  // Another process runs as this node, or this one has taken the address of another node.
   void OnDuplicate(const std::string& reason);
   // Runs `count` on each worker, and then `done` here.
   void SumOverWorkers(const std::function<std::size_t(Worker&)>& count,
@@ -59,6 +61,7 @@ class Control {
   TokenKeeper tokens_{*node_, catalogs_};
   FormatKeeper format_{*node_, catalogs_};
   DuplicateCheck duplicates_{*node_, catalogs_, maps_};
+  FounderGuard founder_{*node_, catalogs_, maps_};
   RestoreGuard restores_;
   ReplicaManager replicas_{*node_, catalogs_, restores_};
   LogRelief relief_{*node_, catalogs_};

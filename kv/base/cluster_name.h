@@ -6,7 +6,7 @@
 
 #include "kv/base/ids.h"
 
-namespace decree::net {
+namespace decree {
 
 // 16 hex digits, as GET /v1/admin/cluster has it.
 inline std::string ClusterName(ClusterId cluster) {
@@ -15,4 +15,4 @@ inline std::string ClusterName(ClusterId cluster) {
   return text;
 }
 
-}  // namespace decree::net
+}  // namespace decree

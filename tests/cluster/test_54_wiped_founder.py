@@ -1,0 +1,72 @@
+"""The first node loses its data and starts again without --join."""
+import shutil
+import socket
+
+from harness import expect, wait_until
+from peer import claim
+from test_24_security import with_tls
+
+
+def _wipe(node):
+    node.kill()
+    shutil.rmtree(node.folder)
+
+
+def _expect_refusal_then_rejoin(cluster):
+    first, second, third = cluster.nodes
+    expect(cluster.cli("--timeout", "30s", "put", "k", "v").returncode == 0, "a put")
+    cluster.expect_equal_replicas()
+    _wipe(first)
+    first.spawn()
+    expect(first.ended(30) == 1 and "start with --join" in first.log(), first.log())
+    second.kill()
+    third.kill()
+    first.spawn()
+    expect(first.ended(30) == 1, "it remembers without its peers")
+    second.start()
+    third.start()
+    _wipe(first)
+    first.flags += ["--join", f"{second.host}:{second.rpc}"]
+    first.start()
+    expect(cluster.cli("--timeout", "30s", "get", "k").stdout == b"v", "it has returned")
+
+
+def test_its_former_peers_stop_it(cluster):
+    cluster.of(3, 2)
+    _expect_refusal_then_rejoin(cluster)
+
+
+def test_its_former_peers_stop_it_over_tls(cluster):
+    with_tls(cluster, 3)
+    cluster.wait_healthy()
+    _expect_refusal_then_rejoin(cluster)
+
+
+def test_only_a_node_certificate_can_stop_it(cluster):
+    ca = with_tls(cluster)
+    node = cluster.nodes[0]
+    for cluster_id, context in ((2, ca.context()), (4, ca.context("client")),
+                                (6, ca.context("node1"))):
+        connection = socket.create_connection((node.host, node.rpc), timeout=20)
+        with context.wrap_socket(connection, server_hostname=node.host) as secure:
+            claim(secure, cluster_id)
+    expect(node.ended(30) == 1 and f"member of cluster {6:016x}" in node.log(), node.log())
+
+
+def test_a_deliberate_cluster_runs_beside_the_old_one_and_clients_do_not_mix_them(cluster):
+    first, second, _ = cluster.of(3, 2)
+    expect(second.call("PUT", "/v1/kv/k?timeout=9s", b"v").status == 201, "a put")
+    cluster.expect_equal_replicas()
+    _wipe(first)
+    first.flags += ["--bootstrap-expect", "1"]
+    first.start()
+    wait_until("the former peers have called", lambda: "belongs to cluster" in first.log(), 30)
+    for command in (["get", "k"], ["put", "k", "w"], ["scan"], ["status"], ["export", "-"],
+                    ["backup", cluster.path("backup")]):
+        done = cluster.cli(*command)
+        expect(done.returncode == 1 and b"different clusters" in done.stderr
+               and b"--join" in done.stderr, f"{done}")
+    expect(first.call("GET", "/v1/kv/k").status == 404, "the new cluster serves and is empty")
+    for _ in range(20):
+        answer = second.call("GET", "/v1/kv/k?consistency=stale&timeout=9s")
+        expect(answer.body == b"v", f"the old cluster passes over that address: {answer}")
