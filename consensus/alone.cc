@@ -33,12 +33,24 @@ std::optional<Standing> StandingOf(ReplicaId self, Recovered recovered, bool is_
   const Replica replica(self, std::move(recovered), Options{}, 0, Instant{});
   const bool is_twin =
       is_child && replica.config().IsLearner(self) && !replica.range().IsAfterSplitOf(shard);
-  if (!replica.config().IsVoter(self) && !is_twin) return std::nullopt;
-  return Standing{replica.config().epoch, replica.chosen(), LastKept(replica), self};
+  if (replica.config().Find(self) == nullptr) return std::nullopt;
+  const Slot last = replica.config().IsVoter(self) || is_twin ? LastKept(replica) : Slot{};
+  return Standing{replica.config().epoch, replica.chosen(), last, self};
+}
+
+Standing Furthest(const std::vector<Standing>& members) {
+  Standing voter;
+  Standing learner;
+  for (const Standing& member : members) {
+    Standing& best = member.last < member.chosen ? learner : voter;
+    best = std::max(best, member);
+  }
+  const bool beyond = std::pair(learner.epoch, learner.chosen) > std::pair(voter.epoch, voter.last);
+  return beyond ? learner : voter;
 }
 
 std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of,
-                                   std::vector<ShardRange> divided) {
+                                   std::vector<ShardRange> divided, bool is_child) {
   const ShardId shard = recovered.shard;
   const Slot watermark = recovered.watermark;
   const Replica replica(self, std::move(recovered), Options{}, 0, Instant{});
@@ -47,9 +59,12 @@ std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch he
   lone.whole = replica.chosen() >= watermark;
   std::erase_if(divided, [&](const ShardRange& r) { return r.depth < replica.range().depth; });
   const auto goes_up = [shard](const ShardRange& r) { return r.HalfOf(shard) == r.Upper(); };
-  const bool is_twin = lone.former.IsLearner(self) && std::ranges::any_of(divided, goes_up);
-  if (!is_twin && (!lone.former.IsVoter(self) || lone.former.voters.size() == 1)) {
-    return std::nullopt;
+  if (lone.former.Find(self) == nullptr) return std::nullopt;
+  if (std::ranges::none_of(divided, goes_up)) {
+    const bool is_twin = is_child && !replica.range().IsAfterSplitOf(shard);
+    if (is_twin || (lone.former.IsVoter(self) && lone.former.voters.size() == 1)) {
+      return std::nullopt;
+    }
   }
   Config config = lone.former;
   Slot slot = replica.chosen();

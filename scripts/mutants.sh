@@ -41,6 +41,8 @@ run_tests() {
     [FINALIZE_TURNS_SPLIT_ON]="$splits a_split_that_cannot_start"
     [OLD_CLIENT_GETS_CHILDREN]="$old a_released_client_keeps"
     [OLD_CLIENT_NOT_REFUSED]="$old a_released_client_keeps"
+    [MAINTENANCE_KEEPS_VOTE]="build-bugs/tests/sim/sim_test --gtest_filter=TwoNodesScenarioTest.*"
+    [REBUILT_WITHOUT_LOG]="$splits a_replica_from_before_the_split"
     [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
     [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \

@@ -879,7 +879,7 @@ components:
       description: Accepted; the change proceeds in the background
       content:
         application/json:
-          schema: {type: object, properties: {note: {type: string, description: 'For a drain, why no replicas are moving yet'}}}
+          schema: {type: object, properties: {note: {type: string, description: 'For a drain, why no replicas are moving yet; for maintenance, a warning if the node is the only voter of a shard'}}}
   schemas:
     Id: {type: integer, minimum: 0}
     ShardId: {type: [integer, string], description: 'Shard number, or `placement` for the placement group'}

@@ -179,6 +179,8 @@
       "the applied slot is not in the batch of the rows it stands for")                           \
   BUG(CLOCK_OFFSET_NOT_STORED, "snapshot", "kv/state/kv_apply.cc",                                \
       "the clock offset is applied in memory only, and lost in a restart or a move")              \
+  BUG(MAINTENANCE_KEEPS_VOTE, "test", "rebalance/move/move_members.cc",                           \
+      "a node under maintenance stays the only voter of a shard that has a learner")              \
   BUG(VOTES_IGNORE_ZONES, "move", "rebalance/move/move_members.cc",                               \
       "a zone keeps most votes of a shard that has a learner in another zone")                    \
   BUG(DIGESTS_NOT_COMPARED, "move", "rebalance/move/move.cc",                                     \
@@ -240,6 +242,8 @@
       "a second attempt to split uses the replica ids of the first (X4)")                         \
   BUG(TWIN_GETS_LATER_SNAPSHOT, "test", "server/node/worker/snapshot_server.cc",                  \
       "a twin installs its parent's snapshot from after the Split (X8)")                          \
+  BUG(REBUILT_WITHOUT_LOG, "test", "server/node/control/last_resort_copy.cc",                     \
+      "a shard that is rebuilt from an older replica lacks its unflushed writes (X10)")           \
   BUG(SURVIVOR_KEEPS_RANGE, "test", "consensus/alone.cc",                                         \
       "a recovered replica that missed a Split keeps the whole range (X10)")                      \
   BUG(BACKUP_READS_FOREIGN_ROWS, "test", "server/backup/backup_files.cc",                         \

@@ -11,6 +11,13 @@
 #include "kv/routing/caller_impl.h"
 
 namespace decree {
+namespace {
+
+bool IsStaleRead(const CallerOp& op) {
+  return !op.IsWrite() && op.operation.consistency == Consistency::kStale;
+}
+
+}  // namespace
 
 bool Caller::Impl::Locate(CallerOp& op) {
   Operation& operation = op.operation;
@@ -84,6 +91,7 @@ void Caller::Impl::UpdateRanges() {
   if (!ranges || *ranges != known) ranges = std::make_shared<const ShardRanges>(known);
 }
 
+// A learner may lag without limit, so a stale read turns to it only after its first attempt.
 std::vector<NodeId> Caller::Impl::Candidates(const CallerOp& op) const {
   std::vector<NodeId> nodes;
   const ShardEntry* entry = EntryOf(op.operation.shard);
@@ -95,13 +103,13 @@ std::vector<NodeId> Caller::Impl::Candidates(const CallerOp& op) const {
     }
   };
   collect(true);
-  if (nodes.empty()) collect(false);
+  if (nodes.empty() || (IsStaleRead(op) && op.target)) collect(false);
   return nodes;
 }
 
 NodeId Caller::Impl::ChooseTarget(const CallerOp& op) {
   const auto shard = shards.find(op.operation.shard);
-  const bool stale = !op.IsWrite() && op.operation.consistency == Consistency::kStale;
+  const bool stale = IsStaleRead(op);
   const NodeId leader = shard == shards.end() ? NodeId{} : shard->second.leader;
   if (leader && !stale) return leader;
   if (op.queued_at) return op.queued_at;
@@ -113,7 +121,7 @@ NodeId Caller::Impl::ChooseTarget(const CallerOp& op) {
 }
 
 void Caller::Impl::NoteAnswer(const CallerOp& op, NodeId target, const RpcResponse& response) {
-  const bool stale = !op.IsWrite() && op.operation.consistency == Consistency::kStale;
+  const bool stale = IsStaleRead(op);
   const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
   // A node that forwarded the call is no leader: the one that held the shard is.
   if (served && !stale) {

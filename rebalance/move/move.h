@@ -80,6 +80,7 @@ struct MoveView {
   std::uint32_t replicas_wanted = 3;  // settings.replicas
   std::uint64_t catch_up_gap = kCatchUpGap;
   NodeZones zones;
+  std::set<NodeId> maintained;  // nodes under maintenance
   // What the shard's other replicas say: which voter can take over, which learners are caught up.
   std::map<ReplicaId, ReplicaStatus> others;
   std::map<ReplicaId, ReplicaStatus> twins;  // of a split

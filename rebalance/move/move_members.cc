@@ -70,6 +70,11 @@ NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config
   const std::size_t votes = VotesOf(std::min(wanted, able.size()));
   while (!DECREE_BUG_VOTES_IGNORE_ZONES && ExchangeVote(able, votes, facts.zones)) {
   }
+  if (votes == 1 && !DECREE_BUG_MAINTENANCE_KEEPS_VOTE) {
+    const auto in_service = std::ranges::find_if(
+        able, [&](const auto& member) { return !facts.maintained.contains(member.node); });
+    if (in_service != able.end()) std::iter_swap(able.begin(), in_service);
+  }
   NextMembers next;
   next.voters.assign(able.begin(), able.begin() + static_cast<std::ptrdiff_t>(votes));
   next.learners.assign(able.begin() + static_cast<std::ptrdiff_t>(votes), able.end());

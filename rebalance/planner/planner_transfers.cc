@@ -167,6 +167,30 @@ std::string WhyLeaves(const Layout& layout, NodeId leader) {
   return drains ? name + " is being drained" : "";
 }
 
+// The learner that can take the vote of a shard's only voter. Null: there is none.
+const Copy* NextSoleVoter(Layout& layout, const ShardLayout& shard) {
+  const auto votes = [](const Copy& copy) { return copy.voter; };
+  if (std::ranges::count_if(shard.copies, votes) != 1) return nullptr;
+  if (!layout.IsWholeWithout(shard, nullptr)) return nullptr;
+  const auto learner = std::ranges::find_if(shard.copies, [&](const Copy& copy) {
+    return !copy.voter && layout.IsLive(copy) && layout.disks()[copy.disk].open;
+  });
+  return learner == shard.copies.end() ? nullptr : &*learner;
+}
+
+// The leader is under maintenance and no other voter can lead. A promotion moves no data.
+void PlanVoteHandover(Layout& layout, Plan& plan, std::size_t limit, const ShardLayout& shard,
+                      const std::string& reason) {
+  const Copy* learner = NextSoleVoter(layout, shard);
+  if (learner == nullptr) {
+    return layout.Reject(shard, shard.leader, NodeId{}, "no_voter",
+                         reason + ", and no other voter of the shard can lead");
+  }
+  if (Changes(shard) || plan.moves.size() >= limit) return;
+  layout.PlanPromotion(shard, *learner, "takes the only vote: " + reason);
+  plan.moves.back().start.cause = MoveCause::kDrain;  // repair is often off during maintenance
+}
+
 }  // namespace
 
 void PlanDepartures(Layout& layout, Plan& plan, std::size_t limit) {
@@ -178,10 +202,7 @@ void PlanDepartures(Layout& layout, Plan& plan, std::size_t limit) {
     const Copy* best = Successor(layout, leading, shard);
     if (!best) {
       const bool stays = layout.view().maintained.contains(shard.leader);  // else its copy goes
-      if (stays) {
-        layout.Reject(shard, shard.leader, NodeId{}, "no_voter",
-                      reason + ", and no other voter of the shard can lead");
-      }
+      if (stays) PlanVoteHandover(layout, plan, limit, shard, reason);
       continue;
     }
     SOMETIMES(plan_leader_leaves_for_maintenance);

@@ -1,12 +1,14 @@
 #include "server/daemon/last_resort.h"
 
 #include <algorithm>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <utility>
 
 #include "kv/engine/rocksdb/file_disk.h"
 #include "server/daemon/orphaned_locks.h"
+#include "server/node/control/last_resort_copy.h"
 
 namespace decree {
 namespace {
@@ -29,7 +31,18 @@ struct Outcome {
   Status status;
 };
 
+Status BlockUntilDone(const std::function<void(store::Log::Done)>& start) {
+  const auto outcome = std::make_shared<std::promise<Status>>();
+  std::future<Status> status = outcome->get_future();
+  start([outcome](Status done) { outcome->set_value(std::move(done)); });
+  return status.get();
+}
+
 Status Write(std::unique_ptr<store::Disk> disk, const std::vector<node::LoneReplica>& lone) {
+  for (const node::LoneReplica& each : lone) {
+    if (!each.source) continue;
+    if (Status copied = node::CopyFromSource(*disk, each, BlockUntilDone); !copied) return copied;
+  }
   Outcome outcome;
   node::GoOnAlone(*disk, lone, [&outcome](Status status) {
     const std::lock_guard lock(outcome.mutex);

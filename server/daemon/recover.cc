@@ -7,9 +7,9 @@
 #include <optional>
 #include <set>
 
+#include "kv/base/cluster_name.h"
 #include "server/daemon/last_resort.h"
 #include "server/daemon/settings.h"
-#include "kv/base/cluster_name.h"
 #include "server/node/admin/admin_target.h"
 
 namespace decree {
@@ -87,6 +87,11 @@ std::string NameOf(ShardId shard) {
 
 // "shard 5 drops its voters on node 2, node 3; it has slots up to 120"
 std::string Describe(const node::LoneReplica& lone, NodeId self) {
+  if (lone.source) {
+    return "  " + NameOf(lone.key.shard) + " is rebuilt from a replica of " +
+           NameOf(lone.source->shard) + " that is older than their split; it has slots up to " +
+           ToString(lone.epoch.last) + "\n";
+  }
   std::string lost;
   for (const consensus::Member& voter : lone.epoch.former.voters) {
     if (voter.id == lone.key.replica) continue;
@@ -167,11 +172,11 @@ RecoverOutcome Recover(const DaemonConfig& config) {
   if (recovery->lone.empty() && !orphans) {
     return Fail(1,
                 "nothing to recover on this node: each selected shard still has a quorum, is "
-                "recovered by another surviving node, or has no voter here" +
+                "recovered by another surviving node, or has no replica here" +
                     (findings.empty() ? "" : "\n" + findings));
   }
-  std::string text = "node " + ToString(recovery->node) + " of cluster " +
-                     ClusterName(recovery->cluster) + ":\n";
+  std::string text =
+      "node " + ToString(recovery->node) + " of cluster " + ClusterName(recovery->cluster) + ":\n";
   for (const node::LoneReplica& lone : recovery->lone) text += Describe(lone, recovery->node);
   text += findings;
   text += kWarning;

@@ -11,6 +11,7 @@ from load import Load
 from test_23_watch import Watcher
 
 RECORDS = {f"record/{i:05}": f"value {i}" for i in range(3000)}
+LARGE_VALUES = 10  # enough for a flush, so that a replica has both files and a log
 
 
 def run(cluster, *arguments, status=0, **options):
@@ -194,15 +195,25 @@ def test_what_is_left_of_a_split_store_can_be_saved(cluster):
         count = saved.get("written", saved.get("records"))
         expect(saved["missing_shards"] == [1] and count == left,
                f"{command} should save {left} keys: {saved}")
+    kept.kill()
+    flags = ["--recover", "all", "--lost", str(lost.id), "--left", str(kept.id)]
+    done = subprocess.run([*kept.command(), *flags], capture_output=True, timeout=60, check=False)
+    expect(b"cannot be recovered: 1\n" in done.stderr, f"the lost shard is named: {done}")
 
 
 def _lose_all_but_an_unsplit_replica_and_shard_3(cluster):
     """Of shards 0, 1 and 3, `old` has all keys from before the splits, and `kept` has shard 3."""
     *lost, old = cluster.of(3, 1)
     lost[0].set(rebalance="off")
-    fill(cluster)
+    for i in range(LARGE_VALUES):
+        run(cluster, "put", f"large/{i}", "-", stdin=os.urandom(1 << 20))
     spare = cluster.join()
     await_sweeps(cluster)
+    # A clean stop flushes the large values, so that the records stay in the log.
+    run(cluster, "check")
+    old.terminate(60)
+    old.start()
+    fill(cluster)
     # A check waits until every replica has applied the records.
     run(cluster, "check")
     old.kill()
@@ -219,8 +230,22 @@ def _lose_all_but_an_unsplit_replica_and_shard_3(cluster):
     for node in (*lost, spare):
         node.kill()
         shutil.rmtree(node.folder)
-        cluster.nodes.remove(node)
     return old, kept, (*lost, spare)
+
+
+def _recover_both(cluster, old, kept, lost, shards):
+    """Returns the report of `old`."""
+    flags = ["--recover", shards, "--lost", ",".join(str(node.id) for node in lost),
+             "--left", f"{old.id},{kept.id}", "--surveys", cluster.path("surveys")]
+    old.kill()
+    kept.kill()
+    for node, more in ((old, []), (kept, []), (kept, ["--accept-loss"]), (old, ["--accept-loss"])):
+        done = subprocess.run([*node.command(), *flags, *more], capture_output=True, text=True,
+                              timeout=60, check=False)
+    expect(done.returncode == 0, f"the recovery: {done}")
+    old.start()
+    kept.start()
+    return done.stdout
 
 
 def test_a_survivor_that_missed_two_splits_is_saved_and_recovered(cluster):
@@ -230,19 +255,11 @@ def test_a_survivor_that_missed_two_splits_is_saved_and_recovered(cluster):
     saved = json.loads(run(cluster, "-o", "json", "backup", "--partial", cluster.path("rest"),
                            node=kept).stdout)
     expect((saved["records"], saved["stale_shards"], saved["missing_shards"])
-           == (len(RECORDS), [0, 1, 3], []), f"each key is saved once: {saved}")
+           == (len(RECORDS) + LARGE_VALUES, [0, 1, 3], []), f"each key is saved once: {saved}")
     run(cluster, "backup", "verify", cluster.path("rest"))
 
-    flags = ["--recover", "all", "--lost", ",".join(str(node.id) for node in lost),
-             "--left", f"{old.id},{kept.id}", "--surveys", cluster.path("surveys")]
-    old.kill()
-    kept.kill()
-    for node, more in ((old, []), (kept, []), (old, ["--accept-loss"]), (kept, ["--accept-loss"])):
-        done = subprocess.run([*node.command(), *flags, *more], capture_output=True, text=True,
-                              timeout=60, check=False)
-    expect("cannot be recovered: 1\n" in done.stdout, f"the lost shard is named: {done}")
-    old.start()
-    kept.start()
+    # Shard 1 is left out, so it enters the map as lost.
+    _recover_both(cluster, old, kept, lost, "placement,0,3")
     wait_until("the map has all three shards, of which one is lost", lambda: [
         (shard["id"], shard["depth"], shard["leader"]) for shard in cluster.shards()
     ] == [(0, 1, old.id), (1, 2, None), (3, 2, kept.id)], 90)
@@ -254,6 +271,20 @@ def test_a_survivor_that_missed_two_splits_is_saved_and_recovered(cluster):
         return {(answer.headers.get("Decree-Shard"), answer.status) for answer in answers}
     wait_until("only the lost shard is unavailable",
                lambda: outcomes() == {("0", 200), ("1", 503), ("3", 200)}, 60)
+
+
+def test_a_replica_from_before_the_split_rebuilds_both_halves(cluster):
+    old, kept, lost = _lose_all_but_an_unsplit_replica_and_shard_3(cluster)
+    report = _recover_both(cluster, old, kept, lost, "all")
+    expect("shard 1 is rebuilt from a replica of shard 0" in report, report)
+    wait_until("all three shards have a leader", lambda: [
+        shard["depth"] for shard in cluster.shards() if shard["leader"]] == [1, 2, 2], 90)
+    expect_records(cluster)
+    cluster.join()
+    wait_until("each key is stored in one shard", lambda: len(RECORDS) + LARGE_VALUES == sum(
+        shard["keys"] for shard in cluster.shards()), 120)
+    await_sweeps(cluster)
+    cluster.expect_equal_replicas()
 
 
 def test_auto_can_come_from_a_configuration_file_and_needs_level_3(cluster):

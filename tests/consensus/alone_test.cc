@@ -49,11 +49,26 @@ TEST(AloneTest, ASealThatWasOnlyVotedForGivesWay) {
   EXPECT_EQ(one.replica().config().ended_move, MoveId{7}) << "the move finds that it has ended";
 }
 
-TEST(AloneTest, WhoHasNoVoteOrNobodyToGiveUpIsLeftAlone) {
+TEST(AloneTest, ALearnerIsPreferredOnlyBeyondAVotersVotes) {
+  const Standing voter{Epoch{2}, Slot{5}, Slot{8}, ReplicaId{1}};
+  const auto is_preferred = [&](Epoch epoch, Slot chosen) {
+    Recovered learner{.config = GenesisOf({1, 2, 3}), .applied = chosen};
+    learner.config.epoch = epoch;
+    learner.config.learners = {MemberOf(4)};
+    return Furthest({voter, StandingOf(ReplicaId{4}, learner).value_or(voter)}) != voter;
+  };
+  EXPECT_FALSE(is_preferred(Epoch{2}, Slot{7}));
+  EXPECT_FALSE(is_preferred(Epoch{2}, Slot{8}));
+  EXPECT_TRUE(is_preferred(Epoch{2}, Slot{9}));
+  EXPECT_TRUE(is_preferred(Epoch{3}, Slot{7}));
+}
+
+TEST(AloneTest, WhoIsNoMemberOrHasNobodyToGiveUpIsLeftAlone) {
   Recovered learner;
   learner.config = GenesisOf({1, 2, 3});
   learner.config.learners = {MemberOf(4)};
-  EXPECT_FALSE(SealAlone(ReplicaId{4}, learner));
+  EXPECT_TRUE(SealAlone(ReplicaId{4}, learner));
+  EXPECT_FALSE(SealAlone(ReplicaId{5}, learner));
   Recovered sole;
   sole.config = GenesisOf({1});
   EXPECT_FALSE(SealAlone(ReplicaId{1}, sole));

@@ -108,7 +108,7 @@ TEST(SplitTest, ARecoveredReplicaRepeatsTheSplitsThatItMissed) {
 }
 
 TEST(SplitTest, ATwinIsNotRecoveredUnlessItsSplitIsKnown) {
-  EXPECT_FALSE(SealAlone({4}, StoredUnder(kChild)));
+  EXPECT_FALSE(SealAlone({4}, StoredUnder(kChild), {}, {}, true));
   const Replica parent = AfterRecovery({1}, kParent, {});
   EXPECT_EQ(parent.range(), ShardRange{});
   EXPECT_TRUE(parent.config().learners.empty());

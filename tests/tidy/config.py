@@ -148,6 +148,8 @@ COVERED_BY = {
         ("tests/cluster/test_44_clocks.py", "a restore from a machine with a wrong clock"),
     "server/node/worker/coordinator_service.cc":
         ("tests/sim/scenarios/scenario_transaction_test.cc", "transactions of whole nodes"),
+    "server/node/control/last_resort_copy.cc":
+        ("tests/node/control/last_resort_test.cc", "one step of a recovery"),
     "server/node/control/last_resort_locks.cc":
         ("tests/cluster/test_30_last_resort.py", "locks of a stopped node"),
     "server/node/replica/storage/sweeper.cc":

@@ -1,5 +1,6 @@
 #include "client/cli/commands/await_moves.h"
 
+#include <algorithm>
 #include <chrono>
 #include <iostream>
 #include <utility>
@@ -72,6 +73,37 @@ Status PollDrain(Context& context, const std::string& id) {
   }
 }
 
+// The map names a new voter only once that has started its epoch and needs the old one no more.
+bool DependsOnNode(const json::value& shard, const std::string& id) {
+  const auto votes_elsewhere = [&id](const json::value& replica) {
+    return Field(replica, "role") == "voter" && Field(replica, "node") != id;
+  };
+  return Field(shard, "leader") == id ||
+         std::ranges::none_of(List(shard, "replicas"), votes_elsewhere);
+}
+
+Status PollMaintenance(Context& context, const std::string& id) {
+  const auto depends = [&id](const json::value& shard) { return DependsOnNode(shard, id); };
+  const auto is_maintained = [&id](const json::value& node) {
+    return Field(node, "id") == id && Number(node, "maintained_until") > 0;
+  };
+  for (;;) {
+    const auto began = PollClock::now();
+    const auto shards = PollAdmin(context, "/v1/admin/shards");
+    if (!shards) return shards.error();
+    const auto placement = PollAdmin(context, "/v1/admin/shards/placement");
+    if (!placement) return placement.error();
+    if (!depends(*placement) && std::ranges::none_of(List(*shards, "shards"), depends)) return {};
+    const auto nodes = PollAdmin(context, "/v1/admin/nodes");
+    if (!nodes) return nodes.error();
+    if (std::ranges::none_of(List(*nodes, "nodes"), is_maintained)) {
+      return Error(Errc::kConflict,
+                   "the maintenance of node " + id + " ended while it still led shards");
+    }
+    PauseAfterPoll(began);
+  }
+}
+
 Status PollRebalance(Context& context) {
   MoveProgressPrinter printer(context.out, context.out_is_terminal, context.json_wanted(),
                               "rebalance");
@@ -118,6 +150,15 @@ int AwaitDrain(Context& context, std::uint32_t node) {
   }
   if (!drained) return context.Fail(drained.error());
   if (!context.json_wanted()) context.out << "node " << id << " is drained\n";
+  return kExitOk;
+}
+
+int AwaitMaintenance(Context& context, std::uint32_t node) {
+  const InterruptGuard guard(InterruptGuard::End::kSoon);
+  const std::string id = std::to_string(node);
+  const Status relieved = PollMaintenance(context, id);
+  if (!relieved) return Interrupted() ? kExitInterrupted : context.Fail(relieved.error());
+  if (!context.json_wanted()) context.out << "node " << id << " leads no shard\n";
   return kExitOk;
 }
 

@@ -11,6 +11,8 @@ namespace decree::cli {
 
 // Until the node is drained. Progress goes to standard error.
 int AwaitDrain(Context& context, std::uint32_t node);
+// Until a node under maintenance leads no shard and is the only voter of none.
+int AwaitMaintenance(Context& context, std::uint32_t node);
 // Until no move is active or about to start. Progress goes to standard output.
 int AwaitRebalance(Context& context);
 

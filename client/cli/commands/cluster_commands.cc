@@ -171,8 +171,11 @@ int DrainNode(Context& context, const NodeArgs& args) {
   if (!time) return context.Fail(time.error());
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
   const char* const state = context.format() == Format::kPlain ? "" : " is in maintenance and";
-  return context.AdminDo("POST", target, json::object{{"for_s", seconds}},
+  exit = context.AdminDo("POST", target, json::object{{"for_s", seconds}},
                          "node " + number + state + " gives up its leaderships for " + args.time);
+  if (exit != kExitOk || !args.wait) return exit;
+  context.out.flush();
+  return AwaitMaintenance(context, *node);
 }
 
 void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
@@ -203,8 +206,9 @@ void AddDrain(CLI::App* group, Context& context) {
                    "Maintenance period, such as 10m. Only leaderships move, and the node's "
                    "replicas are not replaced during that time.")
       ->type_name("DURATION");
-  drain->add_flag("--wait", args->wait, "Show progress and an ETA until the node is drained.")
-      ->excludes("--for");
+  drain->add_flag("--wait", args->wait,
+                  "Show progress and an ETA until the node is drained. With --for, wait until it "
+                  "leads no shard.");
   drain->callback(
       [&context, args] { context.run = [args](Context& c) { return DrainNode(c, *args); }; });
 }

@@ -52,6 +52,32 @@ std::string Percent(double share) { return std::to_string(std::lround(100 * shar
 
 Error Impossible(std::string detail) { return Error(Errc::kImpossible, std::move(detail)); }
 
+// What stopping a node under maintenance would do to the shards that have no other voter.
+std::string SoleVoterNote(const rebalance::PlacementState& state, NodeId node, WallMs now) {
+  const auto can_take_vote = [&](const ReplicaPlace& place) {
+    const rebalance::NodeRecord* other = state.Node(place.node);
+    return other != nullptr && other->state == rebalance::NodeState::kUp &&
+           !other->maintained(now) && state.WhyGone(place).empty();
+  };
+  const auto votes_elsewhere = [&](const auto& place) { return place.voter && place.node != node; };
+  bool sole = false;
+  bool stuck = false;
+  const auto check = [&](const rebalance::ShardRecord& shard) {
+    if (std::ranges::any_of(shard.entry.replicas, votes_elsewhere)) return;
+    sole = true;
+    stuck = stuck || std::ranges::none_of(shard.entry.replicas, can_take_vote);
+  };
+  check(state.placement());
+  std::ranges::for_each(state.shards(), check);
+  if (!sole) return {};
+  const std::string fact = "node " + ToString(node) + " is the only voter of some shards";
+  if (!stuck && state.settings().drain) {
+    return fact + "; stop it only after their votes have moved, which --wait reports";
+  }
+  return fact + ", which will be unavailable while it is stopped: " +
+         (stuck ? "no other replica can take their votes" : "the drain setting is off");
+}
+
 }  // namespace
 
 void Impl::Propose(AdminCall&& call, rebalance::PlacementChange change,
@@ -327,8 +353,11 @@ void Impl::Maintain(AdminCall&& call, NodeId node) {
 
 void Impl::ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms) {
   rebalance::Maintain change{node, for_ms, "asked for by an operator"};
-  Propose(std::move(call), std::move(change), [node](const CommandResult&) {
-    return AdminOk(json::object{{"id", node.value}}, 202);
+  Propose(std::move(call), std::move(change), [this, node](const CommandResult&) {
+    json::object answer{{"id", node.value}};
+    const std::string note = port.state() ? SoleVoterNote(*port.state(), node, port.Time()) : "";
+    if (!note.empty()) answer["note"] = note;
+    return AdminOk(answer, 202);
   });
 }
 

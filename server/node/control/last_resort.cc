@@ -16,34 +16,12 @@ Error RowsLost(store::Disk& disk, ReplicaKey key) {
   return {Errc::kCorruption, disk.RowsPath(key) + ": replica data is missing or out of date"};
 }
 
-// As ShardHost::Open has it. Rows without facts are those of a shell, or of a shard in which
-// nothing was ever applied.
-Result<consensus::Recovered> ReadReplica(store::Disk& disk, const ReplicaShell& shell) {
-  const auto rows = disk.OpenRows(shell.key);
-  if (!rows) return rows.error();
-  const auto facts = store::ReadFacts(**rows);
-  if (!facts) return facts.error();
-  auto recovered = disk.log().Recover(shell.key);
-  if (!recovered) return recovered.error();
-  recovered->config = *facts ? (*facts)->config : shell.genesis;
-  recovered->applied = *facts ? (*facts)->applied : Slot{};
-  recovered->shard = shell.key.shard;
-  recovered->range = *facts ? (*facts)->split.range : ShardRange{};
-  if (recovered->applied >= recovered->trimmed) return recovered;
-  return RowsLost(disk, shell.key);
+bool IsSelected(ShardId shard, const Loss& loss) {
+  return !loss.only || loss.only->contains(shard);
 }
 
-Status VisitReplicas(store::Disk& disk, const Loss& loss,
-                     const std::function<Status(ReplicaKey, consensus::Recovered)>& visit) {
-  const Result<std::vector<ReplicaShell>> shells = Catalog(disk).LoadShells();
-  if (!shells) return shells.error();
-  for (const ReplicaShell& shell : *shells) {
-    if (shell.removed || (loss.only && !loss.only->contains(shell.key.shard))) continue;
-    Result<consensus::Recovered> recovered = ReadReplica(disk, shell);
-    if (!recovered) return recovered.error();
-    if (Status visited = visit(shell.key, *std::move(recovered)); !visited) return visited;
-  }
-  return {};
+bool IsChild(ShardId shard, std::size_t roots) {
+  return roots > 0 && shard.value >= roots && shard != kPlacementShard;
 }
 
 bool HasMajority(const consensus::Config& members, const Loss& loss) {
@@ -53,12 +31,31 @@ bool HasMajority(const consensus::Config& members, const Loss& loss) {
 }
 
 ReplicaId Furthest(ShardId shard, const Loss& loss) {
-  consensus::Standing best;
+  std::vector<consensus::Standing> members;
   for (const Survey& survey : loss.surveys) {
-    const auto voter = survey.voters.find(shard);
-    if (voter != survey.voters.end()) best = std::max(best, voter->second);
+    const auto member = survey.voters.find(shard);
+    if (member != survey.voters.end()) members.push_back(member->second);
   }
-  return best.replica;
+  return consensus::Furthest(members).replica;
+}
+
+// The newest replica of an ancestor that has not learned the split which leads to `shard`, and so
+// still holds its keys. Survivors of a nearer ancestor are newer than those of a farther one.
+std::optional<ReplicaKey> FindSource(ShardId shard, const Loss& loss, std::size_t roots) {
+  for (ShardId child = shard; IsChild(child, roots); child = ParentOf(child)) {
+    const ShardId parent = ParentOf(child);
+    const auto has_split = [&](const ShardRange& range) {
+      return range.shard == parent && range.depth >= BirthDepthOf(child);
+    };
+    std::vector<consensus::Standing> older;
+    for (const Survey& survey : loss.surveys) {
+      const auto member = survey.voters.find(parent);
+      if (member == survey.voters.end() || std::ranges::any_of(survey.ranges, has_split)) continue;
+      older.push_back(member->second);
+    }
+    if (!older.empty()) return ReplicaKey{parent, consensus::Furthest(older).replica};
+  }
+  return std::nullopt;
 }
 
 // The kept votes may come from different leaders. A hint in one of them describes that leader's
@@ -79,25 +76,16 @@ Epoch LatestInMaps(ShardId shard, const Loss& loss) {
   return latest;
 }
 
-// Another shard's replica may be the only one to know that a selected shard has split. Damage in
-// a shard that is not selected must not stop the recovery.
-Status AddRanges(store::Disk& disk, Survey& survey) {
-  const Result<std::vector<ReplicaShell>> shells = Catalog(disk).LoadShells();
-  if (!shells) return shells.error();
-  for (const ReplicaShell& shell : *shells) {
-    if (shell.removed) continue;
-    Result<consensus::Recovered> recovered = ReadReplica(disk, shell);
-    if (!recovered) continue;
-    const consensus::Replica replica(shell.key.replica, *std::move(recovered), {}, 0, {});
-    if (replica.range().depth != 0) survey.ranges.push_back(replica.range());
-  }
-  return {};
+// 0: no survivor has saved a map.
+std::size_t CountRoots(const Loss& loss) {
+  std::size_t roots = 0;
+  for (const Survey& survey : loss.surveys) roots = std::max(roots, survey.map.shards.size());
+  return roots;
 }
 
 // X10: a Split counts as chosen if any map or replica shows it.
 ShardRanges KnownRanges(const Loss& loss) {
-  std::size_t roots = 1;
-  for (const Survey& survey : loss.surveys) roots = std::max(roots, survey.map.shards.size());
+  const std::size_t roots = std::max<std::size_t>(CountRoots(loss), 1);
   ShardRanges known(static_cast<std::uint32_t>(std::bit_floor(roots)));
   for (const Survey& survey : loss.surveys) {
     for (const auto& [id, entry] : survey.map.children) known.Learn({id, BirthDepthOf(id)});
@@ -113,6 +101,25 @@ std::vector<ShardRange> DividedOnTheWayTo(ShardId shard, const ShardRanges& know
     divided.push_back(range);
   }
   return divided;
+}
+
+// The replica that `shell` describes, as the only voter of `shard`. None: that is not needed.
+Result<std::optional<LoneReplica>> MakeLone(store::Disk& disk, const ReplicaShell& shell,
+                                            ShardId shard, const Loss& loss,
+                                            const ShardRanges& known) {
+  Result<consensus::Recovered> recovered = ReadReplica(disk, shell);
+  if (!recovered) return recovered.error();
+  recovered->shard = shard;  // decides its side in each Split
+  const bool copied = shard != shell.key.shard;
+  auto epoch =
+      consensus::SealAlone(shell.key.replica, *std::move(recovered), LatestInMaps(shard, loss),
+                           DividedOnTheWayTo(shard, known), IsChild(shard, CountRoots(loss)));
+  if (!epoch || (!copied && HasMajority(epoch->former, loss))) return std::optional<LoneReplica>();
+  if (!epoch->whole) return RowsLost(disk, shell.key);
+  DropHints(epoch->record);
+  LoneReplica lone{{shard, shell.key.replica}, *std::move(epoch)};
+  if (copied) lone.source = shell.key;
+  return std::optional(std::move(lone));
 }
 
 // The operator has declared this disk's state to be the truth, even if it is an old one. Other
@@ -131,19 +138,45 @@ Status AcceptAsCurrent(store::Disk& disk, const std::vector<LoneReplica>& lone) 
 
 }  // namespace
 
+// As ShardHost::Open has it. Rows without facts are those of a shell, or of a shard in which
+// nothing was ever applied.
+Result<consensus::Recovered> ReadReplica(store::Disk& disk, const ReplicaShell& shell) {
+  const auto rows = disk.OpenRows(shell.key);
+  if (!rows) return rows.error();
+  const auto facts = store::ReadFacts(**rows);
+  if (!facts) return facts.error();
+  auto recovered = disk.log().Recover(shell.key);
+  if (!recovered) return recovered.error();
+  recovered->config = *facts ? (*facts)->config : shell.genesis;
+  recovered->applied = *facts ? (*facts)->applied : Slot{};
+  recovered->shard = shell.key.shard;
+  recovered->range = *facts ? (*facts)->split.range : ShardRange{};
+  if (recovered->applied >= recovered->trimmed) return recovered;
+  return RowsLost(disk, shell.key);
+}
+
+// A replica of a shard that is not selected may be the only one to know that a selected shard has
+// split, or to hold its keys. But its damage must not stop the recovery.
 Status AddToSurvey(store::Disk& disk, const Loss& loss, Survey& survey) {
   auto map = Catalog(disk).LoadMap();
   if (!map) return map.error();
   if (*map && (*map)->version > survey.map.version) survey.map = **std::move(map);
-  if (Status added = AddRanges(disk, survey); !added) return added;
-  const std::size_t roots = survey.map.shards.size();
-  return VisitReplicas(disk, loss, [&](ReplicaKey key, consensus::Recovered recovered) {
-    const bool is_child = roots > 0 && key.shard.value >= roots && key.shard != kPlacementShard;
-    if (const auto standing = consensus::StandingOf(key.replica, std::move(recovered), is_child)) {
-      survey.voters[key.shard] = std::max(survey.voters[key.shard], *standing);
+  const Result<std::vector<ReplicaShell>> shells = Catalog(disk).LoadShells();
+  if (!shells) return shells.error();
+  for (const ReplicaShell& shell : *shells) {
+    if (shell.removed) continue;
+    const auto [shard, id] = shell.key;
+    Result<consensus::Recovered> recovered = ReadReplica(disk, shell);
+    if (!recovered && IsSelected(shard, loss)) return recovered.error();
+    if (!recovered) continue;
+    const ShardRange range = consensus::Replica(id, *recovered, {}, 0, {}).range();
+    if (range.depth != 0) survey.ranges.push_back(range);
+    const bool is_child = IsChild(shard, survey.map.shards.size());
+    if (const auto standing = consensus::StandingOf(id, *std::move(recovered), is_child)) {
+      survey.voters[shard] = consensus::Furthest({survey.voters[shard], *standing});
     }
-    return Status();
-  });
+  }
+  return {};
 }
 
 std::set<NodeId> Unheard(const Loss& loss) {
@@ -156,30 +189,38 @@ std::set<NodeId> Unheard(const Loss& loss) {
   return unheard;
 }
 
+bool IsMissing(ShardId shard, const Loss& loss) {
+  if (!IsSelected(shard, loss) || Furthest(shard, loss)) return false;
+  return !FindSource(shard, loss, CountRoots(loss)) || !KnownRanges(loss).Contains(shard);
+}
+
 std::vector<ShardId> FindMissing(const Loss& loss) {
   std::vector<ShardId> missing;
   for (const ShardAtDepth shard : KnownRanges(loss).All()) {
-    const bool selected = !loss.only || loss.only->contains(shard.id);
-    if (selected && !Furthest(shard.id, loss)) missing.push_back(shard.id);
+    if (IsMissing(shard.id, loss)) missing.push_back(shard.id);
   }
   return missing;
 }
 
 Result<std::vector<LoneReplica>> FindLone(store::Disk& disk, const Loss& loss) {
-  std::vector<LoneReplica> found;
   const ShardRanges known = KnownRanges(loss);
-  const auto judge = [&](ReplicaKey key, consensus::Recovered recovered) -> Status {
-    if (Furthest(key.shard, loss) != key.replica) return {};
-    auto epoch =
-        consensus::SealAlone(key.replica, std::move(recovered), LatestInMaps(key.shard, loss),
-                             DividedOnTheWayTo(key.shard, known));
-    if (!epoch || HasMajority(epoch->former, loss)) return {};
-    if (!epoch->whole) return RowsLost(disk, key);
-    DropHints(epoch->record);
-    found.push_back({key, *std::move(epoch)});
-    return {};
-  };
-  if (const Status judged = VisitReplicas(disk, loss, judge); !judged) return judged.error();
+  std::set<ShardId> shards;
+  for (const ShardAtDepth shard : known.All()) shards.insert(shard.id);
+  for (const Survey& survey : loss.surveys) {
+    for (const auto& [shard, standing] : survey.voters) shards.insert(shard);
+  }
+  std::vector<LoneReplica> found;
+  for (const ShardId shard : shards) {
+    std::optional<ReplicaKey> best = ReplicaKey{shard, Furthest(shard, loss)};
+    if (!best->replica) best = FindSource(shard, loss, known.roots());
+    if (!best || !IsSelected(shard, loss)) continue;
+    const Result<std::optional<ReplicaShell>> shell = Catalog(disk).LoadShell(*best);
+    if (!shell) return shell.error();
+    if (!*shell || (*shell)->removed) continue;
+    Result<std::optional<LoneReplica>> lone = MakeLone(disk, **shell, shard, loss, known);
+    if (!lone) return lone.error();
+    if (*lone) found.push_back(**std::move(lone));
+  }
   return found;
 }
 
@@ -187,7 +228,9 @@ void GoOnAlone(store::Disk& disk, const std::vector<LoneReplica>& lone,
                const std::function<void(Status)>& done) {
   const Status accepted = AcceptAsCurrent(disk, lone);
   for (const LoneReplica& each : lone) {
-    accepted ? disk.log().Append(each.key, each.epoch.record, done) : done(accepted);
+    // A copy has got its record from CopyFromSource.
+    accepted && !each.source ? disk.log().Append(each.key, each.epoch.record, done)
+                             : done(accepted);
   }
 }
 

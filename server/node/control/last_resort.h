@@ -20,7 +20,7 @@ namespace decree::node {
 struct Survey {
   NodeId node;
   ShardMap map;  // the newest that it has
-  std::map<ShardId, consensus::Standing> voters;
+  std::map<ShardId, consensus::Standing> voters;  // and learners
   TrailingVector<ShardRange> ranges = {};  // of its replicas that have split, of all shards
   DECREE_FIELDS(node, map, voters, ranges)
 };
@@ -28,6 +28,9 @@ struct Survey {
 struct LoneReplica {
   ReplicaKey key;
   consensus::LoneEpoch epoch;
+  // Set if its shard has no replica left. It must first be copied from this one, which has the same
+  // disk and replica id and is older than the split (last_resort_copy.h).
+  std::optional<ReplicaKey> source = {};
 };
 
 struct Loss {
@@ -37,13 +40,16 @@ struct Loss {
   std::vector<Survey> surveys;            // of those, this one's too
 };
 
-// Adds what is on this disk, of the shards that `loss` is about.
+// The state with which a replica would start.
+Result<consensus::Recovered> ReadReplica(store::Disk& disk, const ReplicaShell& shell);
+// Adds what is on this disk. Only the shards that `loss` is about must be readable.
 Status AddToSurvey(store::Disk& disk, const Loss& loss, Survey& survey);
 // Nodes that are neither lost nor surveyed: while there are any, nothing may be done.
 std::set<NodeId> Unheard(const Loss& loss);
-// The selected shards of which no survey has a voter.
+// Whether the shard is selected and no survey has a replica of it, even from before a split.
+bool IsMissing(ShardId shard, const Loss& loss);
 std::vector<ShardId> FindMissing(const Loss& loss);
-// The replicas of this disk that have to go on alone: of a shard's voters that are left the one
+// The replicas of this disk that have to go on alone: of a shard's members that are left the one
 // that is furthest, if its majority is among the lost.
 Result<std::vector<LoneReplica>> FindLone(store::Disk& disk, const Loss& loss);
 // `done` hears the outcome of each before the disk is closed.

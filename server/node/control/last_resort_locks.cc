@@ -65,13 +65,6 @@ LocksByAttempt LocksOfReplica(store::Disk& disk, ReplicaKey key) {
   return locks;
 }
 
-// Surveys cover only the shards that the recovery is about.
-bool HasNoSurvivingVoter(ShardId shard, const Loss& loss) {
-  const auto has_voter = [&](const Survey& survey) { return survey.voters.contains(shard); };
-  return (!loss.only || loss.only->contains(shard)) &&
-         std::ranges::none_of(loss.surveys, has_voter);
-}
-
 }  // namespace
 
 std::vector<HeldLocks> FindHeldLocks(store::Disk& disk, const Loss& loss) {
@@ -82,7 +75,7 @@ std::vector<HeldLocks> FindHeldLocks(store::Disk& disk, const Loss& loss) {
     if (shell.removed || shell.key.shard == kPlacementShard) continue;
     for (auto& [id, held] : LocksOfReplica(disk, shell.key)) {
       held.shard = shell.key.shard;
-      held.orphaned = HasNoSurvivingVoter(held.home, loss);
+      held.orphaned = IsMissing(held.home, loss);
       found.push_back(std::move(held));
     }
   }

@@ -14,7 +14,7 @@ struct HeldLocks {  // of one attempt in one shard
   ShardId shard;
   txn::AttemptId attempt;
   ShardId home;
-  bool orphaned = false;  // no voter of the home survives, so no Query will ever be answered
+  bool orphaned = false;  // the home cannot be recovered, so no Query will ever be answered
   std::set<std::string> keys;
 };
 

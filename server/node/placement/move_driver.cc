@@ -222,6 +222,9 @@ void MoveDriver::Poll(const TaskPtr& task) {
   task->view.catch_up_gap = std::min(catch_up_gap_, task->catch_up.max_gap());
   task->view.replicas_wanted = state.WantedCopies(move->shard);
   task->view.zones = rebalance::ZonesOf(state);
+  for (const auto& [id, node] : state.nodes()) {
+    if (node.maintained(port_->Time())) task->view.maintained.insert(id);
+  }
   const bool asked = move->cause == rebalance::MoveCause::kOperator;
   if (turn_ && asked && move->stage == rebalance::Stage::kIntent && !move->cancelled) {
     const rebalance::Turn turn = turn_(move->id);

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "server/node/control/last_resort_copy.h"
 #include "tests/node/node_world.h"
 
 namespace decree::node {
@@ -66,6 +67,43 @@ class LastResortTest : public ::testing::Test {
     }
     return loss;
   }
+  // Node 1 has shard 0 from before its splits into 0, 4, 8 and 12. Node 4 has all four.
+  void SplitBehindTheFirst() {
+    PutKeys(0, "old");
+    LeaveTheFirstBehind();
+    for (const char* split : {"shards/0:split", "shards/0:split", "shards/4:split"}) {
+      const AdminResponse answer = world_.Admin(*nodes_[1], "POST", split);
+      ASSERT_EQ(answer.status, 202u) << answer.body;
+      world_.clock().RunFor(15s);
+    }
+    PutKeys(1, "new");
+    world_.clock().RunFor(1s);
+  }
+  void PutKeys(std::size_t at, const std::string& value) {
+    for (int i = 0; i < kKeys; ++i) {
+      ASSERT_EQ(world_.Put(*nodes_[at], std::to_string(i), value).code, Errc::kOk);
+    }
+  }
+  void ExpectOldValuesIn(const std::set<ShardId>& shards) {
+    world_.clock().RunFor(60s);
+    std::set<ShardId> seen;
+    for (int i = 0; i < kKeys; ++i) {
+      const std::string key = std::to_string(i);
+      const ShardId shard = nodes_[3]->core().caller(0).map()->Locate(key);
+      EXPECT_EQ(world_.Get(*nodes_[3], key).read.value, shards.contains(shard) ? "old" : "new");
+      seen.insert(shard);
+    }
+    EXPECT_TRUE(std::ranges::includes(seen, shards));
+  }
+  // `waits`: how many of its waits for the disk succeed.
+  Status Copy(store::Disk& disk, const LoneReplica& lone, int waits = 2) {
+    return CopyFromSource(disk, lone, [&](const auto& start) {
+      std::optional<Status> outcome;
+      start([&](Status status) { outcome = std::move(status); });
+      world_.clock().RunUntil([&] { return outcome.has_value(); });
+      return outcome && waits-- > 0 ? *outcome : Status(Errc::kIo);
+    });
+  }
   // How many replicas go on alone, at each node that is left.
   using Counts = std::vector<std::size_t>;
   Counts GoOn(const Loss& loss) {
@@ -73,6 +111,7 @@ class LastResortTest : public ::testing::Test {
     for (const Survey& survey : loss.surveys) {
       store::Disk& disk = nodes_[survey.node.value - 1]->disk(0);
       const std::vector<LoneReplica> lone = FindLone(disk, loss).value();
+      for (const LoneReplica& each : lone) EXPECT_TRUE(!each.source || Copy(disk, each));
       std::size_t written = 0;
       GoOnAlone(disk, lone, [&](const Status& status) { written += !!status; });
       EXPECT_TRUE(world_.clock().RunUntil([&] { return written == lone.size(); }));
@@ -82,6 +121,7 @@ class LastResortTest : public ::testing::Test {
     EXPECT_TRUE(world_.RunUntilReady());
     return counts;
   }
+  static constexpr int kKeys = 100;
   NodeWorld world_;
   std::vector<WorldNode*> nodes_;
 };
@@ -140,6 +180,40 @@ TEST_F(LastResortTest, ALastCopyThatTheMapHadGivenUpIsKept) {
   world_.clock().RunFor(60s);
   EXPECT_EQ(world_.Get(*nodes_[3], "k").read.value, "old");
   EXPECT_EQ(Recovered(), 5u);
+}
+
+TEST_F(LastResortTest, AReplicaFromBeforeThreeSplitsRebuildsEveryPart) {
+  SplitBehindTheFirst();
+  Loss loss = Lose({2, 3});
+  const std::set<ShardId> parts{{0}, {4}, {8}, {12}};
+  for (const ShardId part : parts) loss.surveys[1].voters.erase(part);
+  EXPECT_TRUE(FindMissing(loss).empty());
+  ASSERT_EQ(GoOn(loss), (Counts{4, 4}));
+  ExpectOldValuesIn(parts);
+  Join(0);
+  AwaitCopies(0);
+  PutKeys(0, "newer");
+}
+
+TEST_F(LastResortTest, AnInterruptedRebuildOfOneHalfCanBeRepeated) {
+  SplitBehindTheFirst();
+  Loss loss = Lose({2, 3}, std::set{ShardId{4}});
+  loss.surveys[1].voters.erase(ShardId{4});
+  const std::vector<LoneReplica> lone = FindLone(nodes_[0]->disk(0), loss).value();
+  ASSERT_EQ(lone.size(), 1u);
+  EXPECT_FALSE(Copy(nodes_[0]->disk(0), lone.front(), 0));
+  loss = Lose({2, 3});
+  EXPECT_FALSE(loss.surveys[0].voters.contains(ShardId{4}));
+  loss.surveys[1].voters.erase(ShardId{4});
+  ASSERT_EQ(GoOn(loss), (Counts{1, 7}));
+  ExpectOldValuesIn({ShardId{4}});
+}
+
+TEST_F(LastResortTest, NoRebuildUsesAReplicaThatHasSplit) {
+  SplitBehindTheFirst();
+  Loss loss = Lose({1, 2, 3});
+  for (const ShardId part : {ShardId{8}, ShardId{12}}) loss.surveys[0].voters.erase(part);
+  EXPECT_EQ(FindMissing(loss), (std::vector{ShardId{8}, ShardId{12}}));
 }
 
 // It knows neither node 4, nor the maps which that one has, nor the moves that its shards ended.
