@@ -227,7 +227,8 @@ Result<CommandResult> KvApply::Execute(const CommandView& command, AppliedSlot* 
 }
 
 Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* applied) {
-  if (command.kind == CommandKind::kTransactionStep || command.kind == CommandKind::kFence) {
+  in_step_ = command.kind == CommandKind::kTransactionStep;
+  if (in_step_ || command.kind == CommandKind::kFence) {
     TransactionRows records(rows_, answers_, facts_.time_ms);
     return transactions_.Apply(
         command, {*this, records, {facts_.config.epoch, slot_}, tables_.quotas.scale});
@@ -299,6 +300,8 @@ const RowHead* KvApply::KnownHead(std::string_view key, std::size_t index) const
 
 BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs expires_at_ms,
                            const Current& current) {
+  // Only an intent can name a foreign key, after unsafe recovery has split its shard.
+  if (in_step_ && facts_.hidden().HasKey(key)) return {};
   Forget(key, current);
   // Smaller values are left to RocksDB's own compactions.
   constexpr std::uint64_t kLargeValueBytes = 1024;
@@ -326,7 +329,7 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
 
 BatchOpResult KvApply::Delete(std::string_view key, const Current& current) {
   BatchOpResult result;
-  if (!current.head.exists) return result;
+  if (!current.head.exists || (in_step_ && facts_.hidden().HasKey(key))) return result;
   Forget(key, current);
   ++removals_.keys;
   removals_.bytes += key.size() + current.head.value_bytes;

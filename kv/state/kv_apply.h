@@ -96,6 +96,7 @@ class KvApply final : private txn::KeyStore {
   Removals removals_;
   std::optional<Depth> compacted_depth_;
   std::size_t unhashed_writes_ = 0;  // of the slots before the apply hash began
+  bool in_step_ = false;             // the running command is a step of a transaction
   bool verify_heads_ = false;
 };
 

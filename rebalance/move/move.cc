@@ -49,7 +49,15 @@ class Situation {
   }
   // Step 13: RemoveLearner is chosen; from here there is only back.
   bool Removed() const {
-    return newest_ && newest_->config.ended_move >= move_.id && !TargetIsMember();
+    if (!newest_ || newest_->config.ended_move < move_.id) return false;
+    return !TargetIsMember() || KeepsTarget();
+  }
+  // The handover of a vote for maintenance. Its target was a member before, and may be the only
+  // other copy, so a rollback ends the move without it.
+  bool KeepsTarget() const {
+    const bool sound = !move_.keep_rows && (!view_.target || view_.target->exists);
+    return move_.fills() && move_.cause == MoveCause::kDrain && sound && newest_ &&
+           newest_->config.epoch == move_.epoch && TargetIsMember();
   }
   bool CaughtUp(const ReplicaStatus& status) const { return IsCaughtUp(status, view_); }
   std::set<ReplicaId> CaughtUpLearners() const;
@@ -204,10 +212,12 @@ Action Situation::RollBack() const {
     if (untouched) SOMETIMES(move_rolled_back_untouched);
     if (!untouched) {
       SOMETIMES(move_takes_its_learner_away);
-      return Do(ActionKind::kRemoveLearner, "rolling back");
+      Action remove = Do(ActionKind::kRemoveLearner, "rolling back");
+      if (KeepsTarget()) remove.to = {};
+      return remove;
     }
   }
-  if (view_.target_gone.empty() && view_.stalled.empty() && !move_.sheds()) {
+  if (view_.target_gone.empty() && view_.stalled.empty() && !move_.sheds() && !KeepsTarget()) {
     if (!view_.target) return Wait("the target's node does not answer");
     const bool destroyed = !view_.target->exists && view_.target->tombstone >= move_.target.replica;
     if (!destroyed) {

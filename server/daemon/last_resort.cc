@@ -126,6 +126,13 @@ Result<Recovery> RecoverAlone(const std::vector<std::string>& dirs, node::Loss l
     recovery.lone.insert(recovery.lone.end(), lone.begin(), lone.end());
     const std::vector<node::HeldLocks> locks = node::FindHeldLocks(*disk, loss);
     recovery.locks.insert(recovery.locks.end(), locks.begin(), locks.end());
+    for (const node::LoneReplica& copy : lone) {
+      for (node::HeldLocks held : locks) {
+        if (!copy.source || held.shard != copy.source->shard) continue;
+        held.shard = copy.key.shard;
+        recovery.locks.push_back(std::move(held));
+      }
+    }
   }
   if (write) {
     if (Status saved = SaveOrphanedLocks(dirs.front(), recovery.locks); !saved)

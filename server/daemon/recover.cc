@@ -111,11 +111,12 @@ std::string DescribeLocks(const std::vector<node::HeldLocks>& locks) {
   if (locks.empty()) return {};
   std::string text =
       "\nUnfinished transactions lock these keys. After the start, each is committed if its home "
-      "shard\nstill has the decision, and aborted otherwise. Check their values.\n";
+      "shard\nstill has the decision, and aborted otherwise. A rebuilt shard may abort in either "
+      "case.\nCheck their values.\n";
   for (const node::HeldLocks& held : locks) {
     for (const std::string& key : held.keys) {
       text += "  " + key + " in " + NameOf(held.shard) + "; home: " + NameOf(held.home) +
-              (held.orphaned ? ", which has no surviving voter\n" : "\n");
+              (held.orphaned ? ", which has no surviving replica\n" : "\n");
     }
   }
   return text;
@@ -125,9 +126,10 @@ std::string DescribeMissing(const std::vector<ShardId>& shards) {
   if (shards.empty()) return {};
   std::string names;
   for (const ShardId shard : shards) names += (names.empty() ? "" : ", ") + ToString(shard);
-  return "\nThese shards have no surviving voter and cannot be recovered: " + names +
+  return "\nThese shards have no surviving replica and cannot be recovered: " + names +
          "\nAn older copy of their keys may exist, which a recovered cluster deletes. Before the "
-         "recovery,\nrun 'decree backup --partial DIR' or copy the data directories.\n";
+         "recovery,\nrun 'decree backup --partial DIR' or copy the data directories.\n"
+         "With --recover all, a replica from before a split rebuilds both halves.\n";
 }
 
 std::string WhoIsMissing(const std::set<NodeId>& unheard) {

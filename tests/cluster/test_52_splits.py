@@ -259,7 +259,8 @@ def test_a_survivor_that_missed_two_splits_is_saved_and_recovered(cluster):
     run(cluster, "backup", "verify", cluster.path("rest"))
 
     # Shard 1 is left out, so it enters the map as lost.
-    _recover_both(cluster, old, kept, lost, "placement,0,3")
+    report = _recover_both(cluster, old, kept, lost, "placement,0,3")
+    expect("cannot be recovered: 1\n" in report, f"the lost shard is named: {report}")
     wait_until("the map has all three shards, of which one is lost", lambda: [
         (shard["id"], shard["depth"], shard["leader"]) for shard in cluster.shards()
     ] == [(0, 1, old.id), (1, 2, None), (3, 2, kept.id)], 90)

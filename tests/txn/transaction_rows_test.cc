@@ -35,6 +35,17 @@ TEST_F(TransactionRowsTest, AResolvedIntentLeavesOnlyItsResults) {
   EXPECT_EQ(Encode(Do(commit)), Encode(first));
 }
 
+TEST_F(TransactionRowsTest, AnIntentThatUnsafeRecoveryDividedCommitsOnlyItsOwnKeys) {
+  EnterLevel4();
+  std::vector<BatchOp> puts;
+  for (const char key : std::string("abcdefghijklmnop")) puts.push_back(PutOp(std::string(1, key)));
+  const CommandResult prepared = Do(PrepareOf(1, puts));
+  Split();
+  Do(CommitOf(1, prepared));
+  for (const BatchOp& put : puts) EXPECT_NE(Has(put.key), facts().hidden().HasKey(put.key));
+  EXPECT_LT(facts().keys, puts.size());
+}
+
 TEST_F(TransactionRowsTest, DecisionsSurviveReopeningUntilTheyAreForgotten) {
   const CommandResult commit = Do(DecideOf(1, {PutOp("k")}));
   Do(QueryOf(2));

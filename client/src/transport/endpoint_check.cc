@@ -41,6 +41,15 @@ void EndpointCheck::Hold(RpcRequest request, RpcReply reply) {
   OnLinkChanged();
 }
 
+bool EndpointCheck::RefusesLate(RpcReply& reply) {
+  std::string conflict = DescribeClusterConflict(hooks_.links());
+  if (conflict.empty()) return false;
+  loop_.Post([reply = std::move(reply), conflict = std::move(conflict)] {
+    reply({.code = Errc::kWrongCluster, .detail = conflict});
+  });
+  return true;
+}
+
 // Posted, because the link that reports may be dropped.
 void EndpointCheck::OnLinkChanged() {
   if (!held_.empty()) loop_.Post(scope_.Guard([this] { Evaluate(); }));

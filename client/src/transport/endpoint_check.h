@@ -2,7 +2,8 @@
 // those differ. Otherwise the first endpoint would decide, which may be a node that has lost its
 // data and founded an empty cluster. On the loop's thread only.
 //
-// Once the check has passed, the client keeps its cluster and treats a node of another as down.
+// Once the check has passed, the client keeps its cluster and treats a node of another as down,
+// unless its cluster has only one node.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +31,8 @@ class EndpointCheck {
   bool passed() const { return passed_; }
   // Sends or refuses the call, within its timeout and never inside this function.
   void Hold(RpcRequest request, RpcReply reply);
+  // Refuses the call if the endpoints have named different clusters by now.
+  bool RefusesLate(RpcReply& reply);
   void OnLinkChanged();
   void Close();
 

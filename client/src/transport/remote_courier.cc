@@ -53,6 +53,8 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
   if (!map && endpoints_.size() > 1 && !check_.passed()) {
     return check_.Hold(std::move(request), std::move(reply));
   }
+  // A lone node may be a wiped founder whose former peers have answered too late for the check.
+  if (map && map->nodes.size() == 1 && endpoints_.size() > 1 && check_.RefusesLate(reply)) return;
   shared_->has_map = map != nullptr;
   const NodeAddress* address = node && map ? map->Address(node) : nullptr;
   if (address && !address->rpc.empty()) {

@@ -2,6 +2,7 @@
 
 #include <rocksdb/env.h>
 #include <rocksdb/metadata.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -25,6 +26,8 @@ std::vector<std::string> NextTablesToFilter(const rocksdb::LevelMetaData& level,
     if (!usable) continue;
     names.push_back(table.name);
     bytes += table.size;
+    // RocksDB 7 may move a table of level 0 into the gap between two that are being merged.
+    if (ROCKSDB_MAJOR < 8 && level.level == 1) break;
   }
   return names;
 }

@@ -53,7 +53,7 @@ constexpr std::array<Route, 30> kRoutes = {{
     {"shards", true, "", "GET", &Impl::GetShard, true},
     {"shards", true, "transfer-leader", "POST", &Impl::TransferLeader, false, "to"},
     {"shards", true, "check", "POST", &Impl::CheckShard},
-    {"shards", true, "split", "POST", &Impl::SplitShard, true, "force"},
+    {"shards", true, "split", "POST", &Impl::SplitShard, true, "force during_sweep"},
     {"moves", false, "", "GET", &Impl::GetMoves, false, "ended"},
     {"moves", false, "", "POST", &Impl::PostMove, false, "shard from to from_disk to_disk"},
     {"moves", true, "", "GET", &Impl::GetMove},

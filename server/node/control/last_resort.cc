@@ -197,7 +197,11 @@ bool IsMissing(ShardId shard, const Loss& loss) {
 std::vector<ShardId> FindMissing(const Loss& loss) {
   std::vector<ShardId> missing;
   for (const ShardAtDepth shard : KnownRanges(loss).All()) {
-    if (IsMissing(shard.id, loss)) missing.push_back(shard.id);
+    // Recovering the older replica that has its keys, without the shard itself, removes them.
+    const bool left_out = !IsSelected(shard.id, loss) && !Furthest(shard.id, loss);
+    const auto source = left_out ? FindSource(shard.id, loss, CountRoots(loss)) : std::nullopt;
+    if (IsMissing(shard.id, loss) || (source && IsSelected(source->shard, loss)))
+      missing.push_back(shard.id);
   }
   return missing;
 }

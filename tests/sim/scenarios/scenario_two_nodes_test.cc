@@ -39,6 +39,17 @@ TEST_F(TwoNodesScenarioTest, MaintenanceMovesTheVotesEachWay) {
   ExpectAllIsWell();
 }
 
+TEST_F(TwoNodesScenarioTest, AHandoverThatIsRolledBackKeepsTheSecondCopy) {
+  cluster_->node(2).Crash();
+  Post(1, ":drain", R"({"for_s":600})");
+  ASSERT_TRUE(WaitUntil([&] { return cluster_->MoveStages()["rolled_back"] > 0; }, 30 * kSeconds));
+  cluster_->BootAll();
+  world_.RunFor(30 * kSeconds);
+  ASSERT_NO_FATAL_FAILURE(ExpectServiceWithout(1));
+  StopLoad();
+  ExpectAllIsWell();
+}
+
 // Each round crashes the old or the new voter a little later after the first vote has moved.
 TEST_F(TwoNodesScenarioTest, AHandoverSurvivesACrashOfEitherNode) {
   for (std::uint32_t round = 0; round < 8; ++round) {
