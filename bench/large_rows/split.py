@@ -103,15 +103,18 @@ def _missing_keys(subject: Subject, cluster: Cluster) -> int:
 def _under_load(subject: Subject, cluster: Cluster, name: str, action: Callable[[], None],
                 p99_target: Target | None) -> Generator[Figure, None, _Cost]:
     wait_until("the compactions end", lambda: _is_quiet(cluster), _TIMEOUT_S)
-    cpu = []
+    control_s = 0.0
 
     def run() -> None:
+        nonlocal control_s
+        control_s = time.monotonic() - began
         cpu.append(cluster.cpu_seconds())
         action()
         cpu.append(cluster.cpu_seconds())
 
     with locked_tables(cluster), _watching(cluster) as events:
         load = http_load(subject, cluster, subject.sizes.keys, subject.sizes.rate or _RATE)
+        cpu, began = [cluster.cpu_seconds()], time.monotonic()
         measured, (outcome,) = run_steps(subject, load, [lambda: timed(run)])
     before, during = (one.put_p99_ms for one in measured[1:3])
     yield Figure(f"{name}: failed requests", sum(one.failed for one in measured), at_most(0))
@@ -126,7 +129,9 @@ def _under_load(subject: Subject, cluster: Cluster, name: str, action: Callable[
     yield Figure(f"{name}: keys miscounted", abs(cluster.key_count() - subject.sizes.keys),
                  at_most(0))
     yield Figure(f"{name}: keys missing or repeated", _missing_keys(subject, cluster), at_most(0))
-    return _Cost(outcome.seconds, cpu[1] - cpu[0])
+    yield Figure(f"{name}: CPU that the load alone would take, s",
+                 (cpu[1] - cpu[0]) / control_s * outcome.seconds)
+    return _Cost(outcome.seconds, cpu[2] - cpu[1])
 
 
 def _split(subject: Subject, cluster: Cluster, shards: int) -> Iterator[Figure]:
@@ -136,7 +141,8 @@ def _split(subject: Subject, cluster: Cluster, shards: int) -> Iterator[Figure]:
     imported = _import(subject, cluster)
 
     def split() -> None:
-        used.append(_disk_bytes(data))
+        # The split flushes the rows that are only in the log so far.
+        used.append(max(_disk_bytes(data), cluster.shards()[0]["bytes"]))
         with intervals.repeating(lambda _: used.append(_disk_bytes(data)), 0.25):
             subprocess.run(subject.cli(cluster, "shard", "split", "--to", str(shards), "--watch"),
                            check=True, capture_output=True)

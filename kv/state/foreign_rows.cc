@@ -64,8 +64,9 @@ Result<OwnCount> CountOwnKeys(const RowView& view, const ForeignRows& foreign, O
     }
     constexpr std::size_t kRowCostBytes = 256;  // so that tiny rows do not make a call long
     read += kRowCostBytes + cursor->value().size();
-    YieldToRequests();
     if (foreign.HasKey(key)) continue;
+    constexpr std::uint64_t kKeysPerYield = 16;
+    if (count.keys % kKeysPerYield == 0) YieldToRequests();
     const Result<DataRow> row = ParseDataValue(cursor->value());
     if (!row) return row.error();
     ++count.keys;

@@ -1,5 +1,6 @@
 #include "kv/engine/rocksdb/rocks_engine.h"
 
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/metadata.h>
 #include <rocksdb/write_batch.h>
@@ -227,6 +228,12 @@ Status RocksDatabase::RewriteUpTo(std::uint64_t last_blob_file) {
   return CompactionResult(db_->CompactRange(options, nullptr, nullptr));
 }
 
+// In RocksDB 7.8, only a shutdown ends CompactFiles.
+void RocksDatabase::CancelCompaction() {
+  closing_ = true;
+  if (pass_token_.use_count() > 1) rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/false);
+}
+
 std::shared_ptr<FilterPass> RocksDatabase::NewFilterPass() {
   return {new FilterPass, [token = pass_token_](FilterPass* pass) { delete pass; }};
 }
@@ -235,10 +242,8 @@ Status RocksDatabase::FilterStep(FilterPass& pass) {
   constexpr auto kConflictPause = std::chrono::milliseconds(20);
   if (closing_) return EngineClosed(*this);
   const rocksdb::Status step = [&] {
-    const PacedScope paced(shared_->scheduler(), [this] {
-      return closing_ ? IoPriority::kUrgent : shared_->CompactionPriority();
-    });
-    return pass.Step(*db_, *filter_);
+    const PacedScope paced(shared_->scheduler(), [this] { return shared_->CompactionPriority(); });
+    return pass.Step(*db_);
   }();
   if (step.IsAborted()) {
     std::this_thread::sleep_for(kConflictPause);

@@ -53,7 +53,7 @@ class RocksDatabase {
   std::uint64_t version() const;  // changes with every flush and compaction
   // Keeps this database and its present files until `reader`, a read-only instance, is closed.
   static void PinFiles(std::shared_ptr<RocksDatabase> writable, RocksDatabase& reader);
-  void CancelCompaction() { closing_ = true; }
+  void CancelCompaction();
   std::uint64_t bytes() const;  // of tables, blob files and unflushed rows
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by
   // itself counts until the next Flush.

@@ -20,15 +20,15 @@ class RocksFilter final : public rocksdb::CompactionFilter {
   const char* Name() const override { return "DecreeFilter"; }
 
   // Without this, every compaction would read all blob files.
-  Decision FilterBlobByKey(int level, const rocksdb::Slice& key, std::string* /*new_value*/,
-                           std::string* skip_until) const override {
-    return DecideByKey(level, key, *skip_until);
+  Decision FilterBlobByKey(int /*level*/, const rocksdb::Slice& key, std::string* /*new_value*/,
+                           std::string* /*skip_until*/) const override {
+    return DecideByKey(key);
   }
 
-  Decision FilterV2(int level, const rocksdb::Slice& key, ValueType type,
+  Decision FilterV2(int /*level*/, const rocksdb::Slice& key, ValueType type,
                     const rocksdb::Slice& value, std::string* new_value,
-                    std::string* skip_until) const override {
-    const Decision decision = DecideByKey(level, key, *skip_until);
+                    std::string* /*skip_until*/) const override {
+    const Decision decision = DecideByKey(key);
     if (decision != Decision::kUndetermined) return decision;
     DECREE_CHECK(type == ValueType::kValue);
     std::optional<std::string> rewritten = filter_->Rewrite(value.ToStringView());
@@ -38,7 +38,7 @@ class RocksFilter final : public rocksdb::CompactionFilter {
   }
 
  private:
-  Decision DecideByKey(int level, const rocksdb::Slice& key, std::string& skip_until) const {
+  Decision DecideByKey(const rocksdb::Slice& key) const {
     constexpr std::uint64_t kRowsPerYield = 16;
     if (++rows_ % kRowsPerYield == 0) YieldToRequests();  // reads are too far apart for that
     if (const std::uint64_t version = current_->version(); version != version_) {
@@ -48,12 +48,7 @@ class RocksFilter final : public rocksdb::CompactionFilter {
     using Ours = store::CompactionFilter::Decision;
     const Ours decision = filter_ ? filter_->Decide(key.ToStringView()) : Ours::kKeep;
     if (decision == Ours::kKeep) return Decision::kKeep;
-    if (decision == Ours::kNeedsValue) return Decision::kUndetermined;
-    if (level >= current_->last_level()) return Decision::kRemove;
-    // Here kRemove would leave a tombstone for scans to pass. Skipping costs a seek, and uncovers
-    // older versions of the row, which the filter drops in turn.
-    skip_until.assign(key.data(), key.size()).push_back('\0');
-    return Decision::kRemoveAndSkipUntil;
+    return decision == Ours::kDrop ? Decision::kRemove : Decision::kUndetermined;
   }
 
   const std::shared_ptr<const CurrentFilter> current_;

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <climits>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -21,15 +20,11 @@ class CurrentFilter {
   void Set(std::shared_ptr<const CompactionFilter> filter);
   std::shared_ptr<const CompactionFilter> Get() const;
   std::uint64_t version() const { return version_; }  // 0 until the first Set
-  // The deepest level with tables, as last seen. A wrong value only costs time.
-  int last_level() const { return last_level_; }
-  void SetLastLevel(int level) { last_level_ = level; }
 
  private:
   mutable std::mutex mutex_;
   std::shared_ptr<const CompactionFilter> filter_;
   std::atomic<std::uint64_t> version_{0};
-  std::atomic<int> last_level_{INT_MAX};
 };
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> NewFilterFactory(

@@ -6,14 +6,16 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "kv/base/check.h"
+
 namespace decree::store {
 namespace {
 
-// Adjacent tables become one, or each split would double their number.
 constexpr std::uint64_t kFilterStepBytes = std::uint64_t{16} << 20;
 
 std::vector<std::string> NextTablesToFilter(const rocksdb::LevelMetaData& level,
@@ -32,6 +34,33 @@ std::vector<std::string> NextTablesToFilter(const rocksdb::LevelMetaData& level,
   return names;
 }
 
+rocksdb::Status CompactTables(rocksdb::DB& db, const std::vector<std::string>& names, int level) {
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;          // that of the database
+  if (level > 0) options.output_file_size_limit = kFilterStepBytes;  // level 0 is ordered by age
+  rocksdb::Status compacted = db.CompactFiles(options, names, level);
+  // Another compaction has removed or moved a table since it was listed.
+  return compacted.IsInvalidArgument() ? rocksdb::Status::Aborted() : compacted;
+}
+
+// Above the last level, a dropped row can leave a tombstone, which scans have to pass. The filter
+// could skip the row instead, but the seek for that costs more than this merge.
+rocksdb::Status MergeTombstones(rocksdb::DB& db, const rocksdb::ColumnFamilyMetaData& tables) {
+  std::vector<std::string> all;
+  int last_level = 1;
+  std::uint64_t entries = 0;
+  std::uint64_t tombstones = 0;
+  for (const rocksdb::LevelMetaData& level : tables.levels) {
+    for (const rocksdb::SstFileMetaData& table : level.files) {
+      last_level = std::max(last_level, level.level);
+      all.push_back(table.name);
+      entries += table.num_entries;
+      tombstones += table.num_deletions;
+    }
+  }
+  return tombstones > entries / 4 ? CompactTables(db, all, last_level) : rocksdb::Status::OK();
+}
+
 }  // namespace
 
 // The directory also has the unfinished tables of compactions that began without the filter.
@@ -44,29 +73,25 @@ rocksdb::Status FilterPass::FindLastFile(rocksdb::DB& db) {
   return listed;
 }
 
-rocksdb::Status FilterPass::Step(rocksdb::DB& db, CurrentFilter& filter) {
+rocksdb::Status FilterPass::Step(rocksdb::DB& db) {
   DECREE_CHECK(!finished_);
   if (!std::exchange(started_, true)) return FindLastFile(db);
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
-  int last_level = 1;  // level 0 keeps its tombstones in any case
-  for (const rocksdb::LevelMetaData& level : tables.levels) {
-    if (!level.files.empty()) last_level = std::max(last_level, level.level);
-  }
-  filter.SetLastLevel(last_level);
-  rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption;  // that of the database
   bool unfiltered = false;
-  for (const rocksdb::LevelMetaData& level : tables.levels) {
+  // From the last level up, so that an automatic compaction of level 0 can do that part meanwhile.
+  for (const rocksdb::LevelMetaData& level : std::views::reverse(tables.levels)) {
     for (const auto& table : level.files) unfiltered |= table.file_number <= last_file_;
     const std::vector<std::string> names = NextTablesToFilter(level, last_file_);
     if (names.empty()) continue;
-    rocksdb::Status compacted = db.CompactFiles(options, names, level.level);
-    // Both mean that another compaction has taken or moved a table since it was listed.
-    if (!compacted.IsAborted() && !compacted.IsInvalidArgument()) return compacted;
+    if (rocksdb::Status done = CompactTables(db, names, level.level); !done.IsAborted())
+      return done;
   }
-  finished_ = !unfiltered;
-  return finished_ ? rocksdb::Status::OK() : rocksdb::Status::Aborted();
+  if (unfiltered) return rocksdb::Status::Aborted();
+  rocksdb::Status merged = MergeTombstones(db, tables);
+  // A database that is busy with compactions loses its tombstones by itself.
+  finished_ = merged.ok() || merged.IsAborted();
+  return finished_ ? rocksdb::Status::OK() : merged;
 }
 
 }  // namespace decree::store

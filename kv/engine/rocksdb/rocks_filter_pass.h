@@ -7,14 +7,12 @@
 
 #include <cstdint>
 
-#include "kv/engine/rocksdb/rocks_filter.h"
-
 namespace decree::store {
 
 class FilterPass {
  public:
   // Compacts on the calling thread. Aborted: other compactions are in the way, so call it again.
-  rocksdb::Status Step(rocksdb::DB& db, CurrentFilter& filter);
+  rocksdb::Status Step(rocksdb::DB& db);
   bool finished() const { return finished_; }
 
  private:
