@@ -74,7 +74,7 @@ def test_a_watch_on_a_node_that_reaches_no_shard_ends(cluster):
 
 
 def test_a_watcher_resumes_whatever_is_written_to_other_keys(cluster):
-    node = cluster.first(2)
+    node = cluster.first(64)  # Fewer shards keep a longer history each.
     with Watcher([node], "config/") as watcher:
         results(node, [op("put", "config/{busy}", value="1")])
         wait_until("the event arrives", lambda: watcher.events, 30)

@@ -173,6 +173,7 @@ def use(machine, source):
     shutil.copytree(os.path.join(source, "client/examples"), machine.path("tmp/examples"))
     machine.run("sh", "-c", "cmake -S /tmp/examples -B /tmp/built && "
                 "cmake --build /tmp/built --target embed_node && /tmp/built/embed_node /tmp/data")
+    shutil.rmtree(machine.path("tmp/examples"))  # The purge must leave no file named after Decree.
     machine.step("decreed serves")
     with Daemon(machine) as ports:
         endpoint = f"127.0.0.1:{ports['rpc']}"

@@ -51,11 +51,19 @@ TEST_F(RowCutTest, ALaterCheckpointShowsTheRowsOfTheCut) {
   EXPECT_EQ(Undo(rows_->View(), checkpoint_.undo).error(), Errc::kCorruption);
 }
 
-TEST_F(RowCutTest, ThereIsNoFileUnlessARowWithThePrefixWasWritten) {
+TEST_F(RowCutTest, ThereIsNoFileUnlessOneOfItsRowsWasWritten) {
+  const auto cut = rows_->TakeCut({"d", {"m"}});
+  ASSERT_TRUE(rows_->Write({{"s", "other"}}));
+  ASSERT_TRUE(cut->AddUndoFile(checkpoint_));
+  EXPECT_EQ(checkpoint_.undo, "");
+}
+
+// A split changes only the range.
+TEST_F(RowCutTest, MetadataAloneIsRestored) {
   const auto cut = rows_->TakeCut({"d", {"m"}});
   ASSERT_TRUE(rows_->Write({{"m", "2"}}));
   ASSERT_TRUE(cut->AddUndoFile(checkpoint_));
-  EXPECT_EQ(checkpoint_.undo, "");
+  EXPECT_EQ(Dump(*Undo(rows_->View(), checkpoint_.undo).value()), "d1=a d2=b d3=c m=1");
 }
 
 TEST_F(RowCutTest, ACutEndsWithItsEngine) {

@@ -43,6 +43,17 @@ TEST(ReadDoor, AReplicaWithoutPeersNeedsNoLease) {
   EXPECT_EQ(ReadAt(cluster.node(1), "a"), "1");
 }
 
+TEST(ReadDoor, DirectReadsRevealAHotKey) {
+  HostCluster cluster(1);
+  cluster.OpenVoters(1);
+  ASSERT_EQ(Verdict(cluster.Put("a", "1")).code, Errc::kOk);
+  const HotTagDetector& hot = cluster.node(1).read_door(HostCluster::kShard)->hot_tag();
+  for (int i = 0; i < 3000; ++i) ReadAt(cluster.node(1), "a");
+  EXPECT_TRUE(hot.found());
+  for (int i = 0; i < 3000; ++i) ReadAt(cluster.node(1), std::to_string(i));
+  EXPECT_FALSE(hot.found());
+}
+
 TEST(ReadDoor, KeysExpireForEverybody) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);

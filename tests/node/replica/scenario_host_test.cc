@@ -167,7 +167,8 @@ TEST(ScenarioHostTest, Scenario44_ASnapshotCarriesMembersAndSessionsExactlyAtIts
   EXPECT_EQ(facts.applied, marked);
   EXPECT_TRUE(facts.config.IsLearner(ReplicaId{4}));
   EXPECT_EQ(facts.sessions, 1u);
-  EXPECT_EQ(*store::DigestRows(*engine->View()), leader.Describe().digests.back().digest);
+  EXPECT_EQ(*store::DigestRows(*engine->View(), facts.hidden().DigestSkip()),
+            leader.Describe().digests.back().digest);
   // The session is whole: a retry of what it did is answered from it, at the next slot.
   auto machine = *store::KvMachine::Open(*engine, {});
   Command again{CommandKind::kPut, {7, 1, 1, 0}, "k", "at the slot", {}, 0};

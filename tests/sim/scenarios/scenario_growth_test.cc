@@ -105,7 +105,7 @@ TEST_F(GrowthScenarioTest, AnOldClientIsRememberedAfterARestart) {
 
 TEST_F(GrowthScenarioTest, AHotKeyIsSeenInEveryKindOfRequest) {
   Form(1, {.shards = 1, .splits = true});
-  Patch(R"({"split":"on","split_ops_per_s":10})");
+  Patch(R"({"split":"on","split_ops_per_s":100})");
   const std::string hot(200, 'h');
   const std::vector<Operation> requests = {
       {OperationKind::kGet, hot},

@@ -14,6 +14,7 @@ namespace {
 constexpr Duration kPinPollInterval = 200ms;
 constexpr Duration kMinCompactionRetryPause = 500ms;
 constexpr Duration kMaxCompactionRetryPause = 5min;  // each attempt may fill the disk
+constexpr Instant kOverdue{};  // the recount's deadline once it no longer waits for the compaction
 
 }  // namespace
 
@@ -73,7 +74,7 @@ void SplitCompactor::OnCompacted(Depth depth, const Status& status) {
   engine_.Flush(context_.OnWorker([this](const Status& flushed) {
     if (!flushed && !store::WouldBlock(flushed)) loop_.Fail(flushed.error());
   }));
-  loop_.WakeAt(context_.Now());
+  loop_.WakeAt(kOverdue);
   Advance();
 }
 
@@ -85,7 +86,7 @@ void SplitCompactor::RetryOrFail(const Error& error, Task retry) {
         "replica " + ToString(context_.key()) +
             " cannot compact after its split, and will retry: " + error.ToString());
   }
-  loop_.WakeAt(context_.Now());
+  loop_.WakeAt(kOverdue);
   context_.env().executor().RunAt(context_.Now() + retry_pause_, context_.Guard(std::move(retry)));
 }
 
