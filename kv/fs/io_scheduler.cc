@@ -1,6 +1,6 @@
 // Files are written and freed in small pieces, so that a log sync never queues behind much. Some
-// background work is not paced: the merge of small tables within level 0, reads of blob files, the
-// verification of a hard-linked snapshot, opening a database and taking a checkpoint.
+// background work is not paced: the merge of small tables within level 0, reads of blob files,
+// opening a database and taking a checkpoint.
 #include "kv/fs/io_scheduler.h"
 
 #include <chrono>

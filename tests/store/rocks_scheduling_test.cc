@@ -141,6 +141,21 @@ TEST_F(RocksSchedulingTest, CompactionsGainPriorityAsTheyFallBehindAndAClosingCa
   EXPECT_EQ(shared_->CompactionPriority(), IoPriority::kNormal);
 }
 
+TEST_F(RocksSchedulingTest, SmallTablesMakeCompactionsUrgentOnlyNearAStall) {
+  RocksSharedOptions options;
+  options.background_threads = 1;
+  auto database = Open(options);
+  const HangingRocksJob compaction(*shared_->RowOptions().env, rocksdb::Env::LOW);
+  Put(*database, 1000, 1000);
+  for (int tables = 1; tables <= 17; ++tables) {
+    Put(*database, 10, 10);
+    ASSERT_TRUE(database->Flush());
+    shared_->counts().LookAt(database->db());
+    EXPECT_EQ(shared_->CompactionPriority() == IoPriority::kUrgent, tables == 17) << tables;
+  }
+  database.reset();
+}
+
 TEST_F(RocksSchedulingTest, AGetReadsOnlyAPartOfAFilterThatTheCacheCannotHold) {
   constexpr int kRows = 200'000;  // a filter of 250 kB
   RocksSharedOptions options;

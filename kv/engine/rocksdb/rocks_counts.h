@@ -46,6 +46,7 @@ class RocksCounts : public rocksdb::EventListener {
     std::string level0;
     db.GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &level0);
     tables.level0 = std::strtoull(level0.c_str(), nullptr, 10);
+    tables.large_level0 = CountLargeTables(db, tables.bytes);
     std::lock_guard lock(mutex_);
     pending_ += tables.pending - std::exchange(tables_[&db], tables).pending;
     FindLargest();
@@ -70,6 +71,8 @@ class RocksCounts : public rocksdb::EventListener {
   std::uint64_t pending_bytes() const { return pending_; }
   std::uint64_t largest_database_bytes() const { return largest_; }
   std::uint64_t most_level0_tables() const { return most_level0_; }  // of any one database
+  // Likewise, without the tables of a few rows that splits, moves and backups flush.
+  std::uint64_t most_large_level0_tables() const { return most_large_level0_; }
   bool flush_lacks_space() const {
     std::lock_guard lock(mutex_);
     return !refused_flushes_.empty();
@@ -80,15 +83,27 @@ class RocksCounts : public rocksdb::EventListener {
     std::uint64_t bytes = 0;
     std::uint64_t pending = 0;  // bytes that are yet to be compacted
     std::uint64_t level0 = 0;
+    std::uint64_t large_level0 = 0;
   };
+
+  static std::uint64_t CountLargeTables(rocksdb::DB& db, std::uint64_t database_bytes) {
+    const std::uint64_t small = std::min(std::uint64_t{2} << 20, database_bytes / 64);
+    rocksdb::ColumnFamilyMetaData tables;
+    db.GetColumnFamilyMetaData(&tables);
+    return std::ranges::count_if(tables.levels.at(0).files,
+                                 [small](const auto& table) { return table.size > small; });
+  }
 
   void FindLargest() {
     std::uint64_t largest = 0;
     std::uint64_t most_level0 = 0;
+    std::uint64_t most_large_level0 = 0;
     for (const auto& [db, tables] : tables_) {
       largest = std::max(largest, tables.bytes);
       most_level0 = std::max(most_level0, tables.level0);
+      most_large_level0 = std::max(most_large_level0, tables.large_level0);
     }
+    most_large_level0_ = most_large_level0;
     largest_ = largest;
     most_level0_ = most_level0;
   }
@@ -99,6 +114,7 @@ class RocksCounts : public rocksdb::EventListener {
   std::atomic<std::uint64_t> background_reads_{0};
   std::atomic<std::uint64_t> largest_{0};
   std::atomic<std::uint64_t> most_level0_{0};
+  std::atomic<std::uint64_t> most_large_level0_{0};
   std::atomic<std::uint64_t> pending_{0};  // summed over tables_
   mutable std::mutex mutex_;
   std::map<const rocksdb::DB*, Tables> tables_;

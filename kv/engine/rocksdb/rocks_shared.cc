@@ -149,12 +149,16 @@ IoPriority RocksShared::FlushPriority() const {
 }
 
 // Level 0 is compacted from 4 tables on, and writes stall at 20. RocksDB compacts the level that is
-// furthest over its size first, so debt at any level shows here.
+// furthest over its size first, so debt at any level shows here. A series of splits adds many
+// small tables and then stops, so those do not mean that writes outrun the compactions.
 IoPriority RocksShared::CompactionPriority() const {
   constexpr std::uint64_t kBehind = 7;
   constexpr std::uint64_t kFarBehind = 10;
+  constexpr std::uint64_t kNearStall = 17;
   const std::uint64_t tables = counts_->most_level0_tables();
-  if (tables >= kFarBehind || disk_full()) return IoPriority::kUrgent;
+  if (counts_->most_large_level0_tables() >= kFarBehind || tables >= kNearStall || disk_full()) {
+    return IoPriority::kUrgent;
+  }
   return tables >= kBehind ? IoPriority::kHigh : IoPriority::kNormal;
 }
 
