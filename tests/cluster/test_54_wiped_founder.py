@@ -1,6 +1,8 @@
 """The first node loses its data and starts again without --join."""
 import shutil
 import socket
+import subprocess
+from pathlib import Path
 
 from harness import expect, wait_until
 from peer import claim
@@ -70,3 +72,27 @@ def test_a_deliberate_cluster_runs_beside_the_old_one_and_clients_do_not_mix_the
     for _ in range(20):
         answer = second.call("GET", "/v1/kv/k?consistency=stale&timeout=9s")
         expect(answer.body == b"v", f"the old cluster passes over that address: {answer}")
+
+
+def test_a_client_notices_peers_that_start_later(cluster):
+    first, second = cluster.of(2, 1)
+    second.kill()
+    _wipe(first)
+    first.flags += ["--bootstrap-expect", "1"]
+    first.start()
+    log = Path(cluster.path("watch.log"))
+
+    def watch_says(text):
+        first.call("PUT", "/v1/kv/k", b"some-value")
+        return text in log.read_text()
+
+    endpoints = ",".join(f"{node.host}:{node.rpc}" for node in (first, second))
+    with log.open("w") as out, subprocess.Popen(
+            [cluster.program("decree"), "--endpoints", endpoints, "watch"],
+            stdout=out, stderr=out) as watch:
+        try:
+            wait_until("the client uses the lone node", lambda: watch_says("some-value"), 30)
+            second.spawn()
+            wait_until("it refuses", lambda: watch_says("different clusters"), 30)
+        finally:
+            watch.kill()

@@ -42,7 +42,11 @@ void EndpointCheck::Hold(RpcRequest request, RpcReply reply) {
 }
 
 bool EndpointCheck::RefusesLate(RpcReply& reply) {
-  std::string conflict = DescribeClusterConflict(hooks_.links());
+  const std::vector<Link*> links = hooks_.links();
+  for (Link* link : links) {
+    if (!link->cluster()) link->Dial();  // its node may have been down so far
+  }
+  std::string conflict = DescribeClusterConflict(links);
   if (conflict.empty()) return false;
   loop_.Post([reply = std::move(reply), conflict = std::move(conflict)] {
     reply({.code = Errc::kWrongCluster, .detail = conflict});
