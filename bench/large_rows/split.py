@@ -7,7 +7,8 @@ including the watch's history. At the end every key is read back. Row split then
 with a store that was created with 16 shards.
 
 Row grow fills one node with `--shards auto`, and starts five more under the same load. It ends when
-the numbers of replicas and of leaders differ by at most one between the nodes.
+every node leads a shard, no move runs, and each node's replicas and leaders are within one of the
+mean, which is where the planner stops.
 
 Row split-import compares imports into `--shards auto` and into 64 shards.
 """
@@ -197,7 +198,8 @@ def measure_four(subject: Subject) -> Iterator[Figure]:
 def _has_fair_shares(cluster: Cluster) -> bool:
     nodes = cluster.entry.admin("nodes")["nodes"]
     counts = [[node[kind] for node in nodes] for kind in ("replicas", "leaders")]
-    return cluster.is_healthy() and all(0 < min(each) >= max(each) - 1 for each in counts)
+    return cluster.is_healthy() and all(
+        count > 0 and abs(count - sum(each) / len(each)) <= 1 for each in counts for count in each)
 
 
 def measure_growth(subject: Subject) -> Iterator[Figure]:

@@ -56,7 +56,8 @@ TEST_F(GrowthScenarioTest, SixNodesShareABusyStoreWithinAMinute) {
   EXPECT_EQ(Get("cluster", "shards_compacting"), 0);
   const boost::json::value nodes = Get("nodes", "nodes");
   for (const boost::json::value& node : nodes.as_array()) {
-    EXPECT_EQ(node.at("replicas"), 4) << node;
+    // The planner leaves a disk alone that is within one replica of the mean.
+    EXPECT_NEAR(node.at("replicas").to_number<double>(), 4, 1) << node;
     EXPECT_TRUE(node.at("leaders") == 1 || node.at("leaders") == 2) << node;
   }
 }
@@ -113,8 +114,10 @@ TEST_F(GrowthScenarioTest, AHotKeyIsSeenInEveryKindOfRequest) {
       {.kind = OperationKind::kScan, .scan = {.prefix = "{tag}"}},
       {.kind = OperationKind::kBatch, .ops = {{BatchOpKind::kGet, hot}}},
       {.kind = OperationKind::kBatch, .ops = {{BatchOpKind::kAdd, hot, "1"}}}};
+  const auto spread = [](const std::string& key) { return Operation{.key = key}; };
+  Send(kMillis, 5 * kSeconds, spread);  // the planner averages the load
   for (const Operation& request : requests) {
-    Send(kMillis, 3 * kSeconds, [](const std::string& key) { return Operation{.key = key}; });
+    Send(kMillis, 3 * kSeconds, spread);
     EXPECT_TRUE(StatusHas("splits_pending", "split_pending"));
     Send(kMillis, 2 * kSeconds, [&](const std::string&) { return request; });
     EXPECT_TRUE(StatusHas("splits_pending", "hot_tag")) << &request - requests.data();
