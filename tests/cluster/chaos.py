@@ -102,7 +102,8 @@ class Chaos:
         subprocess.run(["umount", self.cluster.nodes[-1].folder], check=False)
 
     def admin(self, method, target, body=None):
-        for node in self.rng.sample(self.cluster.live(), len(self.cluster.live())):
+        live = self.cluster.live()  # once: another thread kills nodes
+        for node in self.rng.sample(live, len(live)):
             try:
                 return node.call(method, "/v1/admin/" + target,
                                  json.dumps(body).encode() if body is not None else None)
