@@ -31,7 +31,7 @@ struct RowCutOptions {
   std::string prefix;                 // of the rows that are restored
   std::vector<std::string> metadata;  // rows that are restored with them
   CutMemory memory = std::make_shared<std::atomic<std::size_t>>(0);
-  std::shared_ptr<const void> pin = {};  // held for as long as the cut exists
+  std::shared_ptr<const void> pin;  // held for as long as the cut exists
 };
 
 // Thread-safe.

@@ -38,7 +38,7 @@ rocksdb::Status CompactTables(rocksdb::DB& db, const std::vector<std::string>& n
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;          // that of the database
   if (level > 0) options.output_file_size_limit = kFilterStepBytes;  // level 0 is ordered by age
-  rocksdb::Status compacted = db.CompactFiles(options, names, level);
+  const rocksdb::Status compacted = db.CompactFiles(options, names, level);
   // Another compaction has removed or moved a table since it was listed.
   return compacted.IsInvalidArgument() ? rocksdb::Status::Aborted() : compacted;
 }
@@ -84,11 +84,12 @@ rocksdb::Status FilterPass::Step(rocksdb::DB& db) {
     for (const auto& table : level.files) unfiltered |= table.file_number <= last_file_;
     const std::vector<std::string> names = NextTablesToFilter(level, last_file_);
     if (names.empty()) continue;
-    if (rocksdb::Status done = CompactTables(db, names, level.level); !done.IsAborted())
+    if (rocksdb::Status done = CompactTables(db, names, level.level); !done.IsAborted()) {
       return done;
+    }
   }
   if (unfiltered) return rocksdb::Status::Aborted();
-  rocksdb::Status merged = MergeTombstones(db, tables);
+  const rocksdb::Status merged = MergeTombstones(db, tables);
   // A database that is busy with compactions loses its tombstones by itself.
   finished_ = merged.ok() || merged.IsAborted();
   return finished_ ? rocksdb::Status::OK() : merged;

@@ -58,7 +58,7 @@ TEST_F(TwoNodesScenarioTest, AHandoverSurvivesACrashOfEitherNode) {
     for (int step = 0; step < 5000 && cluster_->LeaderOf(kPlacementShard) == node; ++step) {
       world_.RunFor(1 * kMillis);
     }
-    world_.RunFor(round / 2 * 10 * kMillis);
+    world_.RunFor(10 * kMillis * (round / 2));
     cluster_->node(1).Crash();
     cluster_->BootAll();
     world_.RunFor(8 * kSeconds);

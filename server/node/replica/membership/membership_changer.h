@@ -49,7 +49,7 @@ class MembershipChanger {
   std::optional<MemberChange> change_;
   MoveId last_split_;
   Duration transaction_wait_{};  // of its latest attempt
-  bool warming_ = false;  // change_ is a transfer that waits for warmer_
+  bool warming_ = false;         // change_ is a transfer that waits for warmer_
 };
 
 }  // namespace decree::node

@@ -46,9 +46,9 @@ class WatchService {
   Depth depth_ = 0;                 // that the waiting requests are meant for
   std::set<std::string> prefixes_;  // asked for since the last command
   Instant next_prefixes_at_;
-  bool prefix_due_ = false;         // one of them cannot wait for the next renewal
-  bool resuming_ = false;           // a task is posted that resumes the watchers
-  bool renewing_ = false;           // a command that extends the history is in flight
+  bool prefix_due_ = false;  // one of them cannot wait for the next renewal
+  bool resuming_ = false;    // a task is posted that resumes the watchers
+  bool renewing_ = false;    // a command that extends the history is in flight
 };
 
 }  // namespace decree::node
