@@ -4,7 +4,7 @@
 #   scripts/mutants.sh            all, up to 2,000 seeds each: 400 of seconds, then of a minute
 #   scripts/mutants.sh NAME...    some
 #   scripts/mutants.sh --quick    a handful that is caught fast: the machinery still works
-#   scripts/mutants.sh --tests    those that seeds do not reach, each found by one test instead
+#   scripts/mutants.sh --tests    those that seeds rarely reach, each found by one test instead
 #   scripts/mutants.sh --model    those of the core, found by the model checker instead
 # Options: --jobs N (default: cores), --budget SEEDS (default 2000), --first SEED (default 1),
 # --fresh (a first seed drawn anew, printed), --control SEEDS (without a bug; default 50).
@@ -28,7 +28,15 @@ run_tests() {
   local planner="build-bugs/tests/rebalance/rebalance_test --gtest_filter=SplitTest."
   local old="python3 -B tests/cluster/run.py --build build-bugs --directory tests/compat -k"
   local foreign="build-bugs/tests/store/store_test --gtest_filter=ForeignRowsTest.*"
+  local compaction=${sim/Split/Compaction}
   local -A tests=(
+    [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
+    [FOREIGN_EVENT_KEPT]=$foreign
+    [CUT_MISSES_SPLIT]=${compaction}ABackup*
+    [FILTER_IGNORES_OLD_VIEWS]=${compaction}ABackup*
+    [RECOUNT_USES_LATER_COUNTERS]=${compaction}ARecount*
+    [UPGRADE_FORGETS_SWEEP]=${compaction}AnUpgrade*
+    [LATE_SWEEP_APPLIED]=${compaction}AnUpgrade*
     [RECOUNT_IGNORES_DEPTH]=$foreign
     [RECOUNT_APPLIED_TWICE]=$foreign
     [SPLIT_WAITS_FORGOTTEN]=${sim/Split/Growth}ElectionsDoNotRestartTheWait

@@ -291,19 +291,19 @@
       "scans skip a key that was put into a range of tombstones")                                 \
   BUG(LATE_RANGE_TRUSTED, "reads", "server/node/replica/read/tombstone_tracker.cc",               \
       "scans skip a key that was put while its range was found empty")                            \
-  BUG(FOREIGN_KEY_EXPIRES, "split", "kv/state/kv_apply.cc",                                       \
+  BUG(FOREIGN_KEY_EXPIRES, "test", "kv/state/kv_apply.cc",                                        \
       "a foreign key expires where compaction has left it (X26)")                                 \
   BUG(FOREIGN_ROWS_DIGESTED, "split", "kv/state/foreign_rows.cc",                                 \
       "a digest includes the foreign rows that compaction has left (X26)")                        \
-  BUG(FOREIGN_EVENT_KEPT, "split", "kv/state/history.cc",                                         \
+  BUG(FOREIGN_EVENT_KEPT, "test", "kv/state/history.cc",                                          \
       "a foreign event is kept for a watched prefix, with or without its value (X26)")            \
   BUG(FILTER_BEFORE_FLUSH, "split", "server/node/replica/storage/split_compactor.cc",             \
       "foreign rows are dropped before the Split is durable (X27)")                               \
-  BUG(FILTER_IGNORES_OLD_VIEWS, "split", "server/node/replica/storage/split_compactor.cc",        \
+  BUG(FILTER_IGNORES_OLD_VIEWS, "test", "server/node/replica/storage/split_compactor.cc",         \
       "foreign rows are dropped under a cut or digest from before the Split (X28)")               \
-  BUG(CUT_MISSES_SPLIT, "split", "kv/state/state_machine.cc",                                     \
+  BUG(CUT_MISSES_SPLIT, "test", "kv/state/state_machine.cc",                                      \
       "a backup's cut has the range of a later Split (X28)")                                      \
-  BUG(RECOUNT_USES_LATER_COUNTERS, "split", "server/node/replica/storage/recounter.cc",           \
+  BUG(RECOUNT_USES_LATER_COUNTERS, "test", "server/node/replica/storage/recounter.cc",            \
       "a count is compared with the counters of a later slot (X29)")                              \
   BUG(RECOUNT_IGNORES_DEPTH, "test", "kv/state/kv_apply.cc",                                      \
       "a count from before a further split is applied (X29)")                                     \
@@ -313,9 +313,9 @@
       "a restart or a snapshot forgets that foreign rows are left (X30)")                         \
   BUG(COMPACTION_COVERS_NEXT_SPLIT, "split", "server/node/replica/storage/split_compactor.cc",    \
       "a compaction counts for a split that came after it began (X30)")                           \
-  BUG(UPGRADE_FORGETS_SWEEP, "split", "kv/state/kv_apply.cc",                                     \
+  BUG(UPGRADE_FORGETS_SWEEP, "test", "kv/state/kv_apply.cc",                                      \
       "format level 4 takes an unfinished sweep for a finished one (X31)")                        \
-  BUG(LATE_SWEEP_APPLIED, "split", "kv/state/kv_apply.cc",                                        \
+  BUG(LATE_SWEEP_APPLIED, "test", "kv/state/kv_apply.cc",                                         \
       "a sweep command is applied at format level 4 (X31)")                                       \
   BUG(INHERITANCE_NOT_STORED, "split", "kv/state/kv_apply.cc",                                    \
       "a restart forgets what a split added to the shard's limits")                               \

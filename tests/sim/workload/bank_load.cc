@@ -7,6 +7,7 @@
 #include "kv/api/transaction.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
+#include "tests/sim/workload/operator.h"
 
 namespace decree::sim {
 namespace {
@@ -224,11 +225,20 @@ void BankLoad::CopyFiles(const Backup& backup) {
   }
   ForEachCopy(copies, &ShardCopy::Freeze, 60 * kMillis, [this, backup, copies] {
     Lift(backup, [this, copies](bool held) {
+      if (held && client_.cluster().options().splits) StartSplit();
       ForEachCopy(copies, &ShardCopy::Read, 2 * kSeconds, [this, copies, held] {
         if (held) JudgeCopies(copies);
       });
     });
   });
+}
+
+// The operator's splits seldom fall between the cut of a shard and its checkpoint.
+void BankLoad::StartSplit() {
+  Cluster& cluster = client_.cluster();
+  const std::optional<AdminRequest> split = DrawSplit(cluster.ranges(), client_.random());
+  const std::optional<MachineId> at = cluster.AnyUp();
+  if (split && at) cluster.StartAdmin(*at, *split, [](const AdminResponse&) {});
 }
 
 void BankLoad::ForEachCopy(const Copies& copies, void (ShardCopy::*step)(const Task&), Nanos within,

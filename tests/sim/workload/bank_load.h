@@ -54,6 +54,7 @@ class BankLoad {
   void Drain(const Backup& backup);
   void CopyPages(const Backup& backup);
   void CopyFiles(const Backup& backup);
+  void StartSplit();
   void ForEachCopy(const Copies& copies, void (ShardCopy::*step)(const Task&), Nanos within,
                    const Task& done);
   void JudgeCopies(const Copies& copies);

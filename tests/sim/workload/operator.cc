@@ -117,18 +117,22 @@ void Operator::RunPlan(MachineId door, Random random) {
   });
 }
 
-// Many are refused, because the shard moves or a replica is behind.
-void Operator::Split(MachineId door, Random random, unsigned retries) {
+std::optional<AdminRequest> DrawSplit(const ShardRanges& ranges, Random& random) {
   constexpr std::uint32_t kMostSplits = 8;  // or a seed would take too long
-  const ShardRanges& ranges = cluster_.ranges();
   std::vector<ShardAtDepth> shards = ranges.All();
   std::erase_if(shards, [&](ShardAtDepth shard) {
     return (1U << shard.depth) >= (ranges.roots() << kOperatorSplits);
   });
-  if (shards.empty() || ranges.splits() >= kMostSplits) return;
-  const std::string target = "/v1/admin/shards/" + ToString(Pick(random, shards).id) + ":split";
-  const char* const body = random.Chance(0.7) ? R"({"during_sweep":true})" : "";
-  Ask(door, "split", {"POST", target, body}, [=, this](const AdminResponse& answer) {
+  if (shards.empty() || ranges.splits() >= kMostSplits) return std::nullopt;
+  return AdminRequest{"POST", "/v1/admin/shards/" + ToString(Pick(random, shards).id) + ":split",
+                      random.Chance(0.7) ? R"({"during_sweep":true})" : ""};
+}
+
+// Many are refused, because the shard moves or a replica is behind.
+void Operator::Split(MachineId door, Random random, unsigned retries) {
+  const std::optional<AdminRequest> split = DrawSplit(cluster_.ranges(), random);
+  if (!split) return;
+  Ask(door, "split", *split, [=, this](const AdminResponse& answer) {
     if (answer.status == 202 || retries == 0) return;
     world_.After(kLookAgain, [=, this] {
       if (!settling_) Split(door, random, retries - 1);

@@ -26,6 +26,8 @@ struct PossibleMove {
 // From what GET /v1/admin/nodes and /v1/admin/shards answered; disk to disk: within one node.
 std::vector<PossibleMove> PossibleMoves(const boost::json::value& nodes,
                                         const boost::json::value& shards, bool disk_to_disk);
+// None once the run has had enough splits.
+std::optional<AdminRequest> DrawSplit(const ShardRanges& ranges, Random& random);
 
 class Operator {
  public:

@@ -22,7 +22,11 @@ void ShardCopy::Call(MachineId at, Method method, std::string body, const RpcRep
   Machine& machine = client_.cluster().node(at);
   if (!machine.started()) return once({.code = Errc::kUnavailable});
   client_.After(kCopyCallTimeout, [once] { once({.code = Errc::kUnavailable}); });
-  machine.core().OnRequest(NodeId{}, {method, shard_.id, 1'000, std::move(body), {shard_.depth}},
+  // A split may overtake the checkpoint of a cut, which is too quick for that here. Naming the
+  // present depth has the same effect.
+  const Depth depth =
+      frozen_.id == 0 ? shard_.depth : client_.cluster().ranges().DepthOf(shard_.id);
+  machine.core().OnRequest(NodeId{}, {method, shard_.id, 1'000, std::move(body), {depth}},
                            [once, life = machine.life()](const RpcResponse& response) {
                              if (life->alive) once(response);
                            });
