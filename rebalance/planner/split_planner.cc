@@ -181,7 +181,9 @@ class SplitAdviser {
   SplitAdvice Advise(const SplitWaits& causes) && {
     std::vector<ShardId> shards;
     for (const ShardRecord& shard : state_.shards()) shards.push_back(shard.id);
-    if (!causes.empty()) std::ranges::stable_sort(shards, {}, [&](auto id) { return DepthOf(id); });
+    if (!causes.empty()) {
+      std::ranges::sort(shards, {}, [&](ShardId id) { return std::pair(DepthOf(id), id); });
+    }
     const auto for_disks = causes.find({{}, SplitCause::kNodes});
     for_disks == causes.end() ? ExplainTooFewShards() : SplitForDisks(shards, for_disks->second);
     for (const ShardId shard : shards) {

@@ -198,8 +198,9 @@ json::array PendingRepairsJson(const AdminView& view) {
 // The soonest first. A plan's rejected moves have all of them.
 json::array PendingSplitsJson(std::vector<rebalance::PendingSplit> pending) {
   constexpr std::size_t kMaxShown = 8;
-  std::ranges::stable_sort(pending, {},
-                           [](auto& split) { return split.starts_in_s.value_or(UINT64_MAX); });
+  std::ranges::sort(pending, {}, [](const rebalance::PendingSplit& split) {
+    return std::pair(split.starts_in_s.value_or(UINT64_MAX), split.shard);
+  });
   pending.resize(std::min(pending.size(), kMaxShown));
   json::array splits;
   for (const rebalance::PendingSplit& split : pending) {
