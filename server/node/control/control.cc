@@ -242,17 +242,22 @@ void Control::HandOver(Duration grace, std::function<void()> done) {
   search_.Stop();
   desk_.Stop();
   FinishStart(Error(Errc::kShuttingDown, "stopped while starting"));
-  AwaitHandover(node_->control_executor().Now() + grace, std::move(done));
+  const Instant deadline = node_->control_executor().Now() + grace;
+  AwaitZero(GiveUpLeaderships, deadline, [done = std::move(done)](std::size_t leading) {
+    if (leading != 0) SOMETIMES(leadership_kept_to_the_end);
+    done();
+  });
 }
 
 void Control::Stop(Duration grace, std::function<void()> done) {
   const Instant deadline = node_->control_executor().Now() + grace;
   HandOver(grace, [this, deadline, done = std::move(done)] {
     clocks_.Stop();
-    AwaitCallers(deadline, [this, done] {
+    // The node's own requests must end while its replicas are still open.
+    const auto requests = [](Worker& worker) { return worker.caller().under_way(); };
+    AwaitZero(requests, deadline, [this, done](std::size_t) {
       node_->PostToWorkers(TrimFlushedLogs);
-      AwaitFlushes(node_->control_executor().Now() + kStopFlushTimeout,
-                   [this, done] { CloseWorkers(done); });
+      AwaitStorage([this, done] { CloseWorkers(done); });
     });
   });
 }
@@ -269,40 +274,20 @@ void Control::SumOverWorkers(const std::function<std::size_t(Worker&)>& count,
   });
 }
 
-// Asks every leading replica to hand over, and asks again until none leads or the time is up.
-void Control::AwaitHandover(Instant deadline, std::function<void()> done) {
-  SumOverWorkers(GiveUpLeaderships, [this, deadline, done](std::size_t leading) {
-    Executor& control = node_->control_executor();
-    if (leading != 0 && control.Now() >= deadline) SOMETIMES(leadership_kept_to_the_end);
-    if (leading == 0 || control.Now() >= deadline) return done();
-    node_->RunAfter(kStopPoll, [this, deadline, done] { AwaitHandover(deadline, done); });
+void Control::AwaitZero(const std::function<std::size_t(Worker&)>& count, Instant deadline,
+                        const std::function<void(std::size_t)>& done) {
+  SumOverWorkers(count, [=, this](std::size_t sum) {
+    if (sum == 0 || node_->control_executor().Now() >= deadline) return done(sum);
+    node_->RunAfter(kStopPoll, [=, this] { AwaitZero(count, deadline, done); });
   });
 }
 
-// Operations of this node's own doors: they end while the replicas are still there.
-void Control::AwaitCallers(Instant deadline, std::function<void()> done) {
-  const auto count = [](Worker& worker) { return worker.caller().under_way(); };
-  SumOverWorkers(count, [this, deadline, done](std::size_t under_way) {
-    if (under_way == 0 || node_->control_executor().Now() >= deadline) return done();
-    node_->RunAfter(kStopPoll, [this, deadline, done] { AwaitCallers(deadline, done); });
-  });
-}
-
-// Closing a replica cancels its flush. What is unfinished at the deadline stays in the log.
-void Control::AwaitFlushes(Instant deadline, const std::function<void()>& done) {
-  SumOverWorkers(ReleaseLongLogs, [this, deadline, done](std::size_t flushing) {
-    const Instant now = node_->control_executor().Now();
-    if (flushing == 0 || now >= deadline) return AwaitCompactions(now + kStopStallTimeout, done);
-    node_->RunAfter(kStopPoll, [this, deadline, done] { AwaitFlushes(deadline, done); });
-  });
-}
-
-// Closing cancels compactions too. A program whose runs are all shorter than one compaction would
-// otherwise reach a write stall and never get out of it.
-void Control::AwaitCompactions(Instant deadline, const std::function<void()>& done) {
-  SumOverWorkers(CountStalled, [this, deadline, done](std::size_t stalled) {
-    if (stalled == 0 || node_->control_executor().Now() >= deadline) return done();
-    node_->RunAfter(kStopPoll, [this, deadline, done] { AwaitCompactions(deadline, done); });
+// Closing a replica cancels its flush, whose rows then stay in the log. It cancels compactions too,
+// so a program whose runs are all shorter than one compaction would never leave a write stall.
+void Control::AwaitStorage(const std::function<void()>& done) {
+  Executor* control = &node_->control_executor();
+  AwaitZero(ReleaseLongLogs, control->Now() + kStopFlushTimeout, [=, this](std::size_t) {
+    AwaitZero(CountStalled, control->Now() + kStopStallTimeout, [done](std::size_t) { done(); });
   });
 }
 

@@ -48,10 +48,10 @@ class Control {
   // Runs `count` on each worker, and then `done` here.
   void SumOverWorkers(const std::function<std::size_t(Worker&)>& count,
                       const std::function<void(std::size_t)>& done);
-  void AwaitHandover(Instant deadline, std::function<void()> done);
-  void AwaitCallers(Instant deadline, std::function<void()> done);
-  void AwaitCompactions(Instant deadline, const std::function<void()>& done);
-  void AwaitFlushes(Instant deadline, const std::function<void()>& done);
+  // Repeats that until the sum is zero or the deadline has passed. `done` gets the last sum.
+  void AwaitZero(const std::function<std::size_t(Worker&)>& count, Instant deadline,
+                 const std::function<void(std::size_t)>& done);
+  void AwaitStorage(const std::function<void()>& done);
   void CloseWorkers(std::function<void()> done);
 
   ControlContext* node_;
