@@ -99,6 +99,7 @@ void CatchUpController::CountCopies(ReplicaId id, const ReplicaStatus& target, I
   if (before.bytes == 0 || (!before.installed && copy.bytes >= before.bytes)) return;
   SOMETIMES(move_copies_again);
   ++copies_;
+  setback_bytes_.reset();
   boosted_ = true;
   repeat_cause_ = before.installed ? "no replica has retained the log since the previous copy"
                                    : "the previous copy was interrupted";

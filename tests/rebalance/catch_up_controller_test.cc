@@ -126,6 +126,21 @@ TEST_F(CatchUpControllerTest, ATargetThatLosesMoreThanItWinsIsNotGaining) {
   EXPECT_TRUE(CatchesUp());
 }
 
+TEST_F(CatchUpControllerTest, ARepeatedCopyNeedNotWinBackWhatTheFirstOneLost) {
+  copy_rate_ = 500;
+  replay_rate_ = 40;
+  Run(16);
+  replay_rate_ = 0;
+  Run(30);
+  replay_rate_ = 40;
+  Step();
+  copied_ = 0;
+  write_rate_ = 20;
+  Run(6);
+  ASSERT_EQ(controller_.copies(), 2u);
+  EXPECT_TRUE(controller_.gaining());
+}
+
 TEST_F(CatchUpControllerTest, ABalancingMoveGivesUpInstead) {
   move_.cause = MoveCause::kBalance;
   EXPECT_FALSE(CatchesUp());
