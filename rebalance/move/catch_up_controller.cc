@@ -73,7 +73,10 @@ void CatchUpController::Observe(const MoveRecord& move, const MoveView& view, In
     losing_windows_ = 0;
   }
   if (!running) return window_.reset();
-  if (const auto log = BestRetention(view)) log_budget_ = log->budget_bytes;
+  if (const auto log = BestRetention(view)) {
+    log_budget_ = log->budget_bytes;
+    has_spare_budget_ = log->retained_bytes < log->budget_bytes / 8;
+  }
   if (view.target) CountCopies(move.target.replica, *view.target, now);
   for (const auto& [id, twin] : view.twins) CountCopies(id, twin, now);
 
@@ -162,7 +165,7 @@ void CatchUpController::JudgeCopy(const MoveView& view, const Rates& rates) {
   const double affordable = AffordableRate(*log, target);
   boosted_ = boosted_ || rates.writes > affordable / 2;
   // While most of the budget is left, a burst may pass and a slow start may speed up.
-  if (write_limit_ == 0 && copies_ == 1 && log->retained_bytes < log->budget_bytes / 8) return;
+  if (write_limit_ == 0 && copies_ == 1 && has_spare_budget_) return;
   Adjust(rates, affordable, DescribeCopy());
 }
 
@@ -199,8 +202,10 @@ void CatchUpController::Adjust(const Rates& rates, double affordable, std::strin
     failure_ = "the shard is written at " + InMebibytes(rates.writes) + "/s, but " + cause;
     return;
   }
-  // Writers that stay well below the limit no longer need one.
-  if (!losing && rates.writes < 0.8 * static_cast<double>(write_limit_)) write_limit_ = 0;
+  // Writers that stay well below the limit no longer need one. But a new limit takes several
+  // windows, in which they must not be able to use up the budget.
+  const bool well_below = !losing && rates.writes < 0.8 * static_cast<double>(write_limit_);
+  if (well_below && (has_spare_budget_ || caught_up_)) write_limit_ = 0;
   if (write_limit_ == 0 && losing_windows_ < kWindowsBeforeThrottling) return;
   // One slow window of the target must not stop the writers.
   const auto limit = static_cast<std::uint64_t>(std::max(affordable, rates.writes / 3));

@@ -81,6 +81,7 @@ class CatchUpController {
   // As last seen; 0: never.
   double copy_rate_ = 0;
   std::uint64_t log_budget_ = 0;
+  bool has_spare_budget_ = true;  // the retained log is a small part of it
 
   bool boosted_ = false;
   std::uint64_t write_limit_ = 0;

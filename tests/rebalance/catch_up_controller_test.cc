@@ -92,6 +92,14 @@ TEST_F(CatchUpControllerTest, ALosingCopyIsBoostedBeforeWritersAreSlowed) {
   EXPECT_GE(slowest_writes_, copy_rate_);
 }
 
+TEST_F(CatchUpControllerTest, WritersThatPauseLateInTheCopyKeepTheirLimit) {
+  Run(80);
+  write_rate_ = 0;
+  Run(6);
+  write_rate_ = 1'000;
+  EXPECT_TRUE(CatchesUp());
+}
+
 TEST_F(CatchUpControllerTest, WritersAreSlowedBelowTheSpeedOfASlowTarget) {
   copy_rate_ = 500;
   replay_rate_ = 40;

@@ -11,5 +11,9 @@ TEST(BusyMoveTest, EveryKindOfCopyEndsBesideSteadyWriters) {
   }
 }
 
+TEST(BusyMoveTest, OneWindowWithFewWritesDoesNotLiftTheLimit) {
+  EXPECT_EQ(CheckBusyMove(2880191604, BusyMoveKind::kThrottledDrain), "");
+}
+
 }  // namespace
 }  // namespace decree::sim
