@@ -54,13 +54,16 @@ Status ReplaceFile(Files& files, const std::string& path, std::string_view bytes
   return files.SyncDirectory(DirectoryOf(path));
 }
 
-Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes) {
+Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes, bool* sync_failed) {
   while (!bytes.empty()) {
     const std::string_view piece = bytes.substr(0, kWritePieceBytes);
     if (Status written = file.WriteAt(offset, piece); !written) return written;
     offset += piece.size();
     bytes.remove_prefix(piece.size());
-    if (Status written = file.WriteOutAwaited(offset); !written) return written;
+    if (Status written = file.WriteOutAwaited(offset); !written) {
+      if (sync_failed != nullptr) *sync_failed = true;
+      return written;
+    }
     YieldToRequests();
   }
   return {};

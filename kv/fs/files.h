@@ -76,6 +76,12 @@ class Files {
   // With everything in it. One that is missing is fine.
   virtual Status RemoveTree(const std::string& path) = 0;
   virtual Status SyncDirectory(const std::string& path) = 0;
+  // The same. After an error, `sync_failed` is false if the directory could not even be opened.
+  virtual Status OpenAndSyncDirectory(const std::string& path, bool& sync_failed) {
+    Status synced = SyncDirectory(path);
+    sync_failed = !synced && synced.error() != Errc::kBusy;
+    return synced;
+  }
   // Makes the directory's name durable, and the names above it as far as they may be opened.
   virtual Status SyncNameOf(const std::string& directory) = 0;
 
@@ -98,7 +104,9 @@ Status ReplaceFile(Files& files, const std::string& path, std::string_view bytes
 // Background work writes to the device in pieces of this size, one at a time for each file, so
 // that a sync of the log never queues behind much.
 inline constexpr std::size_t kWritePieceBytes = std::size_t{128} << 10;
-Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes);
+// Sets `sync_failed`, if given, when the error is that of WriteOutAwaited.
+Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes,
+                     bool* sync_failed = nullptr);
 Result<std::string> ReadWholeFile(Files& files, const std::string& path);
 
 }  // namespace decree::store

@@ -151,11 +151,12 @@ class PosixLock : public FileLock {
   const ForkDetector fork_;
 };
 
-Status Sync(const std::string& directory) {
+Status Sync(const std::string& directory, bool* sync_failed = nullptr) {
   const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return SystemError("open", directory, errno);
   const int error = ::fsync(fd) == 0 ? 0 : errno;
   ::close(fd);
+  if (sync_failed != nullptr) *sync_failed = error != 0;
   if (error != 0) return SystemError("fsync", directory, error);
   return {};
 }
@@ -222,6 +223,10 @@ class PosixFiles : public Files {
     return {};
   }
 
+  Status OpenAndSyncDirectory(const std::string& path, bool& sync_failed) override {
+    sync_failed = false;
+    return Sync(path, &sync_failed);
+  }
   Status SyncDirectory(const std::string& path) override { return Sync(path); }
 
   Status SyncNameOf(const std::string& directory) override {

@@ -22,8 +22,9 @@ Status AsSyncResult(Status synced) {
 
 class ReservedFile : public File {
  public:
-  ReservedFile(std::unique_ptr<File> file, std::shared_ptr<FileReserve> reserve)
-      : file_(std::move(file)), reserve_(std::move(reserve)) {}
+  ReservedFile(std::unique_ptr<File> file, std::shared_ptr<FileReserve> reserve,
+               SyncFailures failures)
+      : file_(std::move(file)), reserve_(std::move(reserve)), failures_(std::move(failures)) {}
 
   Status WriteAt(std::uint64_t offset, std::string_view bytes) override {
     return RetryWithReserve(*reserve_, bytes.size(), [&] { return file_->WriteAt(offset, bytes); });
@@ -34,7 +35,7 @@ class ReservedFile : public File {
   Status Resize(std::uint64_t size) override {
     return RetryWithReserve(*reserve_, 0, [&] { return file_->Resize(size); });
   }
-  Status Sync() override { return AsSyncResult(file_->Sync()); }
+  Status Sync() override { return OnSynced(file_->Sync()); }
 
   Result<std::string> ReadAt(std::uint64_t offset, std::size_t size) const override {
     return file_->ReadAt(offset, size);
@@ -44,24 +45,32 @@ class ReservedFile : public File {
     file_->WriteOut(offset, size);
   }
   Status WriteOutAwaited(std::uint64_t end) override {
-    return AsSyncResult(file_->WriteOutAwaited(end));
+    return OnSynced(file_->WriteOutAwaited(end));
   }
   const std::string& path() const override { return file_->path(); }
 
  private:
+  Status OnSynced(const Status& synced) const {
+    if (!synced) failures_.Report();
+    return AsSyncResult(synced);
+  }
+
   const std::unique_ptr<File> file_;
   const std::shared_ptr<FileReserve> reserve_;
+  const SyncFailures failures_;
 };
 
 class ReservedFiles : public Files {
  public:
-  ReservedFiles(std::shared_ptr<Files> files, std::shared_ptr<FileReserve> reserve)
-      : files_(std::move(files)), reserve_(std::move(reserve)) {}
+  ReservedFiles(std::shared_ptr<Files> files, std::shared_ptr<FileReserve> reserve,
+                SyncFailures failures)
+      : files_(std::move(files)), reserve_(std::move(reserve)), failures_(std::move(failures)) {}
 
   Result<std::unique_ptr<File>> Open(const std::string& path, File::Mode mode) override {
     auto file = RetryWithReserve(*reserve_, 0, [&] { return files_->Open(path, mode); });
     if (!file) return file.error();
-    return std::unique_ptr<File>(std::make_unique<ReservedFile>(*std::move(file), reserve_));
+    return std::unique_ptr<File>(
+        std::make_unique<ReservedFile>(*std::move(file), reserve_, failures_));
   }
   Status Link(const std::string& from, const std::string& to) override {
     return RetryWithReserve(*reserve_, 0, [&] { return files_->Link(from, to); });
@@ -73,7 +82,10 @@ class ReservedFiles : public Files {
     return RetryWithReserve(*reserve_, 0, [&] { return files_->MakeDirectory(path); });
   }
   Status SyncDirectory(const std::string& path) override {
-    return AsSyncResult(files_->SyncDirectory(path));
+    bool sync_failed = false;
+    const Status synced = files_->OpenAndSyncDirectory(path, sync_failed);
+    if (sync_failed) failures_.Report();
+    return AsSyncResult(synced);
   }
   Status SyncNameOf(const std::string& directory) override {
     return AsSyncResult(files_->SyncNameOf(directory));
@@ -94,13 +106,14 @@ class ReservedFiles : public Files {
  private:
   const std::shared_ptr<Files> files_;
   const std::shared_ptr<FileReserve> reserve_;
+  const SyncFailures failures_;
 };
 
 }  // namespace
 
 std::shared_ptr<Files> WithReserve(std::shared_ptr<Files> files,
-                                   std::shared_ptr<FileReserve> reserve) {
-  return std::make_shared<ReservedFiles>(std::move(files), std::move(reserve));
+                                   std::shared_ptr<FileReserve> reserve, SyncFailures failures) {
+  return std::make_shared<ReservedFiles>(std::move(files), std::move(reserve), std::move(failures));
 }
 
 }  // namespace decree::store

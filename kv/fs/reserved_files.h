@@ -5,11 +5,13 @@
 #include <memory>
 
 #include "kv/fs/file_reserve.h"
+#include "kv/fs/file_sync_failures.h"
 #include "kv/fs/files.h"
 
 namespace decree::store {
 
 std::shared_ptr<Files> WithReserve(std::shared_ptr<Files> files,
-                                   std::shared_ptr<FileReserve> reserve);
+                                   std::shared_ptr<FileReserve> reserve,
+                                   SyncFailures failures = {});
 
 }  // namespace decree::store

@@ -96,7 +96,7 @@ TEST_F(RocksSchedulingTest, ATableIsWrittenOutPieceByPiece) {
 TEST_F(RocksSchedulingTest, AFailedPieceIsAFailedSync) {
   const Status flushed = FlushTable(ENOSPC);
   ASSERT_FALSE(flushed);
-  EXPECT_TRUE(IsFailedSync(flushed.error())) << flushed.error().ToString();
+  EXPECT_TRUE(shared_->sync_failed() && flushed.error() == Errc::kIo) << flushed.error().ToString();
 }
 
 TEST_F(RocksSchedulingTest, ASystemWithoutRangeSyncsStillWritesTables) {

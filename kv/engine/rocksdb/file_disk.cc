@@ -25,6 +25,7 @@ struct Parts {
   std::shared_ptr<Files> staging_files;  // a snapshot must not use up the reserve
   DiskIdentity identity;
   std::shared_ptr<FailureMark> failure;
+  SyncFailures sync_failures;
   std::shared_ptr<IoScheduler> scheduler = std::make_shared<IoScheduler>();
   EnginePools pools;
   std::unique_ptr<FileDiskRows> rows;
@@ -92,7 +93,7 @@ class FileDisk : public Disk {
     parts_.log->StopWaiting();
   }
   void OnTakenOut(const Error& error) override {
-    if (IsFailedSync(error)) parts_.failure->Leave(error);
+    if (parts_.sync_failures.any()) parts_.failure->Leave(error);
   }
   std::unique_ptr<ScratchFile> NewScratchFile() override {
     return MakeScratchFile(parts_.staging_files, parts_.pools.removals, parts_.rows->FreshName());
@@ -115,7 +116,8 @@ class FileDisk : public Disk {
     return parts_.rows->Open(key);
   }
   Result<std::unique_ptr<Staging>> Stage(ReplicaKey key) override {
-    return MakeFileStaging(*parts_.rows, parts_.staging_files, key, parts_.rows->FreshName());
+    return MakeFileStaging(*parts_.rows, parts_.staging_files, parts_.sync_failures, key,
+                           parts_.rows->FreshName());
   }
   Status RemoveRows(ReplicaKey key) override { return parts_.rows->Remove(key); }
   Status KeepRowsAside(ReplicaKey key) override { return parts_.rows->KeepAside(key); }
@@ -129,6 +131,7 @@ class FileDisk : public Disk {
 
 std::shared_ptr<RocksShared> MakeShared(const FileDiskOptions& options, const Parts& parts) {
   RocksSharedOptions shared;
+  shared.sync_failures = parts.sync_failures;
   shared.reserve = parts.reserve;
   shared.scheduler = parts.scheduler;
   shared.on_failure = [failure = parts.failure](const Error& error) { failure->Leave(error); };
@@ -221,7 +224,7 @@ Result<std::unique_ptr<Disk>> OpenFileDisk(FileDiskOptions options) {
   parts.reserve = std::make_shared<FileReserve>(options.path, options.files,
                                                 options.max_reserve_file_bytes, options.log);
   parts.staging_files = options.files;
-  parts.files = options.files = WithReserve(options.files, parts.reserve);
+  parts.files = options.files = WithReserve(options.files, parts.reserve, parts.sync_failures);
   parts.failure = std::make_shared<FailureMark>(options.path, options.files);
   if (Status sound = parts.failure->Check(); !sound) return sound.error();
   const Result<DiskIdentity> identity = ReadIdentity(*options.files, options.path);

@@ -1,17 +1,6 @@
 #include "kv/engine/rocksdb/file_disk_failure.h"
 
-#include "kv/engine/rocksdb/rocks_files.h"
-
 namespace decree::store {
-
-// SystemError begins with the name of the call; a sync of RocksDB has passed AsSyncResult.
-bool IsFailedSync(const Error& error) {
-  const auto names = [&](const std::string& call) {
-    return error.detail().starts_with(call + " ");
-  };
-  return error == Errc::kIo && (names("fsync") || names("fdatasync") || names("sync_file_range") ||
-                                error.detail().find(kFailedSync) != std::string::npos);
-}
 
 Status FailureMark::Check() const {
   if (!MayExist(*files_, path_)) return {};

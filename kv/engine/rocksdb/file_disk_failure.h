@@ -12,9 +12,6 @@
 
 namespace decree::store {
 
-// Unlike most other errors, such as a missing permission, this one is not seen again by a restart.
-bool IsFailedSync(const Error& error);
-
 class FailureMark {
  public:
   FailureMark(std::string directory, std::shared_ptr<Files> files)

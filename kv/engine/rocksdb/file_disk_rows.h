@@ -14,6 +14,7 @@
 #include "kv/engine/rocksdb/lazy_engine.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/fs/file_sync_failures.h"
 #include "kv/fs/files.h"
 
 namespace decree::store {
@@ -79,6 +80,7 @@ class FileDiskRows {
 
 // Gathers received files in a directory under staging/, which it makes when it first needs it.
 std::unique_ptr<Staging> MakeFileStaging(FileDiskRows& rows, std::shared_ptr<Files> files,
-                                         ReplicaKey key, std::string directory);
+                                         SyncFailures failures, ReplicaKey key,
+                                         std::string directory);
 
 }  // namespace decree::store

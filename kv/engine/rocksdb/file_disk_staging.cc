@@ -4,7 +4,6 @@
 #include <mutex>
 #include <utility>
 
-#include "kv/engine/rocksdb/file_disk_failure.h"
 #include "kv/engine/rocksdb/file_disk_rows.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/fs/file_removal.h"
@@ -18,10 +17,11 @@ constexpr std::size_t kUnsynced = 5;  // open files; of 8 to 64 MiB
 
 class FileStaging : public Staging {
  public:
-  FileStaging(FileDiskRows& rows, std::shared_ptr<Files> files, ReplicaKey key,
-              std::string directory)
+  FileStaging(FileDiskRows& rows, std::shared_ptr<Files> files, SyncFailures failures,
+              ReplicaKey key, std::string directory)
       : rows_(rows),
         files_(std::move(files)),
+        failures_(std::move(failures)),
         removals_(rows.pools().removals),
         key_(key),
         directory_(std::move(directory)) {}
@@ -45,11 +45,12 @@ class FileStaging : public Staging {
     Received& received = received_[file];
     open.writing = true;
     lock.unlock();
-    Status written = WriteInPieces(*open.file, offset, bytes);
+    bool sync_failed = false;
+    Status written = WriteInPieces(*open.file, offset, bytes, &sync_failed);
     if (written) received.Add(offset, bytes);
     lock.lock();
     open.writing = false;
-    return RememberFailedSync(written);
+    return sync_failed ? OnSynced(written) : written;
   }
 
   // The name goes again if anything fails: nobody may ever write through it.
@@ -95,12 +96,13 @@ class FileStaging : public Staging {
     FileChecksums sums;
     for (const auto& [name, received] : received_) {
       if (received.linked) {
-        if (Status synced = SyncAnew(Place(name)); !synced) return RememberFailedSync(synced);
+        if (Status synced = SyncAnew(Place(name)); !synced) return synced;
       }
       if (received.in_order) sums.emplace(name, received.sum.Get());
     }
-    if (Status synced = files_->SyncDirectory(directory_); !synced) {
-      return RememberFailedSync(synced);
+    bool sync_failed = false;
+    if (Status synced = files_->OpenAndSyncDirectory(directory_, sync_failed); !synced) {
+      return sync_failed ? OnSynced(synced) : synced;
     }
     if (Status good = rows_.CheckStaged(directory_, sums); !good) return good;
     prepared_ = true;
@@ -165,16 +167,17 @@ class FileStaging : public Staging {
   }
 
   // The kernel reports a failed write-back once, so a later sync proves nothing. This also holds
-  // for lack of space, which IsFailedSync leaves out because it is no fault of the disk.
-  Status RememberFailedSync(const Status& status) {
-    if (!status && IsFailedSync(Error(Errc::kIo, status.error().detail()))) synced_ = status;
+  // for lack of space, which is not reported because it is no fault of the disk.
+  Status OnSynced(const Status& status) {
+    if (!status) synced_ = status;
+    if (!status && status.error() == Errc::kIo) failures_.Report();
     return status;
   }
 
   Status SyncAnew(const std::string& path) {
     const auto file = files_->Open(path, File::Mode::kReadWrite);
     if (!file) return file.error();
-    return (*file)->Sync();
+    return OnSynced((*file)->Sync());
   }
 
   // Makes the file the last of unsynced_.
@@ -210,7 +213,7 @@ class FileStaging : public Staging {
         ++open;
         continue;
       }
-      synced_ = open->file->Sync();
+      synced_ = OnSynced(open->file->Sync());
       open = unsynced_.erase(open);
     }
     return synced_;
@@ -219,6 +222,7 @@ class FileStaging : public Staging {
 
   FileDiskRows& rows_;
   const std::shared_ptr<Files> files_;
+  const SyncFailures failures_;
   const std::shared_ptr<BackgroundPool> removals_;  // for a worker, which must not wait
   const ReplicaKey key_;
   const std::string directory_;
@@ -234,8 +238,10 @@ class FileStaging : public Staging {
 }  // namespace
 
 std::unique_ptr<Staging> MakeFileStaging(FileDiskRows& rows, std::shared_ptr<Files> files,
-                                         ReplicaKey key, std::string directory) {
-  return std::make_unique<FileStaging>(rows, std::move(files), key, std::move(directory));
+                                         SyncFailures failures, ReplicaKey key,
+                                         std::string directory) {
+  return std::make_unique<FileStaging>(rows, std::move(files), std::move(failures), key,
+                                       std::move(directory));
 }
 
 }  // namespace decree::store

@@ -5,7 +5,6 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
-#include "kv/engine/rocksdb/file_disk_failure.h"
 
 namespace decree::store {
 namespace {
@@ -120,7 +119,8 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
     lock.unlock();
     auto opened = OpenWritable(before.read_only.get());
     if (!opened && opened.error() == Errc::kBusy) return opened.error();
-    if (!opened && IsFailedSync(opened.error())) options_.shared->OnFailure(opened.error());  // P8
+    if (!opened && options_.shared->sync_failed())
+      options_.shared->OnFailure(opened.error());  // P8
     if (opened) after = WritableLayers(*opened);
     lock.lock();
     if (!opened) {

@@ -26,7 +26,8 @@ class ClosedDirectory : public rocksdb::FSDirectory {
     std::unique_ptr<rocksdb::FSDirectory> open;
     IOStatus status = rocksdb::FileSystem::Default()->NewDirectory(path_, options, &open, debug);
     if (status.ok()) return open->FsyncWithDirOptions(options, debug, why);
-    status = IOStatus::IOError(kDirectoryNotOpened, status.ToString());
+    // No sync returns this subcode, so the disk is not blamed (rocks_reserve_files.cc).
+    status = IOStatus::PathNotFound("cannot open a directory", status.ToString());
     status.SetRetryable(IsTooManyFiles(status));
     return status;
   }

@@ -61,10 +61,11 @@ bool IsTooManyFiles(const rocksdb::Status& status) {
          std::strstr(status.getState(), std::strerror(ENFILE)) != nullptr;
 }
 
-rocksdb::IOStatus AsSyncResult(rocksdb::IOStatus status) {
+rocksdb::IOStatus AsSyncResult(rocksdb::IOStatus status, const SyncFailures& failures) {
   const std::string_view text = status.getState() == nullptr ? "" : status.getState();
-  if (!status.IsIOError() || text.starts_with(kDirectoryNotOpened)) return status;
-  return rocksdb::IOStatus::IOError(kFailedSync, text);
+  if (!status.IsIOError()) return status;
+  failures.Report();
+  return rocksdb::IOStatus::IOError("a sync failed", text);
 }
 
 rocksdb::IOStatus RocksFiles::NewSequentialFile(const std::string& path,

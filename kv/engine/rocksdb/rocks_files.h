@@ -11,19 +11,17 @@
 #include <string_view>
 #include <utility>
 
+#include "kv/fs/file_sync_failures.h"
+
 namespace decree::store {
 
 // Begins the name of a checkpoint's directory. Nothing in it is synced: it is deleted at the next
 // start, and a replica that takes its files syncs them itself.
 inline constexpr std::string_view kCheckpointPrefix = "frozen-";
 
-// A status has no code for the call that failed, so these are put in front of its text.
-inline constexpr std::string_view kFailedSync = "a sync failed";
-inline constexpr std::string_view kDirectoryNotOpened = "cannot open a directory";  // to sync it
-
-// The result of a sync, with a failure marked as kFailedSync. That is never lack of space, after
-// which RocksDB would resume (P8).
-rocksdb::IOStatus AsSyncResult(rocksdb::IOStatus status);
+// Reports a failed sync, and returns it as a plain I/O error. It must never look like lack of
+// space, after which RocksDB would resume (P8).
+rocksdb::IOStatus AsSyncResult(rocksdb::IOStatus status, const SyncFailures& failures);
 
 class RocksFiles : public rocksdb::FileSystemWrapper {
  public:

@@ -46,8 +46,11 @@ IOStatus RetryUntilSpace(FileReserve& reserve, ReserveUse use, std::uint64_t byt
 class ReserveWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   ReserveWritableFile(std::unique_ptr<rocksdb::FSWritableFile> file,
-                      std::shared_ptr<FileReserve> reserve, ReserveUse use)
-      : FSWritableFileOwnerWrapper(std::move(file)), reserve_(std::move(reserve)), use_(use) {}
+                      std::shared_ptr<FileReserve> reserve, ReserveUse use, SyncFailures failures)
+      : FSWritableFileOwnerWrapper(std::move(file)),
+        reserve_(std::move(reserve)),
+        use_(use),
+        failures_(std::move(failures)) {}
 
   // A failed append may have written a part, which leaves the file position undefined.
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
@@ -67,36 +70,52 @@ class ReserveWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
     return Append(data, options, debug);
   }
   IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
-    return AsSyncResult(target()->Sync(options, debug));
+    return AsSyncResult(target()->Sync(options, debug), failures_);
   }
   IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override {
-    return AsSyncResult(target()->Fsync(options, debug));
+    return AsSyncResult(target()->Fsync(options, debug), failures_);
   }
 
  private:
   const std::shared_ptr<FileReserve> reserve_;
   const ReserveUse use_;
+  const SyncFailures failures_;
   std::uint64_t size_ = 0;
   bool positioned_ = false;
 };
 
 class ReserveDirectory : public rocksdb::FSDirectoryWrapper {
  public:
-  using FSDirectoryWrapper::FSDirectoryWrapper;
+  ReserveDirectory(std::unique_ptr<rocksdb::FSDirectory> directory, SyncFailures failures)
+      : FSDirectoryWrapper(std::move(directory)), failures_(std::move(failures)) {}
   IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override {
-    return AsSyncResult(FSDirectoryWrapper::Fsync(options, debug));
+    return OnSynced(FSDirectoryWrapper::Fsync(options, debug));
   }
   IOStatus FsyncWithDirOptions(const IOOptions& options, IODebugContext* debug,
                                const rocksdb::DirFsyncOptions& why) override {
-    return AsSyncResult(FSDirectoryWrapper::FsyncWithDirOptions(options, debug, why));
+    return OnSynced(FSDirectoryWrapper::FsyncWithDirOptions(options, debug, why));
   }
+
+ private:
+  // A replica's directory is opened only now, and a failure to open it is no failed sync.
+  IOStatus OnSynced(const IOStatus& status) const {
+    if (!status.IsPathNotFound()) return AsSyncResult(status, failures_);
+    IOStatus not_opened = IOStatus::IOError(StateOf(status));
+    not_opened.SetRetryable(status.GetRetryable());
+    return not_opened;
+  }
+
+  const SyncFailures failures_;
 };
 
 class ReserveFileSystem : public rocksdb::FileSystemWrapper {
  public:
   ReserveFileSystem(const std::shared_ptr<rocksdb::FileSystem>& files,
-                    std::shared_ptr<FileReserve> reserve, ReserveUse tables)
-      : FileSystemWrapper(files), reserve_(std::move(reserve)), tables_(tables) {}
+                    std::shared_ptr<FileReserve> reserve, ReserveUse tables, SyncFailures failures)
+      : FileSystemWrapper(files),
+        reserve_(std::move(reserve)),
+        tables_(tables),
+        failures_(std::move(failures)) {}
   const char* Name() const override { return "DecreeReserveFiles"; }
 
   IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -106,14 +125,16 @@ class ReserveFileSystem : public rocksdb::FileSystemWrapper {
     const ReserveUse use = rows ? tables_ : ReserveUse::kEssential;
     IOStatus status = RetryUntilSpace(
         *reserve_, use, 0, [&] { return target()->NewWritableFile(path, options, file, debug); });
-    if (status.ok()) *file = std::make_unique<ReserveWritableFile>(std::move(*file), reserve_, use);
+    if (status.ok())
+      *file = std::make_unique<ReserveWritableFile>(std::move(*file), reserve_, use, failures_);
     return status;
   }
   IOStatus NewDirectory(const std::string& path, const IOOptions& options,
                         std::unique_ptr<rocksdb::FSDirectory>* directory,
                         IODebugContext* debug) override {
     IOStatus status = target()->NewDirectory(path, options, directory, debug);
-    if (status.ok()) *directory = std::make_unique<ReserveDirectory>(std::move(*directory));
+    if (status.ok())
+      *directory = std::make_unique<ReserveDirectory>(std::move(*directory), failures_);
     return status;
   }
   IOStatus CreateDir(const std::string& path, const IOOptions& options,
@@ -141,14 +162,16 @@ class ReserveFileSystem : public rocksdb::FileSystemWrapper {
 
   const std::shared_ptr<FileReserve> reserve_;
   const ReserveUse tables_;
+  const SyncFailures failures_;
 };
 
 }  // namespace
 
 std::shared_ptr<rocksdb::FileSystem> RocksFilesWithReserve(
     const std::shared_ptr<rocksdb::FileSystem>& files, std::shared_ptr<FileReserve> reserve,
-    ReserveUse tables) {
-  return std::make_shared<ReserveFileSystem>(files, std::move(reserve), tables);
+    ReserveUse tables, SyncFailures failures) {
+  return std::make_shared<ReserveFileSystem>(files, std::move(reserve), tables,
+                                             std::move(failures));
 }
 
 bool IsTableWithoutSpace(const rocksdb::Status& status) {

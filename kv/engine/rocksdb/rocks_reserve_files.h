@@ -9,13 +9,14 @@
 #include <memory>
 
 #include "kv/fs/file_reserve.h"
+#include "kv/fs/file_sync_failures.h"
 
 namespace decree::store {
 
 // `tables` says how table files may use the reserve.
 std::shared_ptr<rocksdb::FileSystem> RocksFilesWithReserve(
     const std::shared_ptr<rocksdb::FileSystem>& files, std::shared_ptr<FileReserve> reserve,
-    ReserveUse tables);
+    ReserveUse tables, SyncFailures failures = {});
 
 // Whether it is that retryable error.
 bool IsTableWithoutSpace(const rocksdb::Status& status);

@@ -87,8 +87,11 @@ bool HoldsRows(const std::string& path) {
 // are written out through a second descriptor.
 class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  PiecewiseFile(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path)
-      : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)) {}
+  PiecewiseFile(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path,
+                SyncFailures failures)
+      : FSWritableFileOwnerWrapper(std::move(file)),
+        path_(std::move(path)),
+        failures_(std::move(failures)) {}
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
@@ -121,17 +124,19 @@ class PiecewiseFile : public rocksdb::FSWritableFileOwnerWrapper {
     }
     const Status written = write_back_->WriteOutAwaited(size_);
     if (written) return rocksdb::IOStatus::OK();
-    return AsSyncResult(rocksdb::IOStatus::IOError(written.error().detail()));
+    return AsSyncResult(rocksdb::IOStatus::IOError(written.error().detail()), failures_);
   }
 
   const std::string path_;
+  const SyncFailures failures_;
   std::unique_ptr<File> write_back_;
   std::size_t size_ = 0;
 };
 
 class PiecewiseFiles : public rocksdb::FileSystemWrapper {
  public:
-  using FileSystemWrapper::FileSystemWrapper;
+  PiecewiseFiles(const std::shared_ptr<rocksdb::FileSystem>& files, SyncFailures failures)
+      : FileSystemWrapper(files), failures_(std::move(failures)) {}
   const char* Name() const override { return "DecreePiecewiseFiles"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -139,7 +144,7 @@ class PiecewiseFiles : public rocksdb::FileSystemWrapper {
                                     rocksdb::IODebugContext* debug) override {
     if (!HoldsRows(path)) return target()->NewWritableFile(path, options, file, debug);
     rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
-    if (status.ok()) *file = std::make_unique<PiecewiseFile>(std::move(*file), path);
+    if (status.ok()) *file = std::make_unique<PiecewiseFile>(std::move(*file), path, failures_);
     return status;
   }
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
@@ -148,6 +153,9 @@ class PiecewiseFiles : public rocksdb::FileSystemWrapper {
     const GradualRemoval removal(path);
     return target()->DeleteFile(path, options, debug);
   }
+
+ private:
+  const SyncFailures failures_;
 };
 
 class ScheduledEnv : public rocksdb::EnvWrapper {
@@ -181,9 +189,10 @@ std::shared_ptr<RocksThreads> NewRocksThreads(const RocksThreadsOptions& options
 }
 
 std::shared_ptr<rocksdb::Env> NewScheduledEnv(const std::shared_ptr<rocksdb::FileSystem>& files,
-                                              std::shared_ptr<RocksThreads> threads) {
-  return std::make_shared<ScheduledEnv>(std::make_shared<PiecewiseFiles>(files),
-                                        std::move(threads));
+                                              std::shared_ptr<RocksThreads> threads,
+                                              SyncFailures failures) {
+  return std::make_shared<ScheduledEnv>(
+      std::make_shared<PiecewiseFiles>(files, std::move(failures)), std::move(threads));
 }
 
 }  // namespace decree::store

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 
+#include "kv/fs/file_sync_failures.h"
 #include "kv/fs/io_scheduler.h"
 
 namespace decree::store {
@@ -27,6 +28,7 @@ std::shared_ptr<RocksThreads> NewRocksThreads(const RocksThreadsOptions& options
 
 // Runs its jobs on `threads`, and writes table and blob files to the device in small pieces.
 std::shared_ptr<rocksdb::Env> NewScheduledEnv(const std::shared_ptr<rocksdb::FileSystem>& files,
-                                              std::shared_ptr<RocksThreads> threads);
+                                              std::shared_ptr<RocksThreads> threads,
+                                              SyncFailures failures = {});
 
 }  // namespace decree::store

@@ -47,8 +47,10 @@ class SinkLogger : public rocksdb::Logger {
 std::shared_ptr<rocksdb::Env> OwnEnv(std::shared_ptr<rocksdb::FileSystem> files,
                                      const RocksSharedOptions& options, ReserveUse tables,
                                      std::shared_ptr<RocksThreads> threads) {
-  if (options.reserve) files = RocksFilesWithReserve(files, options.reserve, tables);
-  return NewScheduledEnv(std::make_shared<RocksFiles>(files), std::move(threads));
+  if (options.reserve)
+    files = RocksFilesWithReserve(files, options.reserve, tables, options.sync_failures);
+  return NewScheduledEnv(std::make_shared<RocksFiles>(files), std::move(threads),
+                         options.sync_failures);
 }
 
 std::shared_ptr<rocksdb::Env> RowEnv(const std::shared_ptr<FileCache>& tables,

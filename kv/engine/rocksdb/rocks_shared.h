@@ -25,6 +25,7 @@
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/file_cache.h"
 #include "kv/fs/file_reserve.h"
+#include "kv/fs/file_sync_failures.h"
 #include "kv/fs/posix_file.h"
 
 namespace rocksdb {
@@ -44,6 +45,7 @@ struct RocksSharedOptions {
   // wait for one calls it before.
   std::function<void()> run_flushes;
   std::function<void(const Error&)> on_failure;  // a write or flush failed. Any thread
+  SyncFailures sync_failures;
   // Each open database reduces the block cache by this much, down to a quarter of its size.
   std::uint64_t cache_charge_bytes = 0;
   std::shared_ptr<FileReserve> reserve;  // none: lack of space stops a database
@@ -80,6 +82,7 @@ class RocksShared {
   // The status of something that had to become durable, or to be ready for it.
   Status Written(const rocksdb::Status& status, const std::string& path) const;
   void OnFailure(const Error& error) const;  // of a write or a sync
+  bool sync_failed() const { return options_.sync_failures.any(); }
   // Any thread.
   void OnDatabaseOpened() { CountDatabases(1); }
   void OnDatabaseClosed() { CountDatabases(-1); }
