@@ -257,10 +257,10 @@ struct Server::Impl {
 
 // What opens is used; the node decides whether it can do without the rest. A directory that another
 // process uses, or a newer Decree has used, is no broken disk but a mistake, and so are too few
-// open files. Of those a quarter is left for connections, logs and copies.
+// open files.
 Status Server::Impl::OpenDisks() {
   std::vector<Error> errors;
-  const std::uint64_t for_rows = store::OpenFileLimit() / 4 * 3;
+  const std::uint64_t for_rows = DescriptorsForRows(store::OpenFileLimit());
   for (const std::string& path : options.dirs) {
     store::FileDiskOptions disk;
     disk.path = path;

@@ -18,7 +18,7 @@ namespace {
 
 constexpr Duration kPauseAfterError = 100ms;  // out of descriptors: others must close some first
 constexpr Duration kRoundTrip = 10ms;  // for a TCP handshake, which we cannot observe
-constexpr std::uint64_t kMaxConnections = 10'000;
+constexpr std::uint64_t kMaxConnections = 65'536;
 constexpr std::uint64_t kMinConnections = 8;
 constexpr std::uint64_t kOwnDescriptors = 64;  // event loops, listening sockets, links to peers
 
@@ -286,8 +286,12 @@ void Acceptor::Impl::OnError(const boost::system::error_code& error) {
   worker.RunAt(worker.Now() + kPauseAfterError, [self = shared_from_this()] { self->Accept(); });
 }
 
+std::uint64_t DescriptorsForRows(std::uint64_t descriptors) {
+  return descriptors / 4 + std::min<std::uint64_t>(descriptors, 8192) / 2;
+}
+
 std::size_t ConnectionsPerPort(std::uint64_t descriptors) {
-  const std::uint64_t ours = descriptors / 4;  // three quarters are the engine's (server.cc)
+  const std::uint64_t ours = descriptors - DescriptorsForRows(descriptors);
   const std::uint64_t ports = ours > kOwnDescriptors ? ours - kOwnDescriptors : 0;
   return std::clamp(ports / 2, kMinConnections, kMaxConnections);
 }

@@ -14,8 +14,9 @@
 
 namespace decree::net {
 
-// How many connections a port takes in a process that may have so many descriptors: three
-// quarters are the engine's, whose replicas would stop without; the rest is shared by two ports.
+// How a process's descriptors are divided. Replicas would stop without theirs, so they get three
+// quarters of the first 8,192 and a quarter of the rest. Two ports share what is left.
+std::uint64_t DescriptorsForRows(std::uint64_t descriptors);
 std::size_t ConnectionsPerPort(std::uint64_t descriptors);
 std::size_t ConnectionsAllowed();  // the same of this process
 

@@ -12,12 +12,14 @@ namespace {
 
 constexpr Duration kAllDay = 24h;  // nobody is idle for so long
 
-TEST(ConnectionsPerPortTest, ThreeQuartersOfTheDescriptorsAreLeftToTheEngine) {
-  for (const std::uint64_t descriptors : {1024u, 4096u, 20'000u}) {
+TEST(ConnectionsPerPortTest, ThreeQuartersOfTheFirstDescriptorsAreLeftToTheEngine) {
+  for (const std::uint64_t descriptors : {1024u, 4096u, 8192u}) {
     EXPECT_LE(2 * ConnectionsPerPort(descriptors), descriptors / 4) << descriptors;
     EXPECT_GE(2 * ConnectionsPerPort(descriptors), descriptors / 6) << descriptors;
   }
-  EXPECT_EQ(ConnectionsPerPort(1 << 20), 10'000u);
+  EXPECT_EQ(ConnectionsPerPort(1 << 20), 65'536u);
+  EXPECT_GT(ConnectionsPerPort(20'000), 5000u);
+  EXPECT_LE(2 * ConnectionsPerPort(20'000) + DescriptorsForRows(20'000), 20'000u);
   EXPECT_GT(ConnectionsPerPort(0), 0u);
 }
 
