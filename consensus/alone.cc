@@ -50,7 +50,8 @@ Standing Furthest(const std::vector<Standing>& members) {
 }
 
 std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of,
-                                   std::vector<ShardRange> divided, bool is_child) {
+                                   std::vector<ShardRange> divided, bool is_child,
+                                   const Blob& commands) {
   const ShardId shard = recovered.shard;
   const Slot watermark = recovered.watermark;
   const Replica replica(self, std::move(recovered), Options{}, 0, Instant{});
@@ -90,6 +91,7 @@ std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch he
   const std::uint64_t behind = std::max(heard_of, config.epoch).value - config.epoch.value;
   for (std::uint64_t i = 0; i < behind + kEpochsOn; ++i) {
     if (i > 0) add(start);
+    if (i == 1 && commands) add({.kind = DecreeKind::kCommandBatch, .payload = commands});
     seal.move = config.open_move;  // ended by it: its target is no member any more
     add(seal);
   }

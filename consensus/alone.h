@@ -37,8 +37,10 @@ struct LoneEpoch {
 // None: it is no member, or is the only voter already. `heard_of` is the latest epoch of the shard
 // that anybody knows. `divided` are the ranges that known Splits divided on the way to this shard,
 // in order. The replica repeats those that it lacks, so that no hash gets two owners (X10).
-// Without them, a twin (see `is_child` above) is no member.
+// Without them, a twin (see `is_child` above) is no member. `commands`, unless null, are applied
+// after all that is kept.
 std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch heard_of = {},
-                                   std::vector<ShardRange> divided = {}, bool is_child = false);
+                                   std::vector<ShardRange> divided = {}, bool is_child = false,
+                                   const Blob& commands = nullptr);
 
 }  // namespace decree::consensus

@@ -30,6 +30,10 @@ run_tests() {
   local foreign="build-bugs/tests/store/store_test --gtest_filter=ForeignRowsTest.*"
   local compaction=${sim/Split/Compaction}
   local -A tests=(
+    [POLL_SURVIVES_SPLIT]=${sim/Split/Watch}APollThatWaits*
+    [HISTORY_SURVIVES_A_RESTORE]=${sim/Split/Watch}ACursorOf*
+    [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
+    [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
     [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
     [FOREIGN_EVENT_KEPT]=$foreign
     [CUT_MISSES_SPLIT]=${compaction}ABackup*
@@ -54,7 +58,7 @@ run_tests() {
     [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
     [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
-    consensus_test store_test >&2
+    consensus_test store_test cli_test embedding_test >&2
   DECREE_RELEASE_BUILD=$(scripts/build-release.sh 0.2.0)
   export DECREE_RELEASE=0.2.0 DECREE_RELEASE_BUILD
   local bug command status=0

@@ -214,6 +214,12 @@ paths:
             First send the current values as `put` events in key order, then `event: synced`, then
             the changes, with no gap. A watch that resumes does not get the values again. After a
             `reset` it does, followed by another `synced`, so clear your copy on `reset`.
+        - name: progress
+          in: query
+          schema: {type: boolean, default: false}
+          description: >-
+            Send the position as `event: progress`, at the start and with each keep-alive. Use it
+            with parsers that discard an `id` without `data`, such as Node's eventsource.
         - name: Last-Event-ID
           in: header
           schema: {type: string}
@@ -949,6 +955,7 @@ components:
       type: object
       description: The `data` of an event; empty for `reset` and `synced`
       properties:
+        cursor: {type: string, description: Only for `progress`; the same as its `id`}
         key: {type: string}
         key_b64: {type: string, description: Base64; replaces `key` if the key is not valid UTF-8}
         value: {type: [string, 'null'], description: Null for a delete}

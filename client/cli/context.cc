@@ -19,10 +19,6 @@ std::string NextStep(const Error& error, bool has_credentials) {
   switch (error.code()) {
     case Errc::kUnavailable:
     case Errc::kDeadlineExceeded:
-      if (error.detail().find("--listen port") != std::string::npos) {
-        return "set --endpoints (DECREE_ENDPOINTS) to the address of decreed --listen, whose "
-               "default port is 4740";
-      }
       return kUnavailableStep;
     case Errc::kOutcomeUnknown:
       return "the request may have been applied; check the current state before retrying";

@@ -167,14 +167,6 @@ std::string DisplayField(const json::value& object, std::string_view name, Forma
   return format == Format::kTable && text != "-" ? text : Field(object, name);
 }
 
-std::string JsonTypeName(const json::value& value) {
-  if (value.is_string()) return "a string";
-  if (value.is_number()) return "a number";
-  if (value.is_bool()) return "a boolean";
-  if (value.is_array()) return "an array";
-  return value.is_object() ? "an object" : "null";
-}
-
 std::string Excerpt(std::string_view bytes) {
   constexpr std::size_t kMaxExcerptBytes = 200;
   if (bytes.size() <= kMaxExcerptBytes) return Printable(bytes);

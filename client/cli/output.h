@@ -35,8 +35,6 @@ std::string Field(const json::value& object, std::string_view name);
 // A stored reason, outcome or error. Tables prefer the server's wording in `NAME_text`, which older
 // nodes do not send; plain output keeps the stored text, which scripts may match.
 std::string DisplayField(const json::value& object, std::string_view name, Format format);
-// For error messages: "a number", "an array".
-std::string JsonTypeName(const json::value& value);
 // For error messages: a printable form of the input, shortened if it is long.
 std::string Excerpt(std::string_view bytes);
 // The value of a field, null if there is none.

@@ -81,9 +81,7 @@ Result<Operation> MakeBatchOfOne(BatchOpKind kind, PutCall call) {
 }
 
 Error WithoutOperation(const Error& error) {
-  constexpr std::string_view kFirst = "operation 0: ";
-  if (!error.detail().starts_with(kFirst)) return error;
-  return {error.code(), error.detail().substr(kFirst.size()), error.present()};
+  return {error.code(), DisplayForOneOperation(error.detail()), error.present()};
 }
 
 Error ToBatchError(const OperationResult& result) {

@@ -4,8 +4,8 @@
 
 #include "decree/client.h"
 #include "kv/api/read_bound.h"
-#include "kv/routing/caller.h"
 #include "kv/routing/key_scan.h"
+#include "kv/routing/operation.h"
 
 namespace decree::detail {
 

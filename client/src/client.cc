@@ -18,7 +18,7 @@
 #include "decree/client_backend.h"
 #include "kv/api/limits.h"
 #include "kv/base/host_process.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree {
 namespace detail {

@@ -4,7 +4,7 @@
 
 #include "decree/client.h"
 #include "kv/base/host_process.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree::client {
 namespace {

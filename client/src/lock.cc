@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kFirstLockBackoff{4};
 constexpr std::chrono::milliseconds kMaxLockBackoff{200};
+constexpr std::chrono::milliseconds kMaxLeaveWait{50};
 constexpr std::chrono::milliseconds kLongestLockWait = std::chrono::hours(24 * 365 * 100);
 
 std::chrono::milliseconds ValidityOf(const LockOptions& options) {
@@ -97,14 +98,15 @@ Result<std::shared_ptr<detail::LockHolder>> AcquireLockHolder(const Client& clie
   std::random_device random;
   const std::string id = NewLockId(random);
   const std::string value = options.owner.empty() ? id : options.owner + " " + id;
-  detail::LockWaiter waiter(client, key, id);
+  detail::LockWaiter waiter(client, key, id, deadline);
   std::optional<Error> unknown;  // of a write that may have left the key behind
   bool contended = false;
   for (auto backoff = kFirstLockBackoff;; backoff = std::min(2 * backoff, kMaxLockBackoff)) {
     // If the queue cannot be used, the lock is polled instead.
-    const Status turn = timeout.count() > 0 ? waiter.AwaitTurn(deadline, contended) : Status();
+    const Status turn = timeout.count() > 0 ? waiter.AwaitTurn(contended) : Status();
     const Result<detail::LockWrite> written = TryLockKey(client, key, value, options, unknown);
     if (written) {
+      waiter.Leave({});  // waiting for that would keep the lock idle
       auto holder = std::make_shared<detail::LockHolder>(client, std::string(key), value,
                                                          std::move(options), *written);
       holder->StartRenewing();
@@ -113,6 +115,7 @@ Result<std::shared_ptr<detail::LockHolder>> AcquireLockHolder(const Client& clie
     const Error error = written.error();
     const Clock::time_point now = Clock::now();
     if (now >= deadline || !WorthWaitingForLock(error.code())) {
+      waiter.Leave(kMaxLeaveWait);
       return error == Errc::kConflict ? error : unknown.value_or(error);
     }
     contended |= error == Errc::kConflict;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/bug.h"
+
 namespace decree::detail {
 
 LockHolder::LockHolder(const Client& client, std::string key, std::string value,
@@ -72,7 +74,7 @@ void LockHolder::OnRenewal(Clock::time_point sent, const Result<Version>& result
   renewing_ = false;
   if (result) {
     version_ = *result;
-    lease_.OnRenewed(sent, now);
+    lease_.OnRenewed(DECREE_BUG_HOLDER_COUNTS_FROM_ANSWER ? now : sent, now);
     last_failure_.clear();
   } else if (result.error() == Errc::kPreconditionFailed) {
     replaced_ = true;

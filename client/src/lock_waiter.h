@@ -1,7 +1,9 @@
 // One place in the queue of those who wait for a lock (decree/lock.h). Blocking.
 //
-// The queue is a key in the lock's shard, with one line per waiter. It only decides who tries next.
-// The lock's own key excludes holders, also those that know nothing of the queue.
+// Each waiter writes a key of its own. These keys share a shard, so their versions give the order.
+// The first waiter watches the lock and each other one its predecessor, so a release wakes only
+// one. The queue only decides who tries next. The lock's own key excludes holders, also those that
+// know nothing of this queue.
 #pragma once
 
 #include <chrono>
@@ -18,35 +20,43 @@ class LockWaiter {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // `id` is unique, has no line feed, and ends the value that this waiter writes to `key`.
-  LockWaiter(const Client& client, std::string_view key, std::string id);
-  ~LockWaiter();  // leaves the queue; if that fails, the others skip it
+  // `id` is unique, and ends the value that this waiter writes to `key`. No request for the queue
+  // lasts beyond the deadline.
+  LockWaiter(const Client& client, std::string_view key, std::string id,
+             Clock::time_point deadline);
   LockWaiter(const LockWaiter&) = delete;
   LockWaiter& operator=(const LockWaiter&) = delete;
 
   // Returns when the lock is free and no waiter is ahead, or at the deadline. Unless the lock is
   // known to be `contended`, it returns at once if the queue is empty.
-  Status AwaitTurn(Clock::time_point deadline, bool contended);
+  Status AwaitTurn(bool contended);
+  // Must be the last call. It waits at most `max_wait` for the response. If the request fails, the
+  // other waiters skip this one.
+  void Leave(std::chrono::milliseconds max_wait);
 
  private:
-  struct Queue {
-    std::vector<std::string> ids;
-    Version version;
-  };
+  using Queue = std::vector<Row>;  // the first waiter first
 
-  Status FindQueueKey();
-  Result<Queue> Read() const;
-  Status Write(const Queue& queue) const;  // kPreconditionFailed: it has changed since it was read
-  Result<Queue> Join();
+  std::chrono::milliseconds RequestTimeout() const;
+  Status FindQueue();
+  Result<Queue> ReadQueue() const;
+  Result<Queue> WaitersAhead();
   Result<std::optional<Clock::time_point>> HeldUntil() const;  // none: the lock is free
-  Status AwaitChange(Clock::time_point until, bool lock_is_free);
+  Status AwaitRelease();
+  Status AwaitPredecessor(const Queue& ahead);
+  Status RemoveIfDead(const Queue& ahead);
+  Status Watch(const std::string& key);
+  Result<bool> AwaitDelete(const std::string& key, Clock::time_point until);
 
   const Client& client_;
   const std::string key_;
   const std::string id_;
-  std::string queue_key_;
-  bool joined_ = false;
-  std::optional<WatchStream> changes_;
+  const Clock::time_point deadline_;
+  const Clock::duration max_skip_delay_;
+  std::string queue_prefix_;
+  bool joined_ = false;  // its key may exist
+  std::string watched_key_;
+  std::optional<WatchStream> watch_;
 };
 
 }  // namespace decree::detail

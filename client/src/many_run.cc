@@ -7,7 +7,7 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// Enough to keep every shard busy, and far below what a Caller takes.
+// Enough to keep every shard busy, and far below what a Router takes.
 constexpr std::size_t kMostUnderWay = 32;
 
 }  // namespace

@@ -18,7 +18,7 @@
 
 #include "client/src/run.h"
 #include "decree/client_backend.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree::detail {
 

@@ -17,16 +17,16 @@ std::vector<OperationQueue::Queued> OperationQueue::TakeQueued() {
   return std::exchange(queued_, {});
 }
 
-void OperationQueue::StartQueued(Caller& caller) {
+void OperationQueue::StartQueued(Router& router) {
   for (Queued& queued : TakeQueued()) {
     const std::uint64_t call = queued.call;
     const bool is_new = started_.try_emplace(call, Started{0, std::move(queued.done)}).second;
     DECREE_CHECK(is_new);
     // Two words fit into a std::function without an allocation.
     const std::uint64_t id =
-        caller.Start(std::move(queued.operation),
+        router.Start(std::move(queued.operation),
                      [this, call](OperationResult&& result) { Finish(call, std::move(result)); });
-    // A Caller that is closing has answered already.
+    // A Router that is closing has answered already.
     if (const auto found = started_.find(call); found != started_.end()) found->second.id = id;
   }
 }
@@ -37,11 +37,11 @@ void OperationQueue::RefuseQueued(const Error& why) {
   }
 }
 
-void OperationQueue::Cancel(Caller& caller, std::uint64_t call) {
+void OperationQueue::Cancel(Router& router, std::uint64_t call) {
   // The call may be in a batch that another thread has begun but not announced yet.
-  StartQueued(caller);
+  StartQueued(router);
   if (const auto found = started_.find(call); found != started_.end()) {
-    caller.Cancel(found->second.id);
+    router.Cancel(found->second.id);
   }
 }
 

@@ -1,4 +1,4 @@
-// Carries operations from the program's threads to the Caller's thread in batches, and keeps their
+// Carries operations from the program's threads to the Router's thread in batches, and keeps their
 // callbacks until they are answered.
 #pragma once
 
@@ -7,19 +7,19 @@
 #include <unordered_map>
 #include <vector>
 
-#include "kv/routing/caller.h"
+#include "kv/routing/router.h"
 
 namespace decree::client {
 
-// Must outlive the Caller. Only Push may be called from another thread while the Caller exists.
+// Must outlive the Router. Only Push may be called from another thread while the Router exists.
 class OperationQueue {
  public:
   // True if this begins a batch: then StartQueued or RefuseQueued must follow.
   [[nodiscard]] bool Push(std::uint64_t call, Operation&& operation, OperationCallback&& done);
-  void StartQueued(Caller& caller);
+  void StartQueued(Router& router);
   void RefuseQueued(const Error& why);
   // Ignores a call that is unknown or already answered.
-  void Cancel(Caller& caller, std::uint64_t call);
+  void Cancel(Router& router, std::uint64_t call);
 
  private:
   struct Queued {
@@ -28,7 +28,7 @@ class OperationQueue {
     OperationCallback done;
   };
   struct Started {
-    std::uint64_t id = 0;  // the Caller's
+    std::uint64_t id = 0;  // the Router's
     OperationCallback done;
   };
 

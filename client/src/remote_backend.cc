@@ -32,7 +32,7 @@ struct AdminTry {
   std::function<void(Result<AdminReply>)> done;
 };
 
-// Remembers why the last request for the shard map failed, because the Caller reports only a code.
+// Remembers why the last request for the shard map failed, because the Router reports only a code.
 class MapFailureCourier final : public RemoteCourier {
  public:
   using RemoteCourier::RemoteCourier;
@@ -59,12 +59,12 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
       : loop_(IoLoop::Start()),
         shared_(std::make_shared<LinkShared>()),
         courier_(*loop_, shared_, std::move(endpoints)),
-        caller_(std::make_unique<Caller>(*loop_, courier_,
-                                         CallerOptions{.max_window = SendWindow::kMost,
-                                                       .bulk = bulk,
-                                                       .hedge_first_contact = true})) {
+        router_(std::make_unique<Router>(
+            *loop_, courier_,
+            CallerOptions{
+                .max_window = SendWindow::kMost, .bulk = bulk, .hedge_first_contact = true})) {
     shared_->keys = std::move(keys);
-    courier_.UseMap([this] { return caller_ ? caller_->map() : nullptr; });
+    courier_.UseMap([this] { return router_ ? router_->map() : nullptr; });
   }
   ~RemoteBackend() override { Close(); }
 
@@ -90,7 +90,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   template <class Task>
   void Later(Task task) {
     boost::asio::post(loop_->io(), [weak = weak_from_this(), task = std::move(task)] {
-      if (const auto self = weak.lock(); self && self->caller_) task(*self);
+      if (const auto self = weak.lock(); self && self->router_) task(*self);
     });
   }
 
@@ -100,7 +100,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   NewestValue<ShardRanges, &ShardRanges::splits> ranges_;
   // On the loop's thread only:
   MapFailureCourier courier_;
-  std::unique_ptr<Caller> caller_;  // null once closed
+  std::unique_ptr<Router> router_;             // null once closed
   std::set<std::shared_ptr<AdminTry>> admin_;  // under way
 
   std::once_flag closed_;
@@ -110,19 +110,19 @@ void RemoteBackend::Start(std::uint64_t call, Operation operation,
                           std::function<void(OperationResult&&)> done) {
   if (!queue_->Push(call, std::move(operation), std::move(done))) return;
   // If the task never runs, the batch is still answered.
-  auto batch = std::make_shared<AnswerOnce<Caller*>>(
-      [queue = queue_](Caller* caller) {
-        caller ? queue->StartQueued(*caller) : queue->RefuseQueued({Errc::kCancelled, kClosing});
+  auto batch = std::make_shared<AnswerOnce<Router*>>(
+      [queue = queue_](Router* router) {
+        router ? queue->StartQueued(*router) : queue->RefuseQueued({Errc::kCancelled, kClosing});
       },
-      []() -> Caller* { return nullptr; });
+      []() -> Router* { return nullptr; });
   Later([batch = std::move(batch)](RemoteBackend& self) {
-    self.ranges_.Offer(self.caller_->ranges());
-    batch->Answer(self.caller_.get());
+    self.ranges_.Offer(self.router_->ranges());
+    batch->Answer(self.router_.get());
   });
 }
 
 void RemoteBackend::Cancel(std::uint64_t call) {
-  Later([call](RemoteBackend& self) { self.queue_->Cancel(*self.caller_, call); });
+  Later([call](RemoteBackend& self) { self.queue_->Cancel(*self.router_, call); });
 }
 
 void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
@@ -130,13 +130,13 @@ void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
   auto once = std::make_shared<AnswerOnce<Result<std::uint32_t>>>(
       std::move(done), []() -> Result<std::uint32_t> { return Error(Errc::kCancelled, kClosing); });
   Later([timeout, once](RemoteBackend& self) {
-    if (const auto map = self.caller_->map()) {
-      self.ranges_.Offer(self.caller_->ranges());
+    if (const auto map = self.router_->map()) {
+      self.ranges_.Offer(self.router_->ranges());
       return once->Answer(static_cast<std::uint32_t>(map->shards.size()));
     }
-    self.caller_->RefreshMap(timeout, [weak = self.weak_from_this(), once](Errc code) {
+    self.router_->RefreshMap(timeout, [weak = self.weak_from_this(), once](Errc code) {
       const auto backend = weak.lock();
-      const auto map = backend && backend->caller_ ? backend->caller_->map() : nullptr;
+      const auto map = backend && backend->router_ ? backend->router_->map() : nullptr;
       if (code != Errc::kOk || !map) {
         const Errc reason = code == Errc::kOk ? Errc::kUnavailable : code;
         std::string why = "the shard map could not be fetched";
@@ -145,7 +145,7 @@ void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
         }
         return once->Answer(Error(reason, std::move(why)));
       }
-      backend->ranges_.Offer(backend->caller_->ranges());
+      backend->ranges_.Offer(backend->router_->ranges());
       once->Answer(static_cast<std::uint32_t>(map->shards.size()));
     });
   });
@@ -208,10 +208,10 @@ void RemoteBackend::OnAdmin(const std::shared_ptr<AdminTry>& admin, RpcResponse 
 
 // ---- the end ----
 
-// On the loop's thread, never inside one of the Caller's own callbacks. The Caller goes last and
+// On the loop's thread, never inside one of the Router's own callbacks. The Router goes last and
 // answers what is still pending.
 void RemoteBackend::CloseOnLoop() {
-  const auto caller = std::move(caller_);
+  const auto router = std::move(router_);
   const auto admin = std::move(admin_);
   admin_.clear();
   for (const auto& one : admin) one->done(Error(Errc::kCancelled, kClosing));

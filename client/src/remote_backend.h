@@ -1,4 +1,4 @@
-// Calls over the network: a thread of its own, a Caller for retries, a courier for connections.
+// Calls over the network: a thread of its own, a Router for retries, a courier for connections.
 #pragma once
 
 #include <memory>

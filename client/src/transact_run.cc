@@ -10,7 +10,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/host_process.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree::detail {
 namespace {

@@ -11,15 +11,16 @@ namespace {
 
 using std::chrono::steady_clock;
 
-WatchEvent ToEvent(WatchItem item) {
+WatchEvent ToEvent(const WatchEntry& entry) {
+  const WatchItem& item = *entry.item;
   WatchEvent event;
   if (item.kind == WatchItemKind::kDelete) event.kind = WatchEvent::Kind::kDelete;
   if (item.kind == WatchItemKind::kReset) event.kind = WatchEvent::Kind::kReset;
   if (item.kind == WatchItemKind::kSynced) event.kind = WatchEvent::Kind::kSynced;
-  event.key = std::move(item.key);
-  event.value = std::move(item.value);
+  event.key = item.key;
+  event.value = item.value;
   event.version = Version{item.version};
-  event.cursor = item.cursor;
+  event.cursor = entry.cursor;
   if (const WallMs expiry = item.expiry.expires_at_ms; expiry != 0) {
     event.expires_at = std::chrono::system_clock::time_point(milliseconds(expiry));
   }
@@ -33,38 +34,32 @@ WatchRun::WatchRun(std::shared_ptr<ClientBackend> backend, WatchScope scope,
                    std::optional<WallMs> cursor, std::chrono::milliseconds timeout,
                    Done<WatchRunPtr> done)
     : backend_(std::move(backend)),
-      scope_(std::move(scope)),
-      first_cursor_(cursor),
       deadline_(steady_clock::now() + timeout),
+      spec_(std::make_shared<const WatchSpec>(WatchSpec{std::move(scope), cursor})),
       started_(std::move(done)) {}
 
 void WatchRun::Start() {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - steady_clock::now());
-  backend_->CountShards(left, [self = shared_from_this()](Result<std::uint32_t> count) {
-    if (!count) return self->End(count.error());
-    {
-      const std::lock_guard lock(self->mutex_);
-      self->watch_.emplace(self->scope_, self->first_cursor_, *count);
-    }
-    if (self->scope_.kind == WatchScope::Kind::kKey) return self->CheckAccessToKey();
-    self->GoOn();
-  });
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<const WatchSpec> spec = spec_;
+  lock.unlock();
+  if (spec && spec->scope.kind == WatchScope::Kind::kKey) return CheckAccessToKey(spec->scope.text);
+  AskIfDrained();
 }
 
 // A node takes the key of a poll for a prefix, and narrows it to that of the token instead of
 // refusing it. The watch would then report nothing.
-void WatchRun::CheckAccessToKey() {
+void WatchRun::CheckAccessToKey(std::string key) {
   const Duration left = std::max<Duration>(deadline_ - steady_clock::now(), 1ms);
-  Operation get{.key = scope_.text, .consistency = Consistency::kStale, .timeout = left};
+  Operation get{.key = std::move(key), .consistency = Consistency::kStale, .timeout = left};
   const std::uint64_t call = backend_->NewCall();
   {
     const std::lock_guard lock(mutex_);
-    calls_.insert(call);
+    call_ = call;
   }
-  backend_->Start(call, std::move(get), [self = shared_from_this(), call](OperationResult result) {
+  backend_->Start(call, std::move(get), [self = shared_from_this()](OperationResult result) {
     {
       const std::lock_guard lock(self->mutex_);
-      self->calls_.erase(call);
+      self->call_ = 0;
     }
     if (result.code == Errc::kUnauthorized) return self->End(Error(result.code, result.detail));
     self->GoOn();
@@ -82,29 +77,18 @@ void WatchRun::Cancel() {
 }
 
 std::optional<Result<WatchEvent>> WatchRun::TakeLocked() {
-  if (watch_) {
-    if (auto item = watch_->TakeItem()) return ToEvent(std::move(*item));
+  if (!events_.empty()) {
+    WatchEvent event = std::move(events_.front());
+    events_.pop_front();
+    cursor_ = event.cursor;
+    return event;
   }
   if (end_) return Result<WatchEvent>(*end_);
   return std::nullopt;
 }
 
-WatchRun::Polls WatchRun::NextLocked() {
-  Polls polls;
-  while (watch_ && !end_) {
-    auto poll = watch_->Next();
-    if (!poll) break;
-    const Duration limit = started_ ? deadline_ - steady_clock::now() : kWatchPollTimeout;
-    polls.push_back({backend_->NewCall(), poll->shard, ToOperation(std::move(*poll), limit)});
-    calls_.insert(polls.back().call);
-  }
-  return polls;
-}
-
 void WatchRun::GoOn() {
-  Polls polls;
   std::vector<std::pair<Done<WatchEvent>, Result<WatchEvent>>> answers;
-  Done<WatchRunPtr> started;
   {
     const std::lock_guard lock(mutex_);
     while (!waits_.empty()) {
@@ -113,57 +97,47 @@ void WatchRun::GoOn() {
       answers.emplace_back(std::move(waits_.front().done), std::move(*event));
       waits_.pop_front();
     }
-    polls = NextLocked();
-    if (watch_ && watch_->started()) started = std::exchange(started_, nullptr);
   }
-  Ask(std::move(polls));
+  AskIfDrained();
   for (auto& [done, event] : answers) done(std::move(event));
-  if (started) started(shared_from_this());
 }
 
-void WatchRun::Ask(Polls polls) {
-  for (Poll& poll : polls) {
-    auto done = [self = shared_from_this(), call = poll.call,
-                 shard = poll.shard](OperationResult result) {
-      self->OnAnswer(call, shard, std::move(result));
-    };
-    backend_->Start(poll.call, std::move(poll.operation), std::move(done));
-  }
+void WatchRun::AskIfDrained() {
+  std::unique_lock lock(mutex_);
+  if (!spec_ || call_ != 0 || !events_.empty()) return;
+  const std::uint64_t call = call_ = backend_->NewCall();
+  const Duration left = std::max<Duration>(deadline_ - steady_clock::now(), 1ms);
+  Operation next{.kind = OperationKind::kWatch, .watch = spec_, .timeout = left};
+  lock.unlock();
+  backend_->Start(call, std::move(next), [self = shared_from_this()](OperationResult&& result) {
+    self->OnPage(std::move(result));
+  });
 }
 
-void WatchRun::OnAnswer(std::uint64_t call, ShardId shard, OperationResult result) {
-  std::optional<Error> error;
+// The items are copied, because they must stay on this thread.
+void WatchRun::OnPage(OperationResult&& result) {
+  if (result.code != Errc::kOk) return End(Error(result.code, std::move(result.detail)));
+  Done<WatchRunPtr> started;
   {
     const std::lock_guard lock(mutex_);
-    calls_.erase(call);
     if (end_) return;
-    if (result.ranges) {
-      watch_->Follow(shard, *result.ranges);
-    } else if (result.code == Errc::kOk) {
-      const Status taken = watch_->TakeResult(shard, std::move(result));
-      if (!taken) error = taken.error();
-    } else if (started_ || !MayAskAgain(result.code)) {
-      // A read changes nothing, so there is no outcome to be unsure of.
-      const bool unsure = result.code == Errc::kOutcomeUnknown;
-      error = Error(unsure ? Errc::kUnavailable : result.code, DescribeFailure(shard, result));
-    } else {
-      watch_->Missed(shard);
-    }
+    call_ = 0;
+    for (const WatchEntry& entry : result.watch.entries) events_.push_back(ToEvent(entry));
+    if (events_.empty()) cursor_ = result.watch.cursor;
+    started = std::exchange(started_, nullptr);
   }
-  if (error) return End(*error);
   GoOn();
+  if (started) started(shared_from_this());
 }
 
 std::optional<Result<WatchEvent>> WatchRun::TryNext() {
   if (backend_->Inherited()) return Result<WatchEvent>(InheritedHandleError());
   std::optional<Result<WatchEvent>> event;
-  Polls polls;
   {
     const std::lock_guard lock(mutex_);
     if (waits_.empty()) event = TakeLocked();
-    if (event) polls = NextLocked();
   }
-  Ask(std::move(polls));
+  if (event) AskIfDrained();
   return event;
 }
 
@@ -197,23 +171,24 @@ void WatchRun::CancelNext(std::uint64_t wait) {
 }
 
 std::uint64_t WatchRun::cursor() const {
-  if (backend_->Inherited()) return watch_->cursor();  // the mutex may be locked for good
+  if (backend_->Inherited()) return cursor_;  // the mutex may be locked for good
   const std::lock_guard lock(mutex_);
-  return watch_->cursor();
+  return cursor_;
 }
 
 void WatchRun::End(Error why) {
   if (backend_->Inherited()) return;
-  std::set<std::uint64_t> calls;
+  std::uint64_t call = 0;
   Done<WatchRunPtr> started;
   {
     const std::lock_guard lock(mutex_);
     if (end_) return;
     end_ = why;
-    calls = std::exchange(calls_, {});
+    spec_.reset();
+    call = call_;
     started = std::exchange(started_, nullptr);
   }
-  for (const std::uint64_t call : calls) backend_->Cancel(call);  // nobody waits for them
+  if (call != 0) backend_->Cancel(call);  // nobody waits for it
   if (started) started(why);
   backend_->Post([self = shared_from_this()] { self->GoOn(); });  // tells those who wait
 }

@@ -1,5 +1,4 @@
-// One watch over all shards: keeps asking them, and hands out what comes. Answers come on the
-// backend's threads, of which an embedded node has several.
+// One watch: takes its pages from the backend's WatchHub, and hands their events to any thread.
 #pragma once
 
 #include <chrono>
@@ -8,15 +7,13 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
 #include "client/src/run.h"
 #include "decree/client.h"
 #include "decree/client_backend.h"
-#include "kv/routing/caller.h"
-#include "kv/routing/key_watch.h"
+#include "kv/routing/operation.h"
 
 namespace decree::detail {
 
@@ -43,27 +40,20 @@ class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
     std::uint64_t id = 0;
     Done<WatchEvent> done;
   };
-  struct Poll {
-    std::uint64_t call = 0;
-    ShardId shard;
-    Operation operation;
-  };
-  using Polls = std::vector<Poll>;
   // With the lock; whatever calls others is done without it.
   std::optional<Result<WatchEvent>> TakeLocked();
-  Polls NextLocked();
   void GoOn();  // answers who waits, on a thread of the backend, and asks for more
-  void CheckAccessToKey();
-  void Ask(Polls polls);
-  void OnAnswer(std::uint64_t call, ShardId shard, OperationResult result);
+  void CheckAccessToKey(std::string key);
+  void AskIfDrained();
+  void OnPage(OperationResult&& result);
 
   const std::shared_ptr<ClientBackend> backend_;
-  const WatchScope scope_;
-  const std::optional<WallMs> first_cursor_;
   const std::chrono::steady_clock::time_point deadline_;  // of the start
   mutable std::mutex mutex_;                              // guards what follows
-  std::optional<KeyWatch> watch_;
-  std::set<std::uint64_t> calls_;  // under way
+  std::shared_ptr<const WatchSpec> spec_;                 // null once it has ended
+  std::uint64_t call_ = 0;                                // under way; 0: none
+  std::deque<WatchEvent> events_;
+  std::uint64_t cursor_ = 0;
   Done<WatchRunPtr> started_;      // null once it has begun, or ended
   std::deque<Wait> waits_;
   std::optional<Error> end_;

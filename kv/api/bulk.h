@@ -1,9 +1,9 @@
-// How bulk work (a delete by prefix, an import) learns that other clients are active. Both signs
-// use fields that releases 0.1.0 and 0.2.0 decode and ignore, so they need no format level.
+// How bulk work (a delete by prefix, an import) marks its writes. A node answers them with
+// ResponseInfo::others_active. The mark goes through the log, in a field that every release decodes
+// and ignores, so it needs no format level.
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 #include "kv/api/command.h"
 
@@ -12,9 +12,6 @@ namespace decree {
 // The condition of a bulk write. It always holds, because its kind is kNone.
 inline constexpr std::uint64_t kBulkVersion = 'B';
 inline constexpr ConditionView kBulkCondition{ConditionKind::kNone, kBulkVersion, {}};
-
-// RpcResponse::detail of a successful bulk write, if its node has just served another client.
-inline constexpr std::string_view kOtherClientsActive = "other clients are active";
 
 inline bool IsBulk(const CommandView& command) {
   return command.condition.kind == ConditionKind::kNone &&

@@ -13,6 +13,7 @@
 
 #include "decree/result.h"
 #include "decree/types.h"
+#include "kv/api/batch_ops.h"
 #include "kv/base/codec.h"
 
 namespace decree {
@@ -39,6 +40,10 @@ enum class CommandKind : std::uint8_t {
 
 // Format level 3: the `value` of a kMark that asks for the apply hash, so that no row is read.
 inline constexpr std::string_view kHashMark = "hash";
+
+// A restore and an unsafe recovery skip to the version of their wall time. No shard takes a million
+// writes a second, so that is above all versions that clients have seen.
+inline constexpr std::uint64_t kVersionsPerMs = 1000;
 
 enum class ConditionKind : std::uint8_t {
   kNone = 0,
@@ -78,20 +83,6 @@ struct OnceToken {
   std::uint64_t asked = 0;  // fingerprint of what the command is to do
   DECREE_FIELDS(name_high, name_low, asked)
 };
-
-enum class BatchOpKind : std::uint8_t {
-  kPut = 0,
-  kDelete = 1,
-  kCheck = 2,  // changes nothing, but its condition must hold
-  // Format level 2.
-  kGet = 3,
-  kAdd = 4,    // adds `value` to the key's value; both are signed 64-bit decimal numbers
-  kTouch = 5,  // writes the key again with its value; an absent key is a false condition
-  kMax = kTouch
-};
-inline bool Writes(BatchOpKind kind) {
-  return kind != BatchOpKind::kCheck && kind != BatchOpKind::kGet;
-}
 
 // One operation of a kBatch.
 template <class Bytes>
@@ -172,6 +163,14 @@ struct CommandResult {
   TrailingVector<std::string> values = {};
   DECREE_FIELDS(code, version, created, expires_at_ms, detail, ops, values)
 };
+
+// Whether a batch within the limits failed at the operation with the index `ops.size()`.
+// kImpossible also refuses a whole batch, as for a reused idempotency key, but an add fails only on
+// a live key.
+inline bool FailedAtOneOperation(const CommandResult& batch) {
+  return batch.code == Errc::kPreconditionFailed || batch.code == Errc::kTooLarge ||
+         (batch.code == Errc::kImpossible && batch.version != 0);
+}
 
 inline CommandResult FailedResult(Errc code, std::string detail, std::uint64_t version = 0) {
   return {.code = code, .version = version, .detail = std::move(detail)};

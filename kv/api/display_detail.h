@@ -46,6 +46,12 @@ inline std::string DisplayDetail(std::string stored) {
   return stored;
 }
 
+// For a call that is sent as a batch of one operation, of which its user knows nothing.
+inline std::string DisplayForOneOperation(const std::string& stored) {
+  constexpr std::string_view kFirst = "operation 0: ";
+  return stored.substr(stored.starts_with(kFirst) ? kFirst.size() : 0);
+}
+
 // Translates the result of CheckWriteLimits for a write with this TTL.
 inline Status DisplayLimits(const Status& checked, std::uint64_t ttl_ms) {
   if (checked) return {};

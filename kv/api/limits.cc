@@ -23,16 +23,20 @@ bool NamesKey(CommandKind kind) {
 }
 
 Status CheckOp(const BatchOpView& op) {
-  if (op.kind == BatchOpKind::kAdd) {
+  const BatchOpTraits& traits = TraitsOf(op.kind);
+  const bool stray_value = traits.operand == BatchOpTraits::Operand::kNone && !op.value.empty();
+  if (traits.operand == BatchOpTraits::Operand::kDelta) {
     if (!ParseCounter(op.value)) {
       return Error(Errc::kInvalidArgument, "the delta must be a signed 64-bit integer");
     }
-  } else if (op.kind == BatchOpKind::kTouch) {
-    if (!op.value.empty()) return Error(Errc::kInvalidArgument, "a touch does not accept a value");
-  } else if (op.kind != BatchOpKind::kPut && (!op.value.empty() || op.ttl_ms != 0)) {
+  } else if (traits.ttl == BatchOpTraits::Ttl::kNone && (stray_value || op.ttl_ms != 0)) {
     return Error(Errc::kInvalidArgument, "only a put has a value or a time to live");
+  } else if (stray_value) {
+    return Error(Errc::kInvalidArgument,
+                 "a " + std::string(traits.name) + " does not accept a value");
   }
-  if (op.kind == BatchOpKind::kCheck && op.condition.kind == ConditionKind::kNone) {
+  if (traits.conditions == BatchOpTraits::Conditions::kRequired &&
+      op.condition.kind == ConditionKind::kNone) {
     return Error(Errc::kInvalidArgument, "a check needs a condition");
   }
   return CheckWriteLimits(CommandKind::kPut, op.key, op.value, op.condition, op.ttl_ms);

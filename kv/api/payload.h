@@ -58,8 +58,7 @@ struct KeyAccess {
 };
 
 inline KeyAccess AccessOf(const BatchOpView& op) {
-  const bool reads = op.kind == BatchOpKind::kGet || op.kind == BatchOpKind::kAdd ||
-                     op.kind == BatchOpKind::kTouch;
+  const bool reads = TraitsOf(op.kind).reads_old_value;
   return {op.key, Writes(op.kind), reads || op.condition.kind == ConditionKind::kValueIs};
 }
 

@@ -25,6 +25,7 @@ inline bool IsShardCall(Method method) {
     case Method::kRead:
     case Method::kScan:
     case Method::kWatch:
+    case Method::kSubscribe:
     case Method::kReadMany:
     case Method::kScanShards:
     case Method::kBackupSlot:

@@ -9,6 +9,7 @@
 
 #include "decree/result.h"
 #include "kv/base/codec.h"
+#include "kv/base/format_level.h"
 #include "kv/base/ids.h"
 #include "kv/base/shard_range.h"
 #include "kv/base/time.h"
@@ -49,9 +50,11 @@ enum class Method : std::uint8_t {
   kSnapshotClose = 25,
   kRelay = 26,
   kReadBatch = 27,  // format level 2; body: txn::ReadBatch -> CommandResult
-  kMax = kReadBatch
+  kSubscribe = 28,  // for anyone; format level 4; body: kv/api/subscription.h
+  kMax = kSubscribe
 };
 inline bool IsBetweenNodes(Method method) {
+  if (method == Method::kSubscribe) return false;
   return method >= Method::kReport || (method >= Method::kCompact && method < Method::kJoin);
 }
 
@@ -64,6 +67,23 @@ struct RpcRequest {
   DECREE_FIELDS(method, shard, timeout_ms, body, depth)
 };
 
+// Where a caller needs to know more about a refusal than its code.
+enum class RefusalCause : std::uint8_t {
+  kNone = 0,
+  kKeyLocked = 1,      // kBusy: the request has waited for a lock, so the node may well be idle
+  kReplicaBehind = 2,  // kBusy: the replica has not reached the slot that a backup asks for
+  kMax = kReplicaBehind
+};
+
+// Protocol 4. kv/api/legacy_response.h translates it for older peers.
+struct ResponseInfo {
+  RefusalCause cause = RefusalCause::kNone;
+  bool others_active = false;    // of a bulk write: its node has just served another client
+  FormatLevel format_level = 0;  // of kGetMap: the cluster has reached it
+  bool operator==(const ResponseInfo&) const = default;
+  DECREE_FIELDS(cause, others_active, format_level)
+};
+
 struct RpcResponse {
   Errc code = Errc::kOk;
   std::string detail;             // for people
@@ -72,11 +92,9 @@ struct RpcResponse {
   Epoch epoch;                    // of the shard, as that node knows it
   std::uint64_t map_version = 0;  // of the answering node
   std::string body;
-  DECREE_FIELDS(code, detail, leader, served_by, epoch, map_version, body)
+  Trailing<ResponseInfo> info = {};
+  DECREE_FIELDS(code, detail, leader, served_by, epoch, map_version, body, info)
 };
-// The `detail` of a response to kGetMap once the cluster has reached that level. Released clients
-// would refuse a map with another field.
-inline constexpr std::string_view kAtFormatLevel3 = "format level 3";
 using RpcReply = std::function<void(RpcResponse)>;
 
 // The administration interface, the same over HTTP and over the native protocol.

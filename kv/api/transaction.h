@@ -65,9 +65,6 @@ struct Decision {
   DECREE_FIELDS(id, deadline_ms, prepares, depths)
 };
 
-// The detail of kBusy after a wait for a lock. Callers recognise it.
-inline constexpr char kKeyIsLocked[] = "a key is locked by a transaction; retry later";
-
 // For each operation that a message carries, its index in the whole batch.
 using Positions = std::vector<std::uint32_t>;
 
@@ -185,7 +182,8 @@ std::uint64_t HomeHashOf(const Ops& ops, HomeRule rule) {
 
 template <class Bytes>
 bool NeedsFormatLevel2(const std::vector<BasicBatchOp<Bytes>>& ops) {
-  return std::ranges::any_of(ops, [](const auto& op) { return op.kind > BatchOpKind::kCheck; });
+  return std::ranges::any_of(
+      ops, [](const auto& op) { return TraitsOf(op.kind).since_level >= kFormatLevel2; });
 }
 inline constexpr std::string_view kNeedsFormatLevel2 =
     "batches across shards and the operations get, add and touch need format level 2: upgrade "

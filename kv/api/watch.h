@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,8 @@ enum class WatchFrom : std::uint8_t {
   kMax = kVersion
 };
 
+class PrefixFilter;  // kv/api/subscription.h
+
 // Waits until there is an event, but no longer than `wait_ms`.
 struct WatchRequest {
   std::string prefix;
@@ -46,6 +49,9 @@ struct WatchRequest {
   std::uint64_t wait_ms = 0;
   std::uint64_t max_bytes = 0;  // of the events of one answer (EventBytes)
   Trailing<bool> with_expiries = {};  // format level 3
+  // A node sets these two for the polls of a subscription, which are answered with ShardChanges.
+  std::shared_ptr<const PrefixFilter> filter = nullptr;
+  std::uint64_t subscription = 0;
   DECREE_FIELDS(prefix, from, position, wait_ms, max_bytes, with_expiries)
 };
 

@@ -110,7 +110,7 @@
       "a key that was deleted begins again at its first version")                                 \
   BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/write/write_pipeline.cc",          \
       "a write that may be chosen later is answered as not done")                                 \
-  BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller_sessions.cc",                       \
+  BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller.cc",                                \
       "a write that may have run goes again under another session when its own is lost")          \
   BUG(IDEMPOTENCY_KEY_FORGOTTEN, "session", "kv/state/idempotency.cc",                            \
       "a write that is sent again under its idempotency key runs again")                          \
@@ -152,7 +152,7 @@
       "a read-only batch is answered after its first round (T12)")                                \
   BUG(WITHHELD_VALUES_IGNORED, "transaction", "kv/txn/coordinator.cc",                            \
       "a batch goes on without the part of a shard that withheld its values")                     \
-  BUG(HOME_RULE_NOT_CLAIMED, "transaction", "kv/routing/caller_claims.cc",                        \
+  BUG(HOME_RULE_NOT_CLAIMED, "transaction", "kv/routing/keyed_batch.cc",                          \
       "a batch that is repeated under its idempotency key may get another home (T2)")             \
   BUG(BATCH_CHECKS_AS_IT_GOES, "batch", "kv/txn/batch.cc",                                        \
       "a batch is done up to the operation whose condition does not hold")                        \
@@ -162,11 +162,11 @@
       "a watch goes on over events that were trimmed, without a reset")                           \
   BUG(PREFIX_OVERFLOW_NOT_NOTED, "watch", "kv/state/prefix_history.cc",                           \
       "a watch goes on over events for which its prefix had no room, without a reset")            \
-  BUG(CURSOR_OF_THE_LATEST, "watch", "kv/routing/key_watch.cc",                                   \
+  BUG(CURSOR_OF_THE_LATEST, "watch", "kv/routing/watch/feed_positions.h",                         \
       "a watch resumes from the time of its latest shard, not of its earliest")                   \
-  BUG(INITIAL_VALUES_STALE, "watch", "kv/routing/initial_values.cc",                              \
+  BUG(INITIAL_VALUES_STALE, "watch", "kv/routing/watch/initial_values.cc",                        \
       "the initial values of a watch come from a replica that is behind")                         \
-  BUG(RESUMES_BEFORE_SYNCED, "watch", "kv/routing/key_watch.cc",                                  \
+  BUG(RESUMES_BEFORE_SYNCED, "watch", "kv/routing/watch/key_watch.cc",                            \
       "a watch that broke off within its initial values resumes without the others")              \
   BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/snapshot/snapshot_receiver.cc",                 \
       "the session table is left out of a snapshot")                                              \
@@ -219,14 +219,14 @@
       "a scan returns keys of the other half (X11)")                                              \
   BUG(RESULTS_MERGED_BY_NEW_RANGES, "split", "kv/txn/coordinator.cc",                             \
       "a recorded commit is matched to the shards of after a split (X19)")                        \
-  BUG(REROUTED_IN_A_NEW_SESSION, "split", "kv/routing/caller_attempts.cc",                        \
+  BUG(REROUTED_IN_A_NEW_SESSION, "split", "kv/routing/caller.cc",                                 \
       "a write gets a new sequence number after a split (X15)")                                   \
   BUG(HOME_IS_THE_HIGHEST_ID, "split",                                                            \
-      "kv/routing/caller_routing.cc server/node/worker/request_checks.cc",                        \
+      "kv/routing/shard_request.cc server/node/worker/request_checks.cc",                         \
       "a repeated batch goes to the shard with the highest id (X18)")                             \
   BUG(SCAN_FORGETS_THE_CHILD, "split", "kv/routing/key_scan.cc",                                  \
       "a scan continues only in the parent (X16)")                                                \
-  BUG(CHILD_WATCHED_FROM_NOW, "split", "kv/routing/key_watch.cc",                                 \
+  BUG(CHILD_WATCHED_FROM_NOW, "split", "kv/routing/watch/shard_feeds.cc",                         \
       "a watch starts in the child from now (X17)")                                               \
   BUG(TWINS_DESTROYED_FIRST, "split", "rebalance/move/split.cc",                                  \
       "a rollback destroys the twins before RemoveLearner is chosen (X9)")                        \
@@ -321,6 +321,20 @@
       "a restart forgets what a split added to the shard's limits")                               \
   BUG(SPLIT_WAITS_FORGOTTEN, "test", "rebalance/planner/split_planner.cc",                        \
       "a new placement leader waits for a split from the start")                                  \
+  BUG(WATCH_JOINS_FROM_BEHIND, "watch", "kv/routing/watch/key_watch.cc",                          \
+      "a watch joins a feed that has passed its position")                                        \
+  BUG(OLD_POLL_MOVES_A_NEW_WATCH, "watch", "kv/routing/watch/key_watch.cc",                       \
+      "a poll that lacks a watch's prefix moves that watch's position")                           \
+  BUG(FEED_RESET_IGNORED, "watch", "kv/routing/watch/watch_hub.cc",                               \
+      "watches stay attached to a feed that has skipped events")                                  \
+  BUG(HISTORY_SURVIVES_A_RESTORE, "test", "kv/state/kv_apply.cc",                                 \
+      "a watch from before a restore or unsafe recovery continues without a reset")               \
+  BUG(RENEWED_FENCE_HAS_HELD, "test", "client/cli/bulk/backup_fence.cc",                          \
+      "a backup overlooks a fence that expired and was set again")                                \
+  BUG(HOLDER_COUNTS_FROM_ANSWER, "test", "client/src/lock_holder.cc",                             \
+      "a lock's holder counts a renewal from its response")                                       \
+  BUG(POLL_SURVIVES_SPLIT, "test", "server/node/replica/read/watch_service.cc",                   \
+      "a poll that waits while its shard splits is answered by one half (X17)")                   \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \

@@ -1,167 +1,166 @@
-// One client operation from its first attempt to its last: finds the shard and its leader, opens
-// the shard's session when a write needs one, follows NotLeader hints, refreshes the map, retries
-// with full-jitter backoff until the deadline. The client library and the node's own door (HTTP,
-// embedded client) use this same class, so that there is one retry policy.
+// Delivers one request to one shard, exactly once. It finds the shard's leader, follows redirects
+// and splits, and retries with backoff until the deadline. It does not know what a request means.
 //
-// Every write carries one session sequence through all its attempts: a retry never executes twice
-// and reports the first execution's result. An answer is kOutcomeUnknown only if an attempt was
-// sent and neither it nor a later attempt of the same sequence was answered.
+// A write carries the same session and sequence number in all its attempts, so the shard executes
+// it once and repeats the first result. A write ends with kOutcomeUnknown if an attempt may have
+// been executed and none has returned a result. After any other error it was not executed.
 //
-// Single-threaded: one executor, all calls and callbacks on it.
+// A Caller must be owned by a shared_ptr, and closed before its courier or table is destroyed. All
+// calls and callbacks run on one executor. A callback may call any method, including Close.
 #pragma once
 
 #include <cstdint>
-#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <unordered_map>
 #include <utility>
-#include <vector>
 
-#include "kv/api/command.h"
-#include "kv/api/read_many.h"
-#include "kv/api/rpc.h"
-#include "kv/api/scan_shards.h"
-#include "kv/api/shard_map.h"
-#include "kv/api/watch.h"
-#include "kv/base/executor.h"
-#include "kv/base/format_level.h"
+#include "kv/routing/send_queue.h"
+#include "kv/routing/session_pool.h"
+#include "kv/routing/shard_request.h"
 
 namespace decree {
 
-struct KeyRange;  // kv/routing/key_scan.h
+inline constexpr std::size_t kMaxOperations = 65'536;
+inline constexpr std::uint64_t kMaxOperationBytes = std::uint64_t{256} << 20;
 
-class Courier {
+class Caller : public std::enable_shared_from_this<Caller> {
  public:
-  virtual ~Courier() = default;
-  // Sends a call to a node; node 0 means any node that can be reached. Answers exactly once, never
-  // inside this call. Without an answer the response's code is kUnavailable (certainly never sent)
-  // or kOutcomeUnknown (sent, then the link broke or the time ran out). The call is carried out at
-  // most once: whoever sends it again on the way answers kOutcomeUnknown, unless the log gave a
-  // result.
-  virtual void Call(NodeId node, RpcRequest request, RpcReply reply) = 0;
-};
+  Caller(Executor& executor, Courier& courier, RoutingTable& table, const CallerOptions& options)
+      : executor_(executor), courier_(courier), table_(table), options_(options) {}
 
-enum class OperationKind : std::uint8_t {
-  kPut,
-  kDelete,
-  kGet,
-  kScan,
-  kMark,
-  kBatch,
-  kClaim,
-  kWatch,
-  kGetMany,
-  kSkip,
-  kScanRange,   // of all shards
-  kScanShards,  // one request of such a scan
-  kShardCall,   // see ShardCall
-  // These two take any number of requests, and the timeout applies to each of them.
-  kCount,
-  kDeleteRange  // not atomic; kOutcomeUnknown if it fails after it may have deleted a key
-};
-
-struct Operation {
-  OperationKind kind = OperationKind::kGet;
-  std::string key;  // put, delete, get
-  std::string value;
-  Condition condition;
-  std::uint64_t ttl_ms = 0;
-  Consistency consistency = Consistency::kLinearizable;
-  ShardId shard;     // scan, mark, skip, watch, get many: the shard; others: computed from the keys
-  ScanRequest scan;  // scan
-  std::vector<BatchOp> ops;               // batch
-  WatchRequest watch;                     // watch; it waits no longer than half of the time-out
-  std::vector<std::string> keys;          // get many; all of the shard
-  std::shared_ptr<const KeyRange> range;  // scan range, count, delete range
-  std::shared_ptr<const ScanShardsRequest> scan_shards;  // scan shards; `shard` is its first
-  // put, delete, batch: whoever asks for the same under the same key within an hour gets the first
-  // answer, and for something else kImpossible (kv/routing/idempotency.h). Empty: none.
-  std::string idempotency_key;
-  std::string tenant;  // whose idempotency key it is: the prefix of a token
-  Duration timeout = 2s;
-  RetryPolicy retry;
-  Method method = Method::kWrite;  // shard call
-  // Scan, watch, skip and shard call: the depth of `shard` that the operation is meant for. After a
-  // split it ends with kStaleMap, as does a get of many keys that are no longer together. None:
-  // whatever depth the shard has.
-  std::optional<Depth> depth = 0;
-};
-
-// A call to a shard's leader that is safe to repeat, and so needs no session. If a leader answers,
-// the result's code is kOk and its `command` is the answer (kv/api/transaction.h).
-inline Operation ShardCall(ShardId shard, Method method, std::string body, Duration timeout,
-                           std::optional<Depth> depth = std::nullopt) {
-  return {.kind = OperationKind::kShardCall,
-          .value = std::move(body),
-          .shard = shard,
-          .timeout = timeout,
-          .method = method,
-          .depth = depth};
-}
-
-struct OperationResult {
-  Errc code = Errc::kOk;
-  std::string detail;
-  CommandResult command;         // put, delete, mark, batch
-  ReadResult read;               // get
-  ScanResult scan;               // scan, scan range
-  ScanShardsResult scan_shards;  // scan shards
-  WatchResult watch;             // watch
-  ReadManyResult many;           // get many; perhaps not of all keys
-  std::uint64_t count = 0;       // keys counted or deleted, also after a failure
-  std::optional<ShardId> shard;  // none: it ended before the shard was known
-  ShardId last_shard;            // scan range: the highest one read; `shard` is the lowest
-  Epoch epoch;                   // as the node knew it that answered or refused; 0: not known
-  NodeId node;                   // who answered or refused last; 0: nobody did
-  std::uint64_t attempts = 0;    // how often it was sent
-  unsigned redirects = 0;        // of these, refused because another leads or the map was stale
-  std::shared_ptr<const ShardRanges> ranges = {};  // with kStaleMap: what has become of the shard
-};
-// By reference, as a result is large and passes through several hands.
-using OperationCallback = std::function<void(OperationResult&&)>;
-
-struct CallerOptions {
-  std::uint64_t client_id = 0;   // 0: drawn from the executor's random stream
-  Duration backoff_first = 5ms;  // of fetching the map; operations bring their own
-  Duration backoff_max = 200ms;
-  // An attempt is repeated elsewhere when neither it nor its like in the shard was answered so
-  // long.
-  Duration attempt_timeout = 600ms;
-  // The largest SendWindow of reads and of writes to one node. 0: no operation waits, as on a node,
-  // whose listeners limit what comes in.
-  std::size_t max_window = 0;
-  // Unconditional puts and batches yield to other clients (kv/routing/bulk_pacer.h), as deletes of
-  // a range always do. The time that they wait for that does not count towards their timeout.
-  bool bulk = false;
-  // A node that has never answered gets only a tenth of the timeout before another is asked too.
-  bool hedge_first_contact = false;
-};
-
-class Caller {
- public:
-  Caller(Executor& executor, Courier& courier, CallerOptions options = {});
-  ~Caller();  // answers what is pending with kCancelled (or kOutcomeUnknown if it was sent)
-  Caller(const Caller&) = delete;
-  Caller& operator=(const Caller&) = delete;
-
-  std::uint64_t Start(Operation operation, OperationCallback done);
-  void Cancel(std::uint64_t id);
-  std::size_t under_way() const;  // operations that are not answered yet; a watch never ends
-  // A newer map, from whoever heard of it. Older ones are ignored.
-  void OfferMap(std::shared_ptr<const ShardMap> map);
-  void OfferFormatLevel(FormatLevel level);     // likewise
-  std::shared_ptr<const ShardMap> map() const;  // null before the first
-  // Those of the map, and the splits that shards have reported since. Null before the first map.
-  const std::shared_ptr<const ShardRanges>& ranges() const;
-  // The shard has reached that depth, by that epoch at the latest.
-  void OfferSplit(ShardAtDepth shard, Epoch epoch);
-  // Fetches the map unless a fetch is on its way already; the callback gets kOk or the reason.
-  void RefreshMap(Duration timeout, std::function<void(Errc)> done);
+  // Returns an id for Cancel. `done` runs exactly once, and never inside this call. The Caller must
+  // not be closed.
+  std::uint64_t Send(ShardRequestPtr request, OperationCallback done);
+  // Like Send, for a request that is already known to fail.
+  std::uint64_t Reject(const Error& error, OperationCallback done);
+  // Ends the request inside this call. Does nothing if it has ended already.
+  void Cancel(std::uint64_t id, const Error& reason);
+  // Cancels all requests.
+  void Close(const Error& reason);
+  std::size_t under_way() const { return calls_.size() - polls_; }  // not counting polls
 
  private:
-  struct Impl;
-  std::shared_ptr<Impl> impl_;
+  //   kNeedsMap -> kQueued -> kNeedsSession -> kSent <-> kPaused
+  enum class Phase : std::uint8_t { kNeedsMap, kQueued, kNeedsSession, kSent, kPaused, kRejected };
+  // Each class has its own window to a node, so that none waits behind another.
+  enum class TrafficClass : std::uint8_t { kRead, kWrite, kCrossShard, kBlocked };
+
+  struct Refusal {
+    Error error;
+    NodeId node;  // 0: no node has refused
+    Epoch epoch;  // of the shard, as that node knew it
+    RefusalCause cause = RefusalCause::kNone;
+  };
+  struct Sessions {
+    SessionPool pool;
+    std::set<std::uint64_t> waiting;  // calls in phase kNeedsSession
+    std::uint64_t next_client = 0;    // the id of the session that is being opened
+    bool opening = false;
+    Refusal refusal;  // of the attempts to open it
+  };
+  struct Attempts {
+    std::uint64_t sent = 0;   // only the response to the latest one decides what comes next
+    NodeId target;            // of the latest one
+    NodeId silent;            // did not respond in time, so redirects to it are not followed
+    unsigned unanswered = 0;  // that may have been executed
+    unsigned silences = 0;
+    unsigned since_pause = 0;
+    unsigned pauses = 0;
+    unsigned failures = 0;  // not counting redirects
+    unsigned redirects = 0;
+    bool blocked = false;  // one has waited in vain for a lock, a fence or a lost shard
+  };
+  struct Call {
+    std::uint64_t id = 0;
+    ShardRequestPtr request;  // null if it came from Reject
+    Delivery delivery;
+    OperationCallback done;
+    Phase phase = Phase::kNeedsMap;
+    Instant deadline;
+    Timer alarm;
+    bool located = false;  // `destination` is a shard that exists
+    Destination destination;
+    Depth depth = 0;
+    NodeId queued_at;
+    // A write keeps these across a split, because both halves inherit the session.
+    Sessions* sessions = nullptr;
+    std::shared_ptr<ClientSession> session;
+    std::uint64_t sequence = 0;
+    Attempts attempts;
+    Refusal refusal;  // the latest one
+
+    bool Is(DeliveryMode mode) const { return delivery.mode == mode; }
+    bool Writes() const { return Is(DeliveryMode::kWrite) || Is(DeliveryMode::kOpenSession); }
+    bool NearsItsDeadline(Instant now) const;
+  };
+  // The place of one attempt in a window.
+  struct Ticket {
+    SendQueue* queue = nullptr;  // null: it takes none
+    Instant sent;
+    Instant deadline;
+    std::size_t places = 0;
+  };
+
+  Call& Add(ShardRequestPtr request, OperationCallback done);
+  Call* Find(std::uint64_t id);
+  void SetAlarm(Call& call, Instant when);
+  void OnAlarm(std::uint64_t id);
+
+  // These never end the call.
+  void Advance(Call& call);
+  bool Locate(Call& call);
+  NodeId ChooseTarget(const Call& call);
+  std::vector<NodeId> Candidates(const Call& call) const;
+  void SendAttempt(Call& call);
+  Duration AttemptTimeout(const Call& call) const;
+  void AwaitNewerMap(Call& call);
+  void Pause(Call& call);
+  void FailLater(Call& call, Error error);
+
+  // These may end the call, which must not be used afterwards.
+  void OnResponse(std::uint64_t id, std::uint64_t attempt, NodeId target, RpcResponse&& response);
+  void LearnFrom(const Call& call, NodeId target, const RpcResponse& response);
+  void OnResult(Call& call, bool is_latest, NodeId target, const RpcResponse& response);
+  void OnRefusal(Call& call, const RpcResponse& response);
+  void OnSilence(Call& call);
+  void Follow(Call& call, NodeId hint);
+  static bool CountFailure(Call& call);
+  void PauseOrGiveUp(Call& call);
+  void GiveUp(Call& call);
+  void Fail(Call& call, const Error& error);
+  void Finish(Call& call, OperationResult&& result);
+
+  SendQueue* QueueOf(const Call& call, NodeId node);
+  bool Enqueue(Call& call, NodeId node);
+  void Dequeue(Call& call);
+  void ReturnTicket(const Ticket& ticket, SendWindow::Outcome outcome);
+  void OnLongWaitInQueue(Call& call);
+
+  Sessions& SessionsOf(const Destination& destination);
+  bool TakeSequence(Call& call);
+  static void ReleaseSequence(Call& call);
+  void OpenSession(Sessions& sessions);
+  void OnOpened(Sessions& sessions, const OperationResult& result);
+  void OnSessionLost(Call& call);
+  void ResumeWaiting(Sessions& sessions);
+
+  Executor& executor_;
+  Courier& courier_;
+  RoutingTable& table_;
+  const CallerOptions options_;
+  bool closed_ = false;
+  std::unordered_map<std::uint64_t, Call> calls_;
+  std::uint64_t last_id_ = 0;
+  std::uint64_t bytes_ = 0;  // of all calls
+  std::size_t polls_ = 0;
+  // Calls point into these two, so their entries are never erased.
+  std::map<std::pair<ShardId, bool>, Sessions> sessions_;
+  std::map<std::pair<NodeId, TrafficClass>, SendQueue> queues_;
+  std::set<NodeId> responded_;  // with CallerOptions::hedge_first_contact
 };
 
 }  // namespace decree

@@ -7,7 +7,6 @@
 
 #include "kv/base/codec.h"
 #include "kv/base/frame.h"
-#include "kv/routing/caller_impl.h"
 
 namespace decree {
 namespace {
@@ -30,6 +29,23 @@ std::uint64_t Fingerprint(const Operation& operation) {
 }
 
 }  // namespace
+
+CommandKind KindOf(const Operation& operation) {
+  switch (operation.kind) {
+    case OperationKind::kPut:
+      return CommandKind::kPut;
+    case OperationKind::kDelete:
+      return CommandKind::kDelete;
+    case OperationKind::kBatch:
+      return CommandKind::kBatch;
+    case OperationKind::kClaim:
+      return CommandKind::kClaim;
+    case OperationKind::kSkip:
+      return CommandKind::kSkip;
+    default:
+      return CommandKind::kMark;
+  }
+}
 
 Status CheckIdempotencyKey(const Operation& operation) {
   const std::string& key = operation.idempotency_key;

@@ -12,12 +12,14 @@
 #include <optional>
 #include <string_view>
 
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree {
 
 inline constexpr std::size_t kMaxIdempotencyKeyBytes = 255;
 
+// The command of a write.
+CommandKind KindOf(const Operation& operation);
 // kInvalidArgument: too long, or no write.
 Status CheckIdempotencyKey(const Operation& operation);
 // Nullopt: the operation has no idempotency key.

@@ -29,7 +29,7 @@
 #include "kv/api/shard_ranges.h"
 #include "kv/base/flat_map.h"
 #include "kv/base/ids.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree {
 
@@ -110,7 +110,7 @@ class KeyScan {
   std::uint64_t count_ = 0;
 };
 
-// The operation that runs the scan in a Caller; or, with `kind`, counts or deletes the range.
+// The operation that runs the scan in a Router; or, with `kind`, counts or deletes the range.
 Operation ToOperation(KeyRange range, Duration timeout,
                       OperationKind kind = OperationKind::kScanRange);
 

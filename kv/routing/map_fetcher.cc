@@ -67,7 +67,7 @@ void MapFetcher::OnAnswer(std::uint64_t attempt, RpcResponse response) {
     Result<ShardMap> map = Decode<ShardMap>(response.body);
     // A late answer of an earlier attempt is as good as any.
     if (map && !map->shards.empty()) {
-      if (response.detail == kAtFormatLevel3) OfferFormatLevel(kFormatLevel3);
+      OfferFormatLevel(response.info->format_level);
       arrived_(std::make_shared<const ShardMap>(std::move(*map)));
       return Succeed();
     }

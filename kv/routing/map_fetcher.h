@@ -9,7 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "kv/routing/caller.h"
+#include "kv/api/shard_map.h"
+#include "kv/base/executor.h"
+#include "kv/base/format_level.h"
+#include "kv/routing/caller_options.h"
+#include "kv/routing/courier.h"
 
 namespace decree {
 
@@ -27,6 +31,7 @@ class MapFetcher : public std::enable_shared_from_this<MapFetcher> {
   void Fetch(Instant until, std::function<void(Errc)> done);
   // The same for nobody in particular; not more often than every 100 ms.
   void FetchInBackground();
+  void Succeed();  // a map has arrived, perhaps by another way: answers who waits with kOk
   void Close();  // answers who waits with kCancelled; nothing is sent or answered afterwards
 
   // That the cluster is known to have reached.
@@ -45,7 +50,6 @@ class MapFetcher : public std::enable_shared_from_this<MapFetcher> {
   void OnSilence(std::uint64_t attempt);
   void Retry(Errc reason, std::string detail);
   bool DropExpired();  // false: nobody waits any longer
-  void Succeed();
   void After(Duration delay, std::function<void(MapFetcher&)> task);
 
   Executor& executor_;

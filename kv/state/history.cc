@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "kv/api/shard_ranges.h"
+#include "kv/api/subscription.h"
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
@@ -67,12 +68,21 @@ void History::Watch(WallMs now, std::uint64_t last_version, std::string_view pre
     if (facts_.watched_until_ms != 0) SOMETIMES(history_began_anew);
     facts_.whole_after = last_version;
     const WallMs began_elsewhere = now - std::min(now, limits_.renew_ms);
-    facts_.whole_from_ms = std::max(facts_.watched_until_ms + 1, began_elsewhere);
+    // Invalidate may have set a time that is still ahead. A lone survivor resumes its time where it
+    // stopped, so until then its cursors look like those of the lost history.
+    facts_.whole_from_ms =
+        std::max({facts_.watched_until_ms + 1, began_elsewhere, facts_.whole_from_ms});
   }
   facts_.watched_until_ms = now + limits_.keep_ms + limits_.renew_ms;
   changed_ = true;
   const auto named = Decode<std::vector<std::string>>(prefixes);
   if (named) prefixes_.Watch(*named, {facts_.whole_after, facts_.whole_from_ms}, now);
+}
+
+void History::Invalidate(WallMs now, WallMs valid_from) {
+  facts_.watched_until_ms = std::min(facts_.watched_until_ms, now - std::min<WallMs>(now, 1));
+  facts_.whole_from_ms = std::max(facts_.whole_from_ms, valid_from);
+  changed_ = true;
 }
 
 void History::Add(std::uint64_t version, const HistoryRow& event, RowOverlay& rows) {
@@ -198,7 +208,7 @@ class History::Page {
  private:
   bool Add(const Row& row) {
     const HistoryRow& event = row.event;
-    const bool asked = event.key.starts_with(request_.prefix) && Owns(range_, event.key);
+    const bool asked = Selects(request_, event.key) && Owns(range_, event.key);
     const std::uint64_t size = EventBytes(event.key.size(), event.value.size());
     const bool full = asked && bytes_ + size > request_.max_bytes;
     if (full || read_bytes_ >= kLookedThroughAtOnce) {
@@ -251,6 +261,8 @@ Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_versio
   result.after = last_version;
   result.time_ms = now;
   if (request.from == WatchFrom::kNow) return result;
+  // The usual poll of a subscription, which needs no look at the rows.
+  if (request.from == WatchFrom::kVersion && request.position == last_version) return result;
   Page page(view, request, range, result);
   Result<bool> has_room = true;
   if (!HistoryStart{facts_.whole_after, facts_.whole_from_ms}.Covers(request)) {

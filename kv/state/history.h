@@ -56,6 +56,9 @@ class History {
   // ---- applying; `now` is replicated time ----
   // `prefixes` is empty, or an encoded vector of the prefixes that are being watched.
   void Watch(WallMs now, std::uint64_t last_version, std::string_view prefixes);
+  // Ends the history, because the keys were restored or recovered. The next one will not serve
+  // cursors from before `valid_from`.
+  void Invalidate(WallMs now, WallMs valid_from);
   void Add(std::uint64_t version, const HistoryRow& event, RowOverlay& rows);
   Status Trim(WallMs now, const ForeignRows& hidden, RowOverlay& rows);  // at the end of a slot
   void WriteFacts(RowOverlay& rows);                                     // at the end of a batch

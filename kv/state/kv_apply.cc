@@ -249,6 +249,10 @@ Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* appl
   }
   if (command.kind == CommandKind::kSkip) {
     facts_.last_version = std::max(facts_.last_version, command.condition.version);
+    if (facts_.limits && !DECREE_BUG_HISTORY_SURVIVES_A_RESTORE) {  // format level 4
+      const WallMs wall_ms = command.condition.version / kVersionsPerMs;
+      history_.Invalidate(facts_.time_ms, AddMs(wall_ms, facts_.clock_offset_ms));
+    }
     return CommandResult();
   }
   if (command.kind == CommandKind::kMark) {

@@ -50,16 +50,16 @@ Result<std::string> Sum(const KeyState& current, std::string_view delta) {
 // Leaves in `current.value` only what the operation returns or writes: the values of all keys of a
 // batch could be half a gigabyte. Replicas store these details, so they must not be reworded.
 Status EvaluateOp(const BatchOpView& op, KeyState& current) {
-  const bool touches_nothing = op.kind == BatchOpKind::kTouch && !current.live;
+  const bool touches_nothing = RewritesOldValue(op.kind) && !current.live;
   if (touches_nothing || !Holds(op.condition, current.version(), current.value)) {
     SOMETIMES(batch_condition_failed);
     return Error(Errc::kPreconditionFailed, "the condition does not hold");
   }
-  if (op.kind == BatchOpKind::kAdd) {
+  if (TraitsOf(op.kind).operand == BatchOpTraits::Operand::kDelta) {
     Result<std::string> sum = Sum(current, op.value);
     if (!sum) return sum.error();
     current.value = *std::move(sum);
-  } else if (!current.live || (op.kind != BatchOpKind::kGet && op.kind != BatchOpKind::kTouch)) {
+  } else if (!current.live || !TraitsOf(op.kind).reads_old_value) {
     std::string().swap(current.value);
   }
   return {};
@@ -70,22 +70,33 @@ void AppendResult(const BatchOpView& op, std::size_t ops, KeyState& current, Sha
                   CommandResult& result) {
   BatchOpResult& seen = result.ops.emplace_back();
   seen.version = current.version();
-  if (op.kind != BatchOpKind::kGet && op.kind != BatchOpKind::kAdd) return;
+  if (TraitsOf(op.kind).returns == BatchOpTraits::Returns::kNothing) return;
   result.values.resize(ops);
   std::string& value = result.values[result.ops.size() - 1];
-  value = op.kind == BatchOpKind::kGet ? std::exchange(current.value, {}) : current.value;
-  if (op.kind == BatchOpKind::kGet && current.live) {
+  value = ReturnsOldValue(op.kind) ? std::exchange(current.value, {}) : current.value;
+  if (ReturnsOldValue(op.kind) && current.live) {
     seen.expires_at_ms = ToWallTime(current.head.expires_at_ms, time.clock_offset_ms);
   }
 }
 
 BatchOpResult ExecuteWrite(const BatchOpView& op, const KeyState& current, KeyStore& keys) {
-  if (op.kind == BatchOpKind::kDelete) return keys.Delete(op.key, current);
-  const bool keeps_expiry = op.kind == BatchOpKind::kAdd && op.ttl_ms == 0 && current.live;
-  const WallMs expires_at_ms =
-      keeps_expiry ? current.head.expires_at_ms : ExpiryAfter(keys.time().now, op.ttl_ms);
-  const std::string_view value = op.kind == BatchOpKind::kPut ? op.value : current.value;
-  return keys.Put(op.key, value, expires_at_ms, current);
+  const WallMs expiry = ExpiryAfter(keys.time().now, op.ttl_ms);
+  switch (op.kind) {
+    case BatchOpKind::kPut:
+      return keys.Put(op.key, op.value, expiry, current);
+    case BatchOpKind::kDelete:
+      return keys.Delete(op.key, current);
+    case BatchOpKind::kAdd:
+      return keys.Put(op.key, current.value,
+                      op.ttl_ms == 0 && current.live ? current.head.expires_at_ms : expiry,
+                      current);
+    case BatchOpKind::kTouch:
+      return keys.Put(op.key, current.value, expiry, current);
+    case BatchOpKind::kCheck:
+    case BatchOpKind::kGet:
+      break;
+  }
+  FailCheck("Writes(op.kind)", __FILE__, __LINE__);
 }
 
 }  // namespace

@@ -30,12 +30,12 @@ bool HasWrites(const std::vector<BatchOp>& ops) {
 // Empty for a batch without gets, whose answers are small.
 std::vector<std::uint32_t> FirstLimits(const std::vector<BatchOp>& ops, std::uint32_t of_a_get) {
   constexpr std::uint32_t kMaxCounterBytes = 20;
-  const auto gets = std::ranges::count(ops, BatchOpKind::kGet, &BatchOp::kind);
+  const auto gets = std::ranges::count_if(ops, ReturnsOldValue, &BatchOp::kind);
   std::vector<std::uint32_t> limits;
   if (gets == 0) return limits;
   const auto share = static_cast<std::uint32_t>(kMaxBatchReadBytes / static_cast<unsigned>(gets));
   for (const BatchOp& op : ops) {
-    limits.push_back(op.kind == BatchOpKind::kGet ? std::min(of_a_get, share) : kMaxCounterBytes);
+    limits.push_back(ReturnsOldValue(op.kind) ? std::min(of_a_get, share) : kMaxCounterBytes);
   }
   return limits;
 }

@@ -1,6 +1,7 @@
 #include "server/daemon/last_resort.h"
 
 #include <algorithm>
+#include <chrono>
 #include <future>
 #include <memory>
 #include <mutex>
@@ -94,6 +95,7 @@ Result<std::vector<node::Survey>> Exchange(const std::string& folder, const std:
 
 Result<Recovery> RecoverAlone(const std::vector<std::string>& dirs, node::Loss loss,
                               const std::string& surveys, bool write) {
+  loss.now_ms = static_cast<WallMs>(std::chrono::system_clock::now().time_since_epoch() / 1ms);
   Recovery recovery;
   node::Survey survey;
   // All are read before any is written: what fails leaves everything as it was.

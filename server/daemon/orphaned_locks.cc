@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "kv/fs/posix_file.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/router.h"
 #include "server/node/node_core.h"
 
 namespace decree {
@@ -17,11 +17,11 @@ constexpr Duration kOrphanReleaseTimeout = std::chrono::hours(1);
 
 using Orphans = std::vector<std::pair<ShardId, txn::AttemptId>>;
 
-void AbortOrphans(const Orphans& orphans, Caller& caller, const std::function<void()>& all_done) {
+void AbortOrphans(const Orphans& orphans, Router& router, const std::function<void()>& all_done) {
   const auto left = std::make_shared<std::size_t>(orphans.size());
   for (const auto& [shard, attempt] : orphans) {
     const Command abort = txn::StepCommand(txn::Resolve{attempt, std::nullopt});
-    caller.Start(ShardCall(shard, Method::kWrite, Encode(abort), kOrphanReleaseTimeout),
+    router.Start(ShardCall(shard, Method::kWrite, Encode(abort), kOrphanReleaseTimeout),
                  [left, all_done](const OperationResult& result) {
                    const bool aborted =
                        result.code == Errc::kOk && result.command.code == Errc::kOk;
@@ -54,7 +54,7 @@ Status ReleaseOrphanedLocks(const std::string& dir, net::Server& server) {
     [[maybe_unused]] const Status removed = store::SystemFiles()->RemoveFile(path);
   };
   server.executor(0).Post([&server, all_done, all = *std::move(orphans)] {
-    AbortOrphans(all, server.core().caller(0), all_done);
+    AbortOrphans(all, server.core().router(0), all_done);
   });
   return {};
 }

@@ -6,7 +6,7 @@
 #include "decree/client.h"
 #include "decree/detail/answer_once.h"
 #include "kv/base/own_thread.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/router.h"
 
 namespace decree {
 namespace {
@@ -62,9 +62,9 @@ LocalBackend::LocalBackend(std::shared_ptr<NodeGate> gate) : gate_(std::move(gat
 std::size_t LocalBackend::WorkerOf(const Operation& operation) const {
   const std::uint32_t shards = gate_->shards.load(std::memory_order_relaxed);
   const bool named = operation.kind == OperationKind::kScan ||
-                     operation.kind == OperationKind::kWatch ||
                      operation.kind == OperationKind::kGetMany ||
                      operation.kind == OperationKind::kShardCall;
+  if (operation.kind == OperationKind::kWatch) return calls_.size() - 1;  // all share one hub
   if (named) return operation.shard.value % calls_.size();
   if (shards == 0 || calls_.size() == 1) return 0;
   const bool batch = operation.kind == OperationKind::kBatch && !operation.ops.empty();
@@ -94,13 +94,13 @@ void LocalBackend::Start(std::uint64_t call, Operation operation,
   auto shared = std::make_shared<Operation>(std::move(operation));
   PostTo(worker,
          [self = shared_from_this(), worker, call, shared, once](const NodeGate::Access& access) {
-           Caller& caller = access.caller(worker);
-           self->gate_->ranges.Offer(caller.ranges());
-           if (self->gate_->shards == 0 && caller.map()) {
-             self->gate_->shards = static_cast<std::uint32_t>(caller.map()->shards.size());
+           Router& router = access.router(worker);
+           self->gate_->ranges.Offer(router.ranges());
+           if (self->gate_->shards == 0 && router.map()) {
+             self->gate_->shards = static_cast<std::uint32_t>(router.map()->shards.size());
            }
-           self->calls_[worker]->Start(call, once, [&caller, &shared](OperationCallback answer) {
-             return caller.Start(std::move(*shared), std::move(answer));
+           self->calls_[worker]->Start(call, once, [&router, &shared](OperationCallback answer) {
+             return router.Start(std::move(*shared), std::move(answer));
            });
          });
 }
@@ -119,7 +119,7 @@ std::optional<Errc> LocalBackend::ReadHere(std::string_view key, ReadResult& row
 void LocalBackend::Cancel(std::uint64_t call) {
   for (std::size_t worker = 0; worker < calls_.size(); ++worker) {
     PostTo(worker, [calls = calls_[worker], worker, call](const NodeGate::Access& access) {
-      if (const std::uint64_t id = calls->Find(call)) access.caller(worker).Cancel(id);
+      if (const std::uint64_t id = calls->Find(call)) access.router(worker).Cancel(id);
     });
   }
 }
@@ -152,11 +152,11 @@ void LocalBackend::CountShards(std::chrono::milliseconds timeout,
   auto once =
       std::make_shared<AnswerOnce<Count>>(std::move(done), []() -> Count { return Gone(); });
   PostTo(0, [gate = gate_, timeout, once](const NodeGate::Access& access) {
-    access.caller(0).RefreshMap(timeout, [gate, once](Errc code) {
+    access.router(0).RefreshMap(timeout, [gate, once](Errc code) {
       gate->Enter([&](const NodeGate::Access& inside) {
-        const auto map = inside.caller(0).map();
+        const auto map = inside.router(0).map();
         if (code != Errc::kOk && !map) return once->Answer(Count(Error(code)));
-        gate->ranges.Offer(inside.caller(0).ranges());
+        gate->ranges.Offer(inside.router(0).ranges());
         once->Answer(Count(static_cast<std::uint32_t>(map->shards.size())));
       });
     });
@@ -175,7 +175,7 @@ void LocalBackend::Close() {
   if (closed_.exchange(true)) return;
   for (std::size_t worker = 0; worker < calls_.size(); ++worker) {
     PostTo(worker, [calls = calls_[worker], worker](const NodeGate::Access& access) {
-      for (const std::uint64_t id : calls->All()) access.caller(worker).Cancel(id);
+      for (const std::uint64_t id : calls->All()) access.router(worker).Cancel(id);
     });
   }
 }

@@ -1,5 +1,5 @@
 // A Client's calls inside an embedded node: posted to the worker that holds the shard, answered by
-// the Caller there. No network and no copy of the retry policy. A blocking get is done by the
+// the Router there. No network and no copy of the retry policy. A blocking get is done by the
 // thread that asks, where that can be (server/node/common/read_door.h).
 #pragma once
 
@@ -20,7 +20,7 @@
 
 namespace decree {
 
-class Caller;
+class Router;
 
 // What a backend may use of a node, for as long as the node lets it. Clients may outlive their
 // node.
@@ -29,7 +29,7 @@ class NodeGate {
   struct Access {
     std::vector<Executor*> workers;
     // From that worker only.
-    std::function<Caller&(std::size_t worker)> caller;
+    std::function<Router&(std::size_t worker)> router;
     // From any thread; the answer runs on a worker.
     std::function<void(AdminRequest, Duration timeout, std::function<void(AdminResponse)>)> admin;
     // NodeCore::ReadHere. From any thread.

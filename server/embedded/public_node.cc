@@ -135,7 +135,7 @@ struct Node::Impl {
       access.workers.push_back(&server->executor(i));
     }
     net::Server* const raw = server.get();
-    access.caller = [raw](std::size_t worker) -> Caller& { return raw->core().caller(worker); };
+    access.router = [raw](std::size_t worker) -> Router& { return raw->core().router(worker); };
     access.admin = [raw](AdminRequest request, Duration timeout,
                          std::function<void(AdminResponse)> done) {
       raw->core().Admin(std::move(request), timeout, std::move(done));

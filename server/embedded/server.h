@@ -103,7 +103,7 @@ class Server {
   bool rejoins() const;    // the directories belong to a node already
   node::NodeCore& core();  // after Stop it does nothing any more; gone after Close
   std::size_t workers() const;
-  Executor& executor(std::size_t worker);  // for core().caller(worker)
+  Executor& executor(std::size_t worker);  // for core().router(worker)
 
  private:
   struct Impl;

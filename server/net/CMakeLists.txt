@@ -1,7 +1,10 @@
 # The edges of a node: threads, sockets, HTTP. Asio and Beast are compiled here once.
 file(GLOB_RECURSE net_sources CONFIGURE_DEPENDS *.cc)
 list(APPEND net_sources ../embedded/server.cc)
-decree_alone(asio_impl.cc)
+# The command line uses it too. It is not in decree_api, so that clients need no Boost.JSON.
+set(batch_json ${PROJECT_SOURCE_DIR}/kv/json/batch_json.cc)
+list(APPEND net_sources ${batch_json})
+decree_alone(asio_impl.cc ${batch_json})
 
 # The files of the dashboard become a source: a table with types and tags (http_ui.h).
 set(ui_source ${PROJECT_SOURCE_DIR}/server/ui)

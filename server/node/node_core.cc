@@ -51,19 +51,20 @@ void NodeCore::Stop(Duration grace, std::function<void()> done) {
 }
 
 void NodeCore::OnEnvelopes(std::vector<consensus::Envelope> envelopes) {
-  if (impl_->workers.size() == 1) return impl_->workers.front()->Deliver(std::move(envelopes));
+  if (impl_->workers.size() == 1)
+    return impl_->workers.front()->messages().Deliver(std::move(envelopes));
   std::vector<std::vector<consensus::Envelope>> by_worker(impl_->workers.size());
   for (consensus::Envelope& envelope : envelopes) {
     const std::size_t worker = WorkerIndexOf(envelope.shard, impl_->workers.size());
     by_worker[worker].push_back(std::move(envelope));
   }
   for (std::size_t i = 0; i < by_worker.size(); ++i) {
-    if (!by_worker[i].empty()) impl_->workers[i]->Deliver(std::move(by_worker[i]));
+    if (!by_worker[i].empty()) impl_->workers[i]->messages().Deliver(std::move(by_worker[i]));
   }
 }
 
 void NodeCore::OnRequest(NodeId from, RpcRequest request, RpcReply reply) {
-  impl_->WorkerOf(request.shard).Dispatch(from, std::move(request), std::move(reply));
+  impl_->WorkerOf(request.shard).requests().Dispatch(from, std::move(request), std::move(reply));
 }
 
 void NodeCore::Figures(std::function<void(const NodeFigures&)> done) {
@@ -90,31 +91,24 @@ void NodeCore::OnOldClient(const std::string& address) {
 
 bool NodeCore::HasSplit(ShardId shard) const { return impl_->old_clients.HasSplit(shard); }
 
-Caller& NodeCore::caller(std::size_t worker) { return impl_->workers[worker]->caller(); }
+Router& NodeCore::router(std::size_t worker) {
+  Worker& owner = *impl_->workers[worker];
+  owner.router().OfferFormatLevel(owner.format_level());
+  return owner.router();
+}
 
 std::uint64_t NodeCore::Operate(std::size_t worker, Operation&& operation, OperationCallback done) {
-  caller(worker).OfferFormatLevel(impl_->workers[worker]->format_level());
-  return caller(worker).Start(std::move(operation), std::move(done));
+  return router(worker).Start(std::move(operation), std::move(done));
 }
 
 std::optional<OperationResult> NodeCore::TryRead(std::size_t worker, const Operation& operation) {
   const bool is_get = operation.kind == OperationKind::kGet;
   if (!is_get || operation.consistency != Consistency::kLinearizable) return std::nullopt;
-  return impl_->workers[worker]->TryRead(operation.key);
+  return impl_->workers[worker]->requests().TryRead(operation.key);
 }
 
 void NodeCore::Cancel(std::size_t worker, std::uint64_t operation) {
-  caller(worker).Cancel(operation);
-}
-
-void NodeCore::CountShards(std::size_t worker, Duration timeout,
-                           std::function<void(Result<std::uint32_t>)> done) {
-  Caller& own = caller(worker);
-  if (const auto map = own.map()) return done(static_cast<std::uint32_t>(map->shards.size()));
-  own.RefreshMap(timeout, [&own, done = std::move(done)](Errc code) {
-    if (const auto map = own.map()) return done(static_cast<std::uint32_t>(map->shards.size()));
-    done(Error(code == Errc::kOk ? Errc::kUnavailable : code, "there is no shard map yet"));
-  });
+  router(worker).Cancel(operation);
 }
 
 std::int64_t NodeCore::CertificateEnds() const {

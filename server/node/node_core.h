@@ -18,7 +18,7 @@
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
 #include "kv/engine/disk.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/router.h"
 #include "server/node/common/node_config.h"
 #include "server/node/common/node_door.h"
 #include "server/node/common/node_figures.h"
@@ -58,12 +58,10 @@ class NodeCore final : public NodeDoor {
   // ---- for the doors (HTTP, embedded client) ----
   // Use from that worker only. The caller's operations are answered through any leader in the
   // cluster.
-  Caller& caller(std::size_t worker);
+  Router& router(std::size_t worker);
   std::uint64_t Operate(std::size_t worker, Operation&& operation, OperationCallback done) override;
   std::optional<OperationResult> TryRead(std::size_t worker, const Operation& operation) override;
   void Cancel(std::size_t worker, std::uint64_t operation) override;
-  void CountShards(std::size_t worker, Duration timeout,
-                   std::function<void(Result<std::uint32_t>)> done) override;
   // Any thread, which does the read itself. Nothing: this node cannot answer it at once, or only
   // its shard's worker can; ask that one's caller. It is linearizable.
   std::optional<Result<ReadResult>> ReadHere(std::string_view key) const;

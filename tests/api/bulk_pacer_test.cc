@@ -1,4 +1,4 @@
-// Bulk writes through a Caller, on a node that may report other clients.
+// Bulk writes through a Router, on a node that may report other clients.
 #include "kv/routing/bulk_pacer.h"
 
 #include "kv/api/bulk.h"
@@ -11,12 +11,12 @@ class BulkPacerTest : public CallerTest {
  protected:
   BulkPacerTest() {
     map_ = MapOf({1});
-    caller_ = std::make_unique<Caller>(executor_, courier_, CallerOptions{.bulk = true});
+    caller_ = std::make_unique<Router>(executor_, courier_, CallerOptions{.bulk = true});
     courier_.delay = 10ms;
     courier_.on_call = [this](const SeenCall& call) -> std::optional<RpcResponse> {
       if (silent_) return std::nullopt;
       RpcResponse response = Serves(call);
-      if (others_active_) response.detail = kOtherClientsActive;
+      response.info->others_active = others_active_;
       return response;
     };
   }

@@ -46,7 +46,7 @@ TEST_F(CallerBatchesTest, FromLevel3TheShardOfACounterIsTheHome) {
                         .ops = {{BatchOpKind::kPut, high}, {BatchOpKind::kAdd, low, "1"}}};
   EXPECT_EQ(Do(batch).shard, ShardOf(high, 16));
   courier_.on_map = [this](const SeenCall&) {
-    return RpcResponse{.detail = std::string(kAtFormatLevel3), .body = Encode(*map_)};
+    return RpcResponse{.body = Encode(*map_), .info = {{.format_level = kFormatLevel3}}};
   };
   courier_.on_call = [](const SeenCall&) { return Refuses(Errc::kBusy); };
   const auto retried = Start(batch);

@@ -1,4 +1,5 @@
 // How long a caller waits for a node that has never answered, and for a watch.
+#include "kv/routing/caller.h"
 #include "tests/api/caller_fixture.h"
 
 namespace decree {
@@ -9,7 +10,7 @@ class CallerFirstContactTest : public CallerTest {
   // The node that is asked first never answers.
   CallerFirstContactTest() {
     caller_ =
-        std::make_unique<Caller>(executor_, courier_, CallerOptions{.hedge_first_contact = true});
+        std::make_unique<Router>(executor_, courier_, CallerOptions{.hedge_first_contact = true});
     for (ScriptedCourier::Behaviour* behaviour : {&courier_.on_open, &courier_.on_call}) {
       *behaviour = [this, healthy = *behaviour](const SeenCall& call) {
         return call.node == courier_.calls.front().node ? std::nullopt : healthy(call);
@@ -50,7 +51,9 @@ TEST_F(CallerFirstContactTest, LimitedAttemptsAreNotSpentEarly) {
 }
 
 TEST_F(CallerFirstContactTest, ARepeatedPollDoesNotWaitForEventsAgain) {
-  Start({.kind = OperationKind::kWatch, .watch = {.wait_ms = 5000}, .timeout = 15s});
+  RoutingTable table(executor_, courier_, {});
+  const auto caller = std::make_shared<Caller>(executor_, courier_, table, CallerOptions{});
+  caller->Send(MakePollRequest({}, {.wait_ms = 5000}, 15s), nullptr);
   executor_.RunFor(8s);
   EXPECT_GT(Decode<WatchRequest>(courier_.calls.at(0).request.body).value().wait_ms, 4990U);
   EXPECT_EQ(Decode<WatchRequest>(courier_.calls.at(1).request.body).value().wait_ms, 0U);

@@ -1,4 +1,4 @@
-// A Caller in virtual time, over nodes that answer as the test says.
+// A Router in virtual time, over nodes that answer as the test says.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "kv/base/random.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/router.h"
 
 namespace decree {
 
@@ -161,7 +161,7 @@ inline Operation GetOperation(std::string key,
 
 class CallerTest : public testing::Test {
  protected:
-  CallerTest() : courier_(executor_), caller_(std::make_unique<Caller>(executor_, courier_)) {
+  CallerTest() : courier_(executor_), caller_(std::make_unique<Router>(executor_, courier_)) {
     courier_.on_map = [this](const SeenCall&) {
       RpcResponse response;
       response.body = Encode(*map_);
@@ -177,7 +177,7 @@ class CallerTest : public testing::Test {
 
   void UseWindow(std::size_t max_window) {
     const CallerOptions options{.max_window = max_window};
-    caller_ = std::make_unique<Caller>(executor_, courier_, options);
+    caller_ = std::make_unique<Router>(executor_, courier_, options);
   }
   // A place for a result; the test fails if it is answered twice.
   std::shared_ptr<std::optional<OperationResult>> Start(Operation operation) {
@@ -199,7 +199,7 @@ class CallerTest : public testing::Test {
   VirtualExecutor executor_;
   std::shared_ptr<ShardMap> map_ = MapOf({1, 2, 3});
   ScriptedCourier courier_;
-  std::unique_ptr<Caller> caller_;
+  std::unique_ptr<Router> caller_;
   std::uint64_t last_id_ = 0;
 };
 

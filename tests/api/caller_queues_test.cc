@@ -1,4 +1,4 @@
-// A Caller whose nodes have more to do than they can.
+// A Router whose nodes have more to do than they can.
 #include <gtest/gtest.h>
 
 #include "kv/api/transaction.h"
@@ -66,7 +66,7 @@ TEST_F(CallerTest, AWriteThatWaitsForALockLeavesTheWindowToOthers) {
   courier_.on_call = [&](const SeenCall& call) -> std::optional<RpcResponse> {
     if (call.command().key != "locked") return Serves(call);
     if (++attempts > 1) return std::nullopt;
-    return RpcResponse{.code = Errc::kBusy, .detail = txn::kKeyIsLocked};
+    return RpcResponse{.code = Errc::kBusy, .info = {{RefusalCause::kKeyLocked}}};
   };
   Start(PutOperation("locked"));
   executor_.RunFor(100ms);

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "tests/api/caller_fixture.h"
 
 namespace decree {

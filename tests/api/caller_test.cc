@@ -1,10 +1,9 @@
-#include "kv/routing/caller.h"
-
 #include <gtest/gtest.h>
 
 #include <set>
 
 #include "kv/api/limits.h"
+#include "kv/routing/operation.h"
 #include "tests/api/caller_fixture.h"
 
 namespace decree {

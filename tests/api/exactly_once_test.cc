@@ -1,4 +1,4 @@
-// The Caller against a real key-value machine behind a network that loses, delays and repeats, with
+// The Router against a real key-value machine behind a network that loses, delays and repeats, with
 // leaders that change and sessions that expire. Whatever happens: a write that reports kOk ran once
 // and reports its own version; one that reports kOutcomeUnknown ran at most once; any other, never.
 #include <gtest/gtest.h>
@@ -97,7 +97,7 @@ class LossyCluster : public Courier {
 std::map<Errc, int> RunLoad(std::uint64_t seed, Weather weather) {
   VirtualExecutor executor(seed);
   LossyCluster cluster(executor, seed * 7919 + 1, weather);
-  Caller caller(executor, cluster);
+  Router caller(executor, cluster);
   Random random(seed + 1000);
   std::map<std::string, OperationResult> results;
   constexpr int kWrites = 150;

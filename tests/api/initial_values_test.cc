@@ -1,4 +1,4 @@
-#include "kv/routing/initial_values.h"
+#include "kv/routing/watch/initial_values.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/routing/key_watch.h"
+#include "tests/api/lone_watch.h"
 
 namespace decree {
 namespace {
@@ -18,23 +18,21 @@ constexpr WallMs kShardTime = 5000;
 class InitialValuesTest : public testing::Test {
  protected:
   void Begin(WatchScope scope, std::optional<WallMs> cursor = std::nullopt) {
-    watch_ = std::make_unique<KeyWatch>(std::move(scope), cursor, 1);
+    watch_ = std::make_unique<LoneWatch>(std::move(scope), cursor, 1);
   }
   WatchRequest Answer(WatchResult result) {
-    const KeyWatch::Poll poll = watch_->Next().value_or(KeyWatch::Poll{KeyWatch::kAllShards, {}});
+    const LoneWatch::Poll poll = watch_->Next().value_or(LoneWatch::Poll{{kMaxShards}, {}});
     EXPECT_EQ(poll.shard, ShardId{0});
     result.time_ms = kShardTime;
-    EXPECT_TRUE(watch_->Take(ShardId{0}, std::move(result)));
+    EXPECT_TRUE(watch_->Take(ShardId{0}, result));
     return poll.request;
   }
   KeyRange Scan(std::vector<ScanRow> rows, bool complete) {
-    const KeyWatch::Poll poll = watch_->Next().value_or(KeyWatch::Poll{});
-    EXPECT_TRUE(poll.scan);
-    EXPECT_FALSE(watch_->Next()) << "one page at a time";
-    OperationResult result;
-    result.scan = {std::move(rows), complete};
-    EXPECT_TRUE(watch_->TakeResult(poll.shard, std::move(result)));
-    return poll.scan.value_or(KeyRange{});
+    const Operation scan = (*watch_)->NextValues().value_or(Operation{});
+    EXPECT_TRUE(scan.range);
+    EXPECT_FALSE(watch_->Next()) << "events follow the values";
+    (*watch_)->OnValues({.scan = {std::move(rows), complete}});
+    return scan.range ? *scan.range : KeyRange{};
   }
   // Each item, with a * if a watch can resume after it.
   std::string Items() {
@@ -42,7 +40,7 @@ class InitialValuesTest : public testing::Test {
     while (const auto item = watch_->TakeItem()) {
       const char* const names[] = {"+", "-", "reset", "synced"};
       text += names[static_cast<int>(item->kind)] + item->key + item->value;
-      text += item->cursor == kExpiredCursor ? " " : "* ";
+      text += watch_->taken == kExpiredCursor ? " " : "* ";
     }
     return text;
   }
@@ -53,7 +51,7 @@ class InitialValuesTest : public testing::Test {
     return {KeyEventKind::kPut, key, std::to_string(version), version};
   }
 
-  std::unique_ptr<KeyWatch> watch_;
+  std::unique_ptr<LoneWatch> watch_;
 };
 
 TEST_F(InitialValuesTest, ComeInPagesAndOnlySyncedHasACursor) {
@@ -63,7 +61,6 @@ TEST_F(InitialValuesTest, ComeInPagesAndOnlySyncedHasACursor) {
   EXPECT_EQ(Scan({{"a", "3", 3}}, false).consistency, Consistency::kLinearizable);
   EXPECT_EQ(Items(), "+a3 ");
   EXPECT_EQ(watch_->cursor(), kExpiredCursor);
-  watch_->Missed(watch_->Next().value_or(KeyWatch::Poll{}).shard);
   EXPECT_EQ(Scan({{"b", "4", 4}}, true).after, "a");
   EXPECT_EQ(Items(), "+b4 synced* ");
   EXPECT_EQ(watch_->cursor(), kShardTime);
@@ -102,7 +99,8 @@ TEST_F(InitialValuesTest, AResumeFromWithinThemStartsOver) {
 TEST_F(InitialValuesTest, AKeyIsNotAPrefix) {
   Begin({"a", WatchScope::Kind::kKey, true});
   Answer(At(10));
-  Scan({{"ab", "3", 3}}, false);
+  EXPECT_EQ((*watch_)->NextValues().value_or(Operation{}).key, "a") << "a get needs no other shard";
+  (*watch_)->OnValues({Errc::kNotFound});
   EXPECT_EQ(Items(), "synced* ");
   Answer(At(12, {PutOf("a", 11), PutOf("ab", 12)}));
   EXPECT_EQ(Items(), "+a11* ");

@@ -1,4 +1,4 @@
-#include "kv/routing/key_watch.h"
+#include "kv/routing/watch/key_watch.h"
 
 #include <gtest/gtest.h>
 
@@ -9,6 +9,7 @@
 
 #include "kv/api/shard_map.h"
 #include "kv/base/random.h"
+#include "tests/api/lone_watch.h"
 
 namespace decree {
 namespace {
@@ -32,7 +33,7 @@ class Writers {
   void Pass(ShardId shard, WallMs ms) { times_[shard.value] += ms; }
   void Forget(ShardId shard) { gone_[shard.value] = version_; }
 
-  WatchResult Answer(const KeyWatch::Poll& poll) const {
+  WatchResult Answer(const LoneWatch::Poll& poll) const {
     const std::vector<Written>& log = logs_[poll.shard.value];
     const WatchRequest& request = poll.request;
     WatchResult result;
@@ -75,7 +76,7 @@ class Writers {
 };
 
 // Asks and answers until nobody has anything new to say.
-void Settle(KeyWatch& watch, const Writers& shards) {
+void Settle(LoneWatch& watch, const Writers& shards) {
   for (std::uint32_t i = 0; i < 2 * shards.size(); ++i) {
     const auto poll = watch.Next();
     if (!poll) return;
@@ -83,7 +84,7 @@ void Settle(KeyWatch& watch, const Writers& shards) {
   }
 }
 
-std::vector<WatchItem> TakeAll(KeyWatch& watch, const Writers& shards) {
+std::vector<WatchItem> TakeAll(LoneWatch& watch, const Writers& shards) {
   std::vector<WatchItem> items;
   for (bool more = true; more;) {
     Settle(watch, shards);
@@ -99,11 +100,11 @@ std::vector<WatchItem> TakeAll(KeyWatch& watch, const Writers& shards) {
 TEST(KeyWatchTest, BeginsWhenEveryShardHasSaidWhere) {
   Writers shards(4);
   shards.Put("before");
-  KeyWatch watch({""}, std::nullopt, 4);
-  std::vector<KeyWatch::Poll> polls;
+  LoneWatch watch({""}, std::nullopt, 4);
+  std::vector<LoneWatch::Poll> polls;
   while (auto poll = watch.Next()) polls.push_back(*poll);
   ASSERT_EQ(polls.size(), 4u);
-  for (const KeyWatch::Poll& poll : polls) {
+  for (const LoneWatch::Poll& poll : polls) {
     EXPECT_FALSE(watch.started());
     EXPECT_EQ(poll.request.wait_ms, 0u);
     EXPECT_TRUE(watch.Take(poll.shard, shards.Answer(poll)));
@@ -116,7 +117,7 @@ TEST(KeyWatchTest, BeginsWhenEveryShardHasSaidWhere) {
 
 TEST(KeyWatchTest, APrefixWithAWholeTagIsWatchedInOneShard) {
   const Writers shards(64);
-  KeyWatch watch({"{t}/"}, std::nullopt, 64);
+  LoneWatch watch({"{t}/"}, std::nullopt, 64);
   const auto poll = watch.Next();
   EXPECT_EQ(poll->shard, ShardOf("{t}/any", 64));
   EXPECT_FALSE(watch.Next());
@@ -124,17 +125,17 @@ TEST(KeyWatchTest, APrefixWithAWholeTagIsWatchedInOneShard) {
   EXPECT_TRUE(watch.started());
 }
 
-TEST(KeyWatchTest, AsksForNothingWhileSomethingWaitsToBeTaken) {
+TEST(KeyWatchTest, AsksForNothingWhileMuchWaitsToBeTaken) {
   const Writers shards(1);
-  KeyWatch watch({""}, std::nullopt, 1);
+  LoneWatch watch({""}, std::nullopt, 1);
   ASSERT_TRUE(watch.Take(ShardId{0}, shards.Answer(*watch.Next())));
   EXPECT_GT(watch.Next()->request.wait_ms, 0u);
   WatchResult result;
-  result.events = {{KeyEventKind::kDelete, "k", {}, 3}};
+  result.events = {{KeyEventKind::kPut, "k", std::string(kWatchPollBytes, 'v'), 3}};
   result.after = 3;
   ASSERT_TRUE(watch.Take(ShardId{0}, result));
   EXPECT_FALSE(watch.Next());
-  EXPECT_EQ(watch.TakeItem()->kind, WatchItemKind::kDelete);
+  EXPECT_EQ(watch.TakeItem()->kind, WatchItemKind::kPut);
   EXPECT_FALSE(watch.TakeItem());
   EXPECT_TRUE(watch.Next());
 }
@@ -142,22 +143,22 @@ TEST(KeyWatchTest, AsksForNothingWhileSomethingWaitsToBeTaken) {
 // The one that is larger than an answer is asked for alone, one at a time.
 TEST(KeyWatchTest, LargeValuesComeOneAfterTheOther) {
   Writers shards(8);
-  KeyWatch watch({""}, std::nullopt, 8);
+  LoneWatch watch({""}, std::nullopt, 8);
   for (int i = 0; i < 8; ++i) {
     const auto poll = watch.Next();
     ASSERT_TRUE(watch.Take(poll->shard, shards.Answer(*poll)));
   }
   const std::string large(kMaxValueBytes, 'v');
   for (int i = 0; i < 30; ++i) shards.Put("k" + std::to_string(i), large);
-  std::deque<KeyWatch::Poll> under_way;
+  std::deque<LoneWatch::Poll> under_way;
   std::size_t taken = 0;
   for (int turn = 0; turn < 1000 && taken < 30; ++turn) {
     while (auto poll = watch.Next()) under_way.push_back(*poll);
-    const auto is_large = [](const KeyWatch::Poll& poll) {
+    const auto is_large = [](const LoneWatch::Poll& poll) {
       return poll.request.max_bytes > kWatchPollBytes;
     };
     EXPECT_LE(std::count_if(under_way.begin(), under_way.end(), is_large), 1);
-    const KeyWatch::Poll poll = under_way.front();
+    const LoneWatch::Poll poll = under_way.front();
     under_way.pop_front();
     ASSERT_TRUE(watch.Take(poll.shard, shards.Answer(poll)));
     while (watch.TakeItem()) ++taken;
@@ -168,13 +169,13 @@ TEST(KeyWatchTest, LargeValuesComeOneAfterTheOther) {
 TEST(KeyWatchTest, ManyShardsTakeTurns) {
   constexpr std::uint32_t kShards = 4 * kWatchPollsAtOnce;
   Writers shards(kShards);
-  KeyWatch watch({""}, std::nullopt, kShards);
+  LoneWatch watch({""}, std::nullopt, kShards);
   std::set<ShardId> asked;
-  std::deque<KeyWatch::Poll> under_way;
+  std::deque<LoneWatch::Poll> under_way;
   while (asked.size() < kShards || !watch.started()) {
     while (auto poll = watch.Next()) under_way.push_back(*poll);
     ASSERT_LE(under_way.size(), kWatchPollsAtOnce);
-    const KeyWatch::Poll poll = under_way.front();
+    const LoneWatch::Poll poll = under_way.front();
     under_way.pop_front();
     if (watch.started()) {
       asked.insert(poll.shard);
@@ -188,18 +189,18 @@ TEST(KeyWatchTest, WhatIsGoneIsToldOnceForAllShards) {
   Writers shards(4);
   for (int i = 0; i < 40; ++i) shards.Put("k" + std::to_string(i));
   for (std::uint32_t i = 0; i < 3; ++i) shards.Forget(ShardId{i});
-  KeyWatch watch({""}, 1, 4);
+  LoneWatch watch({""}, 2, 4);
   const auto items = TakeAll(watch, shards);
   ASSERT_EQ(items.size(), 1u) << "what came before it is read anew anyway";
   EXPECT_EQ(items[0].kind, WatchItemKind::kReset);
-  EXPECT_EQ(items[0].cursor, 1000u) << "whoever resumes from it is not reset again";
+  EXPECT_EQ(watch.taken, 1000u) << "whoever resumes from it is not reset again";
   shards.Put("new");
   EXPECT_EQ(TakeAll(watch, shards).size(), 1u);
 }
 
 TEST(KeyWatchTest, ACursorFromTheFutureIsNow) {
   Writers shards(2);
-  KeyWatch watch({""}, 999'999'999, 2);
+  LoneWatch watch({""}, 999'999'999, 2);
   Settle(watch, shards);
   EXPECT_EQ(watch.cursor(), 1000u);
 }
@@ -207,7 +208,7 @@ TEST(KeyWatchTest, ACursorFromTheFutureIsNow) {
 TEST(KeyWatchTest, AShardThatGoesBackIsAnError) {
   Writers shards(1);
   shards.Put("a");
-  KeyWatch watch({""}, std::nullopt, 1);
+  LoneWatch watch({""}, std::nullopt, 1);
   ASSERT_TRUE(watch.Take(ShardId{0}, shards.Answer(*watch.Next())));
   watch.Next();
   EXPECT_EQ(watch.Take(ShardId{0}, WatchResult{}).error(), Errc::kCorruption);
@@ -219,13 +220,13 @@ TEST(KeyWatchTest, NothingIsMissedOverAnyNumberOfResumes) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     Random random(seed);
     Writers shards(1u << random.Below(4));
-    std::optional<KeyWatch> watch(std::in_place, WatchScope{}, std::nullopt, shards.size());
+    std::optional<LoneWatch> watch(std::in_place, WatchScope{}, std::nullopt, shards.size());
     Settle(*watch, shards);
     ASSERT_TRUE(watch->started());
     const std::uint64_t start = shards.version();
     std::map<std::uint32_t, std::uint64_t> done;  // by shard, the highest version that came
     std::set<std::uint64_t> seen;
-    std::vector<KeyWatch::Poll> under_way;
+    std::vector<LoneWatch::Poll> under_way;
     const auto take = [&](std::size_t most) {
       for (; most > 0; --most) {
         const auto item = watch->TakeItem();
@@ -248,7 +249,7 @@ TEST(KeyWatchTest, NothingIsMissedOverAnyNumberOfResumes) {
         while (auto poll = watch->Next()) under_way.push_back(*poll);
         if (under_way.empty()) continue;
         std::swap(under_way[random.Below(under_way.size())], under_way.back());
-        const KeyWatch::Poll poll = under_way.back();
+        const LoneWatch::Poll poll = under_way.back();
         under_way.pop_back();
         if (random.Chance(0.2)) {
           watch->Missed(poll.shard);
@@ -275,14 +276,66 @@ TEST(KeyWatchTest, NothingIsMissedOverAnyNumberOfResumes) {
   }
 }
 
-TEST(KeyWatchSplitTest, ALockWaiterFollowsOnlyTheLockAndItsQueue) {
-  ShardRanges ranges(1);
-  for (std::uint32_t id = 0; id < 16; ++id) ranges.Learn({{id}, 4});
-  KeyWatch watch({"lock", WatchScope::Kind::kLock}, std::nullopt, 1);
-  watch.Follow(watch.Next()->shard, ranges);
-  std::set<ShardId> polled;
-  while (const auto poll = watch.Next()) polled.insert(poll->shard);
-  EXPECT_EQ(polled, (std::set{ranges.Locate("lock"), ranges.Locate(QueueKeyOf("lock", 1))}));
+TEST(KeyWatchTest, AKeyIsFollowedIntoOnlyItsHalf) {
+  LoneWatch watch({"lock", WatchScope::Kind::kKey}, std::nullopt, 1);
+  ASSERT_TRUE(watch.Next());
+  for (std::uint32_t id = 0; id < 16; ++id) watch.ranges.Learn({{id}, 4});
+  watch->FollowSplits();
+  EXPECT_EQ(watch.Next()->shard, watch.ranges.Locate("lock"));
+  EXPECT_FALSE(watch.Next());
+}
+
+// It has read up to version 10 itself, and has then subscribed as the second.
+class JoiningWatchTest : public testing::Test {
+ protected:
+  JoiningWatchTest() {
+    EXPECT_TRUE(watch_.Take(watch_.Next()->shard, {.after = 10}));
+    watch_->Subscribe(2);
+  }
+  // Returns the versions that the watch got.
+  std::string Feed(Generation generation, const std::vector<std::uint64_t>& versions) {
+    watch_->TakeJoining();
+    for (const std::uint64_t version : versions) {
+      watch_->OnFeedEvent({}, generation, watch_.items.Make({.key = "k", .version = version}));
+    }
+    watch_.feeds.Set({}, {versions.back()});
+    watch_->OnFeedMoved({}, generation, {});
+    std::string got;
+    while (const auto item = watch_.TakeItem()) got += std::to_string(item->version) + " ";
+    return got;
+  }
+  std::uint64_t ReadsAfter() { return watch_.Next().value_or(LoneWatch::Poll{}).request.position; }
+  LoneWatch watch_{{""}, std::nullopt, 1};
+};
+
+TEST_F(JoiningWatchTest, SkipsWhatItHasAndThenReadsNoMore) {
+  EXPECT_EQ(Feed(2, {9}), "");
+  EXPECT_EQ(Feed(2, {10, 11}), "11 ");
+  EXPECT_EQ(Feed(2, {12}), "12 ");
+  EXPECT_FALSE(watch_.Next());
+}
+
+TEST_F(JoiningWatchTest, ReadsItselfWhatAPollWithoutItsPrefixHasPassed) {
+  EXPECT_EQ(Feed(1, {12}), "");
+  EXPECT_EQ(ReadsAfter(), 10u);
+}
+
+TEST_F(JoiningWatchTest, DoesNotJoinAFeedThatIsAhead) {
+  watch_.feeds.Set({}, {11});
+  EXPECT_EQ(Feed(2, {12}), "");
+  EXPECT_EQ(ReadsAfter(), 10u);
+}
+
+TEST(ItemPoolTest, CountsAnEqualLargeItemOnceWhileItIsHeld) {
+  ItemPool pool;
+  std::vector<WatchItemPtr> held;
+  const std::string value(kMaxValueBytes, 'v');
+  for (int i = 0; i < 65; ++i) held.push_back(pool.Make({.key = "k", .value = value}));
+  EXPECT_FALSE(pool.over_budget());
+  for (std::uint64_t i = 0; i < 65; ++i) held[i] = pool.Make({.value = value, .version = i});
+  EXPECT_TRUE(pool.over_budget());
+  held.clear();
+  EXPECT_FALSE(pool.over_budget());
 }
 
 }  // namespace

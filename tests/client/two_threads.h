@@ -9,7 +9,7 @@
 
 #include "decree/client.h"
 #include "decree/client_backend.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree::test {
 

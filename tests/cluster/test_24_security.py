@@ -444,6 +444,7 @@ def test_a_token_by_decree_is_taken_back(cluster):
                           preexec_fn=die_with_parent) as watch:
         wait_until("it sees what is written", lambda: second.call("PUT", "/v1/kv/k", b"v") and
                    select.select([watch.stdout], [], [], 0)[0], 20)
+        app.file += ".new"  # The watch would read a new token in its own file.
         app.renew("--role", "write")
         expect(ask() == 401, "the one before counts no more")
         expect(app.status(second, "PUT", "/v1/kv/k") == 200, "the new one does")

@@ -14,7 +14,7 @@
 
 #include "client/src/remote_backend.h"
 #include "decree/node.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree {
@@ -34,25 +34,43 @@ class LossyBackend final : public ClientBackend {
   std::atomic<bool> stall_puts{false};    // neither applied nor answered
   // The next put reports kOutcomeUnknown, and is applied just before the one after it.
   std::atomic<bool> delay_put{false};
+  // The response to the next put takes a second, and later puts fail.
+  std::atomic<bool> answer_last_put_late{false};
   std::atomic<int> gets{0};
+
+  // Returns the key of that watch, counted from 1.
+  std::string AwaitWatch(std::size_t number) {
+    std::unique_lock guard(mutex_);
+    changed_.wait(guard, [&] { return watches_.size() >= number; });
+    return watches_[number - 1]->scope.text;
+  }
 
   void AwaitMorePuts(int count) {
     std::unique_lock guard(mutex_);
     const int wanted = puts_ + count;
-    put_applied_.wait(guard, [&] { return puts_ >= wanted; });
+    changed_.wait(guard, [&] { return puts_ >= wanted; });
   }
 
   void Start(std::uint64_t call, Operation operation, OperationCallback done) override {
     gets += operation.kind == OperationKind::kGet ? 1 : 0;
+    if (operation.watch) {
+      const std::lock_guard guard(mutex_);
+      if (std::ranges::count(watches_, operation.watch) == 0) watches_.push_back(operation.watch);
+      changed_.notify_all();
+    }
     if (operation.kind != OperationKind::kPut) {
       return inner_->Start(call, std::move(operation), std::move(done));
     }
     if (stall_puts) return;
+    if (fails_puts_) return Post([done = std::move(done)] { done({Errc::kUnavailable}); });
     if (delay_put.exchange(false)) {
       delayed_ = std::move(operation);
       return Post([done = std::move(done)] { done({.code = Errc::kOutcomeUnknown}); });
     }
-    if (std::optional<Operation> late = std::exchange(delayed_, std::nullopt)) {
+    std::unique_lock taking(mutex_);
+    std::optional<Operation> late = std::exchange(delayed_, std::nullopt);
+    taking.unlock();
+    if (late) {
       const auto applied = std::make_shared<std::promise<Errc>>();
       std::future<Errc> code = applied->get_future();
       inner_->Start(call, *std::move(late),
@@ -61,9 +79,13 @@ class LossyBackend final : public ClientBackend {
     }
     inner_->Start(call, std::move(operation),
                   [this, done = std::move(done)](OperationResult&& result) {
-                    const std::lock_guard guard(mutex_);
+                    std::unique_lock guard(mutex_);
+                    if (answer_last_put_late.exchange(false)) {
+                      fails_puts_ = true;
+                      changed_.wait_for(guard, 1s, [] { return false; });
+                    }
                     puts_ += result.code == Errc::kOk ? 1 : 0;
-                    put_applied_.notify_all();
+                    changed_.notify_all();
                     if (responses_to_lose == 0) return done(std::move(result));
                     --responses_to_lose;
                     done({.code = Errc::kOutcomeUnknown});
@@ -83,8 +105,10 @@ class LossyBackend final : public ClientBackend {
 
  private:
   std::mutex mutex_;
-  std::condition_variable put_applied_;
+  std::condition_variable changed_;
   int puts_ = 0;
+  std::atomic<bool> fails_puts_{false};
+  std::vector<std::shared_ptr<const WatchSpec>> watches_;
   std::optional<Operation> delayed_;
   const std::shared_ptr<ClientBackend> inner_;
 };
@@ -99,13 +123,22 @@ class LockTest : public ::testing::Test {
   }
   Result<Lock> Try() const { return Lock::TryAcquire(db_, "lock", {.ttl = kLongTime}); }
   bool KeyExists() const { return db_.Get("lock").has_value(); }
-  auto AwaitWaiters(std::ptrdiff_t count) const {
+  // Returns the prefix of their keys.
+  std::string AwaitWaiters(std::size_t count) const {
     while (true) {
-      const ScanPage queues = db_.Scan({.prefix = "lock#waiters-"}).value();
-      if (!queues.rows.empty() && std::ranges::count(queues.rows[0].value, '\n') == count) {
-        return queues.rows[0];
-      }
+      const std::vector<Row> rows = db_.Scan({.prefix = "lock#waiters-"}).value().rows;
+      if (rows.size() == count) return rows[0].key.substr(0, rows[0].key.find('}') + 1);
     }
+  }
+  std::string QueuePrefix() const {
+    Lock holder = Try().value();
+    auto waiter = std::async(std::launch::async, [this] {
+      return Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}).has_value();
+    });
+    std::string prefix = AwaitWaiters(1);
+    EXPECT_TRUE(holder.Release());
+    EXPECT_TRUE(waiter.get());
+    return prefix;
   }
 
   const store::TempDir dir_;
@@ -162,7 +195,7 @@ TEST_F(LockTest, ContendersTakeTurnsWithIncreasingTokens) {
 TEST_F(LockTest, WaitersAreServedInOrderBehindAHolderThatKnowsNoQueue) {
   ASSERT_TRUE(db_.Put("lock", "of release 0.2.0"));
   std::vector<std::future<Version>> tokens;
-  for (int waiter = 1; waiter <= 5; ++waiter) {
+  for (std::size_t waiter = 1; waiter <= 5; ++waiter) {
     tokens.push_back(std::async(std::launch::async, [this] {
       return Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}).value().fencing_token();
     }));
@@ -192,26 +225,51 @@ TEST_F(LockTest, AWaiterSendsNoGetsWhileTheLockIsRenewed) {
 }
 
 TEST_F(LockTest, WaitersThatHaveDiedAreSkipped) {
-  Lock holder = Try().value();
-  auto waiter = std::async(std::launch::async, [this] {
-    return Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}).has_value();
-  });
-  const auto queue = AwaitWaiters(1);
-  ASSERT_TRUE(db_.Put(queue.key, "dead\nalso dead\n" + queue.value));
-  EXPECT_TRUE(holder.Release());
-  EXPECT_TRUE(waiter.get());
+  const std::string queue = QueuePrefix();
+  for (const char* id : {"dead", "also dead"}) ASSERT_TRUE(db_.Put(queue + id, ""));
+  EXPECT_TRUE(Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}));
   EXPECT_EQ(db_.Count().value(), 0U);
 }
 
-TEST_F(LockTest, WaitersWithShortTimeoutsRemoveADeadOneToo) {
+TEST_F(LockTest, OnlyTheFirstWaiterWatchesTheLock) {
   Lock holder = Try().value();
-  auto waiter = std::async(std::launch::async, [this] {
-    return Lock::Acquire(db_, "lock", kLongTime, {.ttl = kLongTime}).has_value();
-  });
-  const std::string queue_key = AwaitWaiters(1).key;
+  std::vector<std::future<bool>> waiters;
+  for (std::size_t count = 1; count <= 3; ++count) {
+    waiters.push_back(std::async(std::launch::async, [this] {
+      return Lock::Acquire(lossy_db_, "lock", kLongTime, {.ttl = kLongTime}).has_value();
+    }));
+    EXPECT_EQ(lossy_->AwaitWatch(count) == "lock", count == 1);
+  }
   EXPECT_TRUE(holder.Release());
-  EXPECT_TRUE(waiter.get());
-  ASSERT_TRUE(db_.Put(queue_key, "dead\n"));
+  for (std::future<bool>& waiter : waiters) EXPECT_TRUE(waiter.get());
+}
+
+// The key's TTL runs from when the write was applied, however late its response is.
+TEST_F(LockTest, ALateResponseToARenewalDoesNotExtendTheLock) {
+  LockOptions options = Renewing(2s);
+  options.safety_margin = 0ms;
+  const auto lock = Lock::Acquire(lossy_db_, "lock", kLongTime, options);
+  ASSERT_TRUE(lock) << lock.error();
+  lossy_->answer_last_put_late = true;
+  while (KeyExists()) continue;
+  EXPECT_FALSE(lock->held());
+}
+
+TEST_F(LockTest, ALateResponseToTheFirstWriteDoesNotExtendTheLock) {
+  lossy_->answer_last_put_late = true;
+  const auto lock = Lock::TryAcquire(lossy_db_, "lock", {.ttl = 2s, .safety_margin = 0ms});
+  while (KeyExists()) continue;
+  EXPECT_FALSE(lock && lock->held());
+}
+
+TEST_F(LockTest, AWriteThatOutlastsTheTtlLessItsMarginAcquiresNothing) {
+  lossy_->answer_last_put_late = true;
+  EXPECT_FALSE(Lock::TryAcquire(lossy_db_, "lock", {.ttl = 2s, .safety_margin = 1s}));
+}
+
+TEST_F(LockTest, WaitersWithShortTimeoutsRemoveADeadOneToo) {
+  const std::string queue_key = QueuePrefix() + "dead";
+  ASSERT_TRUE(db_.Put(queue_key, ""));
   for (int tries = 0; tries < 20 && db_.Get(queue_key); ++tries) {
     (void)Lock::Acquire(db_, "lock", 400ms, {.ttl = kLongTime});
   }

@@ -1,5 +1,6 @@
 // The calls and records that release 0.3.0 extended for splits. golden_level_3_test.cc has the rest
 // of its format level. Fields that earlier releases recorded may be left empty here.
+#include "kv/api/legacy_response.h"
 #include "kv/api/scan_shards.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/last_resort.h"

@@ -128,7 +128,7 @@ class Routes {
       OperationResult result;
       result.shard = ShardId{11};
       if (operation.kind == OperationKind::kWatch) {
-        result.watch.time_ms = 5;
+        result.watch.cursor = 5;
       } else if (operation.kind == OperationKind::kScanRange) {
         result.scan = PageOf(*operation.range);
       } else if (operation.kind == OperationKind::kGet && operation.key == "a") {

@@ -80,12 +80,7 @@ class FakeDoor : public NodeDoor {
   void Cancel(std::size_t, std::uint64_t operation) override {
     monitor.Do([&] { cancelled.push_back(operation); });
   }
-  void CountShards(std::size_t, Duration,
-                   std::function<void(Result<std::uint32_t>)> done) override {
-    done(shards);
-  }
 
-  Result<std::uint32_t> shards = 8u;
   Monitor monitor;  // guards what is recorded
   std::vector<consensus::Envelope> envelopes;
   std::size_t batches = 0;

@@ -106,7 +106,7 @@ class SmallStore {
   Operation last;
 
  private:
-  // As a Caller would answer, over the eight shards that FakeDoor speaks of.
+  // As a Router would answer, over the eight shards that FakeDoor speaks of.
   void Scan(const KeyRange& range, OperationResult* result) {
     const bool one = NamesOneShard(range.prefix);
     result->shard = one ? ShardOf(range.prefix, 8) : ShardId{0};

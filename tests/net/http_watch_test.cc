@@ -12,14 +12,11 @@
 namespace decree::net {
 namespace {
 
-constexpr std::uint32_t kShards = 8;
-
-// Shards that keep polls waiting until something is written.
+// A hub that keeps the call for a page waiting until something is written.
 class WatchedShards {
  public:
   struct Poll {
     std::size_t worker;
-    WatchRequest request;
     OperationCallback done;
   };
 
@@ -27,45 +24,42 @@ class WatchedShards {
     door.on_operate = [this](std::size_t worker, const Operation& operation,
                              OperationCallback done) {
       monitor.Do([&] {
+        const bool begins = std::ranges::count(asked, operation.watch) == 0;
         asked.push_back(operation.watch);
-        const Poll poll{worker, operation.watch, std::move(done)};
-        if (operation.watch.wait_ms == 0) return Answer(poll, {});
-        polls_[operation.shard] = poll;
+        const Poll poll{worker, std::move(done)};
+        if (begins) return Answer(poll, {});
+        poll_ = poll;
       });
     };
   }
-  // Waits until the shard is asked, and answers that.
-  void Write(const KeyEvent& event) {
-    const ShardId shard = ShardOf(event.key, kShards);
-    ASSERT_TRUE(monitor.Wait([&] { return polls_.contains(shard); }));
+  // Waits until a page is asked for, and answers that.
+  void Write(const WatchItem& item) {
+    ASSERT_TRUE(monitor.Wait([&] { return poll_.has_value(); }));
     monitor.Do([&] {
-      Answer(polls_.at(shard), {event});
-      polls_.erase(shard);
+      Answer(*std::exchange(poll_, std::nullopt), {{std::make_shared<WatchItem>(item), 5000}});
     });
+  }
+  WatchSpec Last() {
+    WatchSpec last;
+    monitor.Do([&] { last = *asked.back(); });
+    return last;
   }
 
   Monitor monitor;  // guards what follows
-  std::vector<WatchRequest> asked;
-  Errc refusal = Errc::kOk;
-  bool reset = false;
-  WallMs time = 5000;
+  std::vector<std::shared_ptr<const WatchSpec>> asked;
+  Error refusal;
 
  private:
-  void Answer(const Poll& poll, std::vector<KeyEvent> events) {
-    OperationResult result;
-    result.code = refusal;
-    result.watch.after = ++version_;
-    result.watch.time_ms = time;
-    result.watch.reset = reset && events.empty();
-    result.watch.events = std::move(events);
+  void Answer(const Poll& poll, std::vector<WatchEntry> entries) {
+    OperationResult result = FailedOperation(refusal);
+    result.watch = {std::move(entries), 5000};
     runtime_.executor(poll.worker).Post([done = poll.done, result]() mutable {
       done(std::move(result));
     });
   }
 
   Runtime& runtime_;
-  std::map<ShardId, Poll> polls_;
-  std::uint64_t version_ = 0;
+  std::optional<Poll> poll_;
 };
 
 class HttpWatchTest : public HttpTest {
@@ -93,24 +87,39 @@ TEST_F(HttpWatchTest, SendsEventsAsTheyAreWritten) {
   EXPECT_NE(head.find("X-Accel-Buffering: no\r\n"), std::string::npos);
   EXPECT_NE(head.find("Transfer-Encoding: chunked\r\n"), std::string::npos);
   EXPECT_TRUE(Comes(socket, ": watching\nid: 5000\n\n")) << "an id before there is an event";
-  shards_.Write({KeyEventKind::kPut, "a\n", "v", 7});
+  shards_.Write({WatchItemKind::kPut, "a\n", "v", 7});
   EXPECT_TRUE(Comes(socket,
                     "event: put\ndata: {\"key\":\"a\\n\",\"value\":\"v\",\"version\":\"7\"}"
                     "\nid: 5000\n\n\r\n"));
-  shards_.Write({KeyEventKind::kDelete, "a\xFF", "", 8});
+  shards_.Write({WatchItemKind::kDelete, "a\xFF", "", 8});
   EXPECT_TRUE(Comes(socket,
                     "event: delete\ndata: {\"key_b64\":\"Yf8=\",\"value\":null,"
                     "\"version\":\"8\"}\n"));
-  EXPECT_EQ(shards_.asked.front().prefix, "a");
+  EXPECT_EQ(shards_.Last().scope.text, "a");
 }
 
 TEST_F(HttpWatchTest, GoesOnAfterTheLastEventId) {
-  shards_.reset = true;
   RawSocket socket(port());
   socket.Send(Request("/v1/watch", "last-event-id: 4711\r\n"));
+  shards_.Write({WatchItemKind::kReset});
   EXPECT_TRUE(Comes(socket, "event: reset\ndata: {}\nid: 5000\n\n"));
-  EXPECT_EQ(shards_.asked.front().from, WatchFrom::kTime);
-  EXPECT_EQ(shards_.asked.front().position, 4711u);
+  EXPECT_EQ(shards_.Last().cursor, 4711u);
+}
+
+TEST_F(HttpWatchTest, ProgressMakesThePositionAnEvent) {
+  RawSocket socket(port());
+  socket.Send(Request("/v1/watch?progress=true"));
+  EXPECT_TRUE(Comes(socket, "\nevent: progress\ndata: {\"cursor\":\"5000\"}\nid: 5000\n\n"));
+  shards_.monitor.Do([&] { shards_.refusal = Errc::kUnavailable; });
+  EXPECT_TRUE(Ask("GET", "/v1/watch?progress=true&cursor=4").body.ends_with("\"4\"}\nid: 4\n\n"));
+}
+
+TEST_F(HttpWatchTest, ALargeEventArrivesWholeInSeveralPieces) {
+  RawSocket socket(port());
+  socket.Send(Request("/v1/watch", "", "1.0"));
+  const std::string value(100'000, 'v');
+  shards_.Write({WatchItemKind::kPut, "a", value, 7});
+  EXPECT_TRUE(Comes(socket, ":\"" + value + "\",\"version\":\"7\"}\nid: 5000\n\n"));
 }
 
 TEST_F(HttpWatchTest, TheHeaderOverridesTheCursorParameter) {
@@ -119,18 +128,12 @@ TEST_F(HttpWatchTest, TheHeaderOverridesTheCursorParameter) {
     const std::string prefix = std::to_string(cursor);
     socket.Send(Request("/v1/watch?cursor=4000&prefix=" + prefix, fields));
     ASSERT_TRUE(Comes(socket, ": watching"));
-    WatchRequest first;
-    shards_.monitor.Do([&] {
-      first = *std::find_if(shards_.asked.begin(), shards_.asked.end(),
-                            [&](const WatchRequest& asked) { return asked.prefix == prefix; });
-    });
-    EXPECT_EQ(first.from, WatchFrom::kTime);
-    EXPECT_EQ(first.position, cursor);
+    EXPECT_EQ(shards_.Last().cursor, cursor);
   }
 }
 
 TEST_F(HttpWatchTest, AnEventSourceIsAskedToReconnectInsteadOf503) {
-  door.shards = Error(Errc::kUnavailable, "no\nquorum");
+  shards_.refusal = Error(Errc::kUnavailable, "no\nquorum");
   const std::string accept = "Accept: text/event-stream\r\n";
   const Answer resumed = Ask("GET", "/v1/watch?cursor=4", accept + "Last-Event-ID: 7\r\n");
   EXPECT_EQ(resumed.status, 200);
@@ -163,9 +166,9 @@ TEST_F(HttpWatchTest, EndsWithItsClient) {
     RawSocket socket(port());
     socket.Send(Request());
     ASSERT_TRUE(Comes(socket, "id: 5000"));
-    ASSERT_TRUE(shards_.monitor.Wait([&] { return shards_.asked.size() == 2 * kShards; }));
+    ASSERT_TRUE(shards_.monitor.Wait([&] { return shards_.asked.size() == 2u; }));
   }
-  EXPECT_TRUE(door.monitor.Wait([&] { return door.cancelled.size() == kShards; }));
+  EXPECT_TRUE(door.monitor.Wait([&] { return door.cancelled.size() == 1; }));
 }
 
 TEST_F(HttpWatchTest, EndsWhenTokensAreReadAgain) {
@@ -178,7 +181,7 @@ TEST_F(HttpWatchTest, EndsWhenTokensAreReadAgain) {
   ASSERT_TRUE(Comes(socket, "id: 5000"));
   std::ofstream(tokens) << "# nobody\n";
   EXPECT_TRUE(guard->Reload());
-  shards_.Write({KeyEventKind::kPut, "a", "v", 7});
+  shards_.Write({WatchItemKind::kPut, "a", "v", 7});
   const std::string all = socket.ReadToEnd();
   EXPECT_TRUE(socket.ended());
   EXPECT_EQ(all.find("event: put"), std::string::npos) << all;
@@ -196,10 +199,10 @@ TEST_F(HttpWatchTest, GoesOnWhileItsOwnTokenCounts) {
   socket.Send(Request("/v1/watch", "Authorization: Bearer secret\r\n"));
   ASSERT_TRUE(Comes(socket, "id: 5000"));
   guard->SetClusterTokens({app, {"other", {Role::kAdmin}, HashToken("other")}});
-  shards_.Write({KeyEventKind::kPut, "a", "v", 7});
+  shards_.Write({WatchItemKind::kPut, "a", "v", 7});
   ASSERT_TRUE(Comes(socket, "event: put"));
   guard->SetClusterTokens({{"app", {Role::kRead, "b"}, app.hash}});
-  shards_.Write({KeyEventKind::kPut, "a", "v", 8});
+  shards_.Write({WatchItemKind::kPut, "a", "v", 8});
   const std::string all = socket.ReadToEnd();
   EXPECT_NE(all.find(R"("version":"7")"), std::string::npos) << all;
   EXPECT_EQ(all.find(R"("version":"8")"), std::string::npos) << all;
@@ -243,41 +246,28 @@ class Unread : public HttpWatchTest {
 
 // What one leaves stays where it is: at the shards.
 TEST_F(Unread, AsksForNoMoreThanIsTaken) {
-  const auto watchers = std::make_shared<std::size_t>(0);
   std::promise<std::shared_ptr<HttpStream>> begun;
   On([&] {
-    std::make_shared<HttpWatch>(
-        door, 0, runtime_.executor(0), WatchQuery{}, watchers,
-        [&](const HttpResponse& response) { begun.set_value(response.stream); })
-        ->Run();
+    std::make_shared<HttpWatch>(door, 0, WatchQuery{}, [&](const HttpResponse& response) {
+      begun.set_value(response.stream);
+    })->Run();
   });
   std::shared_ptr<HttpStream> stream = begun.get_future().get();
   std::atomic<int> ready{0};
   On([&] { stream->Begin([&] { ++ready; }); });
-  ASSERT_EQ(Asked(), 2 * kShards);
-  shards_.Write({KeyEventKind::kPut, "a", "1", 7});
+  On([&] { EXPECT_TRUE(stream->Take()->starts_with(": watching")); });
+  ASSERT_EQ(Asked(), 2u);
+  shards_.Write({WatchItemKind::kPut, "a", "1", 7});
   On([] {});
   EXPECT_EQ(ready, 1);
-  EXPECT_EQ(Asked(), 2 * kShards) << "nobody took it yet";
+  EXPECT_EQ(Asked(), 2u) << "nobody took it yet";
   On([&] { EXPECT_TRUE(stream->Take()->starts_with("event: put\n")); });
-  EXPECT_EQ(Asked(), 2 * kShards + 1);
-  EXPECT_EQ(*watchers, 1u);
+  EXPECT_EQ(Asked(), 3u);
   On([&] {
     stream->End();
     EXPECT_FALSE(stream->Take());
     stream.reset();
   });
-}
-
-TEST_F(Unread, OnlySoManyWatchThroughOneWorker) {
-  const auto watchers = std::make_shared<std::size_t>(kMaxWatchers);
-  On([&] {
-    std::make_shared<HttpWatch>(
-        door, 0, runtime_.executor(0), WatchQuery{}, watchers,
-        [](const HttpResponse& response) { EXPECT_EQ(response.status, 429); })
-        ->Run();
-  });
-  EXPECT_EQ(*watchers, kMaxWatchers);
 }
 
 }  // namespace

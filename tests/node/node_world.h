@@ -140,7 +140,7 @@ class NodeWorld {
   }
   OperationResult Do(WorldNode& at, Operation operation) {
     std::optional<OperationResult> result;
-    at.core().caller(0).Start(std::move(operation),
+    at.core().router(0).Start(std::move(operation),
                               [&](OperationResult answer) { result = std::move(answer); });
     EXPECT_TRUE(clock_.RunUntil([&] { return result.has_value(); })) << "no answer";
     return result.value_or(OperationResult{});

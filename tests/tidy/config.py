@@ -5,6 +5,7 @@ LAYERS = [
     ("public", ["kv/include/decree/*"]),
     ("base", ["kv/base/*", "kv/text/*"]),
     ("api", ["kv/api/*", "kv/routing/*"]),
+    ("json", ["kv/json/*"]),
     ("trust", ["kv/auth/*"]),
     ("dial", ["kv/dial/*"]),
     ("txn", ["kv/txn/*"]),
@@ -34,6 +35,7 @@ EDGES = {
     "public": set(),
     "base": {"public"},
     "api": {"public", "base"},
+    "json": {"public", "base", "api"},
     "trust": {"public", "base"},
     "dial": {"public", "base", "trust"},
     "consensus": {"public", "base"},
@@ -43,12 +45,12 @@ EDGES = {
     "rebalance": {"public", "base", "api", "consensus"},
     "rebalance_main": {"public", "base", "api", "consensus", "rebalance"},
     "node": _NODE,
-    "net": _NODE | {"trust", "dial"},
+    "net": _NODE | {"json", "trust", "dial"},
     "client_public": {"public"},
     "client": {"public", "base", "api", "trust", "dial", "client_public"},
     "node_public": {"public", "client_public"},
     "main": _NODE | {"rocks", "net", "client_public", "node_public"},
-    "cli": {"public", "base", "api", "trust", "client", "client_public", "node_public"},
+    "cli": {"public", "base", "api", "json", "trust", "client", "client_public", "node_public"},
     "examples": {"public", "client_public", "node_public"},
     "bench": {"*"},
     "rocks_test": {"*"},
@@ -78,7 +80,7 @@ SYSTEM_INCLUDES = [
     (r"openssl/.*", {"trust", "tests"}),
     (r"boost/url.*", {"base"}),
     (r"boost/json.*",
-     {"node", "net", "client", "cli", "main", "rebalance_main", "tests", "bench"}),
+     {"json", "node", "net", "client", "cli", "main", "rebalance_main", "tests", "bench"}),
     (r"(spdlog|fmt|CLI|toml\+\+)/.*", {"main", "cli", "rebalance_main", "tests", "bench"}),
     (r"(fstream|filesystem|unistd\.h|fcntl\.h|sys/.*|csignal|signal\.h)",
      EDGE_LAYERS | {"rebalance_main"}),
@@ -224,12 +226,20 @@ COVERED_BY = {
     "consensus/replica.cc": ("tests/consensus/hostile_test.cc", "dispatch of events; copies"),
     "consensus/slot_log.cc": ("tests/consensus/learner_test.cc", "slots as all handlers see them"),
     "consensus/transfer.cc": ("tests/consensus/election_test.cc", "TransferTest stands there"),
-    "kv/routing/caller_attempts.cc":
-        ("tests/api/exactly_once_test.cc", "attempts, silence, retries"),
-    "kv/routing/caller_bulk.cc": ("tests/api/bulk_pacer_test.cc", "a caller's bulk writes"),
-    "kv/routing/caller_claims.cc":
-        ("tests/api/idempotency_test.cc", "what a keyed batch needs first"),
-    "kv/routing/caller_routing.cc": ("tests/api/caller_test.cc", "hints, maps, other replicas"),
+    # The parts of the routing layer are tested through a Router.
+    "kv/routing/bulk_queue.cc": ("tests/api/bulk_pacer_test.cc", "a client's bulk writes"),
+    "kv/routing/composite_operation.cc": ("tests/api/caller_scans_test.cc", "cancelled parts"),
+    "kv/routing/keyed_batch.cc": ("tests/api/idempotency_test.cc", "claims"),
+    "kv/routing/range_delete.cc": ("tests/api/caller_deletes_test.cc", "deletes by prefix"),
+    "kv/routing/range_scan.cc": ("tests/api/caller_scans_test.cc", "scans and counts"),
+    "kv/routing/session_pool.cc": ("tests/api/caller_sessions_test.cc", "lost and blocked ones"),
+    "kv/routing/watch/item_pool.cc": ("tests/api/key_watch_test.cc", "ItemPoolTest"),
+    **{f"kv/routing/{name}.cc": ("tests/api/caller_test.cc", "hints, maps, other replicas")
+       for name in ("router", "routing_table", "shard_request")},
+    **{f"{name}.cc": ("tests/sim/scenarios/scenario_watch_test.cc", "both ends of subscriptions")
+       for name in ("kv/routing/watch/history_reader", "kv/routing/watch/node_subscription",
+                    "kv/routing/watch/shard_feeds", "kv/routing/watch/watch_hub",
+                    "server/node/worker/subscription_service")},
     "rebalance/placement/display_templates.cc":
         ("tests/rebalance/display_text_test.cc", "the translation table"),
     "rebalance/planner/layout.cc":
@@ -297,5 +307,6 @@ COVERED_BY = {
     "server/node/control/reporter.cc": ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
     "server/node/worker/write_admission.cc":
         ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
-    "server/node/worker/worker.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
+    **{f"server/node/worker/{name}.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes")
+       for name in ("worker", "message_router", "request_dispatcher", "request_metrics")},
 }

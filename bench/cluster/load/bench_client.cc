@@ -1,7 +1,7 @@
 #include "bench/cluster/load/bench_client.h"
 
 #include "client/src/remote_backend.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree::cli {
 namespace {

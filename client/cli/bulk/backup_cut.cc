@@ -39,13 +39,19 @@ BackupCut::~BackupCut() {
       });
 }
 
-// What comes before the fence pauses nothing. It finds leaders that respond and wakes idle shards.
-// Where the fence has to wait for checkpoints, it also flushes, which is their slow part.
+// What comes before the fence pauses nothing. It finds leaders and sources that respond, and wakes
+// idle shards. Where the fence has to wait for checkpoints, it also flushes, which is their slow
+// part.
 Status BackupCut::Freeze(ClientBackend& backend, std::chrono::milliseconds fence_duration) {
   if (Status ready = two_steps_ ? BackupFence::AwaitLeaders(backend, shards_, kShardOpenTimeout)
                                 : OpenAll(false);
       !ready) {
     return ready;
+  }
+  if (two_steps_) {
+    const auto map = calls_.FetchMap(kCutMapTimeout);
+    const SourceChoice& any = sources_.front();
+    if (map) FrozenFiles::ProbeSources(calls_, **map, any.wanted != NodeId{}, *any.failed);
   }
   const auto began = std::chrono::steady_clock::now();
   const Status frozen = FreezeBehindFence(backend, fence_duration);
@@ -67,7 +73,7 @@ Status BackupCut::OpenCuts() {
     if (Interrupted()) return Status(GivenUp());
     const std::shared_ptr<FrozenFiles> files = Files(shard);
     Status opened = files->OpenCut();
-    if (!opened) sources_[shard].failed = files->node();
+    if (!opened) sources_[shard].failed->Add(files->node());
     return opened;
   });
 }

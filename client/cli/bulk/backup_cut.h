@@ -17,8 +17,9 @@ namespace decree::cli {
 
 class BackupCut {
  public:
-  // `sources` has an entry for each shard. Freeze sets each `wanted` to the node that it used.
-  // `two_steps`: the cluster is at format level 3, so the fence need not wait for checkpoints.
+  // `sources` has an entry for each shard, and all share `failed`. Freeze sets each `wanted` to the
+  // node that it used. `two_steps`: the cluster is at format level 3, so the fence need not wait
+  // for checkpoints.
   BackupCut(client::NodeCalls& calls, const std::vector<ShardAtDepth>& shards,
             std::vector<SourceChoice>& sources, bool two_steps);
   ~BackupCut();

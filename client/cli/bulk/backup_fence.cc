@@ -7,7 +7,8 @@
 
 #include "client/cli/bulk/window.h"
 #include "client/cli/interrupt.h"
-#include "kv/routing/caller.h"
+#include "kv/base/bug.h"
+#include "kv/routing/operation.h"
 
 namespace decree::cli {
 namespace {
@@ -140,7 +141,9 @@ Status BackupFence::Lift() {
 Status BackupFence::CheckHeld(const States& states) const {
   for (const auto& [shard, state] : states) {
     if (!state) return FenceError(shard, state.error().ToString());
-    if (state->since != since_.at(shard)) return FenceError(shard, "the fence expired");
+    const bool overlooked = DECREE_BUG_RENEWED_FENCE_HAS_HELD && state->since;
+    if (state->since != since_.at(shard) && !overlooked)
+      return FenceError(shard, "the fence expired");
   }
   return {};
 }

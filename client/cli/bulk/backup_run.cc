@@ -52,8 +52,9 @@ BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& 
       ids_(ranges.All()),
       roots_(ranges.roots()),
       shards_(static_cast<std::uint32_t>(ids_.size())) {
+  const auto failed = std::make_shared<FailedSources>();
   for (std::uint32_t shard = 0; shard < shards_; ++shard) {
-    sources_.push_back({.wanted = NodeId{writer.NodeOfBase(shard)}});
+    sources_.push_back({NodeId{writer.NodeOfBase(shard)}, failed});
   }
 }
 
@@ -269,7 +270,7 @@ BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen,
   outcome.status = writer_.CopyShard(shard, source);
   // Damaged bytes may be its disk's: another replica has others.
   if (!outcome.status && outcome.status.error() == Errc::kCorruption) outcome.source_failed = true;
-  if (outcome.source_failed) sources_[shard].failed = frozen.node();
+  if (outcome.source_failed) sources_[shard].failed->Add(frozen.node());
   return outcome;
 }
 

@@ -1,7 +1,5 @@
 // A batch as a file carries it: the object that POST /v1/batch takes, {"ops":[{"op":"put",..},..]},
-// an array of operations, or JSON lines, an operation each. Fields: op (put, delete, check, get,
-// add, touch), key or key_b64, value or value_b64, delta, if_version, if_absent, ttl. As over HTTP,
-// the op may have any case, and a field that is null is not set.
+// an array of operations, or JSON lines, an operation each. See kv/json/batch_json.h.
 #pragma once
 
 #include <cstddef>

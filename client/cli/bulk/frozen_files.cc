@@ -1,7 +1,10 @@
 #include "client/cli/bulk/frozen_files.h"
 
 #include <algorithm>
+#include <atomic>
+#include <set>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "client/cli/interrupt.h"
@@ -17,6 +20,7 @@ constexpr std::uint64_t kOpenMs = 15'000;  // it flushes
 // A flush may queue behind those of other large shards on a slow disk, and reports no progress.
 constexpr std::uint64_t kUnfencedOpenMs = 300'000;
 constexpr std::chrono::seconds kOpenProbeInterval{1};
+constexpr std::uint64_t kProbeOpenMs = 5000;
 constexpr std::uint64_t kReadMs = 10'000;
 constexpr auto kFreezePause = std::chrono::milliseconds(50);
 constexpr auto kReopenPause = std::chrono::milliseconds(200);
@@ -33,12 +37,24 @@ bool IsFinal(const Error& error) {
   return error == Errc::kUnauthorized || error == Errc::kConflict;
 }
 
-std::vector<NodeId> NodesOf(const ShardEntry& entry) {
-  std::vector<NodeId> nodes;
+// The voters, best first. `leader` is 0 if it is not known yet.
+std::vector<NodeId> NodesOf(const ShardEntry& entry, FailedSources& failed, NodeId wanted = {},
+                            NodeId leader = {}) {
+  std::set<std::tuple<unsigned, bool, bool, NodeId>> ranked;
   for (const ReplicaPlace& place : entry.replicas) {
-    if (place.voter) nodes.push_back(place.node);
+    const NodeId node = place.node;
+    if (place.voter) ranked.emplace(failed.RankOf(node), node != wanted, node == leader, node);
   }
+  std::vector<NodeId> nodes;
+  nodes.reserve(ranked.size());
+  for (const auto& each : ranked) nodes.push_back(std::get<NodeId>(each));
   return nodes;
+}
+
+// Whether the node would probably make the backup wait for its other shards too.
+bool IsStalled(const RpcResponse& response) {
+  return response.code == Errc::kOutcomeUnknown || response.code == Errc::kIo ||
+         response.info->cause == RefusalCause::kReplicaBehind;
 }
 
 struct Barrier {
@@ -79,8 +95,8 @@ RpcResponse CallWhileResponsive(client::NodeCalls& calls, NodeId node, const Rpc
 
 // A follower is a moment behind its leader.
 RpcResponse OpenOn(client::NodeCalls& calls, ShardAtDepth shard, NodeId node,
-                   const BackupOpen& open, bool short_wait = false) {
-  const std::uint64_t timeout_ms = short_wait ? kOpenMs : kUnfencedOpenMs;
+                   const BackupOpen& open, std::uint64_t timeout_ms = kUnfencedOpenMs) {
+  const bool short_wait = timeout_ms <= kOpenMs;
   const RpcRequest request{Method::kBackupOpen, shard.id, timeout_ms, Encode(open), {shard.depth}};
   RpcResponse response;
   std::chrono::milliseconds pause{1};
@@ -129,23 +145,18 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
                                                        SourceChoice choice) {
   const ShardEntry* entry = map.Find(shard.id);
   if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard.id));
-  std::vector<NodeId> nodes = NodesOf(*entry);
-  const auto barrier = AskLeader(calls, shard, nodes);
+  const auto barrier = AskLeader(calls, shard, NodesOf(*entry, *choice.failed));
   if (!barrier) return barrier.error();
-  const auto grade = [&](NodeId node) {
-    if (node == choice.failed) return 3;
-    if (node == choice.wanted) return 0;
-    return node == barrier->leader ? 2 : 1;
-  };
-  std::sort(nodes.begin(), nodes.end(),
-            [&](NodeId a, NodeId b) { return std::pair(grade(a), a) < std::pair(grade(b), b); });
+  const std::vector<NodeId> nodes = NodesOf(*entry, *choice.failed, choice.wanted, barrier->leader);
   BackupOpen open{barrier->slot};
   if (choice.cut_only) open.cut.push_back(kNewCut);
   Error last;
   for (const NodeId node : nodes) {
     // A node with a hanging disk still responds, so only the last candidate gets minutes.
     const bool short_wait = choice.fenced || node != nodes.back();
-    const RpcResponse response = OpenOn(calls, shard, node, open, short_wait);
+    const RpcResponse response =
+        OpenOn(calls, shard, node, open, short_wait ? kOpenMs : kUnfencedOpenMs);
+    if (IsStalled(response)) choice.failed->Add(node);
     auto frozen = Decode<FrozenShard>(response.body);
     if (response.code == Errc::kOk && frozen) {
       return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));
@@ -164,17 +175,57 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCalls& c
   do {
     response = OpenOn(calls, shard, node, BackupOpen{at_least});
   } while (response.code == Errc::kBusy && !Interrupted() &&
-           (!at_least || !response.detail.starts_with("replica has applied")));
+           response.info->cause != RefusalCause::kReplicaBehind);
   if (response.code != Errc::kOk) return ToError(response);
   Result<FrozenShard> frozen = Decode<FrozenShard>(response.body);
   if (!frozen) return frozen.error();
   return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, *std::move(frozen)));
 }
 
+// A node with a hanging disk still responds, so the second round makes each write to its disk.
+void FrozenFiles::ProbeSources(client::NodeCalls& calls, const ShardMap& map, bool incremental,
+                               FailedSources& failed) {
+  std::map<NodeId, ShardAtDepth> samples;
+  for (const ShardAtDepth shard : map.ranges().All()) {
+    for (const NodeId node : NodesOf(*map.Find(shard.id), failed)) samples.emplace(node, shard);
+  }
+  if (samples.size() < 2) return;
+  std::map<NodeId, std::future<RpcResponse>> pings;
+  for (const auto& [node, shard] : samples) {
+    pings[node] = calls.Start(node, {Method::kBackupRead, shard.id, kSlotMs, Encode(BackupRead{})});
+  }
+  for (auto& [node, ping] : pings) {
+    const Errc code = ping.get().code;
+    if (code == Errc::kUnavailable || code == Errc::kOutcomeUnknown) failed.Add(node);
+  }
+  FailedSources stalled;
+  std::atomic<bool> any_works = false;
+  const auto probe = [&](NodeId node, ShardAtDepth shard) {
+    const auto barrier = AskLeader(calls, shard, NodesOf(*map.Find(shard.id), failed));
+    if (!barrier) return;
+    const RpcResponse response =
+        OpenOn(calls, shard, node, {barrier->slot}, incremental ? kOpenMs : kProbeOpenMs);
+    if (IsStalled(response)) return stalled.Add(node);
+    any_works = true;
+    Result<FrozenShard> frozen = Decode<FrozenShard>(response.body);
+    if (response.code != Errc::kOk || !frozen) return;
+    const FrozenFiles closed_at_once(calls, shard, node, *std::move(frozen));
+  };
+  std::vector<std::jthread> probes;
+  for (const auto& [node, shard] : samples) {
+    if (failed.RankOf(node) == 0) probes.emplace_back(probe, node, shard);
+  }
+  probes.clear();
+  for (const auto& [node, shard] : samples) {
+    if (any_works && stalled.RankOf(node) != 0) failed.Add(node);
+  }
+}
+
 Status FrozenFiles::CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardAtDepth shard) {
   const ShardEntry* entry = map.Find(shard.id);
   if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard.id));
-  const Result<Barrier> barrier = AskLeader(calls, shard, NodesOf(*entry));
+  FailedSources none;
+  const Result<Barrier> barrier = AskLeader(calls, shard, NodesOf(*entry, none));
   return barrier ? Status() : barrier.error();
 }
 

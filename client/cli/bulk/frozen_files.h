@@ -3,7 +3,9 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "client/src/transport/node_calls.h"
@@ -14,11 +16,30 @@ namespace decree::cli {
 // An election takes a second, a move's switch less: a shard that gives nothing for so long is down.
 inline constexpr std::chrono::seconds kShardOpenTimeout{30};
 
+// The nodes that have failed as a source of any shard. Thread-safe.
+class FailedSources {
+ public:
+  void Add(NodeId node) {
+    const std::lock_guard lock(mutex_);
+    ranks_[node] = ++failures_;
+  }
+  // 0 for a node that has not failed, and highest for the one that failed last.
+  unsigned RankOf(NodeId node) {
+    const std::lock_guard lock(mutex_);
+    return ranks_[node];
+  }
+
+ private:
+  std::mutex mutex_;
+  std::map<NodeId, unsigned> ranks_;
+  unsigned failures_ = 0;
+};
+
 // Where to freeze a shard: on `wanted` if it has a replica, else rather on a follower than on the
-// leader, and on `failed` only if nobody else will.
+// leader, and on a `failed` node only if nobody else will.
 struct SourceChoice {
   NodeId wanted;
-  NodeId failed = {};
+  std::shared_ptr<FailedSources> failed = std::make_shared<FailedSources>();
   bool cut_only = false;  // take a cut (kv/api/backup.h), whose files come with OpenCut
   bool fenced = false;    // transactions are paused, so a slow flush is not awaited
 };
@@ -38,6 +59,10 @@ class FrozenFiles {
   static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCalls& calls,
                                                         ShardAtDepth shard, NodeId node,
                                                         Slot at_least);
+  // Adds the nodes that do not respond, or cannot freeze one of their shards in time. An
+  // `incremental` backup waits longer, because another source would make it copy everything.
+  static void ProbeSources(client::NodeCalls& calls, const ShardMap& map, bool incremental,
+                           FailedSources& failed);
   static Status CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardAtDepth shard);
   ~FrozenFiles();
 

@@ -36,12 +36,13 @@ Status WithoutValue(const Result<T>& result) {
   return result ? Status() : Status(result.error());
 }
 
-}  // namespace
-
+// Whether the cluster is at fault and not what was to be written.
 bool NotTheRecords(const Error& error) {
   return IsRetryable(error.code()) || error == Errc::kOutcomeUnknown ||
          error == Errc::kDeadlineExceeded;
 }
+
+}  // namespace
 
 void Importer::Put(std::uint64_t line, Record record, ClusterTime time) {
   const std::uint32_t id = LikelyShardOf(record.key, db_, roots_).value;
@@ -141,6 +142,7 @@ void Importer::Drain() {
 void Importer::Reject(std::uint64_t line, const Error& error) {
   ++failed_;
   const std::lock_guard lock(mutex_);
+  if (first_failure_) first_failure_ = error;
   open_.insert(line);
   last_line_ = std::max(last_line_, line);
   KeepFirst(errors_, unit_ + " " + std::to_string(line) + ": " + error.ToString());
@@ -149,6 +151,11 @@ void Importer::Reject(std::uint64_t line, const Error& error) {
 std::uint64_t Importer::done_up_to() const {
   const std::lock_guard lock(mutex_);
   return open_.empty() ? last_line_ : *open_.begin() - 1;
+}
+
+Status Importer::first_failure() const {
+  const std::lock_guard lock(mutex_);
+  return first_failure_;
 }
 
 std::vector<std::string> Importer::errors() const {

@@ -20,9 +20,6 @@
 
 namespace decree::cli {
 
-// Whether the cluster is at fault and not what was to be written.
-bool NotTheRecords(const Error& error);
-
 class Importer {
  public:
   // `in_flight`: records that were accepted and have not ended. `timeout`: of a record, with all
@@ -52,6 +49,7 @@ class Importer {
   std::uint64_t done_up_to() const;
   // The first few failures, one sentence each, with their lines.
   std::vector<std::string> errors() const;
+  Status first_failure() const;
 
  private:
   struct Line {
@@ -92,6 +90,7 @@ class Importer {
   std::condition_variable batch_ended_;
   std::uint64_t last_line_ = 0;
   std::vector<std::string> errors_;
+  Status first_failure_;
 };
 
 }  // namespace decree::cli

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "client/cli/bulk/known_ranges.h"
-#include "kv/routing/caller.h"
 #include "kv/routing/key_scan.h"
+#include "kv/routing/operation.h"
 
 namespace decree::cli {
 namespace {

@@ -74,10 +74,16 @@ Result<bool> AwaitCompaction(Context& context, json::value& compaction) {
   return true;
 }
 
+bool ShardExists(Context& context, const std::string& shard) {
+  const auto reply = context.db().Admin("GET", "/v1/admin/shards/" + shard, "");
+  return reply && reply->status == 200;
+}
+
 // A placement leader of release 0.1.0 does not know the route, and says only that.
-int FailToStartCompaction(Context& context, std::uint32_t status, const json::value& problem) {
+int FailToStartCompaction(Context& context, const std::string& shard, std::uint32_t status,
+                          const json::value& problem) {
   const std::string detail = Field(problem, "detail");
-  if (status == kHttpNotFound && !detail.starts_with("shard ")) {
+  if (status == kHttpNotFound && (shard.empty() || ShardExists(context, shard))) {
     return context.FailWith(kExitError, "the placement leader runs a release without compaction",
                             "upgrade all nodes");
   }
@@ -99,7 +105,8 @@ int RunCompact(Context& context, const std::string& shard) {
       return context.FailWith(kExitError,
                               "the response is not valid JSON: " + Excerpt(reply->body));
     }
-    if (reply->status >= 400) return FailToStartCompaction(context, reply->status, compaction);
+    if (reply->status >= 400)
+      return FailToStartCompaction(context, shard, reply->status, compaction);
     const Result<bool> finished = AwaitCompaction(context, compaction);
     if (Interrupted()) {
       return context.FailWith(kExitInterrupted, "interrupted; the compaction continues",

@@ -6,7 +6,7 @@
 #include <mutex>
 
 #include "client/cli/bulk/for_each.h"
-#include "client/cli/bulk/restorer.h"
+#include "client/cli/bulk/importer.h"
 #include "client/cli/bulk/shard_gaps.h"
 #include "client/cli/bulk/window.h"
 #include "client/cli/context.h"
@@ -14,12 +14,14 @@
 #include "client/cli/progress.h"
 #include "client/src/remote_backend.h"
 #include "decree/backup.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 
 namespace decree::cli {
 namespace {
 
 constexpr std::size_t kReadsAtOnce = 256;
+constexpr std::size_t kWritesAtOnce = 16'384;
+constexpr int kTimeoutsPerRecord = 4;  // for all its tries
 
 struct RestoreArgs {
   std::string directory;
@@ -27,9 +29,7 @@ struct RestoreArgs {
   bool accept_loss = false;
 };
 
-// Versions of a restored cluster begin at the microsecond of its restore. No shard takes a million
-// writes a second: so they are above all that were told before, also after the backup was made.
-std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * 1000; }
+std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * kVersionsPerMs; }
 
 class RestoreRun {
  public:
@@ -205,19 +205,23 @@ Status RestoreRun::Write(const char* name, bool expiring) {
   const auto note = [](std::uint64_t done) {
     return FormatCount(static_cast<double>(done)) + " records";
   };
-  Restorer restorer(context_.db(), shards_, timeout_, time_);
+  Importer importer(context_.db(), shards_, kWritesAtOnce, kTimeoutsPerRecord * timeout_);
   std::uint64_t read = 0;
   const Status visited = Visited(expiring, [&](const BackupRecord& record) {
-    if (restorer.failed()) return;
-    restorer.Put(record);
+    if (importer.failed() > 0) return;
     if (++read % 64 == 0) progress.Update(read, note(read));
+    if (expiring && record.expires_at_ms <= time_.NowMs()) {
+      ++expired_;
+      return;
+    }
+    const auto expiry = static_cast<std::int64_t>(record.expires_at_ms);
+    importer.Put(read, {std::string(record.key), std::string(record.value), expiry}, time_);
   });
-  const Status written = restorer.Finish();
+  importer.Drain();
   if (!visited) return visited;
-  if (!written) return written;
-  written_ += restorer.written();
-  expired_ += restorer.expired();
-  progress.Finish(total, note(restorer.written()));
+  if (Status written = importer.first_failure(); !written) return written;
+  written_ += importer.written();
+  progress.Finish(total, note(importer.written()));
   return {};
 }
 

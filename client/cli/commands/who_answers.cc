@@ -52,7 +52,6 @@ Reachability AskEveryNode(Context& context) {
 }  // namespace
 
 int ReportUnreachable(Context& context, const Error& error) {
-  if (error.detail().find("--listen port") != std::string::npos) return context.Fail(error);
   const Reachability found = AskEveryNode(context);
   const std::size_t quorum = found.voters / 2 + 1;
   std::string what = error.ToString();

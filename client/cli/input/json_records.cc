@@ -6,6 +6,7 @@
 
 #include "client/cli/input/extra_fields.h"
 #include "client/cli/output.h"
+#include "kv/api/batch_ops.h"
 
 namespace decree::cli::input {
 namespace {
@@ -28,11 +29,13 @@ Error MissingField(const JsonItem& item, const std::string& chosen, const std::s
 
 // The field that makes the item more than an unconditional put, or null.
 const JsonField* BatchField(const JsonItem& item) {
-  constexpr std::array<std::string_view, 5> kOps = {"delete", "check", "get", "add", "touch"};
+  const auto is_other_op = [](const std::string& name) {
+    return name != "put" && FindBatchOp(name) != nullptr;
+  };
   for (const JsonField& field : item.fields) {
     if ((field.name == "if_absent" && field.text == "true") ||
         (field.name == "if_version" && IsSet(&field)) ||
-        (field.name == "op" && std::ranges::count(kOps, NormalizeName(field.text)) > 0)) {
+        (field.name == "op" && is_other_op(NormalizeName(field.text)))) {
       return &field;
     }
   }

@@ -164,7 +164,7 @@ struct TransactCall {
   TransactOptions options;
 };
 
-// For Lock: the keys with the prefix, in the shards of that lock and of its queue.
+// For Lock: a short watch of one key.
 Result<WatchStream> WatchOneShard(const Client& client, WatchOptions options);
 // For the command line, which also works on the shards that splits have created.
 std::shared_ptr<ClientBackend> BackendOf(const Client& client);

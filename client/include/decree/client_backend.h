@@ -18,8 +18,8 @@
 
 namespace decree {
 
-struct Operation;        // kv/routing/caller.h
-struct OperationResult;  // kv/routing/caller.h
+struct Operation;        // kv/routing/operation.h
+struct OperationResult;  // kv/routing/operation.h
 struct ReadResult;       // kv/api/command.h
 struct AdminCall;        // decree/client.h
 struct AdminReply;       // decree/client.h

@@ -8,9 +8,9 @@
 // fencing token with each request to the protected resource, and let the resource reject tokens
 // lower than the highest it has seen.
 //
-// Only Lock may write the key, and the key "<key>#waiters-<number>", which exists while somebody
-// waits. The lock is not reentrant. It works at every format level. Its calls block, so do not make
-// them in a completion handler that runs on a thread of Decree.
+// Only Lock may write the key, and keys that begin with "<key>#waiters-", which exist while
+// somebody waits. The lock is not reentrant. It works at every format level. Its calls block, so do
+// not make them in a completion handler that runs on a thread of Decree.
 #pragma once
 
 #include <chrono>
@@ -55,8 +55,8 @@ class Lock {
   static Result<Lock> TryAcquire(const Client& client, std::string_view key,
                                  LockOptions options = {});
   // Waits for the lock, also through outages. Waiters are served in their order, but TryAcquire,
-  // a waiter at its timeout, and clients of release 0.2.0 take a free lock at once. Requests under
-  // way at the timeout are completed, each within the client's timeout. kDeadlineExceeded: it still
+  // a waiter at its timeout, and clients of earlier releases do not queue behind them. At the
+  // timeout it tries once more, with the client's timeout. kDeadlineExceeded: it still
   // has another holder.
   static Result<Lock> Acquire(const Client& client, std::string_view key,
                               std::chrono::milliseconds timeout, LockOptions options = {});

@@ -1,4 +1,4 @@
-// The client's one thread: an Asio io_context that is also the Executor of kv/api's Caller.
+// The client's one thread: an Asio io_context that is also the Executor of kv/api's Router.
 //
 // The loop is shared: by its owner, and by the thread that runs it. So the last handler may destroy
 // the client it belongs to.

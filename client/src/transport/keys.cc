@@ -1,18 +1,73 @@
 #include "client/src/transport/keys.h"
 
+#include <sys/stat.h>
+
+#include <filesystem>
 #include <fstream>
 #include <utility>
 
 #include "kv/text/token_file.h"
 
 namespace decree::client {
+namespace {
+
+// Changes whenever the file does. Empty unless it is a regular file: a pipe can be read only once.
+std::string StampOf(const std::string& path) {
+  struct stat file{};
+  if (::stat(path.c_str(), &file) != 0 || !S_ISREG(file.st_mode)) return {};
+  return std::to_string(file.st_ino) + ' ' + std::to_string(file.st_size) + ' ' +
+         std::to_string(file.st_ctim.tv_sec) + ' ' + std::to_string(file.st_ctim.tv_nsec) + ' ';
+}
+
+std::string StampOf(const TlsFiles& files) {
+  std::string all;
+  for (const std::string& path : {files.cert, files.key, files.ca}) {
+    const std::string stamp = StampOf(path);
+    if (stamp.empty() && !path.empty()) return {};
+    all += stamp;
+  }
+  return all;
+}
+
+// The program may change its working directory later.
+std::string Absolute(const std::string& path) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  return error || path.empty() ? path : absolute.string();
+}
+
+Result<std::string> ReadToken(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  return ReadTokenFile(file);
+}
+
+}  // namespace
+
+void Keys::RefreshTls() {
+  std::string stamp = StampOf(tls_files);
+  if (stamp.empty() || stamp == tls_stamp) return;
+  auto renewed = TlsContext::Load(tls_files);
+  if (!renewed) return;
+  tls = *std::move(renewed);
+  tls_stamp = std::move(stamp);
+}
+
+void Keys::RefreshToken() {
+  std::string stamp = StampOf(token_file);
+  if (stamp.empty() || stamp == token_stamp) return;
+  auto renewed = ReadToken(token_file);
+  if (!renewed) return;
+  token = *std::move(renewed);
+  token_stamp = std::move(stamp);
+}
 
 Result<Keys> LoadKeys(const ClientOptions& options) {
   Keys keys;
   keys.token = options.token;
   if (!options.token_file.empty()) {
-    std::ifstream file(options.token_file, std::ios::binary);
-    auto token = ReadTokenFile(file);
+    keys.token_file = Absolute(options.token_file);
+    keys.token_stamp = StampOf(keys.token_file);
+    auto token = ReadToken(options.token_file);
     if (!token) {
       return Error(Errc::kInvalidArgument, "cannot read a token from the file '" +
                                                options.token_file + "': " + token.error().detail());
@@ -24,6 +79,8 @@ Result<Keys> LoadKeys(const ClientOptions& options) {
   if (files.ca.empty()) {
     return Error(Errc::kInvalidArgument, "tls-ca is required to verify the nodes' certificates");
   }
+  keys.tls_files = {Absolute(files.cert), Absolute(files.key), Absolute(files.ca)};
+  keys.tls_stamp = StampOf(keys.tls_files);
   auto tls = TlsContext::Load(files);
   if (!tls) return tls.error();
   keys.tls = std::move(*tls);

@@ -4,6 +4,7 @@
 
 #include "kv/api/call_frame.h"
 #include "kv/api/hello.h"
+#include "kv/api/legacy_response.h"
 #include "kv/api/relay.h"
 #include "kv/auth/token.h"
 #include "kv/base/check.h"
@@ -14,6 +15,7 @@ namespace decree::client {
 namespace {
 
 constexpr Duration kSweepEvery = 20ms;
+constexpr Duration kCheckTokenEvery = 1s;
 // A connection on which calls time out and nothing else is heard is taken for dead after this.
 constexpr Duration kGiveUpAfter = 2s;
 constexpr std::size_t kRequestOverhead = 64;  // what a frame holds beside the body, at most
@@ -136,6 +138,7 @@ void Link::Secure() {
     if (!code) return OnConnected();
     Fail(Errc::kUnavailable, "TLS handshake failed with " + address_ + ": " + wire_->WhyNot(code));
   };
+  shared_->keys.RefreshTls();
   wire_->StartTls(shared_->keys.tls->NewDialled(target_.host), false, handshakes_.Guard(done));
 }
 
@@ -146,7 +149,9 @@ void Link::OnConnected() {
   Hello hello;
   hello.cluster = shared_->cluster;
   std::string greeting = EncodeFrame(FrameType::kHello, hello);
-  if (!shared_->keys.token.empty()) AppendFrame(greeting, kTokenFrame, shared_->keys.token);
+  shared_->keys.RefreshToken();
+  token_ = shared_->keys.token;
+  if (!token_.empty()) AppendFrame(greeting, kTokenFrame, token_);
   frames_ = std::make_shared<FrameLink>(std::move(*wire_), shared_from_this(), outbox_);
   wire_.reset();
   frames_->Start(std::move(greeting));
@@ -177,8 +182,8 @@ void Link::OnClosed(const std::string& /*reason*/) {
 void Link::OnForeignBytes() {
   const bool http = frames_->unparsed().starts_with("HTTP/");
   Fail(Errc::kUnavailable, address_ + " does not speak Decree's protocol" +
-                               (http ? ": it is an HTTP port, not a node's --listen port"
-                                     : "; check that it is a node's --listen port"));
+                               (http ? ": it is an HTTP port" : "") +
+                               "; use the address of decreed --listen, whose default port is 4740");
 }
 
 void Link::OnHello(std::string_view payload) {
@@ -207,6 +212,14 @@ void Link::OnResponse(std::string_view payload) {
   std::uint64_t id = 0;
   RpcResponse response;
   if (!ParseCallFrame(payload, &id, &response)) return OnForeignBytes();
+  if (protocol_ < kResponseInfoProtocol) *response.info = InfoOfLegacyResponse(response);
+  // The request may well succeed with a token that has replaced the one that it was sent under.
+  if (response.code == Errc::kUnauthorized) {
+    shared_->keys.RefreshToken();
+    check_token_at_ = {};
+    const bool renewed = token_ != shared_->keys.token || id < first_call_with_token_;
+    if (renewed) response.code = Errc::kUnavailable;
+  }
   // Not its Hello: one that is full says Hello too before it hangs up.
   backoff_ = options_.backoff_first;
   failed_ = false;
@@ -219,13 +232,26 @@ void Link::OnResponse(std::string_view payload) {
 
 // ---- sending ----
 
+// An open connection needs the new token too, because the old one will be revoked.
+bool Link::RenewToken() {
+  Keys& keys = shared_->keys;
+  if (keys.token_file.empty() || loop_.Now() < check_token_at_) return false;
+  check_token_at_ = loop_.Now() + kCheckTokenEvery;
+  keys.RefreshToken();
+  return std::exchange(token_, keys.token) != keys.token;
+}
+
 void Link::Send(std::uint64_t id, Pending& pending) {
   if (pending.sent) return;
   pending.sent = true;
   pending.request.timeout_ms = MillisLeft(pending.deadline, loop_.Now());
   const RpcRequest request = RelayedTo(pending.relay_to, std::move(pending.request));
-  const Outbox::Appended appended = outbox_.Append(
-      [&](std::string& out) { AppendCallFrame(out, FrameType::kRequest, id, request); });
+  const bool new_token = RenewToken();
+  if (new_token) first_call_with_token_ = id;
+  const Outbox::Appended appended = outbox_.Append([&](std::string& out) {
+    if (new_token) AppendFrame(out, kTokenFrame, token_);
+    AppendCallFrame(out, FrameType::kRequest, id, request);
+  });
   DECREE_CHECK(appended.size != 0);  // Call has refused what no frame holds
   if (!appended.wake) return;
   loop_.Post([self = shared_from_this()] {

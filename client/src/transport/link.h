@@ -96,6 +96,7 @@ class Link final : public FrameLink::Owner, public std::enable_shared_from_this<
   void OnHello(std::string_view payload);
   void OnResponse(std::string_view payload);
   void Send(std::uint64_t id, Pending& pending);
+  bool RenewToken();  // true: the node has to be told
   void Sweep();
   void EndLate();
   void EndSilence();
@@ -112,6 +113,9 @@ class Link final : public FrameLink::Owner, public std::enable_shared_from_this<
   std::uint64_t protocol_ = 0;
   NodeId node_;
   ClusterId cluster_;
+  std::string token_;  // that the node has for this connection
+  std::uint64_t first_call_with_token_ = 0;
+  Instant check_token_at_;
   Dialer dialer_;
   Scope handshakes_;          // of the current connection
   std::optional<Wire> wire_;  // until frames_ takes it

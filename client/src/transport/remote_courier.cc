@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/api/relay.h"
+#include "kv/base/cluster_name.h"
 
 namespace decree::client {
 namespace {
@@ -56,6 +57,14 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
   // A lone node may be a wiped founder whose former peers have answered too late for the check.
   if (map && map->nodes.size() == 1 && endpoints_.size() > 1 && check_.RefusesLate(reply)) return;
   shared_->has_map = map != nullptr;
+  // Other calls end with their timeout, but a watch would wait for ever.
+  if (const Link* other = request.method == Method::kWatch ? FindReplacement() : nullptr) {
+    return loop_.Post(
+        [reply = std::move(reply), why = other->address() + " now belongs to cluster " +
+                                         ClusterName(other->cluster()) + ", not to " +
+                                         ClusterName(shared_->cluster) +
+                                         "; connect again"] { reply({Errc::kWrongCluster, why}); });
+  }
   const NodeAddress* address = node && map ? map->Address(node) : nullptr;
   if (address && !address->rpc.empty()) {
     return CallNode(node, address->rpc, std::move(request), std::move(reply));
@@ -63,6 +72,24 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
   Link& link = AnyLink();
   const std::uint64_t call = link.Call(std::move(request), std::move(reply));
   if (Candidates().size() > 1) DialOthersLater(link, call, kEndpointHeadStart);
+}
+
+// A link that has reached another cluster, if no address leads to this client's cluster any more.
+const Link* RemoteCourier::FindReplacement() {
+  const auto is_foreign = [this](const Link& link) {
+    return link.cluster() && link.cluster() != shared_->cluster;
+  };
+  const auto link_of = [](const auto& entry) -> const Link& { return *entry.second; };
+  if (std::ranges::none_of(links_, is_foreign, link_of)) return nullptr;
+  const Link* replacement = nullptr;
+  bool all_failed = true;
+  for (const std::string& address : Candidates()) {
+    Link& link = LinkTo(address);
+    if (is_foreign(link)) replacement = &link;
+    all_failed = all_failed && link.failed() && !link.open();
+    link.Dial();
+  }
+  return all_failed ? replacement : nullptr;
 }
 
 // A frozen node accepts connections and never greets. The call has not been sent yet, so it may go

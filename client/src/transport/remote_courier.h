@@ -14,7 +14,7 @@
 #include "client/src/transport/endpoint_check.h"
 #include "client/src/transport/link.h"
 #include "kv/base/scope.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/router.h"
 
 namespace decree::client {
 
@@ -48,6 +48,7 @@ class RemoteCourier : public Courier {
   Link* EndpointOf(NodeId node);  // null: no open endpoint is that node
   Link* RelayEndpoint();          // null: no open endpoint can relay
   Link& LinkTo(const std::string& address);
+  const Link* FindReplacement();
   Link& AnyLink();
   std::vector<std::string> Candidates() const;
 

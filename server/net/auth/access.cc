@@ -6,6 +6,7 @@
 #include "kv/api/command.h"
 #include "kv/api/read_many.h"
 #include "kv/api/scan_shards.h"
+#include "kv/api/subscription.h"
 #include "kv/api/watch.h"
 #include "kv/routing/idempotency.h"
 #include "server/net/http/handlers/http_batch.h"
@@ -242,6 +243,8 @@ std::string WhyNot(const Access& access, RpcRequest& request) {
       return NarrowBody<ScanShardsRequest>(access.prefix, request);
     case Method::kWatch:
       return NarrowBody<WatchRequest>(access.prefix, request);
+    case Method::kSubscribe:
+      return NarrowBody<SubscribeRequest>(access.prefix, request);
     case Method::kWrite:
       return WhyNotWrite(access.prefix, request);
     default:

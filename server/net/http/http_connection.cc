@@ -148,7 +148,7 @@ void HttpConnection::Dispatch() {
   slot.reads_key = ReadsKey(request);
   slot.is_batch = PostsBatch(request);
   slot.fields = std::move(request.warnings);
-  if (HasPathPrefix(request, kWatchPath)) slot.reconnect_cursor = ReconnectCursor(request);
+  if (HasPathPrefix(request, kWatchPath)) slot.reconnect_position = ReconnectPosition(request);
   slot.reservation = std::move(reservation_);
   if (slot.reservation && begin_ == end_ && !read_busy_) {
     buffer_ = std::vector<char>(kFirstHttpBuffer);  // the next request may wait for a long time
@@ -191,7 +191,7 @@ void HttpConnection::Complete(std::uint64_t sequence, HttpResponse response) {
     response =
         ErrorResponse(Errc::kBusy, "too many responses are buffered for slow clients; retry later");
   }
-  if (slot.reconnect_cursor) ReplaceTemporaryFailure(*slot.reconnect_cursor, &response);
+  if (slot.reconnect_position) ReplaceTemporaryFailure(*slot.reconnect_position, &response);
   // Without this header a cache may guess a lifetime and serve stale data (RFC 9111, 4.2.2).
   if (slot.safe && response.fields.find("Cache-Control: ") == std::string::npos) {
     response.AddField("Cache-Control", "no-cache");

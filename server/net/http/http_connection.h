@@ -78,7 +78,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
     bool reads_pages = false;
     std::uint64_t operation = 0;             // to cancel if the client leaves; 0: none, or ended
     std::string fields;  // header lines to add to the response
-    std::optional<WallMs> reconnect_cursor;  // see ReconnectCursor
+    std::optional<std::string> reconnect_position;  // see ReconnectPosition
     Reservation reservation;
   };
 

@@ -149,7 +149,6 @@ bool ReadsPages(const HttpRequest& request) {
 HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
     : runtime_(runtime), door_(door), metrics_(runtime, door) {
   for (std::size_t i = 0; i < runtime.size(); ++i) {
-    watchers_.push_back(std::make_shared<std::size_t>(0));
     viewers_.push_back(std::make_shared<std::size_t>(0));
   }
 }
@@ -277,9 +276,7 @@ void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Tar
                            ? scope.text.starts_with(request.only_prefix)
                            : Narrow(request.only_prefix, &scope.text);
   if (!allowed) return done(OutsideThePrefix(request.only_prefix));
-  std::make_shared<HttpWatch>(door_, worker, runtime_.executor(worker), std::move(*query),
-                              watchers_[worker], std::move(done))
-      ->Run();
+  std::make_shared<HttpWatch>(door_, worker, std::move(*query), std::move(done))->Run();
 }
 
 void HttpRoutes::Events(std::size_t worker, const HttpRequest& request, const Target& target,

@@ -49,7 +49,6 @@ class HttpRoutes {
   NodeDoor& door_;
   MetricsPage metrics_;
   // How many each worker has.
-  std::vector<std::shared_ptr<std::size_t>> watchers_;
   std::vector<std::shared_ptr<std::size_t>> viewers_;
 };
 

@@ -6,6 +6,7 @@
 
 #include "kv/api/call_frame.h"
 #include "kv/api/command.h"
+#include "kv/api/legacy_response.h"
 #include "kv/api/relay.h"
 #include "kv/api/split.h"
 #include "kv/base/cluster_name.h"
@@ -41,8 +42,7 @@ bool ReadsValues(const RpcRequest& request) {
   Get(reader, kind);
   if (kind != CommandKind::kBatch && kind != CommandKind::kCrossShardBatch) return false;
   const auto batch = Decode<CommandView>(request.body);
-  const auto gets = [](const BatchOpView& op) { return op.kind == BatchOpKind::kGet; };
-  return batch && std::ranges::any_of(batch->ops, gets);
+  return batch && std::ranges::any_of(batch->ops, ReturnsOldValue, &BatchOpView::kind);
 }
 
 }  // namespace
@@ -195,7 +195,7 @@ Status NativeSession::Admit(RpcRequest& request) {
     return unless("only nodes of this cluster may send this request");
   }
   if (guard_ == nullptr || !guard_->closed() || IsPeer()) return {};
-  if (request.method >= Method::kJoin) {
+  if (request.method >= Method::kJoin && !IsShardCall(request.method)) {
     return unless(guard_->AdmitsNode(visitor_) ? "" : "a node certificate is required");
   }
   // What it may do ends when its token does, not when its connection does.
@@ -221,7 +221,7 @@ void NativeSession::OnRequest(const Frame& frame) {
     reported_old_at_ = worker_.Now();
     door_.OnOldClient(remote_);
   }
-  if (request.method == Method::kWatch && !draining_) {
+  if ((request.method == Method::kWatch || request.method == Method::kSubscribe) && !draining_) {
     return OnWatch(id, std::move(request), relay_to);
   }
   ++unanswered_;
@@ -306,6 +306,9 @@ void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay
 }
 
 void NativeSession::Answer(std::uint64_t id, Method method, const RpcResponse& response) {
+  if (protocol_ < kResponseInfoProtocol && *response.info != ResponseInfo()) {
+    return Answer(id, method, ToLegacyResponse(response));
+  }
   if (protocol_ < kSplitProtocol) {
     if (const auto translated = TranslateForOldClient(method, response))
       return Reply(id, *translated);

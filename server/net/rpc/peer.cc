@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/legacy_response.h"
 #include "kv/base/cluster_name.h"
 #include "kv/base/period.h"
 
@@ -260,6 +261,7 @@ void Peer::OnResponse(const Frame& frame) {
   std::uint64_t id = 0;
   RpcResponse response;
   if (!ParseCallFrame(frame.payload, &id, &response)) return CloseLink("malformed response");
+  if (protocol_ < kResponseInfoProtocol) *response.info = InfoOfLegacyResponse(response);
   Pending pending;
   if (TakeCall(id, &pending)) Answer(std::move(pending), std::move(response));
 }

@@ -9,7 +9,7 @@
 
 #include "consensus/messages.h"
 #include "kv/api/rpc.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "server/node/common/node_figures.h"
 
 namespace decree::node {
@@ -52,10 +52,6 @@ class NodeDoor {
   virtual std::optional<OperationResult> TryRead(std::size_t /*worker*/, const Operation&) {
     return std::nullopt;
   }
-  // How many shards the cluster has, from the map; fetched if there is none yet. On that worker
-  // only; the answer comes on it, perhaps inside the call.
-  virtual void CountShards(std::size_t worker, Duration timeout,
-                           std::function<void(Result<std::uint32_t>)> done) = 0;
   // Cancels the operation. On that worker only.
   virtual void Cancel(std::size_t worker, std::uint64_t operation) = 0;
 };

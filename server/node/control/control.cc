@@ -254,7 +254,7 @@ void Control::Stop(Duration grace, std::function<void()> done) {
   HandOver(grace, [this, deadline, done = std::move(done)] {
     clocks_.Stop();
     // The node's own requests must end while its replicas are still open.
-    const auto requests = [](Worker& worker) { return worker.caller().under_way(); };
+    const auto requests = [](Worker& worker) { return worker.router().under_way(); };
     AwaitZero(requests, deadline, [this, done](std::size_t) {
       node_->PostToWorkers(TrimFlushedLogs);
       AwaitStorage([this, done] { CloseWorkers(done); });

@@ -120,7 +120,7 @@ void ControlDispatcher::HandleMap(NodeId from, const RpcRequest& request, const 
   if (!map) return reply(Refusal(Errc::kBusy, "this node is starting"));
   RpcResponse response = Success(Encode(*map), node_->node());
   response.map_version = map->version;
-  if (node_->format_level.load() >= kFormatLevel3) response.detail = kAtFormatLevel3;
+  response.info->format_level = node_->format_level.load();
   reply(std::move(response));
 }
 

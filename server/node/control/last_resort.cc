@@ -103,6 +103,15 @@ std::vector<ShardRange> DividedOnTheWayTo(ShardId shard, const ShardRanges& know
   return divided;
 }
 
+// Clients may have seen writes that are now lost. So their versions must not be used again, and
+// watchers must be told to reset.
+Blob SkipVersions(ShardId shard, const Loss& loss) {
+  if (shard == kPlacementShard) return nullptr;
+  Command skip{.kind = CommandKind::kSkip};
+  skip.condition.version = loss.now_ms * kVersionsPerMs;
+  return std::make_shared<const std::string>(EncodePayload({0, {skip}}));
+}
+
 // The replica that `shell` describes, as the only voter of `shard`. None: that is not needed.
 Result<std::optional<LoneReplica>> MakeLone(store::Disk& disk, const ReplicaShell& shell,
                                             ShardId shard, const Loss& loss,
@@ -111,9 +120,9 @@ Result<std::optional<LoneReplica>> MakeLone(store::Disk& disk, const ReplicaShel
   if (!recovered) return recovered.error();
   recovered->shard = shard;  // decides its side in each Split
   const bool copied = shard != shell.key.shard;
-  auto epoch =
-      consensus::SealAlone(shell.key.replica, *std::move(recovered), LatestInMaps(shard, loss),
-                           DividedOnTheWayTo(shard, known), IsChild(shard, CountRoots(loss)));
+  auto epoch = consensus::SealAlone(shell.key.replica, *std::move(recovered),
+                                    LatestInMaps(shard, loss), DividedOnTheWayTo(shard, known),
+                                    IsChild(shard, CountRoots(loss)), SkipVersions(shard, loss));
   if (!epoch || (!copied && HasMajority(epoch->former, loss))) return std::optional<LoneReplica>();
   if (!epoch->whole) return RowsLost(disk, shell.key);
   DropHints(epoch->record);

@@ -38,6 +38,7 @@ struct Loss {
   std::optional<std::set<ShardId>> only;  // none: of all shards
   std::set<NodeId> left;                  // as a person says: an old map does not know them all
   std::vector<Survey> surveys;            // of those, this one's too
+  WallMs now_ms = 0;                      // the wall time of the recovery
 };
 
 // The state with which a replica would start.

@@ -27,7 +27,7 @@ void MapCache::Offer(ShardMap map) {
   node_.old_clients.Follow(*map_);
   if (node_.config.watch) node_.config.watch->MapChanged(node_.node(), map_->version);
   on_changed_(*map_);
-  node_.PostToWorkers([map = map_](Worker& worker) { worker.caller().OfferMap(map); });
+  node_.PostToWorkers([map = map_](Worker& worker) { worker.router().OfferMap(map); });
   if (only_shards) return SaveLater();
   for (Catalog* catalog : catalogs_.Working()) Save(*catalog);
 }

@@ -126,6 +126,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Watch(WatchRequest&& request, RpcReply&& reply) {
     watches_.Watch(std::move(request), std::move(reply));
   }
+  WatchService& watches() { return watches_; }
   void Change(ChangeMembers&& change, RpcReply&& reply) {
     membership_.Start(std::move(change), std::move(reply));
   }

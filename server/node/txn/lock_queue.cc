@@ -188,7 +188,9 @@ void LockQueue::Expire(Place place) {
     former_ages_.try_emplace(HashOf(waiter.access),
                              FormerAge{place.first, context_.Now() + kAgeKeptFor});
   }
-  waiter.Refuse(context_.Busy(txn::kKeyIsLocked));
+  RpcResponse refusal = context_.Busy("a key is locked by a transaction; retry later");
+  refusal.info->cause = RefusalCause::kKeyLocked;
+  waiter.Refuse(refusal);
 }
 
 // Replies may call back into the host, so the waiter may be gone, or a read's keys locked again.

@@ -57,9 +57,9 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
   }
   // The client and the replica agree on the home's range, but this worker may know an earlier or a
   // later one.
-  Caller& caller = worker_.caller();
-  caller.OfferSplit({shard, home.depth()}, home.replica().config().epoch);
-  if (caller.ranges()->DepthOf(shard) != home.depth()) {
+  Router& router = worker_.router();
+  router.OfferSplit({shard, home.depth()}, home.replica().config().epoch);
+  if (router.ranges()->DepthOf(shard) != home.depth()) {
     return write.reply.Send(ResponseOf(shard, Error(Errc::kUnavailable, "the shard has split")));
   }
   const std::size_t bytes = SizeBound(batch);
@@ -75,7 +75,7 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
     options.first_value_limit = worker_.config().memory.batch_get_bytes;
   }
   Transaction transaction{
-      .coordinator = {*Decode<Command>(write.command.bytes()), *caller.ranges(), options},
+      .coordinator = {*Decode<Command>(write.command.bytes()), *router.ranges(), options},
       .replies = {std::move(write.reply.callback)},
       .bytes = bytes,
       .has_idempotency_key = batch.once.has_value(),
@@ -105,7 +105,7 @@ void CoordinatorService::BeginAttempt(Id id) {
     return Remove(id);
   }
   if (home->depth() != transaction.coordinator.home_depth() ||
-      !transaction.coordinator.Follow(*worker_.caller().ranges())) {
+      !transaction.coordinator.Follow(*worker_.router().ranges())) {
     Reply(transaction, ResponseOf(shard, Error(Errc::kStaleMap)));
     return Remove(id);
   }
@@ -163,7 +163,7 @@ std::optional<Error> CoordinatorService::FindUnresponsive(const txn::Coordinator
       Executor& executor = worker_.executor();
       const txn::Resolve probe{{executor.RandomWord(), executor.RandomWord()}, std::nullopt};
       Send({txn::Call::Kind::kStep, shard, Encode(txn::StepCommand(probe))}, kMaxLifetime,
-           scope_.Guard([this, probed = shard](const txn::Answer&) {
+           scope_.Guard([this, probed = shard](const txn::Answer&, RefusalCause) {
              const auto found = unresponsive_.find(probed);
              if (found != unresponsive_.end()) found->second.probing = false;
            }));
@@ -199,7 +199,7 @@ void CoordinatorService::CarryOut(Id id, txn::Output output) {
   Transaction& transaction = transactions_.at(id);
   const ShardId shard = transaction.coordinator.home();
   for (txn::Call& call : output.detached) {
-    Send(std::move(call), kResolveTimeout, [](const txn::Answer&) {});
+    Send(std::move(call), kResolveTimeout, [](const txn::Answer&, RefusalCause) {});
   }
   if (output.resolved) {
     if (const auto home = worker_.FindShard(shard)) home->OnResolved(*output.resolved);
@@ -207,8 +207,11 @@ void CoordinatorService::CarryOut(Id id, txn::Output output) {
   if (const std::optional<txn::Answer>& answer = output.answer) {
     const std::size_t reserved = std::exchange(transaction.answer_bytes, 0);
     AnswerPool(reserved) -= reserved;
+    const RefusalCause cause = std::exchange(transaction.cause, RefusalCause::kNone);
     if (!*answer && ScheduleRetry(id, answer->error())) return;
-    Reply(transaction, ResponseOf(shard, *answer));
+    RpcResponse response = ResponseOf(shard, *answer);
+    if (response.code == Errc::kBusy) response.info->cause = cause;
+    Reply(transaction, response);
   }
   output.round.empty() ? Remove(id) : StartRound(id, std::move(output.round));
 }
@@ -223,34 +226,36 @@ void CoordinatorService::StartRound(Id id, std::vector<txn::Call> calls) {
   transaction.pending = calls.size();
   for (std::size_t i = 0; i < calls.size(); ++i) {
     Send(std::move(calls[i]), timeout,
-         scope_.Guard([this, id, i](txn::Answer answer) { OnAnswer(id, i, std::move(answer)); }));
+         scope_.Guard([this, id, i](txn::Answer answer, RefusalCause cause) {
+           OnAnswer(id, i, std::move(answer), cause);
+         }));
   }
 }
 
 // `done` never runs inside this call.
-void CoordinatorService::Send(txn::Call call, Duration timeout,
-                              std::function<void(txn::Answer)> done) {
+void CoordinatorService::Send(txn::Call call, Duration timeout, Done done) {
   if (call.kind == txn::Call::Kind::kDecide) {
     return ProposeDecide(std::move(call), timeout, std::move(done));
   }
   const Method method = call.kind == txn::Call::Kind::kRead ? Method::kReadBatch : Method::kWrite;
-  worker_.CallShard(ShardCall(call.shard, method, std::move(call.body), timeout, call.depth),
-                    scope_.Guard([this, shard = call.shard, sent = worker_.executor().Now(),
-                                  done = std::move(done)](txn::Answer answer) {
-                      NoteResponse(shard, sent, answer);
-                      done(std::move(answer));
-                    }));
+  auto answered = [this, shard = call.shard, sent = worker_.executor().Now(),
+                   done = std::move(done)](OperationResult&& result) {
+    txn::Answer answer = std::move(result.command);
+    if (result.code != Errc::kOk) answer = Error(result.code, std::move(result.detail));
+    NoteResponse(shard, sent, answer);
+    done(std::move(answer), result.cause);
+  };
+  worker_.router().Start(ShardCall(call.shard, method, std::move(call.body), timeout, call.depth),
+                         scope_.Guard(std::move(answered)));
 }
 
 // Directly at the local replica, because a Caller could send it twice.
-void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout,
-                                       std::function<void(txn::Answer)> done) {
+void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout, Done done) {
   Executor& executor = worker_.executor();
   // In a later task, because a refusal comes inside this call.
   const RpcReply reply = [&executor, done = std::move(done)](const RpcResponse& response) mutable {
-    executor.Post([done = std::move(done), answer = DecideAnswer(response)]() mutable {
-      done(std::move(answer));
-    });
+    executor.Post([done = std::move(done), answer = DecideAnswer(response),
+                   cause = response.info->cause]() mutable { done(std::move(answer), cause); });
   };
   const auto home = worker_.FindShard(call.shard);
   if (!home) return reply({.code = Errc::kNotLeader});
@@ -260,11 +265,13 @@ void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout,
        {.callback = reply, .arrived = executor.Now(), .timeout = timeout, .depth = call.depth}});
 }
 
-void CoordinatorService::OnAnswer(Id id, std::size_t index, txn::Answer answer) {
+void CoordinatorService::OnAnswer(Id id, std::size_t index, txn::Answer answer,
+                                  RefusalCause cause) {
   const auto found = transactions_.find(id);
   if (found == transactions_.end()) return;
   Transaction& transaction = found->second;
   DECREE_CHECK(transaction.pending > 0);
+  if (cause != RefusalCause::kNone) transaction.cause = cause;
   transaction.answers.at(index) = std::move(answer);
   if (--transaction.pending > 0) return;
   CarryOut(id, transaction.coordinator.OnRound(std::exchange(transaction.answers, {})));

@@ -50,7 +50,8 @@ class CoordinatorService {
     Duration lifetime{};  // of an attempt
     Instant attempt_began;
     unsigned attempts = 0;
-    std::vector<txn::Answer> answers;  // of the running round
+    RefusalCause cause = RefusalCause::kNone;  // why the running attempt was refused
+    std::vector<txn::Answer> answers;          // of the running round
     std::size_t pending = 0;
   };
 
@@ -70,9 +71,10 @@ class CoordinatorService {
   void Postpone(Id id, const Error& reason);
   void CarryOut(Id id, txn::Output output);
   void StartRound(Id id, std::vector<txn::Call> calls);
-  void Send(txn::Call call, Duration timeout, std::function<void(txn::Answer)> done);
-  void ProposeDecide(txn::Call call, Duration timeout, std::function<void(txn::Answer)> done);
-  void OnAnswer(Id id, std::size_t index, txn::Answer answer);
+  using Done = std::function<void(txn::Answer, RefusalCause)>;
+  void Send(txn::Call call, Duration timeout, Done done);
+  void ProposeDecide(txn::Call call, Duration timeout, Done done);
+  void OnAnswer(Id id, std::size_t index, txn::Answer answer, RefusalCause cause);
   bool ScheduleRetry(Id id, const Error& reason);
   bool BeginAttemptLater(Id id);  // false: the client's time would be up
   RpcResponse ResponseOf(ShardId home, const txn::Answer& answer) const;

@@ -13,6 +13,7 @@ namespace decree::node {
 // Frozen files are named by a number, and stay what they were.
 inline bool NamesDepth(Method method) {
   if (method == Method::kBackupRead || method == Method::kBackupClose) return false;
+  if (method == Method::kSubscribe) return false;  // each of its polls does
   return IsShardCall(method) || method == Method::kReadBatch;
 }
 

@@ -28,7 +28,8 @@ struct NodeShared : NodeResources {
   // Any thread.
   void WakeSleepersOf(NodeId leader) const {
     for (const auto& worker : workers) {
-      worker->executor().Post([worker = worker.get(), leader] { worker->WakeSleepersOf(leader); });
+      worker->executor().Post(
+          [worker = worker.get(), leader] { worker->messages().WakeSleepersOf(leader); });
     }
   }
   void Log(LogLevel level, std::string_view line) const {

@@ -206,10 +206,12 @@ void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env,
   }
   host.ApplyWaiting();
   if (host.facts().applied < open.at_least) {
-    return reply(
+    RpcResponse refusal =
         Refuse(Error(Errc::kBusy, "replica has applied slot " + ToString(host.facts().applied) +
                                       " but the backup needs slot " + ToString(open.at_least) +
-                                      "; retry later")));
+                                      "; retry later"));
+    refusal.info->cause = RefusalCause::kReplicaBehind;
+    return reply(std::move(refusal));
   }
   if (cuts && !host.fenced()) {
     return reply(Refuse(Error(Errc::kUnavailable, "the backup's fence has expired")));

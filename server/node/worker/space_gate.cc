@@ -51,7 +51,7 @@ RpcResponse GateResponse(const ShardHost& host, NodeId node, Errc code, std::str
 
 bool AddsData(const CommandView& command) {
   const auto adds = [](const BatchOpView& op) {
-    return op.kind != BatchOpKind::kDelete && Writes(op.kind);
+    return TraitsOf(op.kind).effect != BatchOpTraits::Effect::kDeletes && Writes(op.kind);
   };
   return command.kind == CommandKind::kPut || std::ranges::any_of(command.ops, adds);
 }
@@ -151,7 +151,7 @@ const SpaceGate::DiskState& SpaceGate::Sample(const store::Disk& disk, std::size
 
 SpaceGate::OtherVoters SpaceGate::CountOtherVoters(const ShardHost& host) const {
   OtherVoters others;
-  const auto map = worker_.caller().map();
+  const auto map = worker_.router().map();
   const ShardEntry* shard = map ? map->Find(host.key().shard) : nullptr;
   if (shard == nullptr) return others;
   std::size_t voters = 0;

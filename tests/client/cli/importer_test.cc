@@ -6,7 +6,7 @@
 #include <map>
 
 #include "decree/client_backend.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "tests/client/fake_store.h"
 
 namespace decree::cli {

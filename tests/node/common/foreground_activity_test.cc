@@ -17,7 +17,7 @@ TEST(ForegroundActivityTest, OnlyBulkWritesLearnOfOthersAndOnlyOfRecentForegroun
     const Command put{.key = "k", .condition = {.version = version}};
     const RpcResponse response = world.Ask(node, Method::kWrite, ShardId{0}, Encode(put));
     EXPECT_EQ(response.code, Errc::kOk);
-    return response.detail == kOtherClientsActive;
+    return response.info->others_active;
   };
   ASSERT_EQ(world.Put(node, "k", "v").code, Errc::kOk);
   EXPECT_TRUE(told());

@@ -56,7 +56,7 @@ class ControlTest : public ::testing::Test {
   void FailDisk(WorldNode& node, std::size_t disk) {
     node.disk(disk).FailSyncs();
     for (int i = 0; i < 16; ++i) {
-      node.core().caller(0).Start(
+      node.core().router(0).Start(
           {.kind = OperationKind::kPut, .key = "f" + std::to_string(i), .timeout = 100ms},
           [](OperationResult) {});
     }

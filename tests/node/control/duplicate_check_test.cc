@@ -28,7 +28,7 @@ class DuplicateCheckTest : public RestoreFixture {
     N(id).Start();
   }
   bool IsRegisteredAt(std::uint32_t id, const std::string& address) {
-    return N(1).core().caller(0).map()->Address(NodeId{id})->rpc == address;
+    return N(1).core().router(0).map()->Address(NodeId{id})->rpc == address;
   }
 };
 
@@ -141,7 +141,7 @@ TEST_F(DuplicateCheckTest, ACopyOfAOneNodeClusterIsAClusterOfItsOwn) {
   copy.Start();
   world_.clock().RunFor(5s);
   EXPECT_TRUE(copy.core().ready());
-  EXPECT_EQ(copy.core().caller(0).map()->Address(NodeId{1})->rpc, "copy");
+  EXPECT_EQ(copy.core().router(0).map()->Address(NodeId{1})->rpc, "copy");
   EXPECT_TRUE(IsRegisteredAt(1, "n1"));
 }
 

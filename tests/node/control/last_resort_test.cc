@@ -55,7 +55,7 @@ class LastResortTest : public ::testing::Test {
   }
   // All stop; those that are not lost survey what they have.
   Loss Lose(const std::set<std::uint32_t>& lost, std::optional<std::set<ShardId>> only = {}) {
-    Loss loss{{}, std::move(only)};
+    Loss loss{.only = std::move(only), .now_ms = world_.clock().WallNow()};
     for (std::uint32_t id = 1; id <= nodes_.size(); ++id) {
       nodes_[id - 1]->Kill();
       if (lost.contains(id)) {
@@ -89,7 +89,7 @@ class LastResortTest : public ::testing::Test {
     std::set<ShardId> seen;
     for (int i = 0; i < kKeys; ++i) {
       const std::string key = std::to_string(i);
-      const ShardId shard = nodes_[3]->core().caller(0).map()->Locate(key);
+      const ShardId shard = nodes_[3]->core().router(0).map()->Locate(key);
       EXPECT_EQ(world_.Get(*nodes_[3], key).read.value, shards.contains(shard) ? "old" : "new");
       seen.insert(shard);
     }
@@ -125,6 +125,26 @@ class LastResortTest : public ::testing::Test {
   NodeWorld world_;
   std::vector<WorldNode*> nodes_;
 };
+
+TEST_F(LastResortTest, AWatcherThatSawALostWriteIsResetAndItsVersionIsNotUsedAgain) {
+  const auto watch = [](std::optional<std::uint64_t> cursor) {
+    const WatchSpec spec{{"k", WatchScope::Kind::kKey}, cursor};
+    return Operation{.kind = OperationKind::kWatch, .watch = std::make_shared<WatchSpec>(spec)};
+  };
+  const Operation first = watch(std::nullopt);
+  ASSERT_EQ(world_.Do(*nodes_[1], first).code, Errc::kOk);
+  world_.clock().RunFor(1s);
+  nodes_[0]->Kill();
+  world_.clock().RunFor(5s);
+  ASSERT_EQ(world_.Put(*nodes_[1], "k", "lost").code, Errc::kOk);
+  const WatchEntry seen = world_.Do(*nodes_[1], first).watch.entries.at(0);
+  world_.clock().RunFor(1s);
+  GoOn(Lose({2, 3}));
+  EXPECT_GT(world_.Put(*nodes_[0], "k", "new").command.version, seen.item->version);
+  const Operation resumed = watch(seen.cursor);
+  ASSERT_EQ(world_.Do(*nodes_[0], resumed).code, Errc::kOk);
+  EXPECT_EQ(world_.Do(*nodes_[0], resumed).watch.entries.at(0).item->kind, WatchItemKind::kReset);
+}
 
 TEST_F(LastResortTest, OneOfThreeServesAllShardsAndTheLogSaysSo) {
   for (const char* key : {"a", "b", "c", "d", "e"}) {
@@ -227,7 +247,7 @@ TEST_F(LastResortTest, AnOldPlacementGroupTakesInWhatCameAfterIt) {
   Join(0);
   EXPECT_EQ(nodes_[4]->core().id(), NodeId{5});
   AwaitCopies(0);
-  EXPECT_NE(nodes_[3]->core().caller(0).map()->Address(NodeId{5}), nullptr);
+  EXPECT_NE(nodes_[3]->core().router(0).map()->Address(NodeId{5}), nullptr);
 }
 
 // Nodes 4 to 6 came after node 1 had left, and hold the shards. They keep a majority without 6.
@@ -251,7 +271,7 @@ TEST_F(LastResortTest, AShardWithAMemberOnAnUnknownLostNodeIsRepaired) {
   ASSERT_EQ(GoOn(loss), (Counts{1, 0, 0}));
   const auto repaired = [&] {
     world_.clock().RunFor(1s);
-    const auto map = nodes_[0]->core().caller(0).map();
+    const auto map = nodes_[0]->core().router(0).map();
     return std::ranges::all_of(map->shards, [](const ShardEntry& shard) {
       std::set<std::uint32_t> voters;
       for (const ReplicaPlace& place : shard.replicas) {

@@ -34,8 +34,9 @@ struct RecordingWorkerListener : WorkerListener {
 class WorkerListenerTest : public ::testing::Test {
  protected:
   void Dispatch(RpcRequest request) {
-    worker_.Dispatch(NodeId{7}, std::move(request),
-                     [this](const RpcResponse& response) { replies_.push_back(response.code); });
+    worker_.requests().Dispatch(NodeId{7}, std::move(request), [this](const RpcResponse& response) {
+      replies_.push_back(response.code);
+    });
   }
 
   VirtualExecutor executor_;

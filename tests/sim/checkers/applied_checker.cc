@@ -7,7 +7,8 @@
 #include "kv/api/payload.h"
 #include "kv/base/frame.h"
 #include "kv/engine/row_digest.h"
-#include "kv/routing/caller_impl.h"
+#include "kv/routing/idempotency.h"
+#include "kv/routing/operation.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::sim {

@@ -20,7 +20,7 @@
 #include <utility>
 
 #include "kv/api/shard_ranges.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "server/node/common/host_watch.h"
 #include "tests/sim/checkers/intent_checker.h"
 #include "tests/sim/env/world.h"

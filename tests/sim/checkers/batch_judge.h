@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "tests/sim/env/world.h"
 
 namespace decree::sim {

@@ -11,7 +11,7 @@
 #include <map>
 #include <string>
 
-#include "kv/routing/key_watch.h"
+#include "kv/routing/watch/watch_page.h"
 #include "tests/sim/checkers/applied_checker.h"
 #include "tests/sim/env/world.h"
 

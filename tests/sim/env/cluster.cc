@@ -123,6 +123,7 @@ void Cluster::Start(MachineId at, Operation operation, OperationCallback done) {
   if (operation.kind == OperationKind::kGet && world_.random().Chance(0.5)) {
     worker = node::WorkerIndexOf(ranges().Locate(operation.key), machine.workers());
   }
+  if (operation.kind == OperationKind::kWatch) worker = 0;  // all its pages come from one hub
   node::NodeCore* core = &machine.core();
   machine.worker(worker).Post(
       [this, core, worker, operation = std::move(operation), done = std::move(done)] {
@@ -130,7 +131,7 @@ void Cluster::Start(MachineId at, Operation operation, OperationCallback done) {
           network_.core_checker().AnsweredInline(operation.key, *leased);
           return done(*std::move(leased));
         }
-        core->caller(worker).Start(operation, done);
+        core->router(worker).Start(operation, done);
       });
 }
 

@@ -215,7 +215,7 @@ class TransportTest : public testing::Test {
   std::vector<RpcResponse> answers_;
 };
 
-// The courier's promise to the caller (kv/routing/caller.h): a refusal of one copy would be
+// The courier's promise to the caller (kv/routing/operation.h): a refusal of one copy would be
 // believed while the other is proposed.
 TEST_F(TransportTest, ACallIsCarriedOutOnceAlsoWhenEnvelopesAreDoubled) {
   network_.options().duplicate = 1;

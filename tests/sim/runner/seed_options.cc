@@ -272,7 +272,7 @@ ClusterOptions WithSplits(ClusterOptions options, const RunOptions& run) {
 
 std::size_t DrawWatchers(std::uint64_t seed) {
   Random random = WatchDice(seed);
-  return random.Chance(0.35) ? random.Between(1, 3) : 0;
+  return random.Chance(0.35) ? random.Between(2, 6) : 0;
 }
 
 LoadOptions LoadOf(Random& random, std::uint64_t seed, bool splits) {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "tests/linearizability/checker.h"
 #include "tests/sim/env/world.h"
 

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "tests/sim/env/world.h"
 #include "tests/sim/workload/history.h"
 

@@ -19,7 +19,7 @@ class SimCourier : public Courier {
   SimCourier(Cluster& cluster, SimExecutor& executor, SimTransport& transport)
       : cluster_(cluster), executor_(executor), transport_(transport) {}
 
-  void Watch(const Caller& caller) { caller_ = &caller; }
+  void Watch(const Router& caller) { caller_ = &caller; }
 
   void Call(NodeId node, RpcRequest request, RpcReply reply) override {
     std::string address;
@@ -35,7 +35,7 @@ class SimCourier : public Courier {
   Cluster& cluster_;
   SimExecutor& executor_;
   SimTransport& transport_;
-  const Caller* caller_ = nullptr;
+  const Router* caller_ = nullptr;
 };
 
 bool ReadsAPage(OperationKind kind) {
@@ -81,7 +81,7 @@ class Load::Outside {
         executor_(cluster.world(), life_, clock_, Hops{}),
         transport_(cluster.world(), cluster.network(), life_),
         courier_(cluster, executor_, transport_),
-        caller_(std::make_unique<Caller>(
+        caller_(std::make_unique<Router>(
             executor_, courier_,
             CallerOptions{.max_window = SendWindow::kMost, .hedge_first_contact = true})) {
     courier_.Watch(*caller_);
@@ -101,7 +101,7 @@ class Load::Outside {
   SimExecutor executor_;
   SimTransport transport_;
   SimCourier courier_;
-  std::unique_ptr<Caller> caller_;
+  std::unique_ptr<Router> caller_;
 };
 
 Load::Load(Cluster& cluster, History& history, LoadOptions options)

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "tests/sim/checkers/batch_judge.h"
 #include "tests/sim/checkers/ttl_judge.h"
 #include "tests/sim/env/cluster.h"

@@ -45,8 +45,10 @@ void Watchers::Start() {
 void Watchers::Connect(Watcher& watcher) {
   const std::uint64_t turn = ++watcher.turn;
   if (const auto door = cluster_.AnyUp(random_)) {
-    watcher.door = *door;
-    watcher.life = cluster_.node(*door).life();
+    // Most go where the last one went, so that they share its feeds.
+    if (!cluster_.node(last_door_).up() || random_.Chance(0.3)) last_door_ = *door;
+    watcher.door = last_door_;
+    watcher.life = cluster_.node(last_door_).life();
     WatchJudge::Reader& reader = watcher.reader;
     // Initial values are most at risk during faults, so some start afresh instead of resuming.
     if (reader.initial && !finishing_ && random_.Chance(0.5)) {
@@ -55,8 +57,9 @@ void Watchers::Connect(Watcher& watcher) {
     }
     reader.resumed = true;
     const auto kind = reader.exact ? WatchScope::Kind::kKey : WatchScope::Kind::kPrefix;
-    watcher.watch.emplace(WatchScope{reader.prefix, kind, reader.initial}, watcher.cursor,
-                          cluster_.options().shards);
+    watcher.watch = std::make_shared<WatchSpec>(
+        WatchSpec{{reader.prefix, kind, reader.initial}, watcher.cursor});
+    watcher.unread.clear();
     Ask(watcher);
   }
   Later(kLongestStay, [this, &watcher, turn] {
@@ -74,39 +77,32 @@ void Watchers::Leave(Watcher& watcher) {
 }
 
 void Watchers::Ask(Watcher& watcher) {
-  while (auto poll = watcher.watch->Next()) {
-    const ShardId shard = poll->shard;
-    const auto done = [this, &watcher, turn = watcher.turn, life = watcher.life,
-                       shard](OperationResult result) {
-      if (life->alive && watcher.turn == turn) OnAnswer(watcher, shard, std::move(result));
-    };
-    cluster_.Start(watcher.door, ToOperation(std::move(*poll), kWatchPollTimeout), done);
-  }
+  const auto done = [this, &watcher, turn = watcher.turn,
+                     life = watcher.life](const OperationResult& result) {
+    if (life->alive && watcher.turn == turn) OnAnswer(watcher, result);
+  };
+  cluster_.Start(
+      watcher.door,
+      {.kind = OperationKind::kWatch, .watch = watcher.watch, .timeout = kWatchBeginTimeout}, done);
 }
 
-void Watchers::OnAnswer(Watcher& watcher, ShardId shard, OperationResult result) {
-  if (result.ranges) {
-    watcher.watch->Follow(shard, *result.ranges);
-  } else if (result.code == Errc::kOk) {
-    const Status taken = watcher.watch->TakeResult(shard, std::move(result));
-    if (!taken) world_.Fail(watcher.reader.name + ": " + taken.error().ToString());
-  } else if (MayAskAgain(result.code)) {
-    watcher.watch->Missed(shard);
-  } else {
-    return Leave(watcher);
-  }
-  if (watcher.watch->started() && watcher.reader.told.empty()) judge_.Begins(watcher.reader);
-  if (watcher.watch->started()) watcher.cursor = watcher.watch->cursor();
+void Watchers::OnAnswer(Watcher& watcher, const OperationResult& result) {
+  if (result.detail.ends_with("moved backwards"))
+    world_.Fail(watcher.reader.name + ": " + result.detail);
+  if (result.code != Errc::kOk) return Leave(watcher);
+  if (watcher.reader.told.empty()) judge_.Begins(watcher.reader);
+  watcher.unread.assign(result.watch.entries.begin(), result.watch.entries.end());
+  if (watcher.unread.empty()) watcher.cursor = result.watch.cursor;
   Read(watcher);
 }
 
 void Watchers::Read(Watcher& watcher) {
   std::uint64_t most = random_.Chance(0.2) ? random_.Below(5) : UINT64_MAX;
   for (; most > 0; --most) {
-    const auto item = watcher.watch->TakeItem();
-    if (!item) return Ask(watcher);
-    judge_.Took(watcher.reader, *item);
-    watcher.cursor = watcher.watch->cursor();
+    if (watcher.unread.empty()) return Ask(watcher);
+    judge_.Took(watcher.reader, *watcher.unread.front().item);
+    watcher.cursor = watcher.unread.front().cursor;
+    watcher.unread.pop_front();
     const bool breaks_off = watcher.reader.syncing && !finishing_ && random_.Chance(0.02);
     if (breaks_off) return Leave(watcher);
   }

@@ -2,12 +2,12 @@
 // slowly, go away, or lose their node, and come back to another one with the cursor they had.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "kv/routing/key_watch.h"
 #include "tests/sim/checkers/watch_judge.h"
 #include "tests/sim/env/cluster.h"
 
@@ -26,7 +26,8 @@ class Watchers {
   struct Watcher {
     WatchJudge::Reader reader;
     std::optional<WallMs> cursor;
-    std::optional<KeyWatch> watch;  // while it is connected
+    std::shared_ptr<const WatchSpec> watch;  // while it is connected
+    std::deque<WatchEntry> unread;
     MachineId door = 0;
     std::shared_ptr<Life> life;  // of its node
     std::uint64_t turn = 0;      // counts connections: late answers to others are none
@@ -36,13 +37,14 @@ class Watchers {
   void Connect(Watcher& watcher);
   void Leave(Watcher& watcher);
   void Ask(Watcher& watcher);
-  void OnAnswer(Watcher& watcher, ShardId shard, OperationResult result);
+  void OnAnswer(Watcher& watcher, const OperationResult& result);
   void Read(Watcher& watcher);
 
   Cluster& cluster_;
   World& world_;
   Random random_;
   WatchJudge judge_;
+  MachineId last_door_ = 1;
   bool finishing_ = false;
   std::vector<std::unique_ptr<Watcher>> watchers_;
 };

@@ -32,13 +32,13 @@ class AnswerOnce {
   T (*const otherwise_)();
 };
 
-// Which operation of a Caller a client's call number stands for. One thread.
+// Which operation of a Router a client's call number stands for. One thread.
 template <class Outcome>
 class CallTable : public std::enable_shared_from_this<CallTable<Outcome>> {
  public:
   using Once = std::shared_ptr<AnswerOnce<Outcome>>;
 
-  // `start` takes the callback, starts the operation and returns the Caller's number for it.
+  // `start` takes the callback, starts the operation and returns the Router's number for it.
   template <class StartOperation>
   void Start(std::uint64_t call, Once once, StartOperation start) {
     started_[call] = kStarting;
@@ -51,13 +51,13 @@ class CallTable : public std::enable_shared_from_this<CallTable<Outcome>> {
     if (const auto found = started_.find(call); found != started_.end()) found->second = id;
   }
 
-  // The Caller's number, or 0: unknown, answered, or never started.
+  // The Router's number, or 0: unknown, answered, or never started.
   std::uint64_t Find(std::uint64_t call) const {
     const auto found = started_.find(call);
     return found == started_.end() || found->second == kStarting ? 0 : found->second;
   }
 
-  // The Caller's numbers of everything under way.
+  // The Router's numbers of everything under way.
   std::vector<std::uint64_t> All() const {
     std::vector<std::uint64_t> all;
     for (const auto& [call, id] : started_) {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "server/net/http/http_message.h"
 #include "server/net/http/http_target.h"
 

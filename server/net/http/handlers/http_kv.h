@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kv/api/read_bound.h"
-#include "kv/routing/caller.h"
+#include "kv/routing/operation.h"
 #include "server/net/http/http_message.h"
 #include "server/net/http/http_target.h"
 

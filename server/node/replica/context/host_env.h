@@ -33,7 +33,7 @@ class HostEnv {
   virtual ~HostEnv() = default;
 
   virtual void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) = 0;
-  // A ShardCall (kv/routing/caller.h). `done` runs on this worker, never inside this call.
+  // A ShardCall (kv/routing/router.h). `done` runs on this worker, never inside this call.
   virtual void CallShard(ShardId shard, Method method, std::string body, Duration timeout,
                          std::function<void(Result<CommandResult>)> done) = 0;
 

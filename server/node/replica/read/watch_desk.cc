@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/subscription.h"
 #include "kv/base/mark.h"
 
 namespace decree::node {
@@ -22,6 +23,13 @@ void WatchDesk::Add(WatchRequest&& request, RpcReply&& reply, Instant now) {
   next_end_ = std::min(next_end_, now + wait + kHistoryTimeout);
 }
 
+void WatchDesk::Flush(std::uint64_t subscription, Instant now) {
+  while (auto waiting = waiting_.extract(subscription)) due_.push_back(std::move(waiting.mapped()));
+  for (Poll& poll : due_) {
+    if (poll.request.subscription == subscription) poll.end = std::min(poll.end, now);
+  }
+}
+
 // Those who wait have seen all that was applied, unless it is about their keys, or left the history
 // before they could see it.
 bool WatchDesk::FindConcerned(const store::KvMachine& machine) {
@@ -31,11 +39,11 @@ bool WatchDesk::FindConcerned(const store::KvMachine& machine) {
   const bool lapsed = machine.history().watched_until_ms < machine.facts().time_ms;
   bool everybody = lapsed || machine.history().whole_after > seen_;
   const Status visited = machine.VisitEventKeys(seen_, [this](std::string_view key) {
-    for (Poll& poll : waiting_) poll.concerned |= key.starts_with(poll.request.prefix);
+    for (auto& [id, poll] : waiting_) poll.concerned = poll.concerned || Selects(poll.request, key);
   });
   everybody |= !visited;
   bool anybody = false;
-  for (Poll& poll : waiting_) {
+  for (auto& [id, poll] : waiting_) {
     poll.concerned |= everybody;
     anybody |= poll.concerned;
     if (!poll.concerned) poll.request.position = std::max(poll.request.position, last);
@@ -45,10 +53,12 @@ bool WatchDesk::FindConcerned(const store::KvMachine& machine) {
 
 void WatchDesk::MakeDue(Instant now) {
   next_end_ = kNever;
-  for (Poll& poll : std::exchange(waiting_, {})) {
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    const auto current = next++;
+    const Poll& poll = current->second;
     const bool stays = !poll.concerned && poll.end > now;
     if (stays) next_end_ = std::min(next_end_, poll.end);
-    (stays ? waiting_ : due_).push_back(std::move(poll));
+    if (!stays) due_.push_back(std::move(waiting_.extract(current).mapped()));
   }
 }
 
@@ -69,7 +79,8 @@ void WatchDesk::Serve(const store::KvMachine& machine, bool watched, const RpcRe
       poll.concerned = false;
       if (Answer(machine, frame, now, poll)) continue;
       next_end_ = std::min(next_end_, poll.end);
-      waiting_.push_back(std::move(poll));
+      const std::uint64_t subscription = poll.request.subscription;
+      waiting_.emplace(subscription, std::move(poll));
     }
   } else {
     GiveUpOnHistory(frame, now);
@@ -97,7 +108,7 @@ bool WatchDesk::Answer(const store::KvMachine& machine, const RpcResponse& frame
   RpcResponse response = frame;
   constexpr std::uint64_t kSeekBytes = 4096;  // a seek costs about as much as reading these
   read_bytes_ += kSeekBytes;
-  const Result<WatchResult> result = machine.Watch(poll.request, &read_bytes_);
+  Result<WatchResult> result = machine.Watch(poll.request, &read_bytes_);
   if (!result) {
     response.code = result.error().code();
     response.detail = result.error().detail();
@@ -111,7 +122,9 @@ bool WatchDesk::Answer(const store::KvMachine& machine, const RpcResponse& frame
     poll.request.position = result->after;
     return false;
   }
-  response.body = Encode(*result);
+  response.body = poll.request.filter
+                      ? Encode(ShardChanges{machine.facts().last_version, *std::move(result)})
+                      : Encode(*result);
   poll.reply(std::move(response));
   return true;
 }
@@ -119,7 +132,7 @@ bool WatchDesk::Answer(const store::KvMachine& machine, const RpcResponse& frame
 void WatchDesk::Refuse(const RpcResponse& answer) {
   next_end_ = kNever;
   std::vector<Poll> polls = std::exchange(due_, {});
-  for (Poll& poll : std::exchange(waiting_, {})) polls.push_back(std::move(poll));
+  for (auto& [id, poll] : std::exchange(waiting_, {})) polls.push_back(std::move(poll));
   for (Poll& poll : polls) poll.reply(answer);
 }
 

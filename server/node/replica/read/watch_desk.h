@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "kv/api/rpc.h"
@@ -14,6 +15,8 @@ namespace decree::node {
 class WatchDesk {
  public:
   void Add(WatchRequest&& request, RpcReply&& reply, Instant now);
+  // The polls of that subscription stop waiting for an event, and the next Serve answers them.
+  void Flush(std::uint64_t subscription, Instant now);
   bool empty() const { return due_.empty() && waiting_.empty(); }
   // Looks at what was applied since the last time. `watched`: the machine keeps a history, and will
   // for long enough; else nobody is answered. `frame` is what answers are made from.
@@ -40,7 +43,7 @@ class WatchDesk {
   bool Answer(const store::KvMachine& machine, const RpcResponse& frame, Instant now, Poll& poll);
 
   std::vector<Poll> due_;      // to be looked after, as soon as there is a history
-  std::vector<Poll> waiting_;  // know everything up to `seen_`
+  std::multimap<std::uint64_t, Poll> waiting_;  // by subscription; know everything up to `seen_`
   std::uint64_t seen_ = 0;     // version
   Instant next_end_ = kNever;
   std::uint64_t read_bytes_ = 0;  // since Resume

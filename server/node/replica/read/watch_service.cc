@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "kv/api/subscription.h"
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
 
 namespace decree::node {
@@ -11,9 +13,25 @@ void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   if (!leadership_.leads()) return reply(loop_.Redirect());
   RefuseAfterSplit();
-  NotePrefix(request.prefix);
+  if (!request.filter) NotePrefix(request.prefix);
   watchers_.Add(std::move(request), std::move(reply), context_.Now());
   Serve();
+}
+
+void WatchService::Flush(std::uint64_t subscription) {
+  DECREE_CHECK(subscription != 0);
+  watchers_.Flush(subscription, context_.Now());
+  Serve();
+}
+
+void WatchService::KeepHistoryOf(const PrefixFilter& filter, const ShardRange& range) {
+  if (context_.closed() || !kv_ || !leadership_.leads()) return;
+  const std::size_t limit = kv_->quotas().prefixes.own;
+  for (const SubscribedPrefix& prefix : filter.prefixes()) {
+    if (prefixes_.size() >= limit) return;
+    if (prefix.own_history && (!prefix.hash || range.Contains(*prefix.hash)))
+      NotePrefix(prefix.text);
+  }
 }
 
 void WatchService::Serve() {
@@ -36,7 +54,7 @@ void WatchService::Serve() {
 void WatchService::RefuseAfterSplit() {
   const Depth depth = kv_->facts().split.range.depth;
   if (std::exchange(depth_, depth) == depth || watchers_.empty()) return;
-  watchers_.Refuse(context_.SplitRefusal());
+  if (!DECREE_BUG_POLL_SURVIVES_SPLIT) watchers_.Refuse(context_.SplitRefusal());
 }
 
 // History is recorded for one retention period after the last request. The next batch carries this

@@ -25,6 +25,11 @@ class WatchService {
   WatchService& operator=(const WatchService&) = delete;
 
   void Watch(WatchRequest&& request, RpcReply&& reply);
+  // Answers the polls of that subscription without waiting for an event.
+  void Flush(std::uint64_t subscription);
+  // Keeps a history for each prefix that may have keys in `range`, which is the shard's. A
+  // subscription must repeat this every few seconds, before one of its polls.
+  void KeepHistoryOf(const PrefixFilter& filter, const ShardRange& range);
   // Answers the requests that have new events or have timed out.
   void Serve();
   Instant deadline() const { return watchers_.NextEnd(); }  // for Serve

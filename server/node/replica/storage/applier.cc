@@ -26,7 +26,7 @@ bool HoldsTouch(const consensus::Decree& decree) {
   if (decree.kind != consensus::DecreeKind::kCommandBatch) return false;
   const DecodedPayload payload(decree.payload);
   const auto touches = [](const CommandView& command) {
-    return std::ranges::count(command.ops, BatchOpKind::kTouch, &BatchOpView::kind) > 0;
+    return std::ranges::any_of(command.ops, RewritesOldValue, &BatchOpView::kind);
   };
   return payload.batch() != nullptr && std::ranges::any_of(payload.batch()->commands, touches);
 }

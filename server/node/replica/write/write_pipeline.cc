@@ -34,7 +34,7 @@ std::size_t CountExpiringPuts(const CommandView& command) {
 std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& machine) {
   std::size_t bytes = 0;
   for (const BatchOpView& op : command.ops) {
-    if (op.kind != BatchOpKind::kTouch) continue;
+    if (!RewritesOldValue(op.kind)) continue;
     const Result<RowHead> head = machine.TryHead(op.key);
     const store::MachineFacts& facts = machine.facts();
     bytes += head ? head->value_bytes : facts.data_bytes / std::max<std::uint64_t>(facts.keys, 1);

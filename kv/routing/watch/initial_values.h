@@ -7,9 +7,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "kv/api/command.h"
 #include "kv/routing/key_scan.h"
@@ -20,12 +20,12 @@ class InitialValues {
  public:
   // The version after which each watched shard's events begin, by the shard's first hash.
   using Positions = std::map<std::uint64_t, std::uint64_t>;
-  InitialValues(KeyRange range, Positions positions);
+  InitialValues(const WatchScope& scope, Positions positions);
 
-  // The next page to scan; none while one is pending, or once all have been read.
-  std::optional<KeyRange> Next();
-  void Retry() { pending_ = false; }
-  void Take(const ScanResult& page);
+  // The scan or get that comes next. The caller sets its timeout.
+  Operation Next(std::size_t max_bytes) const;
+  // Returns the rows in its result, whose code must be kOk or kNotFound.
+  std::vector<ScanRow> Take(OperationResult&& result);
   bool complete() const { return complete_; }
   // Too many keys were written during the scan to remember them, so the watch must start over.
   bool overflowed() const { return newer_bytes_ > kMaxNewerBytes; }
@@ -38,7 +38,7 @@ class InitialValues {
 
   KeyRange range_;
   Positions positions_;
-  bool pending_ = false;
+  const bool one_key_;
   bool complete_ = false;
   // The scanned versions that are above their shard's position, until their event arrives.
   std::unordered_map<std::string, std::uint64_t> newer_;

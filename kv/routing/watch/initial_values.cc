@@ -1,4 +1,4 @@
-#include "kv/routing/initial_values.h"
+#include "kv/routing/watch/initial_values.h"
 
 #include <iterator>
 #include <utility>
@@ -10,23 +10,30 @@
 
 namespace decree {
 
-InitialValues::InitialValues(KeyRange range, Positions positions)
-    : range_(std::move(range)), positions_(std::move(positions)) {
+InitialValues::InitialValues(const WatchScope& scope, Positions positions)
+    : range_{.prefix = scope.text},
+      positions_(std::move(positions)),
+      one_key_(scope.kind != WatchScope::Kind::kPrefix) {
   DECREE_CHECK(!positions_.empty());
-  // A page is held until the reader has taken it, and a node may have hundreds of slow readers.
-  range_.max_bytes = std::size_t{128} << 10;
   if (DECREE_BUG_INITIAL_VALUES_STALE) range_.consistency = Consistency::kStale;
 }
 
-std::optional<KeyRange> InitialValues::Next() {
-  if (complete_ || std::exchange(pending_, true)) return std::nullopt;
-  return range_;
+// A scan for one key would involve other shards, which may be down.
+Operation InitialValues::Next(std::size_t max_bytes) const {
+  DECREE_CHECK(!complete_);
+  if (one_key_) return {.key = range_.prefix, .consistency = range_.consistency};
+  KeyRange page = range_;
+  page.max_bytes = max_bytes;
+  return ToOperation(std::move(page), {});
 }
 
-void InitialValues::Take(const ScanResult& page) {
-  DECREE_CHECK(pending_ && !complete_);
-  pending_ = false;
-  complete_ = page.complete;
+std::vector<ScanRow> InitialValues::Take(OperationResult&& result) {
+  DECREE_CHECK(!complete_);
+  ScanResult& page = result.scan;
+  if (ReadResult& read = result.read; one_key_ && result.code == Errc::kOk) {
+    page.rows.push_back({range_.prefix, std::move(read.value), read.version, read.expires_at_ms});
+  }
+  complete_ = one_key_ || page.complete;
   if (!page.rows.empty()) range_.after = page.rows.back().key;
   for (const ScanRow& row : page.rows) {
     const auto next_shard = positions_.upper_bound(HashOfKey(row.key));
@@ -35,6 +42,7 @@ void InitialValues::Take(const ScanResult& page) {
     newer_.emplace(row.key, row.version);
     newer_bytes_ += EventBytes(row.key.size(), 0);
   }
+  return std::move(page.rows);
 }
 
 bool InitialValues::Includes(const std::string& key, std::uint64_t version) {

@@ -1,0 +1,19 @@
+// The transport below the routing layer: a client's connections, or a node's links to its peers.
+#pragma once
+
+#include "kv/api/rpc.h"
+
+namespace decree {
+
+class Courier {
+ public:
+  virtual ~Courier() = default;
+  // Sends a call to a node; node 0 means any node that can be reached. Answers exactly once, never
+  // inside this call. Without an answer the response's code is kUnavailable (certainly never sent)
+  // or kOutcomeUnknown (sent, then the link broke or the time ran out). The call is carried out at
+  // most once: whoever sends it again on the way answers kOutcomeUnknown, unless the log gave a
+  // result.
+  virtual void Call(NodeId node, RpcRequest request, RpcReply reply) = 0;
+};
+
+}  // namespace decree

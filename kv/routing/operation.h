@@ -1,0 +1,121 @@
+// What the HTTP handlers and the client library ask of a Router, and what they get back.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kv/api/command.h"
+#include "kv/api/read_many.h"
+#include "kv/api/rpc.h"
+#include "kv/api/scan_shards.h"
+#include "kv/api/shard_map.h"
+#include "kv/api/watch.h"
+#include "kv/routing/watch/watch_page.h"
+
+namespace decree {
+
+struct KeyRange;  // kv/routing/key_scan.h
+
+enum class OperationKind : std::uint8_t {
+  kPut,
+  kDelete,
+  kGet,
+  kScan,
+  kMark,
+  kBatch,
+  kClaim,
+  kWatch,  // takes the next page of a watch: see WatchHub
+  kGetMany,
+  kSkip,
+  kScanRange,  // of all shards
+  kShardCall,  // see ShardCall
+  // These two take any number of requests, and the timeout applies to each of them.
+  kCount,
+  kDeleteRange  // not atomic; kOutcomeUnknown if it fails after it may have deleted a key
+};
+
+struct Operation {
+  OperationKind kind = OperationKind::kGet;
+  std::string key;  // put, delete, get
+  std::string value;
+  Condition condition;
+  std::uint64_t ttl_ms = 0;
+  Consistency consistency = Consistency::kLinearizable;
+  ShardId shard;     // scan, mark, skip, get many: the shard; others: computed from the keys
+  ScanRequest scan;  // scan
+  std::vector<BatchOp> ops;  // batch
+  std::shared_ptr<const WatchSpec> watch;
+  std::vector<std::string> keys;          // get many; all of the shard
+  std::shared_ptr<const KeyRange> range;  // scan range, count, delete range
+  // put, delete, batch: whoever asks for the same under the same key within an hour gets the first
+  // answer, and for something else kImpossible (kv/routing/idempotency.h). Empty: none.
+  std::string idempotency_key;
+  std::string tenant;  // whose idempotency key it is: the prefix of a token
+  Duration timeout = 2s;
+  RetryPolicy retry;
+  Method method = Method::kWrite;  // shard call
+  // Scan, skip and shard call: the depth of `shard` that the operation is meant for. After a
+  // split it ends with kStaleMap, as does a get of many keys that are no longer together. None:
+  // whatever depth the shard has.
+  std::optional<Depth> depth = 0;
+  bool bulk = false;  // set by the BulkQueue once the write may start
+};
+
+// A call to a shard's leader that is safe to repeat, and so needs no session. If a leader answers,
+// the result's code is kOk and its `command` is the answer (kv/api/transaction.h).
+inline Operation ShardCall(ShardId shard, Method method, std::string body, Duration timeout,
+                           std::optional<Depth> depth = std::nullopt) {
+  return {.kind = OperationKind::kShardCall,
+          .value = std::move(body),
+          .shard = shard,
+          .timeout = timeout,
+          .method = method,
+          .depth = depth};
+}
+
+struct OperationResult {
+  Errc code = Errc::kOk;
+  std::string detail;
+  CommandResult command;         // put, delete, mark, batch
+  ReadResult read;               // get
+  ScanResult scan;               // scan, scan range
+  ScanShardsResult scan_shards;  // one request of a scan range
+  WatchResult poll;              // one request of a watch
+  WatchPage watch;
+  ReadManyResult many;           // get many; perhaps not of all keys
+  std::uint64_t count = 0;       // keys counted or deleted, also after a failure
+  std::optional<ShardId> shard;  // none: it ended before the shard was known
+  ShardId last_shard;            // scan range, watch: the highest one; `shard` is the lowest
+  Epoch epoch;                   // as the node knew it that answered or refused; 0: not known
+  NodeId node;                   // who answered or refused last; 0: nobody did
+  std::uint64_t attempts = 0;    // how often it was sent
+  unsigned redirects = 0;        // of these, refused because another leads or the map was stale
+  std::shared_ptr<const ShardRanges> ranges =
+      nullptr;                 // with kStaleMap: what has become of the shard
+  bool others_active = false;  // of a bulk write: its node has just served another client
+  RefusalCause cause = RefusalCause::kNone;  // of the last refusal
+};
+// By reference, as a result is large and passes through several hands.
+using OperationCallback = std::function<void(OperationResult&&)>;
+
+inline OperationResult FailedOperation(const Error& error) {
+  return {.code = error.code(), .detail = error.detail()};
+}
+
+// For the detail of another error, which has its own code.
+inline std::string CauseOf(const Error& error) {
+  return error.detail().empty() ? error.ToString() : error.detail();
+}
+
+// Does not overflow, however long the timeout is.
+inline Instant DeadlineAfter(Instant now, Duration timeout) {
+  constexpr Duration kLongestTimeout = std::chrono::hours(24 * 365);
+  return now + (timeout < kLongestTimeout ? timeout : kLongestTimeout);
+}
+
+}  // namespace decree

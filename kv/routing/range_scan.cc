@@ -1,0 +1,154 @@
+#include "kv/routing/range_scan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/check.h"
+#include "kv/base/frame.h"
+#include "kv/base/mark.h"
+
+namespace decree {
+namespace {
+
+// How long to scan shard by shard after meeting a node of release 0.1.0.
+constexpr Duration kPerShardScansFor = 60s;
+
+constexpr char kNoReverseScans[] =
+    "a node runs release 0.1.0, which cannot scan in reverse: upgrade all nodes";
+
+// Release 0.1.0 refuses the method as unknown, or as forbidden for a token with a prefix.
+bool MayBeUnknownMethod(Errc code) {
+  return code == Errc::kInvalidArgument || code == Errc::kUnauthorized;
+}
+
+// Equal for shards with the same voters, and never a node's id. A collision only costs a retry.
+std::uint64_t VotersKey(const ShardEntry& entry) {
+  std::uint64_t key = 0;
+  for (const ReplicaPlace& place : entry.replicas) {
+    if (place.voter) key += Hash64(Encode(place.node));
+  }
+  return key | (std::uint64_t{1} << 63);
+}
+
+}  // namespace
+
+RangeScan::RangeScan(OperationRunner& runner, const Operation& scan, Instant& per_shard_until)
+    : CompositeOperation(runner, scan.timeout),
+      range_(scan.range),
+      count_only_(scan.kind == OperationKind::kCount),
+      timeout_(scan.timeout),
+      retry_(scan.retry),
+      per_shard_until_(per_shard_until) {
+  DECREE_CHECK(count_only_ || scan.kind == OperationKind::kScanRange);
+}
+
+void RangeScan::Begin() {
+  const std::uint32_t roots = table().ranges()->roots();
+  KeyRange range = *range_;
+  if (range.shard && range.shard->value >= roots) {
+    return FinishLater({Errc::kNotFound, "shard " + ToString(*range.shard) + " does not exist"});
+  }
+  if (count_only_) {
+    range.limit = kMaxScanRows;
+    // Release 0.1.0 scans forward only, and the number is the same.
+    if (range.reverse) {
+      range.end = ScanOrder{true}.Later(range.end, range.after);
+      range.after.clear();
+    }
+    range.reverse = false;
+  }
+  per_shard_ = !range.reverse && runner().executor().Now() < per_shard_until_;
+  keys_ = std::make_unique<KeyScan>(std::move(range), roots, count_only_);
+  keys_->finished() ? FinishLater(Errc::kOk) : Continue();
+}
+
+void RangeScan::OnEnd(OperationResult& result) {
+  if (!keys_) return;
+  result.count = keys_->count();
+  if (result.code == Errc::kOk) result.scan = keys_->TakeResult();
+}
+
+void RangeScan::Continue() {
+  keys_->Follow(*table().ranges());
+  while (auto next = keys_->Next([this](ShardId shard) { return RouteOf(shard); })) {
+    ShardRequestPtr part = MakeRequest(*next);
+    const auto send = [&](OperationCallback done) {
+      return runner().caller().Send(std::move(part), std::move(done));
+    };
+    StartPart(send,
+              [this, request = *std::move(next), per_shard = per_shard_](OperationResult&& result) {
+                OnPages(request, per_shard, std::move(result));
+              });
+  }
+  if (keys_->finished()) Finish(std::move(served_));
+}
+
+// Without a leader to go to, shards with the same voters travel together: whichever of them gets
+// the request can serve a stale read of all, or name their leaders.
+std::optional<std::uint64_t> RangeScan::RouteOf(ShardId shard) const {
+  const ShardEntry* entry = table().EntryOf(shard);
+  if (per_shard_ || entry == nullptr) return std::nullopt;
+  const NodeId leader = table().LeaderOf(shard).node;
+  if (leader && range_->consistency != Consistency::kStale) return leader.value;
+  return VotersKey(*entry);
+}
+
+ShardRequestPtr RangeScan::MakeRequest(const ScanShardsRequest& request) const {
+  const Duration timeout = count_only_ ? timeout_ : TimeLeft();
+  if (!per_shard_) return MakeScanShardsRequest(request, timeout, retry_);
+  return MakeScanRequest({.consistency = request.consistency,
+                          .shard = request.shards.front().shard,
+                          .scan = ToScanRequest(request),
+                          .timeout = timeout,
+                          .retry = retry_,
+                          .depth = request.DepthAt(0)});
+}
+
+void RangeScan::OnPages(const ScanShardsRequest& request, bool per_shard,
+                        OperationResult&& result) {
+  const bool refused = !per_shard && MayBeUnknownMethod(result.code);
+  if (refused) per_shard_ = refused_ = true;
+  if (result.code == Errc::kStaleMap) SOMETIMES(scan_follows_a_split);
+  if (refused || result.code == Errc::kStaleMap) {
+    keys_->Retry(request);
+    return Continue();
+  }
+  if (result.code != Errc::kOk) {
+    result.shard = result.last_shard = request.shards.front().shard;
+    return Finish(std::move(result));
+  }
+  if (per_shard) {
+    // Only now is it certain that the method was refused, and not the range or the token.
+    if (refused_) per_shard_until_ = runner().executor().Now() + kPerShardScansFor;
+    if (request.reverse) return Finish(FailedOperation({Errc::kImpossible, kNoReverseScans}));
+    result.scan_shards = ToScanShardsResult(request, std::move(result.scan));
+    result.scan_shards.pages.front().epoch = result.epoch;
+  }
+  NoteServers(request, result);
+  const Status taken = keys_->Take(request, std::move(result.scan_shards));
+  taken ? Continue() : Finish(FailedOperation(taken.error()));
+}
+
+// The Caller learns only about a request's first shard.
+void RangeScan::NoteServers(const ScanShardsRequest& request, const OperationResult& result) {
+  const std::vector<ShardPage>& pages = result.scan_shards.pages;
+  const bool by_leader = request.consistency != Consistency::kStale;
+  const Instant now = runner().executor().Now();
+  for (std::size_t i = 0; i < std::min(pages.size(), request.shards.size()); ++i) {
+    const ShardId id = request.shards[i].shard;
+    LeaderHint& leader = table().LeaderOf(id);
+    if (pages[i].code == Errc::kStaleMap) table().fetcher().FetchInBackground();
+    if (pages[i].code == Errc::kNotLeader || pages[i].code == Errc::kStaleMap) {
+      if (by_leader) leader.node = pages[i].leader;
+    } else if (pages[i].code == Errc::kOk) {
+      if (by_leader) leader.node = result.node;
+      if (by_leader) leader.read_at = now;
+      served_.shard = std::min(served_.shard.value_or(id), id);
+      served_.last_shard = std::max(served_.last_shard, id);
+      served_.epoch = std::max(served_.epoch, pages[i].epoch);
+      served_.node = result.node;
+    }
+  }
+}
+
+}  // namespace decree

@@ -1,0 +1,325 @@
+#include "kv/routing/shard_request.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/api/bulk.h"
+#include "kv/api/display_detail.h"
+#include "kv/api/limits.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/routing/idempotency.h"
+
+namespace decree {
+namespace {
+
+template <class Body>
+bool DecodeBody(const std::string& body, Body& into) {
+  Result<Body> decoded = Decode<Body>(body);
+  if (!decoded) return false;
+  into = *std::move(decoded);
+  return true;
+}
+
+bool DecodeCommandResult(const std::string& body, OperationResult& result) {
+  if (!DecodeBody(body, result.command)) return false;
+  result.code = result.command.code;
+  result.detail = DisplayDetail(result.command.detail);
+  return true;
+}
+
+DeliveryMode ReadMode(Consistency consistency) {
+  return consistency == Consistency::kStale ? DeliveryMode::kStaleRead : DeliveryMode::kRead;
+}
+
+Delivery DeliveryOf(const Operation& operation, bool writes = false) {
+  return {writes ? DeliveryMode::kWrite : ReadMode(operation.consistency), operation.timeout,
+          operation.retry, SizeOf(operation)};
+}
+
+// The sender may have heard of a split before this table has.
+Destination NamedShard(RoutingTable& table, ShardId shard, std::optional<Depth> depth) {
+  if (!depth) return {shard};
+  table.LearnSplit({shard, *depth}, {});
+  return {.shard = shard, .has_split = table.ranges()->DepthOf(shard) > *depth};
+}
+
+class GetRequest final : public ShardRequest {
+ public:
+  explicit GetRequest(Operation&& get)
+      : ShardRequest(DeliveryOf(get)), read_{std::move(get.key), get.consistency} {}
+
+  Destination Locate(RoutingTable& table) override { return {table.ranges()->Locate(read_.key)}; }
+  void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {
+    attempt.method = Method::kRead;
+    attempt.body = decree::Encode(read_);
+  }
+  bool Decode(const std::string& body, OperationResult& result) const override {
+    return DecodeBody(body, result.read);
+  }
+
+ private:
+  const ReadRequest read_;
+};
+
+class GetManyRequest final : public ShardRequest {
+ public:
+  explicit GetManyRequest(Operation&& get)
+      : ShardRequest(DeliveryOf(get)),
+        root_(get.shard),
+        read_{std::move(get.keys), get.consistency} {
+    DECREE_CHECK(!read_.keys.empty());
+  }
+
+  Destination Locate(RoutingTable& table) override {
+    const ShardRanges& ranges = *table.ranges();
+    if (ranges.splits() == 0) return {root_};
+    const ShardId shard = ranges.Locate(read_.keys.front());
+    const auto elsewhere = [&](const std::string& key) { return ranges.Locate(key) != shard; };
+    return {.shard = shard, .has_split = std::ranges::any_of(read_.keys, elsewhere)};
+  }
+  void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {
+    attempt.method = Method::kReadMany;
+    attempt.body = decree::Encode(read_);
+  }
+  bool Decode(const std::string& body, OperationResult& result) const override {
+    return DecodeBody(body, result.many);
+  }
+
+ private:
+  const ShardId root_;
+  const ReadManyRequest read_;
+};
+
+// A request whose shard and body are given. Its response goes into that field of the result.
+template <auto kField>
+class EncodedRequest final : public ShardRequest {
+ public:
+  EncodedRequest(const Delivery& delivery, ShardId shard, std::optional<Depth> depth, Method method,
+                 std::string body)
+      : ShardRequest(delivery),
+        shard_(shard),
+        depth_(depth),
+        method_(method),
+        body_(std::move(body)) {}
+
+  Destination Locate(RoutingTable& table) override { return NamedShard(table, shard_, depth_); }
+  void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {
+    attempt.method = method_;
+    attempt.body = body_;
+  }
+  bool Decode(const std::string& body, OperationResult& result) const override {
+    return DecodeBody(body, result.*kField);
+  }
+
+ private:
+  const ShardId shard_;
+  const std::optional<Depth> depth_;
+  const Method method_;
+  const std::string body_;
+};
+
+class CommandRequest : public ShardRequest {
+ public:
+  CommandRequest(Operation& operation, std::optional<OnceToken> once, bool needs_session)
+      : ShardRequest(DeliveryOf(operation, needs_session)),
+        command_{.kind = KindOf(operation),
+                 .key = std::move(operation.key),
+                 .value = std::move(operation.value),
+                 .condition = std::move(operation.condition),
+                 .ttl_ms = operation.ttl_ms,
+                 .ops = std::move(operation.ops),
+                 .once = once},
+        bulk_(operation.bulk) {}
+
+  void Encode(const SessionRef& session, RpcRequest& attempt) const override {
+    CommandView view = ViewOf(command_);
+    view.session = session;
+    if (bulk_) view.condition = kBulkCondition;
+    attempt.method = Method::kWrite;
+    attempt.body = decree::Encode(view);
+  }
+  bool Decode(const std::string& body, OperationResult& result) const override {
+    return DecodeCommandResult(body, result);
+  }
+
+ protected:
+  const Command& command() const { return command_; }
+  void set_kind(CommandKind kind) { command_.kind = kind; }
+
+ private:
+  Command command_;
+  const bool bulk_;
+};
+
+class WriteRequest final : public CommandRequest {
+ public:
+  WriteRequest(Operation& write, std::optional<OnceToken> once)
+      : CommandRequest(write, once, true), shard_(write.shard), depth_(write.depth) {}
+
+  Destination Locate(RoutingTable& table) override {
+    if (command().kind == CommandKind::kMark) return {shard_};
+    if (command().kind == CommandKind::kSkip) return NamedShard(table, shard_, depth_);
+    return {table.ranges()->Locate(command().key)};
+  }
+
+ private:
+  const ShardId shard_;
+  const std::optional<Depth> depth_;
+};
+
+class BatchRequest final : public CommandRequest {
+ public:
+  // Gets and checks without an idempotency key are safe to repeat. They need no session, which a
+  // token with the role read could not open.
+  BatchRequest(Operation& batch, std::optional<OnceToken> once, std::optional<txn::HomeRule> rule)
+      : CommandRequest(batch, once, once || std::ranges::any_of(batch.ops, Writes, &BatchOp::kind)),
+        rule_(rule) {}
+
+  // Only the home remembers the response, so all attempts must choose it by the same rule.
+  Destination Locate(RoutingTable& table) override {
+    if (!rule_) rule_ = PreferredHomeRule(table.format_level());
+    const ShardRanges& ranges = *table.ranges();
+    const std::vector<BatchOp>& ops = command().ops;
+    ShardId home = ranges.OwnerOf(txn::HomeHashOf(ops, *rule_));
+    if (DECREE_BUG_HOME_IS_THE_HIGHEST_ID) {
+      for (const BatchOp& op : ops) home = std::max(home, ranges.Locate(op.key));
+    }
+    const auto elsewhere = [&](const BatchOp& op) { return ranges.Locate(op.key) != home; };
+    const bool crosses_shards = std::ranges::any_of(ops, elsewhere);
+    set_kind(crosses_shards ? CommandKind::kCrossShardBatch : CommandKind::kBatch);
+    return {home, crosses_shards};
+  }
+  // The limits were checked before sending, so a batch that a node calls invalid is one that
+  // release 0.1.0 cannot decode.
+  Error Explain(const Error& refusal) const override {
+    const bool needs_level_2 =
+        command().kind == CommandKind::kCrossShardBatch || txn::NeedsFormatLevel2(command().ops);
+    if (!needs_level_2 || refusal != Errc::kInvalidArgument) return refusal;
+    return {Errc::kImpossible, std::string(txn::kNeedsFormatLevel2)};
+  }
+
+ private:
+  std::optional<txn::HomeRule> rule_;
+};
+
+class PollRequest final : public ShardRequest {
+ public:
+  PollRequest(ShardAtDepth shard, WatchRequest poll, Duration timeout)
+      : ShardRequest({DeliveryMode::kPoll, timeout, {}, poll.prefix.size()}),
+        shard_(shard),
+        poll_(std::move(poll)) {}
+
+  // The depth was taken from this table. It is higher only if unsafe recovery has undone a split.
+  Destination Locate(RoutingTable& table) override {
+    *poll_.with_expiries = table.format_level() >= kFormatLevel3;
+    return {.shard = shard_.id, .has_split = table.ranges()->DepthOf(shard_.id) != shard_.depth};
+  }
+  void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {
+    WatchRequest poll = poll_;
+    poll.wait_ms = static_cast<std::uint64_t>(HoldTime(attempt).count());
+    attempt.method = Method::kWatch;
+    attempt.body = decree::Encode(poll);
+  }
+  bool Decode(const std::string& body, OperationResult& result) const override {
+    return DecodeBody(body, result.poll);
+  }
+  // Half of the time is left to ask another node. The time of earlier attempts counts, so that a
+  // failover does not look like a node that is cut off.
+  milliseconds HoldTime(const RpcRequest& attempt) const override {
+    const auto timeout_ms = static_cast<std::uint64_t>(delivery().timeout / 1ms);
+    const std::uint64_t spent_ms = timeout_ms - std::min(timeout_ms, attempt.timeout_ms);
+    const std::uint64_t left_ms = poll_.wait_ms - std::min(poll_.wait_ms, spent_ms);
+    return milliseconds(std::min(left_ms, attempt.timeout_ms / 2));
+  }
+
+ private:
+  const ShardAtDepth shard_;
+  WatchRequest poll_;
+};
+
+class OpenSessionRequest final : public ShardRequest {
+ public:
+  OpenSessionRequest(Destination destination, std::uint64_t client, Duration timeout)
+      : ShardRequest({DeliveryMode::kOpenSession, timeout}),
+        destination_(destination),
+        client_(client) {}
+
+  Destination Locate(RoutingTable& /*table*/) override { return destination_; }
+  void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {
+    attempt.method = Method::kWrite;
+    attempt.body = decree::Encode(CommandView{CommandKind::kOpenSession, {.client = client_}});
+  }
+  bool Decode(const std::string& body, OperationResult& result) const override {
+    return DecodeCommandResult(body, result);
+  }
+
+ private:
+  const Destination destination_;
+  const std::uint64_t client_;
+};
+
+}  // namespace
+
+std::size_t SizeOf(const Operation& operation) {
+  std::size_t bytes = operation.key.size() + operation.value.size() +
+                      operation.condition.value.size() + operation.scan.prefix.size() +
+                      operation.scan.after.size() + operation.idempotency_key.size() +
+                      sizeof operation;
+  for (const BatchOp& op : operation.ops) bytes += SizeBound(op) + sizeof op;
+  for (const std::string& key : operation.keys) bytes += key.size() + sizeof(std::string);
+  return bytes;
+}
+
+ShardRequestPtr MakeGetRequest(Operation&& get) {
+  return std::make_unique<GetRequest>(std::move(get));
+}
+
+ShardRequestPtr MakeGetManyRequest(Operation&& get_many) {
+  return std::make_unique<GetManyRequest>(std::move(get_many));
+}
+
+ShardRequestPtr MakeScanRequest(Operation&& scan) {
+  scan.scan.consistency = scan.consistency;
+  return std::make_unique<EncodedRequest<&OperationResult::scan>>(
+      DeliveryOf(scan), scan.shard, scan.depth, Method::kScan, Encode(scan.scan));
+}
+
+ShardRequestPtr MakeShardCallRequest(Operation&& call) {
+  const Delivery delivery = DeliveryOf(call);
+  return std::make_unique<EncodedRequest<&OperationResult::command>>(
+      delivery, call.shard, call.depth, call.method, std::move(call.value));
+}
+
+ShardRequestPtr MakeWriteRequest(Operation&& write, std::optional<OnceToken> once) {
+  return std::make_unique<WriteRequest>(write, once);
+}
+
+ShardRequestPtr MakeBatchRequest(Operation&& batch, std::optional<OnceToken> once,
+                                 std::optional<txn::HomeRule> rule) {
+  DECREE_CHECK(!once || rule);  // the claim of an idempotency key fixes the rule
+  return std::make_unique<BatchRequest>(batch, once, rule);
+}
+
+ShardRequestPtr MakeScanShardsRequest(const ScanShardsRequest& scan, Duration timeout,
+                                      RetryPolicy retry) {
+  std::string body = Encode(scan);
+  const Delivery delivery{ReadMode(scan.consistency), timeout, retry, body.size()};
+  return std::make_unique<EncodedRequest<&OperationResult::scan_shards>>(
+      delivery, scan.shards.front().shard, scan.DepthAt(0), Method::kScanShards, std::move(body));
+}
+
+ShardRequestPtr MakePollRequest(ShardAtDepth shard, WatchRequest poll, Duration timeout) {
+  return std::make_unique<PollRequest>(shard, std::move(poll), timeout);
+}
+
+ShardRequestPtr MakeOpenSessionRequest(Destination destination, std::uint64_t client,
+                                       Duration timeout) {
+  return std::make_unique<OpenSessionRequest>(destination, client, timeout);
+}
+
+txn::HomeRule PreferredHomeRule(FormatLevel level) {
+  return level >= kFormatLevel3 ? txn::HomeRule::kCounter : txn::HomeRule::kHighestShard;
+}
+
+}  // namespace decree

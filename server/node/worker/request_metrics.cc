@@ -1,0 +1,52 @@
+#include "server/node/worker/request_metrics.h"
+
+#include <utility>
+
+#include "server/node/worker/node_shared.h"
+
+namespace decree::node {
+namespace {
+
+// The first requests between two reports are timed, beyond those one of so many.
+constexpr std::uint64_t kAllTimed = 64;
+constexpr std::uint64_t kSampled = 16;
+
+}  // namespace
+
+bool RequestMetrics::CountRequest(Method method, Instant arrived) {
+  const bool reads = method == Method::kRead || method == Method::kReadMany ||
+                     method == Method::kScan || method == Method::kScanShards ||
+                     method == Method::kReadBatch;
+  if (!reads && method != Method::kWrite) return false;
+  worker_.purge_budget().OnClientRequest(arrived);
+  SampleDelay(arrived);
+  const bool scans = method == Method::kScan || method == Method::kScanShards;  // as bulk work does
+  if (reads && !scans) node_.foreground.Note(arrived);
+  std::uint64_t& asked = reads ? worker_.times().reads_asked : worker_.times().writes_asked;
+  ++asked;
+  return asked <= kAllTimed || asked % kSampled == 0;
+}
+
+// A timer is late by as much as a request would have waited for this thread.
+void RequestMetrics::SampleDelay(Instant now) {
+  constexpr Duration kInterval = 20ms;
+  if (std::exchange(sampling_delay_, true)) return;
+  worker_.executor().RunAt(now + kInterval, [this, due = now + kInterval] {
+    sampling_delay_ = false;
+    const Duration delay = worker_.executor().Now() - due;
+    worker_.times().worker_delays.Record(delay);
+    if (worker_.closed()) return;
+    for (store::Disk* disk : node_.disks) disk->OnWorkerDelay(delay);
+  });
+}
+
+// Refusals are not counted: they are quick, whatever the load.
+void RequestMetrics::TimeRead(Instant arrived, RpcReply& reply) {
+  reply = [this, arrived, inner = std::move(reply)](RpcResponse response) {
+    const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
+    if (served) worker_.times().reads.Record(worker_.executor().Now() - arrived);
+    inner(std::move(response));
+  };
+}
+
+}  // namespace decree::node

@@ -1,0 +1,74 @@
+// The node's end of the subscriptions (kv/api/subscription.h) whose calls arrive at one worker. It
+// passes each poll to its shard, on whichever worker that lives, and collects the answers.
+// All methods must be called on this worker.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "kv/api/rpc.h"
+#include "kv/api/subscription.h"
+#include "kv/base/executor.h"
+#include "kv/base/scope.h"
+
+namespace decree::node {
+
+struct NodeShared;
+
+class SubscriptionService {
+ public:
+  SubscriptionService(NodeShared& node, Executor& executor) : node_(node), executor_(executor) {}
+
+  // `reply` runs exactly once, within half of kSubscriptionTimeout.
+  void Handle(const SubscribeRequest& request, RpcReply&& reply);
+  // Refuses the calls that wait.
+  void Close();
+
+ private:
+  // The token's prefix is part of it, so that a client cannot take over another's subscription.
+  using Key = std::pair<std::uint64_t, std::string>;
+  struct Shard {
+    std::uint64_t ticket = 0;  // of its latest poll
+    bool pending = false;      // that poll has no update yet
+    bool unsent = false;       // its update is among `updates`
+    Instant renew_history_at;
+  };
+  struct Subscription {
+    Key key;
+    std::uint64_t local_id = 0;  // by which shards know it
+    std::uint64_t next_sequence = 0;
+    std::set<SubscribedPrefix> prefixes;
+    std::size_t bytes = 0;      // of its prefixes and updates
+    std::uint64_t filters = 0;  // that it has had
+    std::shared_ptr<const PrefixFilter> filter;
+    std::map<ShardId, Shard> shards;
+    std::deque<ShardUpdate> updates;
+    RpcReply reply;  // of the call that waits, if any
+    Timer timer;
+    Scope scope;
+  };
+
+  Status ChangePrefixes(Subscription& subscription, const SubscribeRequest& request);
+  void ForwardPolls(Subscription& subscription, const SubscribeRequest& request);
+  void FlushAll(const Subscription& subscription);
+  ShardUpdate TakeUpdate(Subscription& subscription,
+                         const std::deque<ShardUpdate>::iterator& update);
+  RpcReply ReplyTo(Subscription& subscription, const ShardPoll& poll);
+  void OnUpdate(Subscription& subscription, ShardUpdate&& update);
+  void RespondSoon(Subscription& subscription);
+  void Respond(Subscription& subscription);
+  void End(Subscription& subscription, const Error& reason);
+
+  NodeShared& node_;
+  Executor& executor_;
+  std::map<Key, Subscription> subscriptions_;
+  std::size_t bytes_ = 0;  // of all subscriptions
+};
+
+}  // namespace decree::node
