@@ -1,8 +1,8 @@
-"""Transactions that share a counter, and transactions beside a backup, on disks with slow syncs.
+"""Contention for a counter, a lock or the fence of a backup, on disks with slow syncs.
 
 Every sync takes 5 ms longer. Row counter: 96 HTTP clients each put a record and add to a counter in
 one batch. Rows backup-128 and backup-1024: eight clients send transfers during a backup of that
-many shards.
+many shards. Row lock: 32 threads of one client take turns with a lock (bench/lock/main.cc).
 """
 import contextlib
 import itertools
@@ -67,3 +67,18 @@ def backup_pause(shards: int, target_ms: int, subject: Subject) -> Iterator[Figu
     yield Figure(f"backup of {shards} shards: transactions paused, ms",
                  backup["transactions_paused_ms"], at_most(target_ms))
     yield Figure(f"backup of {shards} shards: failed transfers", failed, at_most(0))
+
+
+def lock_turns(subject: Subject) -> Iterator[Figure]:
+    cluster = subject.keep("lock", lambda: _slow_cluster(subject, subject.sizes.shards))
+    seconds = 2 * subject.sizes.seconds
+
+    def run(timeout_ms: int) -> list[int]:
+        return list(map(int, subject.run("decree-bench-lock", f"decree://{cluster.entry.rpc}",
+                                         str(seconds), "32", str(timeout_ms)).split()))
+
+    (short, longest_ms), (polled, _), (patient, _) = run(200), run(0), run(30_000)
+    yield Figure("lock: turns/s by polling", polled / seconds)
+    yield Figure("lock: Acquire(200ms) / polling", short / polled, at_least(0.7))
+    yield Figure("lock: Acquire(30s) / polling", patient / polled, at_least(0.7))
+    yield Figure("lock: longest Acquire(200ms), ms", longest_ms, at_most(400))

@@ -68,11 +68,11 @@ class Etcd(Peer):
         directory.mkdir(exist_ok=True)
         known = json.loads(self._marker.read_text()) if self.is_filled else [0, 0, 0]
         self._peer_ports = [self.reserve(port) for port in known]
-        self._ports = [self.reserve() for _ in known]
+        self.ports = [self.reserve() for _ in known]
 
     def start(self, *flags: str) -> None:
         urls = {f"etcd{i}": f"http://127.0.0.1:{port}" for i, port in enumerate(self._peer_ports)}
-        for (name, url), port in zip(urls.items(), self._ports):
+        for (name, url), port in zip(urls.items(), self.ports):
             client_url = f"http://127.0.0.1:{port}"
             self.spawn(name, "etcd", "--name", name, "--data-dir", "data",
                        "--listen-peer-urls", url, "--initial-advertise-peer-urls", url,
@@ -85,10 +85,10 @@ class Etcd(Peer):
     def _wait_until_caught_up(self) -> None:
         """A member answers a linearizable read only when it has applied all earlier writes."""
         self.wait_until("all etcd members serve reads", lambda: all(
-            _post(port, "kv/range", b'{"key":"AA=="}') for port in self._ports))
+            _post(port, "kv/range", b'{"key":"AA=="}') for port in self.ports))
 
     def leader_port(self) -> int:
-        for port in self._ports:
+        for port in self.ports:
             status = _post(port, "maintenance/status", b"{}")
             if status.get("leader") == status["header"]["member_id"]:
                 return port

@@ -35,8 +35,11 @@ class Peer:
             return condition()
         wait_until(what, holds, every=every)
 
+    def pids(self) -> list[int]:
+        return [process.pid for process in self._processes.values()]
+
     def cpu_seconds(self) -> float:
-        return sum(process_cpu_seconds(process.pid) for process in self._processes.values())
+        return sum(map(process_cpu_seconds, self.pids()))
 
     def kill(self) -> None:
         for process in self._processes.values():

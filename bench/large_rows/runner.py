@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
                idle, large_shard, memory, move, native, overload, rates, rebalance, request_cpu,
-               restart, small, space, split, tail, tenfold, tombstones)
+               restart, small, space, split, tail, tenfold, tombstones, watch)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -117,6 +117,12 @@ ROWS = {
     **{writers.name: Row((functools.partial(large_shard.move, writers),), default=False)
        for writers in (large_shard.PACED, large_shard.SMALL, large_shard.LARGE)},
     "one-shard": Row((large_shard.import_and_restart,), max_rounds=None, default=False),
+    "watch-idle": Row((PeerStep("etcd", watch.idle_etcd), watch.idle), default=False),
+    "watch-fanout": Row((PeerStep("etcd", watch.fanout_etcd), watch.fanout), max_rounds=None,
+                        default=False),
+    "watch-shards": Row((watch.many_shards,), default=False),
+    "watch-stop": Row((watch.orderly_stop,), default=False),
+    "lock": Row((contention.lock_turns,), max_rounds=None, default=False),
     "far": Row((distance.far,), max_rounds=None, default=False),
     "far-moves": Row((distance.moves,), max_rounds=None, default=False),
 }

@@ -58,6 +58,7 @@ class Sizes:
     idle_connections: tuple[int, ...] = (5000, 10_000)
     far_settle_s: int = 32  # Old round trips count for 12 s, and an idle planner looks every 10 s.
     far_phase_s: int = 5
+    watchers: int = 10_000
 
 
 TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000, memory_phase_s=1,
@@ -66,7 +67,7 @@ TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000,
              rebalance_keys=2000, native_keys=500, shard_counts=(1, 2, 4, 8), move_mib=4,
              sustained_s=2, bulk_keys=4000, overwritten_mib=1, overwrite_wait_s=1, calm_s=1,
              kills=1, tenfold_s=2, idle_connections=(50,), far_settle_s=1, far_phase_s=1,
-             large_shard_mib=4, large_import_keys=5000, restarts=1, queue_jobs=2000)
+             large_shard_mib=4, large_import_keys=5000, restarts=1, queue_jobs=2000, watchers=100)
 
 
 class Build(NamedTuple):
