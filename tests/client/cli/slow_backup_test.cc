@@ -36,7 +36,7 @@ class SlowBackupTest : public ::testing::Test {
       return Server::Ok(Encode(BackupSlot{}));
     return {.code = Errc::kUnauthorized};  // forbids a fence, and ends a second attempt
   }
-  bool Open(SourceChoice choice) {
+  bool Open(const SourceChoice& choice) {
     return FrozenFiles::Open(calls_, server_.OneNodeMap(1), {}, choice).has_value();
   }
 

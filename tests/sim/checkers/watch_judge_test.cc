@@ -16,7 +16,7 @@ class WatchJudgeTest : public testing::Test {
   // Complaints so far.
   std::size_t Take(WatchItemKind kind, const std::string& key, const std::string& value,
                    std::uint64_t version) {
-    judge_.Took(reader_, {kind, key, value, version, 0});
+    judge_.Took(reader_, {kind, key, value, version});
     return world_.failures().size();
   }
   std::size_t Put(const std::string& key, const std::string& value, std::uint64_t version) {
@@ -74,7 +74,7 @@ TEST_F(WatchJudgeTest, WhatIsCreatedAgainWasDeletedBefore) {
   WatchJudge::Reader other = reader_;
   EXPECT_EQ(Take(WatchItemKind::kDelete, "ttl1", "", 2), 0u);
   EXPECT_EQ(Put("ttl1", "b", 3), 0u);
-  judge_.Took(other, {WatchItemKind::kPut, "ttl1", "b", 3, 0});
+  judge_.Took(other, {WatchItemKind::kPut, "ttl1", "b", 3});
   EXPECT_EQ(world_.failures().size(), 1u);
 }
 
