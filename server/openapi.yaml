@@ -118,6 +118,13 @@ paths:
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/maxStaleness'}
         - {$ref: '#/components/parameters/timeout'}
+        - name: range_token
+          in: query
+          schema: {type: boolean, default: false}
+          description: >-
+            Also return `range_token`, for a batch's check_range. A page of `limit` items is then
+            never `complete`. A page that is not `complete` covers nothing after its last item.
+            A count covers the whole range, and returns 413 above 10000 keys.
       responses:
         '200':
           description: 'One page, or with `count=true` the count. If the prefix contains a complete `{tag}`, only one shard is read'
@@ -125,6 +132,7 @@ paths:
                     Decree-Node: {$ref: '#/components/headers/Node'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/ScanAnswer'}}}
         '400': {$ref: '#/components/responses/Problem'}
+        '413': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     delete:
       tags: [data]
@@ -159,7 +167,8 @@ paths:
         values read to 2 MiB (64 KiB with an idempotency key), and the request body to 4 MiB.
         An add to a value that is not a number, or that overflows, returns 422. Keys of several
         shards and the operations get, add and touch need format level 2, and return 422 until
-        `decree upgrade finalize` has run.
+        `decree upgrade finalize` has run. Likewise, check_range and the TTL `keep` need format
+        level 4. Ranges with more than 10000 keys together return 413.
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/idempotencyKey'}
@@ -820,7 +829,7 @@ components:
       in: query
       description: Request timeout such as 500ms or 2s; at most 1h
       schema: {type: string, default: 2s}
-    ttl: {name: ttl, in: query, description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d', schema: {type: string}}
+    ttl: {name: ttl, in: query, description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d. Without it, the put removes the expiry. `keep` (format level 4) keeps the expiry, and a new key gets none', schema: {type: string}}
     consistency:
       name: consistency
       in: query
@@ -936,12 +945,14 @@ components:
         cursor: {type: [string, 'null'], description: Absent with `count=true`, default: null}
         complete: {type: boolean, description: Absent with `count=true`, default: true}
         count: {type: integer, minimum: 0, description: Present only with `count=true`, default: 0}
+        range_token: {type: string, description: 'Present only with `range_token=true`. An opaque token for the part of the range that this answer covers'}
       oneOf: [{$ref: '#/components/schemas/ScanPage'}, {$ref: '#/components/schemas/KeyCount'}]
     KeyCount:
       type: object
       required: [count]
       properties:
         count: {type: integer, minimum: 0}
+        range_token: {type: string}
     ScanPage:
       type: object
       required: [items, cursor, complete]
@@ -951,6 +962,7 @@ components:
           items: *scanItem
         cursor: {type: [string, 'null']}
         complete: {type: boolean}
+        range_token: {type: string}
     WatchEvent:
       type: object
       description: The `data` of an event; empty for `reset` and `synced`
@@ -973,18 +985,20 @@ components:
         A put requires a value and accepts a TTL. A check writes nothing and requires a condition. A
         get accepts no condition. An add requires a delta, counts an absent key as 0, and keeps the
         expiry unless it has a TTL. A touch requires a TTL and keeps the value; an absent key is a
-        failed condition
+        failed condition. A check_range accepts only a token, and is a failed condition if a key was
+        added, changed or removed in the token's range
       required: [op]
       properties:
-        op: {type: string, enum: [put, delete, check, get, add, touch], description: Case-insensitive}
+        op: {type: string, enum: [put, delete, check, get, add, touch, check_range], description: Case-insensitive}
         key: {type: [string, 'null']}
         key_b64: {type: [string, 'null'], description: Base64; replaces `key` if the key is not valid UTF-8}
         value: {type: [string, 'null']}
         value_b64: {type: [string, 'null'], description: Base64; replaces `value` if the value is not valid UTF-8}
         if_version: {type: [string, integer, 'null'], description: 'Require this version. 0 requires that the key does not exist, but null is no condition'}
         if_absent: {type: [boolean, 'null'], description: Require that the key does not exist; not allowed with delete or touch}
-        ttl: {type: [string, 'null'], description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d. For a touch, `never` removes the expiry'}
+        ttl: {type: [string, 'null'], description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d. For a touch, `never` removes the expiry. For a put, `keep` keeps the expiry, which is otherwise replaced or removed'}
         delta: {type: [integer, string, 'null'], description: 'What an add adds: a signed 64-bit integer, or the same as a decimal string'}
+        token: {type: [string, 'null'], description: 'For a check_range, the `range_token` of a scan or count. A malformed one returns 400. It grants no access to the range'}
     BatchResults:
       type: object
       required: [results]
@@ -995,7 +1009,7 @@ components:
             type: object
             required: [version]
             properties:
-              version: {type: [string, 'null'], description: 'The version after a write, or found by a check or get. If the key does not exist, "0" for a get and otherwise null'}
+              version: {type: [string, 'null'], description: 'The version after a write, or found by a check or get. If the key does not exist, "0" for a get and otherwise null. Null for a check_range'}
               value: {type: string, description: 'The value that a get found, or the new value of an add'}
               value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
               created: {type: boolean, description: True if a put created the key}
@@ -1011,7 +1025,7 @@ components:
         retryable: {type: boolean}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
         op: {type: integer, minimum: 0, description: Zero-based index of an operation whose condition failed}
-        version: {type: [string, 'null'], description: Current version of that key; null if it does not exist}
+        version: {type: [string, 'null'], description: Current version of that key; null if it does not exist or for a check_range}
     Cluster:
       type: object
       required: [cluster_id, leader, nodes_up, nodes_total, shards, replicas, shards_healthy, shards_under_replicated,
