@@ -39,10 +39,12 @@ for option in "${options[@]}"; do
     --quick | --tests)
       packages+=(wrk hey "${node[@]}" zsh iproute2 openssl git nginx etcd-server etcd-client)
       packages+=(chromium chromium-driver python3-selenium)
+      packages+=(python3-httpx python3-pip python3-setuptools python3-wheel)
       ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
       packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy "${node[@]}" git)
+      packages+=(python3-httpx)  # mypy reads its types.
       ;;
     --packaging) packages+=(doxygen debootstrap git locales "$promtool") ;;
     -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;

@@ -53,7 +53,7 @@ redocly() {
 lint clang-format '\.(h|c|cc)$' clang-format-19 --dry-run --Werror
 lint shellcheck '\.sh$' shellcheck --external-sources
 lint flake8 '\.py$' flake8 --max-line-length 100
-lint mypy '^(?!tests/).*\.py$' mypy --strict --follow-imports silent \
+lint mypy '^(?!tests/).*\.py$' env MYPYPATH=client/python mypy --strict --follow-imports silent \
   --cache-dir "$cache_directory/mypy"
 lint eslint '\.[cm]?js$' npm_tool eslint --config scripts/lint/eslint.config.cjs
 lint redocly '^server/openapi\.yaml$' redocly

@@ -1,7 +1,7 @@
 find_package(GTest REQUIRED)
 set(testdata DECREE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
 foreach(area support base api consensus store rebalance node net backup client linearizability
-        sim model txn embedding cluster browser recipes install fuzz formats compat)
+        sim model txn embedding cluster browser python recipes install fuzz formats compat)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${area}/CMakeLists.txt)
     add_subdirectory(${area})
   endif()

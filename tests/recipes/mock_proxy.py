@@ -9,20 +9,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.server.handle(self)
 
-    do_PUT = do_POST = do_GET
+    do_DELETE = do_PUT = do_POST = do_GET
 
     def forward(self, node):
         return node.call(self.command, self.path, self.body or None, dict(self.headers), 70)
 
-    def respond(self, status, body):
+    def respond(self, status, body, etag=None):
         self.send_response(status)
+        if etag:
+            self.send_header("ETag", etag)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
     def relay(self, node):
         answer = self.forward(node)
-        self.respond(answer.status, answer.body)
+        self.respond(answer.status, answer.body, answer.etag)
 
     def log_message(self, *_):
         pass
@@ -52,13 +54,13 @@ def losing_answers(node):
     attempts = {}
 
     def handle(request):
-        key = request.command, request.path, request.body
+        key = request.command, request.path.partition("timeout=")[0], request.body
         attempts[key] = attempt = attempts.get(key, 0) + 1
         answer = request.forward(node)
         if attempt % 3 == 2:
             request.respond(504, b'{"outcome":"unknown"}')
         elif attempt % 3 == 0:
-            request.respond(answer.status, answer.body)
+            request.respond(answer.status, answer.body, answer.etag)
     return proxy(handle)
 
 

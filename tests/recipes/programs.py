@@ -20,7 +20,8 @@ class Program:
         self.arguments = arguments
         self.process = subprocess.Popen(
             [sys.executable, "-B", *arguments], cwd=ROOT / "client/examples/python",
-            env={**os.environ, "NODES": addresses, "PYTHONUTF8": "1"}, stdin=subprocess.DEVNULL,
+            env={**os.environ, "NODES": addresses, "PYTHONUTF8": "1",
+                 "PYTHONPATH": str(ROOT / "client/python")}, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, preexec_fn=die_with_parent)
         os.set_blocking(self.process.stdout.fileno(), False)
         self._output = b""

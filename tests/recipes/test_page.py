@@ -16,7 +16,7 @@ def blocks(text, language):
 
 def test_each_snippet_is_in_a_program_that_its_section_links_to(_):
     sections = PAGE.read_text().split("\n## ")[1:]
-    expect(len(sections) >= 9, f"{len(sections)} sections")
+    expect(len(sections) >= 10, f"{len(sections)} sections")
     for section in sections:
         [snippet] = blocks(section, "python|js")
         sources = [(PAGE.parent / link).read_text()
@@ -39,4 +39,4 @@ def test_the_commands_print_what_is_shown(cluster):
             lines = program.wait_for("prints", any) if arguments[0] in ENDLESS else program.finish()
         expect(without_tokens(lines) == without_tokens(wanted), f"{command}: {lines}")
     programs = {path.name for path in (ROOT / "client/examples/python").glob("*.py")}
-    expect(shown == programs - {"decree_http.py"}, f"shown: {shown}")
+    expect(shown == programs - {"connection.py"}, f"shown: {shown}")

@@ -36,6 +36,15 @@ def wait_for_configuration(watch, wanted):
         wanted, sort_keys=True, ensure_ascii=False))
 
 
+def test_bytes_that_are_not_text_are_printed_with_escapes(cluster):
+    node = cluster.first(1)
+    apply(node, {"op": "put", "key_b64": "/w==", "value_b64": "gA=="})
+    said = run([node], "paging.py", "")
+    expect(said == [r"\xff = \x80"], f"{said}")
+    with Program([node], "watch_config.py", "") as watch:
+        wait_for_configuration(watch, {r"\xff": r"\x80"})
+
+
 def test_the_watch_misses_no_change_when_its_node_dies(cluster):
     first, second, third = cluster.of(3, 4)
     put(first, "c+/name", "Müller")

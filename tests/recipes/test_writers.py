@@ -36,7 +36,7 @@ def test_counter(cluster):
     expect(get(node, "n") == "40", get(node, "n"))
     put(node, "text", "five")
     said = run([node], "counter.py", "text", "1", status=1)
-    expect(any(line.startswith("decree_http.Refused") for line in said), f"{said}")
+    expect(any(line.startswith("decree.Refused") for line in said), f"{said}")
 
 
 def test_transfers_never_overdraw(cluster):
@@ -65,7 +65,7 @@ def test_a_transfer_reads_again_after_a_conflict(cluster):
     node = cluster.first(4)
     for balance, outcome, left in (("50", "transferred", "20"), ("29", "insufficient funds", "29")):
         put(node, "alice", "100")
-        with interrupting(node, b'"add"', lambda: put(node, "alice", balance)) as racing:
+        with interrupting(node, b'"put"', lambda: put(node, "alice", balance)) as racing:
             said = run([racing], "transfer.py", "alice", "bob", "30")
         expect(said == [outcome] and get(node, "alice") == left, f"{said} {get(node, 'alice')}")
     run([node], "transfer.py", "alice", "bob", "-30", status=1)

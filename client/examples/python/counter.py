@@ -1,12 +1,11 @@
 """Adds to a counter and prints its new value: counter.py KEY DELTA"""
 import sys
 
-from decree_http import batch
+from connection import db
 
 
 def add(key: str, delta: int) -> int:
-    [result] = batch({"op": "add", "key": key, "delta": delta})
-    return int(result["value"])
+    return db.add(key, delta)
 
 
 if __name__ == "__main__":

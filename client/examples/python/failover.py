@@ -1,16 +1,15 @@
 """Creates a key exactly once, through any node that works: failover.py KEY VALUE"""
 import sys
-from urllib.parse import quote
 
-from decree_http import Conflict, request
+from connection import db
+from decree import ConditionFailed
 
 
 def create(key: str, value: str) -> bool:
     """Returns whether this call created the key, even if its first response was lost."""
     try:
-        request("PUT", "/v1/kv/" + quote(key, safe=""), value.encode(), {"If-None-Match": "*"},
-                writes=True)
-    except Conflict:
+        db.put(key, value, if_absent=True)
+    except ConditionFailed:
         return False
     return True
 

@@ -3,17 +3,17 @@ import contextlib
 import sys
 import time
 
-from decree_http import Conflict, Unavailable
-from lock import Lock
+from decree import ConditionFailed, op
+from lock import NO_ANSWER, Lock
 
 
 def campaign(name: str) -> None:
     while True:
-        with contextlib.suppress(Unavailable), Lock("{app}/leader", name, ttl="5s") as lock:
+        with contextlib.suppress(*NO_ANSWER), Lock("{app}/leader", name, ttl="5s") as lock:
             print(f"{name} leads with fencing token {lock.fencing_token}", flush=True)
-            with contextlib.suppress(Conflict, Unavailable):
+            with contextlib.suppress(ConditionFailed, *NO_ANSWER):
                 while True:
-                    lock.renew({"op": "add", "key": "{app}/ticks", "delta": 1})
+                    lock.renew(op.add("{app}/ticks"))
                     time.sleep(1)
             print(f"{name} no longer leads", flush=True)
 

@@ -1,24 +1,23 @@
 """Moves an amount between two counters, without an overdraft: transfer.py FROM TO AMOUNT"""
-import random
 import sys
-import time
 
-from decree_http import Conflict, batch
+from connection import db
+from decree import Transaction
 
 
 def transfer(source: str, target: str, amount: int) -> bool:
     if amount <= 0 or source == target:
         raise ValueError("a transfer needs a positive amount and two different accounts")
-    while True:
-        [account] = batch({"op": "get", "key": source})
-        if int(account.get("value", 0)) < amount:
+
+    def move(txn: Transaction) -> bool:
+        account = txn.get(source)
+        if account is None or int(account.value) < amount:
             return False
-        try:
-            batch({"op": "add", "key": source, "delta": -amount, "if_version": account["version"]},
-                  {"op": "add", "key": target, "delta": amount})
-            return True
-        except Conflict:
-            time.sleep(random.uniform(0, 0.05))
+        txn.add(source, -amount)
+        txn.add(target, amount)
+        return True
+
+    return db.transact(move)
 
 
 if __name__ == "__main__":

@@ -5,40 +5,37 @@ work_queue.py work          converts the texts to upper case, until no job is le
 """
 import sys
 import time
-from itertools import islice
 
-from decree_http import Conflict, Json, batch
-from paging import scan
+from connection import db
+from decree import ConditionFailed, Item, op
 
 PENDING = "{jobs}/pending/"
 
 
 def add(text: str) -> None:
-    [number] = batch({"op": "add", "key": "{jobs}/last", "delta": 1})
-    # Keys sort as text, so the number is padded.
-    batch({"op": "put", "key": PENDING + number["value"].zfill(19), "value": text})
+    number = db.add("{jobs}/last")
+    db.put(f"{PENDING}{number:019}", text)  # Keys sort as text, so the number is padded.
 
 
-def run(job: Json) -> bool:
+def run(job: Item) -> bool:
     """Returns false if another worker has the job, or took it over."""
-    name = job["key"].removeprefix(PENDING)
+    name = job.key.decode().removeprefix(PENDING)
     claim = "{jobs}/claim/" + name
     try:
         # The check fails if the job was finished after the scan.
-        held, _ = batch({"op": "put", "key": claim, "value": "", "ttl": "30s", "if_absent": True},
-                        {"op": "check", "key": job["key"], "if_version": job["version"]})
-        result = job["value"].upper()
-        batch({"op": "delete", "key": claim, "if_version": held["version"]},
-              {"op": "delete", "key": job["key"]},
-              {"op": "put", "key": "{jobs}/done/" + name, "value": result})
-    except Conflict:
+        held, _ = db.batch(op.put(claim, "", ttl="30s", if_absent=True),
+                           op.check(job.key, job.version))
+        result = job.text.upper()
+        db.batch(op.delete(claim, if_version=held.version), op.delete(job.key),
+                 op.put("{jobs}/done/" + name, result))
+    except ConditionFailed:
         return False
     print(f"job {int(name)}: {result}", flush=True)
     return True
 
 
 def work() -> None:
-    while jobs := list(islice(scan(PENDING), 100)):
+    while jobs := list(db.scan(PENDING, limit=100)):
         finished = sum(run(job) for job in jobs)
         if not finished:
             time.sleep(0.5)

@@ -1,0 +1,167 @@
+"""The blocking classes. Each runs the coroutines of its asyncio twin on BlockingIo."""
+import functools
+import inspect
+import ssl
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
+from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+
+from ._client import AsyncClient
+from ._io import BlockingIo, Io
+from ._transaction import AsyncTransaction
+from ._values import Data, Event
+from ._watch import AsyncWatch
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+def _run(call: Awaitable[T]) -> T:
+    try:
+        next(call.__await__())
+    except StopIteration as returned:
+        return cast(T, returned.value)
+    raise AssertionError("a blocking call was suspended")
+
+
+def _iterate(items: AsyncIterator[T]) -> Iterator[T]:
+    while True:
+        try:
+            yield _run(items.__anext__())
+        except StopAsyncIteration:
+            return
+
+
+def _forward(method: Callable[..., Any], finish: Callable[[Any], Any]) -> Callable[..., Any]:
+    @functools.wraps(method, assigned=("__name__", "__doc__"))
+    def forward(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+        return finish(method(self._twin, *args, **kwargs))
+    return forward
+
+
+def _direct(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
+    return _forward(method, lambda result: result)
+
+
+def _blocking(method: Callable[Concatenate[Any, P], Awaitable[T]]
+              ) -> Callable[Concatenate[Any, P], T]:
+    return _forward(method, _run)
+
+
+def _iterating(method: Callable[Concatenate[Any, P], AsyncIterator[T]]
+               ) -> Callable[Concatenate[Any, P], Iterator[T]]:
+    return _forward(method, _iterate)
+
+
+class _ClientOnBlockingIo(AsyncClient):
+    def _make_io(self, tls: ssl.SSLContext) -> Io:
+        return BlockingIo(tls)
+
+
+class _Stopped(Exception):
+    """Carries a StopIteration through coroutines, which would turn it into a RuntimeError."""
+
+
+class Transaction:
+    """One run of the function given to transact(), for one thread. Its reads see its own writes."""
+
+    def __init__(self, twin: AsyncTransaction) -> None:
+        self._twin = twin
+
+    get = _blocking(AsyncTransaction.get)
+    put = _direct(AsyncTransaction.put)
+    delete = _direct(AsyncTransaction.delete)
+    add = _blocking(AsyncTransaction.add)
+    scan = _iterating(AsyncTransaction.scan)
+    count = _blocking(AsyncTransaction.count)
+
+
+class Watch:
+    """An endless iterator of events, for one thread. Close it, or use it in a `with` statement."""
+
+    def __init__(self, twin: AsyncWatch) -> None:
+        self._twin = _run(twin.__aenter__())
+
+    def __enter__(self) -> "Watch":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self) -> "Watch":
+        return self
+
+    def __next__(self) -> Event:
+        return next(_iterate(self._twin))
+
+    close = _blocking(AsyncWatch.close)
+
+
+class Client:
+    """A blocking client. Threads may share it, but a forked process needs its own.
+
+    Keys and values are bytes, or text that is stored as UTF-8. A failed request is retried on the
+    next node. A write carries an idempotency key, so that it is applied at most once.
+    """
+
+    def __init__(self, endpoints: str | Iterable[str], *, token: str | None = None,
+                 tls: ssl.SSLContext | None = None, timeout: float = 30) -> None:
+        """Connects on first use, and ignores proxy settings in the environment.
+
+        endpoints: The nodes' HTTP addresses, as a list or separated by commas. The client uses the
+            first until it fails.
+        token: A bearer token.
+        tls: The trusted authorities and any client certificate, as from
+            ssl.create_default_context(cafile="ca.crt"). By default, https trusts the system's.
+        timeout: How many seconds each request is retried.
+        """
+        self._twin = _ClientOnBlockingIo(endpoints, token=token, tls=tls, timeout=timeout)
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    close = _blocking(AsyncClient.close)
+    get = _blocking(AsyncClient.get)
+    put = _blocking(AsyncClient.put)
+    delete = _blocking(AsyncClient.delete)
+    add = _blocking(AsyncClient.add)
+    touch = _blocking(AsyncClient.touch)
+    batch = _blocking(AsyncClient.batch)
+    scan = _iterating(AsyncClient.scan)
+    count = _blocking(AsyncClient.count)
+    delete_prefix = _blocking(AsyncClient.delete_prefix)
+
+    def transact(self, function: Callable[[Transaction], T], *, max_runs: int | None = None) -> T:
+        """Runs the function as a strictly serializable transaction, and returns its result.
+
+        If something that it read has changed by the commit, the function runs again, so it must be
+        safe to repeat. Such a run may see values of different moments. After `max_runs` or the
+        client's timeout, Conflict is raised. An exception of the function discards its writes.
+
+        A transaction can use 512 keys and pages. Its ranges can cover 10,000 keys together.
+        """
+        async def run(twin: AsyncTransaction) -> T:
+            try:
+                result = function(Transaction(twin))
+            except StopIteration as stop:
+                raise _Stopped(stop) from None
+            if inspect.iscoroutine(result):
+                result.close()
+                raise TypeError("the transaction's function is async; use AsyncClient")
+            return result
+
+        try:
+            return _run(self._twin.transact(run, max_runs=max_runs))
+        except _Stopped as stopped:
+            raise stopped.args[0] from None
+
+    def watch(self, prefix: Data = "", *, key: Data | None = None, initial: bool = False,
+              cursor: str | None = None) -> Watch:
+        """Watches a prefix or one key, from now on or from the `cursor` of an earlier event.
+
+        With `initial`, the current values come first. Once started, a watch resumes after failures
+        for as long as it takes. Events may then repeat, with the same version.
+        """
+        return Watch(self._twin.watch(prefix, key=key, initial=initial, cursor=cursor))

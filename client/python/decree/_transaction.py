@@ -1,0 +1,204 @@
+"""Optimistic transactions: a run buffers its writes, and one batch checks its reads and commits."""
+import re
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable
+from dataclasses import dataclass, replace
+from typing import TypeVar
+
+from . import _requests, op
+from ._errors import ConditionFailed, Conflict, Error, Refused
+from ._requests import PAGE_ROWS, Page, Range, rows_wanted
+from ._session import Session, pauses
+from ._values import Data, Duration, Item, format_duration, to_bytes
+
+T = TypeVar("T")
+
+_MAX_OPS = 512
+_COUNTER_VALUES = range(-2**63, 2**63)
+
+
+@dataclass(frozen=True)
+class _Write:
+    item: Item | None  # None deletes the key.
+    ttl: str | None = None
+
+
+class _Overlay:
+    """The writes of a transaction that a scan has yet to pass."""
+
+    def __init__(self, writes: dict[bytes, _Write], keys: Range, reverse: bool) -> None:
+        self._items = {key: write.item for key, write in writes.items() if key in keys}
+        self._reverse = reverse
+
+    def deletes(self) -> int:
+        return sum(item is None for item in self._items.values())
+
+    def merge(self, page: Page) -> list[Item]:
+        items: dict[bytes, Item | None] = {item.key: item for item in page.items}
+        items.update((key, item) for key, item in self._items.items() if self._covers(page, key))
+        return [item for key in sorted(items, reverse=self._reverse) if (item := items[key])]
+
+    def advance(self, page: Page) -> None:
+        self._items = {key: own for key, own in self._items.items() if not self._covers(page, key)}
+
+    def rows_to_reach(self, page: Page, key: bytes) -> int:
+        """The smallest limit with which this page would still cover the key."""
+        return 1 + sum(self._precedes(item.key, key) for item in page.items)
+
+    def _covers(self, page: Page, key: bytes) -> bool:
+        if page.cursor is None:
+            return True
+        return bool(page.items) and not self._precedes(page.items[-1].key, key)
+
+    def _precedes(self, first: bytes, second: bytes) -> bool:
+        return first > second if self._reverse else first < second
+
+
+class AsyncTransaction:
+    """One run of the function given to transact(). Its reads see its own writes."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._reads: dict[bytes, Item | None] = {}
+        self._range_tokens: set[str | None] = set()
+        self._writes: dict[bytes, _Write] = {}
+        self._read_error: Error | None = None
+        self._ended = False
+
+    async def get(self, key: Data) -> Item | None:
+        """Returns the key's item, or None if it is absent."""
+        self._require_running()
+        name = to_bytes(key)
+        return self._writes[name].item if name in self._writes else await self._stored(name)
+
+    def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> None:
+        """Buffers a write. It removes the key's expiry unless `ttl` is a duration or "keep"."""
+        self._require_running()
+        name = to_bytes(key)
+        if ttl == "keep" and name in self._writes:
+            ttl = self._writes[name].ttl
+        self._writes[name] = _Write(Item(name, to_bytes(value), 0), format_duration(ttl))
+
+    def delete(self, key: Data) -> None:
+        """Buffers a delete. The key need not exist."""
+        self._require_running()
+        self._writes[to_bytes(key)] = _Write(None)
+
+    async def add(self, key: Data, delta: int = 1) -> int:
+        """Reads a counter, adds to it and returns the sum. The key keeps its expiry."""
+        if not isinstance(delta, int):
+            raise TypeError(f"delta must be int, not {type(delta).__name__}")
+        await self.get(key)
+        item = await self.get(key)  # Another task may have added while the first get waited.
+        old = item.value if item else b"0"
+        if not re.fullmatch(rb"-?\d{1,19}", old) or int(old) + delta not in _COUNTER_VALUES:
+            raise Refused(f"cannot add {delta} to {key!r}: the value or the sum is not a signed "
+                          "64-bit decimal number", "impossible")
+        may_expire = item and (item.expires_at or item.key in self._writes)
+        self.put(key, str(int(old) + delta), ttl="keep" if may_expire else None)
+        return int(old) + delta
+
+    async def scan(self, prefix: Data = "", *, start: Data = "", end: Data = "",
+                   limit: int | None = None, reverse: bool = False,
+                   keys_only: bool = False) -> AsyncIterator[Item]:
+        """Like Client.scan(), including the writes made before the iteration began.
+
+        The commit checks every page that was fetched. Pass a `limit` instead of leaving the loop
+        early, so that changes to later keys do not conflict.
+        """
+        keys, wanted, cursor = Range(prefix, start, end), rows_wanted(limit), None
+        query = keys.query(reverse=reverse, keys_only=keys_only, range_token=True)
+        own = _Overlay(self._writes, keys, reverse)
+        while wanted:
+            rows = min(wanted + own.deletes(), PAGE_ROWS)
+            page = await self._read(_requests.page(self._session, query, cursor, rows))
+            items = own.merge(page)[:wanted]
+            if len(items) == wanted and (needed := own.rows_to_reach(page, items[-1].key)) < rows:
+                # Because of the run's own writes, the token covers more than the caller will see.
+                page = await self._read(_requests.page(self._session, query, cursor, needed))
+                items = own.merge(page)[:wanted]
+            self._range_tokens.add(page.range_token)
+            for item in items:
+                yield replace(item, value=b"") if keys_only else item
+            if page.cursor is None:
+                return
+            own.advance(page)
+            wanted, cursor = wanted - len(items), page.cursor
+
+    async def count(self, prefix: Data = "", *, start: Data = "", end: Data = "") -> int:
+        """Counts the keys of a range. Any change within the range conflicts."""
+        keys = Range(prefix, start, end)
+        query = keys.query(range_token=True)
+        total, token = await self._read(_requests.count(self._session, query))
+        self._range_tokens.add(token)
+        for key, write in list(self._writes.items()):
+            if key in keys:
+                total += (write.item is not None) - (await self._stored(key) is not None)
+        return total
+
+    def _require_running(self) -> None:
+        if self._ended:
+            raise RuntimeError("the transaction has ended; use it only inside its function")
+
+    async def _stored(self, key: bytes) -> Item | None:
+        if key not in self._reads:
+            # Tasks that read a key together must all see the version that the commit checks.
+            self._reads.setdefault(key, await self._read(_requests.get(self._session, key)))
+        return self._reads[key]
+
+    async def _read(self, request: Awaitable[T]) -> T:
+        try:
+            result = await request
+        except Error as error:
+            self._read_error = self._read_error or error
+            raise
+        self._require_running()
+        return result
+
+    def _ops(self) -> list[op.Op]:
+        """One operation per key and page: a write carries the condition of its own read."""
+        versions = {key: item.version if item else 0 for key, item in self._reads.items()}
+        ops = [op.Op({"op": "check_range", "token": token}) for token in self._range_tokens]
+        for key, write in self._writes.items():
+            version = versions.pop(key, None)
+            ops.append(op.put(key, write.item.value, ttl=write.ttl, if_version=version)
+                       if write.item else op.delete(key, if_version=version))
+        return ops + [op.check(key, version) for key, version in versions.items()]
+
+    async def _commit(self) -> bool:
+        """Returns False if something that the run read has changed."""
+        self._ended = True
+        if self._read_error:  # The function may have caught it, but the read cannot be checked.
+            raise self._read_error
+        ops = self._ops()
+        if len(ops) > _MAX_OPS:
+            raise Refused(f"the transaction uses {len(ops)} keys and pages; the limit is "
+                          f"{_MAX_OPS}, so divide it into several transactions", "too_large")
+        try:
+            await _requests.batch(self._session, ops)
+        except ConditionFailed:
+            return False
+        return True
+
+
+async def transact(session: Session, function: Callable[[AsyncTransaction], Awaitable[T]],
+                   max_runs: int | None) -> T:
+    deadline = time.monotonic() + session.timeout_s
+    for runs, pause_s in enumerate(pauses(), 1):
+        transaction = AsyncTransaction(session)
+        try:
+            result = await function(transaction)
+        except Exception:
+            # Reads of different moments may have caused the exception, so they are checked too.
+            transaction._writes.clear()
+            if await transaction._commit():
+                raise
+        else:
+            if await transaction._commit():
+                return result
+        if runs == max_runs or time.monotonic() >= deadline:
+            break
+        # Pauses shrink towards the deadline, or new transactions would starve the old ones.
+        await session.io.sleep(max(0, min(pause_s, (deadline - time.monotonic()) / 8)))
+    raise Conflict(f"other writers changed what the transaction read (runs: {runs}); nothing was "
+                   f"written; raise {'max_runs' if runs == max_runs else 'timeout'}", "conflict")
