@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/base/bug.h"
+#include "kv/base/process_exit.h"
 
 namespace decree::detail {
 
@@ -27,6 +28,7 @@ void LockHolder::StartRenewing() {
   const std::lock_guard guard(mutex_);
   thread_ = StartThread([self = shared_from_this()] {
     const std::optional<Error> lost = self->RenewUntilEnd();
+    const PausableScope pausable(PausableScope::Work::kRequests);
     if (lost && self->options_.on_lost) self->options_.on_lost(*lost);
   });
 }

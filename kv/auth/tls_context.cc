@@ -40,6 +40,9 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files
   if (files.cert.empty() != files.key.empty()) {
     return Error(Errc::kInvalidArgument, "a TLS certificate and its key must be given together");
   }
+  // An exit handler of the program may still connect, so OpenSSL must not clean up before it. This
+  // has no effect if the program has initialized OpenSSL.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   ERR_clear_error();
   SSL_CTX* const context = SSL_CTX_new(TLS_method());
   if (context == nullptr) return Error(Errc::kIo, "cannot initialize OpenSSL: " + LastError());
@@ -84,14 +87,14 @@ CertificateReport TlsContext::Check(const std::string& host) const {
   return CheckCertificate(context_, has_ca_, host);
 }
 
+// After OpenSSL's exit handler, only this call is safe, and it fails.
 SSL* TlsContext::NewSession() const {
-  SSL* const session = SSL_new(context_);
-  if (session == nullptr) throw std::bad_alloc();
-  return session;
+  return OPENSSL_init_crypto(0, nullptr) == 1 ? SSL_new(context_) : nullptr;
 }
 
 SSL* TlsContext::NewDialled(const std::string& host) const {
   SSL* const session = NewSession();
+  if (session == nullptr) return nullptr;
   SSL_set_verify(session, SSL_VERIFY_PEER, nullptr);
   if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host.c_str()) != 1) {
     ERR_clear_error();  // it is a name
@@ -104,6 +107,7 @@ SSL* TlsContext::NewDialled(const std::string& host) const {
 
 SSL* TlsContext::NewAccepted() const {
   SSL* const session = NewSession();
+  if (session == nullptr) return nullptr;
   SSL_set_verify(session, has_ca_ ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
   return session;
 }

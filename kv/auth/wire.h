@@ -6,6 +6,7 @@
 #include <openssl/ssl.h>
 
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/ssl/error.hpp>
 #include <boost/asio/ssl/stream.hpp>
 #include <boost/asio/write.hpp>
@@ -34,6 +35,11 @@ class Wire {
   // hears an error code once both sides know each other; nothing is read or written before.
   template <class Done>
   void StartTls(ssl_st* session, bool accepted, Done done) {
+    if (session == nullptr) {
+      return boost::asio::post(plain_.get_executor(), [done = std::move(done)]() mutable {
+        done(make_error_code(boost::system::errc::not_supported));
+      });
+    }
     tls_ = std::make_shared<Tls>(std::move(plain_), session);
     tls_->async_handshake(
         accepted ? Tls::server : Tls::client,
@@ -42,6 +48,7 @@ class Wire {
 
   // In words, after StartTls failed: what is wrong with a certificate is not in the error.
   std::string WhyNot(const ErrorCode& error) const {
+    if (!tls_) return "OpenSSL has shut down or is out of memory";
     const long found = SSL_get_verify_result(tls_->native_handle());
     return found == X509_V_OK ? error.message() : X509_verify_cert_error_string(found);
   }

@@ -121,6 +121,7 @@ void BackgroundPool::Help(const RowsUse& use) {
 }
 
 void BackgroundPool::Stop() {
+  ResumeForExitHandler();
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
@@ -165,10 +166,12 @@ void BackgroundPool::Run() {
     Job job = std::move(jobs_.front());
     jobs_.pop_front();
     lock.unlock();
-    std::optional<PacedScope> paced;
-    if (on_demand_.scheduler) paced.emplace(*on_demand_.scheduler, on_demand_.priority);
-    Finish(std::move(job));
-    paced.reset();
+    {
+      const PausableScope pausable(on_demand_.work);
+      std::optional<PacedScope> paced;
+      if (on_demand_.scheduler) paced.emplace(*on_demand_.scheduler, on_demand_.priority);
+      Finish(std::move(job));
+    }
     lock.lock();
   }
 }

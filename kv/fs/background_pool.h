@@ -14,6 +14,7 @@
 
 #include "decree/result.h"
 #include "kv/base/executor.h"
+#include "kv/base/process_exit.h"
 #include "kv/fs/io_scheduler.h"
 
 namespace decree::store {
@@ -49,6 +50,7 @@ class BackgroundPool {
     const char* thread_name = "";
     std::shared_ptr<IoScheduler> scheduler = {};  // if set, it paces the jobs
     std::function<IoPriority()> priority = {};
+    PausableScope::Work work = PausableScope::Work::kMaintenance;
   };
   explicit BackgroundPool(OnDemand on_demand) : on_demand_(std::move(on_demand)) {}
   // Without threads: `later` runs a task later, on the caller's thread.

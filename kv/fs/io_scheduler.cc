@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/base/process_exit.h"
 
 namespace decree::store {
 namespace {
@@ -61,6 +62,7 @@ PacedScope::~PacedScope() {
 void PacedScope::EndSlice(Instant now) {
   const Instant resume_at = scheduler_.EndSlice(slice_began_, now, priority_());
   if (resume_at > now) std::this_thread::sleep_for(resume_at - now);
+  PauseIfExiting();
   slice_began_ = SteadyNow();
 }
 

@@ -9,6 +9,9 @@
 #include <mutex>
 #include <utility>
 
+#include "kv/base/process_exit.h"
+#include "kv/engine/rocksdb/rocks_statics.h"
+
 namespace decree {
 
 // rocksdb::SyncPoint::GetInstance. Only builds of RocksDB with assertions have it, such as Debian's
@@ -31,7 +34,7 @@ std::atomic<bool> exiting{false};
 // were registered before it would not run either.
 void BeforeRocksDbIsDestroyed(int status, void* /*unused*/) {
   exiting = true;
-  if (!forked_with_a_store) return;
+  if (!forked_with_a_store) return EndMaintenanceForExit();
   std::fflush(nullptr);
   ::_exit(status);
 }
@@ -39,6 +42,7 @@ void BeforeRocksDbIsDestroyed(int status, void* /*unused*/) {
 }  // namespace
 
 Status OpenStore::CheckProcess() {
+  if (exiting) return Error(Errc::kShuttingDown, "cannot open a store: the process is exiting");
   if (!forked_with_a_store) return {};
   return Error(Errc::kInvalidArgument,
                "cannot open a store in a process that was forked while a store was open; fork "
@@ -54,6 +58,7 @@ OpenStore::OpenStore() {
       forked_with_a_store = true;
       OnDatabasesOpened();  // the first store may still have been opening
     });
+    store::CreateTableStatics();
   });
   ++open_stores;
 }

@@ -14,6 +14,7 @@ namespace decree {
 class OpenStore {
  public:
   // An error if this process was forked while a store was open: RocksDB's mutexes may be locked.
+  // Also once `exit` has reached RocksDB.
   static Status CheckProcess();
 
   OpenStore();

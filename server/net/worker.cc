@@ -12,6 +12,7 @@
 
 #include "kv/base/host_process.h"
 #include "kv/base/own_thread.h"
+#include "kv/base/process_exit.h"
 
 namespace decree::net {
 namespace {
@@ -143,6 +144,7 @@ void Worker::Loop() {
   on_own_thread = true;
   running_here = this;
   spare_time = &spare_;
+  const PausableScope pausable([this] { Post([] {}); });
   try {
     const int descriptor = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (descriptor < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
@@ -150,6 +152,7 @@ void Worker::Loop() {
     AwaitWakeUp();
     while (!stopping()) {
       bool more = RunPosts();
+      PauseIfExiting();
       RunDue();
       more = more || !last_.empty();
       std::size_t handled = more || !spare_.empty() ? 0 : Sleep();

@@ -8,6 +8,7 @@
 
 #include "kv/base/host_process.h"
 #include "kv/base/own_thread.h"
+#include "kv/base/process_exit.h"
 
 namespace decree::client {
 
@@ -16,6 +17,7 @@ std::shared_ptr<IoLoop> IoLoop::Start() {
   loop->thread_ = StartThread([loop] {
     on_own_thread = true;
     loop->thread_id_ = std::this_thread::get_id();
+    const PausableScope pausable([&loop] { boost::asio::post(loop->io_, PauseIfExiting); });
     loop->io_.run();
   });
   return loop;
@@ -31,7 +33,10 @@ IoLoop::~IoLoop() {
   if (thread_.joinable()) thread_.detach();
 }
 
-void IoLoop::Post(Task task) { boost::asio::post(io_, std::move(task)); }
+void IoLoop::Post(Task task) {
+  ResumeForExitHandler();
+  boost::asio::post(io_, std::move(task));
+}
 
 TimerId IoLoop::RunAt(Instant when, Task task) {
   if (stopping_) return {};

@@ -180,7 +180,8 @@ EnginePools MakePools(const FileDiskOptions& options, const Parts& parts) {
     return reserve->pressure() >= SpacePressure::kFull ? IoPriority::kUrgent : IoPriority::kNormal;
   };
   return {std::make_shared<BackgroundPool>(threads),
-          std::make_shared<BackgroundPool>(OnDemand{kMaxReadThreads, "decree-read"}),
+          std::make_shared<BackgroundPool>(
+              OnDemand{kMaxReadThreads, "decree-read", {}, {}, PausableScope::Work::kRequests}),
           std::make_shared<BackgroundPool>(OnDemand{1, "decree-compact"}),
           paced("decree-paced", IoPriority::kNormal),
           paced("decree-repair", IoPriority::kHigh),

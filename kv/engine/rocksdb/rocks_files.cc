@@ -4,6 +4,8 @@
 
 #include <cstring>
 
+#include "kv/base/process_exit.h"
+
 namespace decree::store {
 namespace {
 
@@ -62,6 +64,7 @@ bool IsTooManyFiles(const rocksdb::Status& status) {
 }
 
 rocksdb::IOStatus AsSyncResult(rocksdb::IOStatus status, const SyncFailures& failures) {
+  PauseIfExiting();  // an exit does not wait for a slow sync
   const std::string_view text = status.getState() == nullptr ? "" : status.getState();
   if (!status.IsIOError()) return status;
   failures.Report();
