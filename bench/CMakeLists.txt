@@ -9,6 +9,7 @@ decree_program(decree-bench-load
   SOURCES load/main.cc load/http_pool.cc load/valkey_client.cc cluster/load/load_loop.cc
   DEPS decree_client)
 decree_program(decree-bench-lock SOURCES lock/main.cc DEPS decree_client)
+decree_program(decree-bench-range SOURCES range/main.cc DEPS decree_client)
 # The baseline of large.py's row "floor". It has the allocator of decreed.
 decree_program(decree-bench-floor SOURCES floor/main.cc floor/floor_store.cc
   DEPS decree_base ${DECREE_ROCKSDB})

@@ -34,6 +34,7 @@ run_tests() {
     [HISTORY_SURVIVES_A_RESTORE]=${sim/Split/Watch}ACursorOf*
     [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
     [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
+    [RANGE_KEY_EXPIRES]="build-bugs/txn-check range-expiry"
     [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
     [FOREIGN_EVENT_KEPT]=$foreign
     [CUT_MISSES_SPLIT]=${compaction}ABackup*
@@ -58,7 +59,7 @@ run_tests() {
     [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
     [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
-    consensus_test store_test cli_test embedding_test >&2
+    consensus_test store_test cli_test embedding_test txn-check >&2
   DECREE_RELEASE_BUILD=$(scripts/build-release.sh 0.2.0)
   export DECREE_RELEASE=0.2.0 DECREE_RELEASE_BUILD
   local bug command status=0
@@ -112,12 +113,13 @@ caught_by() {
     *"breaks rule "[TX]*) grep -o 'rule [TX][0-9]*' <<<"$1" | head -1 ;;
     *"which a split gave"* | *"the sweep has left"*) echo "ranges of shards" ;;
     *"not strictly serializable"*) echo "serializability" ;;
+    *"a phantom"*) echo "phantoms" ;;
     *"wrong total"* | *"wrong balance"*) echo "bank" ;;
     *"transaction records are left"*) echo "records left" ;;
     *"the history of key"* | *"answered twice"*) echo "linearizability" ;;
     *"went back from version"*) echo "shard maps" ;;
     *"taken for restored"*) echo "restored disks" ;;
-    *"its owner"*) echo "keys that expire" ;;
+    *"its owner"* | *"keep its expiry"*) echo "keys that expire" ;;
     *"the watch of"*) echo "watches" ;;
     *"wrong range"*) echo "ranges" ;;
     *"the lock's"*) echo "lock" ;;

@@ -5,8 +5,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
-               idle, large_shard, memory, move, native, overload, rates, rebalance, request_cpu,
-               restart, small, space, split, tail, tenfold, tombstones, watch)
+               idle, large_shard, memory, move, native, overload, ranges, rates, rebalance,
+               request_cpu, restart, small, space, split, tail, tenfold, tombstones, watch)
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -58,6 +58,7 @@ ROWS = {
                  filled=True, max_rounds=None),
     "latency": Row((native.single_put_filled,), filled=True, max_rounds=None),
     "put": Row((rates.hot_put, rates.put, rates.slow_put), filled=True, max_rounds=None),
+    "range": Row((ranges.measure,), filled=True, max_rounds=None, default=False),
     "overload": Row((overload.measure,), filled=True),
     "import": Row((rates.import_existing,), filled=True, max_rounds=2),
     "restart": Row((restart.measure,), filled=True, max_rounds=2),

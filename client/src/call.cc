@@ -34,7 +34,7 @@ Status Apply(const WriteOptions& options, Write& write) {
     return Error(Errc::kInvalidArgument,
                  "if_absent, if_present and if_version are mutually exclusive");
   }
-  if (options.ttl.count() < 0)
+  if (options.ttl.count() < 0 && options.ttl != kKeepTtl)
     return Error(Errc::kInvalidArgument,
                  "ttl must not be negative, got " + std::to_string(options.ttl.count()) + " ms");
   if (options.if_absent) write.condition.kind = ConditionKind::kAbsent;
@@ -60,6 +60,8 @@ BatchOpKind ToBatchOpKind(WriteBatch::Kind kind) {
       return BatchOpKind::kDelete;
     case WriteBatch::Kind::kCheck:
       return BatchOpKind::kCheck;
+    case WriteBatch::Kind::kCheckRange:
+      return BatchOpKind::kCheckRange;
     case WriteBatch::Kind::kGet:
       return BatchOpKind::kGet;
     case WriteBatch::Kind::kAdd:
@@ -143,6 +145,7 @@ Result<BatchOp> MakeBatchOp(WriteBatch::Op from) {
   }
   BatchOp op;
   op.kind = ToBatchOpKind(from.kind);
+  if (IsRange(op.kind)) return txn::ParseRangeToken(from.value);
   if (op.kind == BatchOpKind::kDelete) {
     if (auto ok = CheckDelete(from.options); !ok) return ok.error();
   }
@@ -152,9 +155,11 @@ Result<BatchOp> MakeBatchOp(WriteBatch::Op from) {
   return op;
 }
 
-void ExplainCondition(ConditionKind kind, OperationResult& result) {
+void ExplainCondition(std::optional<ConditionKind> kind, OperationResult& result) {
   const std::string version = std::to_string(result.command.version);
-  if (result.command.version == 0) {
+  if (!kind) {
+    result.detail = "the range has changed";
+  } else if (result.command.version == 0) {
     result.detail = "the key does not exist";
   } else if (kind == ConditionKind::kAbsent) {
     result.detail = "the key already exists; it is at version " + version;

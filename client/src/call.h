@@ -24,7 +24,7 @@ Result<BatchOp> MakeBatchOp(WriteBatch::Op op);
 Status CheckRetry(const RetryPolicy& retry);
 
 // Sets the detail of a kPreconditionFailed. The response does not repeat the kind of the condition.
-void ExplainCondition(ConditionKind kind, OperationResult& result);
+void ExplainCondition(std::optional<ConditionKind> kind, OperationResult& result);
 Error ToError(const OperationResult& result);
 Value ValueOf(ReadResult row);
 Result<Value> ToValue(OperationResult result);

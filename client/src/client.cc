@@ -18,6 +18,7 @@
 #include "decree/client_backend.h"
 #include "kv/api/limits.h"
 #include "kv/base/host_process.h"
+#include "kv/base/process_exit.h"
 #include "kv/routing/operation.h"
 
 namespace decree {
@@ -39,7 +40,10 @@ struct ClientState {
   }
 };
 
-std::uint64_t NewCall(const StatePtr& state) { return state->backend->NewCall(); }
+std::uint64_t NewCall(const StatePtr& state) {
+  ResumeForExitHandler();
+  return state->backend->NewCall();
+}
 
 void CancelCall(const std::weak_ptr<ClientState>& state, std::uint64_t call) {
   const auto alive = state.lock();
@@ -77,16 +81,19 @@ class SentConditions {
  public:
   explicit SentConditions(const Operation& operation) : single_(operation.condition.kind) {
     of_batch_.reserve(operation.ops.size());
-    for (const BatchOp& op : operation.ops) of_batch_.push_back(op.condition.kind);
+    for (const BatchOp& op : operation.ops) {
+      of_batch_.push_back(IsRange(op.kind) ? std::nullopt : std::optional(op.condition.kind));
+    }
   }
-  ConditionKind FailedIn(const OperationResult& result) const {
+  // None: a range check.
+  std::optional<ConditionKind> FailedIn(const OperationResult& result) const {
     const std::size_t index = result.command.ops.size();
     return index < of_batch_.size() ? of_batch_[index] : single_;
   }
 
  private:
   ConditionKind single_;
-  std::vector<ConditionKind> of_batch_;
+  std::vector<std::optional<ConditionKind>> of_batch_;
 };
 
 // Sends a valid operation.
@@ -142,7 +149,7 @@ std::optional<Result<Value>> GetHere(const StatePtr& state, std::string_view key
                                      const ReadOptions& options) {
   const bool usual = !key.empty() && key.size() <= kMaxKeyBytes && options.timeout.count() >= 0 &&
                      options.retry == RetryPolicy{};
-  if (!usual || state->backend->OnOwnThread()) return std::nullopt;
+  if (!usual || state->backend->OnOwnThread() || IsExiting()) return std::nullopt;
   ReadResult row;
   const std::optional<Errc> code = state->backend->ReadHere(key, row);
   if (!code) return std::nullopt;
@@ -444,6 +451,11 @@ Result<ScanPage> Client::Scan(ScanOptions options) const {
 }
 
 RowRange Client::Rows(ScanOptions options) const { return {state_, std::move(options)}; }
+
+LimitedRows Client::Rows(ScanOptions options, std::uint64_t max_rows) const {
+  options.limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(options.limit, max_rows));
+  return {Rows(std::move(options)), max_rows};
+}
 
 RowRange::RowRange(std::shared_ptr<detail::ClientState> state, ScanOptions options)
     : state_(std::move(state)), options_(std::move(options)) {}

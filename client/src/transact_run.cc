@@ -10,6 +10,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/host_process.h"
+#include "kv/base/process_exit.h"
 #include "kv/routing/operation.h"
 
 namespace decree::detail {
@@ -20,45 +21,59 @@ constexpr std::chrono::milliseconds kExpiryInterval{20};
 
 }  // namespace
 
-// Carries the calls of one transaction, which come one at a time, and lets go of the client's
-// backend when the transaction has ended.
+// Carries the calls of one transaction, and lets go of the client's backend when the transaction
+// has ended. By then all its calls have been answered.
 class CancellableBackend final : public ClientBackend {
  public:
   explicit CancellableBackend(std::shared_ptr<ClientBackend> inner) : inner_(std::move(inner)) {}
 
+  // No lock is held while a callback runs, because that of a MultiGet starts further calls.
   void Start(std::uint64_t /*call*/, Operation operation, OperationCallback done) override {
+    const std::shared_ptr<ClientBackend> inner = Inner();
+    if (cancelled()) return done({.code = Errc::kCancelled, .detail = "the call was cancelled"});
+    const std::uint64_t call = inner->NewCall();
+    inner->Start(call, std::move(operation), std::move(done));
     const std::lock_guard lock(mutex_);
-    if (cancelled_) return done({.code = Errc::kCancelled, .detail = "the call was cancelled"});
-    running_ = inner_->NewCall();
-    inner_->Start(running_, std::move(operation), std::move(done));
+    cancelled_ ? inner->Cancel(call) : started_.push_back(call);
   }
   void Cancel(std::uint64_t /*call*/) override {
     const std::lock_guard lock(mutex_);
     cancelled_ = true;
-    if (inner_ && running_ != 0) inner_->Cancel(running_);
+    if (!inner_) return;
+    for (const std::uint64_t call : std::exchange(started_, {})) inner_->Cancel(call);
   }
   bool cancelled() const {
     const std::lock_guard lock(mutex_);
     return cancelled_;
   }
   bool OnOwnThread() const override { return false; }
-  bool Failed() const override { return inner_->Failed(); }
-  void Post(std::function<void()> task) override { inner_->Post(std::move(task)); }
+  bool Failed() const override { return Inner()->Failed(); }
+  void Post(std::function<void()> task) override { Inner()->Post(std::move(task)); }
   void Close() override {
     std::unique_lock lock(mutex_);
+    cancelled_ = true;
     const std::shared_ptr<ClientBackend> last = std::move(inner_);
     lock.unlock();  // its destructor may wait for a thread that is calling Cancel
   }
-  // A transaction makes neither of these calls.
-  void Admin(AdminCall /*call*/, Done<AdminReply> /*done*/) override { DECREE_CHECK(false); }
-  void CountShards(std::chrono::milliseconds /*timeout*/, Done<std::uint32_t> /*done*/) override {
-    DECREE_CHECK(false);
+  void CountShards(std::chrono::milliseconds timeout, Done<std::uint32_t> done) override {
+    Inner()->CountShards(timeout, std::move(done));
   }
+  std::shared_ptr<const ShardRanges> KnownRanges() const override {
+    const std::shared_ptr<ClientBackend> inner = Inner();
+    return inner ? inner->KnownRanges() : nullptr;
+  }
+  // A transaction does not make this call.
+  void Admin(AdminCall /*call*/, Done<AdminReply> /*done*/) override { DECREE_CHECK(false); }
 
  private:
+  std::shared_ptr<ClientBackend> Inner() const {
+    const std::lock_guard lock(mutex_);
+    return inner_;
+  }
+
   mutable std::mutex mutex_;
-  std::shared_ptr<ClientBackend> inner_;  // only the transaction's thread changes it
-  std::uint64_t running_ = 0;
+  std::shared_ptr<ClientBackend> inner_;
+  std::vector<std::uint64_t> started_;  // cancelling one that has ended does nothing
   bool cancelled_ = false;
 };
 
@@ -77,6 +92,7 @@ bool TransactRun::IsGivenUp() const {
 }
 
 void TransactRun::Execute() {
+  const PausableScope pausable(PausableScope::Work::kRequests);
   const Status ended = Transact();
   call_.function = nullptr;
   std::exchange(done_, nullptr)(ended);

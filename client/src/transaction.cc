@@ -7,6 +7,7 @@
 
 #include "decree/client.h"
 #include "kv/api/limits.h"
+#include "kv/routing/key_scan.h"
 
 namespace decree {
 namespace {
@@ -41,6 +42,17 @@ Error FailedTo(std::string_view step, const Error& error, bool timed_out) {
   return {error.code(), std::move(detail), error.present()};
 }
 
+txn::RangeCheck CheckOfRows(const KeyRange& range, const std::vector<Row>& stored,
+                            const std::string& last) {
+  txn::RangeCheck check = CoveredPart(range, last);
+  txn::RangeDigest digest;
+  for (const Row& row : stored) {
+    if (check.range.Contains(row.key)) digest.Add(row.key, row.version.value);
+  }
+  check.digests = digest.Take();
+  return check;
+}
+
 }  // namespace
 
 Result<Value> Transaction::Get(std::string_view key) {
@@ -49,22 +61,123 @@ Result<Value> Transaction::Get(std::string_view key) {
     if (!value) return Errc::kNotFound;
     return Value{*value, Version{}, std::nullopt};
   }
-  auto read = reads_.find(key);
-  if (read == reads_.end()) {
-    if (!read_status_) return read_status_.error();
-    Result<Value> stored = client_.Get(key, {.timeout = TimeLeft(), .retry = retry_});
-    if (!stored && stored.error() != Errc::kNotFound) {
-      read_status_ = FailedTo("read a key", stored.error(), RanOutOfTime(stored.error()));
-      return read_status_.error();
-    }
-    read = reads_.emplace(key, stored ? *std::move(stored) : Value{}).first;
+  if (!reads_.contains(key) && read_status_) {
+    NoteRead(key, client_.Get(key, {.timeout = TimeLeft(), .retry = retry_}));
   }
+  const auto read = reads_.find(key);
+  if (read == reads_.end()) return read_status_.error();
   if (read->second.version == Version{}) return Errc::kNotFound;
   return read->second;
 }
 
+void Transaction::NoteRead(std::string_view key, Result<Value> stored) {
+  if (stored || stored.error() == Errc::kNotFound) {
+    reads_.emplace(key, stored ? *std::move(stored) : Value{});
+  } else {
+    FailRead("read a key", stored.error());
+  }
+}
+
+Error Transaction::FailRead(std::string_view step, const Error& error) {
+  if (read_status_) read_status_ = FailedTo(step, error, RanOutOfTime(error));
+  return read_status_.error();
+}
+
+std::vector<Result<Value>> Transaction::MultiGet(const std::vector<std::string>& keys) {
+  std::vector<std::string> unread;
+  for (const std::string& key : keys) {
+    if (!writes_.contains(key) && !reads_.contains(key)) unread.push_back(key);
+  }
+  if (!unread.empty() && read_status_) {
+    auto stored = client_.MultiGet(unread, {.timeout = TimeLeft(), .retry = retry_});
+    for (std::size_t i = 0; i < unread.size(); ++i) NoteRead(unread[i], std::move(stored[i]));
+  }
+  std::vector<Result<Value>> values;
+  values.reserve(keys.size());
+  for (const std::string& key : keys) values.push_back(Get(key));
+  return values;
+}
+
+// A page is empty only if it is complete, although this run may have deleted all stored rows of
+// one.
+Result<ScanPage> Transaction::Scan(ScanOptions options) {
+  if (!read_status_) return read_status_.error();
+  Result<ScanPage> page = ScanOnce(options);
+  while (page && page->rows.empty() && !page->complete) page = ScanOnce(options);
+  return page ? std::move(page) : FailRead("read a range", page.error());
+}
+
+// Moves `options.after` past the stored rows that it has covered.
+Result<ScanPage> Transaction::ScanOnce(ScanOptions& options) {
+  const KeyRange range{.prefix = options.prefix,
+                       .start = options.start,
+                       .end = options.end,
+                       .after = options.after,
+                       .limit = options.limit,
+                       .reverse = options.reverse};
+  if (const Status valid = CheckLimits(range); !valid) return valid.error();
+  ScanOptions request = options;
+  request.read = {.timeout = TimeLeft(), .retry = retry_};
+  const txn::ScanRange whole = CoveredPart(range, {}).range;
+  for (const auto& [key, write] : writes_) {
+    if (!write.value && whole.Contains(key) && request.limit < kMaxScanRows) ++request.limit;
+  }
+  Result<ScanPage> stored = client_.Scan(request);
+  if (!stored) return stored;
+
+  const auto in_order = [order = ScanOrder{options.reverse}](const Row& a, const Row& b) {
+    return order.Less(a.key, b.key);
+  };
+  ScanPage page;
+  for (const auto& [key, write] : writes_) {
+    if (!write.value || !whole.Contains(key)) continue;
+    Row row{key, options.keys_only ? std::string() : *write.value};
+    if (stored->complete || !in_order(stored->rows.back(), row))
+      page.rows.push_back(std::move(row));
+  }
+  for (Row& row : stored->rows) {
+    if (writes_.contains(row.key)) continue;
+    page.rows.push_back({row.key, std::move(row.value), row.version, row.expires_at});
+  }
+  std::ranges::sort(page.rows, in_order);
+  page.complete = stored->complete && page.rows.size() < options.limit;
+  const bool full = page.rows.size() >= options.limit;
+  if (full) page.rows.resize(options.limit);
+  if (!page.complete) options.after = (full ? page : *stored).rows.back().key;
+
+  const txn::RangeCheck check =
+      CheckOfRows(range, stored->rows, page.complete ? "" : options.after);
+  if (range_tokens_.insert(txn::ToRangeToken(check.ToOp())).second) range_keys_ += check.keys();
+  if (range_keys_ > kMaxRangeKeys) return txn::TooManyRangeKeys();
+  return page;
+}
+
+Result<std::uint64_t> Transaction::Count(ScanOptions options) {
+  options.limit = kMaxScanRows;
+  options.keys_only = true;
+  for (std::uint64_t count = 0;;) {
+    const Result<ScanPage> page = Scan(options);
+    if (!page) return page.error();
+    count += page->rows.size();
+    if (page->complete) return count;
+    options.after = page->rows.back().key;
+  }
+}
+
+Result<std::int64_t> Transaction::Add(std::string_view key, std::int64_t delta) {
+  const Result<Value> old = Get(key);
+  if (!old && old.error() != Errc::kNotFound) return old.error();
+  Result<std::int64_t> sum = AddToCounter(old ? old->value : "0", delta);
+  // Below format level 4 a put cannot keep a TTL, so it asks for that only if there may be one.
+  const bool may_expire = writes_.contains(key) || (old && old->expires_at);
+  if (sum) Put(key, std::to_string(*sum), may_expire ? kKeepTtl : std::chrono::milliseconds());
+  return sum;
+}
+
 void Transaction::Put(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) {
-  writes_[std::string(key)] = {std::string(value), ttl};
+  const auto [write, is_first] = writes_.try_emplace(std::string(key));
+  write->second.value = value;
+  if (is_first || ttl != kKeepTtl) write->second.ttl = ttl;
 }
 
 void Transaction::Del(std::string_view key) { writes_[std::string(key)] = {}; }
@@ -85,6 +198,7 @@ bool Transaction::RanOutOfTime(const Error& error) const {
 // One operation per key: a write carries the condition of its own read.
 WriteBatch Transaction::ToBatch() const {
   WriteBatch batch;
+  for (const std::string& token : range_tokens_) batch.CheckRange(token);
   for (const auto& [key, read] : reads_) {
     if (!writes_.contains(key)) batch.Check(key, read.version);
   }
@@ -116,7 +230,8 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
   if (batch.size() > kMaxBatchOps) {
     return Status(Error(Errc::kInvalidArgument,
                         "the transaction reads or writes " + std::to_string(batch.size()) +
-                            " keys; the limit is " + std::to_string(kMaxBatchOps) +
+                            (range_tokens_.empty() ? " keys" : " keys and ranges") +
+                            "; the limit is " + std::to_string(kMaxBatchOps) +
                             ", so divide it into several transactions"));
   }
   const auto committed = client_.Batch(batch, {.timeout = TimeLeft(), .retry = retry_});

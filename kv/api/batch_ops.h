@@ -17,13 +17,14 @@ enum class BatchOpKind : std::uint8_t {
   kCheck = 2,  // changes nothing, but its condition must hold
   // Format level 2.
   kGet = 3,
-  kAdd = 4,    // adds `value` to the key's value; both are signed 64-bit decimal numbers
-  kTouch = 5,  // writes the key again with its value; an absent key is a false condition
-  kMax = kTouch
+  kAdd = 4,         // adds `value` to the key's value; both are signed 64-bit decimal numbers
+  kTouch = 5,       // writes the key again with its value; an absent key is a false condition
+  kCheckRange = 6,  // format level 4; see kv/api/range_check.h
+  kMax = kCheckRange
 };
 
 struct BatchOpTraits {
-  enum class Operand : std::uint8_t { kNone, kValue, kDelta };
+  enum class Operand : std::uint8_t { kNone, kValue, kDelta, kRange };
   enum class Ttl : std::uint8_t { kNone, kOptional, kRequired };  // a required one may be "never"
   enum class Conditions : std::uint8_t { kNone, kVersion, kAny, kRequired };  // in JSON
   // kRewrites stores the old value again, so the size of the command says nothing about its cost.
@@ -56,6 +57,8 @@ inline constexpr auto kBatchOps = [] {
        T::Effect::kStores, T::Returns::kNumber, kFormatLevel2},
       {BatchOpKind::kTouch, "touch", T::Operand::kNone, T::Ttl::kRequired, T::Conditions::kVersion,
        true, T::Effect::kRewrites, T::Returns::kNothing, kFormatLevel2},
+      {BatchOpKind::kCheckRange, "check_range", T::Operand::kRange, T::Ttl::kNone,
+       T::Conditions::kNone, false, T::Effect::kNone, T::Returns::kNothing, kFormatLevel4},
   });
 }();
 static_assert(
@@ -80,6 +83,10 @@ constexpr const BatchOpTraits* FindBatchOp(std::string_view name) {
 }
 inline bool Writes(BatchOpKind kind) {
   return TraitsOf(kind).effect != BatchOpTraits::Effect::kNone;
+}
+// Such an operation names no key. Its `key` is the prefix of all keys that it reads.
+inline bool IsRange(BatchOpKind kind) {
+  return TraitsOf(kind).operand == BatchOpTraits::Operand::kRange;
 }
 inline bool RewritesOldValue(BatchOpKind kind) {
   return TraitsOf(kind).effect == BatchOpTraits::Effect::kRewrites;

@@ -45,6 +45,9 @@ inline constexpr std::string_view kHashMark = "hash";
 // writes a second, so that is above all versions that clients have seen.
 inline constexpr std::uint64_t kVersionsPerMs = 1000;
 
+// Format level 4: the `ttl_ms` of a put that keeps the key's expiry.
+inline constexpr auto kKeepTtlMs = static_cast<std::uint64_t>(kKeepTtl.count());
+
 enum class ConditionKind : std::uint8_t {
   kNone = 0,
   kAbsent = 1,     // If-None-Match: *

@@ -64,8 +64,7 @@ inline Status DisplayLimits(const Status& checked, std::uint64_t ttl_ms) {
 inline Status CheckBatchForDisplay(const std::vector<BatchOp>& ops) {
   const Status checked = CheckBatchLimits(ViewOf(ops));
   if (checked) return {};
-  const auto over =
-      std::find_if(ops.begin(), ops.end(), [](const BatchOp& op) { return op.ttl_ms > kMaxTtlMs; });
+  const auto over = std::ranges::find_if(ops, ExceedsMaxTtl, &BatchOp::ttl_ms);
   return DisplayLimits(checked, over == ops.end() ? 0 : over->ttl_ms);
 }
 

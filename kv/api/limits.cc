@@ -5,6 +5,8 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "kv/api/range_check.h"
+
 namespace decree {
 namespace {
 
@@ -22,7 +24,19 @@ bool NamesKey(CommandKind kind) {
   return kind == CommandKind::kPut || kind == CommandKind::kDelete;
 }
 
-Status CheckOp(const BatchOpView& op) {
+// `keys` counts those of all ranges of the batch.
+Status CheckRangeOp(const BatchOpView& op, std::size_t& keys) {
+  if (op.ttl_ms != 0 || op.condition.kind != ConditionKind::kNone) {
+    return Error(Errc::kInvalidArgument, "a check_range accepts only its token");
+  }
+  const Result<txn::RangeCheck> check = txn::RangeCheck::Parse(op.key, op.value);
+  if (!check) return check.error();
+  keys += check->keys();
+  return keys <= kMaxRangeKeys ? Status() : txn::TooManyRangeKeys();
+}
+
+Status CheckOp(const BatchOpView& op, std::size_t& range_keys) {
+  if (IsRange(op.kind)) return CheckRangeOp(op, range_keys);
   const BatchOpTraits& traits = TraitsOf(op.kind);
   const bool stray_value = traits.operand == BatchOpTraits::Operand::kNone && !op.value.empty();
   if (traits.operand == BatchOpTraits::Operand::kDelta) {
@@ -34,6 +48,9 @@ Status CheckOp(const BatchOpView& op) {
   } else if (stray_value) {
     return Error(Errc::kInvalidArgument,
                  "a " + std::string(traits.name) + " does not accept a value");
+  }
+  if (traits.ttl == BatchOpTraits::Ttl::kRequired && op.ttl_ms == kKeepTtlMs) {
+    return Error(Errc::kInvalidArgument, "a " + std::string(traits.name) + " needs a new TTL");
   }
   if (traits.conditions == BatchOpTraits::Conditions::kRequired &&
       op.condition.kind == ConditionKind::kNone) {
@@ -71,7 +88,7 @@ Status CheckWriteLimits(CommandKind kind, std::string_view key, std::string_view
   if (kind == CommandKind::kSkip && condition.version > kMaxSkippedVersion) {
     return Error(Errc::kInvalidArgument, "no more than 2^52 versions are skipped");
   }
-  if (ttl_ms > kMaxTtlMs) {
+  if (ExceedsMaxTtl(ttl_ms)) {
     return Error(Errc::kInvalidArgument, "the time to live is over 100 years");
   }
   return {};
@@ -83,10 +100,11 @@ Status CheckBatchLimits(const std::vector<BatchOpView>& ops) {
                                              " operations, not " + std::to_string(ops.size()));
   }
   std::size_t bytes = kCommandOverhead;
+  std::size_t range_keys = 0;
   std::unordered_map<std::string_view, std::size_t> written;
   for (std::size_t i = 0; i < ops.size(); ++i) {
     const auto name = [i] { return "operation " + std::to_string(i); };
-    if (const Status op = CheckOp(ops[i]); !op) {
+    if (const Status op = CheckOp(ops[i], range_keys); !op) {
       return Error(op.error().code(), name() + ": " + op.error().detail());
     }
     bytes += SizeBound(ops[i]);
@@ -107,6 +125,14 @@ std::optional<std::int64_t> ParseCounter(std::string_view text) {
   const char* const end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, number);
   return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+}
+
+Result<std::int64_t> AddToCounter(std::string_view value, std::int64_t delta) {
+  const std::optional<std::int64_t> before = ParseCounter(value);
+  if (!before) return Error(Errc::kImpossible, "the value is not a signed 64-bit decimal number");
+  std::int64_t sum = 0;
+  if (!__builtin_add_overflow(*before, delta, &sum)) return sum;
+  return Error(Errc::kImpossible, "the sum does not fit into a signed 64-bit number");
 }
 
 // Replicas store these details in session results, so rewording one changes the storage format.

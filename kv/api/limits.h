@@ -27,6 +27,7 @@
 namespace decree {
 
 inline constexpr std::uint64_t kMaxTtlMs = std::uint64_t{100} * 365 * 24 * 3600 * 1000;
+inline bool ExceedsMaxTtl(std::uint64_t ms) { return ms > kMaxTtlMs && ms != kKeepTtlMs; }
 // Numbers and lengths of an encoded command, at their longest, rounded up.
 inline constexpr std::size_t kCommandOverhead = 128;
 inline constexpr std::size_t kMaxCommandBytes =
@@ -52,6 +53,8 @@ Status CheckWriteLimits(CommandKind kind, std::string_view key, std::string_view
 Status CheckBatchLimits(const std::vector<BatchOpView>& ops);
 // A signed 64-bit decimal number with nothing around it: the value of a counter, or a delta.
 std::optional<std::int64_t> ParseCounter(std::string_view text);
+// kImpossible: `value` is no such number, or the sum overflows.
+Result<std::int64_t> AddToCounter(std::string_view value, std::int64_t delta);
 Status CheckLimits(const ReadRequest& request);
 Status CheckLimits(const ReadManyRequest& request);
 Status CheckLimits(const ScanRequest& request);

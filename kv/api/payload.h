@@ -68,7 +68,9 @@ void VisitKeys(const CommandView& command, const Visitor& visit) {
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
     visit(KeyAccess{command.key, true, command.condition.kind == ConditionKind::kValueIs});
   }
-  for (const BatchOpView& op : command.ops) visit(AccessOf(op));
+  for (const BatchOpView& op : command.ops) {
+    if (!IsRange(op.kind)) visit(AccessOf(op));
+  }
 }
 
 // The start of a payload. The caller appends `commands` encoded commands, for whose `command_bytes`

@@ -7,11 +7,13 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "kv/api/command.h"
+#include "kv/api/range_check.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/ids.h"
 
@@ -169,24 +171,35 @@ enum class HomeRule : std::uint8_t {
 };
 
 // X18: the home is the owner of this hash. After a split, a retry thus reaches the former home or
-// one of its halves, which has the recorded answer.
+// one of its halves, which has the recorded answer. Ranges count only in a batch without keys, or
+// the last shard would be the home of every batch that checks all shards.
 template <class Ops>
 std::uint64_t HomeHashOf(const Ops& ops, HomeRule rule) {
-  std::pair<bool, std::uint64_t> best;
+  std::tuple<bool, bool, std::uint64_t> best;
   for (const auto& op : ops) {
     const bool preferred = rule == HomeRule::kCounter && op.kind == BatchOpKind::kAdd;
-    best = std::max(best, {preferred, HashOfKey(op.key)});
+    best = std::max(best, {preferred, !IsRange(op.kind), HashSpanOf(op).last});
   }
-  return best.second;
+  return std::get<std::uint64_t>(best);
 }
 
+// The format level from which a client may send the command.
 template <class Bytes>
-bool NeedsFormatLevel2(const std::vector<BasicBatchOp<Bytes>>& ops) {
-  return std::ranges::any_of(
-      ops, [](const auto& op) { return TraitsOf(op.kind).since_level >= kFormatLevel2; });
+FormatLevel RequiredLevel(const BasicCommand<Bytes>& command) {
+  if (command.ttl_ms == kKeepTtlMs) return kFormatLevel4;
+  FormatLevel level = command.kind <= CommandKind::kSkip ? kFirstFormatLevel : kFormatLevel2;
+  for (const auto& op : command.ops) {
+    level =
+        std::max(level, op.ttl_ms == kKeepTtlMs ? kFormatLevel4 : TraitsOf(op.kind).since_level);
+  }
+  return level;
 }
-inline constexpr std::string_view kNeedsFormatLevel2 =
-    "batches across shards and the operations get, add and touch need format level 2: upgrade "
-    "all nodes, then run 'decree upgrade finalize'";
+inline Error BelowRequiredLevel(FormatLevel required) {
+  const std::string what = required == kFormatLevel2
+                               ? "batches across shards and the operations get, add and touch"
+                               : "range checks and keeping a TTL";
+  return {Errc::kImpossible, what + " need format level " + std::to_string(required) +
+                                 ": upgrade all nodes, then run 'decree upgrade finalize'"};
+}
 
 }  // namespace decree::txn

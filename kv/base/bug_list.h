@@ -289,7 +289,7 @@
       "a cached row is served although a split gave its key to the other half")                   \
   BUG(PUT_LEAVES_RANGE_EMPTY, "reads", "kv/engine/empty_ranges.cc",                               \
       "scans skip a key that was put into a range of tombstones")                                 \
-  BUG(LATE_RANGE_TRUSTED, "reads", "server/node/replica/read/tombstone_tracker.cc",               \
+  BUG(LATE_RANGE_TRUSTED, "reads", "server/node/replica/storage/tombstone_tracker.cc",            \
       "scans skip a key that was put while its range was found empty")                            \
   BUG(FOREIGN_KEY_EXPIRES, "test", "kv/state/kv_apply.cc",                                        \
       "a foreign key expires where compaction has left it (X26)")                                 \
@@ -329,12 +329,24 @@
       "watches stay attached to a feed that has skipped events")                                  \
   BUG(HISTORY_SURVIVES_A_RESTORE, "test", "kv/state/kv_apply.cc",                                 \
       "a watch from before a restore or unsafe recovery continues without a reset")               \
-  BUG(RENEWED_FENCE_HAS_HELD, "test", "client/cli/bulk/backup_fence.cc",                          \
+  BUG(RENEWED_FENCE_HAS_HELD, "test", "client/bulk/backup_fence.cc",                          \
       "a backup overlooks a fence that expired and was set again")                                \
   BUG(HOLDER_COUNTS_FROM_ANSWER, "test", "client/src/lock_holder.cc",                             \
       "a lock's holder counts a renewal from its response")                                       \
   BUG(POLL_SURVIVES_SPLIT, "test", "server/node/replica/read/watch_service.cc",                   \
       "a poll that waits while its shard splits is answered by one half (X17)")                   \
+  BUG(RANGE_LOCK_NOT_TAKEN, "transaction", "kv/txn/lock_table.cc",                                \
+      "a prepare does not lock the range that it has checked (T15)")                              \
+  BUG(RANGE_IGNORES_INTENTS, "transaction", "kv/txn/lock_table.cc",                               \
+      "a range check does not wait for a prepared insert (T15)")                                  \
+  BUG(RANGE_KEY_EXPIRES, "test", "kv/txn/lock_table.cc",                                          \
+      "a key expires within a locked range (T15)")                                                \
+  BUG(RANGE_SKIPS_THE_CHILD, "split", "kv/txn/coordinator.cc",                                    \
+      "a range is not checked in a shard that a split has created (T14)")                         \
+  BUG(RANGE_READ_MISSES_WRITES, "transaction", "kv/state/range_heads.cc",                         \
+      "a range that was read before its slot lacks the writes in between")                        \
+  BUG(TTL_NOT_KEPT, "transaction", "kv/txn/batch.cc",                                             \
+      "a put that is to keep the TTL removes it")                                                 \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \

@@ -1,6 +1,7 @@
 #include "kv/base/utf8.h"
 
 #include <cstdint>
+#include <utility>
 
 namespace decree {
 namespace {
@@ -48,6 +49,21 @@ std::string ToUtf8(std::string bytes) {
     at += length == 0 ? 1 : length;
   }
   return bytes;
+}
+
+std::string EscapeLineSeparators(std::string json) {
+  constexpr std::pair<std::string_view, std::string_view> kEscapes[] = {
+      {"\xC2\x85", "\\u0085"}, {"\xE2\x80\xA8", "\\u2028"}, {"\xE2\x80\xA9", "\\u2029"}};
+  for (const auto& [raw, escape] : kEscapes) {
+    std::string escaped;
+    std::size_t from = 0;
+    for (std::size_t at = json.find(raw); at != std::string::npos; at = json.find(raw, from)) {
+      escaped.append(json, from, at - from).append(escape);
+      from = at + raw.size();
+    }
+    if (from != 0) json = escaped.append(json, from);
+  }
+  return json;
 }
 
 }  // namespace decree

@@ -12,4 +12,7 @@ bool IsUtf8(std::string_view bytes);
 // replaces.
 std::string ToUtf8(std::string bytes);
 
+// Escapes U+0085, U+2028 and U+2029 in JSON text, because some readers end a line at them.
+std::string EscapeLineSeparators(std::string json);
+
 }  // namespace decree

@@ -6,6 +6,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/engine/failed_view.h"
+#include "kv/engine/sorted_rows.h"
 
 namespace decree::store {
 namespace {
@@ -48,6 +49,7 @@ Status RowBuffer::Write(RowBatch&& batch) {
   if (bytes > limit_) {
     if (Status handed_on = HandOn(); !handed_on) return handed_on;
   }
+  views_since_write_ = 0;
   if (observer_) observer_(batch);
   const std::lock_guard lock(mutex_);
   if (cache_used_) Invalidate(batch);
@@ -179,6 +181,25 @@ void RowBuffer::Compact(Done done) {
 std::unique_ptr<RowView> RowBuffer::View() const {
   if (Status handed_on = HandOn(); !handed_on) return NewFailedView(handed_on.error());
   return engine_->View();
+}
+
+// Handing on is paid once, whereas each of these views searches the whole buffer.
+std::unique_ptr<RowView> RowBuffer::PrefixView(std::string_view prefix) {
+  constexpr std::size_t kMaxSearchedRows = 1024;
+  constexpr std::uint64_t kMaxCopiedBytes = 16 << 10;
+  constexpr unsigned kMaxViewsPerWrite = 64;
+  if (rows_.size() > kMaxSearchedRows || ++views_since_write_ > kMaxViewsPerWrite) return View();
+  RowBatch copied;
+  std::uint64_t bytes = 0;
+  for (const auto& [key, row] : rows_) {
+    if (!key.starts_with(prefix)) continue;
+    bytes += BufferedBytes(key, row.value);
+    if (bytes > kMaxCopiedBytes) return View();
+    copied.push_back({key, row.value});
+  }
+  if (copied.empty()) return engine_->View();
+  SortedRows changes = SortedRows(SortedRows::Deletes::kKeep).With(std::move(copied));
+  return ViewOf(std::make_shared<const SortedRows>(std::move(changes)), engine_->View());
 }
 
 void RowBuffer::Flush(Done done) {

@@ -58,6 +58,10 @@ class RowBuffer : public Engine {
     engine_->SetCompactionFilter(std::move(filter));
   }
   void RunCompactionFilter(Done done) override { engine_->RunCompactionFilter(std::move(done)); }
+  // A view that is right only for keys with the prefix. It copies a few buffered rows instead of
+  // handing on all, because each version of a hot key in the engine slows later scans. From the
+  // writer's thread.
+  std::unique_ptr<RowView> PrefixView(std::string_view prefix);
   // These hand on first what is here.
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
@@ -87,6 +91,7 @@ class RowBuffer : public Engine {
   std::vector<std::weak_ptr<RowCut>> cuts_;
   std::shared_ptr<RowCache> cache_;  // may be null
   RowCache::Owner owner_ = 0;
+  unsigned views_since_write_ = 0;
   bool verify_cache_ = false;
   mutable std::atomic<bool> cache_used_{false};  // until then, writes have nothing to invalidate
   // Of rows_, which other threads look into. Held until what was handed on can be read there.

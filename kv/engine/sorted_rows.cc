@@ -34,6 +34,7 @@ class MergingCursor : public RowCursor {
     return at_change_ ? change().value.value() : stored_->value();
   }
   Status status() const override { return stored_ ? stored_->status() : Status(); }
+  bool StoppedAtTombstones() const override { return stored_ && stored_->StoppedAtTombstones(); }
 
  private:
   bool HasChange() const { return index_ < changes_->size(); }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kv/api/limits.h"
+#include "kv/api/range_check.h"
 #include "kv/base/base64.h"
 #include "kv/base/c_locale.h"
 #include "kv/base/duration_text.h"
@@ -43,6 +44,7 @@ struct Draft {
   std::string op;
   std::optional<std::string> key;
   std::optional<std::string> value;
+  std::optional<std::string> token;
   std::optional<std::int64_t> delta;
   std::optional<std::uint64_t> if_version;
   bool if_absent = false;
@@ -82,6 +84,7 @@ Status SetTtl(const json::value& value, Draft* draft) {
     return Bad("\"ttl\" must be a string such as \"30s\", found " + JsonTypeName(value));
   }
   if (TextOf(value) == "never") return draft->ttl_ms = 0, Status();
+  if (TextOf(value) == "keep") return draft->ttl_ms = kKeepTtlMs, Status();
   const double ms = std::round(ParseMilliseconds(TextOf(value)).value_or(0));
   if (ms > static_cast<double>(kMaxTtlMs)) return Bad("\"ttl\" must be at most 36500d");
   if (ms < 1) {
@@ -102,13 +105,15 @@ Status SetDelta(const json::value& value, Draft* draft) {
 }
 
 Status SetField(std::string_view name, const json::value& value, Draft* draft) {
-  constexpr std::array<std::string_view, 9> kFields = {
-      "op", "key", "key_b64", "value", "value_b64", "if_version", "if_absent", "ttl", "delta"};
+  constexpr std::array<std::string_view, 10> kFields = {
+      "op",         "key",       "key_b64", "value", "value_b64",
+      "if_version", "if_absent", "ttl",     "delta", "token"};
   if (std::ranges::count(kFields, name) == 0) return Bad("unknown field " + Quoted(Excerpt(name)));
   if (value.is_null()) return {};  // not set
   if (name == "op") return draft->op = AsciiLower(std::string(TextOf(value))), Status();
   if (name == "key" || name == "key_b64") return SetBytes(name, value, &draft->key);
   if (name == "value" || name == "value_b64") return SetBytes(name, value, &draft->value);
+  if (name == "token") return SetBytes(name, value, &draft->token);
   if (name == "if_version") return SetVersion(value, draft);
   if (name == "ttl") return SetTtl(value, draft);
   if (name == "delta") return SetDelta(value, draft);
@@ -178,20 +183,25 @@ Result<BatchOp> ParseOp(const json::value& value, UnknownNulls unknown_nulls) {
     const Status set = SetField({field.key().data(), field.key().size()}, field.value(), &draft);
     if (!set) return set.error();
   }
-  if (!draft.key) return Bad("missing field \"key\"");
   const BatchOpTraits* traits = FindBatchOp(draft.op);
+  const bool is_range = traits != nullptr && IsRange(traits->kind);
+  if (!draft.key && !is_range && !draft.token) return Bad("missing field \"key\"");
+  if (draft.key && is_range) return Bad(draft.op + " does not accept a \"key\"");
   if (traits == nullptr) {
     return Bad("\"op\" must be " + NamesOf([](const BatchOpTraits&) { return true; }, " or ") +
                ", found " + Quoted(Excerpt(draft.op)));
   }
-  BatchOp op{
-      .kind = traits->kind, .key = *std::move(draft.key), .ttl_ms = draft.ttl_ms.value_or(0)};
+  BatchOp op{.kind = traits->kind,
+             .key = std::move(draft.key).value_or(""),
+             .ttl_ms = draft.ttl_ms.value_or(0)};
   for (const Status& checked :
        {CheckOperand(*traits, Operand::kValue, "value", draft.value.has_value()),
         CheckOperand(*traits, Operand::kDelta, "delta", draft.delta.has_value()),
+        CheckOperand(*traits, Operand::kRange, "token", draft.token.has_value()),
         CheckConditions(*traits, draft), CheckTtl(*traits, draft.ttl_ms)}) {
     if (!checked) return checked.error();
   }
+  if (draft.token) return txn::ParseRangeToken(*draft.token);
   op.value = draft.delta ? std::to_string(*draft.delta) : std::move(draft.value).value_or("");
   if (draft.if_absent) op.condition.kind = ConditionKind::kAbsent;
   if (draft.if_version) op.condition = {ConditionKind::kVersionIs, *draft.if_version, {}};

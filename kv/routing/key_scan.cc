@@ -5,16 +5,12 @@
 
 #include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
-#include "kv/base/base64.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
-#include "kv/base/frame.h"
 
 namespace decree {
 namespace {
 
-constexpr char kCursorVersion = 1;
-constexpr std::size_t kCursorCheckBytes = 4;
 // After so many, a shard gets a request of its own, which is retried until it is read or fails.
 constexpr unsigned kMaxGroupFailures = 2;
 
@@ -36,22 +32,6 @@ std::string FirstPosition(const KeyRange& range) {
 // One more row rounds up.
 std::uint32_t RowsToRequest(double expected, std::uint32_t limit) {
   return static_cast<std::uint32_t>(std::min(limit + 1.0, expected + 2 * std::sqrt(expected) + 1));
-}
-
-std::string CheckOf(std::string_view bytes) {
-  const std::uint64_t hash = Hash64(bytes);
-  std::string check;
-  for (std::size_t i = 0; i < kCursorCheckBytes; ++i) {
-    check.push_back(static_cast<char>((hash >> (8 * i)) & 0xFF));
-  }
-  return check;
-}
-
-void Replace(std::string& text, std::string_view from, std::string_view to) {
-  for (char& c : text) {
-    const std::size_t at = from.find(c);
-    if (at != std::string_view::npos) c = to[at];
-  }
 }
 
 }  // namespace
@@ -290,26 +270,33 @@ std::string KeyBelow(std::string start) {
   return start;
 }
 
-std::string ToCursor(const std::string& key) {
-  std::string bytes = kCursorVersion + key;
-  std::string text = ToBase64(bytes + CheckOf(bytes));
-  while (text.ends_with('=')) text.pop_back();
-  Replace(text, "+/", "-_");
-  return text;
+void NarrowToTag(KeyRange& range) {
+  if (range.shard || NamesOneShard(range.prefix)) return;
+  std::string common(range.start.begin(), std::ranges::mismatch(range.start, range.end).in1);
+  if (common.starts_with(range.prefix) && NamesOneShard(common)) range.prefix = std::move(common);
 }
 
-std::optional<std::string> FromCursor(std::string_view cursor) {
-  std::string text(cursor);
-  if (text.find_first_of("+/=") != std::string::npos) return std::nullopt;
-  Replace(text, "-_", "+/");
-  text.append((4 - text.size() % 4) % 4, '=');
-  auto bytes = FromBase64(text);
-  if (!bytes || bytes->size() <= 1 + kCursorCheckBytes) return std::nullopt;
-  const std::string check = bytes->substr(bytes->size() - kCursorCheckBytes);
-  bytes->resize(bytes->size() - kCursorCheckBytes);
-  if (bytes->front() != kCursorVersion || check != CheckOf(*bytes)) return std::nullopt;
-  bytes->erase(0, 1);
-  return bytes;
+txn::RangeCheck CoveredPart(KeyRange range, const std::string& last) {
+  DECREE_CHECK(!range.shard);
+  NarrowToTag(range);
+  txn::RangeCheck check{.range = {range.prefix, range.start, range.end}};
+  if (NamesOneShard(range.prefix)) {
+    check.span.first = check.span.last = txn::BucketOf(range.prefix);
+  }
+  (range.reverse ? check.range.end : check.range.start) = FirstPosition(range);
+  if (!last.empty() && range.reverse) check.range.start = last;
+  if (!last.empty() && !range.reverse) check.range.end = KeyAbove(last);
+  return check;
+}
+
+txn::RangeCheck CoverPage(const KeyRange& range, ScanResult& page) {
+  DECREE_CHECK(page.complete || !page.rows.empty());
+  page.complete = page.complete && page.rows.size() < range.limit;
+  txn::RangeCheck check = CoveredPart(range, page.complete ? "" : page.rows.back().key);
+  txn::RangeDigest digest;
+  for (const ScanRow& row : page.rows) digest.Add(row.key, row.version);
+  check.digests = digest.Take();
+  return check;
 }
 
 }  // namespace decree

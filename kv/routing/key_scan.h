@@ -25,6 +25,8 @@
 #include <vector>
 
 #include "decree/result.h"
+#include "kv/api/cursor.h"
+#include "kv/api/range_check.h"
 #include "kv/api/scan_shards.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/base/flat_map.h"
@@ -124,9 +126,13 @@ bool NamesOneShard(const std::string& prefix);
 // The greatest key below `start`; empty if there is none: all keys are at or above it.
 std::string KeyBelow(std::string start);
 
-// A place in the order of keys as text that travels in URLs, and back. Nullopt: not made by
-// ToCursor.
-std::string ToCursor(const std::string& key);
-std::optional<std::string> FromCursor(std::string_view cursor);
+// Extends the prefix by what `start` and `end` have in common, if only that names one shard.
+void NarrowToTag(KeyRange& range);
+
+// A check without digests, from where the scan begins through the key `last`. Empty: to its end.
+txn::RangeCheck CoveredPart(KeyRange range, const std::string& last);
+// The check that the part of `range` which the page covers is unchanged. A full page covers nothing
+// after its last row, so it becomes incomplete.
+txn::RangeCheck CoverPage(const KeyRange& range, ScanResult& page);
 
 }  // namespace decree

@@ -48,6 +48,7 @@ void RangeScan::Begin() {
   if (range.shard && range.shard->value >= roots) {
     return FinishLater({Errc::kNotFound, "shard " + ToString(*range.shard) + " does not exist"});
   }
+  NarrowToTag(range);
   if (count_only_) {
     range.limit = kMaxScanRows;
     // Release 0.1.0 scans forward only, and the number is the same.

@@ -142,6 +142,13 @@ class CommandRequest : public ShardRequest {
   bool Decode(const std::string& body, OperationResult& result) const override {
     return DecodeCommandResult(body, result);
   }
+  // The limits were checked before sending, so a command that a node calls invalid is one that
+  // its release does not know.
+  Error Explain(const Error& refusal) const override {
+    const FormatLevel required = txn::RequiredLevel(command_);
+    if (required == kFirstFormatLevel || refusal != Errc::kInvalidArgument) return refusal;
+    return txn::BelowRequiredLevel(required);
+  }
 
  protected:
   const Command& command() const { return command_; }
@@ -183,20 +190,11 @@ class BatchRequest final : public CommandRequest {
     const std::vector<BatchOp>& ops = command().ops;
     ShardId home = ranges.OwnerOf(txn::HomeHashOf(ops, *rule_));
     if (DECREE_BUG_HOME_IS_THE_HIGHEST_ID) {
-      for (const BatchOp& op : ops) home = std::max(home, ranges.Locate(op.key));
+      for (const BatchOp& op : ops) home = std::max(home, ranges.OwnerOf(txn::HashSpanOf(op).last));
     }
-    const auto elsewhere = [&](const BatchOp& op) { return ranges.Locate(op.key) != home; };
-    const bool crosses_shards = std::ranges::any_of(ops, elsewhere);
+    const bool crosses_shards = !txn::AreWithin(ops, ranges.RangeOf(home));
     set_kind(crosses_shards ? CommandKind::kCrossShardBatch : CommandKind::kBatch);
     return {home, crosses_shards};
-  }
-  // The limits were checked before sending, so a batch that a node calls invalid is one that
-  // release 0.1.0 cannot decode.
-  Error Explain(const Error& refusal) const override {
-    const bool needs_level_2 =
-        command().kind == CommandKind::kCrossShardBatch || txn::NeedsFormatLevel2(command().ops);
-    if (!needs_level_2 || refusal != Errc::kInvalidArgument) return refusal;
-    return {Errc::kImpossible, std::string(txn::kNeedsFormatLevel2)};
   }
 
  private:

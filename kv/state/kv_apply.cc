@@ -166,7 +166,8 @@ Status KvApply::PurgeExpired(std::size_t limit) {
       return false;
     }
     // A locked key expires when it is released (T9).
-    if (transactions_.locks().IsLocked(row->key) && !DECREE_BUG_LOCKED_KEY_EXPIRES) {
+    if (transactions_.locks().DelaysExpiry(row->key, row->expires_at_ms) &&
+        !DECREE_BUG_LOCKED_KEY_EXPIRES) {
       SOMETIMES(locked_key_overdue);
       first_left = std::min(first_left, row->expires_at_ms);
       return true;
@@ -273,7 +274,7 @@ Result<CommandResult> KvApply::Mutate(const CommandView& command) {
     return FailedResult(Errc::kPreconditionFailed, "the condition does not hold",
                         current->version());
   }
-  const WallMs expires_at_ms = txn::ExpiryAfter(facts_.time_ms, command.ttl_ms);
+  const WallMs expires_at_ms = txn::ExpiryAfter(facts_.time_ms, command.ttl_ms, *current);
   const BatchOpResult done = command.kind == CommandKind::kPut
                                  ? Put(command.key, command.value, expires_at_ms, *current)
                                  : Delete(command.key, *current);
@@ -292,6 +293,14 @@ Result<KvApply::Current> KvApply::Load(const KeyAccess& access, std::size_t inde
     DECREE_CHECK(!stored || *stored == *known);
   }
   return Current{*known, known->exists && !HasExpired(known->expires_at_ms, facts_.time_ms), {}};
+}
+
+Result<txn::RangeState> KvApply::LoadRange(const BatchOpView& op) const {
+  const auto known = heads_.ranges().Validate(slot_, op, facts_.time_ms);
+  if (known && !verify_heads_) return *known;
+  const Result<txn::RangeState> stored = ValidateRange(rows_, op, facts_.time_ms);
+  DECREE_CHECK(!known || !stored || *stored == *known);
+  return known ? *known : stored;
 }
 
 // A key that changed after the leader read it is among the known heads, so they come first.

@@ -69,6 +69,7 @@ class KvApply final : private txn::KeyStore {
   CommandResult ApplyRecount(const CommandView& command);
   Result<CommandResult> Sweep(const CommandView& command);
   Result<Current> Load(const KeyAccess& access, std::size_t index) const override;
+  Result<txn::RangeState> LoadRange(const BatchOpView& op) const override;
   ShardTime time() const override { return facts_.time(); }
   const RowHead* KnownHead(std::string_view key, std::size_t index) const;
   BatchOpResult Put(std::string_view key, std::string_view value, WallMs expires_at_ms,

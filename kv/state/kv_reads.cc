@@ -16,15 +16,24 @@ constexpr std::size_t kShortScanBytes = std::size_t{256} << 10;
 
 class RowKeyReader final : public txn::KeyReader {
  public:
-  RowKeyReader(const std::function<StoredRow(std::string_view)>& get, ShardTime time)
-      : get_(get), time_(time) {}
+  RowKeyReader(const ReadSource& rows, ShardTime time) : rows_(rows), time_(time) {}
   Result<txn::KeyState> Load(const KeyAccess& access, std::size_t /*index*/) const override {
-    return ToKeyState(get_(DataKey(access.key)), access, time_.now);
+    return ToKeyState(rows_.get(DataKey(access.key)), access, time_.now);
+  }
+  Result<txn::RangeState> LoadRange(const BatchOpView& op) const override {
+    DECREE_CHECK(rows_.view != nullptr);
+    const txn::RangeCheck check = txn::RangeCheck::Of(op);
+    const auto found = ReadRange(*rows_.view, {{}, time_.now, check.ToOp()}, rows_.mode);
+    if (!found) return found.error();
+    txn::RangeValidator validator(check, time_.now);
+    for (const auto& [key, head] : found->heads) validator.Add(key, head);
+    DECREE_CHECK(found->complete || validator.has_surplus());
+    return validator.Finish();
   }
   ShardTime time() const override { return time_; }
 
  private:
-  const std::function<StoredRow(std::string_view)>& get_;
+  const ReadSource& rows_;
   ShardTime time_;
 };
 
@@ -47,6 +56,17 @@ std::unique_ptr<RowCursor> SeekPage(const RowView& view, const std::string& pref
   return cursor;
 }
 
+// The stored keys of a range. `from` is not below `until` if the range is empty.
+struct StoredBounds {
+  explicit StoredBounds(const txn::ScanRange& range)
+      : prefix(DataKey(range.prefix)), from(DataKey(range.lowest())), until(PrefixEnd(prefix)) {
+    if (!range.end.empty()) until = std::min(until, DataKey(range.end));
+  }
+  std::string prefix;
+  std::string from;
+  std::string until;
+};
+
 bool IsForeign(std::string_view key, const PageBounds& bounds) {
   return ForeignRows(bounds.range).HasKey(key);
 }
@@ -67,11 +87,53 @@ Result<txn::KeyState> ToKeyState(const StoredRow& row, const KeyAccess& access, 
                        std::string(access.needs_value ? data->value : std::string_view())};
 }
 
-Result<CommandResult> EvaluateReads(const std::function<StoredRow(std::string_view)>& get,
-                                    const txn::ReadBatch& request, ShardTime time,
-                                    std::uint64_t last_version) {
+Result<RangeRows> ReadRange(const RowView& view, const RangeRead& read, ReadMode mode) {
+  const auto check = txn::RangeCheck::Parse(read.op.key, read.op.value);
+  if (!check) return check.error();
+  const StoredBounds bounds(check->range);
+  RangeRows rows;
+  if (bounds.from >= bounds.until) return rows;
+  const std::size_t expected = std::min(check->keys(), kMaxRangeKeys);
+  const auto cursor = view.NewPrefixCursor(
+      {bounds.prefix, mode, /*fill_cache=*/expected <= kShortScanRows, false, bounds.until});
+  std::size_t read_bytes = 0;
+  std::size_t visited = 0;
+  for (cursor->Seek(bounds.from); cursor->Valid() && cursor->key() < bounds.until; cursor->Next()) {
+    const std::string_view key = cursor->key().substr(1);
+    const Result<DataRow> row = ParseDataValue(cursor->value());
+    if (!row) return row.error();
+    read_bytes += row->value.size();
+    if (IsLongScan(++visited, read_bytes) && mode == ReadMode::kNonBlocking) return Errc::kBusy;
+    if (HasExpired(row->expires_at_ms, read.time_ms) || !check->Covers(key)) continue;
+    rows.heads.emplace_back(key, HeadOf(*row));
+    rows.complete = rows.heads.size() <= expected + txn::kSurplusRangeKeys;
+    if (!rows.complete) break;
+  }
+  if (!cursor->status()) return cursor->status().error();
+  return rows;
+}
+
+Result<txn::RangeState> ValidateRange(const RowOverlay& rows, const BatchOpView& op, WallMs now) {
+  const txn::RangeCheck check = txn::RangeCheck::Of(op);
+  const StoredBounds bounds(check.range);
+  txn::RangeValidator validator(check, now);
+  if (bounds.from >= bounds.until) return validator.Finish();
+  Result<DataRow> row = DataRow{};
+  const auto visit = [&](std::string_view key, std::string_view value) {
+    row = ParseDataValue(value);
+    if (row) validator.Add(key.substr(1), HeadOf(*row));
+    return row && !validator.has_surplus();
+  };
+  const Status visited = rows.Visit(bounds.prefix, visit, bounds.from, bounds.until);
+  if (!visited) return visited.error();
+  if (!row) return row.error();
+  return validator.Finish();
+}
+
+Result<CommandResult> EvaluateReads(const ReadSource& rows, const txn::ReadBatch& request,
+                                    ShardTime time, std::uint64_t last_version) {
   Result<txn::Evaluation> evaluation =
-      txn::Evaluate(ViewOf(request.ops), request.positions, RowKeyReader(get, time));
+      txn::Evaluate(ViewOf(request.ops), request.positions, RowKeyReader(rows, time));
   if (!evaluation) return evaluation.error();
   CommandResult& result = evaluation->result;
   if (result.code == Errc::kOk && !request.positions.empty()) result.version = last_version;

@@ -13,6 +13,8 @@
 #include "kv/api/transaction.h"
 #include "kv/base/shard_range.h"
 #include "kv/engine/engine.h"
+#include "kv/engine/row_overlay.h"
+#include "kv/state/range_heads.h"
 #include "kv/txn/batch.h"
 
 namespace decree::store {
@@ -22,10 +24,20 @@ Result<ReadResult> ToReadResult(const StoredRow& row, ShardTime time);
 
 Result<txn::KeyState> ToKeyState(const StoredRow& row, const KeyAccess& access, WallMs now);
 
-// Method::kReadBatch. `get` must see the rows as of `time` and `last_version`.
-Result<CommandResult> EvaluateReads(const std::function<StoredRow(std::string_view)>& get,
-                                    const txn::ReadBatch& request, ShardTime time,
-                                    std::uint64_t last_version);
+// Fails with kBusy as ReadPage does.
+Result<RangeRows> ReadRange(const RowView& view, const RangeRead& read, ReadMode mode);
+// Blocks. For a check that was not read in advance.
+Result<txn::RangeState> ValidateRange(const RowOverlay& rows, const BatchOpView& op, WallMs now);
+
+// One state of the rows.
+struct ReadSource {
+  std::function<StoredRow(std::string_view)> get;
+  const RowView* view = nullptr;  // needed only for ranges
+  ReadMode mode = ReadMode::kBlocking;
+};
+// Method::kReadBatch. The rows must be as of `time` and `last_version`.
+Result<CommandResult> EvaluateReads(const ReadSource& rows, const txn::ReadBatch& request,
+                                    ShardTime time, std::uint64_t last_version);
 
 // Reads keys in order until the result is full. `get` must see one state of the rows.
 Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>& get,

@@ -26,6 +26,7 @@ const RowHead* RowHeads::Find(std::string_view key) const {
 
 void RowHeads::Set(std::string_view key, const RowHead& head) {
   if (!prefetched_.empty() && !DECREE_BUG_STALE_PREFETCH_USED) prefetched_.erase(key);
+  ranges_.OnChange(key, head, slot_);
   const auto known = recent_.find(key);
   if (known != recent_.end()) {
     known->second = head;
@@ -43,6 +44,7 @@ void RowHeads::Reset(Slot applied) {
 }
 
 void RowHeads::BeginSlot(Slot slot, Slot keep_after) {
+  slot_ = slot;
   if (recent_bytes_ <= max_recent_bytes_ || recent_after_ > keep_after) return;
   former_.swap(recent_);
   recent_.clear();
@@ -70,6 +72,7 @@ void RowHeads::FinishPrefetch(std::string_view key, Slot slot, const RowHead& he
 }
 
 void RowHeads::ReleasePrefetched(Slot applied) {
+  ranges_.Release(applied);
   if (prefetched_.empty()) return;
   erase_if(prefetched_, [applied](const auto& entry) { return entry.second.slot <= applied; });
 }

@@ -12,6 +12,7 @@
 #include "kv/api/payload.h"
 #include "kv/base/flat_map.h"
 #include "kv/base/ids.h"
+#include "kv/state/range_heads.h"
 
 namespace decree::store {
 
@@ -37,6 +38,7 @@ class RowHeads {
   // The result of that read. It is dropped if the key has changed since BeginPrefetch.
   void FinishPrefetch(std::string_view key, Slot slot, const RowHead& head);
   void ReleasePrefetched(Slot applied);
+  RangeHeads& ranges() { return ranges_; }
 
  private:
   struct Prefetch {
@@ -53,6 +55,8 @@ class RowHeads {
   Slot recent_after_;  // recent_ has every key that changed after this slot
   Slot former_after_;  // the same for both together
   FlatMap<std::string, Prefetch> prefetched_;  // only keys unchanged since their read began
+  RangeHeads ranges_;
+  Slot slot_;  // that is being applied
 };
 
 }  // namespace decree::store

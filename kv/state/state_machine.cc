@@ -279,13 +279,18 @@ ColdRows KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
     if (!WouldBlock(row)) return OnPrefetched(chosen.slot, key, row);
     cold.keys.emplace_back(key);
   };
+  const WallMs time_ms = std::max(payload.batch()->time_ms, impl_->facts.time_ms);
   for (const CommandView& command : payload.batch()->commands) {
     VisitKeys(command, [&](const KeyAccess& access) { visit(access.key); });
+    for (const BatchOpView& op : command.ops) {
+      if (!IsRange(op.kind)) continue;
+      RangeRead read{chosen.slot, time_ms, {op.kind, std::string(op.key), std::string(op.value)}};
+      if (impl_->heads.ranges().Begin(read, facts().applied)) cold.checks.push_back(read);
+    }
     if (!command.once) continue;
     const std::string row_key = OnceKey(*command.once);
     if (WouldBlock(impl_->engine.TryGet(row_key))) cold.ranges.push_back({row_key, row_key, 0});
   }
-  const WallMs time_ms = std::max(payload.batch()->time_ms, impl_->facts.time_ms);
   impl_->FindColdRanges(time_ms, PurgeLimit(header), cold.ranges);
   return cold;
 }
@@ -295,6 +300,10 @@ void KvMachine::OnPrefetched(Slot slot, std::string_view key, const StoredRow& r
   Result<RowHead> head = HeadOf(row);
   if (!row && DECREE_BUG_FAILED_PREFETCH_IS_ABSENT) head = RowHead{};
   if (head) impl_->heads.FinishPrefetch(key, slot, *head);
+}
+
+void KvMachine::OnPrefetched(const RangeRead& read, RangeRows rows) {
+  impl_->heads.ranges().Finish(read, std::move(rows));
 }
 
 Result<RowHead> KvMachine::TryHead(std::string_view key) const {

@@ -24,6 +24,7 @@
 #include "kv/engine/engine.h"
 #include "kv/state/foreign_rows.h"
 #include "kv/state/history.h"
+#include "kv/state/range_heads.h"
 #include "kv/state/row_range.h"
 #include "kv/state/sessions.h"
 #include "kv/state/shard_quotas.h"
@@ -92,6 +93,7 @@ struct Removals {
 struct ColdRows {
   std::vector<std::string> keys;  // read their data rows, and pass those to OnPrefetched
   std::vector<RowRange> ranges;   // pass each to LoadRange
+  std::vector<RangeRead> checks;  // pass each to ReadRange, and its rows to OnPrefetched
 };
 
 // The head of a data row that was read from the engine.
@@ -131,6 +133,7 @@ class KvMachine : public StateMachine {
   // Neither call changes what Apply does; it reads whatever it lacks.
   ColdRows Prefetch(const consensus::ChosenDecree& chosen);
   void OnPrefetched(Slot slot, std::string_view key, const StoredRow& row);
+  void OnPrefetched(const RangeRead& read, RangeRows rows);
   Result<RowHead> TryHead(std::string_view key) const;  // non-blocking; as of the applied slot
   // From now on Apply asserts that each cached, prefetched or hinted head equals the stored one.
   void VerifyHeads();

@@ -36,15 +36,11 @@ ValueSizes SizesOf(const CommandResult& result) {
 }
 
 Result<std::string> Sum(const KeyState& current, std::string_view delta) {
-  const std::optional<std::int64_t> before = current.live ? ParseCounter(current.value) : 0;
-  if (!before) return Error(Errc::kImpossible, "the value is not a signed 64-bit decimal number");
   const std::optional<std::int64_t> change = ParseCounter(delta);
   DECREE_CHECK(change.has_value());  // CheckBatchLimits
-  std::int64_t sum = 0;
-  if (__builtin_add_overflow(*before, *change, &sum)) {
-    return Error(Errc::kImpossible, "the sum does not fit into a signed 64-bit number");
-  }
-  return std::to_string(sum);
+  const auto sum = AddToCounter(current.live ? std::string_view(current.value) : "0", *change);
+  if (!sum) return sum.error();
+  return std::to_string(*sum);
 }
 
 // Leaves in `current.value` only what the operation returns or writes: the values of all keys of a
@@ -80,7 +76,7 @@ void AppendResult(const BatchOpView& op, std::size_t ops, KeyState& current, Sha
 }
 
 BatchOpResult ExecuteWrite(const BatchOpView& op, const KeyState& current, KeyStore& keys) {
-  const WallMs expiry = ExpiryAfter(keys.time().now, op.ttl_ms);
+  const WallMs expiry = ExpiryAfter(keys.time().now, op.ttl_ms, current);
   switch (op.kind) {
     case BatchOpKind::kPut:
       return keys.Put(op.key, op.value, expiry, current);
@@ -94,6 +90,7 @@ BatchOpResult ExecuteWrite(const BatchOpView& op, const KeyState& current, KeySt
       return keys.Put(op.key, current.value, expiry, current);
     case BatchOpKind::kCheck:
     case BatchOpKind::kGet:
+    case BatchOpKind::kCheckRange:
       break;
   }
   FailCheck("Writes(op.kind)", __FILE__, __LINE__);
@@ -117,9 +114,12 @@ bool Holds(const ConditionView& condition, std::uint64_t version, std::string_vi
   return false;
 }
 
-WallMs ExpiryAfter(WallMs now, std::uint64_t ttl_ms) {
+WallMs ExpiryAfter(WallMs now, std::uint64_t ttl_ms, const KeyState& current) {
   constexpr WallMs kLatest = UINT64_MAX - 1;
   if (ttl_ms == 0) return 0;
+  if (ttl_ms == kKeepTtlMs) {
+    return current.live && !DECREE_BUG_TTL_NOT_KEPT ? current.head.expires_at_ms : 0;
+  }
   return now > kLatest - ttl_ms ? kLatest : now + ttl_ms;
 }
 
@@ -130,10 +130,20 @@ Result<Evaluation> Evaluate(const std::vector<BatchOpView>& ops,
   evaluation.found.reserve(ops.size());
   evaluation.result.ops.reserve(ops.size());
   std::size_t value_bytes = 0;
+  std::size_t key_index = 0;
   for (std::size_t i = 0; i < ops.size(); ++i) {
-    Result<KeyState> current = keys.Load(AccessOf(ops[i]), i);
-    if (!current) return current.error();
-    Status status = EvaluateOp(ops[i], *current);
+    Result<KeyState> current = KeyState{};
+    Status status;
+    if (IsRange(ops[i].kind)) {
+      const Result<RangeState> range = keys.LoadRange(ops[i]);
+      if (!range) return range.error();
+      current->head.expires_at_ms = range->first_expiry_ms;
+      if (!range->unchanged) status = Error(Errc::kPreconditionFailed, "the range has changed");
+    } else {
+      current = keys.Load(AccessOf(ops[i]), key_index++);
+      if (!current) return current.error();
+      status = EvaluateOp(ops[i], *current);
+    }
     value_bytes += current->value.size();
     if (status && value_bytes > kMaxBatchReadBytes) status = TooManyValueBytes(false);
     if (!status) {

@@ -13,6 +13,7 @@
 #include "kv/api/command.h"
 #include "kv/api/payload.h"
 #include "kv/api/transaction.h"
+#include "kv/txn/range_validator.h"
 
 namespace decree::txn {
 
@@ -29,6 +30,7 @@ class KeyReader {
  public:
   // `index` counts the keys of the running command.
   virtual Result<KeyState> Load(const KeyAccess& access, std::size_t index) const = 0;
+  virtual Result<RangeState> LoadRange(const BatchOpView& op) const = 0;
   virtual ShardTime time() const = 0;
 
  protected:
@@ -52,12 +54,13 @@ struct Evaluation {
   // all values are final.
   CommandResult result;
   // For each operation before the one that failed. `value` is what an add or a touch will write.
+  // Of a range, only `head.expires_at_ms` is set: the first expiry within it.
   std::vector<KeyState> found;
 };
 
 bool Holds(const ConditionView& condition, std::uint64_t version, std::string_view value);
 // When a key that is written at `now` expires. 0: never.
-WallMs ExpiryAfter(WallMs now, std::uint64_t ttl_ms);
+WallMs ExpiryAfter(WallMs now, std::uint64_t ttl_ms, const KeyState& current = {});
 
 // `positions` is empty if `ops` is the whole batch. Fails only if a row cannot be read.
 Result<Evaluation> Evaluate(const std::vector<BatchOpView>& ops,

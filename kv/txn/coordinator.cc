@@ -58,6 +58,22 @@ T DetailAs(const CommandResult& result) {
 
 }  // namespace
 
+std::size_t DividedSize(const CommandView& batch, const ShardRanges& ranges) {
+  constexpr std::size_t kBytesPerCall = 2048;
+  std::size_t bytes = SizeBound(batch);
+  std::size_t calls = 0;
+  for (const BatchOpView& op : batch.ops) {
+    if (!IsRange(op.kind)) continue;
+    const auto [span, range, digests] = RangeCheck::Of(op);
+    const std::size_t shards =
+        std::min(span.last - span.first + 1, ranges.roots() + ranges.splits());
+    bytes +=
+        shards * (sizeof(BatchOp) + range.prefix.size() + range.start.size() + range.end.size());
+    calls = std::max(calls, shards);
+  }
+  return bytes + calls * kBytesPerCall;
+}
+
 Coordinator::Coordinator(Command batch, const ShardRanges& ranges,
                          const CoordinatorOptions& options)
     : roots_(ranges.roots()),
@@ -73,13 +89,29 @@ Coordinator::Coordinator(Command batch, const ShardRanges& ranges,
 
 void Coordinator::Divide(std::vector<BatchOp> ops, const ShardRanges& ranges, ShardId home) {
   std::map<std::uint64_t, Part> parts;  // by first hash
+  const auto add = [&](const ShardRange& owner, std::uint32_t position, BatchOp op) {
+    Part& part = parts[owner.first()];
+    part.shard = owner.shard;
+    part.depth = ranges.DepthOf(owner.shard);
+    part.ops.push_back(std::move(op));
+    part.positions.push_back(position);
+  };
   for (std::uint32_t i = 0; i < ops_; ++i) {
-    const ShardId shard = ranges.Locate(ops[i].key);
-    Part& part = parts[ranges.RangeOf(shard).first()];
-    part.shard = shard;
-    part.depth = ranges.DepthOf(shard);
-    part.ops.push_back(std::move(ops[i]));
-    part.positions.push_back(i);
+    const HashSpan span = HashSpanOf(ops[i]);
+    ShardRange owner = ranges.RangeOf(ranges.OwnerOf(span.first));
+    if (!IsRange(ops[i].kind)) {
+      add(owner, i, std::move(ops[i]));
+      continue;
+    }
+    const RangeCheck check = RangeCheck::Of(ops[i]);
+    whole_ranges_[i] = std::move(ops[i]);
+    add(owner, i, check.Within(owner).ToOp());
+    while (owner.last() < span.last) {
+      owner = ranges.RangeOf(ranges.OwnerOf(owner.last() + 1));
+      if (DECREE_BUG_RANGE_SKIPS_THE_CHILD && owner.shard.value >= roots_ && owner.shard != home)
+        continue;
+      add(owner, i, check.Within(owner).ToOp());
+    }
   }
   auto own = parts.extract(ranges.RangeOf(home).first());
   DECREE_CHECK(!own.empty() && !parts.empty());
@@ -101,6 +133,7 @@ bool Coordinator::Follow(const ShardRanges& ranges) {
     for (std::size_t i = 0; i < part.ops.size(); ++i)
       ops[part.positions[i]] = std::move(part.ops[i]);
   }
+  for (auto& [position, op] : whole_ranges_) ops[position] = std::move(op);
   Divide(std::move(ops), known, home());
   return true;
 }
@@ -120,7 +153,7 @@ std::optional<std::vector<Coordinator::Committed>> Coordinator::ParticipantsOf(
   }
   for (const Part& part : parts_) {
     // Ranges only shrink, so the keys of a part were together then, too.
-    const std::uint64_t hash = HashOfKey(part.ops.front().key);
+    const std::uint64_t hash = HashSpanOf(part.ops.front()).first;
     const auto owner = std::ranges::find_if(ranges, [&](auto r) { return r.Contains(hash); });
     if (owner == ranges.end()) {
       if (part.shard.value % roots_ != home().value % roots_) return {};
@@ -130,6 +163,9 @@ std::optional<std::vector<Coordinator::Committed>> Coordinator::ParticipantsOf(
     Committed& participant = participants[static_cast<std::size_t>(owner - ranges.begin())];
     std::ranges::copy(part.positions, std::back_inserter(participant.positions));
     if (!DECREE_BUG_RESULTS_MERGED_BY_NEW_RANGES) std::ranges::sort(participant.positions);
+    // Both halves check a range that their parent checked once.
+    Positions& positions = participant.positions;
+    positions.erase(std::unique(positions.begin(), positions.end()), positions.end());
     participant.writes = participant.writes || HasWrites(part.ops);
   }
   const auto idle = [](const Committed& participant) { return participant.positions.empty(); };
@@ -339,6 +375,15 @@ Output Coordinator::OnCommitted(CommandResult answer, std::vector<Call> aborts) 
     return End(std::move(answer), std::move(aborts));
   }
   const Result<Decision> decision = Decode<Decision>(answer.detail);
+  if (decision) {
+    // The coordinator that committed may have known splits that this one does not.
+    ShardRanges known(roots_);
+    for (std::size_t i = 0; i < std::min(decision->depths.size(), decision->prepares.size()); ++i) {
+      known.Learn({decision->prepares[i].shard, decision->depths[i]});
+    }
+    phase_ = Phase::kIdle;
+    Follow(known);
+  }
   auto participants = fits && decision ? ParticipantsOf(*decision) : std::nullopt;
   if (!participants) {
     return End(Error(Errc::kImpossible, "the sequence number was used for another request"),

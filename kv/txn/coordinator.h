@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -51,6 +52,9 @@ struct CoordinatorOptions {
   // shard may return as much as the whole batch may, as below format level 3.
   std::optional<std::uint32_t> first_value_limit;
 };
+
+// The memory that a Coordinator needs for the batch, in which each shard gets its own range checks.
+std::size_t DividedSize(const CommandView& batch, const ShardRanges& ranges);
 
 class Coordinator {
  public:
@@ -110,7 +114,8 @@ class Coordinator {
   std::vector<Call> ResolveCalls(const Decision& decision) const;
   Output End(Answer answer, std::vector<Call> detached = {});
 
-  std::vector<Part> parts_;  // the participants by range, then the home
+  std::vector<Part> parts_;                        // the participants by range, then the home
+  std::map<std::uint32_t, BatchOp> whole_ranges_;  // by position, to divide them again
   std::uint32_t roots_;
   std::size_t ops_ = 0;
   SessionRef session_;

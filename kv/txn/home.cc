@@ -1,7 +1,5 @@
 #include "kv/txn/home.h"
 
-#include <algorithm>
-
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -25,10 +23,7 @@ Result<CommandResult> Home::OnDecide(const Decide& decide, const std::vector<Bat
     Record(abort, shard);
     return AttemptAborted();
   }
-  const auto blocked = [&](const BatchOpView& op) {
-    return locks.Blocks(op.key, Writes(op.kind), shard.now());
-  };
-  if (std::ranges::any_of(ops, blocked)) return LockConflict();
+  if (locks.Blocks(ops, shard.now())) return LockConflict();
 
   Result<Evaluation> own = Evaluate(ops, decide.positions, shard.keys);
   if (!own) return own.error();

@@ -1,12 +1,11 @@
 // The intents of one shard, and the locks that they hold. An intent locks each key that it writes
-// exclusively, and shares the lock of each key that it only reads or checks.
+// exclusively, and shares the lock of each key or range that it only reads or checks.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,16 +31,6 @@ struct Intent {
   DECREE_FIELDS(attempt, position, prepared_at_ms, keep_ms, ops, found, answer)
 };
 
-// The keys that a scan may read.
-struct ScanRange {
-  std::string prefix;
-  std::string start;  // inclusive
-  std::string end;    // exclusive; empty: unbounded
-  bool Contains(std::string_view key) const {
-    return key.starts_with(prefix) && key >= start && (end.empty() || key < end);
-  }
-};
-
 // Everything that one request reads or writes.
 struct AccessSet {
   struct Key {
@@ -49,8 +38,10 @@ struct AccessSet {
     bool writes = false;
   };
   std::vector<Key> keys;
-  std::optional<ScanRange> range;
+  std::vector<ScanRange> ranges;  // only read
 };
+AccessSet AccessSetOf(const std::vector<BatchOpView>& ops);
+AccessSet AccessSetOf(const CommandView& command);
 
 class LockTable {
  public:
@@ -59,9 +50,12 @@ class LockTable {
   const Intent* Find(AttemptId id) const;
 
   bool IsLocked(std::string_view key) const { return locks_.contains(key); }
+  // Whether the row of a key with this expiry time has to stay although that has passed.
+  bool DelaysExpiry(std::string_view key, WallMs expires_at_ms) const;
   // Whether an access at replicated time `now` must wait (T6). A locked key expires only when it is
   // released, so once it is overdue even a shared lock makes readers wait (T9).
   bool Blocks(std::string_view key, bool writes, WallMs now) const;
+  bool Blocks(const std::vector<BatchOpView>& ops, WallMs now) const;
   bool Blocks(const CommandView& command, WallMs now) const;
   // The intents that the access must wait for, each once.
   std::vector<const Intent*> Blockers(const AccessSet& access, WallMs now) const;
@@ -79,7 +73,13 @@ class LockTable {
       return exclusive || writes || (expires_at_ms != 0 && expires_at_ms <= now);
     }
   };
+  // It has one holder. Its expiry time is the first one within the range.
+  struct RangeLock {
+    RangeCheck check;  // without digests
+    Lock lock;
+  };
 
+  std::vector<RangeLock> ranges_;
   std::map<AttemptId, Intent> intents_;
   std::map<std::string, Lock, std::less<>> locks_;
   std::size_t bytes_ = 0;

@@ -59,10 +59,7 @@ Result<CommandResult> Participant::OnPrepare(const Prepare& prepare,
   if (locks_.bytes() >= shard.limit_scale * kMaxIntentBytes || !shard.records.HasRoomForResults()) {
     return FailedResult(Errc::kBusy, "a shard holds too many transactions; retry later");
   }
-  const auto blocked = [&](const BatchOpView& op) {
-    return locks_.Blocks(op.key, Writes(op.kind), shard.now());
-  };
-  if (std::ranges::any_of(ops, blocked)) return LockConflict();
+  if (locks_.Blocks(ops, shard.now())) return LockConflict();
   Result<Evaluation> evaluation = Evaluate(ops, prepare.positions, shard.keys);
   if (!evaluation) return evaluation.error();
   if (evaluation->result.code != Errc::kOk) return std::move(evaluation->result);

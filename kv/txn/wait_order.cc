@@ -24,10 +24,16 @@ WaitOrder::Verdict WaitOrder::Next(const AccessSet& access, Age age, bool takes_
 
 void WaitOrder::Reserve(const AccessSet& access) {
   for (const AccessSet::Key& key : access.keys) keys_[key.key] |= key.writes;
-  if (access.range) ranges_.push_back(&*access.range);
+  for (const ScanRange& range : access.ranges) ranges_.push_back(&range);
 }
 
 bool WaitOrder::IsReserved(const AccessSet& access) const {
+  for (const ScanRange& range : access.ranges) {
+    auto older = keys_.lower_bound(range.lowest());
+    for (; older != keys_.end() && range.Contains(older->first); ++older) {
+      if (older->second) return true;
+    }
+  }
   return std::ranges::any_of(access.keys, [this](const AccessSet::Key& key) {
     const auto older = keys_.find(key.key);
     if (older != keys_.end() && (older->second || key.writes)) return true;

@@ -67,6 +67,18 @@ void NodeCore::OnRequest(NodeId from, RpcRequest request, RpcReply reply) {
   impl_->WorkerOf(request.shard).requests().Dispatch(from, std::move(request), std::move(reply));
 }
 
+// The files of a backup must not delay heartbeats.
+void NodeCore::Call(NodeId to, RpcRequest request, RpcReply reply) {
+  const bool is_large = request.method == Method::kBackupRead;
+  impl_->control_executor().Post([impl = impl_.get(), to, is_large, request = std::move(request),
+                                  reply = std::move(reply)]() mutable {
+    impl->control_worker().Call(to, is_large ? Channel::kBulk : Channel::kControl,
+                                std::move(request), std::move(reply));
+  });
+}
+
+bool NodeCore::HasPeers() const { return impl_->has_peers; }
+
 void NodeCore::Figures(std::function<void(const NodeFigures&)> done) {
   impl_->control_executor().Post(
       [impl = impl_.get(), done = std::move(done)] { done(impl->control->Figures()); });

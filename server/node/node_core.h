@@ -65,6 +65,9 @@ class NodeCore final : public NodeDoor {
   // Any thread, which does the read itself. Nothing: this node cannot answer it at once, or only
   // its shard's worker can; ask that one's caller. It is linearizable.
   std::optional<Result<ReadResult>> ReadHere(std::string_view key) const;
+  // Calls a node, or this one for 0, as a Courier does. Any thread; the answer runs on worker 0.
+  void Call(NodeId to, RpcRequest request, RpcReply reply);
+  bool HasPeers() const;  // whether it knows of other nodes in its cluster. Any thread.
   // GET/POST/PATCH/DELETE under /v1/admin, any thread; the answer runs on worker 0.
   void Admin(AdminRequest request, Duration timeout,
              std::function<void(AdminResponse)> done) override;

@@ -30,6 +30,13 @@ TEST_F(RowBufferTest, WhatIsWrittenIsSeenBeforeTheEngineHasIt) {
   EXPECT_GT(rows_.UnflushedBytes(), 0u);
 }
 
+TEST_F(RowBufferTest, APrefixViewHasTheBufferedRowsWithoutHandingThemOn) {
+  ASSERT_TRUE(engine_->Write({{"a1", "old"}, {"a2", "old"}, {"a4", "old"}}));
+  ASSERT_TRUE(rows_.Write({{"a1", "new"}, {"a2", std::nullopt}, {"a3", "new"}}));
+  EXPECT_EQ(Dump(*rows_.PrefixView("a")), "a1=new a3=new a4=old");
+  EXPECT_EQ(Below(), "a1=old a2=old a4=old");
+}
+
 TEST_F(RowBufferTest, NoMoreThanItsLimitWaits) {
   ASSERT_TRUE(rows_.Write({{"a", std::string(600, 'x')}}));
   ASSERT_TRUE(rows_.Write({{"b", "1"}}));

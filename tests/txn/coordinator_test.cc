@@ -23,7 +23,7 @@ class CoordinatorTest : public testing::Test {
   Answer Deliver(const Call& call) {
     TestShard& shard = shards_.at(call.shard.value);
     if (call.kind != Call::Kind::kRead) return shard.Do(Decode<Command>(call.body).value());
-    return store::EvaluateReads([&](std::string_view key) { return shard.engine().Get(key); },
+    return store::EvaluateReads({[&](std::string_view key) { return shard.engine().Get(key); }},
                                 Decode<ReadBatch>(call.body).value(), shard.facts().time(),
                                 shard.facts().last_version);
   }
@@ -277,6 +277,22 @@ TEST_F(CoordinatorTest, ValuesThatAreTooLargeTogetherAreNeverSent) {
   const CommandResult result = coordinator.OnRound(answers).answer.value().value();
   EXPECT_EQ(result.code, Errc::kTooLarge);
   EXPECT_EQ(result.ops.size(), 2U) << "the first operation that exceeds the limit";
+}
+
+TEST_F(CoordinatorTest, ARetryThatMissedASplitStillGetsTheFirstAnswer) {
+  ShardRanges split(2);
+  split.Learn({ShardId{0}, 2});
+  shards_[1].Do(OpenCommand(9));
+  const Command batch = InSession(BatchOf({RangeCheck{}.ToOp(), PutOp(b_), PutOp(c_)}), 9, 1);
+  Coordinator first(batch, split, {ShardId{1}, kKeepMs});
+  Attempt attempt = AttemptOf(1);
+  attempt.home = ShardId{1};
+  const CommandResult answer = Finish(first, first.Begin(attempt)).value();
+  ASSERT_EQ(answer.code, Errc::kOk);
+  Coordinator retry(batch, ShardRanges(2), {ShardId{1}, kKeepMs});
+  attempt.id = IdOf(2);
+  retry.Begin(attempt);
+  EXPECT_EQ(Encode(Finish(retry, retry.OnRound({Error(Errc::kStaleMap)})).value()), Encode(answer));
 }
 
 }  // namespace

@@ -76,11 +76,11 @@ TEST(LockTableTest, AScanWaitsForTheExclusiveLocksInItsRange) {
   locks.Add(IntentOf(2, {PutOp("p/1"), PutOp("p/2")}));
   locks.Add(IntentOf(3, {GetOp("p/3")}));
   locks.Add(IntentOf(4, {PutOp("p/4")}));
-  EXPECT_THAT(HoldersFor(locks, {.range = ScanRange{}}), ElementsAre(1, 2, 4));
-  EXPECT_THAT(HoldersFor(locks, {.range = ScanRange{"p/"}}), ElementsAre(2, 4));
-  EXPECT_THAT(HoldersFor(locks, {.range = ScanRange{"p/", "p/4"}}), ElementsAre(4));
-  EXPECT_THAT(HoldersFor(locks, {.range = ScanRange{"p/", "a", "p/4"}}), ElementsAre(2));
-  EXPECT_THAT(HoldersFor(locks, {.range = ScanRange{"b"}}), IsEmpty());
+  EXPECT_THAT(HoldersFor(locks, {.ranges = {ScanRange{}}}), ElementsAre(1, 2, 4));
+  EXPECT_THAT(HoldersFor(locks, {.ranges = {ScanRange{"p/"}}}), ElementsAre(2, 4));
+  EXPECT_THAT(HoldersFor(locks, {.ranges = {ScanRange{"p/", "p/4"}}}), ElementsAre(4));
+  EXPECT_THAT(HoldersFor(locks, {.ranges = {ScanRange{"p/", "a", "p/4"}}}), ElementsAre(2));
+  EXPECT_THAT(HoldersFor(locks, {.ranges = {ScanRange{"b"}}}), IsEmpty());
 }
 
 TEST(LockTableTest, TheBytesOfAnIntentCountUntilItIsRemoved) {

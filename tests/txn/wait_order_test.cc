@@ -28,7 +28,7 @@ TEST_F(WaitOrderTest, AnOlderRequestWoundsTheHolderAndWaits) {
 
 TEST_F(WaitOrderTest, ARequestBehindAnOverdueHolderReservesNothing) {
   WaitOrder order(locks_, kStart + AttemptOf(5).lifetime_ms + 1);
-  const AccessSet scan{.range = ScanRange{}};
+  const AccessSet scan{.ranges = {ScanRange{}}};
   EXPECT_FALSE(order.Next(scan, Age{8}, false).proceeds);
   EXPECT_TRUE(order.Next(write_free_, Age{9}, true).proceeds);
 }
@@ -76,7 +76,7 @@ TEST_F(WaitOrderTest, APrepareThatIsBeingReplicatedKeepsItsKeys) {
 }
 
 TEST_F(WaitOrderTest, AWaitingScanKeepsYoungerWritersOutOfItsRange) {
-  const AccessSet scan{.range = ScanRange{"h"}};
+  const AccessSet scan{.ranges = {ScanRange{"h"}}};
   const AccessSet read_inside = Reading("h1");
   const AccessSet write_inside = Writing("h2");
   EXPECT_FALSE(Runs(scan));

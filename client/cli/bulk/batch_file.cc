@@ -4,6 +4,7 @@
 
 #include "client/cli/output.h"
 #include "kv/api/limits.h"
+#include "kv/api/range_check.h"
 #include "kv/json/batch_json.h"
 #include "kv/text/whole_text.h"
 
@@ -25,6 +26,8 @@ WriteBatch& Append(const BatchOp& op, WriteBatch& batch) {
       return batch.Del(op.key, options);
     case BatchOpKind::kCheck:
       return batch.Check(op.key, Version{op.condition.version});
+    case BatchOpKind::kCheckRange:
+      return batch.CheckRange(txn::ToRangeToken(op));
     case BatchOpKind::kGet:
       return batch.Get(op.key);
     case BatchOpKind::kAdd:

@@ -295,6 +295,8 @@ class Client {
   Result<ScanPage> Scan(ScanOptions options = {}) const;
   // The same rows without paging: for (auto& row : db.Rows({.prefix = "a/"})). See decree/scan.h.
   RowRange Rows(ScanOptions options = {}) const;
+  // At most `max_rows` of them in total, whereas ScanOptions::limit is the size of a page.
+  LimitedRows Rows(ScanOptions options, std::uint64_t max_rows) const;
   // How many rows Rows would give, without transferring them; `limit` is not used. Not atomic, like
   // a scan. The timeout is that of each request, so that any number of keys fits.
   Result<std::uint64_t> Count(ScanOptions options = {}) const;

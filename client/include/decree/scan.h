@@ -110,6 +110,40 @@ class RowRange {
   std::optional<Result<Row>> current_;  // unset: before the first row, or after the last
 };
 
+// The first rows of a RowRange. Unlike std::views::take, it fetches no page after the last of them.
+class LimitedRows {
+ public:
+  class Iterator {  // as RowRange::Iterator
+   public:
+    using value_type = Result<Row>;          // a row, or the error that ends the range
+    using difference_type = std::ptrdiff_t;  // required of an iterator
+
+    explicit Iterator(LimitedRows* range) : range_(range) {}           // made by begin()
+    Result<Row>& operator*() const { return *range_->rows_.begin(); }  // may be moved from
+    Iterator& operator++() {                                           // may wait for a page
+      if (--range_->left_ > 0) ++range_->rows_.begin();
+      return *this;
+    }
+    void operator++(int) { ++*this; }                     // the same
+    bool operator==(std::default_sentinel_t end) const {  // may wait for the first page
+      return range_->left_ == 0 || range_->rows_.begin() == end;
+    }
+
+   private:
+    LimitedRows* range_;
+  };
+
+  // For Client::Rows.
+  LimitedRows(RowRange rows, std::uint64_t max_rows) : rows_(std::move(rows)), left_(max_rows) {}
+
+  Iterator begin() { return Iterator(this); }         // at the current row
+  std::default_sentinel_t end() const { return {}; }  // after the last row, or the error
+
+ private:
+  RowRange rows_;
+  std::uint64_t left_;
+};
+
 }  // namespace decree
 
 template <>

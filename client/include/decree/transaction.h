@@ -10,7 +10,8 @@
 //
 // The transaction is optimistic. The function holds no locks, and runs again if a key that it read
 // has changed by the time of the commit. So it must be safe to repeat. A run that is going to be
-// repeated may see values of different moments. At most 512 keys, and 2 MiB of writes.
+// repeated may see values of different moments. At most 512 keys and scans, and 2 MiB of writes.
+// Only the calls of the Transaction are validated, and not those of a Client inside the function.
 #pragma once
 
 #include <chrono>
@@ -18,10 +19,13 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "decree/result.h"
+#include "decree/scan.h"
 #include "decree/types.h"
 #include "decree/write_batch.h"
 
@@ -48,8 +52,20 @@ class Transaction {
   // value, which is read once per run. kNotFound: no such key. Any other error fails the
   // transaction, even if the function ignores it.
   Result<Value> Get(std::string_view key);
+  // As Get for each key, but read in parallel.
+  std::vector<Result<Value>> MultiGet(const std::vector<std::string>& keys);
+  // A page as from Client::Scan, with this run's writes. The function runs again if a key is added,
+  // changed or removed in the part of the range that the page covers. A page of `limit` rows covers
+  // nothing after its last row, and is never `complete`. The `read` options are not used.
+  // kTooLarge: the scans and counts of this run have found more than kMaxRangeKeys keys. An error
+  // fails the transaction. The commit needs format level 4.
+  Result<ScanPage> Scan(ScanOptions options = {});
+  // The number of rows in the whole range, validated like a scan. `limit` is not used.
+  Result<std::uint64_t> Count(ScanOptions options = {});
+  // Reads a counter, writes the sum and returns it. The rules are those of Client::Add.
+  Result<std::int64_t> Add(std::string_view key, std::int64_t delta);
   // Buffered until the commit, which also reports a key or value over its limit. The last write of
-  // a key counts. A ttl of zero never expires.
+  // a key counts. A ttl of zero never expires, and kKeepTtl keeps the expiry.
   void Put(std::string_view key, std::string_view value, std::chrono::milliseconds ttl = {});
   void Del(std::string_view key);  // likewise; the key need not exist
 
@@ -65,6 +81,9 @@ class Transaction {
       : client_(client), deadline_(deadline), retry_(retry) {}
   static Status Run(const Client& client, const Function& function, const TransactOptions& options);
   std::optional<Status> RunOnce(const Function& function);  // none: a conflict
+  void NoteRead(std::string_view key, Result<Value> stored);
+  Error FailRead(std::string_view step, const Error& error);
+  Result<ScanPage> ScanOnce(ScanOptions& options);
   WriteBatch ToBatch() const;
   std::chrono::milliseconds TimeLeft() const;
   bool RanOutOfTime(const Error& error) const;
@@ -75,6 +94,8 @@ class Transaction {
   std::map<std::string, Value, std::less<>> reads_;  // version zero: absent
   std::map<std::string, Write, std::less<>> writes_;
   Status read_status_;  // the first read that failed
+  std::set<std::string> range_tokens_;
+  std::size_t range_keys_ = 0;
 };
 
 }  // namespace decree

@@ -47,6 +47,11 @@ class WriteBatch {
     if (!options.if_absent) options.if_version = version;
     return Append({Kind::kCheck, std::string(key), {}, options});
   }
+  // Changes nothing: the range of this `range_token` from the HTTP API must be unchanged. In C++,
+  // use Transaction::Scan instead.
+  WriteBatch& CheckRange(std::string_view token) {
+    return Append({Kind::kCheckRange, {}, std::string(token), {}});
+  }
   // Reads the key; Client::Execute returns its value.
   WriteBatch& Get(std::string_view key) { return Append({Kind::kGet, std::string(key), {}, {}}); }
   // As Client::Add; Client::Execute returns the sum.
@@ -65,11 +70,11 @@ class WriteBatch {
   void Clear() { ops_.clear(); }                    // to be filled anew
 
   // Of an operation.
-  enum class Kind : std::uint8_t { kPut, kDelete, kCheck, kGet, kAdd, kTouch };
+  enum class Kind : std::uint8_t { kPut, kDelete, kCheck, kGet, kAdd, kTouch, kCheckRange };
   struct Op {                // one operation, as it was given
     Kind kind = Kind::kPut;  // what it does
     std::string key;         // of which key
-    std::string value;       // of a put; of an add, the delta in decimal
+    std::string value;       // of a put; of an add, the delta in decimal; of a range, its token
     WriteOptions options;    // its conditions and time to live
   };
   const std::vector<Op>& ops() const { return ops_; }       // in the order of the answers

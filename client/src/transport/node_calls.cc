@@ -1,16 +1,9 @@
 #include "client/src/transport/node_calls.h"
 
 #include <future>
-#include <thread>
 #include <utility>
 
 namespace decree::client {
-namespace {
-
-constexpr auto kPause = std::chrono::milliseconds(50);
-constexpr std::uint64_t kMapMs = 600;  // then another node is asked
-
-}  // namespace
 
 NodeCalls::NodeCalls(std::vector<std::string> endpoints, Keys keys)
     : loop_(IoLoop::Start()),
@@ -30,10 +23,6 @@ NodeCalls::~NodeCalls() {
   loop_->Stop();
 }
 
-RpcResponse NodeCalls::Call(NodeId node, RpcRequest request) {
-  return Start(node, std::move(request)).get();
-}
-
 std::future<RpcResponse> NodeCalls::Start(NodeId node, RpcRequest request) {
   const auto answer = std::make_shared<std::promise<RpcResponse>>();
   loop_->Post([this, node, request = std::move(request), answer]() mutable {
@@ -43,23 +32,8 @@ std::future<RpcResponse> NodeCalls::Start(NodeId node, RpcRequest request) {
   return answer->get_future();
 }
 
-Result<NodeCalls::Map> NodeCalls::FetchMap(std::chrono::milliseconds timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  while (true) {
-    const RpcResponse response = Call(NodeId{}, RpcRequest{Method::kGetMap, {}, kMapMs, {}});
-    auto map = Decode<ShardMap>(response.body);
-    if (response.code == Errc::kOk && map && !map->shards.empty()) {
-      const Map fetched = std::make_shared<const ShardMap>(std::move(*map));
-      loop_->Post([this, fetched] { map_ = fetched; });
-      return fetched;
-    }
-    if (std::chrono::steady_clock::now() + kPause >= deadline) {
-      const bool wrong = response.code == Errc::kWrongCluster;
-      return Error(wrong ? Errc::kWrongCluster : Errc::kUnavailable,
-                   "the shard map could not be fetched: " + response.detail);
-    }
-    std::this_thread::sleep_for(kPause);
-  }
+void NodeCalls::OnMap(const Map& map) {
+  loop_->Post([this, map] { map_ = map; });
 }
 
 }  // namespace decree::client

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/src/node_caller.h"
 #include "client/src/transport/remote_courier.h"
 #include "kv/api/rpc.h"
 #include "kv/api/shard_map.h"
@@ -16,23 +17,18 @@
 namespace decree::client {
 
 // Thread-safe, but for the destructor.
-class NodeCalls {
+class NodeCalls final : public NodeCaller {
  public:
   explicit NodeCalls(std::vector<std::string> endpoints, Keys keys = {});
-  ~NodeCalls();
+  ~NodeCalls() override;
   NodeCalls(const NodeCalls&) = delete;
   NodeCalls& operator=(const NodeCalls&) = delete;
 
-  // Node 0: whichever answers. Without an answer: kUnavailable or kOutcomeUnknown, as
-  // Courier::Call.
-  RpcResponse Call(NodeId node, RpcRequest request);
-  // The same without blocking. The caller need not wait for the result.
-  std::future<RpcResponse> Start(NodeId node, RpcRequest request);
-  // As a node knows it now; from then on its addresses are used. kUnavailable: nobody answers.
-  using Map = std::shared_ptr<const ShardMap>;
-  Result<Map> FetchMap(std::chrono::milliseconds timeout);
+  std::future<RpcResponse> Start(NodeId node, RpcRequest request) override;
 
  private:
+  void OnMap(const Map& map) override;
+
   const std::shared_ptr<IoLoop> loop_;
   const std::shared_ptr<LinkShared> shared_;
   // On the loop's thread only:

@@ -91,6 +91,9 @@ class IdempotencyKey {
   char bytes_[kMaxBytes + 1];
 };
 
+// As the ttl of a put: the key keeps its expiry, and a new key gets none. Needs format level 4.
+inline constexpr std::chrono::milliseconds kKeepTtl = std::chrono::milliseconds::min();
+
 struct WriteOptions {                    // conditions are decided in the replicated log
   std::chrono::milliseconds timeout{0};  // of the whole call
   std::chrono::milliseconds ttl{0};      // gone this long after the write; zero: never
@@ -108,5 +111,6 @@ struct WriteOptions {                    // conditions are decided in the replic
 // Limits of the data model.
 inline constexpr std::size_t kMaxKeyBytes = 1024;
 inline constexpr std::size_t kMaxValueBytes = std::size_t{1} << 20;
+inline constexpr std::size_t kMaxRangeKeys = 10'000;  // in all ranges of one transaction or batch
 
 }  // namespace decree

@@ -91,10 +91,11 @@ std::string NarrowBody(std::string_view allowed, RpcRequest& request) {
 std::string WhyNotWrite(std::string_view allowed, RpcRequest& request) {
   auto command = Decode<Command>(request.body);
   if (!command) return {};
-  if (command->once) {
-    command->once = OfTenant(*command->once, allowed);
-    request.body = Encode(*command);
-  }
+  bool changed = command->once.has_value();
+  if (command->once) command->once = OfTenant(*command->once, allowed);
+  // The client does not know that its scan was narrowed in the same way.
+  for (BatchOp& op : command->ops) changed |= IsRange(op.kind) && Narrow(allowed, &op.key);
+  if (changed) request.body = Encode(*command);
   bool inside = true;
   switch (command->kind) {
     case CommandKind::kPut:

@@ -256,11 +256,11 @@ std::uint64_t HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, c
     return Refuse(done, OutsideThePrefix(request.only_prefix));
   }
   done = Compressing(runtime_.executor(worker), request.accept_encoding, std::move(done));
-  Operation operation = ToOperation(query->range, query->timeout, query->kind);
+  Operation operation = ToOperation(*query);
   return door_.Operate(
       worker, std::move(operation),
-      [query = std::move(*query), done = std::move(done)](const OperationResult& result) {
-        done(ScanResponse(query, result));
+      [query = std::move(*query), done = std::move(done)](OperationResult&& result) {
+        done(ScanResponse(query, std::move(result)));
       });
 }
 

@@ -206,6 +206,7 @@ void Control::OnMapChanged(const ShardMap& map) {
   search_.SetAddresses();
   std::vector<NodeId> members;
   for (const NodeAddress& member : map.nodes) members.push_back(member.node);
+  node_->has_peers = members.size() > 1;
   clocks_.SetMembers(identity_.node, members);
 }
 

@@ -19,7 +19,7 @@ void AddHeldLocks(const txn::Attempt& attempt, const Ops& ops, LocksByAttempt& l
   HeldLocks& held = locks[attempt.id];
   held.attempt = attempt.id;
   held.home = attempt.home;
-  for (const auto& op : ops) held.keys.emplace(op.key);
+  for (const auto& op : ops) held.keys.insert(std::string(op.key) + (IsRange(op.kind) ? "*" : ""));
 }
 
 void FollowSteps(const consensus::Decree& decree, LocksByAttempt& locks) {

@@ -237,6 +237,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   WritePipeline writes_;
   TransactionRecovery recovery_;
   LockQueue locks_;
+  TombstoneTracker tombstones_;
   Applier applier_;
   ReadExecutor executor_;
   ReadQueue reads_;

@@ -25,7 +25,7 @@ std::uint64_t HashOf(const txn::AccessSet& access) {
   std::string bytes;
   Writer writer(bytes);
   for (const txn::AccessSet::Key& key : access.keys) writer.Sized(key.key);
-  if (access.range) writer.Raw(access.range->prefix + access.range->start);
+  for (const txn::ScanRange& range : access.ranges) writer.Raw(range.prefix + range.start);
   return Hash64(bytes);
 }
 
@@ -63,9 +63,7 @@ void LockQueue::Retry(PendingWrite&& write) {
   SOMETIMES(write_waits_for_a_lock);
   const Duration max_wait = std::min(kMaxLockWait, MaxWaitWithin(write.reply.timeout));
   Waiter waiter{.arrived = write.reply.arrived, .expires = write.reply.arrived + max_wait};
-  VisitKeys(*write.command, [&](const KeyAccess& access) {
-    waiter.access.keys.push_back({std::string(access.key), access.writes});
-  });
+  waiter.access = txn::AccessSetOf(*write.command);
   txn::Age age;
   const std::optional<txn::Step> step = StepOf(*write.command);
   if (const txn::Prepare* prepare = PrepareIn(step)) {

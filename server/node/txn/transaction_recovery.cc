@@ -13,6 +13,7 @@ namespace {
 constexpr Duration kRecoveryInterval = 250ms;
 constexpr Duration kRecoveryCallTimeout = 2s;
 constexpr std::size_t kMaxRecoveries = 256;  // at once, per home
+constexpr std::size_t kMaxResolves = 4096;   // calls at once; a commit may involve every shard
 constexpr std::size_t kMaxForgotten = 8192;  // by one command
 
 }  // namespace
@@ -88,7 +89,8 @@ void TransactionRecovery::CleanUpDecisions(WallMs now) {
 }
 
 void TransactionRecovery::ResolveAll(const txn::Decision& decision) {
-  if (!Begin(context_.key().shard, decision.id)) return;
+  if (resolves_ >= kMaxResolves || !Begin(context_.key().shard, decision.id)) return;
+  resolves_ += decision.prepares.size();
   SOMETIMES(commit_resolved_by_its_home);
   struct Progress {
     std::size_t pending = 0;
@@ -96,6 +98,7 @@ void TransactionRecovery::ResolveAll(const txn::Decision& decision) {
   };
   const auto progress = std::make_shared<Progress>(Progress{decision.prepares.size()});
   const auto answered = [this, progress, id = decision.id](const Result<CommandResult>& answer) {
+    --resolves_;
     progress->failed = progress->failed || !answer;
     if (--progress->pending > 0) return;
     End(context_.key().shard, id);

@@ -49,6 +49,7 @@ class TransactionRecovery {
   // By home, so that one without a quorum does not hold up the others.
   std::map<ShardId, std::set<txn::AttemptId>> in_progress_;
   std::set<txn::AttemptId> resolved_;
+  std::size_t resolves_ = 0;  // without an answer
   bool forgetting_ = false;
   Instant next_run_;
 };

@@ -62,7 +62,13 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
   if (router.ranges()->DepthOf(shard) != home.depth()) {
     return write.reply.Send(ResponseOf(shard, Error(Errc::kUnavailable, "the shard has split")));
   }
-  const std::size_t bytes = SizeBound(batch);
+  const std::size_t bytes = txn::DividedSize(batch, *router.ranges());
+  if (bytes > kMaxTransactionBytes) {
+    return write.reply.Send(ResponseOf(
+        shard,
+        Error(Errc::kTooLarge,
+              "the batch checks too many ranges in all shards; use fewer ranges, or a {tag}")));
+  }
   if (transactions_.size() >= kMaxTransactions || bytes_ + bytes > kMaxTransactionBytes) {
     return write.reply.Send(ResponseOf(
         shard, Error(Errc::kBusy, "too many transactions are in progress; retry later")));

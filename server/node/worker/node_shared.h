@@ -22,6 +22,7 @@ struct NodeShared : NodeResources {
   std::atomic<std::uint64_t> cluster_id{0};
   std::atomic<bool> serving{false};
   std::atomic<bool> stopping{false};
+  std::atomic<bool> has_peers{false};
 
   ClusterId cluster() const { return ClusterId{cluster_id.load(std::memory_order_acquire)}; }
   Worker& WorkerOf(ShardId shard) { return *workers[WorkerIndexOf(shard, workers.size())]; }

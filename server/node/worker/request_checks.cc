@@ -6,6 +6,7 @@
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
 #include "kv/base/bug.h"
+#include "kv/routing/key_scan.h"
 
 namespace decree::node {
 namespace {
@@ -23,14 +24,32 @@ Status CheckShard(std::string_view key, ShardId shard, const ShardMap* map, Dept
                                            ", not to the requested shard " + ToString(shard));
 }
 
+template <class Op>
+Status CheckOpShard(const Op& op, ShardId shard, const ShardMap* map, Depth depth) {
+  if (!IsRange(op.kind)) return CheckShard(op.key, shard, map, depth);
+  // Replicas differ in the foreign rows that they still hold, so no check may reach those.
+  if (map == nullptr || map->shards.empty())
+    return Error(Errc::kUnavailable, "this node has no shard map yet");
+  const ShardRange range = RangeIn(map, shard, depth);
+  if (range.shard == shard && txn::IsWithin(op, range)) return {};
+  return Error(Errc::kInvalidArgument, "a range reaches beyond shard " + ToString(shard));
+}
+
+// With fewer buckets than a scan gives it, a check could pass over any number of rows.
+bool HasForgedSpan(const BatchOpView& op) {
+  if (!IsRange(op.kind)) return false;
+  const txn::BucketSpan span = txn::RangeCheck::Of(op).span;
+  if (NamesOneShard(std::string(op.key))) return !span.Contains(txn::BucketOf(op.key));
+  return span.first != 0 || span.last != kMaxShards - 1;
+}
+
 Status CheckHome(const CommandView& batch, ShardId shard, const ShardMap* map, Depth depth) {
   if (map == nullptr) return Error(Errc::kUnavailable, "this node has no shard map yet");
   const ShardRange range = RangeIn(map, shard, depth);
-  const auto elsewhere = [&](const BatchOpView& op) { return !Owns(range, op.key); };
   const bool is_home = range.Contains(txn::HomeHashOf(batch.ops, txn::HomeRule::kHighestShard)) ||
                        range.Contains(txn::HomeHashOf(batch.ops, txn::HomeRule::kCounter)) ||
                        (DECREE_BUG_HOME_IS_THE_HIGHEST_ID && depth != 0);
-  if (range.shard == shard && is_home && std::ranges::any_of(batch.ops, elsewhere)) return {};
+  if (range.shard == shard && is_home && !txn::AreWithin(batch.ops, range)) return {};
   return Error(Errc::kInvalidArgument,
                "shard " + ToString(shard) + " is not the home of a batch across shards");
 }
@@ -39,13 +58,15 @@ Status CheckFormatLevel(const CommandView& command, FormatLevel level) {
   if (command.kind == CommandKind::kWatch && !command.value.empty() && level < kFormatLevel3) {
     return Error(Errc::kInvalidArgument, "watched prefixes need format level 3");
   }
-  if (level >= kFormatLevel2) return {};
+  if (level >= kNewestFormatLevel) return {};
+  const FormatLevel required = txn::RequiredLevel(command);
+  if (level >= required) return {};
   // Its sender knows that the level has risen, and this node is about to be told.
   if (command.kind == CommandKind::kTransactionStep) {
-    return Error(Errc::kUnavailable, "this node has not reached format level 2 yet");
+    return Error(Errc::kUnavailable,
+                 "this node has not reached format level " + std::to_string(required) + " yet");
   }
-  if (command.kind <= CommandKind::kSkip && !txn::NeedsFormatLevel2(command.ops)) return {};
-  return Error(Errc::kImpossible, std::string(txn::kNeedsFormatLevel2));
+  return txn::BelowRequiredLevel(required);
 }
 
 }  // namespace
@@ -72,7 +93,7 @@ Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* m
   }
   Status status = CheckBatchLimits(ViewOf(read.ops));
   for (const BatchOp& op : read.ops) {
-    if (status) status = CheckShard(op.key, shard, map, depth);
+    if (status) status = CheckOpShard(op, shard, map, depth);
   }
   return status;
 }
@@ -85,12 +106,19 @@ Status CheckRequest(const CommandView& command, ShardId shard, const ShardMap* m
   }
   Status status = CheckLimits(command);
   if (status) status = CheckFormatLevel(command, level);
+  if (status && command.kind != CommandKind::kTransactionStep &&
+      std::ranges::any_of(command.ops, HasForgedSpan)) {
+    return Error(Errc::kImpossible, "the range token was not made by a scan");
+  }
   if (status && command.kind == CommandKind::kCrossShardBatch) {
     return CheckHome(command, shard, map, depth);
   }
   VisitKeys(command, [&](const KeyAccess& access) {
     if (status) status = CheckShard(access.key, shard, map, depth);
   });
+  for (const BatchOpView& op : command.ops) {
+    if (status && IsRange(op.kind)) status = CheckOpShard(op, shard, map, depth);
+  }
   return status;
 }
 

@@ -58,7 +58,7 @@ void IntentChecker::OnPrepare(const LoggedCommand& logged, const txn::Prepare& p
   if (std::ranges::any_of(shard.fences, holds)) {
     Fail(logged.shard, logged.slot, "T11", "a prepare passed a fence");
   }
-  for (const BatchOp& op : logged.command.ops) CheckUnlocked(logged, op.key, Writes(op.kind));
+  for (const BatchOp& op : logged.command.ops) CheckUnlocked(logged, op);
   shard.intents[prepare.attempt.id] = {*Decode<txn::LogPosition>(logged.result.detail),
                                        logged.command.ops, logged.result};
 }
@@ -82,7 +82,7 @@ std::optional<ExecutedPart> IntentChecker::OnDecide(const LoggedCommand& logged,
     Fail(logged.shard, logged.slot, "T7",
          "an attempt committed without its intent in shard " + ToString(prepared.shard));
   }
-  for (const BatchOp& op : logged.command.ops) CheckUnlocked(logged, op.key, Writes(op.kind));
+  for (const BatchOp& op : logged.command.ops) CheckUnlocked(logged, op);
   ExecutedPart part{{.kind = CommandKind::kBatch, .ops = logged.command.ops}, {}};
   for (const std::uint32_t position : decide.positions) {
     part.result.ops.push_back(logged.result.ops.at(position));
@@ -130,17 +130,19 @@ void IntentChecker::OnSplit(ShardId parent, ShardId child, Slot slot) {
 }
 
 void IntentChecker::OnWrite(const LoggedCommand& logged, const std::string& key) {
-  CheckUnlocked(logged, key, true);
+  CheckUnlocked(logged, {BatchOpKind::kPut, key});
 }
 
-void IntentChecker::CheckUnlocked(const LoggedCommand& logged, const std::string& key,
-                                  bool writes) {
-  const auto conflicts = [&](const BatchOp& op) {
-    return op.key == key && (writes || Writes(op.kind));
+void IntentChecker::CheckUnlocked(const LoggedCommand& logged, const BatchOp& used) {
+  const auto changes = [](const BatchOp& write, const BatchOp& other) {
+    if (!Writes(write.kind)) return false;
+    return IsRange(other.kind) ? txn::RangeCheck::Of(other).range.Contains(write.key)
+                               : other.key == write.key;
   };
+  const auto conflicts = [&](const BatchOp& op) { return changes(op, used) || changes(used, op); };
   for (const auto& [id, intent] : shards_[logged.shard].intents) {
     if (std::ranges::none_of(intent.ops, conflicts)) continue;
-    Fail(logged.shard, logged.slot, "T3", key + " was used while an intent locked it");
+    Fail(logged.shard, logged.slot, "T3", used.key + " was used while an intent locked it");
   }
 }
 
@@ -171,6 +173,7 @@ void IntentChecker::CheckRows(ShardId shard, const txn::ShardState& state,
   }
   for (const auto& [id, intent] : state.locks().intents()) {
     for (std::size_t i = 0; i < intent.ops.size(); ++i) {
+      if (IsRange(intent.ops[i].kind)) continue;
       const Result<RowHead> head = store::HeadOf(view->Get(store::DataKey(intent.ops[i].key)));
       if (!head || *head == intent.found[i].head) continue;
       Fail(shard, slot, "T9", "the row of " + intent.ops[i].key + " changed while it was locked");

@@ -68,7 +68,7 @@ class IntentChecker {
   std::optional<ExecutedPart> OnDecide(const LoggedCommand& logged, const txn::Decide& decide);
   std::optional<ExecutedPart> OnResolve(const LoggedCommand& logged, const txn::Resolve& resolve);
   void OnQuery(const LoggedCommand& logged, const txn::Query& query);
-  void CheckUnlocked(const LoggedCommand& logged, const std::string& key, bool writes);
+  void CheckUnlocked(const LoggedCommand& logged, const BatchOp& used);
   void CheckRows(ShardId shard, const txn::ShardState& state, const node::AppliedRun& run);
   void Fail(ShardId shard, Slot slot, const char* rule, const std::string& what);
 

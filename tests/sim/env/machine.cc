@@ -30,7 +30,7 @@ FormatLevel LevelNeededBy(const consensus::Decree& decree) {
   const DecodedPayload payload(decree.payload);
   if (payload.header()) return payload.header()->hashed ? kFormatLevel3 : kFormatLevel2;
   const auto of_level_2 = [](const CommandView& command) {
-    return command.kind > CommandKind::kSkip || txn::NeedsFormatLevel2(command.ops);
+    return txn::RequiredLevel(command) > kFirstFormatLevel;
   };
   const bool newer = decree.kind == consensus::DecreeKind::kCommandBatch && payload.batch() &&
                      std::ranges::any_of(payload.batch()->commands, of_level_2);

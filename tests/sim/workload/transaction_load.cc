@@ -48,6 +48,13 @@ void TransactionLoad::StartGroup() {
   const bool backup = random.Chance(options_.backups);
   if (backup) bank_.StartBackup();
   if (random.Chance(0.25)) expiry_.StartAny();
+  if (client_.cluster().options().format_level >= kFormatLevel4 && random.Chance(0.4)) {
+    const bool tagged = random.Chance(0.5);
+    for (std::uint64_t left = random.Between(1, 3); left > 0; --left) {
+      client_.After(client_.world().Between(0, 8 * kMillis),
+                    [=, this] { phantoms_.Start(tagged); });
+    }
+  }
   const bool bank = backup || random.Chance(0.5);
   const Nanos within = backup ? 200 * kMillis : 8 * kMillis;
   for (std::uint64_t left = random.Between(1, kLargestGroup); left > 0; --left) {
@@ -114,6 +121,7 @@ std::map<std::string, std::uint64_t> TransactionLoad::Compared() const {
           {"totals of backups", bank_.backups_judged()},
           {"totals of backup files", bank_.copies_judged()},
           {"totals of backup files after splits", bank_.split_copies_judged()},
+          {"range transactions", phantoms_.judged()},
           {"list transactions", lists_.judged()},
           {"keys that expire in batches", expiry_.judged()}};
 }

@@ -14,6 +14,7 @@
 #include "tests/sim/workload/bank_load.h"
 #include "tests/sim/workload/expiry_load.h"
 #include "tests/sim/workload/list_load.h"
+#include "tests/sim/workload/phantom_load.h"
 #include "tests/sim/workload/transaction_client.h"
 
 namespace decree::sim {
@@ -55,6 +56,7 @@ class TransactionLoad {
   BankLoad bank_;
   ListLoad lists_;
   ExpiryLoad expiry_;
+  PhantomLoad phantoms_{client_};
   std::uint64_t run_ = 0;  // changes with every Start and Stop
   Nanos silent_until_ = 0;
   std::map<std::pair<ShardId, txn::AttemptId>, Command> prepares_;  // to be sent again

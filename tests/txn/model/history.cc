@@ -42,6 +42,18 @@ std::string OutcomeOf(const std::vector<BatchOp>& ops, const Answer& answer) {
 
 }  // namespace
 
+// The checks of all scopes name keys at their first version.
+bool Histories::HoldsRange(const Serial& serial, const BatchOp& op) {
+  const RangeCheck check = RangeCheck::Of(op);
+  for (std::size_t i = 0; i < kShards; ++i) {
+    if (KeyOf(i) < check.range.start || KeyOf(i) >= check.range.end) continue;
+    const bool listed =
+        std::ranges::count(check.digests, BucketOf(KeyOf(i)), &BucketDigest::bucket) != 0;
+    if (listed ? !serial.keys[i].initial : !serial.keys[i].value.empty()) return false;
+  }
+  return true;
+}
+
 // A batch that fails may name any operation that fails at that moment: a shard whose operation
 // fails takes no locks, so the shards do not evaluate theirs at one moment.
 std::vector<Histories::Serial> Histories::Execute(const Serial& before, std::size_t client,
@@ -52,6 +64,12 @@ std::vector<Histories::Serial> Histories::Execute(const Serial& before, std::siz
   std::string outcome = "ok";
   for (std::size_t i = 0; i < ops.size(); ++i) {
     const BatchOp& op = ops[i];
+    if (op.kind == kCheckRange) {
+      outcome += ", ";
+      if (HoldsRange(before, op)) continue;
+      failures.emplace_back(before).outcomes[client] = FailureOutcome(Errc::kPreconditionFailed, i);
+      continue;
+    }
     const Key& old = before.keys[IndexOfKey(op.key)];
     if (const Errc code = FailureOf(op, old.value); code != Errc::kOk) {
       failures.emplace_back(before).outcomes[client] = FailureOutcome(code, i);
@@ -60,7 +78,7 @@ std::vector<Histories::Serial> Histories::Execute(const Serial& before, std::siz
     Key& key = after.keys[IndexOfKey(op.key)];
     if (op.kind == kPut) key = {op.value, op.ttl_ms != 0};
     if (op.kind == kDelete) key = {};
-    if (op.kind == kTouch) key.expires = op.ttl_ms != 0;
+    if (op.kind == kTouch) key = {old.value, op.ttl_ms != 0};
     if (op.kind == kAdd) {
       const auto sum = (old.value.empty() ? 0 : std::stoll(old.value)) + std::stoll(op.value);
       key = {std::to_string(sum), old.expires || op.ttl_ms != 0};
@@ -102,7 +120,7 @@ Id Histories::Complete(History history) {
 Id Histories::Initial(const std::vector<BatchOp>& puts) {
   Serial serial{std::vector<Key>(kShards), std::vector<std::string>(kMaxClients)};
   for (const BatchOp& op : puts) {
-    serial.keys[IndexOfKey(op.key)] = {op.value, op.ttl_ms != 0};
+    serial.keys[IndexOfKey(op.key)] = {op.value, op.ttl_ms != 0, true};
   }
   return Complete({std::vector<Id>(kMaxClients), {serial}});
 }

@@ -31,8 +31,9 @@ class Histories {
   struct Key {
     std::string value;  // empty: absent
     bool expires = false;
+    bool initial = false;  // it has its first version
     auto operator<=>(const Key&) const = default;
-    DECREE_FIELDS(value, expires)
+    DECREE_FIELDS(value, expires, initial)
   };
   struct Serial {
     std::vector<Key> keys;              // by index
@@ -47,6 +48,7 @@ class Histories {
 
   static std::vector<Serial> Execute(const Serial& before, std::size_t client,
                                      const std::vector<BatchOp>& ops);
+  static bool HoldsRange(const Serial& serial, const BatchOp& op);
   Id Complete(History history);
 
   const Messages& messages_;

@@ -83,8 +83,8 @@ std::string Describe(AttemptId id) {
 }
 
 std::string Describe(const BatchOp& op) {
-  constexpr std::array kNames = {"put ", "delete ", "check ", "get ", "add ", "touch "};
-  return kNames.at(static_cast<std::size_t>(op.kind)) + op.key +
+  if (IsRange(op.kind)) return "check_range";
+  return std::string(TraitsOf(op.kind).name) + " " + op.key +
          (op.value.empty() ? "" : " " + op.value);
 }
 

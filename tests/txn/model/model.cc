@@ -35,7 +35,7 @@ Model::Model(Scope scope) : scope_(std::move(scope)) {
     const ShardId home = ranges.OwnerOf(home_hash);
     is_home_.at(home.value) = is_home_.at(scope_.Ranges(true).OwnerOf(home_hash).value) = true;
     Request request{histories_.AddRequest(batch.ops)};
-    if (std::ranges::all_of(batch.ops, [&](auto& op) { return ranges.Locate(op.key) == home; })) {
+    if (AreWithin(batch.ops, ranges.RangeOf(home))) {
       const Command whole = coordinators_.BatchOf(requests_.size(), CommandKind::kBatch);
       request.message = messages_.Add({Call::Kind::kStep, home, Encode(whole), Depth{0}});
     }

@@ -27,6 +27,14 @@ BatchOp IfAbsent(BatchOp op) {
   return op;
 }
 
+// The keys from `first` to `last` are exactly these, each as its shard's first put has left it.
+BatchOp Range(std::size_t first, std::size_t last, const std::vector<std::size_t>& present = {}) {
+  RangeDigest digest;
+  for (const std::size_t key : present) digest.Add(KeyOf(key), 1);
+  return RangeCheck{{0, BucketOf(KeyOf(kC))}, {"", KeyOf(first), KeyOf(last) + '\0'}, digest.Take()}
+      .ToOp();
+}
+
 std::vector<Scope> SmallScopes() {
   using enum ConditionKind;
   return {
@@ -138,6 +146,41 @@ std::vector<Scope> SplitScopes() {
   };
 }
 
+std::vector<Scope> RangeScopes() {
+  return {
+      {.name = "phantom",
+       .about = "each of two batches finds a range empty and inserts into it (T14)",
+       .batches = {{{Range(kA, kC), Set(kA, "1")}}, {{Range(kA, kC), Set(kB, "2")}}}},
+      {.name = "range-writer",
+       .about = "a writer inserts into a checked range, then reads what the batch writes (T15)",
+       .batches = {{{Range(kA, kB), Set(kC, "1")}}},
+       .plain = {{Set(kA, "2"), Read(kC)}},
+       .faults = 1},
+      {.name = "range-prepared",
+       .about = "a check meets an insert that is committed but not resolved (T15)",
+       .batches = {{{Set(kA, "1"), Add(kC, 1)}}, {{Range(kA, kA), Add(kC, 10)}}}},
+      {.name = "range-expiry",
+       .about = "a key expires within a locked range (T15)",
+       .initial = {Set(kA, "1", 1)},
+       .batches = {{{Range(kA, kB, {kA}), Set(kC, "1")}}},
+       .plain = {{Read(kA), Read(kC)}},
+       .ticks = 1},
+      {.name = "range-read-only",
+       .about = "a read-only check of a range that is empty only at the end (T12)",
+       .initial = {Set(kB, "0")},
+       .batches = {{{Range(kA, kC)}, 3}},
+       .plain = {{Set(kA, "1"), Erase(kB), Set(kB, "2"), Erase(kA), Set(kA, "3"), Erase(kB),
+                  Erase(kA)}}},
+      {.name = "range-split",
+       .about = "a shard splits between the attempts of a check, and its child gets an insert",
+       .initial = {Set(kA, "1")},
+       .batches = {{{Range(kA, kB, {kA}), Set(kA, "2"), Add(kC, 1)}, 2}},
+       .plain = {{Set(kB, "3"), Read(kC)}},
+       .faults = 1,
+       .splits = true},
+  };
+}
+
 std::vector<Scope> LargeScopes() {
   using enum ConditionKind;
   return {
@@ -169,6 +212,11 @@ std::vector<Scope> LargeScopes() {
        .about = "a read-only batch over three shards, a batch that inserts, and a deleter (T12)",
        .batches = {{{Read(kA), Read(kB), Read(kC)}, 3}, {{Set(kA, "1"), Set(kC, "1")}}},
        .plain = {{Erase(kA), Erase(kC)}},
+       .faults = 1,
+       .ticks = 1},
+      {.name = "phantom-faults",
+       .about = "two batches that insert into the range they check, one of them retried",
+       .batches = {{{Range(kA, kC), Set(kA, "1")}, 2}, {{Range(kA, kC), Set(kC, "2")}}},
        .faults = 1,
        .ticks = 1},
       {.name = "split-two-batches",
@@ -208,6 +256,7 @@ const std::vector<Scope>& Scopes() {
     std::vector<Scope> all = SmallScopes();
     for (Scope& scope : Level3Scopes()) all.push_back(std::move(scope));
     for (Scope& scope : SplitScopes()) all.push_back(std::move(scope));
+    for (Scope& scope : RangeScopes()) all.push_back(std::move(scope));
     for (Scope& scope : all) scope.small = true;
     for (Scope& scope : LargeScopes()) all.push_back(std::move(scope));
     return all;
@@ -230,6 +279,10 @@ const std::vector<PlantedCase>& PlantedCases() {
       {"READS_NOT_VALIDATED", "read-only"},
       {"WITHHELD_VALUES_IGNORED", "withheld"},
       {"RESULTS_MERGED_BY_NEW_RANGES", "split-participant"},
+      {"RANGE_LOCK_NOT_TAKEN", "range-writer"},
+      {"RANGE_IGNORES_INTENTS", "range-prepared"},
+      {"RANGE_KEY_EXPIRES", "range-expiry"},
+      {"RANGE_SKIPS_THE_CHILD", "range-split"},
   };
   return cases;
 }

@@ -35,7 +35,9 @@ class OpenShard {
 
   CommandResult Read(const ReadBatch& read) const {
     const auto get = [this](std::string_view key) { return engine_.Get(key); };
-    return store::EvaluateReads(get, read, facts().time(), facts().last_version).value();
+    return store::EvaluateReads({get, engine_.View().get()}, read, facts().time(),
+                                facts().last_version)
+        .value();
   }
 
   RowHead Head(const std::string& key) const {
@@ -43,8 +45,11 @@ class OpenShard {
   }
 
   // A linearizable read would not wait.
-  bool IsReadable(const std::string& key) const {
-    return machine_->transactions().locks().Blockers({.keys = {{key}}}, facts().time_ms).empty();
+  bool IsReadable(const std::vector<BatchOp>& ops) const {
+    return machine_->transactions()
+        .locks()
+        .Blockers(AccessSetOf(ViewOf(ops)), facts().time_ms)
+        .empty();
   }
 
   // Without the applied slot and the time at which each session was last used.
@@ -94,6 +99,7 @@ Shard Inspect(Shard shard) {
   for (const auto& [id, intent] : state.locks().intents()) {
     shard.intents.push_back(intent.attempt);
     for (std::size_t i = 0; i < intent.ops.size(); ++i) {
+      if (IsRange(intent.ops[i].kind)) continue;
       if (intent.found.at(i).head == open.Head(intent.ops[i].key)) continue;
       shard.violation = "a locked row has changed";
     }
@@ -104,7 +110,7 @@ Shard Inspect(Shard shard) {
     shard.version = row->version;
     shard.expires = row->expires_at_ms != 0;
   }
-  shard.readable = open.IsReadable(key);
+  shard.readable = open.IsReadable({{BatchOpKind::kGet, key}});
   std::uint64_t keys = 0;
   for (std::size_t i = 0; i < kShards; ++i) keys += open.Head(KeyOf(i)).exists ? 1 : 0;
   if (open.facts().keys != keys) shard.violation = "the key count is wrong";
@@ -139,14 +145,13 @@ Shards::Applied Shards::Execute(const Shard& shard, const Message& message, Slot
             messages_.AddAnswer(Error(Errc::kStaleMap))};
   }
   OpenShard open(shard.rows, slot);
-  const auto is_readable = [&](const BatchOp& op) { return open.IsReadable(op.key); };
   Id answer = 0;
   if (message.kind != Message::Kind::kRead) {
     const CommandResult result =
         open.Apply(shard.now, {Decode<Command>(message.body).value()}).at(0);
     if (result.code != Errc::kLocked) answer = messages_.AddAnswer(result);
   } else if (const ReadBatch read = Decode<ReadBatch>(message.body).value();
-             std::ranges::all_of(read.ops, is_readable) || scope_.flaw == Flaw::kReadIgnoresLocks) {
+             open.IsReadable(read.ops) || scope_.flaw == Flaw::kReadIgnoresLocks) {
     CommandResult result = open.Read(read);
     if (scope_.flaw == Flaw::kHidesLastVersion) result.version = 0;
     answer = messages_.AddAnswer(result);

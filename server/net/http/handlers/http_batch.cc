@@ -49,7 +49,8 @@ Result<std::vector<BatchOp>> ParseOps(std::string_view body) {
   for (const json::value& each : list->get_array()) {
     auto op = ParseBatchOp(each, ops.size(), UnknownNulls::kRefuse);
     if (!op) return op.error();
-    if (const Status key = CheckKey(op->key); !key) {  // 413 is for bodies, as at /v1/kv
+    const Status key = IsRange(op->kind) ? Status() : CheckKey(op->key);
+    if (!key) {  // 413 is for bodies, as at /v1/kv
       return Invalid("operation " + std::to_string(ops.size()) + ": " + key.error().detail());
     }
     ops.push_back(std::move(*op));

@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <utility>
 
+#include "kv/base/utf8.h"
 #include "server/net/http/http_metrics.h"
 
 namespace decree::net {
@@ -19,7 +20,7 @@ constexpr Duration kLongestRest = 5s;
 constexpr char kDecrees[] = "decrees";
 
 std::string FormatEvent(const std::string& name, const std::string& data) {
-  return "event: " + name + "\ndata: " + data + "\n\n";
+  return "event: " + name + "\ndata: " + EscapeLineSeparators(data) + "\n\n";
 }
 
 // Where the log goes on after these; empty: there are none.

@@ -21,6 +21,8 @@ Status SetParameters(const Target& target, Operation* operation) {
       const auto timeout = ParseTimeout(value);
       if (!timeout) return timeout.error();
       operation->timeout = *timeout;
+    } else if (name == "ttl" && value == "keep" && operation->kind == OperationKind::kPut) {
+      operation->ttl_ms = kKeepTtlMs;
     } else if (name == "ttl" && operation->kind == OperationKind::kPut) {
       const auto duration = ParseDuration(value);
       if (!duration)

@@ -71,6 +71,7 @@ Status SetParameter(const std::string& name, const std::string& value, ScanDraft
   if (name == "cursor") return draft->cursor = value, Status();
   if (name == "keys_only") return SetFlag(name, value, &range.keys_only);
   if (name == "reverse") return SetFlag(name, value, &range.reverse);
+  if (name == "range_token") return SetFlag(name, value, &draft->query.with_token);
   if (name == "count") return SetFlag(name, value, &draft->count);
   if (name == "timeout") return SetTimeout(value, &draft->query);
   if (name != "limit") return UnsupportedParameter(name);
@@ -104,6 +105,16 @@ json::object RangeJson(const ScanQuery& query, const OperationResult& result) {
   if (query.kind == OperationKind::kScanRange) return PageJson(query.range, result.scan);
   json::object answer;
   answer[query.kind == OperationKind::kCount ? "count" : "deleted"] = result.count;
+  return answer;
+}
+
+json::object RangeJsonWithToken(const ScanQuery& query, OperationResult& result) {
+  KeyRange range = query.range;
+  if (query.kind == OperationKind::kCount) range.limit = UINT32_MAX;  // it covers the whole range
+  const txn::RangeCheck check = CoverPage(range, result.scan);
+  result.count = result.scan.rows.size();
+  json::object answer = RangeJson(query, result);
+  answer["range_token"] = txn::ToRangeToken(check.ToOp());
   return answer;
 }
 
@@ -169,11 +180,27 @@ Result<ScanQuery> ParseDeleteQuery(const Target& target) {
   return query;
 }
 
-HttpResponse ScanResponse(const ScanQuery& query, const OperationResult& result) {
+// The token of a count needs the keys and their versions.
+Operation ToOperation(const ScanQuery& query) {
+  if (query.kind != OperationKind::kCount || !query.with_token) {
+    return ToOperation(query.range, query.timeout, query.kind);
+  }
+  KeyRange range = query.range;
+  range.keys_only = true;
+  range.limit = kMaxRangeKeys;
+  range.max_bytes = kMaxRangeKeys * kMaxKeyBytes;
+  return ToOperation(std::move(range), query.timeout);
+}
+
+HttpResponse ScanResponse(const ScanQuery& query, OperationResult result) {
   HttpResponse response;
-  if (result.code == Errc::kOk) {
+  const bool needs_all_keys = query.kind == OperationKind::kCount && query.with_token;
+  if (result.code == Errc::kOk && needs_all_keys && !result.scan.complete) {
+    response = ErrorResponse(Errc::kTooLarge, txn::TooManyRangeKeys().detail());
+  } else if (result.code == Errc::kOk) {
     response.content_type = "application/json";
-    response.body = json::serialize(RangeJson(query, result));
+    response.body = json::serialize(query.with_token ? RangeJsonWithToken(query, result)
+                                                     : RangeJson(query, result));
   } else if (query.kind == OperationKind::kDeleteRange) {
     response = FailedRangeDelete(result);
   } else {

@@ -18,12 +18,14 @@ struct ScanQuery {
   KeyRange range;
   Duration timeout = 2s;
   OperationKind kind = OperationKind::kScanRange;  // or kCount, kDeleteRange
+  bool with_token = false;
 };
+Operation ToOperation(const ScanQuery& query);
 // kInvalidArgument or kTooLarge names the parameter that is wrong.
 Result<ScanQuery> ParseScanQuery(const Target& target);
 Result<ScanQuery> ParseDeleteQuery(const Target& target);
 
 // {"items":[..],"cursor":..,"complete":..}, {"count":N}, {"deleted":N} or a problem.
-HttpResponse ScanResponse(const ScanQuery& query, const OperationResult& result);
+HttpResponse ScanResponse(const ScanQuery& query, OperationResult result);
 
 }  // namespace decree::net

@@ -51,7 +51,8 @@ std::string RenderEvent(const WatchItem& item) {
     if (item.expiry.expired) data["expired"] = true;
   }
   std::string text = "event: ";
-  text.append(NameOf(item.kind)).append("\ndata: ").append(boost::json::serialize(data));
+  text.append(NameOf(item.kind)).append("\ndata: ");
+  text.append(EscapeLineSeparators(boost::json::serialize(data)));
   return text.append("\nid: ");
 }
 

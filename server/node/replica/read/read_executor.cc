@@ -3,11 +3,13 @@
 // the stored answer to a retried write; an idempotency key on a full disk; the stored result of a
 // repeated commit; the placement group's data; and a table that another thread is just opening.
 //
-// So do missing row heads when the backlog of unapplied slots exceeds 8 MiB, when a replica is
-// elected, when a leader changes membership, and before a snapshot. Worker 0 also waits for a sync
-// when it marks a disk as failed, and the last reader of a replaced table deletes it.
+// So do missing row heads and checked ranges when the backlog of unapplied slots exceeds 8 MiB,
+// when a replica is elected, when a leader changes membership, and before a snapshot. Worker 0 also
+// waits for a sync when it marks a disk as failed, and the last reader of a replaced table deletes
+// it.
 #include "server/node/replica/read/read_executor.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kv/base/bug.h"
@@ -15,7 +17,6 @@
 #include "kv/base/mark.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
-#include "kv/state/own_keys_view.h"
 
 namespace decree::node {
 namespace {
@@ -95,40 +96,43 @@ void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
 void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
   const ShardTime now = kv_->facts().time();
   const std::uint64_t version = kv_->facts().last_version;
+  if (std::ranges::any_of(request.ops, IsRange, &BatchOp::kind)) {
+    auto read = [try_get = NonBlockingGet(engine_), request, now, version](
+                    const store::RowView& view, store::ReadMode mode) {
+      const auto get = [&](std::string_view key) {
+        return mode == store::ReadMode::kBlocking ? view.Get(key) : try_get(key);
+      };
+      return EncodeResult(store::EvaluateReads({get, &view, mode}, request, now, version));
+    };
+    return Scan("", std::move(read), std::move(reply));
+  }
   const Result<CommandResult> result =
-      store::EvaluateReads(NonBlockingGet(engine_), request, now, version);
+      store::EvaluateReads({NonBlockingGet(engine_)}, request, now, version);
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
   engine_.ReadInBackground(
       [done = std::move(done), request, now, version](const store::RowView& view) {
         const auto get = [&view](std::string_view key) { return view.Get(key); };
-        done(EncodeResult(store::EvaluateReads(get, request, now, version)));
+        done(EncodeResult(store::EvaluateReads({get}, request, now, version)));
       });
 }
 
 template <class Read>
 void ReadExecutor::Scan(std::string_view prefix, Read read, RpcReply&& reply) {
   const ShardRange own = kv_->HasForeignRows() ? ScannedRange(*kv_) : ShardRange();
-  Body body = [&] {
-    const std::unique_ptr<store::RowView> view = engine_.View();
-    const store::OwnKeysView own_keys(*view, own, kMaxScanBytes);
-    const store::SkippingView skipping(own_keys, tombstones_.ranges());
-    Body page = read(skipping, store::ReadMode::kNonBlocking);
-    if (skipping.tombstones()) tombstones_.Measure(*skipping.tombstones(), own);
-    return page;
-  }();
+  Body body;
+  const auto try_read = [&](const store::RowView& view) {
+    body = read(view, store::ReadMode::kNonBlocking);
+  };
+  tombstones_.ScanNow(own, prefix, try_read);
   if (!store::WouldBlock(body)) return Answer(std::move(body), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
-  const std::string first = store::DataKey(prefix);
-  store::EmptyRanges ranges;
-  ranges.Add(tombstones_.ranges(), {first, store::PrefixEnd(first)});
-  engine_.ReadInBackground([done = std::move(done), read = std::move(read), own,
-                            ranges = std::move(ranges)](const store::RowView& view) {
-    const store::OwnKeysView own_keys(view, own, kMaxScanBytes);
-    done(read(store::SkippingView(own_keys, ranges), store::ReadMode::kBlocking));
-  });
+  tombstones_.ScanInBackground(
+      own, prefix, [done = std::move(done), read = std::move(read)](const store::RowView& view) {
+        done(read(view, store::ReadMode::kBlocking));
+      });
 }
 
 void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {

@@ -15,7 +15,7 @@
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
-#include "server/node/replica/read/tombstone_tracker.h"
+#include "server/node/replica/storage/tombstone_tracker.h"
 
 namespace decree::node {
 
@@ -39,8 +39,8 @@ class ReadExecutor {
  public:
   // `kv` is null in the placement group, where nothing may be executed.
   ReadExecutor(const ReplicaContext& context, store::RowBuffer& engine, const store::KvMachine* kv,
-               ReadWatchdog& watchdog)
-      : context_(context), engine_(engine), kv_(kv), watchdog_(watchdog) {}
+               TombstoneTracker& tombstones, ReadWatchdog& watchdog)
+      : context_(context), engine_(engine), tombstones_(tombstones), kv_(kv), watchdog_(watchdog) {}
   ReadExecutor(const ReadExecutor&) = delete;
   ReadExecutor& operator=(const ReadExecutor&) = delete;
 
@@ -73,7 +73,7 @@ class ReadExecutor {
 
   const ReplicaContext& context_;
   store::RowBuffer& engine_;
-  TombstoneTracker tombstones_{context_, engine_};
+  TombstoneTracker& tombstones_;
   const store::KvMachine* const kv_;
   ReadWatchdog& watchdog_;
 

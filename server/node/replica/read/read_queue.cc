@@ -23,20 +23,17 @@ txn::AccessSet ReadSetOf(const ReadManyRequest& request) {
 }
 
 txn::AccessSet ReadSetOf(const txn::ReadBatch& request) {
-  txn::AccessSet access;
-  for (const BatchOp& op : request.ops) access.keys.push_back({op.key});
-  return access;
+  return txn::AccessSetOf(ViewOf(request.ops));
 }
 
 // The whole range, because a key that a transaction is about to insert has no row yet.
 txn::AccessSet ReadSetOf(const ScanRequest& request) {
-  return {.range = txn::ScanRange{request.prefix, request.after, {}}};
+  return {.ranges = {{request.prefix, request.after, {}}}};
 }
 
 txn::AccessSet ReadSetOf(const ShardScan& scan) {
   const store::PageBounds& bounds = scan.bounds;
-  return {.range =
-              txn::ScanRange{std::string(bounds.prefix), std::string(bounds.start), *scan.end}};
+  return {.ranges = {{std::string(bounds.prefix), std::string(bounds.start), *scan.end}}};
 }
 
 }  // namespace

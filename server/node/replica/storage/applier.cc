@@ -8,6 +8,7 @@
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "kv/state/earliest_expiry.h"
+#include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::node {
@@ -21,12 +22,15 @@ constexpr std::size_t kPrefetchSlots = 256;
 // up does not put its whole backlog in front of client reads.
 constexpr std::size_t kMaxPrefetchReads = 64;
 
-// The size of such a slot says nothing about the rows that it writes.
-bool HoldsTouch(const consensus::Decree& decree) {
+// The size of such a slot says nothing about the rows that it writes or checks.
+bool IsCostly(const consensus::Decree& decree) {
   if (decree.kind != consensus::DecreeKind::kCommandBatch) return false;
   const DecodedPayload payload(decree.payload);
-  const auto touches = [](const CommandView& command) {
-    return std::ranges::any_of(command.ops, RewritesOldValue, &BatchOpView::kind);
+  std::size_t range_cost = 0;
+  const auto touches = [&range_cost](const CommandView& command) {
+    for (const BatchOpView& op : command.ops) range_cost += txn::RangeCost(op);
+    return range_cost > kMaxRunBytes / 4 ||
+           std::ranges::any_of(command.ops, RewritesOldValue, &BatchOpView::kind);
   };
   return payload.batch() != nullptr && std::ranges::any_of(payload.batch()->commands, touches);
 }
@@ -41,7 +45,7 @@ void Applier::OnChosen(std::vector<consensus::ChosenDecree>&& chosen) {
     DECREE_CHECK(unapplied_.empty() || decree.slot == unapplied_.back().chosen.slot.Next());
     only_commands = only_commands && decree.decree.kind == consensus::DecreeKind::kCommandBatch;
     unapplied_bytes_ += consensus::SizeOf(decree.decree);
-    const bool ends_run = store::HoldsMark(decree.decree) || HoldsTouch(decree.decree);
+    const bool ends_run = store::HoldsMark(decree.decree) || IsCostly(decree.decree);
     unapplied_.push_back({std::move(decree), ends_run});
   }
   const bool leads = replica_.role() == consensus::Role::kLeader;
@@ -77,7 +81,7 @@ bool Applier::ApplyReady() {
     const std::size_t bytes_before = unapplied_bytes_;
     const std::vector<consensus::ChosenDecree> run = TakeRun();
     const bool full = run.size() == kMaxRun || bytes_before - unapplied_bytes_ >= kMaxRunBytes ||
-                      (IsReady(0) && HoldsTouch(run.back().decree));
+                      (IsReady(0) && IsCostly(run.back().decree));
     ApplyRun(run);
     if (full && IsReady(0) && run.back().slot >= no_yield_through_) Yield();
   }
@@ -124,6 +128,29 @@ void Applier::StartReads(Waiting& waiting) {
       loaded();
     });
   }
+  for (const store::RangeRead& read : cold.checks) StartRangeRead(read, waiting);
+}
+
+// After a failure Apply reads the range itself, and reports the error if it persists.
+void Applier::StartRangeRead(const store::RangeRead& read, Waiting& waiting) {
+  using Rows = Result<store::RangeRows>;
+  const ShardRange own = kv_->HasForeignRows() ? kv_->facts().split.range : ShardRange();
+  Rows at_once;
+  tombstones_.ScanNow(own, read.op.key, [&](const store::RowView& view) {
+    at_once = store::ReadRange(view, read, store::ReadMode::kNonBlocking);
+  });
+  if (at_once) return kv_->OnPrefetched(read, *std::move(at_once));
+  SOMETIMES(range_prefetched_in_background);
+  ++waiting.pending_reads;
+  ++pending_reads_;
+  watchdog_.OnStarted(context_.Now());
+  auto done = context_.OnWorker([this, read](Rows rows) {
+    if (rows) kv_->OnPrefetched(read, *std::move(rows));
+    OnRead(read.slot);
+  });
+  tombstones_.ScanInBackground(own, read.op.key, [read, done](const store::RowView& view) mutable {
+    done(store::ReadRange(view, read, store::ReadMode::kBlocking));
+  });
 }
 
 void Applier::OnRead(Slot slot) {

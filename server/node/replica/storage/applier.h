@@ -14,6 +14,7 @@
 #include "server/node/common/host_watch.h"
 #include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
+#include "server/node/replica/storage/tombstone_tracker.h"
 
 namespace decree::node {
 
@@ -32,7 +33,7 @@ class Applier {
 
   Applier(const ReplicaContext& context, HostLoop& loop, Listener& listener,
           consensus::Replica& replica, store::Engine& engine, store::StateMachine& machine,
-          ReadWatchdog& watchdog)
+          TombstoneTracker& tombstones, ReadWatchdog& watchdog)
       : context_(context),
         loop_(loop),
         listener_(listener),
@@ -40,6 +41,7 @@ class Applier {
         engine_(engine),
         machine_(machine),
         kv_(dynamic_cast<store::KvMachine*>(&machine)),
+        tombstones_(tombstones),
         watchdog_(watchdog),
         no_yield_through_(replica.chosen()) {}
 
@@ -64,6 +66,7 @@ class Applier {
 
   void Prefetch();
   void StartReads(Waiting& waiting);
+  void StartRangeRead(const store::RangeRead& read, Waiting& waiting);
   void OnRead(Slot slot);
   bool IsReady(std::size_t index) const;
   std::vector<consensus::ChosenDecree> TakeRun();
@@ -78,6 +81,7 @@ class Applier {
   store::Engine& engine_;
   store::StateMachine& machine_;
   store::KvMachine* const kv_;  // null in the placement group, which always applies at once
+  TombstoneTracker& tombstones_;
   ReadWatchdog& watchdog_;
   // At first the recovered slots, so that stale reads do not go back after a restart.
   Slot no_yield_through_;

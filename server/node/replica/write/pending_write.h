@@ -56,7 +56,7 @@ struct WriteReply {
 struct PendingWrite {
   EncodedCommand command;
   WriteReply reply;
-  std::size_t touched_bytes = 0;  // of the values that it writes again, roughly
+  std::size_t touched_bytes = 0;  // of the values that it writes again or checks, roughly
 };
 
 // Marks, fences and steps without operations release what others wait for.

@@ -34,6 +34,7 @@ std::size_t CountExpiringPuts(const CommandView& command) {
 std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& machine) {
   std::size_t bytes = 0;
   for (const BatchOpView& op : command.ops) {
+    bytes += txn::RangeCost(op);
     if (!RewritesOldValue(op.kind)) continue;
     const Result<RowHead> head = machine.TryHead(op.key);
     const store::MachineFacts& facts = machine.facts();

@@ -1,7 +1,9 @@
 // Learns where a replica's scans meet many tombstones, so that later scans can skip them.
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <string_view>
 
 #include "kv/engine/empty_ranges.h"
 #include "kv/engine/row_buffer.h"
@@ -17,13 +19,16 @@ class TombstoneTracker {
   TombstoneTracker(const TombstoneTracker&) = delete;
   TombstoneTracker& operator=(const TombstoneTracker&) = delete;
 
-  // As of the last write. A read on another thread needs a copy.
-  const store::EmptyRanges& ranges() const { return ranges_; }
+  // Both pass `scan` a view that skips the known tombstones, and the rows outside `own`. It may
+  // read only keys with the prefix, and must not block in ScanNow.
+  using Scan = std::function<void(const store::RowView&)>;
+  void ScanNow(const ShardRange& own, std::string_view prefix, const Scan& scan);
+  void ScanInBackground(const ShardRange& own, std::string_view prefix, Scan scan);
+
+ private:
   // Finds the end of the run in the background, unless it is already measuring another one.
   // Rows outside `own` count as tombstones, which holds for good because a range never grows.
   void Measure(const store::TombstoneRun& run, const ShardRange& own);
-
- private:
   void OnWrite(const store::RowBatch& batch);
 
   const ReplicaContext& context_;

@@ -1,0 +1,58 @@
+#include "kv/state/range_heads.h"
+
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::store {
+
+bool RangeHeads::Begin(const RangeRead& read, Slot applied) {
+  DECREE_CHECK(read.slot > applied);
+  return reads_.try_emplace({read.slot, read.op.key, read.op.value}, Read{applied}).second;
+}
+
+void RangeHeads::Finish(const RangeRead& read, RangeRows rows) {
+  const auto found = reads_.find({read.slot, read.op.key, read.op.value});
+  if (found != reads_.end()) found->second.rows = std::move(rows);
+}
+
+void RangeHeads::OnChange(std::string_view key, const RowHead& head, Slot slot) {
+  if (reads_.empty() || DECREE_BUG_RANGE_READ_MISSES_WRITES) return;
+  changes_.insert_or_assign(std::string(key), Change{head, slot});
+}
+
+std::optional<txn::RangeState> RangeHeads::Validate(Slot slot, const BatchOpView& op,
+                                                    WallMs now) const {
+  const auto found = reads_.find({slot, std::string(op.key), std::string(op.value)});
+  if (found == reads_.end()) return std::nullopt;
+  const std::optional<RangeRows>& rows = found->second.rows;
+  if (!rows) return std::nullopt;
+  const txn::RangeCheck check = txn::RangeCheck::Of(op);
+  txn::RangeValidator validator(check, now);
+  for (const auto& [key, head] : rows->heads) {
+    if (!changes_.contains(key)) validator.Add(key, head);
+  }
+  auto change = changes_.lower_bound(check.range.lowest());
+  for (;
+       change != changes_.end() && check.range.Contains(change->first) && !validator.has_surplus();
+       ++change) {
+    SOMETIMES(range_changed_after_its_read);
+    validator.Add(change->first, change->second.head);
+  }
+  if (!rows->complete && !validator.has_surplus()) return std::nullopt;
+  return validator.Finish();
+}
+
+// Reads begin in the order of their slots, so the first one needs the oldest changes. Pruning
+// visits all changes, so it waits until they have doubled.
+void RangeHeads::Release(Slot applied) {
+  if (reads_.empty()) return;
+  reads_.erase(reads_.begin(), reads_.lower_bound({applied.Next(), {}, {}}));
+  if (!reads_.empty() && changes_.size() < 2 * changes_after_pruning_) return;
+  const Slot oldest = reads_.empty() ? applied : reads_.begin()->second.as_of;
+  std::erase_if(changes_, [oldest](const auto& entry) { return entry.second.slot <= oldest; });
+  changes_after_pruning_ = changes_.size();
+  DECREE_CHECK(!reads_.empty() || changes_.empty());
+}
+
+}  // namespace decree::store

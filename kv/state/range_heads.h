@@ -1,0 +1,57 @@
+// The ranges that were read for slots that are about to be applied, so that their checks need no
+// disk. A read may see any state from its Begin on. Later changes are kept here and laid over it.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "kv/txn/range_validator.h"
+
+namespace decree::store {
+
+struct RangeRead {
+  Slot slot;
+  WallMs time_ms = 0;  // at or before that of the slot
+  BatchOp op;
+};
+
+// The live rows that a check covers.
+struct RangeRows {
+  std::vector<std::pair<std::string, RowHead>> heads;
+  bool complete = true;  // false: the read stopped, because it found too many
+};
+
+class RangeHeads {
+ public:
+  // `applied` is the last slot in the rows. Returns false if the same read has begun already.
+  bool Begin(const RangeRead& read, Slot applied);
+  void Finish(const RangeRead& read, RangeRows rows);
+  // Must be called for every change of a data row.
+  void OnChange(std::string_view key, const RowHead& head, Slot slot);
+  // Returns nothing if what was read cannot decide the check.
+  std::optional<txn::RangeState> Validate(Slot slot, const BatchOpView& op, WallMs now) const;
+  void Release(Slot applied);
+
+ private:
+  struct Read {
+    Slot as_of;
+    std::optional<RangeRows> rows;
+  };
+  struct Change {
+    RowHead head;
+    Slot slot;
+  };
+
+  std::map<std::tuple<Slot, std::string, std::string>, Read> reads_;  // by slot, key and value
+  std::map<std::string, Change, std::less<>> changes_;
+  std::size_t changes_after_pruning_ = 0;
+};
+
+}  // namespace decree::store

@@ -1,0 +1,63 @@
+#include "server/node/replica/storage/tombstone_tracker.h"
+
+#include <utility>
+
+#include "kv/api/scan_shards.h"
+#include "kv/api/shard_ranges.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/state/kv_rows.h"
+#include "kv/state/own_keys_view.h"
+
+namespace decree::node {
+namespace {
+
+// Of foreign rows. The next scan that meets a longer run measures on from there.
+constexpr std::size_t kMaxMeasuredBytes = std::size_t{64} << 20;
+
+}  // namespace
+
+void TombstoneTracker::ScanNow(const ShardRange& own, std::string_view prefix, const Scan& scan) {
+  // Keys with one tag are few and are written together. Other scans would copy rows in vain.
+  const bool has_tag = HashedPart(prefix).size() < prefix.size();
+  const auto view = has_tag ? rows_.PrefixView(store::DataKey(prefix)) : rows_.View();
+  const store::OwnKeysView own_keys(*view, own, kMaxScanBytes);
+  const store::SkippingView skipping(own_keys, ranges_);
+  scan(skipping);
+  if (const auto& run = skipping.tombstones()) Measure(*run, own);
+}
+
+void TombstoneTracker::ScanInBackground(const ShardRange& own, std::string_view prefix, Scan scan) {
+  const std::string first = store::DataKey(prefix);
+  store::EmptyRanges ranges;
+  ranges.Add(ranges_, {first, store::PrefixEnd(first)});
+  rows_.ReadInBackground(
+      [scan = std::move(scan), own, ranges = std::move(ranges)](const store::RowView& view) {
+        const store::OwnKeysView own_keys(view, own, kMaxScanBytes);
+        scan(store::SkippingView(own_keys, ranges));
+      });
+}
+
+void TombstoneTracker::Measure(const store::TombstoneRun& run, const ShardRange& own) {
+  if (measured_) return;
+  // Most replicas never get here, and their writes should cost nothing extra.
+  rows_.Observe([this](const store::RowBatch& batch) { OnWrite(batch); });
+  measured_.emplace().Add(run.range);
+  auto done = context_.OnWorker([this](const store::KeyRange& empty) {
+    DECREE_CHECK(measured_.has_value());
+    ranges_.Add(*measured_, empty);
+    measured_.reset();
+  });
+  rows_.ReadInBackground([run, own, done](const store::RowView& view) mutable {
+    done(store::MeasureRun(store::OwnKeysView(view, own, kMaxMeasuredBytes), run));
+  });
+}
+
+void TombstoneTracker::OnWrite(const store::RowBatch& batch) {
+  for (const store::RowWrite& write : batch) {
+    ranges_.OnWrite(write);
+    if (measured_ && !DECREE_BUG_LATE_RANGE_TRUSTED) measured_->OnWrite(write);
+  }
+}
+
+}  // namespace decree::node
