@@ -5,6 +5,7 @@
 #include <charconv>
 #include <utility>
 
+#include "kv/base/c_locale.h"
 #include "server/daemon/config_file.h"
 #include "server/daemon/daemon_log.h"
 #include "server/daemon/memory_limit.h"
@@ -234,13 +235,13 @@ Status SetLog(const Settings& settings, DaemonConfig* config) {
                                                           {"info", LogLevel::kInfo},
                                                           {"warn", LogLevel::kWarn},
                                                           {"error", LogLevel::kError}};
-  const auto level = kLevels.find(Text(settings, "log-level"));
+  const auto level = kLevels.find(AsciiLower(Text(settings, "log-level")));
   if (level == kLevels.end()) {
     return Wrong(settings, "log-level", "debug, info, warn or error");
   }
   config->log_level = level->second;
   config->log_level_source = settings.at("log-level").source;
-  const std::string& format = Text(settings, "log-format");
+  const std::string format = AsciiLower(Text(settings, "log-format"));
   if (format != "logfmt" && format != "json")
     return Wrong(settings, "log-format", "logfmt or json");
   config->log_format = format == "json" ? LogFormat::kJson : LogFormat::kLogfmt;

@@ -56,7 +56,7 @@ spec:
       labels: {app: decree}
     spec:
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 45  # time to transfer leadership and finish requests
+      terminationGracePeriodSeconds: 50  # preStop, then time to transfer leadership and finish requests
       securityContext:
         runAsNonRoot: true
         runAsUser: 4740
@@ -93,6 +93,8 @@ spec:
           ports:
             - {name: rpc, containerPort: 4740}
             - {name: http, containerPort: 4780}
+          lifecycle:  # a Service still routes to the pod for a moment after its deletion begins
+            preStop: {exec: {command: [sleep, "5"]}}
           resources:  # the default --memory is half of the limit
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}

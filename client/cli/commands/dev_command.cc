@@ -16,6 +16,8 @@ namespace {
 struct DevArgs {
   std::uint32_t nodes = 3;
   std::uint32_t shards = 16;
+  std::uint32_t port = 0;
+  std::uint32_t http_port = 0;
   std::string data;
   std::vector<std::string> cors_origins;
 };
@@ -25,8 +27,11 @@ using Nodes = std::vector<std::unique_ptr<Node>>;
 NodeOptions OptionsOf(const DevArgs& args, const std::string& data, const Nodes& running) {
   NodeOptions options;
   options.dirs = {data + "/node-" + std::to_string(running.size() + 1)};
-  options.listen = "127.0.0.1:0";
-  options.http = "127.0.0.1:0";
+  const auto address = [&running](std::uint32_t first) {
+    return "127.0.0.1:" + std::to_string(first == 0 ? 0 : first + running.size());
+  };
+  options.listen = address(args.port);
+  options.http = address(args.http_port);
   options.allowed_hosts = {"localhost"};
   options.cors_origins = args.cors_origins;
   options.shards = args.shards;
@@ -104,6 +109,12 @@ void AddDevCommand(CLI::App& app, Context& context) {
         return text == "auto" ? std::to_string(kAutoShards) : text;
       })
       ->capture_default_str();
+  dev->add_option("--port", args->port,
+                  "Native port of the first node, such as 4740. The others take the next ones. By "
+                  "default, free ports are chosen.")
+      ->check(CLI::Range(0, 65535));
+  dev->add_option("--http-port", args->http_port, "The same for HTTP, such as 4780.")
+      ->check(CLI::Range(0, 65535));
   dev->add_option("--data", args->data,
                   "Keep the data in this directory instead of a temporary one.")
       ->type_name("DIR");

@@ -80,4 +80,19 @@ Status GzipSource::Inflate() {
                  (stream_->msg != nullptr ? stream_->msg : zError(result)));
 }
 
+bool Inflates(const text::Head& head) {
+  class Unread final : public text::ByteSource {
+    Result<std::size_t> Read(char* /*buffer*/, std::size_t /*size*/) override {
+      return Errc::kCancelled;
+    }
+  } rest;
+  GzipSource source(head, rest);
+  std::string buffer(std::size_t{64} << 10, '\0');
+  for (bool any = false;; any = true) {
+    const Result<std::size_t> read = source.Read(buffer.data(), buffer.size());
+    if (!read) return any && read.error() == Errc::kCancelled;
+    if (*read == 0) return any;
+  }
+}
+
 }  // namespace decree::cli::input

@@ -39,4 +39,7 @@ class GzipSource final : public text::ByteSource {
   Status status_;
 };
 
+// Whether the head decompresses to something without a fault, as far as it goes.
+bool Inflates(const text::Head& head);
+
 }  // namespace decree::cli::input

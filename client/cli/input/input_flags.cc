@@ -48,8 +48,8 @@ void AddInputFlags(CLI::App& command, InputOptions& options) {
       ->type_name("COLUMN");
   command
       .add_option("--value-column", options.value_column,
-                  "Column with the values. In JSON, a field name or a path; a single dot stores "
-                  "the whole record.")
+                  "Column with the values. In JSON, a field name or a path. A single dot stores "
+                  "the whole record or row as JSON.")
       ->type_name("COLUMN");
   AddChoice<std::optional<char>>(
       command, "--separator", "CSV separator. Detected by default.", options.separator,

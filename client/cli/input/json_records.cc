@@ -7,6 +7,7 @@
 #include "client/cli/input/extra_fields.h"
 #include "client/cli/output.h"
 #include "kv/api/batch_ops.h"
+#include "kv/base/base64.h"
 
 namespace decree::cli::input {
 namespace {
@@ -94,7 +95,12 @@ Status JsonRecords::CheckIsRecord(const JsonItem& item) {
   if (SelectKey(item).field() == nullptr) {
     return InvalidAt(item.line, MissingField(item, options_.key_column, "key").detail());
   }
-  const FileFormat origin = stores_documents() ? FileFormat::kJson : OriginOf(item);
+  FileFormat origin = stores_documents() ? FileFormat::kJson : OriginOf(item);
+  // Flags that are no number do not prove a Consul export, but its values would be base64.
+  if (origin == FileFormat::kJson && !stores_documents() && FindField(item, "flags") != nullptr) {
+    const JsonField* value = FindField(item, "value");
+    if (value != nullptr && FromBase64(value->text)) origin = FileFormat::kConsul;
+  }
   if (origin != FileFormat::kJson && format_ != FileFormat::kEtcd &&
       format_ != FileFormat::kConsul) {
     notes_.Warn(item.line, std::string("base64 is stored as text; to decode it, pass --format ") +

@@ -102,7 +102,8 @@ Status RecordReader::Open(text::ByteSource& bytes, const InputOptions& options) 
   auto head = text::ReadHead(bytes, kSampleBytes, [&options](std::string_view start) {
     return SettlesFormat(start, options);
   });
-  if (head && options.may_be_compressed && IsGzip(head->bytes) && !MayBeRawExport(*head, options)) {
+  if (head && options.may_be_compressed && IsGzip(head->bytes) &&
+      (!MayBeRawExport(*head, options) || Inflates(*head))) {
     gzip_.emplace(std::move(*head), bytes);
     state_.notes.Note("decompressed gzip");
     head = text::ReadHead(*gzip_, kSampleBytes);

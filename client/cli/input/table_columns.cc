@@ -4,9 +4,11 @@
 #include <charconv>
 #include <initializer_list>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "client/cli/input/json_path.h"
 #include "client/cli/input/record_fields.h"
 #include "client/cli/input/record_source.h"
 #include "client/cli/input/table_header.h"
@@ -109,6 +111,22 @@ Result<Columns> WithHeader(const TableRow& header, const std::vector<std::string
   return columns;
 }
 
+Result<Columns> WithWholeRow(const TableRow& header, const std::vector<std::string>& names,
+                             std::size_t key, InputNotes& notes) {
+  std::set<std::string_view> seen;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (seen.insert(header.cells[i].text).second) continue;
+    return InvalidAt(header.line,
+                     "two columns are named \"" + Excerpt(header.cells[i].text) + "\"; rename one");
+  }
+  notes.Note("each row is stored as a JSON object with the string fields " + ListCells(header));
+  return Columns{.key = key,
+                 .value = key,
+                 .key_is_base64 = names[key] == "key_b64",
+                 .max_width = names.size(),
+                 .whole_row = true};
+}
+
 }  // namespace
 
 Result<Columns> AssignColumns(const TableRow* header, const InputOptions& options,
@@ -116,6 +134,10 @@ Result<Columns> AssignColumns(const TableRow* header, const InputOptions& option
   const auto names = header == nullptr ? std::vector<std::string>() : ColumnNames(*header);
   const auto key = SelectedColumn("--key-column", options.key_column, names);
   if (!key) return key.error();
+  if (const Index column = *key; column && options.value_column == kWholeRecord) {
+    if (header == nullptr || names.empty()) return Invalid("the file has no header");
+    return WithWholeRow(*header, names, *column, notes);
+  }
   const auto value = SelectedColumn("--value-column", options.value_column, names);
   if (!value) return value.error();
   if (header == nullptr || names.empty()) return WithoutHeader(*key, *value, notes);

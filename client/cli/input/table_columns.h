@@ -21,6 +21,7 @@ struct Columns {
   bool value_is_base64 = false;
   std::vector<std::pair<std::size_t, FieldRole>> extra;
   std::size_t max_width = 2;  // a row with more cells is not split as intended
+  bool whole_row = false;     // the value is the row as a JSON object, and `value` equals `key`
 };
 
 // `header` may be null.

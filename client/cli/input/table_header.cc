@@ -117,6 +117,13 @@ Status CheckRowsAbove(const TableRow* first, const std::vector<TableRow>& rows,
   return {};
 }
 
+void NoteFirstRecord(const TableRow& row, InputNotes& notes) {
+  const std::string advice = IsTitle(row)
+                                 ? "--skip " + std::to_string(row.line) + " if it is a title"
+                                 : "--header if it is a header";
+  notes.Note("the first record is " + ListCells(row) + "; pass " + advice);
+}
+
 }  // namespace
 
 bool IsColumnName(std::string_view column) {
@@ -192,7 +199,12 @@ Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dial
   if (weak) {
     const Status above = CheckRowsAbove(first, rows, dialect, options.skip, notes);
     if (!above) return above.error();
-    if (!resembles) return kNone;
+    if (!resembles) {
+      auto row = std::ranges::upper_bound(rows, options.skip, {}, &TableRow::line);
+      if (row == rows.begin() && dialect.csv && row->cells.front().text == "sep=") ++row;
+      if (row != rows.end()) NoteFirstRecord(*row, notes);
+      return kNone;
+    }
     suspect = first;
   }
   const std::string flag = named == nullptr || leads
@@ -208,7 +220,7 @@ Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dial
     notes.Warn(suspect->line,
                ListCells(*suspect) + " looks like a header but is read as a record; " + advice);
   } else {
-    notes.Note("the first record is " + ListCells(*suspect) + "; pass --header if it is a header");
+    NoteFirstRecord(*suspect, notes);
   }
   return kNone;
 }

@@ -1,6 +1,7 @@
 #include "client/cli/input/table_source.h"
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <utility>
 
 #include "client/cli/input/export_shape.h"
@@ -11,6 +12,7 @@
 #include "client/cli/input/table_header.h"
 #include "client/cli/input/tsv_escapes.h"
 #include "client/cli/output.h"
+#include "kv/base/check.h"
 #include "kv/base/utf8.h"
 
 namespace decree::cli::input {
@@ -58,6 +60,7 @@ class TableSource final : public RecordSource {
                      "\" is NULL (\\N); remove the row, or leave the value empty");
     }
     WarnAboutRow();
+    if (columns.whole_row) return WholeRow();
     RecordFields fields;
     fields.key = row_.cells[columns.key].text;
     fields.value = std::move(row_.cells[columns.value].text);
@@ -76,6 +79,28 @@ class TableSource final : public RecordSource {
   }
 
  private:
+  // Every cell becomes a string, because a table does not say whether 007 is a number.
+  std::optional<Result<Record>> WholeRow() {
+    DECREE_CHECK(layout_.header.has_value());
+    boost::json::object object;
+    for (std::size_t i = 0; i < layout_.columns.max_width; ++i) {
+      const std::string& name = layout_.header->cells[i].text;
+      object[name] = nullptr;
+      if (i >= row_.cells.size() || IsNull(i)) continue;
+      Cell& cell = row_.cells[i];
+      if (!IsUtf8(cell.text) || !IsUtf8(name))
+        return Invalid("JSON cannot hold text that is not UTF-8; convert the file first");
+      state_.status = Decode(cell.text, cell.quoted);
+      if (!state_.status) return std::nullopt;
+      object[name] = cell.text;
+    }
+    RecordFields fields;
+    fields.key = row_.cells[layout_.columns.key].text;
+    fields.key_is_base64 = layout_.columns.key_is_base64;
+    fields.value = boost::json::serialize(object);
+    return MakeRecord(std::move(fields));
+  }
+
   // These faults suggest that other rows are misread as well, so they end the import.
   Status CheckSplit() {
     const bool csv = layout_.dialect.csv;
@@ -200,13 +225,19 @@ std::string DescribeTable(const TableLayout& layout) {
 
 }  // namespace
 
-Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const InputOptions& options,
+Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const InputOptions& given,
                                                 text::TextReader& lines, ReadState& state) {
+  InputOptions options = given;
+  // The names of a whole row come from its header.
+  if (options.value_column == kWholeRecord) {
+    if (options.header == false)
+      return Invalid("`--value-column .` needs a header, which names the fields");
+    if (options.key_column.empty()) return Invalid("`--value-column .` requires --key-column");
+    options.header = true;
+    options.value_column = options.key_column;
+  }
   const auto dialect = DetectDialect(sample, options);
   if (!dialect) return dialect.error();
-  if (options.value_column == kWholeRecord) {
-    return Invalid("`--value-column .` stores whole JSON records, but this file is not JSON");
-  }
   TableLayout layout;
   layout.dialect = *dialect;
   layout.escapes = !dialect->csv && options.format != FileFormat::kTsvRaw;
@@ -231,7 +262,7 @@ Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const Inpu
                      ", but another separator fits too; to use it, pass --separator " +
                      SeparatorName(*rival));
   }
-  const auto columns = AssignColumns(*header, options, state.notes);
+  const auto columns = AssignColumns(*header, given, state.notes);
   if (!columns) return columns.error();
   layout.columns = *columns;
   if (dialect->padded) {
