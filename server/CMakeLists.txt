@@ -7,9 +7,11 @@ add_subdirectory(net)
 
 # decree::Node, the embeddable node, and backups as files.
 file(GLOB backup_sources CONFIGURE_DEPENDS backup/*.cc)
+# Backups and restores of a running cluster, which the command line shares.
+file(GLOB bulk_sources CONFIGURE_DEPENDS ../client/bulk/*.cc)
 decree_library(decree_node
   SOURCES embedded/public_node.cc embedded/local_backend.cc embedded/open_stores.cc
-    ${backup_sources}
+    embedded/node_admin.cc embedded/node_backup.cc ${backup_sources} ${bulk_sources}
   DEPS decree_net decree_client Boost::json)
 target_include_directories(decree_node PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

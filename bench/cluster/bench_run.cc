@@ -6,8 +6,8 @@
 #include "bench/cluster/bench_wait.h"
 #include "bench/cluster/load/bench_client.h"
 #include "bench/cluster/results/bench_timeline.h"
+#include "client/bulk/known_ranges.h"
 #include "client/cli/bench_machine.h"
-#include "client/cli/bulk/known_ranges.h"
 #include "client/cli/commands/checker.h"
 #include "client/cli/interrupt.h"
 
@@ -234,7 +234,7 @@ Status BenchRun::AwaitRest(const std::string& what) {
 Status BenchRun::CompareDigests(DigestFigures& figures) {
   say_("comparing replica digests");
   if (const auto roots = db_->ShardCount(); !roots) return roots.error();
-  for (const ShardAtDepth each : KnownRanges(*db_, args_.shards).All()) {
+  for (const ShardAtDepth each : bulk::KnownRanges(*db_, args_.shards).All()) {
     const std::uint32_t shard = each.id.value;
     const auto checked = CheckShard(*db_, std::to_string(shard), kRunTimeout);
     if (!checked) return checked.error();

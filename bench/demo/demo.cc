@@ -3,7 +3,7 @@
 #include <iostream>
 #include <thread>
 
-#include "client/cli/bulk/importer.h"
+#include "client/bulk/importer.h"
 #include "client/cli/interrupt.h"
 
 namespace decree::cli {
@@ -119,7 +119,7 @@ Status Demo::Import() {
   const auto began = Clock::now();
   const auto shards = db_->ShardCount();
   if (!shards) return shards.error();
-  Importer importer(*db_, *shards, 256, context_.patience());
+  bulk::Importer importer(*db_, *shards, 256, context_.patience());
   Progress bar = Bar("import", records_.size());
   for (std::size_t i = 0; i < records_.size(); ++i) {
     if (Interrupted()) return GivenUp();

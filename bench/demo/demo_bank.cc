@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "client/cli/bulk/complaints.h"
+#include "client/bulk/complaints.h"
 
 namespace decree::cli {
 namespace {
@@ -54,14 +54,14 @@ void DemoBank::Audit() {
   figures_.total = *total;
   if (*total == bank_.total()) return;
   ++figures_.wrong;
-  KeepFirst(figures_.complaints, "the bank's total is " + std::to_string(*total) + " instead of " +
-                                     std::to_string(bank_.total()));
+  bulk::KeepFirst(figures_.complaints, "the bank's total is " + std::to_string(*total) +
+                                           " instead of " + std::to_string(bank_.total()));
 }
 
 void DemoBank::Fail(const std::string& what, const Error& error) {
   const std::lock_guard lock(mutex_);
   ++figures_.failed;
-  KeepFirst(figures_.complaints, what + " failed: " + error.ToString());
+  bulk::KeepFirst(figures_.complaints, what + " failed: " + error.ToString());
 }
 
 }  // namespace decree::cli

@@ -27,7 +27,7 @@ Status ReadFile(const DemoArgs& args, Context& context, Unique& records) {
                                                std::to_string(reader.position()) + ": " +
                                                record->error().detail());
     }
-    expiries = expiries || RemainingTtl(**record, ClusterTime()).count() != 0;
+    expiries = expiries || RemainingTtl(**record, bulk::ClusterTime()).count() != 0;
     records[(*record)->key] = std::move((*record)->value);
   }
   if (const Status& read = reader.status(); !read) {

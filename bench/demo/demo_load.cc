@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "bench/demo/http_client.h"
-#include "client/cli/bulk/complaints.h"
-#include "client/cli/bulk/window.h"
+#include "client/bulk/complaints.h"
+#include "client/bulk/window.h"
 #include "kv/base/random.h"
 
 namespace decree::cli {
@@ -249,18 +249,18 @@ void DemoLoad::Count(std::array<LoadFigures, 3>& figures, Phase phase, Clock::ti
     return;
   }
   ++mine.failed;
-  KeepFirst(complaints_, "request failed: " + outcome.error().ToString());
+  bulk::KeepFirst(complaints_, "request failed: " + outcome.error().ToString());
 }
 
 void DemoLoad::Wrong(const std::string& what) {
   const std::lock_guard lock(mutex_);
   ++wrong_;
-  KeepFirst(complaints_, what);
+  bulk::KeepFirst(complaints_, what);
 }
 
 DemoLoad::Readback DemoLoad::VerifyWrites() {
   Readback readback;
-  Window window(kReadbackInFlight);
+  bulk::Window window(kReadbackInFlight);
   std::mutex mutex;
   for (const auto& [key, written] : written_) {
     if (written.acknowledged.empty()) continue;

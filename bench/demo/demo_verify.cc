@@ -3,8 +3,8 @@
 #include <mutex>
 
 #include "bench/demo/http_client.h"
-#include "client/cli/bulk/complaints.h"
-#include "client/cli/bulk/window.h"
+#include "client/bulk/complaints.h"
+#include "client/bulk/window.h"
 #include "client/cli/commands/checker.h"
 #include "client/cli/interrupt.h"
 
@@ -24,13 +24,13 @@ std::string WrongIn(const Record& record, const Result<Value>& value) {
 
 void Verdict::Complain(const std::string& what) {
   ++wrong;
-  KeepFirst(complaints, what);
+  bulk::KeepFirst(complaints, what);
 }
 
 Verdict VerifyRecords(Client& db, const std::vector<Record>& records, Progress& progress) {
   Verdict verdict;
   std::mutex mutex;
-  Window window(kReadsInFlight);
+  bulk::Window window(kReadsInFlight);
   ReadOptions options;
   options.timeout = kReadTimeout;
   for (const Record& record : records) {

@@ -3,7 +3,7 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc ../../bench/cluster/*.cc ../../bench/demo/*.cc)
 list(FILTER sources EXCLUDE REGEX "/main.cc$")
 # What runs once per record or request is fully optimised.
-file(GLOB hot CONFIGURE_DEPENDS encoding.cc bulk/importer.cc bulk/rows.cc
+file(GLOB hot CONFIGURE_DEPENDS encoding.cc bulk/rows.cc
   ../../bench/cluster/load/*.cc)
 list(REMOVE_ITEM sources ${hot})
 

@@ -14,10 +14,9 @@ constexpr unsigned kPatience = 2;  // seconds
 
 std::atomic<int> guards{0};
 std::atomic<int> hasty{0};
-std::atomic<bool> interrupted{false};
 
 void OnSignal(int) {
-  if (guards == 0 || interrupted.exchange(true)) _exit(kExitInterrupted);
+  if (guards == 0 || bulk::interrupted.exchange(true)) _exit(kExitInterrupted);
   if (hasty > 0) alarm(kPatience);
 }
 
@@ -46,7 +45,5 @@ InterruptGuard::~InterruptGuard() {
   --guards;
   hasty -= hasty_ ? 1 : 0;
 }
-
-bool Interrupted() { return interrupted; }
 
 }  // namespace decree::cli

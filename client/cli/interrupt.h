@@ -4,7 +4,7 @@
 // cluster that does not answer takes longer.
 #pragma once
 
-#include "decree/result.h"
+#include "client/bulk/progress.h"
 
 namespace decree::cli {
 
@@ -22,8 +22,7 @@ class InterruptGuard {
   const bool hasty_;
 };
 
-bool Interrupted();
-// What a command that was interrupted ends with.
-inline Error GivenUp() { return Error(Errc::kCancelled, "interrupted"); }
+using bulk::GivenUp;
+using bulk::Interrupted;
 
 }  // namespace decree::cli

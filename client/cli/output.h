@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/base/hex.h"
+
 namespace decree::cli {
 
 namespace json = boost::json;
@@ -67,6 +69,5 @@ bool IsTerminal(int descriptor);
 std::size_t TerminalColumns(int descriptor);
 
 bool FromHex(std::string_view text, std::string* bytes);
-std::string ToHex(std::string_view bytes);
 
 }  // namespace decree::cli

@@ -1,6 +1,7 @@
 #include "client/cli/progress.h"
 
 #include <algorithm>
+#include <memory>
 #include <ostream>
 
 #include "client/cli/output.h"
@@ -59,6 +60,24 @@ std::string Progress::Line(std::uint64_t done, const std::string& note) const {
   }
   if (!note.empty()) line += "  " + note;
   return line + "  (" + FormatSeconds(seconds) + ")";
+}
+
+bulk::ProgressSink ShowPhases(std::ostream& out, bool terminal) {
+  struct Shown {
+    std::optional<Progress> bar;
+    std::uint64_t total = 0;
+  };
+  return [&out, terminal, shown = std::make_shared<Shown>()](const bulk::PhaseProgress& now) {
+    std::optional<Progress>& bar = shown->bar;
+    if (!bar || shown->total != now.total) bar.emplace(out, terminal, now.phase, now.total);
+    shown->total = now.total;
+    std::string note;
+    if (now.records) note = FormatCount(static_cast<double>(*now.records)) + " records";
+    if (now.bytes_read) note = FormatBytes(static_cast<double>(*now.bytes_read)) + " read";
+    if (!now.finished) return bar->Update(now.done, note);
+    bar->Finish(now.done, note);
+    bar.reset();
+  };
 }
 
 }  // namespace decree::cli

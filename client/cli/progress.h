@@ -6,6 +6,8 @@
 #include <iosfwd>
 #include <string>
 
+#include "client/bulk/progress.h"
+
 namespace decree::cli {
 
 class Progress {
@@ -35,5 +37,8 @@ class Progress {
   Clock::time_point next_;
   bool open_ = false;
 };
+
+// Shows a Progress for each phase. The last copy of the sink ends an open bar.
+bulk::ProgressSink ShowPhases(std::ostream& out, bool terminal);
 
 }  // namespace decree::cli

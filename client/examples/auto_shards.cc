@@ -2,6 +2,7 @@
 // auto_shards DIRECTORY
 #include <decree/node.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -44,13 +45,7 @@ bool WaitUntil(const std::function<bool()>& condition) {
   return true;
 }
 
-bool ShardListHas(decree::Node& node, const std::string& text) {
-  const auto shards = node.client().Admin("GET", "/v1/admin/shards");
-  return shards && shards->body.find(text) != std::string::npos;
-}
-
-// Decree would split by itself after ten minutes with too few shards for the nodes. This does not
-// wait for that.
+// Decree splits by itself when nodes join, unless the store is as small and idle as this one.
 bool Grow(const std::string& directory, Nodes& nodes) {
   while (nodes.size() < 3) {
     if (!AddNode(directory, nodes)) return false;
@@ -62,8 +57,9 @@ bool Grow(const std::string& directory, Nodes& nodes) {
     if (!WaitUntil([&] { return first.SplitShard(shard).has_value(); })) return false;
   }
   return WaitUntil([&] {
-    return ShardListHas(first, R"("id":2,)") && ShardListHas(first, R"("id":3,)") &&
-           ShardListHas(first, R"("node":2,)") && ShardListHas(first, R"("node":3,)");
+    const auto status = first.GetStatus();
+    return status && status->shards.size() >= 4 &&
+           std::ranges::count(status->nodes, 0U, &decree::NodeInfo::replicas) == 0;
   });
 }
 

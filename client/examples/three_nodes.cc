@@ -37,24 +37,23 @@ bool Start(const std::string& directory, Nodes* nodes) {
   return true;
 }
 
-// Where the only copy of a shard is: {"id":0,...,"replicas":[{"replica":1,"node":2,...
-std::uint32_t NodeOf(decree::Client& db, std::uint32_t shard) {
-  const auto answer = db.Admin("GET", "/v1/admin/shards/" + std::to_string(shard));
-  const std::size_t at = answer ? answer->body.find("\"node\":") : std::string::npos;
-  return at == std::string::npos ? 0 : static_cast<std::uint32_t>(answer->body[at + 7] - '0');
+// Where the only copy of a shard is; 0: unknown.
+std::uint32_t NodeOf(decree::Node& node, std::uint32_t shard) {
+  const auto status = node.GetStatus();
+  return status ? status->shards.at(shard).replicas.at(0).node : 0;
 }
 
 // The balancer may have moved the shard since it was looked at, so each try asks where it is now.
 bool Move(decree::Node& node, std::uint32_t shard, std::uint32_t to) {
-  decree::Client db = node.client();
   const auto until = std::chrono::steady_clock::now() + 60s;
   for (; std::chrono::steady_clock::now() < until; std::this_thread::sleep_for(20ms)) {
-    const std::uint32_t from = NodeOf(db, shard);
+    const std::uint32_t from = NodeOf(node, shard);
     if (from == to) return true;
     if (from == 0) continue;
     const auto move = node.MoveShard(shard, from, to);  // kConflict: it is on its way already
-    if (move || move.error() == decree::Errc::kConflict) continue;
-    if (!IsRetryable(move.error().code()) && NodeOf(db, shard) == from) {
+    if (move) return node.WaitForMove(*move, 60s).has_value();
+    if (move.error() == decree::Errc::kConflict) continue;
+    if (!IsRetryable(move.error().code()) && NodeOf(node, shard) == from) {
       std::cerr << move.error().ToString() << '\n';
       return false;
     }
@@ -81,7 +80,7 @@ int main(int argc, char** argv) {
       ++(mine.Put("key" + std::to_string(i), "value") ? written : failed);
     }
   });
-  const std::uint32_t from = NodeOf(db, 0);
+  const std::uint32_t from = NodeOf(*nodes[0], 0);
   const std::uint32_t to = from % 3 + 1;
   const bool moved = Move(*nodes[0], 0, to);
   stop = true;

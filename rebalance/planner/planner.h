@@ -59,7 +59,7 @@ struct RejectedMove {
   ShardId shard;
   NodeId from;
   NodeId to;
-  std::string rule;  // "disk_full", "zone", "in_flight_limit"... (docs/rebalancing.md has them all)
+  std::string rule;  // "disk_full", "zone", "in_flight_limit"...
   std::string reason;
 };
 enum class TransferCause : std::uint8_t {

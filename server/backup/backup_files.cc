@@ -8,6 +8,7 @@
 #include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/codec.h"
+#include "kv/base/process_exit.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_reader.h"
 #include "kv/engine/row_cut.h"
@@ -43,6 +44,7 @@ namespace {
 constexpr std::size_t kPiece = std::size_t{1} << 20;
 
 Result<std::unique_ptr<store::RowView>> OpenRows(const std::string& shard_directory) {
+  PauseIfExiting();
   auto rows = store::OpenRocksReadOnly(shard_directory);
   if (!rows) return rows.error();
   const auto files = store::SystemFiles();
@@ -80,6 +82,7 @@ Status VisitRows(const store::RowView& rows, const ShardRange& range,
   const std::string first = store::DataKey("");
   const auto cursor = rows.NewCursor();
   for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
+    PauseIfExiting();
     if (!cursor->key().starts_with(first)) break;
     const bool foreign = store::ForeignRows(range).HasRow(cursor->key());
     if (foreign && !DECREE_BUG_BACKUP_READS_FOREIGN_ROWS) continue;

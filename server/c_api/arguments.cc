@@ -67,7 +67,8 @@ Result<std::string_view> ToValue(const char* data, std::size_t size) {
 }
 
 Result<std::chrono::milliseconds> ToTtl(std::uint64_t ttl_ms) {
-  if (ttl_ms > kMaxTtlMs) {
+  static_assert(DECREE_KEEP_TTL == kKeepTtlMs);
+  if (ExceedsMaxTtl(ttl_ms)) {
     return Error(Errc::kInvalidArgument, "ttl_ms is " + std::to_string(ttl_ms) + "; the limit is " +
                                              std::to_string(kMaxTtlMs));
   }

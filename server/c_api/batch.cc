@@ -1,5 +1,4 @@
 // Batches and their results.
-#include <deque>
 #include <memory>
 #include <new>
 #include <string>
@@ -16,10 +15,6 @@ struct decree_batch_t {
   // Of the first operation that could not be added. The rest must not run without it.
   int failure = DECREE_OK;
   std::string failure_detail;
-};
-
-struct decree_results_t {
-  std::deque<decree::c_api::OwnedRow> rows;
 };
 // NOLINTEND(readability-identifier-naming)
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,3 +46,8 @@ class OwnedRow : public decree_row_t {
 };
 
 }  // namespace decree::c_api
+
+// NOLINTNEXTLINE(readability-identifier-naming): named by the C header.
+struct decree_results_t {
+  std::deque<decree::c_api::OwnedRow> rows;
+};

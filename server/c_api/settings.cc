@@ -103,6 +103,7 @@ constexpr Setting kSettings[] = {
     {"http", ParseField<&NodeOptions::http>},
     {"join", ParseJoin},
     {"join_timeout", ParseField<&NodeOptions::join_timeout>},
+    {"bootstrap_expect", ParseField<&NodeOptions::bootstrap_expect>},
     {"tls_cert", ParseField<&NodeOptions::tls_cert>},
     {"tls_key", ParseField<&NodeOptions::tls_key>},
     {"tls_ca", ParseField<&NodeOptions::tls_ca>},

@@ -32,6 +32,8 @@ class NodeGate {
     std::function<Router&(std::size_t worker)> router;
     // From any thread; the answer runs on a worker.
     std::function<void(AdminRequest, Duration timeout, std::function<void(AdminResponse)>)> admin;
+    // NodeCore::Call. From any thread.
+    std::function<void(NodeId, RpcRequest, RpcReply)> call;
     // NodeCore::ReadHere. From any thread.
     std::function<std::optional<Result<ReadResult>>(std::string_view key)> read;
   };

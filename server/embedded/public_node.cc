@@ -3,7 +3,10 @@
 #include <utility>
 
 #include "decree/node.h"
+#include "kv/base/process_exit.h"
 #include "server/embedded/local_backend.h"
+#include "server/embedded/node_admin.h"
+#include "server/embedded/node_backup.h"
 #include "server/embedded/open_stores.h"
 #include "server/embedded/server.h"
 
@@ -11,8 +14,6 @@ namespace decree {
 namespace {
 
 namespace json = boost::json;
-
-constexpr std::chrono::milliseconds kAdminTimeout{5000};
 
 net::ServerOptions ToServerOptions(NodeOptions options) {
   net::ServerOptions server;
@@ -36,6 +37,7 @@ net::ServerOptions ToServerOptions(NodeOptions options) {
   server.consensus.sleep_after = options.sleep_after;
   server.join = std::move(options.join);
   server.join_timeout = options.join_timeout;
+  server.bootstrap_expect = options.bootstrap_expect;
   static_assert(kAutoShards == net::kAutoShards);
   server.shards = options.shards;
   server.replicas = options.replicas;
@@ -70,33 +72,6 @@ Status MakePathsAbsolute(NodeOptions& options) {
     *path = std::move(absolute);
   }
   return {};
-}
-
-std::string TextField(const json::value& body, std::string_view name) {
-  const auto* object = body.if_object();
-  const json::value* field = object ? object->if_contains(name) : nullptr;
-  const json::string* text = field ? field->if_string() : nullptr;
-  return text ? std::string(*text) : std::string();
-}
-
-// problem+json: `code` is from the common vocabulary, `detail` (or `title`) is for people.
-Error ProblemToError(const AdminReply& reply) {
-  boost::system::error_code ignored;
-  const json::value body = json::parse(reply.body, ignored);
-  const std::string name = TextField(body, "code");
-  std::string detail = TextField(body, "detail");
-  if (detail.empty()) detail = TextField(body, "title");
-  for (int i = 0; i <= static_cast<int>(kMaxErrc); ++i) {
-    if (ErrcName(static_cast<Errc>(i)) == name) return {static_cast<Errc>(i), detail};
-  }
-  return Error(Errc::kIo, "status " + std::to_string(reply.status) + ": " + detail);
-}
-
-Result<AdminReply> Administer(Client client, std::string_view method, const std::string& target,
-                              const std::string& body = {}) {
-  auto reply = client.Admin(method, target, body, kAdminTimeout);
-  if (reply && reply->status >= 400) return ProblemToError(*reply);
-  return reply;
 }
 
 Status Drop(const Result<AdminReply>& reply) {
@@ -140,6 +115,9 @@ struct Node::Impl {
                          std::function<void(AdminResponse)> done) {
       raw->core().Admin(std::move(request), timeout, std::move(done));
     };
+    access.call = [raw](NodeId node, RpcRequest request, RpcReply reply) {
+      raw->core().Call(node, std::move(request), std::move(reply));
+    };
     access.read = [raw](std::string_view key) { return raw->core().ReadHere(key); };
     gate->Open(std::move(access));
   }
@@ -162,6 +140,7 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   }
   if (const Status possible = OpenStore::CheckProcess(); !possible) return possible.error();
   if (const Status resolved = MakePathsAbsolute(options); !resolved) return resolved.error();
+  ResumeForExitHandler();
   auto store = std::make_unique<OpenStore>();
   auto gate = std::make_shared<NodeGate>();
   options.on_fatal = [gate, counted = store.get(),
@@ -184,6 +163,20 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
 
 Client Node::client() { return Client(MakeLocalBackend(impl_->gate), kDefaultTimeout); }
 
+Status Node::WaitReady(std::chrono::milliseconds timeout) {
+  if (rpc_port() == 0 && !impl_->stopped && impl_->server->core().HasPeers()) {
+    return Error(Errc::kInvalidArgument,
+                 "this node belongs to a cluster, so it needs the option listen");
+  }
+  return WaitForLeaders(client(), timeout);
+}
+
+Status Node::Backup(const std::string& directory) { return BackUpNode(impl_->gate, directory); }
+
+Status Node::Restore(const std::string& directory, RestoreOptions options) {
+  return RestoreNode(impl_->gate, directory, options);
+}
+
 std::uint32_t Node::id() const { return impl_->id; }
 std::uint16_t Node::rpc_port() const { return impl_->server->ports().rpc; }
 std::uint16_t Node::http_port() const { return impl_->server->ports().http; }
@@ -202,6 +195,12 @@ Result<std::uint64_t> Node::SplitShard(std::uint32_t shard, bool force) {
   const json::object body{{"force", force}};
   return MoveIdOf(Administer(client(), "POST", target, json::serialize(body)));
 }
+
+Status Node::WaitForMove(std::uint64_t move, std::chrono::milliseconds timeout) {
+  return WaitForMoveToEnd(client(), move, timeout);
+}
+
+Result<ClusterStatus> Node::GetStatus() { return ReadClusterStatus(client()); }
 
 Status Node::Drain(std::uint32_t node) {
   return Drop(Administer(client(), "POST", "/v1/admin/nodes/" + std::to_string(node) + ":drain"));
@@ -235,6 +234,7 @@ void Node::Stop(std::chrono::milliseconds grace) {
   if (std::exchange(impl_->stopped, true)) return;
   impl_->gate->RefuseCalls();
   if (!impl_->store->CanClose()) return impl_->store->LeaveRunning();
+  ResumeForExitHandler();
   impl_->server->Stop(grace);
   impl_->gate->Shut();
   impl_->server->Close();

@@ -11,7 +11,7 @@ class Authority:
         self.folder = folder
         os.makedirs(folder, exist_ok=True)
         self.cert, self.key = self.path(f"{name}.crt"), self.path(f"{name}.key")
-        self._make(name, self.cert, self.key)
+        self._make(name, self.cert, self.key, "-addext", "keyUsage=critical,keyCertSign")
 
     def path(self, name):
         return os.path.join(self.folder, name)

@@ -1,4 +1,5 @@
 """Data that is on disk only: reads that wait for it, and space that deletes give back."""
+import json
 import os
 import random
 import struct
@@ -49,6 +50,9 @@ def test_a_hanging_table_read_delays_no_other_shard(cluster):
     other = next(key for key in map(str, range(100))
                  if _call(node, "PUT", key, b"").headers["Decree-Shard"] != cold)
     _fill(node, [f"{{a}}0{i}" for i in range(6)])
+    token = node.get_json("/v1/kv?prefix=%7Ba%7D04&count=true&range_token=true")["range_token"]
+    check = json.dumps({"ops": [{"op": "check_range", "token": token},
+                                {"op": "delete", "key": "{a}z"}]}).encode()
     # A stop abandons a running flush. The restarted node would then answer from memory at first.
     expect(cluster.cli("--timeout", "60s", "compact").returncode == 0, "the compaction failed")
     expect(node.terminate() == 0, "the stop failed")
@@ -58,19 +62,23 @@ def test_a_hanging_table_read_delays_no_other_shard(cluster):
         _call(node, "PUT", key, b"")
     _call(node, "GET", "{a}02")  # Opens the blob file, so that each read below hangs by itself.
     set_delay(600_000_000)
-    with futures.ThreadPoolExecutor(2) as pool:
+    with futures.ThreadPoolExecutor(3) as pool:
         try:
             waiting = []
-            for request in (("GET", "{a}00"), ("PUT", "{a}01", b"replaced")):
+            for request in ((_call, node, "GET", "{a}00"),
+                            (node.call, "POST", "/v1/batch?timeout=30s", check,
+                             {"Content-Type": "application/json"}, 40),
+                            (_call, node, "PUT", "{a}01", b"replaced")):
                 delayed = control.read_bytes()[8:]
-                waiting.append(pool.submit(_call, node, *request))
+                waiting.append(pool.submit(*request))
                 wait_until("a table read hangs", lambda: control.read_bytes()[8:] != delayed, 20)
             expect(_call(node, "PUT", other, b"new").status == 200, "the other shard is blocked")
             expect(_call(node, "GET", other).body == b"new", "the other shard lost a write")
             expect(not any(request.done() for request in waiting), "nothing waited for the disk")
         finally:
             set_delay(0)
-        get, put = (request.result() for request in waiting)
+        get, checked, put = (request.result() for request in waiting)
+    expect(checked.status == 200, f"the range check failed: {checked}")
     expect(get.status == 200 and len(get.body) == 1 << 20, f"the get failed: {get.status}")
     expect(put.status == 200, f"the put did not see the old value: {put}")
 

@@ -338,5 +338,53 @@ TEST_F(CApiTest, AClientReachesAListeningStore) {
   EXPECT_EQ(Get("k"), "v");
 }
 
+TEST_F(CApiTest, ATransactionReadsRangesAndItsOwnWrites) {
+  ASSERT_EQ(Put("a", "1"), DECREE_OK);
+  ASSERT_EQ(Put("b", "2", {.ttl_ms = 3'600'000}), DECREE_OK);
+  const auto function = [](decree_transaction_t* txn, void* rows) {
+    decree_transaction_delete(txn, "a", 1);
+    decree_transaction_put(txn, "b", 1, "3", 1, DECREE_KEEP_TTL);
+    decree_transaction_put(txn, "c", 1, "4", 1, 0);
+    decree_row_t* row = nullptr;
+    EXPECT_EQ(decree_transaction_get(txn, "a", 1, &row), DECREE_NOT_FOUND);
+    std::uint64_t count = 0;
+    decree_transaction_count(txn, nullptr, &count);
+    EXPECT_EQ(count, 2U);
+    const decree_scan_options_t first{.struct_size = sizeof first, .page_rows = 1};
+    return decree_transaction_scan(txn, &first, static_cast<decree_results_t**>(rows));
+  };
+  ASSERT_EQ(decree_transact(db_, function, static_cast<void*>(&results_), kCTimeoutMs, Out()),
+            DECREE_OK)
+      << Message();
+  ASSERT_EQ(decree_results_count(results_), 1U);
+  EXPECT_STREQ(decree_results_at(results_, 0)->value, "3");
+  EXPECT_THAT(Scan({}), ElementsAre("b=3", "c=4"));
+  Get("b");
+  EXPECT_NE(expires_at_ms_, 0);
+}
+
+TEST_F(CApiTest, AnIgnoredErrorFailsTheTransaction) {
+  const auto function = [](decree_transaction_t* txn, void*) -> int {
+    decree_transaction_put(txn, "a", 1, "1", 1, 0);
+    decree_transaction_put(txn, nullptr, 1, "1", 1, 0);
+    return DECREE_OK;
+  };
+  ExpectInvalid(decree_transact(db_, function, nullptr, kCTimeoutMs, Out()), "key");
+  EXPECT_EQ(Get("a"), "not_found");
+}
+
+TEST_F(CApiTest, BacksUpAndRestores) {
+  const std::string backup = dir_.Sub("backup");
+  ASSERT_EQ(decree_wait_ready(db_, kCTimeoutMs, Out()), DECREE_OK) << Message();
+  ASSERT_EQ(Put("a", "1"), DECREE_OK);
+  ASSERT_EQ(decree_backup(db_, backup.c_str(), Out()), DECREE_OK) << Message();
+  const decree_write_options_t options{sizeof options, kCTimeoutMs};
+  ASSERT_EQ(decree_delete(db_, "a", 1, &options, nullptr, Out()), DECREE_OK);
+  ASSERT_EQ(decree_restore(db_, backup.c_str(), Out()), DECREE_OK) << Message();
+  EXPECT_EQ(Get("a"), "1");
+  EXPECT_EQ(decree_restore_with_flags(db_, backup.c_str(), DECREE_RESUME, Out()), DECREE_OK);
+  ExpectInvalid(decree_backup(db_, nullptr, Out()), "directory");
+}
+
 }  // namespace
 }  // namespace decree

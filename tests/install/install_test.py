@@ -11,6 +11,8 @@ import sys
 import tempfile
 import time
 
+import applications
+
 
 OUTER = """cmake_minimum_required(VERSION 3.25)
 project(outer LANGUAGES CXX)
@@ -183,6 +185,8 @@ def main():
         run(os.path.join(examples, "three_nodes"), os.path.join(work, "three"))
         run(os.path.join(examples, "auto_shards"), os.path.join(work, "auto"))
         run(os.path.join(examples, "bank_transfer"), os.path.join(work, "bank"))
+        applications.check_identical_programs(args.build, examples)
+        applications.check_seats(args.build, examples)
         for _ in range(2):  # a new store, and the same one again
             run(os.path.join(examples, "embed_node"), os.path.join(work, "embedded"))
         with Daemon(tree.prefix, work) as daemon:

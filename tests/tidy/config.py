@@ -19,6 +19,7 @@ LAYERS = [
     ("node_public", ["server/include/decree/*"]),
     ("client_public", ["client/include/decree/*"]),
     ("cli", ["client/cli/*", "bench/cluster/*", "bench/demo/*"]),
+    ("bulk", ["client/bulk/*"]),
     ("examples", ["client/examples/*"]),
     ("client", ["client/*"]),
     ("main", ["server/*"]),
@@ -49,8 +50,10 @@ EDGES = {
     "client_public": {"public"},
     "client": {"public", "base", "api", "trust", "dial", "client_public"},
     "node_public": {"public", "client_public"},
-    "main": _NODE | {"rocks", "net", "client_public", "node_public"},
-    "cli": {"public", "base", "api", "json", "trust", "client", "client_public", "node_public"},
+    "bulk": {"public", "base", "api", "client", "client_public", "node_public"},
+    "main": _NODE | {"rocks", "net", "bulk", "client", "client_public", "node_public"},
+    "cli": {"public", "base", "api", "json", "trust", "client", "client_public", "node_public",
+            "bulk"},
     "examples": {"public", "client_public", "node_public"},
     "bench": {"*"},
     "rocks_test": {"*"},
@@ -64,10 +67,10 @@ NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
-               "rocks_test", "tests", "dial"}
+               "rocks_test", "tests", "dial", "bulk"}
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
-EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*",
+EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process_exit*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
               "kv/engine/row_cut*", "kv/engine/row_cache*", "server/node/common/read_door*"]
@@ -80,7 +83,7 @@ SYSTEM_INCLUDES = [
     (r"openssl/.*", {"trust", "tests"}),
     (r"boost/url.*", {"base"}),
     (r"boost/json.*",
-     {"json", "node", "net", "client", "cli", "main", "rebalance_main", "tests", "bench"}),
+     {"json", "node", "net", "client", "bulk", "cli", "main", "rebalance_main", "tests", "bench"}),
     (r"(spdlog|fmt|CLI|toml\+\+)/.*", {"main", "cli", "rebalance_main", "tests", "bench"}),
     (r"(fstream|filesystem|unistd\.h|fcntl\.h|sys/.*|csignal|signal\.h)",
      EDGE_LAYERS | {"rebalance_main"}),
@@ -146,7 +149,12 @@ TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", 
                   "tests/support/")
 # source -> (the test file that covers it, why it has none of its own name)
 COVERED_BY = {
-    "client/cli/bulk/cluster_time.cc":
+    "kv/base/process_exit.cc": ("tests/install/exit_test.py", "it needs a real exit"),
+    "kv/api/range_check.cc": ("tests/txn/range_test.cc", "checks against a shard"),
+    "kv/state/range_heads.cc": ("tests/txn/range_test.cc", "checks against a shard"),
+    "kv/engine/rocksdb/rocks_statics.cc": ("tests/install/exit_test.py", "it needs a real exit"),
+    "kv/api/cursor.cc": ("tests/api/key_scan_test.cc", "the cursors of scans"),
+    "client/bulk/cluster_time.cc":
         ("tests/cluster/test_44_clocks.py", "a restore from a machine with a wrong clock"),
     "server/node/worker/coordinator_service.cc":
         ("tests/sim/scenarios/scenario_transaction_test.cc", "transactions of whole nodes"),
@@ -276,7 +284,7 @@ COVERED_BY = {
         ("tests/node/replica/shard_host_log_test.cc", "ShardHostLogTest"),
     "server/node/replica/membership/membership_changer.cc":
         ("tests/node/replica/shard_host_test.cc", "ReplacementTest"),
-    "server/node/replica/read/tombstone_tracker.cc":
+    "server/node/replica/storage/tombstone_tracker.cc":
         ("tests/node/replica/read_executor_test.cc", "ColdRowsTest"),
     "server/node/replica/read/read_queue.cc":
         ("tests/node/replica/shard_host_reads_test.cc", "ManyReadsTest"),

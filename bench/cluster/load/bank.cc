@@ -5,7 +5,8 @@
 #include <chrono>
 #include <utility>
 
-#include "client/cli/bulk/for_each.h"
+#include "client/bulk/for_each.h"
+#include "client/cli/interrupt.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/check.h"
 
@@ -47,7 +48,7 @@ Status Bank::Open(const Client& db) const {
     db.AsyncPut(accounts_[number].key, std::to_string(kFirstBalance), {.timeout = kBankTimeout},
                 [done](const Result<Version>& put) { done(put ? Status() : Status(put.error())); });
   };
-  return ForEach(accounts_.size(), kAccountsAtOnce, open);
+  return bulk::ForEach(accounts_.size(), kAccountsAtOnce, open);
 }
 
 WriteBatch Bank::RandomTransfer(Random& random) const {

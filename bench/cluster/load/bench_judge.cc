@@ -4,7 +4,7 @@
 #include <charconv>
 #include <optional>
 
-#include "client/cli/bulk/complaints.h"
+#include "client/bulk/complaints.h"
 #include "kv/base/random.h"
 
 namespace decree::cli {
@@ -136,7 +136,7 @@ void VersionJudge::Close() {
 
 void VersionJudge::Complain(const std::string& what) {
   ++violations_;
-  KeepFirst(complaints_, what);
+  bulk::KeepFirst(complaints_, what);
 }
 
 std::uint64_t VersionJudge::judged() const {

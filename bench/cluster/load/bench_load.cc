@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <thread>
 
-#include "client/cli/bulk/complaints.h"
-#include "client/cli/bulk/for_each.h"
+#include "client/bulk/complaints.h"
+#include "client/bulk/for_each.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/random.h"
 
@@ -28,10 +28,10 @@ BenchLoad::BenchLoad(Client& db, BenchLoadOptions options)
 
 Status BenchLoad::ForEachKey(
     const std::function<void(const std::string& key, std::function<void(Status)> done)>& start) {
-  return ForEach(options_.keys, kWindow,
-                 [&start](std::uint64_t number, std::function<void(Status)> done) {
-                   start(KeyOf(number), std::move(done));
-                 });
+  return bulk::ForEach(options_.keys, kWindow,
+                       [&start](std::uint64_t number, std::function<void(Status)> done) {
+                         start(KeyOf(number), std::move(done));
+                       });
 }
 
 Status BenchLoad::Fill() {
@@ -194,7 +194,7 @@ void BenchLoad::Count(const Request& request, bool write, const Status& outcome)
     } else {
       ++due_in.failed;
       due_in.unknown += MaybeApplied(outcome.error().code());
-      KeepFirst(complaints_, due_in.name + ": " + outcome.error().ToString());
+      bulk::KeepFirst(complaints_, due_in.name + ": " + outcome.error().ToString());
     }
   }
   loop_.Answered();

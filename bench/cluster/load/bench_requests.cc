@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "client/cli/bulk/complaints.h"
-#include "client/cli/bulk/for_each.h"
+#include "client/bulk/complaints.h"
+#include "client/bulk/for_each.h"
 
 namespace decree::cli {
 namespace {
@@ -38,13 +38,13 @@ std::string_view RequestLoad::ValueOf(std::uint64_t number) const {
 }
 
 Status RequestLoad::Fill() {
-  return ForEach(records_.loaded(), kFillWindow,
-                 [this](std::uint64_t record, std::function<void(Status)> done) {
-                   db_.AsyncPut(RecordKey(record), ValueOf(record), {.timeout = kFillPatience},
-                                [done = std::move(done)](const Result<Version>& version) {
-                                  done(OutcomeOf(version));
-                                });
-                 });
+  return bulk::ForEach(
+      records_.loaded(), kFillWindow,
+      [this](std::uint64_t record, std::function<void(Status)> done) {
+        db_.AsyncPut(
+            RecordKey(record), ValueOf(record), {.timeout = kFillPatience},
+            [done = std::move(done)](const Result<Version>& version) { done(OutcomeOf(version)); });
+      });
 }
 
 void RequestLoad::Start(Workload& workload, std::size_t in_flight, double rate,
@@ -105,9 +105,9 @@ void RequestLoad::Count(const WorkloadRequest& request, Clock::time_point due,
       ++figures_.completed;
       if (writes) figures_.put_bytes += RecordKey(request.record).size() + value_bytes_;
     }
-    if (!outcome && complaints_.size() < kKeptComplaints) {
-      KeepFirst(complaints_, std::string(workload_->mix().name) + ": " + NameOf(request.kind) +
-                                 ": " + outcome.error().ToString());
+    if (!outcome && complaints_.size() < bulk::kKeptComplaints) {
+      bulk::KeepFirst(complaints_, std::string(workload_->mix().name) + ": " +
+                                       NameOf(request.kind) + ": " + outcome.error().ToString());
     }
   }
   loop_.Answered();

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/cli/bulk/complaints.h"
+#include "client/bulk/complaints.h"
 
 namespace decree::cli {
 
@@ -13,7 +13,7 @@ void TransferLoad::Start(std::size_t clients, Clock::time_point from, Clock::tim
   to_ = to;
   figures_ = {};
   served_.assign(clients, 0);
-  running_ = std::make_unique<Window>(clients);
+  running_ = std::make_unique<bulk::Window>(clients);
   for (std::size_t client = 0; client < clients; ++client) {
     running_->Acquire();
     Send(client);
@@ -55,7 +55,7 @@ void TransferLoad::Count(std::size_t client, Clock::time_point sent, const Statu
     ++figures_.completed;
     ++served_[client];
   }
-  if (!outcome) KeepFirst(complaints_, "transfer: " + outcome.error().ToString());
+  if (!outcome) bulk::KeepFirst(complaints_, "transfer: " + outcome.error().ToString());
 }
 
 }  // namespace decree::cli

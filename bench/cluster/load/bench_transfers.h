@@ -10,7 +10,7 @@
 
 #include "bench/cluster/load/bank.h"
 #include "bench/cluster/load/bench_requests.h"
-#include "client/cli/bulk/window.h"
+#include "client/bulk/window.h"
 
 namespace decree::cli {
 
@@ -33,7 +33,7 @@ class TransferLoad {
 
   Client& db_;
   const Bank& bank_;
-  std::unique_ptr<Window> running_;
+  std::unique_ptr<bulk::Window> running_;
   std::mutex mutex_;
   Random random_;
   bool stopping_ = false;

@@ -46,13 +46,6 @@ std::string ToCsvLine(const Record& record) {
 
 }  // namespace
 
-std::chrono::milliseconds RemainingTtl(const Record& record, const ClusterTime& time) {
-  using std::chrono::milliseconds;
-  if (record.expires_at_ms == 0) return record.ttl;
-  const milliseconds left(record.expires_at_ms - static_cast<std::int64_t>(time.NowMs()));
-  return left.count() == 0 ? milliseconds(-1) : left;
-}
-
 std::string EscapeTsv(std::string_view bytes) {
   std::string text;
   for (const char c : bytes) {
@@ -101,7 +94,7 @@ std::string ToLine(RecordFormat format, const Record& record) {
   object["value"] = text ? record.value : ToBase64(record.value);
   if (!text) object["enc"] = "base64";
   if (record.expires_at_ms != 0) object["expires_at"] = record.expires_at_ms;
-  return json::serialize(object);
+  return EscapeLineSeparators(json::serialize(object));
 }
 
 }  // namespace decree::cli

@@ -7,20 +7,11 @@
 #include <string>
 #include <string_view>
 
-#include "client/cli/bulk/cluster_time.h"
+#include "client/bulk/record.h"
 
 namespace decree::cli {
 
-struct Record {
-  std::string key;
-  std::string value;
-  // At most one of these is set; zero means that the record never expires.
-  std::int64_t expires_at_ms = 0;    // since 1970
-  std::chrono::milliseconds ttl{0};  // from the time of the write
-};
-
-// The TTL to write the record with now. Zero: none. Negative: it has expired.
-std::chrono::milliseconds RemainingTtl(const Record& record, const ClusterTime& time);
+using bulk::Record;
 
 // {"key","value"}; fields that are not UTF-8 are base64 under the name with the suffix.
 boost::json::object KeyValueJson(const std::string& key, const std::string& value,

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "client/cli/bulk/known_ranges.h"
+#include "client/bulk/known_ranges.h"
 #include "kv/routing/key_scan.h"
 #include "kv/routing/operation.h"
 
@@ -26,12 +26,12 @@ std::future<OperationResult> StartOperation(const Client& db, Operation operatio
 bool SurvivingParts::IsLost(ShardId part) const { return std::ranges::count(lost_, part) != 0; }
 
 bool SurvivingParts::IsLost(std::string_view key) const {
-  return IsLost(LikelyShardOf(key, db_, roots_));
+  return IsLost(bulk::LikelyShardOf(key, db_, roots_));
 }
 
 bool SurvivingParts::LeaveOutLost(std::uint32_t root, const std::string& prefix,
                                   std::chrono::milliseconds timeout) {
-  std::vector<ShardAtDepth> parts = KnownRanges(db_, roots_).Within({{root}, 0});
+  std::vector<ShardAtDepth> parts = bulk::KnownRanges(db_, roots_).Within({{root}, 0});
   std::erase_if(parts, [this](ShardAtDepth part) { return IsLost(part.id); });
   if (parts.size() < 2) return false;
   std::vector<std::future<OperationResult>> probes;
@@ -72,7 +72,7 @@ Result<ScanPage> SurvivingParts::Scan(std::uint32_t root, const ScanOptions& opt
 
 ShardGaps SurvivingParts::ById(const ShardGaps& of_roots) const {
   ShardGaps gaps;
-  for (const ShardAtDepth part : KnownRanges(db_, roots_).All()) {
+  for (const ShardAtDepth part : bulk::KnownRanges(db_, roots_).All()) {
     const std::uint32_t root = part.id.value % roots_;
     if (IsLost(part.id) || of_roots.missing.contains(root)) {
       gaps.missing.insert(part.id.value);

@@ -1,19 +1,16 @@
 // backup, backup verify
 #include <iostream>
-#include <thread>
 
-#include "client/cli/bulk/backup_run.h"
-#include "client/cli/bulk/shard_gaps.h"
+#include "client/bulk/backup.h"
+#include "client/bulk/shard_gaps.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
+#include "client/src/transport/node_calls.h"
 #include "decree/backup.h"
 
 namespace decree::cli {
 namespace {
-
-constexpr int kLooksForSplit = 100;
-constexpr std::chrono::milliseconds kSplitLookPause{100};
 
 struct BackupArgs {
   BackupOptions options;
@@ -53,13 +50,18 @@ Sizes SizesOf(const BackupManifest& manifest) {
 }
 
 void WarnOfPartialBackup(Context& context, const BackupManifest& manifest) {
-  context.err << "decree: warning: this backup is partial: " << DescribeGaps(manifest.GapsById())
+  context.err << "decree: warning: this backup is partial: "
+              << bulk::DescribeGaps(manifest.GapsById())
               << "; it may hold a part of a transaction\n";
 }
 
-int Report(Context& context, const BackupOptions& options, const BackupManifest& manifest,
-           const std::string& base, const BackupRun& run) {
-  const std::uint64_t read = run.bytes_read();
+int Report(Context& context, const BackupOptions& options, const bulk::BackupReport& run) {
+  const BackupManifest& manifest = run.manifest;
+  const std::string& base = run.base;
+  const std::uint64_t read = run.bytes_read;
+  for (const auto& [shard, why] : run.refusals) {
+    context.err << "decree: warning: cannot copy shard " << shard << ": " << Printable(why) << '\n';
+  }
   const Sizes sizes = SizesOf(manifest);
   json::object answer{{"directory", options.directory},
                       {"shards", manifest.shards.size()},
@@ -68,13 +70,13 @@ int Report(Context& context, const BackupOptions& options, const BackupManifest&
                       {"bytes_read", read},
                       {"base", base},
                       {"begun", manifest.begun_ms},
-                      {"whole_transactions", run.whole_transactions()},
-                      {"transactions_paused_ms", run.paused().count()}};
+                      {"whole_transactions", run.whole_transactions},
+                      {"transactions_paused_ms", run.paused.count()}};
   answer["partial"] = !manifest.gaps.empty();
-  AddGaps(answer, manifest.GapsById());
+  bulk::AddGaps(answer, manifest.GapsById());
   if (!manifest.gaps.empty()) {
     WarnOfPartialBackup(context, manifest);
-  } else if (!run.whole_transactions()) {
+  } else if (!run.whole_transactions) {
     context.err << "decree: warning: this backup is consistent per shard only, and may hold a part "
                    "of a transaction; to pause transactions, it needs the write role\n";
   }
@@ -87,53 +89,22 @@ int Report(Context& context, const BackupOptions& options, const BackupManifest&
   return context.Show(answer, table);
 }
 
-// None: a shard has split meanwhile. The next run keeps the files that this one has read (X20).
-std::optional<int> CopyCluster(Context& context, client::NodeCalls& calls, ClientBackend& backend,
-                               BackupOptions options, bool partial) {
-  const auto published = calls.FetchMap(context.timeout());
-  if (!published) return context.Fail(published.error());
-  const Result<ShardMap> map = partial ? FetchReachableMap(calls) : **published;
-  if (!map) return context.Fail(map.error());
-  const ShardRanges ranges = map->ranges();
-  options.cluster = map->cluster.value;
-  options.shards = ranges.roots() + ranges.splits();
-  for (const ShardAtDepth shard : ranges.All()) {
-    options.ranges.push_back({shard.id.value, shard.depth});
-  }
-  const auto fail = [&context](const Error& error) {
-    return context.FailWith(ExitOf(error.code()), error.ToString(), NextStep(error));
-  };
-  const auto writer = BackupWriter::Begin(options);
-  if (!writer) return fail(writer.error());
-  const InterruptGuard guard;
-  BackupRun run(context, calls, backend, **writer, ranges);
-  if (const Status copied = run.Run(partial ? &*map : nullptr); !copied) {
-    if (partial && copied.error() == Errc::kConflict) return std::nullopt;
-    // A shard knows of its split a moment before the map does.
-    const int looks = copied.error() == Errc::kConflict ? kLooksForSplit : 1;
-    for (int look = 0; look < looks && !Interrupted(); ++look) {
-      if (look > 0) std::this_thread::sleep_for(kSplitLookPause);
-      if (run.HasSplit()) return std::nullopt;
-    }
-    return fail(copied.error());
-  }
-  const auto manifest = (*writer)->FinishPartial(run.gaps());
-  if (!manifest) return fail(manifest.error());
-  return Report(context, options, *manifest, (*writer)->base(), run);
-}
-
 int MakeBackup(Context& context, const BackupOptions& options, bool partial) {
   const auto client = context.ConnectOptions();
   if (!client) return context.Fail(client.error());
   auto keys = client::LoadKeys(*client);
   if (!keys) return context.Fail(keys.error());
   client::NodeCalls calls(client->endpoints, std::move(*keys));
-  const auto backend = client::ConnectRemote(*client);
-  if (!backend) return context.Fail(backend.error());
-  std::optional<int> exit;
-  while (!exit) exit = CopyCluster(context, calls, **backend, options, partial);
-  (*backend)->Close();
-  return *exit;
+  const auto db = Client::Connect(*client);
+  if (!db) return context.Fail(db.error());
+  if (const auto map = calls.FetchMap(context.timeout()); !map) return context.Fail(map.error());
+  const InterruptGuard guard;
+  const auto done = bulk::BackUp(
+      {options, partial, context.timeout(), ShowPhases(context.err, context.err_is_terminal)},
+      calls, *db);
+  if (done) return Report(context, options, *done);
+  const Error& error = done.error();
+  return context.FailWith(ExitOf(error.code()), error.ToString(), NextStep(error));
 }
 
 int Verify(Context& context, const std::string& directory) {
@@ -168,7 +139,7 @@ int Verify(Context& context, const std::string& directory) {
                         {"records", records},
                         {"damaged", std::move(damaged)},
                         {"partial", !gaps.empty()}};
-    AddGaps(answer, gaps);
+    bulk::AddGaps(answer, gaps);
     context.out << json::serialize(answer) << '\n';
   } else if (exit == kExitOk) {
     const char* const whole = context.format() == Format::kPlain ? "whole" : "intact";

@@ -68,7 +68,8 @@ void AddBatchCommand(CLI::App& app, Context& context) {
   auto* batch = app.add_subcommand(
       "batch",
       "Read and write several keys atomically.\n"
-      "The operations are put, delete, check, get, add and touch. The keys may be in any shards.");
+      "The operations are put, delete, check, check_range, get, add and touch. The keys may be in "
+      "any shards.");
   batch
       ->add_option("FILE", *name,
                    "Operations, as {\"ops\":[...]} (the body of POST /v1/batch), as an array or "

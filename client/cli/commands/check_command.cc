@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "client/cli/bulk/known_ranges.h"
+#include "client/bulk/known_ranges.h"
 #include "client/cli/command_tree.h"
 #include "client/cli/commands/checker.h"
 #include "client/cli/context.h"
@@ -116,7 +116,7 @@ int Check(Context& context, const std::string& shard) {
   const auto count = context.db().ShardCount();
   if (!count) return context.Fail(count.error());
   std::vector<std::string> shards;
-  for (const ShardAtDepth each : KnownRanges(context.db(), *count).All()) {
+  for (const ShardAtDepth each : bulk::KnownRanges(context.db(), *count).All()) {
     shards.push_back(ToString(each.id));
   }
   shards.emplace_back("placement");

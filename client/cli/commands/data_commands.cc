@@ -40,7 +40,7 @@ Result<WriteOptions> OptionsOf(const WriteArgs& args) {
   options.if_absent = args.if_absent;
   if (args.if_version) options.if_version = Version{*args.if_version};
   if (!args.ttl) return options;
-  auto ttl = DurationOf("--ttl", *args.ttl);
+  auto ttl = args.ttl == "keep" ? kKeepTtl : DurationOf("--ttl", *args.ttl);
   if (!ttl) return ttl.error();
   options.ttl = *ttl;
   return options;
@@ -327,7 +327,8 @@ void AddPut(CLI::App& app, Context& context) {
   AddKey(put, args->key);
   put->add_option("VALUE", args->value, "The value. Use - to read it from standard input.")
       ->required();
-  put->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s or 7d.")
+  put->add_option("--ttl", args->ttl,
+                  "Expire the key after this time, such as 30s or 7d. keep leaves the expiry.")
       ->type_name("DURATION");
   auto* version =
       put->add_option("--if-version", args->if_version, "Write only if the key has this version.")
@@ -406,7 +407,8 @@ void AddCas(CLI::App& app, Context& context) {
   AddKey(cas, args->key);
   cas->add_option("OLD", args->old_value, "Expected current value.")->required();
   cas->add_option("NEW", args->value, "New value.")->required();
-  cas->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s or 7d.")
+  cas->add_option("--ttl", args->ttl,
+                  "Expire the key after this time, such as 30s or 7d. keep leaves the expiry.")
       ->type_name("DURATION");
   cas->callback([&context, args] { context.run = [args](Context& c) { return Cas(c, *args); }; });
 }

@@ -2,8 +2,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "client/bulk/cluster_time.h"
 #include "client/cli/bench_machine.h"
-#include "client/cli/bulk/cluster_time.h"
 #include "client/cli/context.h"
 #include "client/src/transport/node_calls.h"
 
@@ -54,7 +54,7 @@ class Bundle {
  private:
   std::string About() const {
     return "decree " DECREE_VERSION "\nendpoints: " + context_.endpoints +
-           "\ntime: " + std::to_string(WallMsNow()) +
+           "\ntime: " + std::to_string(bulk::WallMsNow()) +
            " ms since 1970\nclient machine: " + json::serialize(MachineJson(MeasureSync(folder_))) +
            '\n';
   }

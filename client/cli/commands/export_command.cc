@@ -9,10 +9,10 @@
 #include <future>
 #include <memory>
 
-#include "client/cli/bulk/for_each.h"
+#include "client/bulk/for_each.h"
+#include "client/bulk/shard_gaps.h"
 #include "client/cli/bulk/partial_export.h"
 #include "client/cli/bulk/rows.h"
-#include "client/cli/bulk/shard_gaps.h"
 #include "client/cli/bulk/surviving_parts.h"
 #include "client/cli/context.h"
 #include "client/cli/descriptor.h"
@@ -111,7 +111,8 @@ class ExportRun {
     if (Status done = WriteLookedUp(); !done) return done;
     progress.Finish(*shards, Note());
     if (!gaps_.empty()) {
-      context_.err << "decree: warning: this export is partial: " << DescribeGaps(gaps()) << '\n';
+      context_.err << "decree: warning: this export is partial: " << bulk::DescribeGaps(gaps())
+                   << '\n';
     }
     return {};
   }
@@ -141,8 +142,9 @@ class ExportRun {
       });
     };
     constexpr std::size_t kProbesAtOnce = 1024;
-    if (Status fresh = ForEach(shards_, kProbesAtOnce, ask); !fresh || gaps_.empty()) return fresh;
-    if (Status stale = ForEach(shards_, kProbesAtOnce, ask); !stale) return stale;
+    if (Status fresh = bulk::ForEach(shards_, kProbesAtOnce, ask); !fresh || gaps_.empty())
+      return fresh;
+    if (Status stale = bulk::ForEach(shards_, kProbesAtOnce, ask); !stale) return stale;
     for (const std::uint32_t shard : std::set(gaps_.missing)) IsMissing(shard);
     if (gaps_.missing.size() < shards_) return {};
     return Error(Errc::kUnavailable, "no replica of any shard responds");
@@ -315,7 +317,7 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   if (done) ReportExportFormat(context.err, args, compress);
   if (done && context.json_wanted()) {
     json::object answer{{"written", run.rows()}};
-    if (args.stale) AddGaps(answer, run.gaps());
+    if (args.stale) bulk::AddGaps(answer, run.gaps());
     context.out << json::serialize(answer) << '\n';
   }
   if (done) return kExitOk;

@@ -1,4 +1,5 @@
 // import: records of a file, or of standard input, many writes under way at once.
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -7,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/cli/bulk/complaints.h"
-#include "client/cli/bulk/importer.h"
+#include "client/bulk/complaints.h"
+#include "client/bulk/importer.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
 #include "client/cli/input/input_file.h"
@@ -94,7 +95,7 @@ void PrintExpired(std::ostream& err, std::uint64_t count) {
     err << "note: records skipped because their expires_at has passed: " << count << '\n';
 }
 
-bool HasExpired(const Record& record, const ClusterTime& time) {
+bool HasExpired(const Record& record, const bulk::ClusterTime& time) {
   return RemainingTtl(record, time).count() < 0;
 }
 
@@ -105,6 +106,7 @@ struct InputCheck {
   std::uint64_t failed = 0;
   std::vector<std::string> errors;  // the first few
   Table preview{{"key", "value"}, {}};
+  std::vector<std::chrono::milliseconds> ttls;  // of the preview
 };
 
 InputCheck CheckInput(Context& context, const ImportArgs& args, input::RecordReader& reader) {
@@ -115,23 +117,44 @@ InputCheck CheckInput(Context& context, const ImportArgs& args, input::RecordRea
     if (count % 65'536 == 0) progress.Update(reader.offset());
     if (!*record) {
       ++check.failed;
-      KeepFirst(check.errors, std::string(reader.unit()) + " " + std::to_string(reader.position()) +
-                                  ": " + record->error().ToString());
-    } else if (HasExpired(**record, ClusterTime())) {  // a dry run needs no cluster
+      bulk::KeepFirst(check.errors, std::string(reader.unit()) + " " +
+                                        std::to_string(reader.position()) + ": " +
+                                        record->error().ToString());
+    } else if (HasExpired(**record, bulk::ClusterTime())) {  // a dry run needs no cluster
       ++check.expired;
     } else if (++check.records <= kPreviewRecords) {
       check.preview.rows.push_back({Excerpt((*record)->key), Excerpt((*record)->value)});
+      check.ttls.push_back(RemainingTtl(**record, bulk::ClusterTime()));
     }
   }
   return check;
 }
 
+// Scripts read the plain format, so it keeps its two columns.
+void ShowExpiries(Context& context, InputCheck& check) {
+  const auto expires = [](std::chrono::milliseconds ttl) { return ttl.count() != 0; };
+  if (std::ranges::none_of(check.ttls, expires)) return;
+  const bool in_table = context.format() == Format::kTable;
+  if (in_table) check.preview.columns.emplace_back("expires");
+  for (std::size_t i = 0; i < check.ttls.size(); ++i) {
+    std::vector<std::string>& row = check.preview.rows[i];
+    const auto moment = static_cast<std::int64_t>(bulk::WallMsNow()) + check.ttls[i].count();
+    const std::string when = FormatMoment(moment);
+    if (in_table) {
+      row.push_back(expires(check.ttls[i]) ? when : "never");
+    } else if (expires(check.ttls[i])) {
+      context.err << "note: " << row.front() << " expires " << when << '\n';
+    }
+  }
+}
+
 int DryRun(Context& context, const ImportArgs& args, input::RecordReader& reader) {
-  const InputCheck check = CheckInput(context, args, reader);
+  InputCheck check = CheckInput(context, args, reader);
   if (!reader.status()) return FailOfInput(context, args, reader.status().error(), kNothingWritten);
   NotePrinter(context.err).Print(reader);
   PrintExpired(context.err, check.expired);
   PrintRecordErrors(context.err, check.errors, check.failed);
+  ShowExpiries(context, check);
   context.Show(json::object{{"written", 0}, {"failed", check.failed}, {"records", check.records}},
                check.preview);
   context.err << "dry run: " << FormatCount(static_cast<double>(check.records))
@@ -209,9 +232,9 @@ class ImportRun {
   void Take(const Place& place, Result<Record> record) {
     // Asking needs the placement group, on which an import without expiry times does not depend.
     if (record && record->expires_at_ms != 0 && !time_) {
-      time_ = ClusterTime::Ask(context_.db(), context_.patience());
+      time_ = bulk::ClusterTime::Ask(context_.db(), context_.patience());
     }
-    const ClusterTime time = time_.value_or(ClusterTime());
+    const bulk::ClusterTime time = time_.value_or(bulk::ClusterTime());
     if (record && HasExpired(*record, time)) {
       ++expired_;
       return;
@@ -272,9 +295,9 @@ class ImportRun {
   Clock::time_point next_save_;
   input::RecordReader reader_;
   std::uint64_t expired_ = 0;
-  std::optional<ClusterTime> time_;
+  std::optional<bulk::ClusterTime> time_;
   std::optional<Client> writer_;      // yields to other clients
-  std::optional<Importer> importer_;  // once the start of the input is checked
+  std::optional<bulk::Importer> importer_;  // once the start of the input is checked
   // Of the lines up to each, as far back as one may still be under way.
   std::map<std::uint64_t, std::uint64_t> digests_;
 };

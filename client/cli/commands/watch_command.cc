@@ -4,6 +4,7 @@
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
+#include "kv/base/utf8.h"
 
 namespace decree::cli {
 namespace {
@@ -42,7 +43,7 @@ void Print(Context& context, const WatchEvent& event, bool hex) {
       if (event.expired) line["expired"] = true;
     }
     line["id"] = std::to_string(event.cursor);
-    context.out << JsonText(line) << '\n';
+    context.out << EscapeLineSeparators(JsonText(line)) << '\n';
   } else {
     context.out << NameOf(event.kind);
     const std::string key = hex ? ToHex(event.key) : event.key;

@@ -55,12 +55,14 @@ enum decree_code {
 
 // Bits of the `flags` fields. Each is valid only in the options named here.
 enum decree_flag {
-  DECREE_IF_ABSENT = 1,   // write: only if the key does not exist
-  DECREE_IF_PRESENT = 2,  // write: only if the key exists
-  DECREE_STALE = 4,       // read, scan: any replica may answer, and may miss recent writes
-  DECREE_REVERSE = 8,     // scan: in descending key order
-  DECREE_KEYS_ONLY = 16,  // scan: without values
-  DECREE_IF_VERSION = 32  // write: an `if_version` of 0 means that the key must not exist
+  DECREE_IF_ABSENT = 1,     // write: only if the key does not exist
+  DECREE_IF_PRESENT = 2,    // write: only if the key exists
+  DECREE_STALE = 4,         // read, scan: any replica may answer, and may miss recent writes
+  DECREE_REVERSE = 8,       // scan: in descending key order
+  DECREE_KEYS_ONLY = 16,    // scan: without values
+  DECREE_IF_VERSION = 32,   // write: an `if_version` of 0 means that the key must not exist
+  DECREE_RESUME = 64,       // restore: continue an interrupted one
+  DECREE_ACCEPT_LOSS = 128  // restore: accept a partial backup
 };
 
 typedef struct decree_t decree_t;                    // an embedded store, or a client of a cluster
@@ -68,6 +70,10 @@ typedef struct decree_error_t decree_error_t;        // why a call failed
 typedef struct decree_iterator_t decree_iterator_t;  // a scan in progress
 typedef struct decree_batch_t decree_batch_t;        // operations to execute atomically
 typedef struct decree_results_t decree_results_t;    // the results of a batch
+typedef struct decree_transaction_t decree_transaction_t;  // one run of a transaction's function
+
+// As the ttl_ms of a put: the key keeps its expiry, and a new key gets none.
+#define DECREE_KEEP_TTL (UINT64_C(1) << 63)
 
 // A key and what was read or written. Only the library allocates rows. Key and value are followed
 // by a zero byte that their sizes do not count.
@@ -147,6 +153,15 @@ int decree_open(const char* directory, const char* const* settings, decree_t** d
 int decree_connect(const char* uri, decree_t** db, decree_error_t** error);
 // The port that an embedded store bound for its `listen` setting; otherwise 0.
 uint16_t decree_listen_port(const decree_t* db);
+// Waits until every shard of an embedded store's cluster has a leader.
+int decree_wait_ready(decree_t* db, uint32_t timeout_ms, decree_error_t** error);
+// Backs up an embedded store's whole cluster into a new directory, as `decree backup` does.
+int decree_backup(decree_t* db, const char* directory, decree_error_t** error);
+// Restores a backup into an empty embedded store, as `decree restore` does.
+int decree_restore(decree_t* db, const char* directory, decree_error_t** error);
+// The same with DECREE_RESUME or DECREE_ACCEPT_LOSS.
+int decree_restore_with_flags(decree_t* db, const char* directory, uint32_t flags,
+                              decree_error_t** error);
 // Stops an embedded store and frees `db`. No other call on `db` may be running.
 void decree_close(decree_t* db);
 
@@ -209,6 +224,30 @@ size_t decree_results_count(const decree_results_t* results);
 const decree_row_t* decree_results_at(const decree_results_t* results, size_t index);
 // Frees the results of a batch.
 void decree_results_free(decree_results_t* results);
+
+// Returns DECREE_OK to commit. Any other code discards the writes, and decree_transact returns it,
+// or DECREE_CANCELLED if it is no decree_code. `txn` is valid until the function returns.
+typedef int (*decree_transaction_function_t)(decree_transaction_t* txn, void* context);
+// Runs the function, and commits its writes if nothing that it read has changed. Otherwise it runs
+// it again, and returns DECREE_CONFLICT at the timeout (0: the connection's). Reads see the run's
+// own writes. Any error of the calls below, except DECREE_NOT_FOUND, fails the transaction.
+int decree_transact(decree_t* db, decree_transaction_function_t function, void* context,
+                    uint32_t timeout_ms, decree_error_t** error);
+// Reads a key. Free the row with decree_row_free.
+int decree_transaction_get(decree_transaction_t* txn, const char* key, size_t key_size,
+                           decree_row_t** row);
+// Writes a key at the commit. A ttl_ms of 0 means no TTL.
+int decree_transaction_put(decree_transaction_t* txn, const char* key, size_t key_size,
+                           const char* value, size_t value_size, uint64_t ttl_ms);
+// Deletes a key at the commit.
+int decree_transaction_delete(decree_transaction_t* txn, const char* key, size_t key_size);
+// Reads the first `page_rows` rows of a range, or for 0 all of them. Only a change up to the last
+// of those conflicts. Free the rows with decree_results_free.
+int decree_transaction_scan(decree_transaction_t* txn, const decree_scan_options_t* options,
+                            decree_results_t** rows);
+// Counts the keys of a range. The scans and counts of one run may find 10,000 keys together.
+int decree_transaction_count(decree_transaction_t* txn, const decree_scan_options_t* options,
+                             uint64_t* count);
 
 #ifdef __cplusplus
 }

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "decree/client.h"
+#include "decree/cluster_status.h"
 #include "decree/log.h"
 #include "decree/result.h"
 
@@ -117,6 +118,15 @@ struct NodeOptions {  // only `dirs` is needed
   // Origins of web pages that may use the HTTP data API, such as "https://app.example.com". They
   // can never use the admin API. Empty: only the node's own pages.
   std::vector<std::string> cors_origins{};
+  // New cluster only: this many nodes with empty directories and the same `join` list, which may
+  // include their own addresses, form one cluster. Open waits for them, up to `join_timeout`.
+  std::uint32_t bootstrap_expect = 0;
+};
+
+// Options of Node::Restore.
+struct RestoreOptions {
+  bool resume = false;       // continue an interrupted restore of the same backup
+  bool accept_loss = false;  // restore a partial backup, which may lack acknowledged writes
 };
 
 // Which disks a move is between: places in `dirs` of the nodes, from 0. Unset: the source's is
@@ -130,7 +140,7 @@ struct MoveDisks {
 // Thread-safe, except that Stop and the destructor must not run at the same time as anything else.
 class Node {
  public:
-  // Opens or creates the store and waits until it serves, which takes longer with more shards. A
+  // Opens or creates the store. A member that restarts does not wait for a quorum: see WaitReady. A
   // joining node waits for the cluster, and returns kUnavailable on timeout: try again with the
   // same directories. kLocked: another process has the directory. kWrongCluster: it belongs to
   // another cluster. kCorruption, kIo, kNoSpace name the file; kInvalidArgument the option.
@@ -144,6 +154,17 @@ class Node {
   // same. It may outlive the node: its calls then answer kShuttingDown, at once. A blocking Get is
   // done by the thread that asks, in about a microsecond, where this node leads the key's shard.
   Client client();
+
+  // Succeeds once every shard has a leader that answers. kUnavailable: the timeout has passed.
+  // kInvalidArgument: the cluster has other nodes, but this one was opened without `listen`.
+  Status WaitReady(std::chrono::milliseconds timeout);
+
+  // Backs up the whole cluster while it serves, as `decree backup` does. The directory must be new,
+  // or that of an interrupted backup to resume; otherwise kPreconditionFailed.
+  Status Backup(const std::string& directory);
+  // Verifies a backup and restores it, as `decree restore` does. Nothing else may write meanwhile.
+  // kPreconditionFailed: the cluster is not empty, or the backup is partial.
+  Status Restore(const std::string& directory, RestoreOptions options = {});
 
   // This node's number in its cluster, from 1.
   std::uint32_t id() const;
@@ -162,12 +183,17 @@ class Node {
   // Starts splitting the shard in two, live. Returns the move's id. `force`: although a client
   // library that cannot follow a split was served within the last day.
   Result<std::uint64_t> SplitShard(std::uint32_t shard, bool force = false);
+  // Waits until a move or split is done. kConflict: it was rolled back, and the detail says why.
+  // kDeadlineExceeded: it is still running.
+  Status WaitForMove(std::uint64_t move, std::chrono::milliseconds timeout);
   // Moves everything off a node, and lets it take replicas again. Returns once that is decided.
   Status Drain(std::uint32_t node);
   Status Undrain(std::uint32_t node);
   // Raises the cluster's format level to the newest, after which no node can be downgraded.
   // Succeeds also if it is there already. kConflict: a node still runs an older release.
   Status FinalizeUpgrade();
+  // The health of the cluster, its nodes and its shards.
+  Result<ClusterStatus> GetStatus();
   // GET /v1/admin/cluster as JSON. Moves, nodes and shards: client().Admin("GET",
   // "/v1/admin/moves").
   Result<std::string> StatusJson();

@@ -1,13 +1,13 @@
-#include "client/cli/bulk/backup_fence.h"
+#include "client/bulk/backup_fence.h"
 
 #include <gtest/gtest.h>
 
 #include <atomic>
 
-#include "client/cli/bulk/backup_cut.h"
+#include "client/bulk/backup_cut.h"
 #include "tests/client/fake_server.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 // One shard, which reports since which slot it has been fenced.
@@ -80,4 +80,4 @@ TEST(BackupSourceTest, AReleasedNodeSaysInWordsThatItsReplicaIsBehind) {
 }
 
 }  // namespace
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -192,7 +192,7 @@ TEST(ForeignFieldsTest, SaysThatKeysNeverExpireIfAFieldIsNotRead) {
       {"key,plan,expires\na,1,2001-12-31T00:00:00Z\n", {.value_column = "plan"}},
       {R"({"key":"a","ttl":5})", {.value_column = "."}}};
   for (const auto& [file, options] : cases) {
-    EXPECT_EQ(RemainingTtl(OnlyRecord(file, options), ClusterTime()).count(), 0) << file;
+    EXPECT_EQ(RemainingTtl(OnlyRecord(file, options), bulk::ClusterTime()).count(), 0) << file;
     EXPECT_THAT(ReadFile(file, options).notes, HasSubstr("will never expire"));
   }
 }

@@ -1,4 +1,4 @@
-#include "client/cli/bulk/importer.h"
+#include "client/bulk/importer.h"
 
 #include <gtest/gtest.h>
 
@@ -17,7 +17,7 @@ TEST(ImporterTest, ARecordThatFindsNoClusterAfterItsTriesEndsTheImport) {
   options.endpoints = {"127.0.0.1:1"};  // nobody listens there
   Result<Client> db = Client::Connect(options);
   ASSERT_TRUE(db);
-  Importer importer(*db, 1, 4, std::chrono::milliseconds(50));
+  bulk::Importer importer(*db, 1, 4, std::chrono::milliseconds(50));
   importer.Put(1, {"a", "1"});
   importer.Drain();
   EXPECT_TRUE(importer.cut_off());
@@ -30,7 +30,7 @@ TEST(ImporterTest, AKeyIsWrittenAgainWhenItsEarlierLineHasEnded) {
   options.endpoints = {"127.0.0.1:1"};
   Result<Client> db = Client::Connect(options);
   ASSERT_TRUE(db);
-  Importer importer(*db, 1, 4, std::chrono::milliseconds(300));
+  bulk::Importer importer(*db, 1, 4, std::chrono::milliseconds(300));
   importer.Put(1, {"a", "1"});
   importer.Put(2, {"a", "2"});
   EXPECT_GE(importer.failed(), 1u);
@@ -41,7 +41,7 @@ TEST(ImporterTest, ABadLineDoesNotEndTheImport) {
   options.endpoints = {"127.0.0.1:1"};
   Result<Client> db = Client::Connect(options);
   ASSERT_TRUE(db);
-  Importer importer(*db, 1, 4, std::chrono::milliseconds(50));
+  bulk::Importer importer(*db, 1, 4, std::chrono::milliseconds(50));
   importer.Reject(1, Error(Errc::kInvalidArgument, "not JSON"));
   EXPECT_FALSE(importer.cut_off());
   EXPECT_EQ(importer.failed(), 1u);
@@ -73,7 +73,7 @@ class HeldPuts : public ClientBackend {
 TEST(ImporterTest, OverloadEndsTheImportOnlyWhenNothingIsWritten) {
   const auto cluster = std::make_shared<HeldPuts>();
   Client db(cluster, std::chrono::seconds(1));
-  Importer importer(db, 2, 4, std::chrono::seconds(1));
+  bulk::Importer importer(db, 2, 4, std::chrono::seconds(1));
   std::string other = "b";
   while (ShardOf(other, 2) == ShardOf("a", 2)) other += 'b';
   importer.Put(1, {"a", "1"});
@@ -111,7 +111,7 @@ class ImporterBatchTest : public testing::Test {
 
   test::FakeStore store_;
   Client db_ = Connect(store_);
-  Importer importer_{db_, db_.ShardCount().value(), 4096, std::chrono::seconds(60)};
+  bulk::Importer importer_{db_, db_.ShardCount().value(), 4096, std::chrono::seconds(60)};
 };
 
 TEST_F(ImporterBatchTest, RecordsOfAShardShareABatch) {

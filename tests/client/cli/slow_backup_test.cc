@@ -4,11 +4,11 @@
 #include <atomic>
 #include <sstream>
 
-#include "client/cli/bulk/backup_run.h"
+#include "client/bulk/backup_run.h"
 #include "client/cli/temp_dir.h"
 #include "tests/client/fake_server.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 // The node holds back its answer to `slow_` until it gets a read without a file name.
@@ -83,4 +83,4 @@ TEST_F(SlowBackupTest, ABackupWithoutAFenceKeepsItsFilesOpen) {
 }
 
 }  // namespace
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-namespace decree::cli {
+namespace decree::bulk {
 
 inline constexpr std::size_t kKeptComplaints = 10;
 
@@ -13,4 +13,4 @@ inline void KeepFirst(std::vector<std::string>& complaints, std::string what) {
   if (complaints.size() < kKeptComplaints) complaints.push_back(std::move(what));
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

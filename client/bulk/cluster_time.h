@@ -7,7 +7,7 @@
 
 #include "decree/client.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 std::uint64_t WallMsNow();  // of this machine, since 1970
 
@@ -23,4 +23,4 @@ class ClusterTime {
   std::int64_t ahead_ms_ = 0;  // of this machine
 };
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

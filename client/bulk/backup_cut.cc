@@ -1,11 +1,11 @@
-#include "client/cli/bulk/backup_cut.h"
+#include "client/bulk/backup_cut.h"
 
 #include <utility>
 
-#include "client/cli/bulk/backup_fence.h"
-#include "client/cli/interrupt.h"
+#include "client/bulk/backup_fence.h"
+#include "client/bulk/progress.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 constexpr std::uint32_t kCutThreads = 32;
@@ -16,7 +16,7 @@ constexpr std::chrono::milliseconds kKeepAliveInterval{15'000};  // a node waits
 
 }  // namespace
 
-BackupCut::BackupCut(client::NodeCalls& calls, const std::vector<ShardAtDepth>& shards,
+BackupCut::BackupCut(client::NodeCaller& calls, const std::vector<ShardAtDepth>& shards,
                      std::vector<SourceChoice>& sources, bool two_steps)
     : calls_(calls),
       shards_(shards),
@@ -116,4 +116,4 @@ std::shared_ptr<FrozenFiles> BackupCut::Exchange(std::uint32_t shard,
   return std::exchange(frozen_[shard], std::move(files));
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

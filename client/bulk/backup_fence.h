@@ -8,11 +8,11 @@
 #include <optional>
 #include <vector>
 
-#include "client/cli/bulk/backup_threads.h"
+#include "client/bulk/backup_threads.h"
 #include "client/src/remote_backend.h"
 #include "kv/api/transaction.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 enum class FenceSupport : std::uint8_t {
   kSupported,
@@ -52,4 +52,4 @@ class BackupFence {
   std::optional<PeriodicJob> renewal_;
 };
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -1,8 +1,8 @@
-#include "client/cli/bulk/cluster_time.h"
+#include "client/bulk/cluster_time.h"
 
 #include <boost/json.hpp>
 
-namespace decree::cli {
+namespace decree::bulk {
 
 std::uint64_t WallMsNow() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -27,4 +27,4 @@ ClusterTime ClusterTime::Ask(Client& db, std::chrono::milliseconds timeout) {
   return time;
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -6,11 +6,11 @@
 #include <functional>
 #include <mutex>
 
-#include "client/cli/bulk/window.h"
-#include "client/cli/interrupt.h"
+#include "client/bulk/progress.h"
+#include "client/bulk/window.h"
 #include "decree/result.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 // Starts once for each number below `count`; `done` is called on any thread. What failed first, if
 // anything did. Ctrl-C ends it early.
@@ -34,4 +34,4 @@ inline Status ForEach(
   return Interrupted() ? Status(GivenUp()) : first;
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -1,14 +1,14 @@
-#include "client/cli/bulk/shard_survey.h"
+#include "client/bulk/shard_survey.h"
 
 #include <mutex>
 #include <thread>
 
-#include "client/cli/bulk/backup_threads.h"
-#include "client/cli/bulk/frozen_files.h"
-#include "client/cli/interrupt.h"
+#include "client/bulk/backup_threads.h"
+#include "client/bulk/frozen_files.h"
+#include "client/bulk/progress.h"
 #include "kv/api/split.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 constexpr std::uint32_t kSurveyThreads = 32;
@@ -17,7 +17,7 @@ constexpr int kSurveyRounds = 4;
 constexpr std::chrono::seconds kSurveyPause{1};
 
 // A child starts on its parent's nodes. False: the map has every split already.
-bool AddUnpublishedChildren(client::NodeCalls& calls, ShardMap& map) {
+bool AddUnpublishedChildren(client::NodeCaller& calls, ShardMap& map) {
   ShardRanges ranges = map.ranges();
   const std::vector<ShardAtDepth> all = ranges.All();
   const std::string probe = Encode(ScanRequest{.limit = 1, .consistency = Consistency::kStale});
@@ -43,7 +43,7 @@ bool AddUnpublishedChildren(client::NodeCalls& calls, ShardMap& map) {
 
 }  // namespace
 
-Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
+Result<ShardMap> FetchReachableMap(client::NodeCaller& calls) {
   const auto fetched = calls.FetchMap(kSurveyTimeout);
   if (!fetched) return fetched.error();
   ShardMap map = **fetched;
@@ -67,7 +67,7 @@ Result<ShardMap> FetchReachableMap(client::NodeCalls& calls) {
   return map;
 }
 
-Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const ShardMap& reachable) {
+Result<ShardSurvey> SurveyShards(client::NodeCaller& calls, const ShardMap& reachable) {
   const std::vector<ShardAtDepth> all = reachable.ranges().All();
   ShardSurvey survey{reachable, {}};
   const auto shards = static_cast<std::uint32_t>(all.size());
@@ -91,4 +91,4 @@ Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const ShardMap& reach
   return survey;
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

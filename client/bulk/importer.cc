@@ -1,14 +1,14 @@
-#include "client/cli/bulk/importer.h"
+#include "client/bulk/importer.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/cli/bulk/complaints.h"
-#include "client/cli/bulk/known_ranges.h"
+#include "client/bulk/complaints.h"
+#include "client/bulk/known_ranges.h"
 #include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 // A record is written again after an unknown outcome: writing the same value twice is writing it
@@ -163,4 +163,4 @@ std::vector<std::string> Importer::errors() const {
   return errors_;
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

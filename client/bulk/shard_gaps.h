@@ -6,11 +6,11 @@
 
 #include "decree/backup.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 // "shards 2, 5 may be old, and shard 7 is missing"
 std::string DescribeGaps(const ShardGaps& gaps);
 // Sets `stale_shards` and `missing_shards`.
 void AddGaps(boost::json::object& answer, const ShardGaps& gaps);
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

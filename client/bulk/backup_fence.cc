@@ -1,16 +1,16 @@
-#include "client/cli/bulk/backup_fence.h"
+#include "client/bulk/backup_fence.h"
 
 #include <algorithm>
 #include <random>
 #include <string>
 #include <thread>
 
-#include "client/cli/bulk/window.h"
-#include "client/cli/interrupt.h"
+#include "client/bulk/progress.h"
+#include "client/bulk/window.h"
 #include "kv/base/bug.h"
 #include "kv/routing/operation.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 constexpr std::chrono::milliseconds kFenceProbeTimeout{5000};
@@ -148,4 +148,4 @@ Status BackupFence::CheckHeld(const States& states) const {
   return {};
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -13,8 +13,10 @@
 #include <vector>
 
 #include "decree/result.h"
+#include "kv/base/host_process.h"
+#include "kv/base/process_exit.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 // Runs `job` for each shard, on up to `threads` threads. Starts no job after the first error, and
 // returns that error.
@@ -25,12 +27,13 @@ inline Status ForEachShard(std::uint32_t shards, std::uint32_t threads,
   Status first;
   const auto work = [&] {
     for (std::uint32_t shard = next++; shard < shards && !failed; shard = next++) {
+      const PausableScope pausable(PausableScope::Work::kMaintenance);
       Status done = job(shard);
       if (!done && !failed.exchange(true)) first = std::move(done);
     }
   };
   std::vector<std::thread> workers(std::min(threads, shards));
-  for (std::thread& worker : workers) worker = std::thread(work);
+  for (std::thread& worker : workers) worker = StartThread(work);
   for (std::thread& worker : workers) worker.join();
   return first;
 }
@@ -39,9 +42,9 @@ inline Status ForEachShard(std::uint32_t shards, std::uint32_t threads,
 class PeriodicJob {
  public:
   PeriodicJob(std::chrono::milliseconds interval, std::function<void()> job)
-      : job_(std::move(job)), thread_([this, interval] {
+      : job_(std::move(job)), thread_(StartThread([this, interval] {
           while (Sleep(interval)) job_();
-        }) {}
+        })) {}
   ~PeriodicJob() {
     {
       const std::lock_guard lock(mutex_);
@@ -64,4 +67,4 @@ class PeriodicJob {
   std::thread thread_;
 };
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <mutex>
 
-namespace decree::cli {
+namespace decree::bulk {
 
 class Window {
  public:
@@ -34,4 +34,4 @@ class Window {
   const std::size_t places_;
 };
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

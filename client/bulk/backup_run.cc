@@ -1,16 +1,17 @@
-#include "client/cli/bulk/backup_run.h"
+#include "client/bulk/backup_run.h"
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <deque>
 #include <thread>
 
-#include "client/cli/bulk/backup_cut.h"
-#include "client/cli/interrupt.h"
-#include "client/cli/progress.h"
+#include "client/bulk/backup_cut.h"
+#include "client/bulk/progress.h"
 #include "kv/api/backup.h"
 #include "kv/base/check.h"
+#include "kv/base/hex.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 constexpr std::uint32_t kAtOnce = 4;  // shards; on different nodes, as a rule
@@ -43,11 +44,12 @@ std::vector<ShardAtDepth> SelfAndAncestors(ShardAtDepth shard, std::uint32_t roo
 
 }  // namespace
 
-BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& backend,
+BackupRun::BackupRun(const BackupRequest& request, client::NodeCaller& calls, const Client& db,
                      BackupWriter& writer, const ShardRanges& ranges)
-    : context_(context),
+    : request_(request),
+      db_(db),
       calls_(calls),
-      backend_(backend),
+      backend_(*detail::BackendOf(db)),
       writer_(writer),
       ids_(ranges.All()),
       roots_(ranges.roots()),
@@ -59,28 +61,23 @@ BackupRun::BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& 
 }
 
 Status BackupRun::Run(const ShardMap* reachable) {
-  Progress progress(context_.err, context_.err_is_terminal, "backup", shards_);
+  const auto report = [this](bool finished) {
+    request_.progress({"backup", done_, shards_, finished, {}, bytes_read_.load()});
+  };
+  report(false);
   Status copied;
   {
-    const PeriodicJob redraw(kRedraw, [&] { progress.Update(done_, Note()); });
+    const PeriodicJob redraw(kRedraw, [&] { report(false); });
     copied = reachable ? CopyWhatIsLeft(*reachable) : CopyAll();
   }
   if (!copied) return Interrupted() ? Status(GivenUp()) : copied;
-  progress.Finish(done_, Note());
-  for (const auto& [shard, why] : refusals_) {
-    context_.err << "decree: warning: cannot copy shard " << ids_[shard].id.value << ": "
-                 << Printable(why) << '\n';
-  }
+  report(true);
   return {};
 }
 
 bool BackupRun::HasSplit() {
-  const auto map = calls_.FetchMap(context_.timeout());
+  const auto map = calls_.FetchMap(request_.timeout);
   return map && (*map)->Ids().size() > shards_;
-}
-
-std::string BackupRun::Note() const {
-  return FormatBytes(static_cast<double>(bytes_read_)) + " read";
 }
 
 bool BackupRun::stopping() const { return failed_ || Interrupted(); }
@@ -141,7 +138,9 @@ Status BackupRun::CopyStale(const ShardMap& map, std::uint32_t shard) {
   if (!outcome.status && !outcome.source_failed) return outcome.status;
   const std::lock_guard lock(gaps_mutex_);
   (outcome.status ? gaps_.stale : gaps_.missing).insert(shard);
-  if (!outcome.status && !members.empty()) refusals_[shard] = of_members.status.error().ToString();
+  if (!outcome.status && !members.empty()) {
+    refusals_[ids_[shard].id.value] = of_members.status.error().ToString();
+  }
   return {};
 }
 
@@ -181,14 +180,13 @@ Result<FenceSupport> BackupRun::ProbeFences() {
 
 // Release 0.1.0 reports no format level.
 std::optional<FormatLevel> BackupRun::ReadFormatLevel() {
-  auto db = context_.Connect(context_.timeout());
-  if (!db) return std::nullopt;
-  const auto reply = db->Admin("GET", "/v1/admin/cluster", "");
+  const auto reply = db_.Admin("GET", "/v1/admin/cluster", "", request_.timeout);
   if (!reply || reply->status != 200) return std::nullopt;
   boost::system::error_code malformed;
-  const json::value cluster = json::parse(reply->body, malformed);
+  const boost::json::value cluster = boost::json::parse(reply->body, malformed);
   if (malformed) return std::nullopt;
-  return std::max(kFirstFormatLevel, static_cast<FormatLevel>(Number(cluster, "format_level")));
+  const boost::json::value* level = cluster.find_pointer("/format_level", malformed);
+  return std::max(kFirstFormatLevel, level ? level->to_number<FormatLevel>(malformed) : 0);
 }
 
 Status BackupRun::CopyCuts() {
@@ -274,4 +272,4 @@ BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen,
   return outcome;
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -15,10 +15,10 @@
 #include <utility>
 #include <vector>
 
-#include "client/cli/bulk/rows.h"
+#include "client/bulk/record.h"
 #include "decree/client.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 class Importer {
  public:
@@ -93,4 +93,4 @@ class Importer {
   Status first_failure_;
 };
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

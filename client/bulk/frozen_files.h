@@ -8,10 +8,10 @@
 #include <mutex>
 #include <string>
 
-#include "client/src/transport/node_calls.h"
+#include "client/src/node_caller.h"
 #include "kv/api/backup.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 // An election takes a second, a move's switch less: a shard that gives nothing for so long is down.
 inline constexpr std::chrono::seconds kShardOpenTimeout{30};
@@ -48,22 +48,22 @@ class FrozenFiles {
  public:
   // On a replica that holds everything acknowledged before the call. kConflict: the shard has
   // split.
-  static Result<std::unique_ptr<FrozenFiles>> Open(client::NodeCalls& calls, const ShardMap& map,
+  static Result<std::unique_ptr<FrozenFiles>> Open(client::NodeCaller& calls, const ShardMap& map,
                                                    ShardAtDepth shard, SourceChoice choice);
   // Repeats Open with the newest map until `timeout` has passed.
-  static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCalls& calls,
+  static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCaller& calls,
                                                          ShardAtDepth shard, SourceChoice choice,
                                                          std::chrono::seconds timeout);
   // On that node, which needs no quorum for it. Waits while the node is busy. kBusy: its replica
   // has not reached the slot.
-  static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCalls& calls,
+  static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCaller& calls,
                                                         ShardAtDepth shard, NodeId node,
                                                         Slot at_least);
   // Adds the nodes that do not respond, or cannot freeze one of their shards in time. An
   // `incremental` backup waits longer, because another source would make it copy everything.
-  static void ProbeSources(client::NodeCalls& calls, const ShardMap& map, bool incremental,
+  static void ProbeSources(client::NodeCaller& calls, const ShardMap& map, bool incremental,
                            FailedSources& failed);
-  static Status CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardAtDepth shard);
+  static Status CheckLeader(client::NodeCaller& calls, const ShardMap& map, ShardAtDepth shard);
   ~FrozenFiles();
 
   Status OpenCut();  // once, and before `files` is used
@@ -77,13 +77,13 @@ class FrozenFiles {
   void KeepAlive();
 
  private:
-  FrozenFiles(client::NodeCalls& calls, ShardAtDepth shard, NodeId node, FrozenShard frozen)
+  FrozenFiles(client::NodeCaller& calls, ShardAtDepth shard, NodeId node, FrozenShard frozen)
       : calls_(calls), shard_(shard), node_(node), frozen_(std::move(frozen)) {}
 
-  client::NodeCalls& calls_;
+  client::NodeCaller& calls_;
   const ShardAtDepth shard_;
   const NodeId node_;
   FrozenShard frozen_;
 };
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -20,27 +20,28 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/bulk/backup_fence.h"
-#include "client/cli/bulk/frozen_files.h"
-#include "client/cli/bulk/shard_survey.h"
-#include "client/cli/context.h"
+#include "client/bulk/backup.h"
+#include "client/bulk/backup_fence.h"
+#include "client/bulk/frozen_files.h"
+#include "client/bulk/shard_survey.h"
 #include "decree/backup.h"
 #include "kv/base/format_level.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 class BackupRun {
  public:
-  BackupRun(Context& context, client::NodeCalls& calls, ClientBackend& backend,
+  BackupRun(const BackupRequest& request, client::NodeCaller& calls, const Client& db,
             BackupWriter& writer, const ShardRanges& ranges);
 
-  // Draws a progress bar meanwhile. The first error ends it; kCancelled: interrupted.
+  // The first error ends it; kCancelled: interrupted.
   // With a map from FetchReachableMap, shards without a quorum are no error.
   Status Run(const ShardMap* reachable);
   // After Run has failed: whether a shard has split meanwhile, so that a new run may succeed.
   bool HasSplit();
 
   const ShardGaps& gaps() const { return gaps_; }
+  const std::map<std::uint32_t, std::string>& refusals() const { return refusals_; }  // by id
   std::uint64_t bytes_read() const { return bytes_read_; }  // from nodes
   // False: the backup may hold a part of a transaction.
   bool whole_transactions() const { return whole_transactions_; }
@@ -66,10 +67,10 @@ class BackupRun {
   Outcome Copy(std::uint32_t shard, FrozenFiles& frozen,
                const std::optional<ShardRange>& part = {});
   bool stopping() const;
-  std::string Note() const;
 
-  Context& context_;
-  client::NodeCalls& calls_;
+  const BackupRequest& request_;
+  const Client& db_;
+  client::NodeCaller& calls_;
   ClientBackend& backend_;
   BackupWriter& writer_;
   const std::vector<ShardAtDepth> ids_;  // by the shard's number in the backup
@@ -86,4 +87,4 @@ class BackupRun {
   std::atomic<bool> failed_{false};  // a shard has failed, so the others stop
 };
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -9,18 +9,18 @@
 #include <optional>
 #include <vector>
 
-#include "client/cli/bulk/backup_threads.h"
-#include "client/cli/bulk/frozen_files.h"
+#include "client/bulk/backup_threads.h"
+#include "client/bulk/frozen_files.h"
 #include "client/src/remote_backend.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 class BackupCut {
  public:
   // `sources` has an entry for each shard, and all share `failed`. Freeze sets each `wanted` to the
   // node that it used. `two_steps`: the cluster is at format level 3, so the fence need not wait
   // for checkpoints.
-  BackupCut(client::NodeCalls& calls, const std::vector<ShardAtDepth>& shards,
+  BackupCut(client::NodeCaller& calls, const std::vector<ShardAtDepth>& shards,
             std::vector<SourceChoice>& sources, bool two_steps);
   ~BackupCut();
 
@@ -39,7 +39,7 @@ class BackupCut {
   Status KeepAlive(std::uint32_t shard);
   std::shared_ptr<FrozenFiles> Exchange(std::uint32_t shard, std::shared_ptr<FrozenFiles> files);
 
-  client::NodeCalls& calls_;
+  client::NodeCaller& calls_;
   const std::vector<ShardAtDepth>& shards_;
   std::vector<SourceChoice>& sources_;
   const bool two_steps_;
@@ -49,4 +49,4 @@ class BackupCut {
   std::optional<PeriodicJob> keep_alive_;
 };
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

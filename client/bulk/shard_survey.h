@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <set>
 
-#include "client/src/transport/node_calls.h"
+#include "client/src/node_caller.h"
 #include "kv/api/shard_map.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 struct ShardSurvey {
   ShardMap reachable;                  // without the nodes that do not respond, and their replicas
@@ -16,9 +16,9 @@ struct ShardSurvey {
 
 // Blocking. The map without the nodes that do not respond, and with the splits that the
 // others have applied: a lost quorum may have kept those from being published.
-Result<ShardMap> FetchReachableMap(client::NodeCalls& calls);
+Result<ShardMap> FetchReachableMap(client::NodeCaller& calls);
 
 // Blocking. Allows time for an election. kConflict: one of the shards has split.
-Result<ShardSurvey> SurveyShards(client::NodeCalls& calls, const ShardMap& reachable);
+Result<ShardSurvey> SurveyShards(client::NodeCaller& calls, const ShardMap& reachable);
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

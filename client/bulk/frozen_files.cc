@@ -1,4 +1,4 @@
-#include "client/cli/bulk/frozen_files.h"
+#include "client/bulk/frozen_files.h"
 
 #include <algorithm>
 #include <atomic>
@@ -7,11 +7,12 @@
 #include <tuple>
 #include <utility>
 
-#include "client/cli/interrupt.h"
+#include "client/bulk/progress.h"
 #include "kv/api/split.h"
 #include "kv/base/frame.h"
+#include "kv/base/host_process.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 constexpr std::chrono::milliseconds kMapTimeout{2000};
@@ -63,7 +64,7 @@ struct Barrier {
 };
 
 // Asks one replica after the other for the leader's slot, or whom they name.
-Result<Barrier> AskLeader(client::NodeCalls& calls, ShardAtDepth shard,
+Result<Barrier> AskLeader(client::NodeCaller& calls, ShardAtDepth shard,
                           const std::vector<NodeId>& nodes) {
   Error last(Errc::kUnavailable, "shard " + ToString(shard.id) + " has no replica");
   NodeId hint;
@@ -82,7 +83,7 @@ Result<Barrier> AskLeader(client::NodeCalls& calls, ShardAtDepth shard,
 }
 
 // Gives up early if the node stops responding. Any node refuses the empty read without I/O.
-RpcResponse CallWhileResponsive(client::NodeCalls& calls, NodeId node, const RpcRequest& request) {
+RpcResponse CallWhileResponsive(client::NodeCaller& calls, NodeId node, const RpcRequest& request) {
   std::future<RpcResponse> answer = calls.Start(node, request);
   while (answer.wait_for(kOpenProbeInterval) != std::future_status::ready) {
     if (Interrupted()) return {.code = Errc::kCancelled, .detail = "interrupted"};
@@ -94,7 +95,7 @@ RpcResponse CallWhileResponsive(client::NodeCalls& calls, NodeId node, const Rpc
 }
 
 // A follower is a moment behind its leader.
-RpcResponse OpenOn(client::NodeCalls& calls, ShardAtDepth shard, NodeId node,
+RpcResponse OpenOn(client::NodeCaller& calls, ShardAtDepth shard, NodeId node,
                    const BackupOpen& open, std::uint64_t timeout_ms = kUnfencedOpenMs) {
   const bool short_wait = timeout_ms <= kOpenMs;
   const RpcRequest request{Method::kBackupOpen, shard.id, timeout_ms, Encode(open), {shard.depth}};
@@ -124,7 +125,7 @@ Result<std::string> Unpack(std::string body) {
 
 }  // namespace
 
-Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCalls& calls,
+Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCaller& calls,
                                                              ShardAtDepth shard,
                                                              SourceChoice choice,
                                                              std::chrono::seconds timeout) {
@@ -140,7 +141,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCalls& 
   }
 }
 
-Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
+Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCaller& calls,
                                                        const ShardMap& map, ShardAtDepth shard,
                                                        SourceChoice choice) {
   const ShardEntry* entry = map.Find(shard.id);
@@ -167,7 +168,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCalls& calls,
                                        " on any replica: " + last.ToString());
 }
 
-Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCalls& calls,
+Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCaller& calls,
                                                             ShardAtDepth shard, NodeId node,
                                                             Slot at_least) {
   RpcResponse response;
@@ -183,7 +184,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCalls& c
 }
 
 // A node with a hanging disk still responds, so the second round makes each write to its disk.
-void FrozenFiles::ProbeSources(client::NodeCalls& calls, const ShardMap& map, bool incremental,
+void FrozenFiles::ProbeSources(client::NodeCaller& calls, const ShardMap& map, bool incremental,
                                FailedSources& failed) {
   std::map<NodeId, ShardAtDepth> samples;
   for (const ShardAtDepth shard : map.ranges().All()) {
@@ -213,6 +214,7 @@ void FrozenFiles::ProbeSources(client::NodeCalls& calls, const ShardMap& map, bo
   };
   std::vector<std::jthread> probes;
   for (const auto& [node, shard] : samples) {
+    const SignalBlock block;
     if (failed.RankOf(node) == 0) probes.emplace_back(probe, node, shard);
   }
   probes.clear();
@@ -221,7 +223,8 @@ void FrozenFiles::ProbeSources(client::NodeCalls& calls, const ShardMap& map, bo
   }
 }
 
-Status FrozenFiles::CheckLeader(client::NodeCalls& calls, const ShardMap& map, ShardAtDepth shard) {
+Status FrozenFiles::CheckLeader(client::NodeCaller& calls, const ShardMap& map,
+                                ShardAtDepth shard) {
   const ShardEntry* entry = map.Find(shard.id);
   if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard.id));
   FailedSources none;
@@ -280,4 +283,4 @@ Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t off
                                        ": " + last.ToString());
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -8,7 +8,7 @@
 #include "decree/client_backend.h"
 #include "kv/api/shard_map.h"
 
-namespace decree::cli {
+namespace decree::bulk {
 
 // `roots` is what ShardCount has returned.
 inline ShardRanges KnownRanges(const Client& db, std::uint32_t roots) {
@@ -22,4 +22,4 @@ inline ShardId LikelyShardOf(std::string_view key, const Client& db, std::uint32
   return known ? known->Locate(key) : ShardOf(key, roots);
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -1,9 +1,9 @@
-#include "client/cli/bulk/shard_gaps.h"
+#include "client/bulk/shard_gaps.h"
 
 #include <boost/json/array.hpp>
 #include <boost/json/value.hpp>
 
-namespace decree::cli {
+namespace decree::bulk {
 namespace {
 
 std::string NameShards(const std::set<std::uint32_t>& shards) {
@@ -28,4 +28,4 @@ void AddGaps(boost::json::object& answer, const ShardGaps& gaps) {
   answer["missing_shards"] = boost::json::array(gaps.missing.begin(), gaps.missing.end());
 }
 
-}  // namespace decree::cli
+}  // namespace decree::bulk

@@ -1,0 +1,37 @@
+// A backup of a running cluster, for the command line and for embedded nodes. Blocks.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "client/bulk/progress.h"
+#include "client/src/node_caller.h"
+#include "decree/backup.h"
+#include "decree/client.h"
+
+namespace decree::bulk {
+
+struct BackupRequest {
+  BackupOptions options;                                // only `directory`, `base` and `full`
+  bool partial = false;                                 // shards without a quorum are no error
+  std::chrono::milliseconds timeout = kDefaultTimeout;  // of reading the shard map
+  ProgressSink progress = IgnoreProgress;
+};
+
+struct BackupReport {
+  BackupManifest manifest;
+  std::string base;
+  std::uint64_t bytes_read = 0;
+  bool whole_transactions = true;
+  std::chrono::milliseconds paused{0};            // transactions, in total
+  std::map<std::uint32_t, std::string> refusals;  // why responding nodes gave no copy, by shard
+};
+
+// `calls` and `db` must reach the same cluster. After an error, the same request resumes the
+// backup.
+Result<BackupReport> BackUp(const BackupRequest& request, client::NodeCaller& calls,
+                            const Client& db);
+
+}  // namespace decree::bulk

@@ -1,0 +1,152 @@
+#include "server/embedded/node_admin.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <thread>
+
+namespace decree {
+namespace {
+
+namespace json = boost::json;
+
+// Null if it is absent.
+const json::value* FieldOf(const json::value& object, std::string_view name) {
+  return object.is_object() ? object.get_object().if_contains(name) : nullptr;
+}
+
+std::string TextField(const json::value& object, std::string_view name) {
+  const json::value* field = FieldOf(object, name);
+  return field != nullptr && field->is_string() ? std::string(field->get_string()) : std::string();
+}
+
+template <class Number = std::uint32_t>
+Number NumberField(const json::value& object, std::string_view name) {
+  boost::system::error_code ignored;
+  const json::value* field = FieldOf(object, name);
+  return field != nullptr ? field->to_number<Number>(ignored) : 0;
+}
+
+json::array ArrayField(const json::value& object, std::string_view name) {
+  const json::value* field = FieldOf(object, name);
+  return field != nullptr && field->is_array() ? field->get_array() : json::array();
+}
+
+// problem+json: `code` is from the common vocabulary, `detail` (or `title`) is for people.
+Error ProblemToError(const AdminReply& reply) {
+  boost::system::error_code ignored;
+  const json::value body = json::parse(reply.body, ignored);
+  const std::string name = TextField(body, "code");
+  std::string detail = TextField(body, "detail");
+  if (detail.empty()) detail = TextField(body, "title");
+  for (int i = 0; i <= static_cast<int>(kMaxErrc); ++i) {
+    if (ErrcName(static_cast<Errc>(i)) == name) return {static_cast<Errc>(i), detail};
+  }
+  return Error(Errc::kIo, "status " + std::to_string(reply.status) + ": " + detail);
+}
+
+Result<json::value> GetAdminJson(const Client& client, const std::string& resource,
+                                 std::chrono::milliseconds timeout = kNodeAdminTimeout) {
+  const Result<AdminReply> reply = Administer(client, "GET", "/v1/admin/" + resource, {}, timeout);
+  if (!reply) return reply.error();
+  boost::system::error_code malformed;
+  json::value body = json::parse(reply->body, malformed);
+  if (malformed) return Error(Errc::kCorruption, "the response is not JSON: " + resource);
+  return body;
+}
+
+ShardInfo ToShardInfo(const json::value& shard) {
+  ShardInfo info{.id = NumberField(shard, "id"),
+                 .keys = NumberField<std::uint64_t>(shard, "keys"),
+                 .bytes = NumberField<std::uint64_t>(shard, "bytes")};
+  if (const std::uint32_t leader = NumberField(shard, "leader")) info.leader = leader;
+  for (const json::value& replica : ArrayField(shard, "replicas")) {
+    info.replicas.push_back({NumberField(replica, "node"), NumberField(replica, "disk"),
+                             TextField(replica, "role") == "voter"});
+  }
+  return info;
+}
+
+bool MayPass(const Error& error) {
+  return error == Errc::kUnavailable || error == Errc::kBusy || error == Errc::kDeadlineExceeded;
+}
+
+// Repeats `attempt`, which gets the time that it may take, while its error may pass.
+template <class Attempt>
+Status PollUntil(std::chrono::milliseconds timeout, const Attempt& attempt) {
+  using std::chrono::milliseconds;
+  constexpr milliseconds kPollPause{20};
+  constexpr milliseconds kShortestAttempt{100};
+  const auto began = std::chrono::steady_clock::now();
+  const auto left = [&] {
+    return std::max(timeout, milliseconds()) -
+           std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - began);
+  };
+  while (true) {
+    Status status = attempt(std::clamp(left(), kShortestAttempt, kNodeAdminTimeout));
+    if (status || !MayPass(status.error()) || left() <= milliseconds()) return status;
+    std::this_thread::sleep_for(kPollPause);
+  }
+}
+
+}  // namespace
+
+Result<AdminReply> Administer(const Client& client, std::string_view method,
+                              const std::string& target, const std::string& body,
+                              std::chrono::milliseconds timeout) {
+  auto reply = client.Admin(method, target, body, timeout);
+  if (reply && reply->status >= 400) return ProblemToError(*reply);
+  return reply;
+}
+
+Result<ClusterStatus> ReadClusterStatus(const Client& client) {
+  const Result<json::value> cluster = GetAdminJson(client, "cluster");
+  if (!cluster) return cluster.error();
+  const Result<json::value> nodes = GetAdminJson(client, "nodes");
+  if (!nodes) return nodes.error();
+  const Result<json::value> shards = GetAdminJson(client, "shards");
+  if (!shards) return shards.error();
+  ClusterStatus status{.leader = NumberField(*cluster, "leader"),
+                       .nodes_up = NumberField(*cluster, "nodes_up"),
+                       .shards_healthy = NumberField(*cluster, "shards_healthy"),
+                       .shards_under_replicated = NumberField(*cluster, "shards_under_replicated"),
+                       .shards_leaderless = NumberField(*cluster, "shards_leaderless"),
+                       .moves_active = NumberField(*cluster, "moves_active")};
+  for (const json::value& node : ArrayField(*nodes, "nodes")) {
+    status.nodes.push_back(
+        {NumberField(node, "id"), TextField(node, "name"), TextField(node, "zone"),
+         TextField(node, "rpc"), TextField(node, "state"), NumberField(node, "replicas"),
+         NumberField(node, "leaders"), NumberField<std::uint64_t>(node, "bytes")});
+  }
+  for (const json::value& shard : ArrayField(*shards, "shards"))
+    status.shards.push_back(ToShardInfo(shard));
+  return status;
+}
+
+// A linearizable scan needs the leader of every shard. This prefix lets it read at most one row.
+Status WaitForLeaders(const Client& client, std::chrono::milliseconds timeout) {
+  return PollUntil(timeout, [&](std::chrono::milliseconds left) -> Status {
+    const auto page = client.Scan({.prefix = std::string(kMaxKeyBytes, '\xFF'), .read = {left}});
+    if (page) return {};
+    if (!MayPass(page.error())) return page.error();
+    return Error(Errc::kUnavailable,
+                 "a shard has no leader; check that a majority of the nodes is running: " +
+                     page.error().detail());
+  });
+}
+
+Status WaitForMoveToEnd(const Client& client, std::uint64_t move,
+                        std::chrono::milliseconds timeout) {
+  const std::string id = std::to_string(move);
+  return PollUntil(timeout, [&](std::chrono::milliseconds left) -> Status {
+    const Result<json::value> state = GetAdminJson(client, "moves/" + id, left);
+    if (!state) return state.error();
+    const std::string stage = TextField(*state, "stage");
+    if (stage == "done") return {};
+    if (stage == "rolled_back")
+      return Error(Errc::kConflict,
+                   "move " + id + " was rolled back: " + TextField(*state, "error"));
+    return Error(Errc::kDeadlineExceeded, "move " + id + " is still at stage " + stage);
+  });
+}
+
+}  // namespace decree
