@@ -125,6 +125,8 @@ def test_scenario_43_a_stale_placement_leader_changes_nothing(cluster):
     wait_until("it knows who leads now",
                lambda: _leads_placement(stale) not in (None, stale.id), 20)
     wait_until("it gives up its copy", lambda: not _rows(stale), 20)
+    # A comparison leaves out a node that is not reported to be up yet.
+    wait_until("it is up", lambda: other.get_json("/v1/admin/cluster")["nodes_up"] == 4, 30)
     expect(_placement(other) == before, f"{_placement(other)}, and before {before}")
     cluster.expect_equal_replicas()
 

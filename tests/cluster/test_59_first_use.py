@@ -31,7 +31,8 @@ def test_rows_of_a_table_are_stored_as_json(cluster):
         stored = json.loads(run(cluster, "get", "007").stdout)
         expect(stored == {"name": 'A, "B"', "id": "007", "age": "36"}, str(stored))
         run(cluster, "del", "007")
-    for content, said in ((b"a,id,a\n1,2,3\n", "two columns"), (b"a,id\n\xe9,2\n", "UTF-8")):
+    for content, said in ((b"a,id,a\n1,2,3\n", "two columns"), (b"a,id\n\xe9,2\n", "UTF-8"),
+                          (b"a,id,b\n1,2,3\n4,5\n", "only 2 columns")):
         expect(said in preview(cluster, content, *flags, status=1), said)
 
 

@@ -82,11 +82,12 @@ class TableSource final : public RecordSource {
   // Every cell becomes a string, because a table does not say whether 007 is a number.
   std::optional<Result<Record>> WholeRow() {
     DECREE_CHECK(layout_.header.has_value());
+    if (row_.cells.size() < layout_.columns.max_width) return TooFewColumns();
     boost::json::object object;
     for (std::size_t i = 0; i < layout_.columns.max_width; ++i) {
       const std::string& name = layout_.header->cells[i].text;
       object[name] = nullptr;
-      if (i >= row_.cells.size() || IsNull(i)) continue;
+      if (IsNull(i)) continue;
       Cell& cell = row_.cells[i];
       if (!IsUtf8(cell.text) || !IsUtf8(name))
         return Invalid("JSON cannot hold text that is not UTF-8; convert the file first");

@@ -5,6 +5,7 @@
 #include <atomic>
 
 #include "client/bulk/backup_cut.h"
+#include "client/src/transport/node_calls.h"
 #include "tests/client/fake_server.h"
 
 namespace decree::bulk {

@@ -114,7 +114,8 @@ TEST(BatchFileTest, SaysWhichOperationIsWrongAndHow) {
       {R"({"op":"add","key":"b","delta":1,"ttl":"never"})",
        "operation 1: the ttl \"never\" is only valid for touch"},
       {R"({"op":"set","key":"b","value":"x"})",
-       "operation 1: \"op\" must be put, delete, check, get, add or touch, found \"set\""},
+       "operation 1: \"op\" must be put, delete, check, get, add, touch or check_range, found "
+       "\"set\""},
       {R"({"op":"put","key":"b","value":null})", "operation 1: put requires a \"value\""},
       {R"({"op":"put","value":"b"})", "operation 1: missing field \"key\""},
       {R"({"op":"check","key":"b"})",

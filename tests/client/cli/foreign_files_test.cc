@@ -230,7 +230,8 @@ TEST(JsonDocumentsTest, StoresTheWholeRecordWhateverItsFieldsAreCalled) {
        {document, "[ " + document + "\n]", R"({"data":[)" + document + "]}"}) {
     ExpectPairs(file, {{"u1", document}}, {.key_column = "id", .value_column = "."});
   }
-  EXPECT_THAT(ReadFile("id,n\n1,2\n", {.value_column = "."}).refusal, HasSubstr("not JSON"));
+  EXPECT_THAT(ReadFile("id,n\n1,2\n", {.value_column = "."}).refusal,
+              HasSubstr("requires --key-column"));
 }
 
 TEST(JsonDocumentsTest, AFirstRecordWithoutItsKeyIsNoContainer) {

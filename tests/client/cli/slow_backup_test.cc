@@ -2,10 +2,10 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <sstream>
 
 #include "client/bulk/backup_run.h"
 #include "client/cli/temp_dir.h"
+#include "client/src/transport/node_calls.h"
 #include "tests/client/fake_server.h"
 
 namespace decree::bulk {
@@ -69,16 +69,13 @@ TEST_F(SlowBackupTest, PausedTransactionsDoNotWaitForMinutes) {
 
 TEST_F(SlowBackupTest, ABackupWithoutAFenceKeepsItsFilesOpen) {
   slow_ = Method::kBackupRead;
-  const Result<TempDir> directory = TempDir::Make("decree-slow-backup-test");
-  std::stringstream text;
-  Context context(text, text, text);
+  const auto directory = cli::TempDir::Make("decree-slow-backup-test");
   ClientOptions options;
   options.endpoints = {server_.address()};
-  const auto backend = client::ConnectRemote(options).value();
+  const Client db = Client::Connect(options).value();
   const auto writer =
       BackupWriter::Begin({.directory = directory->path() + "/backup", .shards = 1});
-  EXPECT_FALSE(BackupRun(context, calls_, *backend, **writer, ShardRanges(1)).Run(nullptr));
-  backend->Close();
+  EXPECT_FALSE(BackupRun({}, calls_, db, **writer, ShardRanges(1)).Run(nullptr));
   EXPECT_EQ(touched_id_, 7U);
 }
 

@@ -12,7 +12,9 @@ std::string Words(const DoneWrite& write) {
          std::to_string(write.version);
 }
 
-bool MayExpire(const std::string& key) { return key.starts_with("ttl") || key == "lock"; }
+bool MayExpire(const std::string& key) {
+  return key.starts_with("ttl") || key.ends_with("-ttl") || key == "lock";
+}
 
 }  // namespace
 

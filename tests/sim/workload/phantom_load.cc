@@ -48,7 +48,7 @@ void PhantomLoad::Commit(const KeyRange& range, ScanResult page) {
   // A key elsewhere makes the shard of a tag a participant.
   if (random.Chance(0.3)) ops.push_back({BatchOpKind::kCheck, "gen" + number, {}, Unchanged(0)});
   if (writes && random.Chance(0.4)) {
-    const std::string expiring = prefix + std::to_string(kLowestGeneration);
+    const std::string expiring = prefix + std::to_string(kLowestGeneration) + "-ttl";
     const std::uint64_t ttl_ms = random.Chance(0.5) ? kKeepTtlMs : random.Between(10, 5000);
     ops.push_back({BatchOpKind::kGet, expiring});
     ops.push_back({BatchOpKind::kPut, expiring, number, {}, ttl_ms});
