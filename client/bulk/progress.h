@@ -15,8 +15,8 @@ struct PhaseProgress {
   std::uint64_t done = 0;
   std::uint64_t total = 0;
   bool finished = false;
-  std::optional<std::uint64_t> records = {};
-  std::optional<std::uint64_t> bytes_read = {};
+  std::optional<std::uint64_t> records;
+  std::optional<std::uint64_t> bytes_read;
 };
 // Called by one thread at a time.
 using ProgressSink = std::function<void(const PhaseProgress&)>;

@@ -88,7 +88,7 @@ Status RestoreRun::Verify() {
 
 Status RestoreRun::Visited(bool expiring, const Visit& visit) const {
   for (std::uint32_t shard = 0; shard < sources(); ++shard) {
-    const Status read = backup_.ForEach(shard, [&](const BackupRecord& record) {
+    Status read = backup_.ForEach(shard, [&](const BackupRecord& record) {
       const bool wanted = (record.expires_at_ms != 0) == expiring;
       if (wanted && !Interrupted()) visit(record);
     });
@@ -103,7 +103,7 @@ Status RestoreRun::LookUp(bool expiring, const Judge& judge) const {
   ReadOptions options;
   options.timeout = timeout_;
   std::atomic<Errc> failure{Errc::kOk};
-  const Status read = Visited(expiring, [&](const BackupRecord& record) {
+  Status read = Visited(expiring, [&](const BackupRecord& record) {
     if (failure != Errc::kOk) return;
     window.Acquire();
     const auto answered = [&, key = std::string(record.key), value = std::string(record.value),
@@ -171,7 +171,7 @@ Status RestoreRun::RemoveExpiring() {
   std::atomic<Errc> failure{Errc::kOk};
   WriteOptions options;
   options.timeout = timeout_;
-  const Status read = Visited(true, [&](const BackupRecord& record) {
+  Status read = Visited(true, [&](const BackupRecord& record) {
     if (failure != Errc::kOk) return;
     window.Acquire();
     db_.AsyncDel(record.key, options, [&](const Result<bool>& done) {
@@ -192,7 +192,7 @@ Status RestoreRun::Write(const char* name, bool expiring) {
   progress_({name, 0, total, false, 0});
   Importer importer(db_, shards_, kWritesAtOnce, kTimeoutsPerRecord * timeout_);
   std::uint64_t read = 0;
-  const Status visited = Visited(expiring, [&](const BackupRecord& record) {
+  Status visited = Visited(expiring, [&](const BackupRecord& record) {
     if (importer.failed() > 0) return;
     if (++read % 64 == 0) progress_({name, read, total, false, read});
     if (expiring && record.expires_at_ms <= time_.NowMs()) {
@@ -254,7 +254,7 @@ Status RestoreRun::CompareLasting() {
 
 Status RestoreRun::CompareExpiring() {
   std::atomic<std::uint64_t> wrong{0};
-  const Status read = LookUp(true, [&](const BackupRecord& record, const Result<Value>& got) {
+  Status read = LookUp(true, [&](const BackupRecord& record, const Result<Value>& got) {
     wrong += got ? got->value != record.value : time_.NowMs() < record.expires_at_ms;
   });
   if (!read) return read;

@@ -28,7 +28,7 @@ void Replace(std::string& text, std::string_view from, std::string_view to) {
 }  // namespace
 
 std::string ToCursor(const std::string& key) {
-  std::string bytes = kCursorVersion + key;
+  const std::string bytes = kCursorVersion + key;
   std::string text = ToBase64(bytes + CheckOf(bytes));
   while (text.ends_with('=')) text.pop_back();
   Replace(text, "+/", "-_");

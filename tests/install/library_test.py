@@ -20,6 +20,7 @@ EXPORTED = {
     "decree::" + name for name in
     ("ParseClientUri", "ParseDuration", "WatchStream::Next", "WatchStream::cursor",
      "Transaction::Get", "Transaction::Put", "Transaction::Del",
+     "Transaction::Add", "Transaction::Count", "Transaction::MultiGet", "Transaction::Scan",
      "RowRange::RowRange", "RowRange::begin", "RowRange::Advance",
      "ErrcName", "IsRetryable", "MaybeApplied", "DecreeCategory", "make_error_code",
      "make_error_condition", "Error::ToString", "operator<<", "throw_exception_from_error",
