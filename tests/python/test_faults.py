@@ -2,6 +2,7 @@
 import asyncio
 import json
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
@@ -128,6 +129,48 @@ def test_a_silent_node_is_left(cluster):
             equal(db.add("n"), 1)
         finally:
             released.set()
+
+
+def test_cancelled_calls_leave_a_silent_node(cluster):
+    released = threading.Event()
+
+    async def get_twice():
+        async with connect(silent, healthy, kind=decree.AsyncClient) as db:
+            with raises(asyncio.TimeoutError):
+                await asyncio.wait_for(db.get("k"), 0.5)
+            released.set()
+            return await db.get("k")
+
+    with proxy(lambda request: request.respond(200, b"silent", '"1"') if released.is_set()
+               else released.wait(300)) as silent, \
+            proxy(lambda request: request.respond(200, b"healthy", '"1"')) as healthy:
+        equal(asyncio.run(get_twice()).text, "healthy")
+
+
+def test_an_idempotency_key_with_special_characters_can_be_repeated(cluster):
+    key, sent = "order:7 \u00e9 100%", set()
+
+    def handle(request):
+        sent.add(request.headers["Idempotency-Key"])
+        request.respond(500, b"")
+
+    with proxy(handle) as failing, connect(failing) as db:
+        for _ in range(2):
+            with raises(decree.OutcomeUnknown) as caught:
+                db.add("n", idempotency_key=key)
+            key = caught[0].idempotency_key
+    equal(len(sent), 1)
+
+
+def test_a_slow_delete_by_prefix_is_not_sent_twice(cluster):
+    def handle(request):
+        time.sleep(3.5)
+        request.respond(200, b'{"deleted":9}')
+
+    with proxy(handle) as slow, \
+            proxy(lambda request: request.respond(200, b'{"deleted":0}')) as other, \
+            connect(slow, other) as db:
+        equal(db.delete_prefix("k"), 9)
 
 
 def test_a_watch_that_ended_within_its_initial_values_gets_them_all(cluster):

@@ -1,4 +1,5 @@
 """Delivers one request: chooses a node, retries, and tracks whether a write may have applied."""
+import asyncio
 import random
 import re
 import ssl
@@ -6,7 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, unquote, urlencode
 
 import httpx
 
@@ -18,6 +19,7 @@ T = TypeVar("T")
 
 _MAX_TIMEOUT_S = 1800  # Retries must end well within the hour that an idempotency key lasts.
 _FIRST_ATTEMPT_S = 2.0
+_SLOW_S = 0.05  # A call that is cancelled sooner says nothing about its node.
 _RESPONSE_MARGIN_S = 1.0  # Lets a node report its own timeout, which tells the outcome.
 _STREAM_SILENCE_S = 15.0  # A watch gets a keep-alive every 5 seconds.
 _TEMPORARY = (408, 429, 502, 503, 504)
@@ -83,11 +85,20 @@ class Session:
     async def call(self, request: Request[T]) -> T:
         deadline = time.monotonic() + self.timeout_s
         endpoint, attempt_s, backoff = self.endpoint, _FIRST_ATTEMPT_S, pauses()
-        unknown = False
+        unknown, sent_key = False, request.headers.get("Idempotency-Key")
         untried, trusted = set(self._endpoints), set(self._endpoints)
         while True:
             began = time.monotonic()
-            ended = await self._attempt(request, endpoint, min(attempt_s, deadline - began))
+            timeout_s = max(min(attempt_s, deadline - began), 0.001)
+            # Without a key, an abandoned attempt could still run after its retry has returned.
+            response_s = deadline - began if request.writes and not sent_key else timeout_s
+            try:
+                ended = await self._attempt(request, endpoint, timeout_s, response_s)
+            except asyncio.CancelledError:
+                # Callers with short timeouts of their own would never leave a silent node.
+                if time.monotonic() - began > _SLOW_S:
+                    self.fail_over(endpoint)
+                raise
             if not isinstance(ended, _Failure):
                 return ended
             error, unknown = ended.error, unknown or ended.unknown
@@ -106,13 +117,14 @@ class Session:
         if request.writes and unknown and not _is_remembered(error):
             doubt = OutcomeUnknown(f"the write may have been applied; last attempt: {error}",
                                    "outcome_unknown", error.status)
-            doubt.idempotency_key = request.headers.get("Idempotency-Key")
+            doubt.idempotency_key = sent_key and unquote(sent_key)  # A repeat quotes it again.
             raise doubt from error
         raise error if trusted else Refused(f"{error}; check the tls argument", "unauthorized")
 
-    async def _attempt(self, request: Request[T], endpoint: str, timeout_s: float) -> T | _Failure:
+    async def _attempt(self, request: Request[T], endpoint: str, timeout_s: float,
+                       response_s: float) -> T | _Failure:
         try:
-            response = await self.io.send(self._encode(request, endpoint, max(timeout_s, 0.001)))
+            response = await self.io.send(self._encode(request, endpoint, timeout_s, response_s))
             if not (request.stream and response.is_success):
                 try:
                     await self.io.read(response)
@@ -131,11 +143,12 @@ class Session:
             return _Failure(Unavailable(f"malformed response from {endpoint}: {cause!r}",
                                         "unavailable", response.status_code), True)
 
-    def _encode(self, request: Request[T], endpoint: str, timeout_s: float) -> httpx.Request:
+    def _encode(self, request: Request[T], endpoint: str, timeout_s: float,
+                response_s: float) -> httpx.Request:
         query = {name: value for name, value in request.query.items() if value is not None}
         query["timeout"] = str(format_duration(timeout_s))
-        wait_s = timeout_s + _RESPONSE_MARGIN_S
-        timeout = httpx.Timeout(wait_s, read=_STREAM_SILENCE_S if request.stream else wait_s)
+        read_s = _STREAM_SILENCE_S if request.stream else response_s + _RESPONSE_MARGIN_S
+        timeout = httpx.Timeout(timeout_s + _RESPONSE_MARGIN_S, read=read_s)
         return httpx.Request(
             request.method, f"{endpoint}{request.path}?{urlencode(query, quote_via=quote)}",
             headers=self._headers | request.headers, content=request.body,
