@@ -27,6 +27,10 @@ def test_backups(cluster):
         shell.run("for i in $(seq 20); do build/decree put user/$i value$i; done")
         shell.follow(manual("backup-and-recovery"), "## Back up")
         shell.follow(manual("backup-and-recovery"), "## Restore\n")
+        before = shell.run("build/decree scan")
+        shell.run("build/decree del --prefix user/")
+        shell.follow(manual("backup-and-recovery"), "## Get back a deleted prefix")
+        expect(shell.run("build/decree scan") == before, "the deleted keys are back")
         # In a pipe, the results are worded differently.
         whole = shell.run("build/decree backup verify backups/monday")
         expect("20 records in 8 shards: the backup is whole" in whole, whole)
