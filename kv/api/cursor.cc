@@ -1,5 +1,7 @@
 #include "kv/api/cursor.h"
 
+#include <algorithm>
+
 #include "kv/base/base64.h"
 #include "kv/base/frame.h"
 
@@ -19,10 +21,7 @@ std::string CheckOf(std::string_view bytes) {
 }
 
 void Replace(std::string& text, std::string_view from, std::string_view to) {
-  for (char& c : text) {
-    const std::size_t at = from.find(c);
-    if (at != std::string_view::npos) c = to[at];
-  }
+  for (std::size_t i = 0; i < from.size(); ++i) std::ranges::replace(text, from[i], to[i]);
 }
 
 }  // namespace

@@ -30,6 +30,7 @@ struct ScanRange {
   bool Overlaps(const ScanRange& other) const {
     return Contains(other.lowest()) || other.Contains(lowest());
   }
+  bool operator==(const ScanRange&) const = default;
   DECREE_FIELDS(start, end)  // the prefix is the operation's key, where access checks see it
 };
 
@@ -43,6 +44,7 @@ struct BucketSpan {
   std::uint32_t first = 0;
   std::uint32_t last = kMaxShards - 1;  // inclusive
   bool Contains(std::uint32_t bucket) const { return first <= bucket && bucket <= last; }
+  bool operator==(const BucketSpan&) const = default;
   DECREE_FIELDS(first, last)
 };
 

@@ -347,6 +347,8 @@
       "a range that was read before its slot lacks the writes in between")                        \
   BUG(TTL_NOT_KEPT, "transaction", "kv/txn/batch.cc",                                             \
       "a put that is to keep the TTL removes it")                                                 \
+  BUG(CACHED_RANGE_MISSES_INSERT, "transaction", "kv/state/range_cache.cc",                       \
+      "a cached range lacks a key that was inserted after its last check")                        \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \

@@ -8,7 +8,15 @@ namespace decree::store {
 
 bool RangeHeads::Begin(const RangeRead& read, Slot applied) {
   DECREE_CHECK(read.slot > applied);
-  return reads_.try_emplace({read.slot, read.op.key, read.op.value}, Read{applied}).second;
+  const auto [entry, is_new] =
+      reads_.try_emplace({read.slot, read.op.key, read.op.value}, Read{applied});
+  if (!is_new) return false;
+  const auto check = txn::RangeCheck::Parse(read.op.key, read.op.value);
+  const KeyHeads* cached = check ? cache_.Find(*check) : nullptr;
+  if (cached == nullptr) return true;
+  SOMETIMES(range_found_in_cache);
+  entry->second.rows = RangeRows{*cached};  // a copy, because the cache may evict it meanwhile
+  return false;
 }
 
 void RangeHeads::Finish(const RangeRead& read, RangeRows rows) {
@@ -17,35 +25,43 @@ void RangeHeads::Finish(const RangeRead& read, RangeRows rows) {
 }
 
 void RangeHeads::OnChange(std::string_view key, const RowHead& head, Slot slot) {
+  cache_.OnChange(key, head);
   if (reads_.empty() || DECREE_BUG_RANGE_READ_MISSES_WRITES) return;
   changes_.insert_or_assign(std::string(key), Change{head, slot});
 }
 
-std::optional<txn::RangeState> RangeHeads::Validate(Slot slot, const BatchOpView& op,
-                                                    WallMs now) const {
+std::optional<txn::RangeState> RangeHeads::Validate(Slot slot, const BatchOpView& op, WallMs now) {
   const auto found = reads_.find({slot, std::string(op.key), std::string(op.value)});
   if (found == reads_.end()) return std::nullopt;
   const std::optional<RangeRows>& rows = found->second.rows;
   if (!rows) return std::nullopt;
   const txn::RangeCheck check = txn::RangeCheck::Of(op);
   txn::RangeValidator validator(check, now);
+  const bool caches = check.keys() <= RangeCache::kMaxKeys && cache_.Find(check) == nullptr;
+  KeyHeads current;
+  const auto add = [&](const std::string& key, const RowHead& head) {
+    validator.Add(key, head);
+    if (caches && head.exists && check.Covers(key)) current.emplace_back(key, head);
+  };
   for (const auto& [key, head] : rows->heads) {
-    if (!changes_.contains(key)) validator.Add(key, head);
+    if (!changes_.contains(key)) add(key, head);
   }
   auto change = changes_.lower_bound(check.range.lowest());
   for (;
        change != changes_.end() && check.range.Contains(change->first) && !validator.has_surplus();
        ++change) {
     SOMETIMES(range_changed_after_its_read);
-    validator.Add(change->first, change->second.head);
+    add(change->first, change->second.head);
   }
   if (!rows->complete && !validator.has_surplus()) return std::nullopt;
+  if (caches && !validator.has_surplus()) cache_.Insert(check, std::move(current));
   return validator.Finish();
 }
 
 // Reads begin in the order of their slots, so the first one needs the oldest changes. Pruning
 // visits all changes, so it waits until they have doubled.
-void RangeHeads::Release(Slot applied) {
+void RangeHeads::Release(Slot applied, std::size_t cache_bytes) {
+  cache_.Limit(cache_bytes);
   if (reads_.empty()) return;
   reads_.erase(reads_.begin(), reads_.lower_bound({applied.Next(), {}, {}}));
   if (!reads_.empty() && changes_.size() < 2 * changes_after_pruning_) return;

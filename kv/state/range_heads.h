@@ -9,10 +9,8 @@
 #include <string>
 #include <string_view>
 #include <tuple>
-#include <utility>
-#include <vector>
 
-#include "kv/txn/range_validator.h"
+#include "kv/state/range_cache.h"
 
 namespace decree::store {
 
@@ -24,20 +22,21 @@ struct RangeRead {
 
 // The live rows that a check covers.
 struct RangeRows {
-  std::vector<std::pair<std::string, RowHead>> heads;
+  KeyHeads heads;
   bool complete = true;  // false: the read stopped, because it found too many
 };
 
 class RangeHeads {
  public:
-  // `applied` is the last slot in the rows. Returns false if the same read has begun already.
+  // `applied` is the last slot in the rows. Returns false if no read is needed, because the
+  // range is cached or the same read has begun already.
   bool Begin(const RangeRead& read, Slot applied);
   void Finish(const RangeRead& read, RangeRows rows);
   // Must be called for every change of a data row.
   void OnChange(std::string_view key, const RowHead& head, Slot slot);
   // Returns nothing if what was read cannot decide the check.
-  std::optional<txn::RangeState> Validate(Slot slot, const BatchOpView& op, WallMs now) const;
-  void Release(Slot applied);
+  std::optional<txn::RangeState> Validate(Slot slot, const BatchOpView& op, WallMs now);
+  void Release(Slot applied, std::size_t cache_bytes);
 
  private:
   struct Read {
@@ -52,6 +51,7 @@ class RangeHeads {
   std::map<std::tuple<Slot, std::string, std::string>, Read> reads_;  // by slot, key and value
   std::map<std::string, Change, std::less<>> changes_;
   std::size_t changes_after_pruning_ = 0;
+  RangeCache cache_;
 };
 
 }  // namespace decree::store

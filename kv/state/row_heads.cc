@@ -72,7 +72,7 @@ void RowHeads::FinishPrefetch(std::string_view key, Slot slot, const RowHead& he
 }
 
 void RowHeads::ReleasePrefetched(Slot applied) {
-  ranges_.Release(applied);
+  ranges_.Release(applied, max_recent_bytes_);
   if (prefetched_.empty()) return;
   erase_if(prefetched_, [applied](const auto& entry) { return entry.second.slot <= applied; });
 }

@@ -20,7 +20,7 @@ class RowHeads {
  public:
   static constexpr std::size_t kDefaultLimit = std::size_t{96} << 10;
 
-  // The cache holds about twice `bytes`.
+  // The cache holds about twice `bytes`, and once more for checked ranges.
   void SetLimit(std::size_t bytes) { max_recent_bytes_ = bytes; }
   // Null if nothing is known. Valid until the next change.
   const RowHead* Find(std::string_view key) const;

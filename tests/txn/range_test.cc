@@ -90,6 +90,28 @@ TEST_F(RangeTest, ARangeThatWasReadInAdvanceSeesTheWritesOfEarlierSlots) {
   EXPECT_EQ(Do(check).code, Errc::kPreconditionFailed);
 }
 
+TEST(RangeCacheTest, FollowsChangesAndEvictsWhatOverlapsOrGrows) {
+  const RangeCheck wide{.range = {"a/"}}, narrow{.range = {"a/", "a/2"}}, other{.range = {"b/"}};
+  const RowHead first{true, 1}, second{true, 2};
+  store::RangeCache cache;
+  cache.Insert(wide, {{"a/1", first}, {"a/2", first}});
+  cache.Insert(other, {});
+  cache.OnChange("a/1", {});
+  for (const char* key : {"a", "a/2", "a/3", "a0"}) cache.OnChange(key, second);
+  EXPECT_EQ(*cache.Find(wide), (store::KeyHeads{{"a/2", second}, {"a/3", second}}));
+  EXPECT_FALSE(cache.Find({{0, 1}, wide.range}));
+  cache.Insert(narrow, {});
+  EXPECT_FALSE(cache.Find(wide));
+  cache.Insert(wide, {});
+  EXPECT_FALSE(cache.Find(narrow));
+  for (std::size_t i = 0; i <= store::RangeCache::kMaxKeys; ++i)
+    cache.OnChange("a/" + std::to_string(i), first);
+  EXPECT_FALSE(cache.Find(wide));
+  EXPECT_TRUE(cache.Find(other));
+  cache.Limit(1000);
+  EXPECT_FALSE(cache.Find(other));
+}
+
 TEST_F(RangeTest, RefusesMalformedAndOversizedChecks) {
   const std::string token = ToRangeToken(Scan());
   EXPECT_EQ(Encode(ParseRangeToken(token).value()), Encode(Scan()));
