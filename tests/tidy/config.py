@@ -151,6 +151,7 @@ TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", 
 COVERED_BY = {
     "kv/base/process_exit.cc": ("tests/install/exit_test.py", "it needs a real exit"),
     "kv/api/range_check.cc": ("tests/txn/range_test.cc", "checks against a shard"),
+    "kv/state/range_cache.cc": ("tests/txn/range_test.cc", "beside the checks that use it"),
     "kv/state/range_heads.cc": ("tests/txn/range_test.cc", "checks against a shard"),
     "kv/engine/rocksdb/rocks_statics.cc": ("tests/install/exit_test.py", "it needs a real exit"),
     "kv/api/cursor.cc": ("tests/api/key_scan_test.cc", "the cursors of scans"),
