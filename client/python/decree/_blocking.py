@@ -100,7 +100,8 @@ class Client:
     """A blocking client. Threads may share it, but a forked process needs its own.
 
     Keys and values are bytes, or text that is stored as UTF-8. A failed request is retried on the
-    next node. A write carries an idempotency key, so that it is applied at most once.
+    next node. Every write but `delete_prefix` carries an idempotency key, so that it is applied
+    at most once.
     """
 
     def __init__(self, endpoints: str | Iterable[str], *, token: str | None = None,
