@@ -23,7 +23,7 @@ const PANELS = [
   ['overview', showSummary, ['cluster', 'nodes', 'shards', 'placement']],
   ['overview', showMatrix, ['cluster', 'shards', 'nodes', 'moves']],
   ['overview', showRebalance, ['cluster', 'moves', 'shards']],
-  ['overview', showMoves, ['moves']],
+  ['overview', showMoves, ['moves', 'shards']],
   ['overview', showNodes, ['nodes', 'shards']],
   ['overview', showTraffic, ['cluster', 'nodes', 'moves']],
   ['plan', showPlan, ['cluster']],

@@ -14,6 +14,7 @@ const HINT = 'Shard, nodes and stage of each move. Select one to inspect, pause 
 const [pauseButton, cancelButton] = [find('#move-pause'), find('#move-cancel')];
 
 let shown = [];
+let cleaning = [];  // shards, after their split
 let selected = null;  // one of `shown`
 
 function progressOf(move) {
@@ -32,10 +33,10 @@ function wayOf(move) {
 }
 
 function routeOf(move) {
-  if (isSplit(move)) return `split ${move.shard} + ${move.child}`;
+  if (isSplit(move)) return `splits off ${move.child}`;
   const {from, to} = move;
-  if (from === null) return `new → ${to}`;
-  return to === null ? `remove ${from}` : `${from} → ${to}`;
+  if (from === null) return `new on node ${to}`;
+  return to === null ? `leaves node ${from}` : `node ${from} → ${to}`;
 }
 
 // No time left for one move: moves share the rate of a disk unevenly, so it would mislead.
@@ -70,17 +71,23 @@ function create(move) {
   const row = {route: make('span'), stage: make('small'), fill: make('i')};
   row.bar = make('span', {class: 'bar', role: 'progressbar', 'aria-valuemin': 0,
                           'aria-valuemax': 100}, row.fill);
-  row.button = make('button', {onclick: () => select(move)}, make('b', {}, String(move.shard)),
+  row.button = make('button', {onclick: () => select(move)},
+                    make('b', {}, `${move.shard === 'placement' ? '' : 'shard '}${move.shard}:`),
                     row.route, row.stage);
   row.element = make('li', {'data-move': move.id, 'data-shard': move.shard}, row.button, row.bar);
   return row;
 }
 
+// A split is done long before its halves have removed each other's keys.
+const cleanupOf = (move) => ['sweeping', 'compacting'].find((state) =>
+  isSplit(move) && move.stage === 'done' &&
+  cleaning.some((shard) => shard[state] && [move.shard, move.child].includes(shard.id)));
+
 function update(row, move) {
   const progress = progressOf(move);
   const name = `Move of ${shardName(move.shard)}, ${wayOf(move)}`;
   say(row.route, routeOf(move));
-  say(row.stage, stageName(move));
+  say(row.stage, cleanupOf(move) ?? stageName(move));
   row.fill.style.transform = `scaleX(${progress})`;
   mark(row.bar, 'aria-valuenow', Math.round(progress * 100));
   mark(row.bar, 'aria-label', name);
@@ -122,7 +129,8 @@ export function inShownOrder(moves) {
   return [...active, ...ended.slice(0, MOST_ENDED)];
 }
 
-export function showMoves({moves}) {
+export function showMoves({moves, shards}) {
+  cleaning = shards.filter((shard) => shard.sweeping || shard.compacting);
   shown = inShownOrder(moves);
   selected = shown.find(({id}) => id === selected?.id) ?? null;
   paint();

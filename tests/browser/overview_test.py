@@ -98,7 +98,7 @@ def check_the_list_of_moves(dashboard):
     """It is compact, sorted by shard, and names the stages as the API and the CLI do."""
     rows = dashboard.page.value("""[...document.querySelectorAll('#moves [data-state=moving]')]
         .map((row) => ['b', 'small'].map((part) => row.querySelector(part).textContent))""")
-    shards = [int(shard) for shard, _ in rows if shard != "placement"]
+    shards = [int(shard[len("shard "):-1]) for shard, _ in rows if shard != "placement:"]
     expect(len(shards) > 20 and shards == sorted(shards), f"the order: {shards}")
     expect("snapshot" in [stage for _, stage in rows], f"the stages: {rows}")
     expect("Cancel" not in dashboard.text("#moves"), "no actions until a move is selected")
