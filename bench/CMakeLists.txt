@@ -5,9 +5,8 @@ file(GLOB micro_sources CONFIGURE_DEPENDS micro/*.cc)
 decree_program(decree-bench-micro SOURCES ${micro_sources}
   DEPS decree_node decree_rocks decree_plan_script benchmark::benchmark_main)
 # The load generator of large.py.
-decree_program(decree-bench-load
-  SOURCES load/main.cc load/http_pool.cc load/valkey_client.cc cluster/load/load_loop.cc
-  DEPS decree_client)
+decree_program(decree-bench-load SOURCES load/valkey_client.cc COLD load/main.cc DEPS decree_cli)
+decree_malloc(decree-bench-load)
 decree_program(decree-bench-lock SOURCES lock/main.cc DEPS decree_client)
 decree_program(decree-bench-range SOURCES range/main.cc DEPS decree_client)
 # The baseline of large.py's row "floor". It has the allocator of decreed.

@@ -25,6 +25,7 @@ from large_rows.subject import TINY, Build, Sizes, Subject, Tools
 
 ROOT = Path(__file__).resolve().parents[1]
 SIZE_OPTIONS = {"keys": "keys in the filled cluster", "value_bytes": "size of their values",
+                "shards": "its shards",
                 "rounds": "rounds of the rows that measure rates", "seconds": "duration of a load",
                 "control_s": "seconds of each control interval of a rebalance",
                 "sustained_s": "seconds of saturated puts in the row sustained",

@@ -105,14 +105,13 @@ class MeasurementTest(unittest.TestCase):
 
 
 class RebalanceTest(unittest.TestCase):
-    def test_a_step_is_compared_with_the_controls_on_both_sides(self) -> None:
-        measured = [Interval(100, 1, 1, p99_ms) for p99_ms in (90, 2, 6, 4, 20, 6)]
+    def test_a_step_takes_its_ratios_and_targets_from_the_load(self) -> None:
+        measured = [Interval(100, 1, 1, 1, 1, {"p99": n}, {"p99": {"max": 3}}) for n in range(6)]
         outcomes = [rebalance.Outcome(7, [0, 0, 0, 4, 8]), rebalance.Outcome(9, [0])]
-        found = {one.name: one.value for one in rebalance.figures("x", measured, outcomes)}
-        self.assertLessEqual({"x: failed requests": 6, "x, add: p99 / control": 2,
-                              "x, drain: p99 / control": 4, "x, drain: s": 9,
-                              "x, add: median pause, ms": 6, "x, add: max pause, ms": 8,
-                              "x, drain: median pause, ms": 0}.items(), found.items())
+        self.assertLessEqual({Figure("x: failed requests", 6, at_most(0)),
+                              Figure("x, drain: p99 / control", 4, at_most(3)),
+                              Figure("x, add: median pause, ms", 6)},
+                             set(rebalance.figures("x", measured, outcomes)))
 
     def test_only_the_moves_of_a_step_count(self) -> None:
         moves = [{"created": created, "finished": finished, "switch_pause_ms": pause}

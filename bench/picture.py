@@ -14,7 +14,8 @@ PICTURE = os.path.join(ROOT, "bench/rebalance.svg")
 COMMAND = ["bench", "rebalance", "--nodes", "3", "--grow", "1", "--keys", "60000", "--shards", "64",
            "--phase-seconds", "10", "--no-control"]
 SHOWN = {"baseline": "three nodes", "add_node": "a fourth node joins and fills",
-         "moves": "manual shard moves", "drain": "a node is drained", "after": "no moves"}
+         "moves": "manual shard moves", "drain": "a node is drained", "after": "no moves",
+         "split": "shards split", "calm": "no moves"}
 WIDTH, LEFT, RIGHT = 860, 62, 846
 STYLE = """
 :root{--ground:#fff;--line:#dfe3e9;--ink:#18202b;--soft:#5a6676;--main:#0b4f8a;--thin:#5f9fd0;
@@ -36,7 +37,7 @@ class Drawing:
     def __init__(self, report):
         self.report, self.parts, self.phases = report, [], []
         at = 0
-        for phase in report["phases"]:
+        for phase in report.get("intervals", report["phases"]):
             if phase["phase"] == "most":  # before the load that is drawn
                 continue
             if phase["phase"] in SHOWN:
@@ -68,12 +69,12 @@ class Drawing:
 def draw_head(drawing, bottom):
     report = drawing.report
     moved = sum(move["done"] for move in report["moved"])
-    failed = sum(phase["failed"] for phase in report["phases"])
-    requests = sum(phase["ops"] for phase in report["phases"])
+    failed = report.get("failed", sum(phase["failed"] for phase in report["phases"]))
+    requests = sum(phase["ops"] for phase in report.get("intervals", report["phases"]))
     drawing.add("text", f"{moved} live moves under load: {failed or 'none'} of {requests:,} "
                 "requests failed", x=20, y=36, kind="title")
     for name, begin, end in drawing.phases:
-        if name in ("moves", "add_node", "drain"):
+        if name in ("moves", "add_node", "drain", "split"):
             drawing.add("rect", x=drawing.x(begin), y=74, height=bottom - 74, kind="shade",
                         width=round(drawing.x(end) - drawing.x(begin) - 1, 1))
         if drawing.x(end) - drawing.x(begin) > 7 * len(SHOWN[name]):

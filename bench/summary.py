@@ -31,7 +31,8 @@ def _rebalance(report):
     yield "scale-out: bytes moved vs minimum", report["filling"].get("bytes_of_least", 0)
     yield "scale-out: replicas from the mean", report["filling"].get("furthest_from_mean", 0)
     for figure in ("failed", "retries", "redirects"):
-        yield f"{figure}, all phases", sum(phase[figure] for phase in report["phases"])
+        yield f"{figure}, all phases", report.get(
+            figure, sum(phase[figure] for phase in report["phases"]))
 
 
 def _move(report):

@@ -1,32 +1,75 @@
 // bench put|get|ycsb|txn|rebalance|move|report
 #include "bench/cluster/bench_move.h"
-#include "bench/cluster/bench_rebalance.h"
 #include "bench/cluster/bench_serve.h"
+#include "bench/cluster/load/bench_judge.h"
+#include "bench/cluster/rebalance/run.h"
 #include "bench/cluster/results/bench_save.h"
+#include "bench/cluster/results/tables.h"
+#include "client/cli/interrupt.h"
 
 namespace decree::cli {
 namespace {
+
+constexpr const char* kWorkloadHelp =
+    "a: half reads, half updates. b: 95% reads, 5% updates. c: only reads. d: 95% reads of recent "
+    "keys, 5% inserts. e: 95% scans of up to 100 keys, 5% inserts. f: half reads, half "
+    "read-modify-writes.";
+// The history and the timeline stay in memory.
+constexpr std::chrono::hours kLongestObservation{6};
+
+template <class Args>
+int RunAndReport(Context& context, const Args& args) try {
+  const InterruptGuard guard;
+  for (const std::string& file : {args.json, args.html}) OrThrow(CheckWritable(file));
+  auto [report, problems] = RunBench(context, args);
+  if (Interrupted()) return kExitInterrupted;
+  PrintReport(context, report);
+  OrThrow(SaveReport(report, args.json, args.html));
+  const auto missed = [](const json::value& target) { return At(target, "met") == false; };
+  if (args.judge && std::ranges::any_of(List(report, "targets"), missed))
+    problems.push_back("a target was missed");
+  for (const std::string& problem : problems) context.err << "PROBLEM: " << problem << '\n';
+  return problems.empty() ? kExitOk : kExitError;
+} catch (const BenchFailure& failure) {
+  return Interrupted() ? kExitInterrupted : context.Fail(failure.error);
+}
+
+void AddCommonOptions(CLI::App* command, BenchArgs& args, std::size_t min_value_bytes) {
+  command
+      ->add_option("--decreed", args.decreed,
+                   "Path of decreed. By default, it is taken from this program's directory.")
+      ->type_name("FILE");
+  command->add_option("--json", args.json, "Write the report to this file as JSON.")
+      ->type_name("FILE");
+  command->add_option("--html", args.html, "Write the report to this file as HTML.")
+      ->type_name("FILE");
+  command->add_option("--value-bytes", args.value_bytes, "Size of each value, such as 100 or 4KiB.")
+      ->transform(ByteSizeUnits())
+      ->check(CLI::Range(min_value_bytes, kMaxValueBytes))
+      ->capture_default_str();
+}
+
+void AddSizeOptions(CLI::App* command, BenchArgs& args, int min_nodes) {
+  command->add_option("--keys", args.keys, "Number of keys.")
+      ->check(CLI::Range(1, 1'000'000'000))
+      ->capture_default_str();
+  command->add_option("--nodes", args.nodes, "Initial number of nodes in the local cluster.")
+      ->check(CLI::Range(min_nodes, 16))
+      ->capture_default_str();
+  command
+      ->add_option("--shards", args.shards,
+                   "Number of shards in the local cluster; a power of two.")
+      ->capture_default_str();
+}
 
 void AddMoveBench(CLI::App* bench, Context& context) {
   auto args = std::make_shared<MoveBenchArgs>();
   auto* command = bench->add_subcommand("move",
                                         "Measure how fast a shard moves between two local nodes.\n"
                                         "The baseline is cp and sync of the same files.");
-  command
-      ->add_option("--decreed", args->decreed,
-                   "Path of decreed. By default, it is taken from this program's directory.")
-      ->type_name("FILE");
-  command->add_option("--json", args->json, "Write the report to this file as JSON.")
-      ->type_name("FILE");
-  command->add_option("--html", args->html, "Write the report to this file as HTML.")
-      ->type_name("FILE");
+  AddCommonOptions(command, *args, 1);
   command->add_option("--mib", args->mib, "Total size of the values in the shard, in MiB.")
       ->check(CLI::Range(1, 16'384))
-      ->capture_default_str();
-  command
-      ->add_option("--value-bytes", args->value_bytes, "Size of each value, such as 100 or 4KiB.")
-      ->transform(ByteSizeUnits())
-      ->check(CLI::Range(1, 1 << 20))
       ->capture_default_str();
   command->add_option("--moves", args->moves, "Number of moves, in alternating directions.")
       ->check(CLI::Range(1, 1'000))
@@ -34,14 +77,12 @@ void AddMoveBench(CLI::App* bench, Context& context) {
   command->add_flag("--judge", args->judge,
                     "Exit with status 1 if a performance target is missed.");
   command->callback(
-      [&context, args] { context.run = [args](Context& c) { return MoveBench(c, *args).Run(); }; });
+      [&context, args] { context.run = [args](Context& c) { return RunAndReport(c, *args); }; });
 }
 
 void AddServeOptions(CLI::App* command, ServeBenchArgs& args) {
-  command->add_option("--json", args.json, "Write the report to this file as JSON.")
-      ->type_name("FILE");
-  command->add_option("--html", args.html, "Write the report to this file as HTML.")
-      ->type_name("FILE");
+  AddCommonOptions(command, args, 0);
+  AddSizeOptions(command, args, 1);
   command
       ->add_option(
           "--in-flight", args.in_flight,
@@ -54,13 +95,6 @@ void AddServeOptions(CLI::App* command, ServeBenchArgs& args) {
       ->add_option("--rate", args.rate,
                    "Send this many operations per second (open loop) instead of using --in-flight.")
       ->check(CLI::Range(1.0, 1e6));
-  command->add_option("--keys", args.keys, "Number of keys.")
-      ->check(CLI::Range(1, 1'000'000'000))
-      ->capture_default_str();
-  command->add_option("--value-bytes", args.value_bytes, "Size of each value, such as 100 or 4KiB.")
-      ->transform(ByteSizeUnits())
-      ->check(CLI::Range(std::size_t{0}, kMaxValueBytes))
-      ->capture_default_str();
   command->add_option("--seconds", args.seconds, "Duration of each measurement, in seconds.")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
@@ -71,17 +105,6 @@ void AddServeOptions(CLI::App* command, ServeBenchArgs& args) {
       ->add_option("--runs", args.runs,
                    "Number of runs. The report shows the median, minimum and maximum.")
       ->check(CLI::Range(1, 1000))
-      ->capture_default_str();
-  command
-      ->add_option("--decreed", args.decreed,
-                   "Path of decreed. By default, it is taken from this program's directory.")
-      ->type_name("FILE");
-  command->add_option("--nodes", args.nodes, "Number of nodes in the local cluster.")
-      ->check(CLI::Range(1, 16))
-      ->capture_default_str();
-  command
-      ->add_option("--shards", args.shards,
-                   "Number of shards in the local cluster; a power of two.")
       ->capture_default_str();
 }
 
@@ -94,8 +117,8 @@ CLI::App* AddServeBench(CLI::App& app, CLI::App* bench, Context& context,
                       "a local cluster. Writes keys under bench/.");
   AddServeOptions(command, *args);
   command->callback([&context, args, endpoints = app.get_option("--endpoints")] {
-    args->start_cluster = endpoints->count() == 0;
-    context.run = [args](Context& c) { return ServeBench(c, *args).Run(); };
+    args->running = endpoints->count() != 0;
+    context.run = [args](Context& c) { return RunAndReport(c, *args); };
   });
   return command;
 }
@@ -113,7 +136,8 @@ void AddServeBenches(CLI::App& app, CLI::App* bench, Context& context) {
   args->workloads = {"a", "b", "c", "d", "e", "f"};
   args->value_bytes = 1000;  // YCSB's ten fields of 100 bytes
   AddServeBench(app, bench, context, args, "Run the YCSB core workloads.")
-      ->add_option("WORKLOAD", args->workloads, "Workloads to run. All are run by default.")
+      ->add_option("WORKLOAD", args->workloads,
+                   std::string("Workloads to run; by default, all. ") + kWorkloadHelp)
       ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f"}));
 }
 
@@ -132,66 +156,95 @@ void AddTransactionBench(CLI::App& app, CLI::App* bench, Context& context) {
       ->capture_default_str();
 }
 
-void AddLoadOptions(CLI::App* command, BenchArgs& args) {
-  command->add_option("--keys", args.keys, "Number of keys.")
-      ->check(CLI::PositiveNumber)
-      ->capture_default_str();
-  command->add_option("--value-bytes", args.value_bytes, "Size of each value, such as 100 or 4KiB.")
-      ->transform(ByteSizeUnits())
-      ->check(CLI::Range(VersionJudge::kLeastValue, std::size_t{1} << 20))
+void AddLoadOptions(CLI::App* command, RebalanceArgs& args) {
+  command
+      ->add_option("--workload", args.workload,
+                   std::string("YCSB workload; by default, a with uniform keys. ") + kWorkloadHelp)
+      ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f"}));
+  command
+      ->add_option("--distribution", args.distribution,
+                   "How keys are chosen. By default, a --workload is skewed as in YCSB.")
+      ->check(CLI::IsMember({"uniform", "zipfian"}));
+  command->add_option("--protocol", args.protocol, "How the load reaches the nodes.")
+      ->check(CLI::IsMember({"native", "http"}))
       ->capture_default_str();
   command
       ->add_option("--in-flight", args.in_flight,
-                   "Concurrent requests while measuring peak throughput.")
+                   "Concurrent requests with --closed-loop, and while measuring peak throughput.")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
   command->add_option("--share", args.share, "Load during moves, as a fraction of peak throughput.")
       ->check(CLI::Range(0.01, 1.0))
       ->capture_default_str();
-  command->add_option("--rate", args.rate, "Load in operations per second. Overrides --share.");
+  command->add_option("--rate", args.rate, "Load in operations per second. Overrides --share.")
+      ->check([](const std::string& text) {
+        return std::isfinite(std::strtod(text.c_str(), nullptr)) ? "" : "must be a finite number";
+      });
+  command
+      ->add_flag("--closed-loop", args.closed_loop,
+                 "Keep --in-flight requests running, to show the capacity that moves take. By "
+                 "default, a fixed rate shows the latency.")
+      ->excludes("--rate", "--share");
+}
+
+void CheckRebalanceOptions(const CLI::App& command, Context& context, RebalanceArgs& args) {
+  if (command.count("--observe") > 0) {
+    const auto length = ParseDuration(command["--observe"]->as<std::string>());
+    if (!length || *length > kLongestObservation)
+      throw CLI::ValidationError("--observe", "expected a duration up to 6h, such as 90s or 10m");
+    if (!args.running) throw CLI::ValidationError("--observe", "name the cluster with --endpoints");
+    if (command.count("--control") > 0 && args.control)
+      throw CLI::ExcludesError("--observe", "--control");
+    args.observe_s = std::chrono::duration<double>(*length).count();
+    args.control = false;
+    args.moves = 0;
+  } else if (args.running && args.moves == 0 && !args.split) {
+    throw CLI::ValidationError("--moves 0", "nothing would move; add --split, or use --observe");
+  }
+  // This is no error, because released scripts may pass them.
+  for (const char* option : {"--nodes", "--grow", "--shards", "--decreed"}) {
+    if (args.running && command.count(option) > 0)
+      context.err << "warning: " << option << " has no effect with --endpoints\n";
+  }
 }
 
 void AddRebalanceBench(CLI::App& app, CLI::App* bench, Context& context) {
-  auto args = std::make_shared<BenchArgs>();
+  auto args = std::make_shared<RebalanceArgs>();
   auto* command = bench->add_subcommand(
       "rebalance",
       "Measure throughput and latency while shards move.\n"
       "Uses the cluster given by --endpoints or DECREE_ENDPOINTS, or else starts a local cluster "
       "and also adds and drains nodes. Writes keys under bench/.");
   AddLoadOptions(command, *args);
-  command
-      ->add_option("--decreed", args->decreed,
-                   "Path of decreed. By default, it is taken from this program's directory.")
-      ->type_name("FILE");
-  command->add_option("--json", args->json, "Write the report to this file as JSON.")
-      ->type_name("FILE");
-  command->add_option("--html", args->html, "Write the report to this file as HTML.")
-      ->type_name("FILE");
-  command->add_option("--nodes", args->nodes, "Initial number of nodes in the local cluster.")
-      ->check(CLI::Range(3, 16))
-      ->capture_default_str();
+  AddCommonOptions(command, *args, VersionJudge::kLeastValue);
+  AddSizeOptions(command, *args, 3);
   command->add_option("--grow", args->grow, "Number of nodes to add, one at a time.")
       ->check(CLI::Range(1, 8))
       ->capture_default_str();
-  command
-      ->add_option("--shards", args->shards,
-                   "Number of shards in the local cluster; a power of two.")
-      ->capture_default_str();
   command->add_option("--moves", args->moves, "Number of manual moves, run one at a time.")
-      ->check(CLI::Range(1, 10'000))
+      ->check(CLI::Range(0, 10'000))
       ->capture_default_str();
   command
       ->add_option("--phase-seconds", args->phase_seconds,
-                   "Duration of each phase without moves, in seconds.")
+                   "Duration of each calm interval, in seconds.")
       ->check(CLI::Range(1, 600))
       ->capture_default_str();
   command->add_flag("--control,!--no-control", args->control,
                     "Repeat the run without moves, for comparison. Enabled by default.");
   command->add_flag("--judge", args->judge,
                     "Exit with status 1 if a performance target is missed.");
-  command->callback([&context, args, endpoints = app.get_option("--endpoints")] {
-    if (endpoints->count() != 0) args->running.emplace();
-    context.run = [args](Context& c) { return RebalanceBench(c, *args).Run(); };
+  command->add_flag("--split", args->split,
+                    "Add a phase that doubles the shards. A split cannot be undone.");
+  command->add_option("--observe")
+      ->description(
+          "Apply the load for this long, and record what you or the planner do. Starts no move and "
+          "changes no setting.")
+      ->type_name("DURATION")
+      ->excludes("--moves", "--split", "--nodes", "--grow", "--shards", "--decreed");
+  command->callback([&context, args, command, endpoints = app.get_option("--endpoints")] {
+    args->running = endpoints->count() != 0;
+    CheckRebalanceOptions(*command, context, *args);
+    context.run = [args](Context& c) { return RunAndReport(c, *args); };
   });
 }
 

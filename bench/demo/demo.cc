@@ -31,7 +31,7 @@ int Demo::Run() {
   if (Interrupted()) return kExitInterrupted;
   if (!read) return context_.FailWith(kExitError, read.error().ToString());
   const Status done = RunPhases();
-  StopLoad();
+  if (load_) load_->Stop();
   if (!done) report_.Problem(done.error().ToString());
   if (cluster_) {
     const std::string files = cluster_->directory();
@@ -53,32 +53,20 @@ Status Demo::RunPhases() {
   for (const Step step : steps) {
     if (auto ok = (this->*step)(); !ok) return ok;
   }
-  LoadOptions load;
-  load.native_rate = args_.rate;
-  load.http_rate = args_.http_rate;
-  load_ = std::make_unique<DemoLoad>(*db_, records_, load);
-  load_->UseHttp(cluster_->HttpPorts());
-  bank_ = std::make_unique<DemoBank>(*db_, args_.shards);
-  if (auto ok = bank_->Start(); !ok) return ok;
-  load_->Start();
+  load_ = std::make_unique<DemoLoad>(*db_, records_, args_.shards,
+                                     cluster_->Endpoints(&DemoNode::http));
+  if (auto ok = load_->Start(args_.rate, args_.http_rate); !ok) return ok;
   Title("running reads and writes: " + FormatCount(args_.rate) + "/s native and " +
         FormatCount(args_.http_rate) + "/s over HTTP, and bank transfers");
-  if (auto ok = Serve(Phase::kBefore); !ok) return ok;
-  load_->Enter(Phase::kDuring);
+  if (auto ok = Serve(); !ok) return ok;
+  load_->Enter("during");
   if (auto ok = AddNodeAndWait(); !ok) return ok;
-  load_->Enter(Phase::kAfter);
+  load_->Enter("after");
   Title(args_.kill ? "killing a node (kill -9) under the same load"
                    : "running the same load on four nodes");
-  if (auto ok = args_.kill ? KillAndRestart() : Serve(Phase::kAfter); !ok) return ok;
-  StopLoad();
+  if (auto ok = args_.kill ? KillAndRestart() : Serve(); !ok) return ok;
+  load_->Stop();
   return Verify();
-}
-
-void Demo::StopLoad() {
-  if (load_) load_->Stop();
-  if (!bank_) return;
-  bank_->Stop();
-  report_.bank = bank_->figures();
 }
 
 void Demo::Title(const std::string& what) {
@@ -136,30 +124,16 @@ Status Demo::Import() {
   return {};
 }
 
-std::string Demo::LoadLine() const {
-  std::uint64_t done = 0;
-  std::uint64_t failed = 0;
-  for (std::size_t i = 0; i < static_cast<std::size_t>(Phase::kCount); ++i) {
-    const auto phase = static_cast<Phase>(i);
-    done += load_->native(phase).latency.count() + load_->http(phase).latency.count();
-    failed += load_->native(phase).failed + load_->http(phase).failed;
-  }
-  const BankFigures bank = bank_->figures();
-  return FormatCount(static_cast<double>(done + bank.transfers)) + " requests, " +
-         std::to_string(failed + bank.failed) + " failed; bank total " +
-         FormatCount(static_cast<double>(bank.total));
-}
-
-Status Demo::Serve(Phase) {
+Status Demo::Serve() {
   Progress bar = Bar("load", args_.phase_seconds * 1000);
   const auto began = Clock::now();
   const auto length = std::chrono::seconds(args_.phase_seconds);
   while (Clock::now() - began < length) {
     if (Interrupted()) return GivenUp();
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
-    bar.Update(static_cast<std::uint64_t>(SecondsSince(began) * 1000), LoadLine());
+    bar.Update(static_cast<std::uint64_t>(SecondsSince(began) * 1000), load_->StatusLine());
   }
-  bar.Finish(args_.phase_seconds * 1000, LoadLine());
+  bar.Finish(args_.phase_seconds * 1000, load_->StatusLine());
   return {};
 }
 
@@ -171,7 +145,7 @@ Status Demo::AddNodeAndWait() {
   board.Ignore(*before);
   const auto began = Clock::now();
   if (auto ok = cluster_->AddNode(); !ok) return ok;
-  load_->UseHttp(cluster_->HttpPorts());
+  load_->UseHttp(cluster_->Endpoints(&DemoNode::http));
   context_.out << "  node " << cluster_->nodes().back().id << ": pid "
                << cluster_->nodes().back().process.pid() << std::endl;
   int even_in_a_row = 0;
@@ -190,7 +164,7 @@ Status Demo::AddNodeAndWait() {
     spread = SpreadOf(*nodes);
     board.Update(*moves, [&] {
       return "  replicas " + spread.ToString() + "; " + std::to_string(board.done()) +
-             " moves done; load: " + LoadLine();
+             " moves done; load: " + load_->StatusLine();
     });
     const bool settled = spread.even && spread.replicas.size() == 4 && Healthy(*cluster, 4);
     even_in_a_row = settled ? even_in_a_row + 1 : 0;
@@ -221,9 +195,9 @@ Status Demo::KillAndRestart() {
   }
   report_.writes_resumed_seconds = SecondsSince(killed);
   if (Clock::now() - killed > kWriteGapAllowed) report_.Problem("writes stopped for over 2 s");
-  if (auto ok = Serve(Phase::kAfter); !ok) return ok;
+  if (auto ok = Serve(); !ok) return ok;
   if (auto ok = cluster_->Restart(victim); !ok) return ok;
-  load_->UseHttp(cluster_->HttpPorts());
+  load_->UseHttp(cluster_->Endpoints(&DemoNode::http));
   return AwaitCluster(*db_, "/v1/admin/cluster", "a healthy cluster after the restart",
                       kHealPatience, [](const json::value& c) { return Healthy(c, 4); });
 }
@@ -232,14 +206,19 @@ Status Demo::Verify() {
   Title("reading back and verifying every record");
   {
     Progress bar = Bar("client", records_.size());
-    report_.read_back = VerifyRecords(*db_, records_, bar);
+    VerifyRecords(NativeTransport(*db_, context_.patience()), records_, records_.size(),
+                  report_.read_back, bar);
     bar.Finish(report_.read_back.compared);
   }
-  report_.written = load_->VerifyWrites();
+  if (auto ok = load_->ReadBack(); !ok) return ok;
+  report_.written = {DemoLoad::kKeys, load_->violations()};
   {
     const std::size_t all = std::min(kHttpSample, records_.size()) * cluster_->nodes().size();
     Progress bar = Bar("HTTP, every node", all);
-    report_.over_http = VerifyOverHttp(cluster_->nodes(), records_, kHttpSample, bar);
+    for (const std::string& address : cluster_->Endpoints(&DemoNode::http)) {
+      HttpPool node({address}, {.connections = 4});
+      VerifyRecords(node.transport(), records_, kHttpSample, report_.over_http, bar);
+    }
     bar.Finish(report_.over_http.compared);
   }
   Title("comparing replica digests");

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "bench/demo/demo_bank.h"
 #include "bench/demo/demo_cluster.h"
 #include "bench/demo/demo_load.h"
 #include "bench/demo/demo_moves.h"
@@ -45,8 +44,7 @@ struct DemoReport {
   Verdict read_back;
   Verdict over_http;
   Verdict digests;
-  DemoLoad::Readback written;
-  BankFigures bank;
+  Verdict written;
   std::vector<std::string> problems;  // empty: everything is right
 
   void Problem(const std::string& what) { problems.push_back(what); }
@@ -62,18 +60,14 @@ class Demo {
   Status ReadInput();
   Status StartCluster();
   Status Import();
-  Status Serve(Phase phase);  // watches the load for a while
+  Status Serve();  // watches the load for a while
   Status AddNodeAndWait();
   Status KillAndRestart();
   Status Verify();
   void Summarize();
-  void PrintLoad();
-  void PrintBank();
-  void StopLoad();
 
   void Title(const std::string& what);
   Progress Bar(const std::string& name, std::uint64_t total);
-  std::string LoadLine() const;
 
   Context& context_;
   const DemoArgs& args_;
@@ -83,7 +77,6 @@ class Demo {
   std::optional<DemoCluster> cluster_;
   std::optional<Client> db_;
   std::unique_ptr<DemoLoad> load_;
-  std::unique_ptr<DemoBank> bank_;
   DemoReport report_;
 };
 

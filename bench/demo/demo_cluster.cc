@@ -106,18 +106,12 @@ std::string DemoCluster::LastWords(const DemoNode& node) const {
   return log.size() > 2000 ? log.substr(log.size() - 2000) : log;
 }
 
-std::vector<std::string> DemoCluster::Endpoints() const {
+std::vector<std::string> DemoCluster::Endpoints(std::uint16_t DemoNode::* port) const {
   std::vector<std::string> endpoints;
   for (const DemoNode& node : nodes_) {
-    if (node.rpc != 0) endpoints.push_back("127.0.0.1:" + std::to_string(node.rpc));
+    if (node.rpc != 0) endpoints.push_back("127.0.0.1:" + std::to_string(node.*port));
   }
   return endpoints;
-}
-
-std::vector<std::uint16_t> DemoCluster::HttpPorts() const {
-  std::vector<std::uint16_t> ports;
-  for (const DemoNode& node : nodes_) ports.push_back(node.http);
-  return ports;
 }
 
 bool DemoCluster::Stop() {

@@ -43,8 +43,7 @@ class DemoCluster {
   bool Stop();
 
   const std::vector<DemoNode>& nodes() const { return nodes_; }
-  std::vector<std::string> Endpoints() const;
-  std::vector<std::uint16_t> HttpPorts() const;
+  std::vector<std::string> Endpoints(std::uint16_t DemoNode::* port = &DemoNode::rpc) const;
   const std::string& directory() const { return directory_.path(); }
   void KeepFiles() { directory_.Keep(); }
 

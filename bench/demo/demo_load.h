@@ -1,100 +1,49 @@
-// Steady load beside the demo: reads and writes at an intended rate through the C++ client and over
-// HTTP. Latency counts from the moment a request was due, so that a stall shows in full. Every
-// read is compared, and every acknowledged write is remembered for the end.
+// The load beside the demo: reads and writes through the C++ client and over HTTP, bank transfers,
+// and audits that read all accounts in one transaction. Every result is checked.
 #pragma once
 
-#include <array>
-#include <atomic>
-#include <map>
-#include <mutex>
-#include <set>
-#include <string>
-#include <thread>
-#include <vector>
+#include <deque>
 
+#include "bench/cluster/load/bank.h"
+#include "bench/cluster/load/dataset.h"
+#include "bench/cluster/load/http_pool.h"
 #include "client/cli/bulk/rows.h"
-#include "decree/client.h"
-#include "kv/base/histogram.h"
+#include "client/cli/output.h"
 
 namespace decree::cli {
 
-enum class Phase : std::size_t { kBefore, kDuring, kAfter, kCount };
-
-struct LoadFigures {
-  Histogram latency;
-  std::uint64_t failed = 0;
-  double seconds = 0;
-};
-
-struct LoadOptions {
-  double native_rate = 400;  // requests a second
-  double http_rate = 100;
-};
-
-class HttpNodes;
-
 class DemoLoad {
  public:
+  static constexpr std::uint64_t kKeys = 2000;  // that it writes
+
   // `records` are in the store already; they are read, never written.
-  DemoLoad(Client& db, const std::vector<Record>& records, LoadOptions options);
-  ~DemoLoad() { Stop(); }
+  DemoLoad(const Client& db, const std::vector<Record>& records, std::uint32_t shards,
+           const std::vector<std::string>& http);
 
-  // Where HTTP requests go from now on, in turn; a node that cannot be reached is passed over.
-  void UseHttp(std::vector<std::uint16_t> ports);
-  void Start();
-  void Enter(Phase phase);  // requests due from now on count there
-  void Stop();              // waits for what is under way
+  Status Start(double native_rate, double http_rate);
+  void Enter(const std::string& phase);
+  void UseHttp(const std::vector<std::string>& addresses) { http_.SetAddresses(addresses); }
+  std::string StatusLine() const;
+  void Stop();
 
-  LoadFigures native(Phase phase) const;
-  LoadFigures http(Phase phase) const;
-  std::uint64_t wrong_reads() const { return wrong_; }
-  std::vector<std::string> complaints() const;
-  // Reads every written key back; the number of keys, and those that are wrong.
-  struct Readback {
-    std::uint64_t keys = 0;
-    std::uint64_t wrong = 0;
-  };
-  Readback VerifyWrites();
+  // After Stop.
+  Status ReadBack();
+  std::uint64_t violations() const { return data_.history().violations(); }
+  // Returns the problems.
+  std::vector<std::string> Print(std::ostream& out);
 
  private:
-  using Clock = std::chrono::steady_clock;
-  struct Written {
-    std::string acknowledged;
-    std::set<std::string> possible;  // outcomes that are not known
-    bool busy = false;               // a write is under way: writes of one key never overlap
-  };
+  RequestSource NativeRequests();
+  Status Audit();
 
-  void RunNative();
-  void RunHttp(std::size_t lane);
-  void OneHttp(HttpNodes& nodes, const std::string& key, std::uint64_t number,
-               Clock::time_point due);
-  void OneNative(std::uint64_t number, Clock::time_point due);
-  void NativeWrite(std::uint64_t number, Clock::time_point due);
-  void NativeRead(std::uint64_t number, Clock::time_point due);
-  void Leave();
-  bool Claim(const std::string& key);
-  void Settle(const std::string& key, const std::string& value, const Status& outcome);
-  void Possible(const std::string& key, const std::string& value);
-  void Count(std::array<LoadFigures, 3>& figures, Phase phase, Clock::time_point due,
-             const Status& outcome);
-  void Wrong(const std::string& what);
-  Phase phase() const { return static_cast<Phase>(phase_.load()); }
-
-  Client& db_;
+  const Client& db_;
   const std::vector<Record>& records_;
-  const LoadOptions options_;
-  std::atomic<bool> stopping_{false};
-  std::atomic<std::size_t> phase_{0};
-  std::atomic<std::uint64_t> under_way_{0};
-  std::atomic<std::uint64_t> wrong_{0};
-  mutable std::mutex mutex_;
-  std::vector<std::uint16_t> http_ports_;
-  std::array<LoadFigures, 3> native_;
-  std::array<LoadFigures, 3> http_;
-  Clock::time_point phase_began_;
-  std::map<std::string, Written> written_;
-  std::vector<std::string> complaints_;
-  std::vector<std::thread> threads_;
+  const Bank bank_;
+  Dataset data_;
+  HttpPool http_;
+  std::atomic<std::int64_t> total_{0};  // as the last audit found it
+  std::uint64_t wrong_audits_ = 0;
+  std::deque<Load> loads_;
 };
 
 }  // namespace decree::cli

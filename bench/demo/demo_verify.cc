@@ -2,7 +2,6 @@
 
 #include <mutex>
 
-#include "bench/demo/http_client.h"
 #include "client/bulk/complaints.h"
 #include "client/bulk/window.h"
 #include "client/cli/commands/checker.h"
@@ -27,16 +26,16 @@ void Verdict::Complain(const std::string& what) {
   bulk::KeepFirst(complaints, what);
 }
 
-Verdict VerifyRecords(Client& db, const std::vector<Record>& records, Progress& progress) {
-  Verdict verdict;
+void VerifyRecords(const KeyTransport& transport, const std::vector<Record>& records,
+                   std::size_t sample, Verdict& verdict, Progress& progress) {
   std::mutex mutex;
   bulk::Window window(kReadsInFlight);
-  ReadOptions options;
-  options.timeout = kReadTimeout;
-  for (const Record& record : records) {
-    if (Interrupted()) break;
+  const std::uint64_t before = verdict.compared;
+  sample = std::min(sample, records.size());
+  for (std::size_t i = 0; i < sample && !Interrupted(); ++i) {
+    const Record& record = records[i * records.size() / sample];
     window.Acquire();
-    db.AsyncGet(record.key, options, [&](Result<Value> value) {
+    transport({record.key}, [&](const Result<Value>& value) {
       const std::string wrong = WrongIn(record, value);
       {
         const std::lock_guard lock(mutex);
@@ -45,31 +44,9 @@ Verdict VerifyRecords(Client& db, const std::vector<Record>& records, Progress& 
       }
       window.Release();
     });
-    progress.Update(static_cast<std::uint64_t>(&record - records.data()) + 1);
+    progress.Update(before + i + 1);
   }
   window.Drain();
-  return verdict;
-}
-
-Verdict VerifyOverHttp(const std::vector<DemoNode>& nodes, const std::vector<Record>& records,
-                       std::size_t sample, Progress& progress) {
-  Verdict verdict;
-  sample = std::min(sample, records.size());
-  for (const DemoNode& node : nodes) {
-    HttpClient http("127.0.0.1", node.http, kReadTimeout);
-    for (std::size_t i = 0; i < sample && !Interrupted(); ++i) {
-      const Record& record = records[i * records.size() / sample];
-      const auto reply = http.Send("GET", KeyTarget(record.key));
-      ++verdict.compared;
-      progress.Update(verdict.compared);
-      if (reply && reply->status == 200 && reply->body == record.value) continue;
-      const std::string why = !reply                 ? reply.error().ToString()
-                              : reply->status != 200 ? "status " + std::to_string(reply->status)
-                                                     : "wrong value";
-      verdict.Complain("node " + std::to_string(node.id) + ", " + record.key + ": " + why);
-    }
-  }
-  return verdict;
 }
 
 Verdict VerifyDigests(Client& db, std::uint32_t shards, Progress& progress) {

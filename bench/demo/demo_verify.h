@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "bench/demo/demo_cluster.h"
+#include "bench/cluster/load/transport.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/progress.h"
 
@@ -19,11 +19,9 @@ struct Verdict {
   void Complain(const std::string& what);
 };
 
-// Every record through the client.
-Verdict VerifyRecords(Client& db, const std::vector<Record>& records, Progress& progress);
-// `sample` records, spread over all, over HTTP from every node.
-Verdict VerifyOverHttp(const std::vector<DemoNode>& nodes, const std::vector<Record>& records,
-                       std::size_t sample, Progress& progress);
+// Reads `sample` records, spread over all, and adds the results to `verdict`.
+void VerifyRecords(const KeyTransport& transport, const std::vector<Record>& records,
+                   std::size_t sample, Verdict& verdict, Progress& progress);
 // The digests of all replicas of all shards.
 Verdict VerifyDigests(Client& db, std::uint32_t shards, Progress& progress);
 

@@ -7,9 +7,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import NamedTuple, Protocol
-
-from . import wrk
+from typing import Any, NamedTuple
 
 
 class Interval(NamedTuple):
@@ -17,17 +15,10 @@ class Interval(NamedTuple):
     failed: int
     p50_ms: float
     p99_ms: float
-    put_p99_ms: float = 0  # not measured by wrk
-
-
-class Load(Protocol):
-    """The first interval begins when the load is created."""
-
-    def next_interval(self) -> None: ...
-
-    def finish(self) -> list[Interval]: ...
-
-    def close(self) -> None: ...
+    put_p99_ms: float
+    # Of a judged interval; see bench/cluster/results/bench_targets.h.
+    to_calm: dict[str, Any] = {}
+    limits: dict[str, dict[str, float]] = {}
 
 
 class Workload(NamedTuple):
@@ -38,7 +29,7 @@ class Workload(NamedTuple):
     put_percent: int
 
 
-class NativeLoad:
+class Load:
     """decree-bench-load: an open loop if `rate` is given, and otherwise a closed one."""
 
     def __init__(self, program: Path, workload: Workload, *, rate: int | None = None,
@@ -51,8 +42,8 @@ class NativeLoad:
             self.close()
             raise RuntimeError(f"{program.name} failed to start")
 
-    def next_interval(self) -> None:
-        print(file=self._process.stdin, flush=True)
+    def next_interval(self, judged: bool = False) -> None:
+        print("judge" if judged else "", file=self._process.stdin, flush=True)
 
     def finish(self) -> list[Interval]:
         output = self._process.communicate(timeout=300)[0]
@@ -63,31 +54,6 @@ class NativeLoad:
     def close(self) -> None:
         with self._process:
             self._process.kill()
-
-
-class HttpLoad:
-    """One run of wrk per interval."""
-
-    def __init__(self, start: Callable[[], wrk.Load]) -> None:
-        self._start = start
-        self._intervals: list[Interval] = []
-        self._begin()
-
-    def _begin(self) -> None:
-        self._load = self._start()
-        time.sleep(0.2)  # wrk generates its values before it connects.
-
-    def next_interval(self) -> None:
-        self.finish()
-        self._begin()
-
-    def finish(self) -> list[Interval]:
-        result = self._load.stop()
-        self._intervals.append(Interval(result.rate, result.failed, result.p50_ms, result.p99_ms))
-        return self._intervals
-
-    def close(self) -> None:
-        self._load.close()
 
 
 def measure(load: Load, warm_up_s: float, seconds: float) -> Interval:

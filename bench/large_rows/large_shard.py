@@ -70,7 +70,7 @@ def _replace_node(subject: Subject, cluster: Cluster, writers: Writers, keys: in
         cluster.entry.admin("settings", "PATCH", {"move_rate_bytes_per_s": _PACED_COPY_BYTES_PER_S})
         rate = _PACED_COPY_BYTES_PER_S // 2 // writers.value_bytes
     with contextlib.closing(
-            subject.native_load(cluster, keys, writers.value_bytes, 100, rate=rate)) as load:
+            subject.start_load(cluster, keys, writers.value_bytes, 100, rate=rate)) as load:
         time.sleep(subject.sizes.control_s)
         load.next_interval()
         if cause == "drain":

@@ -64,7 +64,7 @@ def single_put(subject: Subject) -> Iterator[Figure]:
 
 def single_put_filled(subject: Subject) -> Iterator[Figure]:
     sizes = subject.sizes
-    load = subject.native_load(subject.cluster, sizes.keys, sizes.value_bytes, 100, in_flight=1)
+    load = subject.start_load(subject.cluster, sizes.keys, sizes.value_bytes, 100, in_flight=1)
     result = intervals.measure(load, sizes.warm_up_s, sizes.seconds)
     name = f"one in flight, {sizes.keys:,} keys"
     yield Figure(f"{name}: put p50, ms", result.p50_ms, at_most(0.7, of_release=True))
@@ -87,7 +87,7 @@ def large_put(subject: Subject) -> Iterator[Figure]:
     """Not `decree bench`, which would write all keys again before each round."""
     sizes = subject.sizes
     cluster = subject.small_cluster(sizes.native_keys, _LARGE_VALUE_BYTES)
-    load = subject.native_load(cluster, sizes.native_keys, _LARGE_VALUE_BYTES, 100)
+    load = subject.start_load(cluster, sizes.native_keys, _LARGE_VALUE_BYTES, 100)
     result = intervals.measure(load, sizes.warm_up_s, sizes.seconds)
     yield Figure("16 KiB put/s", result.rate, at_least(2, of_release=True))
     yield Figure("16 KiB put: failed requests", result.failed, at_most(0))

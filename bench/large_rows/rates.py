@@ -7,11 +7,13 @@ than the data, or the cache hides the slow disk. Hot puts write only 1,000 keys,
 flushes and compactions.
 
 Row import: `decree import` overwrites 200,000 random keys.
+
+Row wrk checks the load engine: both send half puts over 48 connections to the three nodes.
 """
 import random
 from collections.abc import Iterator
 
-from . import records
+from . import intervals, records, wrk
 from .report import Figure, Target, at_least, at_most
 from .subject import Subject
 
@@ -79,3 +81,11 @@ def import_existing(subject: Subject) -> Iterator[Figure]:
             file.writelines(records.tsv(numbers, sizes.value_bytes))
         seconds = records.run_import(subject.cli(subject.cluster, "import", str(path)))
     yield Figure("import: records/s", len(numbers) / seconds, at_least(3, of_release=True))
+
+
+def beside_wrk(subject: Subject) -> Iterator[Figure]:
+    sizes, data = subject.sizes, (subject.sizes.keys, subject.sizes.value_bytes)
+    nodes = ",".join(node.http for node in subject.cluster.nodes)
+    theirs = wrk.Load(nodes, "mixed", 48, sizes.seconds, *data).wait().rate
+    load = subject.start_load(subject.cluster, *data, 50, in_flight=48, http=True)
+    yield Figure("rate / wrk's", intervals.measure(load, 0, sizes.seconds).rate / theirs)

@@ -1,19 +1,14 @@
-"""Adds a fourth node under load and drains it again, with a control interval around each step.
+"""Adds a fourth node under load and drains it again, with a calm interval around each step.
 
-Half of the requests are puts and half are gets, of uniformly random keys. Rows rebalance (60,000
-values of 1 KiB) and scale (the filled cluster) run an open loop through the native client, at half
-of the peak rate or at --rate. Latency counts from each request's due time, and the timeout is 10 s.
-Row rebalance-http uses wrk with 8 connections.
+Half of the requests are puts and half are gets, of uniformly random keys. The rows differ in their
+`Scenario`. Ratios and targets are those of `decree bench rebalance`. The tables are locked in the
+page cache. A step's seconds run from starting the node, or requesting the drain, to the end of its
+last move. Row tail-idle has no load, and counts the CPU time. These rows need a quiet host: stolen
+CPU time slows the calm intervals too, which flatters the ratios.
 
-The control is the mean p99 of the intervals before and after a step, with the same load and the
-balancer off. A step's seconds run from starting the node, or requesting the drain, to the end of
-its last move. A pause is a move's `switch_pause_ms`; release 0.1.0 does not count the leadership
-transfer in it.
-
-Row rebalance puts the same load on a Valkey cluster. Three primaries migrate a quarter of the slots
-to a fourth with CLUSTER MIGRATESLOTS, and get them back. Each has one replica and `appendfsync
-always`, but writes do not wait for the replica. The fourth primary has joined beforehand, so its
-time covers only the migration.
+In the Valkey cluster, three primaries migrate a quarter of the slots to a fourth with CLUSTER
+MIGRATESLOTS, and get them back. Each has one replica and `appendfsync always`, but writes do not
+wait for the replica. The fourth primary has joined beforehand.
 """
 import contextlib
 import statistics
@@ -21,18 +16,20 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from . import harness, intervals, valkey, wrk
+from . import harness, intervals, valkey
 from .cluster import Cluster
 from .memory import rss_target
 from .node import wait_until
+from .page_cache import locked_tables
 from .report import Figure, Target, at_most
 from .subject import Subject
 
-_SMALL_VALUE_BYTES = 1024
 _PUT_PERCENT = 50
-_HTTP_CONNECTIONS = 8
 _TRANSFERS_S = 3
-_PHASES = ("add", "drain")
+_LABELS = {"calm_ops_per_s": "control requests/s", "rate": "requests/s",
+           "throughput": "rate / control", "worst_second": "worst second / control",
+           "calm_p99_ms": "control p99, ms", "p99_ms": "p99, ms", "put_p99_ms": "put p99, ms",
+           "p99": "p99 / control", "pause_ms": "median pause, ms", "max_pause_ms": "max pause, ms"}
 
 
 class Outcome(NamedTuple):
@@ -63,108 +60,110 @@ def run_step(cluster: Cluster, action: Callable[[], None]) -> Outcome:
 
 def run_steps(subject: Subject, load: intervals.Load, steps: Sequence[Callable[[], Outcome]]
               ) -> tuple[list[intervals.Interval], list[Outcome]]:
-    """The intervals are: warm-up, control, add, control, drain, control."""
+    """The intervals are: warm-up, calm, and then each step and another calm one."""
     outcomes = []
     with contextlib.closing(load):
         time.sleep(subject.sizes.warm_up_s)
         load.next_interval()
         time.sleep(subject.sizes.control_s)
         for step in steps:
-            load.next_interval()
+            load.next_interval(judged=True)
             outcomes.append(step())
             load.next_interval()
             time.sleep(subject.sizes.control_s)
         return load.finish(), outcomes
 
 
-def figures(name: str, measured: Sequence[intervals.Interval], outcomes: Sequence[Outcome],
-            judged: bool = True) -> Iterator[Figure]:
-    def target(limit: float, of_release: bool = False) -> Target | None:
-        return at_most(limit, of_release) if judged else None
-
-    yield Figure(f"{name}: failed requests", sum(one.failed for one in measured), target(0))
-    for number, (phase, (seconds, pauses)) in enumerate(zip(_PHASES, outcomes, strict=True)):
-        before, during, after = measured[2 * number + 1:2 * number + 4]
-        control_ms = (before.p99_ms + after.p99_ms) / 2
-        prefix = f"{name}, {phase}"
-        yield Figure(f"{prefix}: requests/s", during.rate)
-        yield Figure(f"{prefix}: control p99, ms", control_ms)
-        yield Figure(f"{prefix}: p99, ms", during.p99_ms)
-        yield Figure(f"{prefix}: p99 / control", during.p99_ms / control_ms, target(1.3))
-        yield Figure(f"{prefix}: s", seconds, target(1, of_release=True))
-        if pauses:
-            # A cutover that no write met reports 0, which would hide the pauses of the others.
-            waits = [pause for pause in pauses if pause > 0]
-            yield Figure(f"{prefix}: cutovers with a pause", len(waits))
-            yield Figure(f"{prefix}: median pause, ms", statistics.median(waits or [0]), target(5))
-            yield Figure(f"{prefix}: max pause, ms", max(pauses), target(50))
-
-
-def _grow_and_shrink(subject: Subject, name: str, cluster: Cluster,
-                     start_load: Callable[[], intervals.Load]) -> Iterator[Figure]:
-    """Leaves three nodes, so that the cluster can be used again."""
-    cluster.set_balancer(False)
-    measured, outcomes = run_steps(subject, start_load(), [
-        lambda: run_step(cluster, cluster.add_and_fill),
-        lambda: run_step(cluster, lambda: cluster.drain(cluster.nodes[-1]))])
-    yield from figures(name, measured, outcomes)
-    yield Figure(f"{name}: peak RSS, MiB", cluster.peak_rss_mib(), rss_target(subject.memory))
-    cluster.remove_drained(cluster.nodes[-1])
-    cluster.set_balancer(True)
-
-
-class OpenLoop(NamedTuple):
-    name: str
-    filled: bool
-
-    def _data(self, subject: Subject) -> tuple[Cluster, int, int]:
-        """The cluster, its number of keys and the size of their values."""
-        sizes = subject.sizes
-        if self.filled:
-            return subject.cluster, sizes.keys, sizes.value_bytes
-        data = sizes.rebalance_keys, _SMALL_VALUE_BYTES
-        return subject.small_cluster(*data), *data
-
-    def rate(self, subject: Subject) -> int:
-        return subject.sizes.rate or max(1, round(subject.shared[f"{self.name}: lowest peak"] / 2))
-
-    def find_peak(self, subject: Subject) -> Iterator[Figure]:
-        """All builds are offered half of the lowest peak, so that each can sustain the rate."""
-        sizes, lowest = subject.sizes, f"{self.name}: lowest peak"
-        load = subject.native_load(*self._data(subject), _PUT_PERCENT)
-        peak = intervals.measure(load, sizes.warm_up_s, sizes.seconds).rate
-        subject.shared[lowest] = min(peak, subject.shared.get(lowest, peak))
-        yield Figure(f"{self.name}: peak requests/s", peak)
-
-    def measure(self, subject: Subject) -> Iterator[Figure]:
-        data, rate = self._data(subject), self.rate(subject)
-        yield Figure(f"{self.name}: offered requests/s", rate)
-        yield from _grow_and_shrink(subject, self.name, data[0],
-                                    lambda: subject.native_load(*data, _PUT_PERCENT, rate=rate))
-
-
-SMALL = OpenLoop("rebalance", filled=False)
-FILLED = OpenLoop("scale", filled=True)
-
-
-def measure_http(subject: Subject) -> Iterator[Figure]:
-    data = subject.sizes.rebalance_keys, _SMALL_VALUE_BYTES
-    cluster = subject.small_cluster(*data)
-    yield from _grow_and_shrink(subject, "HTTP rebalance", cluster, lambda: intervals.HttpLoad(
-        lambda: wrk.Load(cluster.entry.http, "mixed", _HTTP_CONNECTIONS, wrk.UNTIL_STOPPED, *data)))
-
-
-def timed(action: Callable[[], None]) -> Outcome:
+def timed(action: Callable[[], object]) -> Outcome:
     started = time.monotonic()
     action()
     return Outcome(time.monotonic() - started)
 
 
-def measure_valkey(subject: Subject) -> Iterator[Figure]:
-    data = subject.sizes.rebalance_keys, _SMALL_VALUE_BYTES
-    servers = subject.keep("valkey", lambda: valkey.cluster(subject.row_directory(), *data))
-    workload = intervals.Workload("valkey", servers.primaries[0], *data, _PUT_PERCENT)
-    load = intervals.NativeLoad(subject.tools.load, workload, rate=SMALL.rate(subject))
-    measured, outcomes = run_steps(subject, load, [lambda: timed(servers.fill_spare),
-                                                   lambda: timed(servers.drain_spare)])
-    yield from figures("Valkey rebalance", measured, outcomes, judged=False)
+def figures(name: str, measured: Sequence[intervals.Interval],
+            outcomes: Sequence[Outcome]) -> Iterator[Figure]:
+    yield Figure(f"{name}: failed requests", sum(one.failed for one in measured), at_most(0))
+    for phase, during, (seconds, pauses) in zip(("add", "drain"), measured[2::2], outcomes):
+        prefix = f"{name}, {phase}"
+        yield Figure(f"{prefix}: s", seconds, Target(1.5, False, of_other=True))
+        # A move that no write met reports 0, which would hide the pauses of the others.
+        waits = [pause for pause in pauses if pause > 0]
+        values = during._asdict() | during.to_calm | (
+            {"pause_ms": statistics.median(waits), "max_pause_ms": max(waits)} if waits else {})
+        for key in filter(values.__contains__, _LABELS):
+            limit = [Target(n, kind == "min") for kind, n in during.limits.get(key, {}).items()]
+            yield Figure(f"{prefix}: {_LABELS[key]}", values[key], *limit)
+
+
+def _steps(cluster: Cluster) -> list[Callable[[], Outcome]]:
+    return [lambda: run_step(cluster, cluster.add_and_fill),
+            lambda: run_step(cluster, lambda: cluster.drain(cluster.nodes[-1]))]
+
+
+class Scenario(NamedTuple):
+    name: str
+    http: bool
+    rate: int | None = None  # of an open loop, unless --rate is given; None: half of the peak
+    in_flight: int = 0  # of a closed loop instead
+    small_value_bytes: int = 0  # 60,000 such values instead of the filled cluster
+
+    def _data(self, subject: Subject) -> tuple[int, int]:
+        sizes, small = subject.sizes, self.small_value_bytes
+        return (sizes.rebalance_keys, small) if small else (sizes.keys, sizes.value_bytes)
+
+    def _cluster(self, subject: Subject) -> Cluster:
+        small = self.small_value_bytes
+        return subject.small_cluster(*self._data(subject)) if small else subject.cluster
+
+    def _rate(self, subject: Subject) -> int | None:
+        return None if self.in_flight else (
+            subject.sizes.rate or self.rate or max(1, round(subject.shared[self.name] / 2)))
+
+    def _load(self, subject: Subject, rate: int | None) -> intervals.Load:
+        return subject.start_load(self._cluster(subject), *self._data(subject), _PUT_PERCENT,
+                                  rate=rate, in_flight=self.in_flight or 64, http=self.http)
+
+    def find_peak(self, subject: Subject) -> Iterator[Figure]:
+        """All builds are offered half of the lowest peak, so that each can sustain the rate."""
+        sizes = subject.sizes
+        with locked_tables(self._cluster(subject)):
+            peak = intervals.measure(self._load(subject, None), sizes.warm_up_s, sizes.seconds).rate
+        subject.shared[self.name] = min(peak, subject.shared.get(self.name, peak))
+        yield Figure(f"{self.name}: peak requests/s", peak)
+
+    def measure(self, subject: Subject) -> Iterator[Figure]:
+        """Leaves three nodes, so that the cluster can be used again."""
+        cluster = self._cluster(subject)
+        cluster.set_balancer(False)
+        with locked_tables(cluster):
+            load = self._load(subject, self._rate(subject))
+            yield from figures(self.name, *run_steps(subject, load, _steps(cluster)))
+        yield Figure(f"{self.name}: peak RSS, MiB", cluster.peak_rss_mib(),
+                     rss_target(subject.memory))
+        cluster.remove_drained(cluster.nodes[-1])
+        cluster.set_balancer(True)
+
+    def measure_valkey(self, subject: Subject) -> Iterator[Figure]:
+        data = self._data(subject)
+        servers = subject.keep("valkey", lambda: valkey.cluster(subject.row_directory(), *data))
+        workload = intervals.Workload("valkey", servers.primaries[0], *data, _PUT_PERCENT)
+        load = intervals.Load(subject.tools.load, workload, rate=self._rate(subject),
+                              in_flight=self.in_flight)
+        steps = [lambda: timed(servers.fill_spare), lambda: timed(servers.drain_spare)]
+        for figure in figures(f"Valkey {self.name}", *run_steps(subject, load, steps)):
+            yield figure._replace(target=None)
+
+
+def move_without_load(subject: Subject) -> Iterator[Figure]:
+    cluster = subject.cluster
+    fill, drain = _steps(cluster)
+    with locked_tables(cluster):
+        cpu_before = cluster.cpu_seconds()
+        yield Figure("no load, fill: s", fill().seconds)
+        moved_gib = 2 * sum(cluster.nodes[-1].table_bytes().values()) / 2**30
+        yield Figure("no load, drain: s", drain().seconds)
+        cpu_seconds = cluster.cpu_seconds() - cpu_before
+    cluster.remove_drained(cluster.nodes[-1])
+    if moved_gib:  # Tiny shards have no tables yet.
+        yield Figure("no load: CPU s per GiB moved", cpu_seconds / moved_gib,
+                     Target(0.8, False, of_other=True))

@@ -6,7 +6,9 @@ from typing import NamedTuple
 
 from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
                idle, large_shard, memory, move, native, overload, ranges, rates, rebalance,
-               request_cpu, restart, small, space, split, tail, tenfold, tombstones, watch)
+               request_cpu, restart, scale_out, small, space, split, tail, tenfold, tombstones,
+               watch)
+from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
 
@@ -44,6 +46,12 @@ def _beside_etcd(comparisons: Sequence[http_rates.Comparison]) -> tuple[Step | P
     return _beside("etcd", [(one.measure_etcd, one.measure) for one in comparisons])
 
 
+def _moves(scenario: Scenario, valkey: bool = False, default: bool = True) -> Row:
+    return Row((scenario.measure, *[PeerStep("valkey", scenario.measure_valkey)] * valkey),
+               filled=not scenario.small_value_bytes, max_rounds=None, default=default,
+               first=() if scenario.rate or scenario.in_flight else (scenario.find_peak,))
+
+
 # Rows that disturb the filled cluster come after those that are sensitive to it.
 ROWS = {
     "get": Row((rates.get, rates.slow_get), filled=True, max_rounds=None),
@@ -59,15 +67,15 @@ ROWS = {
     "latency": Row((native.single_put_filled,), filled=True, max_rounds=None),
     "put": Row((rates.hot_put, rates.put, rates.slow_put), filled=True, max_rounds=None),
     "range": Row((ranges.measure,), filled=True, max_rounds=None, default=False),
+    "wrk": Row((rates.beside_wrk,), filled=True, max_rounds=None, default=False),
     "overload": Row((overload.measure,), filled=True),
     "import": Row((rates.import_existing,), filled=True, max_rounds=2),
     "restart": Row((restart.measure,), filled=True, max_rounds=2),
-    "scale": Row((rebalance.FILLED.measure,), filled=True, max_rounds=None,
-                 first=(rebalance.FILLED.find_peak,), default=False),
-    "tail": Row((tail.FILLED.measure,), filled=True, max_rounds=None),
-    "tail-half": Row((tail.HALF_PEAK.measure,), filled=True, max_rounds=None,
-                     first=(tail.HALF_PEAK.find_peak,)),
-    "tail-idle": Row((tail.move_without_load,), filled=True, max_rounds=None),
+    "scale": _moves(Scenario("scale", http=False), default=False),
+    "tail": _moves(Scenario("tail", http=True, rate=1000)),
+    "tail-half": _moves(Scenario("tail at half peak", http=True)),
+    "tail-idle": Row((rebalance.move_without_load,), filled=True, max_rounds=None),
+    "saturated": _moves(Scenario("saturated", http=True, in_flight=64), valkey=True, default=False),
     "tail-backup": Row((tail.backup,), filled=True, max_rounds=None),
     "tail-compact": Row((tail.compact,), filled=True, max_rounds=None),
     "sustained": Row((tail.sustained_puts,), filled=True, max_rounds=None, default=False),
@@ -84,10 +92,10 @@ ROWS = {
                   max_rounds=None, last=(native.shard_spread,)),
     "large-values": Row((native.large_put,), max_rounds=None, first=(native.fill_large,),
                         quiet_s=15),
-    "rebalance": Row((rebalance.SMALL.measure, PeerStep("valkey", rebalance.measure_valkey)),
-                     max_rounds=None, first=(rebalance.SMALL.find_peak,)),
-    "rebalance-http": Row((rebalance.measure_http,), max_rounds=None),
-    "tail-small": Row((tail.SMALL.measure,), max_rounds=None),
+    "rebalance": _moves(Scenario("rebalance", False, small_value_bytes=1024), valkey=True),
+    "rebalance-http": _moves(Scenario("HTTP rebalance", True, in_flight=8, small_value_bytes=1024)),
+    "tail-small": _moves(Scenario("tail with few keys", True, rate=1000, small_value_bytes=256)),
+    "nodes": Row((scale_out.measure,), max_rounds=None, default=False),
     "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
     "queue": Row((tombstones.busy_queue,)),

@@ -28,7 +28,6 @@ from .page_cache import locked_tables
 from .rebalance import run_steps, timed
 from .report import Figure, Target, at_least, at_most
 from .subject import Subject
-from .tail import http_load
 
 _RATE = 1000
 _SHARDS = 16
@@ -114,7 +113,8 @@ def _under_load(subject: Subject, cluster: Cluster, name: str, action: Callable[
         cpu.append(cluster.cpu_seconds())
 
     with locked_tables(cluster), _watching(cluster) as events:
-        load = http_load(subject, cluster, subject.sizes.keys, subject.sizes.rate or _RATE)
+        load = subject.start_load(cluster, subject.sizes.keys, subject.sizes.value_bytes, 50,
+                                  rate=subject.sizes.rate or _RATE, http=True)
         cpu, began = [cluster.cpu_seconds()], time.monotonic()
         measured, (outcome,) = run_steps(subject, load, [lambda: timed(run)])
     before, during = (one.put_p99_ms for one in measured[1:3])

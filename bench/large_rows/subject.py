@@ -124,7 +124,8 @@ class Subject:
         """Starts the filled cluster. The first run creates and fills it."""
         self.stop()
         keys, value_bytes = self.sizes.keys, self.sizes.value_bytes
-        directory = self.directory / self.name
+        usual = self.sizes.shards == (TINY if keys == TINY.keys else Sizes()).shards
+        directory = self.directory / (self.name if usual else f"{self.name}-{self.sizes.shards}")
         marker = directory / f"filled-{keys}{'' if value_bytes == 256 else f'x{value_bytes}'}"
         if directory.exists() and not (marker.exists() and
                                        len(list(directory.glob("ports*.json"))) >= 3):
@@ -188,11 +189,14 @@ class Subject:
         return wrk.Load(self.cluster.entry.http, kind, connections, seconds,
                         keys or self.sizes.keys, self.sizes.value_bytes)
 
-    def native_load(self, cluster: Cluster, keys: int, value_bytes: int, put_percent: int, *,
-                    rate: int | None = None, in_flight: int = 64) -> intervals.NativeLoad:
-        port = int(cluster.entry.rpc.rpartition(":")[2])
-        workload = intervals.Workload("decree", port, keys, value_bytes, put_percent)
-        return intervals.NativeLoad(self.tools.load, workload, rate=rate, in_flight=in_flight)
+    def start_load(self, cluster: Cluster, keys: int, value_bytes: int, put_percent: int, *,
+                   rate: int | None = None, in_flight: int = 64,
+                   http: bool = False) -> intervals.Load:
+        """Through the native client, or over HTTP at the nodes that exist now."""
+        ports = ",".join((n.http if http else n.rpc).rpartition(":")[2] for n in cluster.nodes)
+        workload = intervals.Workload("http" if http else "decree", ports, keys, value_bytes,
+                                      put_percent)
+        return intervals.Load(self.tools.load, workload, rate=rate, in_flight=in_flight)
 
     def keep(self, name: str,
              start: Callable[[], contextlib.AbstractContextManager[Servers]]) -> Servers:

@@ -1,4 +1,4 @@
-// What the load generator's own clients share. Any failure ends the process.
+// What the Valkey client and the floor program share. Any failure ends the process.
 #pragma once
 
 #include <netinet/in.h>

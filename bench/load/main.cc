@@ -1,209 +1,116 @@
-// decree-bench-load: the same load for Decree and for a Valkey cluster, on the keys that
-// bench/large.py has written. Unlike `decree bench`, it runs until its caller has finished.
+// decree-bench-load: the same load for Decree and for a Valkey cluster on loopback, on the keys
+// that bench/large.py has written. Unlike `decree bench`, it runs until its caller has finished.
 //
 // It prints "ready" and starts. Each line on standard input begins a new interval. At the end of
-// the input it waits for the requests in flight and prints one JSON object per interval.
-#include <charconv>
-#include <chrono>
-#include <deque>
-#include <functional>
+// the input it prints one JSON object per interval. The line "judge" begins an interval that is
+// judged against those beside it.
+#include <CLI/CLI.hpp>
 #include <iostream>
-#include <mutex>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
 
-#include "bench/cluster/load/load_loop.h"
-#include "bench/load/http_pool.h"
+#include "bench/cluster/load/dataset.h"
+#include "bench/cluster/load/http_pool.h"
+#include "bench/cluster/results/bench_figures.h"
+#include "bench/cluster/results/bench_targets.h"
 #include "bench/load/valkey_client.h"
-#include "decree/client.h"
-#include "kv/base/histogram.h"
-#include "kv/base/random.h"
 
-namespace decree::bench {
+namespace decree::cli {
 namespace {
 
-using Clock = cli::LoadLoop::Clock;
-using Done = ValkeyClient::Done;
-using Sender = std::function<void(std::string_view key, std::optional<std::string_view>, Done)>;
-
-constexpr std::size_t kNoiseBytes = std::size_t{4} << 20;  // so that values do not compress
-constexpr std::string_view kUsage =
-    "Usage: decree-bench-load decree|http|valkey PORT KEYS VALUE_BYTES PUT_PERCENT rate|in-flight "
-    "N\n"
-    "With http, PORT may be a list such as 4780,4781.\n";
-
 struct Options {
-  std::string_view system;
-  std::vector<int> ports;  // on loopback
-  std::uint64_t keys = 0;
-  std::size_t value_bytes = 0;
-  std::uint64_t put_percent = 0;
-  bool open_loop = false;
-  std::size_t amount = 0;  // requests per second, or in flight
+  std::string system;
+  std::vector<int> ports;
+  Dataset::Options data;
+  double put_percent = 0;
+  std::string pace;
+  std::size_t amount = 0;
 };
 
-template <class Number>
-bool ParseNumber(std::string_view text, Number& number) {
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end();
+std::string PaddedKey(std::uint64_t record) {
+  const std::string digits = std::to_string(record);
+  return std::string("key").append(10 - digits.size(), '0').append(digits);
 }
 
-bool ParsePorts(std::string_view text, std::vector<int>& ports) {
-  for (;;) {
-    const std::size_t comma = text.find(',');
-    int& port = ports.emplace_back();
-    if (!ParseNumber(text.substr(0, comma), port) || port <= 0 || port >= 65536) return false;
-    if (comma == std::string_view::npos) return true;
-    text.remove_prefix(comma + 1);
-  }
-}
-
-std::optional<Options> ParseOptions(const std::vector<std::string_view>& words) {
-  if (words.size() != 7) return std::nullopt;
-  Options options;
-  options.system = words[0];
-  options.open_loop = words[5] == "rate";
-  const bool valid =
-      (words[0] == "valkey" || words[0] == "decree" || words[0] == "http") &&
-      (options.open_loop || words[5] == "in-flight") && ParsePorts(words[1], options.ports) &&
-      ParseNumber(words[2], options.keys) && ParseNumber(words[3], options.value_bytes) &&
-      ParseNumber(words[4], options.put_percent) && ParseNumber(words[6], options.amount) &&
-      options.keys > 0 && options.keys <= 10'000'000'000 && options.put_percent <= 100 &&
-      options.amount > 0;
-  return valid ? std::optional(options) : std::nullopt;
-}
-
-class Load {
- public:
-  Load(const Options& options, Sender send)
-      : options_(options),
-        send_(std::move(send)),
-        noise_(options.value_bytes + kNoiseBytes, '\0'),
-        loop_([this](std::uint64_t number, Clock::time_point due) { Send(number, due); }) {
-    Random random(seed_);
-    for (char& byte : noise_) byte = static_cast<char>(random.Next());
-  }
-
-  void Run() {
-    BeginInterval();
-    if (options_.open_loop) {
-      loop_.StartOpen(static_cast<double>(options_.amount));
-    } else {
-      loop_.StartClosed(options_.amount);
+void Measure(const Options& options, const KeyTransport& transport) {
+  const bool closed = options.pace == "in-flight";
+  const Mix mix{
+      "", KeyChoice::kUniform, {1 - options.put_percent / 100, options.put_percent / 100}};
+  // It differs between runs, so that a run does not find the keys of the last one in a cache.
+  const auto seed = std::chrono::steady_clock::now().time_since_epoch().count();
+  Dataset data(options.data);
+  Load load(
+      data.Requests(mix, transport, static_cast<std::uint64_t>(seed)),
+      closed ? LoadOptions{0, options.amount} : LoadOptions{static_cast<double>(options.amount)},
+      "0");
+  load.Start();
+  std::cout << "ready" << std::endl;
+  std::vector<std::string> lines(1);
+  for (std::string line; std::getline(std::cin, line); lines.push_back(line))
+    load.Enter(std::to_string(lines.size()));
+  const std::vector<Interval> intervals = ByName(load.Stop());
+  for (const std::string& complaint : load.complaints())
+    std::cerr << "failed: " << complaint << '\n';
+  for (std::size_t i = 0; i < intervals.size(); ++i) {
+    const Interval& one = intervals[i];
+    json::object line{{"rate", one.rate()},
+                      {"failed", one.failed},
+                      {"p50_ms", Ms(one.Latency().Percentile(50))},
+                      {"p99_ms", Ms(one.Latency().Percentile(99))},
+                      {"put_p99_ms", Ms(one.Latency(/*reads=*/false).Percentile(99))}};
+    if (lines.at(i) == "judge" && i + 1 < intervals.size()) {
+      line["to_calm"] =
+          CompareWithCalm(one, {&intervals[i - 1], &intervals[i + 1]}, BySecond(load.Stop()));
+      line["limits"] = PhaseLimits(closed);
     }
-    std::cout << "ready" << std::endl;
-    for (std::string line; std::getline(std::cin, line);) BeginInterval();
-    const auto ended = Clock::now();
-    loop_.Stop();
-    for (std::size_t i = 0; i < intervals_.size(); ++i) {
-      Print(intervals_[i], i + 1 < intervals_.size() ? intervals_[i + 1].began : ended);
-    }
+    std::cout << json::serialize(line) << '\n';
   }
-
- private:
-  // Of the requests that were due in it, however late they were sent or answered.
-  struct Interval {
-    Clock::time_point began;
-    Histogram latency;
-    Histogram put_latency;
-    std::uint64_t failed = 0;
-  };
-
-  void BeginInterval() {
-    const std::lock_guard lock(mutex_);
-    intervals_.emplace_back().began = Clock::now();
-  }
-
-  void Send(std::uint64_t number, Clock::time_point due) {
-    Random random(seed_ + number);
-    const std::string digits = std::to_string(random.Below(options_.keys));
-    std::optional<std::string_view> value;
-    if (random.Below(100) < options_.put_percent) {
-      value = std::string_view(noise_).substr(random.Below(kNoiseBytes), options_.value_bytes);
-    }
-    send_(std::string("key").append(10 - digits.size(), '0').append(digits), value,
-          [this, due, put = value.has_value()](std::string_view error) {
-            Record(due, put, error);
-            loop_.Answered();
-          });
-  }
-
-  void Record(Clock::time_point due, bool put, std::string_view error) {
-    const auto latency = Clock::now() - due;
-    const std::lock_guard lock(mutex_);
-    auto interval = intervals_.rbegin();
-    while (interval->began > due) ++interval;
-    interval->latency.Record(latency);
-    if (put) interval->put_latency.Record(latency);
-    if (!error.empty() && interval->failed++ == 0) std::cerr << "failed: " << error << std::endl;
-  }
-
-  static void Print(const Interval& interval, Clock::time_point ended) {
-    const Histogram& latency = interval.latency;
-    const double seconds = std::chrono::duration<double>(ended - interval.began).count();
-    std::cout << R"({"rate":)" << static_cast<double>(latency.count() - interval.failed) / seconds
-              << R"(,"failed":)" << interval.failed << R"(,"p50_ms":)"
-              << static_cast<double>(latency.Percentile(50)) / 1e6 << R"(,"p99_ms":)"
-              << static_cast<double>(latency.Percentile(99)) / 1e6 << R"(,"put_p99_ms":)"
-              << static_cast<double>(interval.put_latency.Percentile(99)) / 1e6 << "}\n";
-  }
-
-  const Options options_;
-  const Sender send_;
-  // Differs between runs, so that a run does not find the keys of the last one in a cache.
-  const std::uint64_t seed_ = static_cast<std::uint64_t>(Clock::now().time_since_epoch().count());
-  std::string noise_;
-  std::mutex mutex_;
-  std::deque<Interval> intervals_;
-  cli::LoadLoop loop_;
-};
-
-// In both functions, the client's threads end before the load that they call is destroyed.
-template <class OwnClient, class Ports>
-int LoadWith(const Options& options, const Ports& ports) {
-  std::optional<Load> load;
-  OwnClient client(ports);
-  load.emplace(options, std::bind_front(&OwnClient::Send, &client));
-  load->Run();
-  return 0;
 }
 
-int LoadDecree(const Options& options) {
-  std::optional<Load> load;
-  auto db = Client::Connect("decree://127.0.0.1:" + std::to_string(options.ports.front()) +
-                            "/?timeout=10s");
-  if (!db) {
-    std::cerr << "error: " << db.error().ToString() << std::endl;
-    return 1;
+void Run(const Options& options) {
+  std::vector<std::string> addresses(options.ports.size(), "127.0.0.1:");
+  for (std::size_t i = 0; i < addresses.size(); ++i)
+    addresses[i] += std::to_string(options.ports[i]);
+  if (options.system == "valkey") {
+    bench::ValkeyClient client(options.ports.front());
+    Measure(options, std::bind_front(&bench::ValkeyClient::Send, &client));
+  } else if (options.system == "http") {
+    HttpPool pool(addresses, options.pace == "rate"
+                                 ? HttpPool::Options{}
+                                 : HttpPool::Options{std::max(options.amount, addresses.size())});
+    Measure(options, pool.transport());
+  } else {
+    const Client db = Client::Connect({addresses, std::chrono::seconds(10)}).value();
+    Measure(options, NativeTransport(db));
   }
-  load.emplace(options,
-               [&db](std::string_view key, std::optional<std::string_view> value, Done done) {
-                 auto finish = [done = std::move(done)](const auto& result) {
-                   done(result ? std::string() : result.error().ToString());
-                 };
-                 if (value) return db->AsyncPut(key, *value, std::move(finish));
-                 db->AsyncGet(key, std::move(finish));
-               });
-  load->Run();
-  return 0;
-}
-
-int Run(const Options& options) {
-  if (options.system == "valkey") return LoadWith<ValkeyClient>(options, options.ports.front());
-  if (options.system == "http") return LoadWith<HttpPool>(options, options.ports);
-  return LoadDecree(options);
 }
 
 }  // namespace
-}  // namespace decree::bench
+}  // namespace decree::cli
 
-int main(int argc, char** argv) {
-  const auto options = decree::bench::ParseOptions({argv + 1, argv + argc});
-  if (!options) {
-    std::cerr << decree::bench::kUsage;
-    return 2;
-  }
-  return decree::bench::Run(*options);
+int main(int argc, char** argv) try {
+  decree::cli::Options options{.data = {.key_of = decree::cli::PaddedKey}};
+  CLI::App app;
+  app.option_defaults()->required();
+  app.add_option("SYSTEM", options.system)->check(CLI::IsMember({"decree", "http", "valkey"}));
+  app.add_option_function<std::string>("PORT", [&](const std::string& list) {
+    for (const std::string& port : CLI::detail::split(list, ',')) {
+      const std::string problem = CLI::Range(1, 65535)(port);
+      if (!problem.empty()) throw CLI::ValidationError("PORT", problem);
+      options.ports.push_back(std::stoi(port));
+    }
+  });
+  app.add_option("KEYS", options.data.keys)->check(CLI::Range(1.0, 1e10));
+  app.add_option("VALUE_BYTES", options.data.value_bytes);
+  app.add_option("PUT_PERCENT", options.put_percent)->check(CLI::Range(0, 100));
+  app.add_option("PACE", options.pace)->check(CLI::IsMember({"rate", "in-flight"}));
+  app.add_option("N", options.amount)->check(CLI::PositiveNumber);
+  app.parse(argc, argv);
+  decree::cli::Run(options);
+  return 0;
+} catch (const CLI::ParseError&) {
+  std::cerr << "Usage: decree-bench-load decree|http|valkey PORT[,PORT...] KEYS VALUE_BYTES "
+               "PUT_PERCENT rate|in-flight N\n";
+  return 2;
+} catch (const std::exception& error) {
+  std::cerr << "error: " << error.what() << '\n';
+  return 1;
 }

@@ -49,7 +49,8 @@ ValkeyClient::~ValkeyClient() {
   }
 }
 
-void ValkeyClient::Send(std::string_view key, std::optional<std::string_view> value, Done done) {
+void ValkeyClient::Send(const cli::KeyRequest& request, cli::KeyReply done) {
+  const auto& [key, value, rows] = request;
   std::string bytes = value ? "*3\r\n$3\r\nSET\r\n" : "*2\r\n$3\r\nGET\r\n";
   AppendBulk(bytes, key);
   if (value) AppendBulk(bytes, *value);
@@ -84,9 +85,9 @@ void ValkeyClient::ReadReplies(Connection& connection) {
     if (reply->starts_with("-MOVED ")) {
       Route(std::move(request), std::stoi(reply->substr(reply->rfind(':') + 1)));
     } else if (*reply == "$-1") {
-      request.done("key not found");
+      request.done(Errc::kNotFound);
     } else {
-      request.done(reply->starts_with('-') ? std::string_view(*reply) : std::string_view());
+      request.done(reply->starts_with('-') ? Result<Value>(Error(Errc::kIo, *reply)) : Value{});
     }
   }
   const std::lock_guard lock(mutex_);

@@ -2,36 +2,31 @@
 // primary. It follows MOVED, the only redirect that atomic slot migration causes.
 #pragma once
 
-#include <cstdint>
 #include <cstdio>
 #include <deque>
-#include <functional>
 #include <map>
 #include <mutex>
-#include <optional>
-#include <string>
-#include <string_view>
 #include <thread>
 #include <vector>
+
+#include "bench/cluster/load/transport.h"
 
 namespace decree::bench {
 
 // Thread-safe. Callbacks run on its own threads. A broken connection ends the process.
 class ValkeyClient {
  public:
-  using Done = std::function<void(std::string_view error)>;  // empty on success
-
   explicit ValkeyClient(int port);  // of any primary
   ~ValkeyClient();                  // No request may be in flight.
 
-  // Without a value, this is a GET, for which a missing key is an error. Keys have no {tag}.
-  void Send(std::string_view key, std::optional<std::string_view> value, Done done);
+  // A KeyTransport without scans, whose replies carry no value. Keys must have no {tag}.
+  void Send(const cli::KeyRequest& request, cli::KeyReply done);
 
  private:
   struct Request {
     std::size_t slot = 0;
     std::string bytes;
-    Done done;
+    cli::KeyReply done;
   };
   struct Connection {
     std::FILE* stream = nullptr;  // for reading; writes use its descriptor

@@ -18,8 +18,8 @@ function movesOf(report, phase, group) {
   return moves?.done === undefined ? [] : [
     [group, 'MiB/s moved', moves.bytes_per_s / 2 ** 20],
     [group, 'seconds per move, median', moves.move_median_s],
-    [group, 'cutover pause, median ms', moves.switch_pause_waited_median_ms],
-    [group, 'cutover pause, max ms', moves.switch_pause_max_ms]];
+    [group, 'write pause, median ms', moves.switch_pause_waited_median_ms],
+    [group, 'write pause, max ms', moves.switch_pause_max_ms]];
 }
 
 // What is compared: [group, name, value] each.
@@ -28,11 +28,13 @@ const FIGURES = {
     ...report.phases.filter(({phase}) => phase !== 'warm_up').flatMap((one) => {
       const group = nameOf(one.phase);
       return [[group, 'operations/s', one.ops_per_s], ...latencies(group, one.all),
+              [group, 'throughput vs calm', one.to_calm?.throughput],
+              [group, 'p99 vs calm', one.to_calm?.p99],
               ...ratiosOf(report, one.phase, group), ...movesOf(report, one.phase, group)];
     }),
     ['scale-out', 'bytes moved vs minimum', report.filling?.bytes_of_least],
     ['scale-out', 'replicas from the mean', report.filling?.furthest_from_mean],
-    ['all phases', 'failed requests', sum(report.phases.map((phase) => phase.failed))]],
+    ['all phases', 'failed requests', failuresOf(report)]],
   move: (report) => [
     ['cp and sync', 'MiB/s', report.copy_mib_per_s],
     ...Object.entries(STAGES).flatMap(([stage, group]) => [

@@ -2,17 +2,17 @@
 
 const PHASES = {
   warm_up: 'warm-up', baseline: 'baseline', moves: 'manual moves', add_node: 'nodes join',
-  drain: 'a node drains', after: 'after',
+  drain: 'a node drains', after: 'after', calm: 'calm', balance: 'balancing',
+  split: 'shards split',
 };
 const NARROW = {...PHASES, moves: 'moves', add_node: 'joins', drain: 'drain'};
-const MOVING = ['moves', 'add_node', 'drain'];
+const MOVING = ['moves', 'add_node', 'drain', 'balance', 'split'];
 const nameOf = (phase) => PHASES[phase] ?? 'peak throughput';
-const PAUSE_WANTED_MS = 20;
 
 // With the moments at which they began and ended. What was done before the open load is none.
 function phasesOf(run) {
   let from = 0;
-  return run.phases.filter(({phase}) => phase in PHASES).map((one) => {
+  return (run.intervals ?? run.phases).filter(({phase}) => phase in PHASES).map((one) => {
     const phase = {...one, from, to: from + one.seconds};
     from = phase.to;
     return phase;
@@ -40,14 +40,14 @@ function scaleOf(runs) {
   const pauses = runs.flatMap((run) => run.moved.map((move) => move.switch_pause_ms ?? 0));
   return {ops: Math.max(...seconds.flatMap((one) => one.ops), 1),
           latency: seconds.flatMap((one) => [...one.p50_ms, ...one.p999_ms]),
-          pause: Math.max(...pauses, PAUSE_WANTED_MS * 1.2),
+          pause: Math.max(...pauses, 2),
           end: Math.max(...runs.map((run) => phasesOf(run).at(-1).to))};
 }
 
 class Course {
   constructor(run, width, scale) {
     Object.assign(this, {run, width, scale, phases: phasesOf(run)});
-    [this.left, this.right] = [48, width - 40];
+    [this.left, this.right] = [54, width - 40];
     this.x = linear(0, scale.end, this.left, this.right);
     this.moves = rowsOf(run.moved.filter((move) => move.to_s > 0));
     this.rows = Math.max(1, ...this.moves.map((move) => move.row + 1));
@@ -88,7 +88,7 @@ class Course {
   }
 
   latency() {
-    const [top, bottom] = this.part('Latency from scheduled send time', 150);
+    const [top, bottom] = this.part('Latency', 150);
     const ticks = roundValues(this.scale.latency);
     const y = logarithmic(ticks[0], ticks.at(-1), bottom, top);
     grid(this.svg, ticks, y, this.left, this.right, roundMs);
@@ -106,19 +106,22 @@ class Course {
     const [top] = this.part('Moves, start to finish', height);
     for (const move of this.moves) {
       const from = this.x(Math.max(0, move.from_s));
-      const text = `shard ${move.shard}: ${move.from ? `node ${move.from}` : 'new replica'} `
+      const text = move.kind === 'split' ? `shard ${move.shard} splits` :
+        `shard ${move.shard}: ${move.from ? `node ${move.from}` : 'new replica'} `
         + `to node ${move.to}, ${mib(move.bytes)} in ${short(move.to_s - move.from_s)} s`;
-      this.svg.append(draw('rect', {class: move.done ? 'move' : 'move back', x: from,
+      const good = move.done || move.running;
+      this.svg.append(draw('rect', {class: good ? 'move' : 'move back', x: from,
                                     width: Math.max(2, this.x(move.to_s) - from),
                                     y: top + move.row * each, height: Math.max(1.5, each - 2)},
-                           draw('title', {}, move.done ? text : `${text}, rolled back`)));
+                           draw('title', {}, good ? text : `${text}, rolled back`)));
     }
   }
 
   pauses() {
-    const [top, bottom] = this.part('Write pause at each cutover', 44);
-    const y = linear(0, this.scale.pause, bottom, top);
-    grid(this.svg, [0, PAUSE_WANTED_MS], y, this.left, this.right, roundMs);
+    const [top, bottom] = this.part('Write pause at the end of each move', 44);
+    const ticks = steps(this.scale.pause, 2);
+    const y = linear(0, ticks.at(-1), bottom, top);
+    grid(this.svg, ticks, y, this.left, this.right, roundMs);
     for (const {shard, to_s: at, switch_pause_ms: pause} of this.moves) {
       if (pause === null) continue;
       this.svg.append(draw('line', {class: 'pause', x1: this.x(at), x2: this.x(at), y1: bottom,
@@ -128,19 +131,49 @@ class Course {
     }
   }
 
+  failures() {
+    const {failed} = this.run.each_second;
+    const most = Math.max(0, ...failed);
+    const name = `Failed requests${most ? ' per second' : ': none'}`;
+    const [top, bottom] = this.part(name, most && 36);
+    if (most === 0) return;
+    const y = linear(0, most, bottom, top);
+    grid(this.svg, [0, most], y, this.left, this.right, count);
+    for (const [second, number] of [...failed.entries()].filter(([, one]) => one > 0)) {
+      const height = Math.max(2, bottom - y(number));
+      this.svg.append(draw('rect', {class: 'back failed', x: this.x(second), y: bottom - height,
+                                    height, width: Math.max(2, this.x(1) - this.x(0))}));
+    }
+  }
+
+  // Each in a row of its own, so that no label covers another.
+  events() {
+    const events = this.run.events ?? [];
+    if (events.length === 0) return;
+    const [top] = this.part('Nodes', 14 * events.length);
+    events.forEach(({at_s: at, node, state}, row) => {
+      const [x, y] = [this.x(at), top + 14 * row + 6];
+      const side = x > this.width / 2 ? -1 : 1;
+      this.svg.append(draw('circle', {class: 'dot event', cx: x, cy: y, r: 3}),
+                      write(x + 7 * side, y + 4, `node ${node} ${state}`, side < 0 ? 'end' : ''));
+    });
+  }
+
   // Behind everything: where shards moved, and the names of the phases in two rows if need be.
   shades() {
     const ends = [0, 0];
     const behind = [];
     for (const phase of this.phases) {
       const [from, to] = [this.x(phase.from), this.x(phase.to)];
-      const name = (this.width < 560 ? NARROW : PHASES)[phase.phase];
+      const name = phase.phase === 'calm' && to - from < 60 ? '' :
+        (this.width < 560 ? NARROW : PHASES)[phase.phase];
       const half = name.length * 3.2;
       const middle = Math.min(Math.max((from + to) / 2, half), this.width - half);
       const row = middle - half > ends[0] + 6 ? 0 : 1;
       ends[row] = middle + half;
       const kind = MOVING.includes(phase.phase) ? 'shade moving' : 'shade';
-      behind.push(draw('rect', {class: kind, x: from + 0.5, width: to - from - 1, y: 30,
+      behind.push(draw('rect', {class: kind, x: from + 0.5, y: 30,
+                                width: Math.max(1, to - from - 1),
                                 height: this.bottom - 30}),
                   write(middle, row ? 25 : 11, name, 'middle ink'));
     }
@@ -154,7 +187,8 @@ class Course {
     for (let at = 0; at <= this.scale.end; at += step) {
       this.svg.append(write(this.x(at), this.bottom + 20, clock(at), 'middle'));
     }
-    this.svg.setAttribute('viewBox', `0 0 ${this.width} ${this.bottom + 24}`);
+    this.svg.append(write(this.width / 2, this.bottom + 38, 'Time, minutes:seconds', 'middle ink'));
+    this.svg.setAttribute('viewBox', `0 0 ${this.width} ${this.bottom + 44}`);
   }
 
   // A line at the second under the pointer, and `say(second)`.
@@ -177,6 +211,8 @@ class Course {
     this.latency();
     this.moving();
     this.pauses();
+    this.events();
+    this.failures();
     this.shades();
     this.axis();
     this.follow(say);

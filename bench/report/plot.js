@@ -88,14 +88,15 @@ function dotRows(rows, width, label) {
 }
 
 // Bars side by side for each phase, against their mean: {label, mean, bars: [{name, value, text}]}.
-function barGroups(groups, width, label) {
-  const [top, height, gap] = [14, 92, 18];
+function barGroups(groups, width, label, format) {
+  const [top, height, gap, left] = [14, 92, 18, 64];
   const most = Math.max(...groups.flatMap((group) => group.bars.map((bar) => bar.value)), 1);
   const y = linear(0, most, top + height, top);
   const bars = sum(groups.map((group) => group.bars.length));
-  const wide = Math.min(24, (width - gap * (groups.length - 1)) / bars);
+  const wide = Math.min(24, (width - left - gap * (groups.length - 1)) / bars);
   const svg = picture(width, top + height + 34, label);
-  let x = 0;
+  grid(svg, [0, most], y, left, width, format);
+  let x = left;
   for (const group of groups) {
     const from = x;
     for (const {name, value, text, out} of group.bars) {

@@ -1,11 +1,11 @@
 // The page of one run of `decree bench rebalance`.
 
-const phaseNamed = (run, name) => run.phases.find(({phase}) => phase === name);
-
-// What a phase is compared with: the control run if there was one.
-const comparedWith = (report) =>
-  (report.ratios_to_control ? ['ratios_to_control', 'the control run'] :
-    ['ratios_to_baseline', 'the baseline']);
+// What a phase is compared with. Reports of releases before 0.4.0 have no calm intervals.
+const comparedWith = (report) => (report.intervals ? 'the calm intervals beside the phase' :
+  report.ratios_to_control ? 'the control run' : 'the baseline');
+const costOf = (report, phase) => (report.intervals ? phase.to_calm :
+  (report.ratios_to_control ?? report.ratios_to_baseline)[phase.phase]) ?? {};
+const failuresOf = (report) => report.failed ?? sum(report.phases.map((phase) => phase.failed));
 
 function verdict(name, value, about, good) {
   const state = good === undefined ? undefined : good ? 'good' : 'bad';
@@ -14,49 +14,49 @@ function verdict(name, value, about, good) {
 }
 
 function headline(report) {
-  const moved = report.moved.filter((move) => move.done).length;
-  const failed = sum(report.phases.map((phase) => phase.failed));
-  return `Shards moved ${plural(moved, 'time')} under ${count(report.offered_ops_per_s)} `
-    + 'operations per second; '
-    + `${failed ? count(failed) : 'no'} request${failed > 1 ? 's' : ''} failed`;
+  const closed = report.settings.closed_loop;
+  const figure = closed ? 'throughput' : 'p99';
+  const ratio = (phase) => costOf(report, phase)[figure];
+  const worst = phasesOf(report).filter((one) => MOVING.includes(one.phase) && ratio(one) >= 0)
+    .sort((a, b) => ratio(a) - ratio(b)).at(closed ? 0 : -1);
+  const failed = failuresOf(report);
+  const cost = worst === undefined ? 'No phase was long enough to judge' :
+    `${times(ratio(worst))} the usual ${figure} in the worst phase (${nameOf(worst.phase)})`;
+  return `${cost}; ${failed ? count(failed) : 'no'} request${failed > 1 ? 's' : ''} failed`;
 }
 
 function verdicts(report) {
-  const {history, digests, targets, moves} = report;
+  const {history, digests, targets, moved} = report;
   const reached = targets.filter(({met}) => met).length;
-  const [ratios, base] = comparedWith(report);
-  const phase = phaseNamed(report, 'moves');
-  const list = [
+  const pause = Math.max(0, ...moved.map((move) => move.switch_pause_ms));
+  return make(
+    'dl', {class: 'verdicts'},
     verdict('History', history.linearizable ? 'linearizable' : 'not linearizable',
             `${count(history.operations)} operations checked, `
             + `${count(history.violations)} violations`,
             history.linearizable),
-    verdict('Replicas', digests.unequal ? `${digests.unequal} shards differ` : 'all equal',
-            `${digests.shards} shards, compared by digest before and after`, digests.unequal === 0),
+    digests && verdict(
+      'Replicas', digests.unequal ? `${digests.unequal} shards differ` : 'all equal',
+      `${digests.shards} shards, compared before and after`, digests.unequal === 0),
     verdict('Targets', `${reached} of ${targets.length} met`, 'listed below',
             reached === targets.length),
-  ];
-  if (phase) {
-    const ratio = report[ratios].moves?.p99;
-    list.push(verdict('p99 during moves', ms(phase.all.p99_ms),
-                      ratio ? `${times(ratio)} ${base}` : 'no baseline'));
-  }
-  list.push(verdict('Cutover pause', ms(moves.switch_pause_waited_median_ms),
-                    `median of ${moves.switch_pauses_waited} cutovers that delayed writes, in `
-                    + `${moves.switch_pauses} manual moves`));
-  return make('dl', {class: 'verdicts'}, ...list);
+    verdict('Moves and splits', count(moved.filter((move) => move.done).length),
+            `a shard paused its writes for at most ${ms(pause)}`));
 }
 
 function phaseTable(report) {
-  const [ratios, base] = comparedWith(report);
-  const row = (phase) => [
-    nameOf(phase.phase), clock(phase.seconds), count(phase.ops_per_s),
-    ms(phase.all.p50_ms), ms(phase.all.p99_ms), ms(phase.all.p999_ms), count(phase.failed),
-    times(report[ratios][phase.phase]?.throughput), times(report[ratios][phase.phase]?.p99)];
+  const row = (phase) => {
+    const cost = costOf(report, phase);
+    return [
+      nameOf(phase.phase), clock(phase.seconds), count(phase.ops_per_s),
+      ms(phase.all.p50_ms), ms(phase.all.p99_ms), ms(phase.all.p999_ms), count(phase.failed),
+      cost.not_judged ?? times(cost.throughput), times(cost.worst_second), times(cost.p99)];
+  };
+  const phases = [...report.phases.filter(({phase}) => phase === 'most'), ...phasesOf(report)];
   return section('Phase by phase',
                  table(['', 'duration', 'operations/s', 'p50', 'p99', 'p99.9', 'failed',
-                        'throughput ×', 'p99 ×'], report.phases.map(row)),
-                 make('small', {}, `×: relative to ${base}.`));
+                        'throughput ×', 'worst second ×', 'p99 ×'], phases.map(row)),
+                 make('small', {}, `×: relative to ${comparedWith(report)}.`));
 }
 
 function silence(report) {
@@ -75,7 +75,7 @@ function silence(report) {
 // The mean is that of the disks that take part: a drained one does not.
 function diskLoad(report, figure, title, format) {
   const groups = report.disks.filter(({phase}) => phase !== 'warm_up').map(({phase, disks}) => ({
-    label: PHASES[phase].replace(/^a node /, '').replace(/^manual /, ''),
+    label: PHASES[phase].replace(/^(a node|shards|nodes) /, '').replace(/^manual /, ''),
     mean: sum(disks.map((disk) => disk[figure])) / disks.filter(({state}) => state === 'up').length,
     bars: disks.map((disk) => ({
       name: disk.disk ? `${disk.node}.${disk.disk}` : disk.node,
@@ -84,8 +84,8 @@ function diskLoad(report, figure, title, format) {
         + `${format(disk[figure])}, ${disk.replicas} replicas`,
     })),
   }));
-  return plot(title, 'Measured at the end of each phase; the line is the mean.',
-              (width) => barGroups(groups, width, title));
+  return plot(title, 'By node, at the end of each phase; the line is the mean.',
+              (width) => barGroups(groups, width, title, format));
 }
 
 function targetTable(targets) {
@@ -108,8 +108,12 @@ function peerPage(report) {
 }
 
 function rebalancePage(report) {
+  if (phasesOf(report).length === 0) return [make('h1', {}, 'The run failed before it began')];
   if (report.system) return peerPage(report);
   document.title = 'Decree: a live rebalance';
+  const {workload = 'a', distribution = 'uniform', protocol = 'native'} = report.settings;
+  const pace = report.settings.closed_loop ? `with ${report.settings.in_flight} in flight` :
+    `at ${count(report.offered_ops_per_s)} operations per second`;
   const joined = plural(report.nodes_joined_s.length, 'node');
   const where = report.settings.running ? 'on an existing cluster' :
     `all on one machine; ${joined} joined, and one was drained`;
@@ -117,7 +121,8 @@ function rebalancePage(report) {
     make('h1', {}, headline(report)),
     make('p', {class: 'lead'},
          `${report.settings.nodes} nodes with ${report.settings.shards} shards, ${where}. `
-         + 'Half of the operations are reads, half are writes.'),
+         + `YCSB workload ${workload.toUpperCase()} with ${distribution} keys, `
+         + `${protocol === 'http' ? 'over HTTP' : 'through the C++ client'}, ${pace}.`),
     verdicts(report),
     section('Second by second', courseOf(report)),
     phaseTable(report),

@@ -43,7 +43,7 @@ function servePage(report) {
 }
 
 const STAGES = {up_to_catch_up: 'has a durable snapshot', up_to_verify: 'has caught up',
-                verified: 'is verified by digest', done: 'has replaced the old one'};
+                verified: 'is verified', done: 'has replaced the old one'};
 
 function movePage(report) {
   const fastest = Math.max(report.copy_mib_per_s, ...Object.keys(STAGES).map((name) =>
@@ -57,7 +57,7 @@ function movePage(report) {
   });
   return [
     make('h1', {},
-         `A shard moves at ${short(report.done.mib_per_s)} MiB/s, with verification and cutover`),
+         `A shard moves at ${short(report.done.mib_per_s)} MiB/s, from start to finish`),
     make('p', {class: 'lead'}, `Medians of ${plural(report.moves.length, 'move')} of `
          + `${report.settings.mib} MiB back and forth, without load.`),
     section('Time to each stage', table(

@@ -4,6 +4,7 @@
 #include "kv/base/url.h"
 
 #include <algorithm>
+#include <boost/url/encode.hpp>
 #include <boost/url/encoding_opts.hpp>
 #include <boost/url/grammar/ci_string.hpp>
 #include <boost/url/grammar/delim_rule.hpp>
@@ -13,6 +14,7 @@
 #include <boost/url/grammar/token_rule.hpp>
 #include <boost/url/grammar/tuple_rule.hpp>
 #include <boost/url/pct_string_view.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 #include <charconv>
 
 #include "kv/base/check.h"
@@ -162,6 +164,10 @@ std::optional<std::string> PercentDecode(std::string_view text) {
 
 std::optional<std::string> FormDecode(std::string_view text) {
   return DecodeEscapes(text, /*plus_is_space=*/true);
+}
+
+std::string PercentEncode(std::string_view bytes) {
+  return boost::urls::encode(bytes, boost::urls::unreserved_chars);
 }
 
 }  // namespace decree::url

@@ -56,6 +56,8 @@ struct Address {
 // as part of the name, as the options of a node always have.
 std::optional<Address> ParseAddress(std::string_view text);
 
+// Escapes all but the unreserved characters of RFC 3986.
+std::string PercentEncode(std::string_view bytes);
 // Replaces each %XX with its byte. Nullopt if a '%' lacks its two hexadecimal digits.
 std::optional<std::string> PercentDecode(std::string_view text);
 // Like PercentDecode, but '+' is a space, as in HTML forms.

@@ -65,6 +65,8 @@ def check_rebalance(reader, path):
     for words in ("linearizable", "all equal", "Phase by phase", "a node drains", "Targets"):
         expect(words in text, f"no {words!r} in {text}")
     expect(reader.count("path.main") == 2, "a line of operations and one of latency")
+    expect(reader.count("circle.event") >= 2, "a node joins, and one is drained")
+    expect(not re.search("cutover|digest|undefined|NaN", text, re.IGNORECASE), text)
     expect(reader.count("rect.move") >= 3, "a bar for each move")
     expect(reader.count(".plot circle.dot") >= 6 * 4, "a dot for each shard and phase")
     reader.page.value("""(() => {

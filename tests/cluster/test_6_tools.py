@@ -94,7 +94,7 @@ def test_a_rebalance_is_measured_beside_a_run_without_moves(cluster):
     expect(report["cluster_settings"]["replicas"] == 3, f"{report['cluster_settings']}")
     expect(report["daemon"]["leases"] == "on", f"{report['daemon']}")
     expect(any(p["redirects"] for p in report["phases"]), "a leader moved: someone was redirected")
-    expect(len(report["targets"]) == 8, f"{report['targets']}")
+    expect(len(report["targets"]) == 9, f"{report['targets']}")
     reports = [cluster.path("report.json")] * 2
     summary = subprocess.run([SUMMARY, *reports], timeout=30, check=False, stdout=subprocess.PIPE)
     expect(b"2 runs" in summary.stdout
@@ -106,12 +106,12 @@ test_a_rebalance_is_measured_beside_a_run_without_moves.needs_the_machine = True
 
 
 def test_a_rebalance_that_misses_a_target_is_an_error_if_judged(cluster):
-    done, report = _bench_rebalance(cluster, "--no-control", "--nodes", "3", "--rate", "200",
+    done, report = _bench_rebalance(cluster, "--no-control", "--nodes", "3", "--rate", "20",
                                     "--judge")
     expect("control_run" not in report, "declined")
     expect([p["phase"] for p in report["phases"]][2:4] == ["add_node", "moves"], "nodes first")
     missed = [t["target"] for t in report["targets"] if not t["met"]]
-    expect(any("throughput" in name for name in missed), f"nothing to compare with: {missed}")
+    expect(any("throughput" in name for name in missed), f"too few requests to judge: {missed}")
     expect(done.returncode == 1 and b"target" in done.stderr, f"{done.returncode} {done.stderr!r}")
 
 

@@ -46,21 +46,26 @@ std::int64_t Bank::total() const {
 Status Bank::Open(const Client& db) const {
   const auto open = [&](std::uint64_t number, const std::function<void(Status)>& done) {
     db.AsyncPut(accounts_[number].key, std::to_string(kFirstBalance), {.timeout = kBankTimeout},
-                [done](const Result<Version>& put) { done(put ? Status() : Status(put.error())); });
+                [done](const Result<Version>& put) { done(StatusOf(put)); });
   };
   return bulk::ForEach(accounts_.size(), kAccountsAtOnce, open);
 }
 
-WriteBatch Bank::RandomTransfer(Random& random) const {
-  const Account* const from = &accounts_[random.Below(accounts_.size())];
-  const Account* to = from;
-  while (to == from || (spans_shards_ && to->shard == from->shard)) {
-    to = &accounts_[random.Below(accounts_.size())];
-  }
-  const auto amount = static_cast<std::int64_t>(random.Between(1, kLargestTransfer));
-  WriteBatch batch;
-  batch.Add(from->key, -amount).Add(to->key, amount);
-  return batch;
+RequestSource Bank::Transfers(const Client& db) const {
+  return [this, &db](std::uint64_t number, RequestDone done) {
+    Random random(number);
+    const Account* const from = &accounts_[random.Below(accounts_.size())];
+    const Account* to = from;
+    while (to == from || (spans_shards_ && to->shard == from->shard)) {
+      to = &accounts_[random.Below(accounts_.size())];
+    }
+    const auto amount = static_cast<std::int64_t>(random.Between(1, kLargestTransfer));
+    WriteBatch batch;
+    batch.Add(from->key, -amount).Add(to->key, amount);
+    db.AsyncBatch(std::move(batch), [done = std::move(done)](const auto& result) {
+      done({RequestKind::kUpdate, StatusOf(result)});
+    });
+  };
 }
 
 Result<std::int64_t> Bank::ReadTotal(const Client& db) const {

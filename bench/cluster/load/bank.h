@@ -5,8 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "decree/client.h"
-#include "kv/base/random.h"
+#include "bench/cluster/load/load.h"
 
 namespace decree::cli {
 
@@ -17,8 +16,8 @@ class Bank {
   bool spans_shards() const { return spans_shards_; }
   std::int64_t total() const;
   Status Open(const Client& db) const;  // gives every account its first balance
-  // Two adds, on random accounts of different shards if the bank spans shards.
-  WriteBatch RandomTransfer(Random& random) const;
+  // Each is two adds, on random accounts of different shards if the bank spans shards.
+  RequestSource Transfers(const Client& db) const;
   // Atomic if the accounts fit one batch. Otherwise no transfer may run meanwhile.
   Result<std::int64_t> ReadTotal(const Client& db) const;
 

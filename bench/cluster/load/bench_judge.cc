@@ -31,6 +31,7 @@ std::string Versioned(const std::string& key, std::uint64_t version) {
 
 std::string VersionJudge::ValueOf(const std::string& key, std::uint64_t number, std::size_t bytes) {
   std::string value = key + ' ' + std::to_string(number) + ' ';
+  value.reserve(bytes + sizeof number);
   Random random(number);
   while (value.size() < bytes) {
     const std::uint64_t word = random.Next();

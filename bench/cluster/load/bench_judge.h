@@ -21,6 +21,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -76,7 +77,7 @@ class VersionJudge {
   mutable std::mutex mutex_;
   std::unordered_map<std::string, std::uint32_t> ids_;
   std::vector<Key> keys_;      // by id
-  std::vector<Write> writes_;  // by number
+  std::deque<Write> writes_;   // by number; growing a vector would stall the load
   std::uint64_t judged_ = 0;
   std::uint64_t violations_ = 0;
   std::vector<std::string> complaints_;

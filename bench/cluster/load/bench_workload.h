@@ -19,6 +19,9 @@ namespace decree::cli {
 enum class RequestKind : std::uint8_t { kRead, kUpdate, kInsert, kScan, kReadModifyWrite };
 inline constexpr std::size_t kRequestKinds = 5;
 const char* NameOf(RequestKind kind);
+inline bool IsWrite(RequestKind kind) {
+  return kind != RequestKind::kRead && kind != RequestKind::kScan;
+}
 
 enum class KeyChoice : std::uint8_t { kUniform, kZipfian, kLatest };
 

@@ -1,5 +1,8 @@
 #include "bench/cluster/results/bench_save.h"
 
+#include <unistd.h>
+
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <vector>
@@ -45,6 +48,16 @@ Result<json::value> ReadReport(const std::string& file) {
 }
 
 }  // namespace
+
+Status CheckWritable(const std::string& file) {
+  namespace fs = std::filesystem;
+  std::error_code ignored;
+  const fs::path path =
+      fs::exists(file, ignored) ? fs::path(file) : fs::path(file).parent_path() / ".";
+  if (file.empty() || (!fs::is_directory(file, ignored) && access(path.c_str(), W_OK) == 0))
+    return {};
+  return Error(Errc::kIo, "cannot write to " + file);
+}
 
 Status SaveReport(const json::object& report, const std::string& json_file,
                   const std::string& html_file) {

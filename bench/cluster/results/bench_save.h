@@ -12,6 +12,8 @@ namespace decree::cli {
 // Of bench/report, without a report in it: written by embed.cmake there.
 extern const std::string_view kBenchPage;
 
+// Fails as SaveReport would, but changes nothing. An empty name is no file.
+Status CheckWritable(const std::string& file);
 // Writes those that are named; kIo names one that cannot be written.
 Status SaveReport(const json::object& report, const std::string& json_file,
                   const std::string& html_file);

@@ -1,124 +1,128 @@
 #include "bench/cluster/results/bench_targets.h"
 
 #include <algorithm>
-#include <initializer_list>
 #include <optional>
 
+#include "bench/cluster/results/bench_figures.h"
 #include "client/cli/bench_machine.h"
 
 namespace decree::cli {
 namespace {
 
-enum class Bound { kAtLeast, kAtMost };
+constexpr double kMinJudgedSeconds = 2;
+constexpr std::uint64_t kMinJudgedRequests = 100;  // fewer have no p99
+constexpr double kMinJudgedRate = 10;  // below it, one request more or less decides a second
 
-// A number deep in a report; none: it is not there, because that was not measured.
-std::optional<double> Find(const json::object& report,
-                           std::initializer_list<std::string_view> path) {
-  const json::object* in = &report;
-  const json::value* found = nullptr;
-  for (const std::string_view name : path) {
-    if (in == nullptr) return std::nullopt;
-    found = in->if_contains(name);
-    if (found == nullptr) return std::nullopt;
-    in = found->if_object();
-  }
-  if (found == nullptr || !found->is_number()) return std::nullopt;
-  return found->to_number<double>();
-}
+json::object AtLeast(double limit) { return {{"min", limit}}; }
+json::object AtMost(double limit) { return {{"max", limit}}; }
 
-Target Compare(std::string name, std::string label, std::optional<double> reached, Bound bound,
-               double limit) {
-  Target target{std::move(name), (bound == Bound::kAtLeast ? ">= " : "<= ") + Digits(limit), {}};
-  target.label = std::move(label);
-  if (!reached) return target;
-  target.reached = *reached;
-  target.met = bound == Bound::kAtLeast ? *reached >= limit : *reached <= limit;
-  return target;
-}
-
-double FailedRequests(const json::object& report) {
-  double failed = 0;
-  for (const json::value& phase : report.at("phases").as_array()) failed += Number(phase, "failed");
-  return failed;
-}
-
-// Where nodes join first, the phase before moves had fewer nodes: only the control run compares.
-std::string_view BaseOfMoves(const json::object& report) {
-  for (const json::value& phase : report.at("phases").as_array()) {
-    const std::string name = Field(phase, "phase");
-    if (name == "moves") break;
-    if (name == "add_node") return "ratios_to_control";
-  }
-  return "ratios_to_baseline";
+json::object Compare(const std::string& name, const std::string& label, const json::value& reached,
+                     const json::value& limit) {
+  const bool minimum = limit.as_object().contains("min");
+  const double bound = Number(limit, minimum ? "min" : "max");
+  const double value = reached.is_null() ? 0 : reached.to_number<double>();
+  return {{"target", name},
+          {"target_text", label},
+          {"wanted", (minimum ? ">= " : "<= ") + Digits(bound)},
+          {"reached", reached},
+          {"met", !reached.is_null() && (minimum ? value >= bound : value <= bound)}};
 }
 
 }  // namespace
 
-std::vector<Target> RebalanceTargets(const json::object& report) {
-  const std::string_view base = BaseOfMoves(report);
-  const std::string of = base == "ratios_to_control" ? ", of the control run" : ", of before";
-  const std::string versus = base == "ratios_to_control" ? " / control run" : " / baseline";
-  const auto waited = Find(report, {"moves", "switch_pauses_waited"});
-  const auto done = Find(report, {"moves", "done"});
-  auto pause = Find(report, {"moves", "switch_pause_median_ms"});
-  if (waited && *waited > 0) pause = Find(report, {"moves", "switch_pause_waited_median_ms"});
-  if (!done || *done == 0) pause.reset();
-  std::vector<Target> targets{
-      Compare("throughput while shards move" + of, "throughput during moves" + versus,
-              Find(report, {base, "moves", "throughput"}), Bound::kAtLeast, 0.97),
-      Compare("p99 while shards move" + of, "p99 during moves" + versus,
-              Find(report, {base, "moves", "p99"}), Bound::kAtMost, 1.3),
-      Compare("failed requests, unknown outcomes too",
-              "failed requests, including unknown outcomes", FailedRequests(report), Bound::kAtMost,
-              0),
-      Compare("median pause of a switch, ms", "median cutover pause, ms", pause, Bound::kAtMost,
-              20)};
-  if (Find(report, {"settings", "grow"}) != 0.0) {  // else no node was to be filled
-    targets.push_back(Compare("replicas from the mean after filling",
-                              "max deviation from mean replicas per node",
-                              Find(report, {"filling", "furthest_from_mean"}), Bound::kAtMost, 1));
-    targets.push_back(Compare("bytes moved to fill, of the least",
-                              "bytes moved to new nodes / minimum",
-                              Find(report, {"filling", "bytes_of_least"}), Bound::kAtMost, 1.1));
+// In a closed loop, latency mirrors the throughput and says nothing more.
+json::object PhaseLimits(bool closed_loop) {
+  if (closed_loop) return {{"throughput", AtLeast(0.85)}, {"worst_second", AtLeast(0.65)}};
+  return {{"throughput", AtLeast(0.97)},
+          {"worst_second", AtLeast(0.65)},
+          {"p99", AtMost(1.3)},
+          {"pause_ms", AtMost(20)}};
+}
+
+json::object CompareWithCalm(const Interval& phase, const std::vector<const Interval*>& calm,
+                             const std::vector<Interval>& seconds) {
+  double rate = 0;
+  double p99_ms = 0;
+  std::uint64_t requests = 0;
+  for (const Interval* side : calm) {
+    rate += side->rate() / static_cast<double>(calm.size());
+    p99_ms += Ms(side->Latency().Percentile(99)) / static_cast<double>(calm.size());
+    requests += side->completed;
   }
-  targets.push_back(Compare("operations that break the order", "linearizability violations",
-                            Find(report, {"history", "violations"}), Bound::kAtMost, 0));
-  targets.push_back(Compare("shards with unequal replicas", "shards whose replicas differ",
-                            Find(report, {"digests", "unequal"}), Bound::kAtMost, 0));
+  if (requests == 0) return {{"not_judged", "no calm interval beside it"}};
+  json::object ratios{{"calm_ops_per_s", rate}, {"calm_p99_ms", p99_ms}};
+  // This also covers a short phase, so that no stall goes unjudged.
+  std::optional<double> worst;
+  for (const Interval& second : seconds) {
+    if (second.to_s > phase.from_s && second.from_s < phase.to_s)
+      worst = std::min(second.rate(), worst.value_or(second.rate()));
+  }
+  if (worst && rate >= kMinJudgedRate) ratios["worst_second"] = *worst / rate;
+  if (phase.seconds() < kMinJudgedSeconds || requests < kMinJudgedRequests ||
+      rate * phase.seconds() < kMinJudgedRequests) {
+    ratios["not_judged"] = "too short to judge";
+    return ratios;
+  }
+  ratios["throughput"] = phase.rate() / rate;
+  ratios["p99"] = Share(Ms(phase.Latency().Percentile(99)), p99_ms);
+  return ratios;
+}
+
+json::value WorstPhase(const json::value& report, const std::string& figure) {
+  const double sign = PhaseLimits(false).at(figure).as_object().contains("min") ? -1 : 1;
+  const auto cost = [&](const json::value& one) {
+    return sign * Number(At(one, "to_calm"), figure);
+  };
+  json::value worst;
+  for (const json::value& phase : List(report, "intervals")) {
+    if (Lookup(phase, "/to_calm/" + figure).is_null()) continue;
+    if (worst.is_null() || cost(phase) > cost(worst)) worst = phase;
+  }
+  return worst;
+}
+
+json::array RebalanceTargets(const json::value& report) {
+  const json::object limits = PhaseLimits(Lookup(report, "/settings/closed_loop") == true);
+  json::array targets;
+  const auto add_worst = [&](const std::string& name, std::string label,
+                             const std::string& figure) {
+    const json::value worst = WorstPhase(report, figure);
+    if (!worst.is_null()) label += " (" + Field(worst, "phase") + ")";
+    if (limits.contains(figure))
+      targets.push_back(
+          Compare(name, label, Lookup(worst, "/to_calm/" + figure), limits.at(figure)));
+  };
+  const auto add = [&](const char* name, const char* label, const char* pointer, double limit) {
+    targets.push_back(Compare(name, label, Lookup(report, pointer), AtMost(limit)));
+  };
+  // Two names depend on whether nodes joined before the manual moves.
+  const bool joins_first =
+      Lookup(report, "/settings/nodes") == 3 && Lookup(report, "/settings/grow") != 0;
+  const std::string of = joins_first ? ", of the control run" : ", of before";
+  add_worst("throughput while shards move" + of, "lowest throughput / calm", "throughput");
+  add_worst("p99 while shards move" + of, "highest p99 / calm", "p99");
+  add("failed requests, unknown outcomes too", "failed requests, including unknown outcomes",
+      "/failed", 0);
+  add_worst("median pause of a switch, ms", "highest median write pause, ms", "pause_ms");
+  if (Lookup(report, "/settings/grow") != 0) {  // else no node was to be filled
+    add("replicas from the mean after filling", "max deviation from mean replicas per node",
+        "/filling/furthest_from_mean", 1);
+    add("bytes moved to fill, of the least", "bytes moved to new nodes / minimum",
+        "/filling/bytes_of_least", 1.1);
+  }
+  add("operations that break the order", "linearizability violations", "/history/violations", 0);
+  if (!At(report, "digests").is_null())
+    add("shards with unequal replicas", "shards whose replicas differ", "/digests/unequal", 0);
+  if (!WorstPhase(report, "worst_second").is_null())
+    add_worst("worst second", "worst second / calm", "worst_second");
   return targets;
 }
 
-std::vector<Target> MoveTargets(const json::object& report) {
+json::array MoveTargets(const json::value& report) {
   return {Compare("speed up to catch_up, of cp and sync", "speed until catch_up / cp and sync",
-                  Find(report, {"up_to_catch_up", "of_copy"}), Bound::kAtLeast, 0.6),
+                  Lookup(report, "/up_to_catch_up/of_copy"), AtLeast(0.6)),
           Compare("speed with verify, of cp and sync", "speed including verify / cp and sync",
-                  Find(report, {"verified", "of_copy"}), Bound::kAtLeast, 0.3)};
-}
-
-json::array TargetsJson(const std::vector<Target>& targets) {
-  json::array all;
-  for (const Target& target : targets) {
-    all.push_back({{"target", target.name},
-                   {"target_text", target.label},
-                   {"wanted", target.wanted},
-                   {"reached", target.reached},
-                   {"met", target.met}});
-  }
-  return all;
-}
-
-Table TargetsTable(const std::vector<Target>& targets, Format format) {
-  Table table{{"METRIC", "TARGET", "MEASURED", "MET"}, {}};
-  for (const Target& target : targets) {
-    table.rows.push_back({format == Format::kTable ? target.label : target.name, target.wanted,
-                          target.reached.is_null() ? "-" : Digits(target.reached),
-                          target.met ? "yes" : "no"});
-  }
-  return table;
-}
-
-bool AllMet(const std::vector<Target>& targets) {
-  return std::all_of(targets.begin(), targets.end(), [](const Target& one) { return one.met; });
+                  Lookup(report, "/verified/of_copy"), AtLeast(0.3))};
 }
 
 }  // namespace decree::cli

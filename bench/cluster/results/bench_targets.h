@@ -1,26 +1,25 @@
-// What the project set out to reach, and whether a report of a benchmark reaches it. Every ratio
-// compares figures of one run.
+// The one definition of what rebalancing costs, and the targets that reports are judged by.
 #pragma once
 
-#include <string>
 #include <vector>
 
+#include "bench/cluster/load/interval.h"
 #include "client/cli/output.h"
 
 namespace decree::cli {
 
-struct Target {
-  std::string name;
-  std::string wanted;   // "<= 1.3"
-  json::value reached;  // null: nothing was measured
-  bool met = false;
-  std::string label = {};  // for display; `name` identifies the target in JSON and plain output
-};
+// The ratios `throughput`, `worst_second` and `p99` of a phase to the mean of the calm intervals
+// beside it. If the phase is too short, `not_judged` says so instead of `throughput` and `p99`.
+json::object CompareWithCalm(const Interval& phase, const std::vector<const Interval*>& calm,
+                             const std::vector<Interval>& seconds);
+// For each figure of a phase that has a target: {"min": limit} or {"max": limit}.
+json::object PhaseLimits(bool closed_loop);
+// The interval of a report whose `to_calm` has the worst value of a figure; null if none has one.
+json::value WorstPhase(const json::value& report, const std::string& figure);
 
-std::vector<Target> RebalanceTargets(const json::object& report);
-std::vector<Target> MoveTargets(const json::object& report);
-json::array TargetsJson(const std::vector<Target>& targets);
-Table TargetsTable(const std::vector<Target>& targets, Format format = Format::kTable);
-bool AllMet(const std::vector<Target>& targets);
+// Each element has `target`, `target_text`, `wanted`, `reached` and `met`. Scripts select them by
+// `target`, which therefore never changes. What was not measured is not met.
+json::array RebalanceTargets(const json::value& report);
+json::array MoveTargets(const json::value& report);
 
 }  // namespace decree::cli

@@ -31,14 +31,15 @@ json::object DiskJson(const json::value& node, const json::value& disk, const js
 
 }  // namespace
 
-json::object SecondsJson(const std::vector<BenchSecond>& seconds) {
+json::object SecondsJson(const std::vector<Interval>& seconds) {
   json::array ops, failed, p50, p99, p999;
-  for (const BenchSecond& second : seconds) {
+  for (const Interval& second : seconds) {
+    const Histogram latency = second.Latency();
     ops.push_back(second.completed);
     failed.push_back(second.failed);
-    p50.push_back(ShortMs(second.latency.Percentile(50)));
-    p99.push_back(ShortMs(second.latency.Percentile(99)));
-    p999.push_back(ShortMs(second.latency.Percentile(99.9)));
+    p50.push_back(ShortMs(latency.Percentile(50)));
+    p99.push_back(ShortMs(latency.Percentile(99)));
+    p999.push_back(ShortMs(latency.Percentile(99.9)));
   }
   return {{"ops", std::move(ops)},
           {"failed", std::move(failed)},
@@ -50,12 +51,14 @@ json::object SecondsJson(const std::vector<BenchSecond>& seconds) {
 json::object MoveSpanJson(const json::value& move, double began_ms) {
   const auto since = [&](const char* moment) { return (Number(move, moment) - began_ms) / 1000; };
   return {{"shard", At(move, "shard")},
+          {"kind", At(move, "kind")},
           {"from", At(move, "from")},
           {"to", At(move, "to")},
           {"done", Field(move, "stage") == "done"},
           {"from_s", since("created")},
           {"to_s", since("finished")},
           {"bytes", At(move, "bytes_total")},
+          {"bytes_done", At(move, "bytes_done")},
           {"switch_pause_ms", At(move, "switch_pause_ms")}};
 }
 

@@ -239,4 +239,11 @@ int SplitTo(Context& context, const SplitToOptions& options) {
   return kExitOk;
 }
 
+Status SplitShards(Context& context, const SplitToOptions& options) {
+  SplitRun run(context, options);
+  const Status done = run.Run();
+  run.EndLine();
+  return run.refusal() ? Error(Errc::kImpossible, "cannot split: " + run.refusal()->body) : done;
+}
+
 }  // namespace decree::cli

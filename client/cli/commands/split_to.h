@@ -27,5 +27,7 @@ struct SplitToOptions {
 
 // Returns the exit status once there are that many shards. Progress goes to standard error.
 int SplitTo(Context& context, const SplitToOptions& options);
+// The same for other commands, without a result on standard output.
+Status SplitShards(Context& context, const SplitToOptions& options);
 
 }  // namespace decree::cli

@@ -45,9 +45,9 @@ TEST_F(BenchSaveTest, APageIsOfOneBenchmark) {
 }
 
 TEST(BenchTimelineTest, EachSecondHasItsOwnPercentiles) {
-  std::vector<BenchSecond> seconds(2);
-  seconds[0].latency.Record(1'000'000);
-  seconds[1].latency.Record(64'000'000);
+  std::vector<Interval> seconds(2);
+  seconds[0].latency[RequestKind::kRead].Record(1'000'000);
+  seconds[1].latency[RequestKind::kRead].Record(64'000'000);
   seconds[1].completed = 7;
   const json::object told = SecondsJson(seconds);
   EXPECT_EQ(told.at("ops"), json::array({0, 7}));

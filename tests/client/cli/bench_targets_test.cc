@@ -2,99 +2,113 @@
 
 #include <gtest/gtest.h>
 
-#include "bench/cluster/bench_run.h"
+#include "bench/cluster/rebalance/placement.h"
+#include "bench/cluster/rebalance/recording.h"
+#include "bench/cluster/results/bench_figures.h"
 
 namespace decree::cli {
 namespace {
 
-// A report of a rebalance that reaches everything.
-json::object GoodReport() {
-  return json::parse(R"({
-    "phases": [{"phase": "baseline", "failed": 0}, {"phase": "moves", "failed": 0},
-               {"phase": "add_node", "failed": 0}],
-    "ratios_to_baseline": {"moves": {"throughput": 0.97, "p99": 1.3}},
-    "ratios_to_control": {"moves": {"throughput": 0.5, "p99": 9.0}},
-    "moves": {"done": 20, "switch_pauses": 20, "switch_pauses_waited": 5,
-              "switch_pause_median_ms": 0, "switch_pause_waited_median_ms": 20},
-    "filling": {"furthest_from_mean": 1.0, "bytes_of_least": 1.1},
-    "history": {"violations": 0},
-    "digests": {"unequal": 0}})")
-      .as_object();
+using TargetNames = std::vector<std::string>;
+
+void AddSeconds(Recording& run, const std::string& name, int seconds, std::uint64_t rate,
+                std::int64_t latency_ms = 1) {
+  for (int i = 0; i < seconds; ++i) {
+    const auto at = static_cast<double>(run.timeline.size());
+    run.timeline.push_back({.name = name, .from_s = at, .to_s = at + 1, .completed = rate});
+    run.timeline.back().latency[RequestKind::kRead].Record(latency_ms * 1'000'000);
+  }
 }
 
-std::vector<std::string> Missed(const json::object& report) {
-  std::vector<std::string> names;
-  for (const Target& target : RebalanceTargets(report)) {
-    if (!target.met) names.push_back(target.name);
+// Its manual moves reach every target. The drain follows them.
+Recording RunWithDrain(int seconds, std::uint64_t rate, std::int64_t latency_ms = 1) {
+  Recording run;
+  run.report = json::parse(R"({"settings": {"grow": 1}, "history": {"violations": 0},
+    "filling": {"furthest_from_mean": 1.0, "bytes_of_least": 1.1}, "digests": {"unequal": 0}})")
+                   .as_object();
+  for (const int pause : {0, 0, 20})
+    run.moved.push_back({{"phase", "drain"}, {"done", true}, {"switch_pause_ms", pause}});
+  AddSeconds(run, "baseline", 2, 100);
+  AddSeconds(run, "moves", 2, 500);
+  AddSeconds(run, "calm", 2, 900);
+  AddSeconds(run, "drain", seconds, rate, latency_ms);
+  AddSeconds(run, "after", 2, 1100);
+  return run;
+}
+
+TargetNames Missed(const json::array& targets) {
+  TargetNames names;
+  for (const json::value& target : targets) {
+    if (target.at("met") == false) names.push_back(Field(target, "target_text"));
   }
   return names;
 }
-
-TEST(BenchTargetsTest, AReportThatReachesEveryLimitIsGood) {
-  const auto targets = RebalanceTargets(GoodReport());
-  EXPECT_TRUE(AllMet(targets));
-  EXPECT_EQ(TargetsTable(targets).rows.size(), targets.size());
-  EXPECT_EQ(TargetsJson(targets).front().at("wanted").as_string(), ">= 0.97");
+TargetNames Missed(const Recording& run) {
+  return Missed(List(RebalanceReport(run, nullptr), "targets"));
 }
 
-TEST(BenchTargetsTest, EachFigureBeyondItsLimitIsTold) {
-  const auto missed = [](auto change) {
-    json::object report = GoodReport();
-    change(report);
-    return Missed(report).size();
+TEST(BenchTargetsTest, TheWorstPhaseIsJudgedAgainstTheCalmOnBothSides) {
+  EXPECT_EQ(Missed(RunWithDrain(2, 970)), TargetNames());
+  EXPECT_EQ(Missed(RunWithDrain(2, 969)), TargetNames{"lowest throughput / calm (drain)"});
+  EXPECT_EQ(Missed(RunWithDrain(2, 1000, 2)), TargetNames{"highest p99 / calm (drain)"});
+  Recording closed = RunWithDrain(2, 850, 2);
+  closed.report["settings"].as_object()["closed_loop"] = true;
+  EXPECT_EQ(Missed(closed), TargetNames());
+  EXPECT_EQ(RebalanceReport(closed, nullptr).at("headline"),
+            "Worst phase: drain, with 0.85 times the calm throughput.");
+}
+
+TEST(BenchTargetsTest, AStallIsFoundInALongPhaseAndInAShortOne) {
+  for (const int seconds : {200, 1}) {
+    Recording run = RunWithDrain(seconds, 1000);
+    run.timeline[6].completed = 640;
+    EXPECT_EQ(Missed(run), TargetNames{"worst second / calm (drain)"});
+    EXPECT_EQ(Lookup(RebalanceReport(run, nullptr), "/intervals/3/to_calm/not_judged") ==
+                  "too short to judge",
+              seconds == 1);
+  }
+}
+
+TEST(BenchTargetsTest, EachFigureBeyondItsLimitOrNotMeasuredIsMissed) {
+  const auto set = [](const char* part, const char* figure, const json::value& value) {
+    Recording run = RunWithDrain(2, 1000);
+    run.report[part].as_object()[figure] = value;
+    return Missed(run).size();
   };
-  const auto set = [&missed](const char* part, const char* figure, double value) {
-    return missed([&](json::object& report) { report[part].as_object()[figure] = value; });
-  };
-  EXPECT_EQ(set("moves", "switch_pause_waited_median_ms", 21), 1u);
   EXPECT_EQ(set("filling", "furthest_from_mean", 1.01), 1u);
   EXPECT_EQ(set("filling", "bytes_of_least", 1.11), 1u);
+  EXPECT_EQ(set("filling", "bytes_of_least", nullptr), 1u);
   EXPECT_EQ(set("history", "violations", 1), 1u);
   EXPECT_EQ(set("digests", "unequal", 1), 1u);
-  EXPECT_EQ(missed([](json::object& report) {
-              report["phases"].as_array()[2].as_object()["failed"] = 1;
-            }),
-            1u);
-  EXPECT_EQ(missed([](json::object& report) {
-              auto& ratios = report["ratios_to_baseline"].as_object();
-              ratios["moves"] = {{"throughput", 0.96}, {"p99", 1.31}};
-            }),
-            2u);
+  Recording run = RunWithDrain(2, 1000);
+  run.timeline[4].failed = 1;
+  EXPECT_EQ(Missed(run).size(), 1u) << "a failure in a calm interval";
+  run.moved[2].as_object()["switch_pause_ms"] = 21;
+  EXPECT_EQ(Missed(run).size(), 2u) << "moves without a pause do not hide the others";
 }
 
-TEST(BenchTargetsTest, WhatWasNotMeasuredIsNotReached) {
-  json::object report = GoodReport();
-  report["ratios_to_baseline"] = json::object{{"moves", json::object{}}};
-  report["moves"].as_object()["done"] = 0;
-  report["filling"].as_object().erase("bytes_of_least");
-  EXPECT_EQ(Missed(report).size(), 4u);
-}
-
-TEST(BenchTargetsTest, PausesInWhichNobodyWaitedDoNotHideTheOthers) {
-  json::object report = GoodReport();
-  json::object& moves = report["moves"].as_object();
-  moves["switch_pause_waited_median_ms"] = 400;
-  EXPECT_EQ(Missed(report).size(), 1u);
-  moves["switch_pauses_waited"] = 0;
-  EXPECT_EQ(Missed(report).size(), 0u) << "nobody waited at all";
-}
-
-TEST(BenchTargetsTest, AfterNodesWereAddedMovesAreComparedWithTheControlRun) {
-  json::object report = GoodReport();
-  json::array& phases = report["phases"].as_array();
-  std::swap(phases[1], phases[2]);
-  EXPECT_EQ(Missed(report).size(), 2u);
-  report.erase("ratios_to_control");
-  EXPECT_EQ(Missed(report).size(), 2u) << "and without one with nothing";
+TEST(BenchTargetsTest, ObservedSecondsAreNamedAfterTheirMoves) {
+  Recording run;
+  AddSeconds(run, "calm", 20, 100);
+  run.events = json::parse(R"([{"at_s": 2, "node": 4, "state": "joined"},
+                               {"at_s": 11, "node": 1, "state": "drained"}])")
+                   .as_array();
+  for (const double at : {2.2, 5.2, 10.2})
+    run.moved.push_back({{"from", 1}, {"to", 4}, {"from_s", at}, {"to_s", at + 0.5}});
+  run.moved.push_back({{"kind", "split"}, {"from_s", 17.5}, {"to_s", 20}});
+  LabelObservedPhases(run);
+  std::string initials;
+  for (const Interval& second : run.timeline) initials += second.name.front();
+  EXPECT_EQ(initials, "ccaaaaccccdccccccsss");
 }
 
 TEST(BenchTargetsTest, AMoveIsComparedWithACopyOnly) {
   json::object report = json::parse(R"({"up_to_catch_up": {"of_copy": 0.6},
     "verified": {"of_copy": 0.3}, "done": {"of_redis_loaded": 1, "of_redis_idle": 1}})")
                             .as_object();
-  EXPECT_TRUE(AllMet(MoveTargets(report)));
+  EXPECT_TRUE(Missed(MoveTargets(report)).empty());
   report["up_to_catch_up"].as_object()["of_copy"] = 0.59;
-  EXPECT_FALSE(AllMet(MoveTargets(report)));
+  EXPECT_FALSE(Missed(MoveTargets(report)).empty());
 }
 
 TEST(LeastBytesTest, EachNewcomerGetsTheSmallestShards) {

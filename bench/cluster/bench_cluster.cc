@@ -1,0 +1,106 @@
+#include "bench/cluster/bench_cluster.h"
+
+#include <algorithm>
+#include <ostream>
+#include <thread>
+
+#include "client/cli/bench_machine.h"
+#include "client/cli/commands/move_view.h"
+#include "client/cli/interrupt.h"
+
+namespace decree::cli {
+
+BenchCluster::BenchCluster(Context& context, const BenchArgs& args,
+                           std::chrono::milliseconds timeout)
+    : context_(context) {
+  if (!args.running) {
+    OrThrow(DemoCluster::Make(args.decreed, "decree-bench", args.shards, local_));
+    for (std::uint32_t i = 0; i < args.nodes; ++i) OrThrow(local_->AddNode());
+    sync_us_ = MeasureSync(local_->directory());
+    daemon_ = DaemonConfig(local_->nodes().front().command, local_->directory() + "/print-config");
+  }
+  auto options = local_ ? ClientOptions{local_->Endpoints()} : OrThrow(context.ConnectOptions());
+  options.timeout = timeout;
+  db_ = OrThrow(ConnectCounting(options, counts_));
+  if (local_) AwaitIdle({"moves", "transfers"});
+}
+
+json::object BenchCluster::Header(const std::string& benchmark) const {
+  return {{"benchmark", benchmark},
+          {"version", DECREE_VERSION},
+          {"machine", MachineJson(sync_us_)},
+          {"daemon", daemon_}};
+}
+
+json::object BenchCluster::SaySize() {
+  const json::value cluster = Get("cluster");
+  Say((local_ ? "" : "using a running cluster: ") + Field(cluster, "nodes_up") + " nodes, " +
+      Field(cluster, "shards") + " shards");
+  return {{"nodes", At(cluster, "nodes_up")}, {"shards", At(cluster, "shards")}};
+}
+
+void BenchCluster::Say(const std::string& progress) const {
+  if (!context_.json_wanted()) context_.out << progress << std::endl;
+}
+
+json::value BenchCluster::Call(const char* method, const std::string& path,
+                               const json::object& body) {
+  const AdminReply reply = OrThrow(db_->Admin(method, "/v1/admin/" + path, json::serialize(body)));
+  if (reply.status >= 400) throw BenchFailure({Errc::kConflict, path + ": " + reply.body});
+  boost::system::error_code empty;
+  return json::parse(reply.body, empty);
+}
+
+void BenchCluster::Set(const json::object& settings) {
+  Call("PATCH", "settings", settings);
+  for (const auto& setting : settings)
+    context_.err << "setting " << setting.key() << " is now " << Field(settings, setting.key())
+                 << std::endl;
+}
+
+json::value BenchCluster::Move(const json::object& move) {
+  json::value record = Call("POST", "moves", move);
+  const std::string id = Field(record, "id");
+  Await("the end of move " + id, [&] { return MoveEnded(record = Get("moves/" + id)); });
+  return record;
+}
+
+void BenchCluster::Await(const std::string& what, const std::function<bool()>& done) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(15);
+  std::string cause;
+  for (; std::chrono::steady_clock::now() < deadline; SleepSeconds(0.1)) {
+    try {
+      if (done()) return;
+    } catch (const BenchFailure& failure) {
+      cause = std::string("; last error: ") + failure.what();
+    }
+  }
+  throw BenchFailure({Errc::kUnavailable, "timed out waiting for " + what + cause});
+}
+
+void BenchCluster::AwaitIdle(const std::vector<std::string>& plan_lists) {
+  const auto healthy = [this] { return Healthy(Get("cluster"), 1); };
+  const auto empty = [this](const auto& list) {
+    return List(Call("POST", "plan", {}), list).empty();
+  };
+  // A plan is costly, and leaves out the moves that have just begun.
+  Await("the cluster to become healthy and idle",
+        [&] { return healthy() && std::ranges::all_of(plan_lists, empty) && healthy(); });
+}
+
+void BenchCluster::Stop() {
+  db_.reset();
+  if (local_ && !local_->Stop())
+    throw BenchFailure({Errc::kIo, "a node did not shut down cleanly"});
+}
+
+void SleepSeconds(double seconds) {
+  using Clock = std::chrono::steady_clock;
+  const auto end =
+      Clock::now() + std::chrono::ceil<Clock::duration>(std::chrono::duration<double>(seconds));
+  while (!Interrupted() && Clock::now() < end)
+    std::this_thread::sleep_until(std::min(end, Clock::now() + std::chrono::milliseconds(50)));
+  if (Interrupted()) throw BenchFailure(GivenUp());
+}
+
+}  // namespace decree::cli

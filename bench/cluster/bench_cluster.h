@@ -1,0 +1,80 @@
+// The cluster that a benchmark measures: a running one, or local processes that it starts.
+//
+// A failed step ends a benchmark, so these calls throw BenchFailure, also after an interrupt.
+#pragma once
+
+#include <functional>
+#include <stdexcept>
+
+#include "bench/cluster/load/bench_client.h"
+#include "bench/demo/demo_cluster.h"
+#include "client/cli/context.h"
+
+namespace decree::cli {
+
+struct BenchFailure : std::runtime_error {
+  explicit BenchFailure(const Error& cause) : runtime_error(cause.ToString()), error(cause) {}
+  Error error;
+};
+
+template <class T>
+T OrThrow(Result<T> result) {
+  if (!result) throw BenchFailure(result.error());
+  if constexpr (!std::is_void_v<T>) return *std::move(result);
+}
+
+// The options that all benchmarks have.
+struct BenchArgs {
+  std::uint32_t nodes = 3;  // of a local cluster
+  std::uint32_t shards = 64;
+  std::uint64_t keys = 50'000;
+  std::size_t value_bytes = 256;
+  bool running = false;  // --endpoints names the cluster
+  bool judge = false;    // a missed target is an error
+  std::string decreed;   // empty: beside this program
+  std::string json;      // files for the report; empty: none
+  std::string html;
+};
+
+struct BenchResult {
+  json::object report;
+  std::vector<std::string> problems;
+};
+
+class BenchCluster {
+ public:
+  BenchCluster(Context& context, const BenchArgs& args, std::chrono::milliseconds timeout);
+
+  Client& db() { return *db_; }
+  DemoCluster* local() { return local_ ? &*local_ : nullptr; }
+  RequestCounts* counts() { return counts_.get(); }
+  // The start of a report: the benchmark's name, the version, the machine and the daemon's options.
+  json::object Header(const std::string& benchmark) const;
+  json::object SaySize();  // and returns it, as `nodes` and `shards`
+  void Say(const std::string& progress) const;
+
+  // `path` follows /v1/admin/.
+  json::value Call(const char* method, const std::string& path, const json::object& body);
+  json::value Get(const std::string& path) { return OrThrow(GetJson(*db_, "/v1/admin/" + path)); }
+  // Announces the change, because it affects what is measured.
+  void Set(const json::object& settings);
+  // Runs a move to its end, and returns its record.
+  json::value Move(const json::object& move);
+  // Repeats `done` while it is false or fails.
+  static void Await(const std::string& what, const std::function<bool()>& done);
+  // Until the cluster is healthy, and these lists of its plan are empty.
+  void AwaitIdle(const std::vector<std::string>& plan_lists);
+  void Stop();
+
+ private:
+  Context& context_;
+  std::optional<DemoCluster> local_;
+  std::shared_ptr<RequestCounts> counts_ = std::make_shared<RequestCounts>();
+  std::optional<Client> db_;
+  double sync_us_ = 0;
+  json::object daemon_;
+};
+
+void SleepSeconds(double seconds);
+
+}  // namespace decree::cli

@@ -1,0 +1,56 @@
+#include "bench/cluster/load/interval.h"
+
+#include <algorithm>
+#include <cmath>
+#include <functional>
+
+#include "kv/base/check.h"
+
+namespace decree::cli {
+namespace {
+
+template <class Key>
+std::vector<Interval> JoinBy(const Timeline& timeline, Key key) {
+  std::vector<Interval> joined;
+  for (const Interval& interval : timeline) {
+    if (joined.empty() || key(joined.back()) != key(interval)) {
+      joined.push_back(interval);
+    } else {
+      joined.back().Append(interval);
+    }
+  }
+  return joined;
+}
+
+}  // namespace
+
+Histogram Interval::Latency(bool reads, bool writes) const {
+  Histogram all;
+  for (const auto& [kind, histogram] : latency) {
+    if (IsWrite(kind) ? writes : reads) all.Merge(histogram);
+  }
+  return all;
+}
+
+void Interval::Append(const Interval& next) {
+  DECREE_CHECK(next.from_s == to_s);
+  to_s = next.to_s;
+  for (const auto& [kind, histogram] : next.latency) latency[kind].Merge(histogram);
+  for (const auto count : {&Interval::failed, &Interval::unknown, &Interval::completed,
+                           &Interval::put_bytes, &Interval::retries, &Interval::redirects})
+    this->*count += next.*count;
+  std::ranges::transform(served, next.served, served.begin(), std::plus());
+  std::ranges::transform(gaps_s, next.gaps_s, gaps_s.begin(), std::ranges::max);
+}
+
+std::vector<Interval> ByName(const Timeline& timeline) {
+  return JoinBy(timeline, std::mem_fn(&Interval::name));
+}
+
+std::vector<Interval> BySecond(const Timeline& timeline) {
+  auto seconds = JoinBy(timeline, [](const Interval& one) { return std::floor(one.from_s); });
+  if (!seconds.empty() && seconds.back().seconds() < 1) seconds.pop_back();
+  return seconds;
+}
+
+}  // namespace decree::cli

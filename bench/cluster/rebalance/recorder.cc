@@ -1,0 +1,133 @@
+#include "bench/cluster/rebalance/recorder.h"
+
+#include <future>
+
+#include "bench/cluster/results/bench_timeline.h"
+#include "client/cli/commands/move_view.h"
+
+namespace decree::cli {
+
+Recorder::Recorder(Context& context, const RebalanceArgs& args, BenchCluster& cluster,
+                   Recording& run)
+    : args_(args),
+      cluster_(cluster),
+      run_(run),
+      roots_(OrThrow(cluster.db().ShardCount())),
+      data_({args.keys, args.value_bytes, Dataset::Numbered(kBenchPrefix), /*checked=*/true,
+             roots_}) {
+  if (args.running)
+    http_options_.keys = OrThrow(client::LoadKeys(OrThrow(context.ConnectOptions())));
+  http_options_.connections =
+      std::max(args.in_flight, args.closed_loop ? 1 : http_options_.connections);
+  PollNodes();
+  if (args.protocol != "http") return;
+  if (!http_) throw BenchFailure({Errc::kUnavailable, "--protocol http: no node serves HTTP"});
+  const auto probe = std::make_shared<std::promise<Status>>();
+  http_->transport()({kBenchPrefix, {}, 1},
+                     [probe](const auto& page) { probe->set_value(StatusOf(page)); });
+  OrThrow(probe->get_future().get());
+}
+
+void Recorder::Close() {
+  if (load_) {
+    run_.timeline = load_->Stop();
+    std::ranges::copy(load_->complaints(), std::back_inserter(complaints_));
+  }
+  const VersionJudge& history = data_.history();
+  std::ranges::copy(history.complaints(), std::back_inserter(complaints_));
+  if (history.violations() > 0) run_.problems.emplace_back("the history is not linearizable");
+  run_.report["complaints"] = json::value_from(complaints_);
+  run_.report["history"] = {{"operations", history.judged()},
+                            {"violations", history.violations()},
+                            {"writes_of_unknown_fate", history.unresolved()},
+                            {"linearizable", history.violations() == 0}};
+}
+
+void Recorder::Fill() {
+  cluster_.Say("fill: " + std::to_string(args_.keys) + " keys of " +
+               FormatBytes(static_cast<double>(args_.value_bytes)));
+  OrThrow(data_.Fill(cluster_.db()));
+}
+
+void Recorder::Start(double rate) {
+  const KeyTransport transport = http_ ? http_->transport() : NativeTransport(cluster_.db());
+  LoadOptions options{0, args_.in_flight, roots_, cluster_.counts()};
+  // A control run measures the peak as well, so that it has served as much.
+  if (!args_.closed_loop && args_.rate <= 0) {
+    Load peak(data_.Requests(args_.mix(), transport, 0), options, "most");
+    peak.Start();
+    SleepSeconds(args_.phase_seconds);
+    run_.peak = ByName(peak.Stop()).front();
+    complaints_ = peak.complaints();
+    cluster_.Say("peak throughput: " + FormatCount(run_.peak->rate()) + " operations/s with " +
+                 std::to_string(args_.in_flight) + " in flight");
+    if (rate <= 0) rate = run_.peak->rate() * args_.share;
+    if (rate <= 0)
+      throw BenchFailure(
+          {Errc::kUnavailable, "cannot measure peak throughput: no request succeeded"});
+  }
+  if (!args_.closed_loop) options = {.rate = rate, .shards = roots_, .counts = cluster_.counts()};
+  const RequestSource requests = data_.Requests(args_.mix(), transport, 1);
+  NoteMoves(false);
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  began_ms_ = std::chrono::duration<double, std::milli>(now).count();
+  load_.emplace(requests, options, interval_).Start();
+  run_.report["began_ms"] = began_ms_;
+  run_.report["offered_ops_per_s"] = options.rate;
+}
+
+void Recorder::Enter(const std::string& name) {
+  if (name == interval_) return;
+  EndInterval();
+  load_->Enter(interval_ = name);
+}
+
+void Recorder::EndInterval() {
+  NoteMoves(false);
+  const json::value nodes = PollNodes();
+  if (interval_ == "calm" || interval_ == "balance") return;
+  run_.disks.push_back({{"phase", interval_}, {"disks", DisksJson(nodes, cluster_.Get("shards"))}});
+}
+
+json::value Recorder::PollNodes() {
+  json::value nodes = cluster_.Get("nodes");
+  std::vector<std::string> addresses;
+  for (const json::value& node : List(nodes, "nodes")) {
+    const std::string state = Field(node, "state");
+    const std::string before = std::exchange(node_states_[Field(node, "id")], state);
+    if (before != state && (load_ || state == "draining")) {
+      run_.events.push_back({{"at_s", load_ ? Now() : 0},
+                             {"node", At(node, "id")},
+                             {"state", load_ && before.empty() ? "joined" : state}});
+    }
+    if ((state == "up" || state == "draining") && At(node, "http") != "")
+      addresses.push_back(Field(node, "http"));
+  }
+  if (args_.protocol != "http" || addresses.empty()) return nodes;
+  if (!http_) http_.emplace(addresses, http_options_);
+  http_->SetAddresses(addresses);
+  return nodes;
+}
+
+void Recorder::NoteMoves(bool also_running) {
+  const json::value moves = cluster_.Get("moves");
+  for (const json::value& move : List(moves, "moves")) {
+    if (!(MoveEnded(move) || also_running) || !noted_moves_.insert(Field(move, "id")).second ||
+        !load_)
+      continue;
+    json::object& span = run_.moved.emplace_back(MoveSpanJson(move, began_ms_)).as_object();
+    span.insert({{"phase", interval_}, {"running", !MoveEnded(move)}});
+    if (!MoveEnded(move)) span["to_s"] = Now();
+  }
+}
+
+void Recorder::Finish() {
+  load_->Stop();
+  NoteMoves(true);
+  interval_ = "after";
+  EndInterval();
+  cluster_.Say("reading back every key");
+  OrThrow(data_.ReadBack(cluster_.db()));
+}
+
+}  // namespace decree::cli

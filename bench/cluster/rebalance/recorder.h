@@ -1,0 +1,51 @@
+// Applies the load of `decree bench rebalance`, and records it along with the cluster's moves and
+// nodes. It changes nothing in the cluster but its own keys. Calls throw BenchFailure.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "bench/cluster/load/dataset.h"
+#include "bench/cluster/load/http_pool.h"
+#include "bench/cluster/rebalance/recording.h"
+#include "bench/cluster/rebalance/run.h"
+
+namespace decree::cli {
+
+// Call Fill, Start, Enter for each further interval, and Finish.
+class Recorder {
+ public:
+  Recorder(Context& context, const RebalanceArgs& args, BenchCluster& cluster, Recording& run);
+
+  void Fill();
+  // `rate`: of an open loop; 0 means the share of the peak that the options name.
+  void Start(double rate);
+  double Now() const { return load_->Now(); }
+  void Enter(const std::string& name);
+  // Notes the nodes' changes, and sends HTTP requests to those that are up. Returns the nodes.
+  json::value PollNodes();
+  // Stops the load and reads every key back.
+  void Finish();
+  // Completes the recording. Call it last, also after a failure.
+  void Close();
+
+ private:
+  void EndInterval();
+  void NoteMoves(bool also_running);
+
+  const RebalanceArgs& args_;
+  BenchCluster& cluster_;
+  Recording& run_;
+  const std::uint32_t roots_;
+  Dataset data_;
+  HttpPool::Options http_options_;
+  std::optional<HttpPool> http_;
+  double began_ms_ = 0;  // since 1970
+  std::string interval_ = "warm_up";
+  std::set<std::string> noted_moves_;
+  std::map<std::string, std::string> node_states_;
+  std::vector<std::string> complaints_;
+  std::optional<Load> load_;
+};
+
+}  // namespace decree::cli

@@ -1,0 +1,29 @@
+// What one run of `decree bench rebalance` has recorded, and the report that is made of it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "bench/cluster/load/interval.h"
+#include "client/cli/output.h"
+
+namespace decree::cli {
+
+struct Recording {
+  json::object report;  // the fields that need no analysis
+  std::optional<Interval> peak;
+  Timeline timeline;
+  json::array moved;   // MoveSpanJson records, each with its `phase`
+  json::array events;  // `at_s`, `node`, and its new `state` or "joined"
+  json::array disks;
+  std::vector<double> joins_s;  // since the beginning of add_node
+  std::vector<std::string> problems;
+};
+
+// Names the seconds of an observed run after the moves that ran in them.
+void LabelObservedPhases(Recording& run);
+// `control`: the report of the control run, or null.
+json::object RebalanceReport(const Recording& run, const json::value& control);
+
+}  // namespace decree::cli
