@@ -30,9 +30,9 @@ def _rebalance(report):
         yield f"{name}: longest pause, ms", moves["switch_pause_max_ms"]
     yield "scale-out: bytes moved vs minimum", report["filling"].get("bytes_of_least", 0)
     yield "scale-out: replicas from the mean", report["filling"].get("furthest_from_mean", 0)
+    between = [one for one in report.get("intervals", []) if one["phase"] in ("calm", "balance")]
     for figure in ("failed", "retries", "redirects"):
-        yield f"{figure}, all phases", report.get(
-            figure, sum(phase[figure] for phase in report["phases"]))
+        yield f"{figure}, all phases", sum(phase[figure] for phase in report["phases"] + between)
 
 
 def _move(report):

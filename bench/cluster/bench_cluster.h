@@ -52,6 +52,7 @@ class BenchCluster {
   json::object Header(const std::string& benchmark) const;
   json::object SaySize();  // and returns it, as `nodes` and `shards`
   void Say(const std::string& progress) const;
+  void Warn(const std::string& text) const { context_.err << text << std::endl; }
 
   // `path` follows /v1/admin/.
   json::value Call(const char* method, const std::string& path, const json::object& body);

@@ -11,8 +11,8 @@ namespace {
 enum DemoLoadIndex : std::size_t { kNativeLoad, kHttpLoad, kTransferLoad, kAuditLoad };
 
 constexpr std::uint64_t kAccounts = 20;
-constexpr LoadOptions kTransferPace{.rate = 60, .in_flight = 1};
-constexpr LoadOptions kAuditPace{.rate = 5, .in_flight = 1};
+constexpr LoadOptions kTransferPace{.rate = 60, .in_flight = 1, .drops_backlog = true};
+constexpr LoadOptions kAuditPace{.rate = 5, .in_flight = 1, .drops_backlog = true};
 
 }  // namespace
 

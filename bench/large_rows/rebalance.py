@@ -83,13 +83,19 @@ def timed(action: Callable[[], object]) -> Outcome:
 def figures(name: str, measured: Sequence[intervals.Interval],
             outcomes: Sequence[Outcome]) -> Iterator[Figure]:
     yield Figure(f"{name}: failed requests", sum(one.failed for one in measured), at_most(0))
-    for phase, during, (seconds, pauses) in zip(("add", "drain"), measured[2::2], outcomes):
+    control_ms = statistics.median(one.put_p99_ms for one in measured[1::2])
+    yield Figure(f"{name}: control put p99, ms", control_ms)
+    phases = ("fill" if name.startswith("tail") else "add", "drain")  # as released
+    for phase, during, (seconds, pauses) in zip(phases, measured[2::2], outcomes):
         prefix = f"{name}, {phase}"
         yield Figure(f"{prefix}: s", seconds, Target(1.5, False, of_other=True))
-        # A move that no write met reports 0, which would hide the pauses of the others.
-        waits = [pause for pause in pauses if pause > 0]
-        values = during._asdict() | during.to_calm | (
-            {"pause_ms": statistics.median(waits), "max_pause_ms": max(waits)} if waits else {})
+        yield Figure(f"{prefix}: put p99 / control", during.put_p99_ms / control_ms)
+        values = during._asdict() | during.to_calm
+        if pauses:
+            # A move that no write met reports 0, which would hide the pauses of the others.
+            waits = [pause for pause in pauses if pause > 0]
+            values |= {"pause_ms": statistics.median(waits or [0]), "max_pause_ms": max(pauses)}
+            yield Figure(f"{prefix}: cutovers with a pause", len(waits))
         for key in filter(values.__contains__, _LABELS):
             limit = [Target(n, kind == "min") for kind, n in during.limits.get(key, {}).items()]
             yield Figure(f"{prefix}: {_LABELS[key]}", values[key], *limit)
@@ -135,8 +141,10 @@ class Scenario(NamedTuple):
         """Leaves three nodes, so that the cluster can be used again."""
         cluster = self._cluster(subject)
         cluster.set_balancer(False)
+        if rate := self._rate(subject):
+            yield Figure(f"{self.name}: offered requests/s", rate)
         with locked_tables(cluster):
-            load = self._load(subject, self._rate(subject))
+            load = self._load(subject, rate)
             yield from figures(self.name, *run_steps(subject, load, _steps(cluster)))
         yield Figure(f"{self.name}: peak RSS, MiB", cluster.peak_rss_mib(),
                      rss_target(subject.memory))

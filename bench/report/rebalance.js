@@ -20,7 +20,7 @@ function headline(report) {
   const worst = phasesOf(report).filter((one) => MOVING.includes(one.phase) && ratio(one) >= 0)
     .sort((a, b) => ratio(a) - ratio(b)).at(closed ? 0 : -1);
   const failed = failuresOf(report);
-  const cost = worst === undefined ? 'No phase was long enough to judge' :
+  const cost = worst === undefined ? 'No phase could be judged' :
     `${times(ratio(worst))} the usual ${figure} in the worst phase (${nameOf(worst.phase)})`;
   return `${cost}; ${failed ? count(failed) : 'no'} request${failed > 1 ? 's' : ''} failed`;
 }

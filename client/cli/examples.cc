@@ -63,6 +63,7 @@ constexpr const char* kCommandExamples[] = {
     "decree demo --input records.jsonl --kill",
     "decree bench put --in-flight 1,64 --seconds 10",
     "decree bench ycsb a b --html ycsb.html",
+    "decree bench rebalance --closed-loop --html rebalance.html",
     "decree debug bundle",
     "decree man | man -l -",
     "decree help move start",

@@ -42,10 +42,7 @@ Result<Value> ToKeyReply(http::response<http::string_body>& response) {
 class HttpPool::Impl {
  public:
   explicit Impl(const Options& options) : options_(options), slots_(options.connections) {
-    for (Slot& slot : slots_) {
-      slot.node = idle_.size();
-      idle_.push_back(&slot);
-    }
+    for (Slot& slot : slots_) idle_.push_back(&slot);
     CheckTimeouts();
     thread_ = std::jthread([this] { io_.run(); });
   }
@@ -53,7 +50,10 @@ class HttpPool::Impl {
 
   void SetAddresses(const std::vector<std::string>& addresses) {
     DECREE_CHECK(!addresses.empty());
-    asio::post(io_, [this, addresses] { addresses_ = addresses; });
+    asio::post(io_, [this, addresses] {
+      if (std::exchange(addresses_, addresses) == addresses) return;
+      for (std::size_t i = 0; i < slots_.size(); ++i) slots_[i].node = i;
+    });
   }
 
   void Send(const KeyRequest& request, KeyReply reply) {
@@ -172,8 +172,9 @@ class HttpPool::Impl {
   }
 
   void OnBroken(Slot& slot, const std::string& why) {
-    const Error error(Errc::kOutcomeUnknown, slot.connection->address + ": " + why);
     const bool sent = slot.connection->parser != nullptr;
+    const Error error(sent || options_.idempotent ? Errc::kOutcomeUnknown : Errc::kUnavailable,
+                      slot.connection->address + ": " + why);
     Close(slot);
     if (!slot.exchange) return;
     ++slot.node;

@@ -49,7 +49,9 @@ std::vector<Interval> ByName(const Timeline& timeline) {
 
 std::vector<Interval> BySecond(const Timeline& timeline) {
   auto seconds = JoinBy(timeline, [](const Interval& one) { return std::floor(one.from_s); });
-  if (!seconds.empty() && seconds.back().seconds() < 1) seconds.pop_back();
+  if (seconds.empty() || seconds.back().seconds() == 1) return seconds;
+  if (seconds.size() > 1) seconds[seconds.size() - 2].failed += seconds.back().failed;
+  seconds.pop_back();
   return seconds;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/bulk/complaints.h"
+#include "client/bulk/progress.h"
 #include "kv/base/check.h"
 
 namespace decree::cli {
@@ -26,16 +27,15 @@ void Load::Start() {
   for (std::size_t client = 0; client < options_.in_flight; ++client) Send(Now(), client);
 }
 
-// After Stop it still sends what was due, but only briefly, because a backlog has no bound.
+// After Stop it still sends what was due. Otherwise an overload would hide its worst latencies.
 void Load::RunOpenLoop() {
   while (true) {
     const double due_s = static_cast<double>(next_) / options_.rate;
     std::unique_lock lock(mutex_);
     changed_.wait_until(lock, began_ + std::chrono::duration<double>(due_s),
                         [this] { return stopped_s_.has_value(); });
-    changed_.wait(lock, [this] { return stopped_s_ || in_flight_ < options_.in_flight; });
-    if (stopped_s_ &&
-        (due_s >= *stopped_s_ || Now() > *stopped_s_ + 1 || in_flight_ == options_.in_flight))
+    changed_.wait(lock, [this] { return in_flight_ < options_.in_flight; });
+    if (stopped_s_ && (due_s >= *stopped_s_ || options_.drops_backlog || bulk::Interrupted()))
       return;
     ++in_flight_;
     lock.unlock();

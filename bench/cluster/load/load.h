@@ -36,6 +36,7 @@ struct LoadOptions {
   std::size_t in_flight = 8192;
   std::uint32_t shards = 0;         // whose response gaps are recorded
   RequestCounts* counts = nullptr;  // of the client; the load resets them
+  bool drops_backlog = false;       // at Stop, for a load whose latency is of no interest
 };
 
 // Call Start once, and then Stop. Times are seconds since the construction.
@@ -47,7 +48,7 @@ class Load {
   void Start();
   // Begins an interval now or at a future time, and returns that time. Times must not decrease.
   double Enter(const std::string& name, double at_s = 0);
-  // Waits for the requests in flight. A further call returns the same.
+  // Waits for the requests that are in flight or due. A further call returns the same.
   const Timeline& Stop();
 
   double Now() const { return std::chrono::duration<double>(Clock::now() - began_).count(); }

@@ -4,6 +4,7 @@
 
 #include "bench/cluster/results/bench_timeline.h"
 #include "client/cli/commands/move_view.h"
+#include "client/cli/interrupt.h"
 
 namespace decree::cli {
 
@@ -54,6 +55,7 @@ void Recorder::Start(double rate) {
   LoadOptions options{0, args_.in_flight, roots_, cluster_.counts()};
   // A control run measures the peak as well, so that it has served as much.
   if (!args_.closed_loop && args_.rate <= 0) {
+    cluster_.Warn("measuring the peak throughput, which saturates the cluster; --rate skips this");
     Load peak(data_.Requests(args_.mix(), transport, 0), options, "most");
     peak.Start();
     SleepSeconds(args_.phase_seconds);
@@ -109,8 +111,8 @@ json::value Recorder::PollNodes() {
   return nodes;
 }
 
-void Recorder::NoteMoves(bool also_running) {
-  const json::value moves = cluster_.Get("moves");
+void Recorder::NoteMoves(bool also_running, const char* query) {
+  const json::value moves = cluster_.Get(std::string("moves") + query);
   for (const json::value& move : List(moves, "moves")) {
     if (!(MoveEnded(move) || also_running) || !noted_moves_.insert(Field(move, "id")).second ||
         !load_)
@@ -126,6 +128,7 @@ void Recorder::Finish() {
   NoteMoves(true);
   interval_ = "after";
   EndInterval();
+  if (Interrupted()) return;
   cluster_.Say("reading back every key");
   OrThrow(data_.ReadBack(cluster_.db()));
 }

@@ -24,6 +24,8 @@ class Recorder {
   void Enter(const std::string& name);
   // Notes the nodes' changes, and sends HTTP requests to those that are up. Returns the nodes.
   json::value PollNodes();
+  // Notes the last moves, in case the cluster cannot list them at the end.
+  void FollowMoves() { NoteMoves(false, "?ended=32"); }
   // Stops the load and reads every key back.
   void Finish();
   // Completes the recording. Call it last, also after a failure.
@@ -31,7 +33,7 @@ class Recorder {
 
  private:
   void EndInterval();
-  void NoteMoves(bool also_running);
+  void NoteMoves(bool also_running, const char* query = "");
 
   const RebalanceArgs& args_;
   BenchCluster& cluster_;

@@ -10,25 +10,31 @@
 namespace decree::cli {
 namespace {
 
-constexpr double kMinObservedCalmS = 3;  // a shorter pause between moves belongs to their phase
+constexpr int kMinObservedCalmS = 3;  // a shorter pause between moves belongs to their phase
 
 bool IsCalm(const Interval& one) {
   return one.name == "baseline" || one.name == "calm" || one.name == "after";
 }
 bool IsJudged(const Interval& one) { return !IsCalm(one) && one.name != "warm_up"; }
 
-std::string CauseOfMove(const json::value& move, const json::array& events) {
-  if (At(move, "kind") == "split") return "split";
-  std::string cause = "moves";
+// The phase of a move, and when it began. A drain counts from its request, because a stall may hold
+// up the moves too.
+std::pair<std::string, double> CauseOfMove(const json::value& move, const json::array& events) {
+  const double from_s = Number(move, "from_s");
+  if (At(move, "kind") == "split") return {"split", from_s};
+  std::optional<double> drain_s;
+  bool joined = false;
   for (const json::value& event : events) {
     // Events are polled, so a short move may end before its cause is seen.
     if (Number(event, "at_s") > Number(move, "to_s") + 1) break;
     const std::string state = Field(event, "state");
-    if (At(event, "node") == At(move, "from") && (state == "draining" || state == "drained"))
-      return "drain";
-    if (At(event, "node") == At(move, "to") && state == "joined") cause = "add_node";
+    joined |= At(event, "node") == At(move, "to") && state == "joined";
+    if (At(event, "node") != At(move, "from")) continue;
+    if (state == "up") drain_s.reset();
+    if (!drain_s && (state == "draining" || state == "drained")) drain_s = Number(event, "at_s");
   }
-  return cause;
+  if (drain_s) return {"drain", std::min(from_s, *drain_s)};
+  return {joined ? "add_node" : "moves", from_s};
 }
 
 // Of the ended moves of one phase, or of all.
@@ -121,18 +127,23 @@ json::object AddRatios(json::array& phases, const char* field, const json::array
 std::string Headline(const json::value& report) {
   const std::string figure = Lookup(report, "/settings/closed_loop") == true ? "throughput" : "p99";
   const json::value worst = WorstPhase(report, figure);
-  if (worst.is_null()) return "No phase was long enough to judge.";
+  std::string skipped;
+  for (const json::value& phase : List(report, "intervals")) {
+    if (!Lookup(phase, "/to_calm/not_judged").is_null())
+      skipped += (skipped.empty() ? " Not judged: " : ", ") + Field(phase, "phase");
+  }
+  if (worst.is_null()) return skipped.empty() ? "Nothing moved." : "No phase could be judged.";
   return "Worst phase: " + Field(worst, "phase") + ", with " +
-         Digits(Lookup(worst, "/to_calm/" + figure)) + " times the calm " + figure + ".";
+         Digits(Lookup(worst, "/to_calm/" + figure)) + " times the calm " + figure + "." + skipped;
 }
 
 }  // namespace
 
 void LabelObservedPhases(Recording& run) {
   for (json::value& move : run.moved) {
-    const std::string cause = CauseOfMove(move, run.events);
+    const auto [cause, from_s] = CauseOfMove(move, run.events);
     move.as_object()["phase"] = cause;
-    const double from_s = Number(move, "from_s"), to_s = Number(move, "to_s");
+    const double to_s = Number(move, "to_s");
     for (Interval& one : run.timeline) {
       if (one.to_s > from_s && one.from_s < to_s && (!IsJudged(one) || one.name == "moves"))
         one.name = cause;
@@ -141,7 +152,9 @@ void LabelObservedPhases(Recording& run) {
   const auto end = run.timeline.end();
   for (auto last = std::ranges::find_if(run.timeline, IsJudged); last != end;) {
     const auto next = std::find_if(last + 1, end, IsJudged);
-    if (next != end && next->from_s - last->to_s < kMinObservedCalmS)
+    // A stall between two moves is not calm, however long it lasts.
+    const auto served = [](const Interval& one) { return one.completed > 0; };
+    if (next != end && std::count_if(last + 1, next, served) < kMinObservedCalmS)
       std::for_each(last + 1, next, [&](Interval& one) { one.name = last->name; });
     last = next;
   }

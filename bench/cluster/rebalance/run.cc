@@ -53,7 +53,10 @@ class RebalanceRun {
     RestoreBalancer();
     recorder_.Close();
     Attempt([&] { cluster_.Stop(); });
-    if (args_.observe_s > 0) LabelObservedPhases(run_);
+    if (args_.observe_s > 0 && !run_.timeline.empty()) {
+      LabelObservedPhases(run_);
+      bulk::interrupted = false;  // It only ends an observation, whose report is still wanted.
+    }
     return std::move(run_);
   }
 
@@ -73,11 +76,12 @@ class RebalanceRun {
     recorder_.Start(args_.rate);
     context_.err << "observing for " << FormatSeconds(args_.observe_s)
                  << "; press Ctrl-C to end early" << std::endl;
-    while (recorder_.Now() < args_.observe_s && !bulk::interrupted.exchange(false)) {
+    while (recorder_.Now() < args_.observe_s && !Interrupted()) {
       try {
         SleepSeconds(std::min(0.5, args_.observe_s - recorder_.Now()));
         recorder_.PollNodes();
         const json::value cluster = cluster_.Get("cluster");
+        recorder_.FollowMoves();
         const bool cleans_up =
             Number(cluster, "shards_sweeping") + Number(cluster, "shards_compacting") > 0;
         recorder_.Enter(cleans_up ? "split" : "calm");
@@ -260,6 +264,15 @@ class RebalanceRun {
   bool must_restore_ = false;
 };
 
+// A cluster that does not start also gets a report. One that cannot be reached is an error.
+Recording RecordRun(Context& context, const RebalanceArgs& args, const Recording* original) try {
+  return RebalanceRun(context, args).Run(original);
+} catch (const BenchFailure& failure) {
+  if (args.running && original == nullptr) throw;
+  return {.report = {{"benchmark", "rebalance"}, {"version", DECREE_VERSION}},
+          .problems = {failure.what()}};
+}
+
 }  // namespace
 
 Mix RebalanceArgs::mix() const {
@@ -271,11 +284,11 @@ Mix RebalanceArgs::mix() const {
 
 BenchResult RunBench(Context& context, const RebalanceArgs& args) {
   const SignalGuard guard;
-  const Recording run = RebalanceRun(context, args).Run(nullptr);
+  const Recording run = RecordRun(context, args, nullptr);
   if (!args.control || !run.problems.empty() || Interrupted())
     return {RebalanceReport(run, nullptr), run.problems};
   if (!context.json_wanted()) context.out << "control run: the same load without moves\n";
-  Recording control = RebalanceRun(context, args).Run(&run);
+  Recording control = RecordRun(context, args, &run);
   BenchResult result{RebalanceReport(run, RebalanceReport(control, nullptr)),
                      std::move(control.problems)};
   for (std::string& problem : result.problems) problem.insert(0, "control run: ");

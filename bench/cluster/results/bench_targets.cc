@@ -83,21 +83,28 @@ json::value WorstPhase(const json::value& report, const std::string& figure) {
 
 json::array RebalanceTargets(const json::value& report) {
   const json::object limits = PhaseLimits(Lookup(report, "/settings/closed_loop") == true);
+  // Three nodes hold every shard, so another joins before the manual moves.
+  const bool joins_first =
+      Lookup(report, "/settings/nodes") == 3 && Lookup(report, "/settings/grow") != 0;
   json::array targets;
   const auto add_worst = [&](const std::string& name, std::string label,
                              const std::string& figure) {
     const json::value worst = WorstPhase(report, figure);
     if (!worst.is_null()) label += " (" + Field(worst, "phase") + ")";
+    json::value reached = Lookup(worst, "/to_calm/" + figure);
+    // Released scripts judge a few short manual moves, and must still be able to pass.
+    if (worst.is_null() && Lookup(report, "/settings/observe_s") == 0.0) {
+      reached = Lookup(
+          report,
+          (joins_first ? "/ratios_to_control/moves/" : "/ratios_to_baseline/moves/") + figure);
+      label += " (too short to be reliable)";
+    }
     if (limits.contains(figure))
-      targets.push_back(
-          Compare(name, label, Lookup(worst, "/to_calm/" + figure), limits.at(figure)));
+      targets.push_back(Compare(name, label, reached, limits.at(figure)));
   };
   const auto add = [&](const char* name, const char* label, const char* pointer, double limit) {
     targets.push_back(Compare(name, label, Lookup(report, pointer), AtMost(limit)));
   };
-  // Two names depend on whether nodes joined before the manual moves.
-  const bool joins_first =
-      Lookup(report, "/settings/nodes") == 3 && Lookup(report, "/settings/grow") != 0;
   const std::string of = joins_first ? ", of the control run" : ", of before";
   add_worst("throughput while shards move" + of, "lowest throughput / calm", "throughput");
   add_worst("p99 while shards move" + of, "highest p99 / calm", "p99");

@@ -91,7 +91,7 @@ TEST(BenchTargetsTest, ObservedSecondsAreNamedAfterTheirMoves) {
   Recording run;
   AddSeconds(run, "calm", 20, 100);
   run.events = json::parse(R"([{"at_s": 2, "node": 4, "state": "joined"},
-                               {"at_s": 11, "node": 1, "state": "drained"}])")
+                               {"at_s": 9, "node": 1, "state": "draining"}])")
                    .as_array();
   for (const double at : {2.2, 5.2, 10.2})
     run.moved.push_back({{"from", 1}, {"to", 4}, {"from_s", at}, {"to_s", at + 0.5}});
@@ -99,7 +99,7 @@ TEST(BenchTargetsTest, ObservedSecondsAreNamedAfterTheirMoves) {
   LabelObservedPhases(run);
   std::string initials;
   for (const Interval& second : run.timeline) initials += second.name.front();
-  EXPECT_EQ(initials, "ccaaaaccccdccccccsss");
+  EXPECT_EQ(initials, "ccaaaacccddccccccsss");
 }
 
 TEST(BenchTargetsTest, AMoveIsComparedWithACopyOnly) {
