@@ -21,49 +21,62 @@ first=1
 control=50
 bugs=()
 
+splits="python3 -B tests/cluster/run.py --build build-bugs --modules 52_splits -k"
+scenario="build-bugs/tests/sim/sim_test --gtest_filter=SplitScenarioTest."
+planner="build-bugs/tests/rebalance/rebalance_test --gtest_filter=SplitTest."
+old="python3 -B tests/cluster/run.py --build build-bugs --directory tests/compat -k"
+foreign="build-bugs/tests/store/store_test --gtest_filter=ForeignRowsTest.*"
+compaction=${scenario/Split/Compaction}
+core="build-bugs/tests/consensus/consensus_test --gtest_filter="
+store="build-bugs/tests/store/store_test --gtest_filter="
+declare -A tests=(
+  [ANY_VOTE]=${core}OwnVoteTest.*
+  [VOID_VOTES_BELIEVED]=${core}AfterSealTest.*
+  [PAGE_READ_PAST_SPLIT]=${core}SplitTest.*
+  [SEGMENT_RECYCLED_EARLY]=${store}LogReopenTest.*
+  [CORRUPT_IS_ABSENT]=${store}FileLogRecoveryTest.*Damage*
+  [CHILD_WATCHED_FROM_NOW]=${scenario/Split/Watch}WritesDuringASplit*
+  [HOME_RULE_NOT_CLAIMED]=${scenario}ABatchThatIsRepeatedAfterAnUpgrade*
+  [RESULTS_MERGED_BY_NEW_RANGES]=${scenario}ABatchThatIsRepeatedAfterSplits*
+  [OLD_NODE_JOINS]="$old finalizing_under_load"
+  [POLL_SURVIVES_SPLIT]=${scenario/Split/Watch}APollThatWaits*
+  [HISTORY_SURVIVES_A_RESTORE]=${scenario/Split/Watch}ACursorOf*
+  [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
+  [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
+  [RANGE_KEY_EXPIRES]="build-bugs/txn-check range-expiry"
+  [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
+  [FOREIGN_EVENT_KEPT]=$foreign
+  [CUT_MISSES_SPLIT]=${compaction}ABackup*
+  [FILTER_IGNORES_OLD_VIEWS]=${compaction}ABackup*
+  [RECOUNT_USES_LATER_COUNTERS]=${compaction}ARecount*
+  [UPGRADE_FORGETS_SWEEP]=${compaction}AnUpgrade*
+  [LATE_SWEEP_APPLIED]=${compaction}AnUpgrade*
+  [RECOUNT_IGNORES_DEPTH]=$foreign
+  [RECOUNT_APPLIED_TWICE]=$foreign
+  [SPLIT_WAITS_FORGOTTEN]=${scenario/Split/Growth}ElectionsDoNotRestartTheWait
+  [SHALLOWER_REPLICA_SERVES]=${scenario}AReplicaThatLacksTheSplitServesNoHalf
+  [TWIN_IDS_REUSED]=${planner}NoReplicaIdIsUsedTwiceUnderOneRoot
+  [TWIN_GETS_LATER_SNAPSHOT]=${scenario}AParentGivesNoLaterSnapshotToATwin
+  [SURVIVOR_KEEPS_RANGE]="build-bugs/tests/consensus/consensus_test --gtest_filter=SplitTest.*"
+  [CACHE_SURVIVES_SPLIT]="build-bugs/tests/store/store_test --gtest_filter=RowCacheTest.*"
+  [BACKUP_READS_FOREIGN_ROWS]="$splits a_backup_holds_each_key_once"
+  [FINALIZE_TURNS_SPLIT_ON]="$splits a_split_that_cannot_start"
+  [OLD_CLIENT_GETS_CHILDREN]="$old a_released_client_keeps"
+  [OLD_CLIENT_NOT_REFUSED]="$old a_released_client_keeps"
+  [MAINTENANCE_KEEPS_VOTE]="build-bugs/tests/sim/sim_test --gtest_filter=TwoNodesScenarioTest.*"
+  [REBUILT_WITHOUT_LOG]="$splits a_replica_from_before_the_split"
+  [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
+  [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
+
 # Each test must pass without its bug and fail with it.
 run_tests() {
-  local splits="python3 -B tests/cluster/run.py --build build-bugs --modules 52_splits -k"
-  local sim="build-bugs/tests/sim/sim_test --gtest_filter=SplitScenarioTest."
-  local planner="build-bugs/tests/rebalance/rebalance_test --gtest_filter=SplitTest."
-  local old="python3 -B tests/cluster/run.py --build build-bugs --directory tests/compat -k"
-  local foreign="build-bugs/tests/store/store_test --gtest_filter=ForeignRowsTest.*"
-  local compaction=${sim/Split/Compaction}
-  local -A tests=(
-    [POLL_SURVIVES_SPLIT]=${sim/Split/Watch}APollThatWaits*
-    [HISTORY_SURVIVES_A_RESTORE]=${sim/Split/Watch}ACursorOf*
-    [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
-    [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
-    [RANGE_KEY_EXPIRES]="build-bugs/txn-check range-expiry"
-    [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
-    [FOREIGN_EVENT_KEPT]=$foreign
-    [CUT_MISSES_SPLIT]=${compaction}ABackup*
-    [FILTER_IGNORES_OLD_VIEWS]=${compaction}ABackup*
-    [RECOUNT_USES_LATER_COUNTERS]=${compaction}ARecount*
-    [UPGRADE_FORGETS_SWEEP]=${compaction}AnUpgrade*
-    [LATE_SWEEP_APPLIED]=${compaction}AnUpgrade*
-    [RECOUNT_IGNORES_DEPTH]=$foreign
-    [RECOUNT_APPLIED_TWICE]=$foreign
-    [SPLIT_WAITS_FORGOTTEN]=${sim/Split/Growth}ElectionsDoNotRestartTheWait
-    [SHALLOWER_REPLICA_SERVES]=${sim}AReplicaThatLacksTheSplitServesNoHalf
-    [TWIN_IDS_REUSED]=${planner}NoReplicaIdIsUsedTwiceUnderOneRoot
-    [TWIN_GETS_LATER_SNAPSHOT]=${sim}AParentGivesNoLaterSnapshotToATwin
-    [SURVIVOR_KEEPS_RANGE]="build-bugs/tests/consensus/consensus_test --gtest_filter=SplitTest.*"
-    [CACHE_SURVIVES_SPLIT]="build-bugs/tests/store/store_test --gtest_filter=RowCacheTest.*"
-    [BACKUP_READS_FOREIGN_ROWS]="$splits a_backup_holds_each_key_once"
-    [FINALIZE_TURNS_SPLIT_ON]="$splits a_split_that_cannot_start"
-    [OLD_CLIENT_GETS_CHILDREN]="$old a_released_client_keeps"
-    [OLD_CLIENT_NOT_REFUSED]="$old a_released_client_keeps"
-    [MAINTENANCE_KEEPS_VOTE]="build-bugs/tests/sim/sim_test --gtest_filter=TwoNodesScenarioTest.*"
-    [REBUILT_WITHOUT_LOG]="$splits a_replica_from_before_the_split"
-    [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
-    [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
     consensus_test store_test cli_test embedding_test txn-check >&2
   DECREE_RELEASE_BUILD=$(scripts/build-release.sh 0.2.0)
   export DECREE_RELEASE=0.2.0 DECREE_RELEASE_BUILD
   local bug command status=0
-  for bug in $(build-bugs/decree-sim --bugs | awk '$2 == "test" {print $1}'); do
+  for bug in $({ build-bugs/decree-sim --bugs | awk '$2 == "test" {print $1}'
+                 printf '%s\n' "${!tests[@]}"; } | sort -u); do
     read -ra command <<<"${tests[$bug]}"
     if ! "${command[@]}" &>/dev/null; then
       echo "$bug: **its test fails without it**" && status=1

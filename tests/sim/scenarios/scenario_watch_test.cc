@@ -125,6 +125,22 @@ TEST_F(WatchScenarioTest, ASlowWatcherDelaysNoOtherAndCatchesUpAcrossASplit) {
   EXPECT_EQ(slow.keys, written);
 }
 
+TEST_F(WatchScenarioTest, WritesDuringASplitReachTheWatcher) {
+  Form(3, {.shards = 1, .splits = true});
+  const Watcher& watcher = Watch("k");
+  cluster_->StartAdmin(1, {"POST", "/v1/admin/shards/0:split", ""}, [](const AdminResponse&) {});
+  WatchedKeys written;
+  for (int i = 0; i < 10'000 && cluster_->ranges().splits() == 0; ++i) {
+    const std::string key = *written.insert("k" + std::to_string(i));
+    cluster_->Start(static_cast<MachineId>(1 + i % 3), {OperationKind::kPut, key, "v"},
+                    [](const OperationResult& result) { EXPECT_EQ(result.code, Errc::kOk); });
+    world_.RunFor(kMillis);
+  }
+  world_.RunFor(5 * kSeconds);
+  EXPECT_EQ(cluster_->ranges().splits(), 1U);
+  EXPECT_EQ(watcher.keys, written);
+}
+
 TEST_F(WatchScenarioTest, AFeedThatFallsBehindResetsOnlyTheBusyPrefix) {
   Form(1, {.shards = 1, .history = {.bytes = 100}});
   const Watcher& busy = Watch("busy");
