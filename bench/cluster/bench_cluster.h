@@ -18,7 +18,7 @@ struct BenchFailure : std::runtime_error {
 };
 
 template <class T>
-T OrThrow(Result<T> result) {
+T OrThrow(Result<T>&& result) {
   if (!result) throw BenchFailure(result.error());
   if constexpr (!std::is_void_v<T>) return *std::move(result);
 }

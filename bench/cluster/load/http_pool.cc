@@ -99,7 +99,7 @@ class HttpPool::Impl {
 
   // A handler that keeps the present connection alive, and does nothing once it is replaced.
   template <class Next>
-  auto Then(Slot& slot, Next next) {
+  auto Then(Slot& slot, const Next& next) {
     return [this, &slot, own = slot.connection, next](const Wire::ErrorCode& error,
                                                       const auto&... result) {
       if (own == slot.connection) error ? OnBroken(slot, error.message()) : next(result...);
