@@ -103,6 +103,20 @@ TEST_F(ReplicatedClockTest, AReplicaThatMissedALeaderTakesTheStoredOffset) {
   EXPECT_EQ(clock_.Read(now_, Agreed(TrueTime()), 0), TrueTime() - kHour);
 }
 
+TEST_F(ReplicatedClockTest, AFormerLeaderContinuesFromASuccessorThatResumedEarlier) {
+  for (const bool from_majority : {true, false}) {
+    ReplicatedClock clock;
+    clock.Lead(now_, Agreed(TrueTime()), 0, 0);
+    clock.Read(now_, Agreed(TrueTime()), 0);
+    Wait(4s);
+    clock.Follow(now_, TrueTime() - 3000);
+    ClockReading cluster = Agreed(TrueTime());
+    cluster.from_majority = from_majority;
+    clock.Lead(now_, cluster, TrueTime() - 3500, -3000);
+    EXPECT_EQ(clock.Read(now_, cluster, TrueTime() - 3500), TrueTime() - 3000);
+  }
+}
+
 TEST_F(ReplicatedClockTest, TimeNeverFallsAndDoesNotStandStill) {
   const WallMs applied = TrueTime() + kHour;  // an earlier leader was fast
   clock_.Lead(now_, Agreed(TrueTime()), applied, 0);

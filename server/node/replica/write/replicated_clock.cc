@@ -9,7 +9,7 @@
 namespace decree::node {
 namespace {
 
-// A replica that knew the time this recently has missed no leader.
+// A replica that knew the time this recently trusts it, unless the offset has changed.
 constexpr Duration kRecentlyConfirmed = 5s;
 
 }  // namespace
@@ -25,6 +25,7 @@ void ReplicatedClock::Follow(Instant now, WallMs leader_time) {
 // Where estimates differ, the lower one is taken: keys then live longer, never shorter.
 void ReplicatedClock::Lead(Instant now, const ClockReading& cluster, WallMs floor,
                            std::int64_t offset_ms) {
+  const bool offset_changed = offset_ms != offset_ms_;
   offset_ms_ = offset_ms;
   last_ = 0;
   if (!anchored_ && !cluster.from_majority && floor != 0) {
@@ -41,10 +42,12 @@ void ReplicatedClock::Lead(Instant now, const ClockReading& cluster, WallMs floo
     if (cluster.earliest != cluster.latest) UpdateOffset(anchor_time_, cluster.latest);
     return;
   }
-  if (now - confirmed_ < kRecentlyConfirmed) return;
-  // This replica may have missed a leader that resumed at an earlier time.
+  // Another leader may have resumed at an earlier time, which changes the offset. Its heartbeats
+  // only looked late to this replica, or never arrived.
+  if (!offset_changed && now - confirmed_ < kRecentlyConfirmed) return;
   const WallMs latest = AddMs(0, cluster.latest + offset_ms);
-  if (cluster.from_majority && Expected(now) >= AddMs(latest, kClockToleranceMs)) {
+  if ((cluster.from_majority || offset_changed) &&
+      Expected(now) >= AddMs(latest, kClockToleranceMs)) {
     Anchor(now, std::max(latest, floor));
   }
 }
