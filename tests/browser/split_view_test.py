@@ -44,7 +44,7 @@ def check_a_split(dashboard, cluster):
     dashboard.wait_text("#shards-hint", "1 shard on 3 nodes")
     move = start_paused_split(cluster, 0)
     dashboard.wait_state(move, "paused")
-    dashboard.wait_text(f"#moves [data-move='{move}']", "split 0 + 1")
+    dashboard.wait_text(f"#moves [data-move='{move}']", "splits off 1")
     for node in cluster.nodes:
         dashboard.wait_cell(0, node.id, "Splitting off shard 1: paused")
     line = dashboard.text("#moves-hint")

@@ -25,7 +25,8 @@ def test_commands_for_developers(cluster):
     """They are ended after a second: what is wrong with an option is said before."""
     shell = Shell(cluster)
     typed = 0
-    for document in ("docs/benchmarks.md", "docs/measuring.md", "docs/testing.md", "CONTRIBUTING.md"):
+    for document in ("docs/benchmarks.md", "docs/measuring.md", "docs/testing.md",
+                     "CONTRIBUTING.md"):
         for command in commands_of(os.path.join(ROOT, document)):
             program = re.match(r"build/(\S+)", command)
             if program and os.path.exists(os.path.join(cluster.build, program.group(1))):
