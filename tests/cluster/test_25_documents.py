@@ -24,6 +24,7 @@ def test_the_demo(cluster):
 def test_commands_for_developers(cluster):
     """They are ended after a second: what is wrong with an option is said before."""
     shell = Shell(cluster)
+    del shell.environment["DECREE_ENDPOINTS"]  # as measuring.md says
     typed = 0
     for document in ("docs/benchmarks.md", "docs/measuring.md", "docs/testing.md",
                      "CONTRIBUTING.md"):
