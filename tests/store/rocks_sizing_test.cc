@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <string>
 
 #include "kv/fs/posix_file.h"
 #include "tests/store/temp_dir.h"
@@ -42,6 +43,27 @@ TEST(RocksSizingTest, ALargeDatabaseOpensWithLargeLevels) {
   ASSERT_TRUE(
       SystemFiles()->Open(directory.Sub("1.sst"), File::Mode::kCreate).value()->Resize(128 << 20));
   EXPECT_EQ(RocksSizing::Level1BytesAtOpen(env, directory.path()), 128u << 20);
+}
+
+TEST(RocksSizingTest, ASmallFlushAfterOpeningLeavesRoomForWhatTheLevelsHold) {
+  const TempDir directory;
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.compression = rocksdb::kNoCompression;
+  options.level_compaction_dynamic_level_bytes = false;
+  options.max_bytes_for_level_base = 256 << 20;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.Sub("rows"), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  const std::string value(1 << 20, 'v');
+  for (int key = 0; key < 34; ++key) ASSERT_TRUE(db->Put({}, std::to_string(key), value).ok());
+  ASSERT_TRUE(db->Flush({}).ok());
+
+  for (const int level : {0, 1}) {
+    ASSERT_TRUE(RocksSizing(*db).OnFlushed(1).ok());
+    EXPECT_EQ(db->GetOptions().max_bytes_for_level_base, 64u << 20) << "level " << level;
+    ASSERT_TRUE(db->CompactRange({}, nullptr, nullptr).ok());
+  }
 }
 
 }  // namespace

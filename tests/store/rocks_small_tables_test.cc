@@ -100,5 +100,20 @@ TEST_F(RocksSmallTablesTest, AnOlderLargeTableStaysBehindTheMergedOnes) {
   }
 }
 
+TEST_F(RocksSmallTablesTest, PartlyFilledTablesAreMergedOnce) {
+  const std::vector<std::string> before = TablesOf(1);
+  for (std::uint64_t table = 0; table < 3; ++table) {
+    for (std::uint64_t key = table; key < kKeys; key += 14) Put(key);
+    ASSERT_TRUE(database->Flush());
+  }
+  FlushSmallTable();
+  ASSERT_EQ(TablesOf(0).size(), 2U);
+  const std::string merged = TablesOf(0).back();
+  for (int i = 0; i < 6; ++i) FlushSmallTable();
+  EXPECT_EQ(TablesOf(0).back(), merged);
+  EXPECT_EQ(TablesOf(1), before);
+  EXPECT_TRUE(MatchesModel());
+}
+
 }  // namespace
 }  // namespace decree::store

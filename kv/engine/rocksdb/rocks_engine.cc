@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -49,19 +50,21 @@ bool FallsBehind(rocksdb::DB& db) {
          Property(db, Properties::kEstimatePendingCompactionBytes) >= kMuchToCompact;
 }
 
-// Moves, backups and restarts flush tables of a few rows. RocksDB counts the tables of level 0, so
-// every fourth such flush would make it rewrite all of level 1. Before that flush, this merges the
-// newest tables if they are small. They must be adjacent in age, to keep the order of level 0.
-void MergeSmallTables(rocksdb::DB& db) {
-  constexpr std::uint64_t kMaxBytes = std::uint64_t{1} << 20;  // the flush waits for the merge
+// Moves, backups and restarts flush early. RocksDB counts the tables of level 0, so every fourth
+// such flush would make it rewrite all of level 1, after a move on both nodes. Before that flush,
+// this merges the newest tables if that costs less than the quarter of a rewrite that it saves.
+// They must be adjacent in age, to keep the order of level 0.
+void MergeSmallTables(rocksdb::DB& db, RocksShared& shared) {
+  constexpr std::uint64_t kMaxBytes = std::uint64_t{4} << 20;  // the flush waits for the merge
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
   const int trigger = db.GetOptions().level0_file_num_compaction_trigger;
   if (std::ssize(tables.levels.at(0).files) + 1 != trigger) return;
-  const std::uint64_t limit = std::min(kMaxBytes, tables.levels.at(1).size / 8);
+  const std::uint64_t limit = std::min(kMaxBytes, tables.levels.at(1).size / 4);
   std::vector<std::string> names;
   std::uint64_t bytes = 0;
   for (const rocksdb::SstFileMetaData& table : tables.levels.at(0).files) {  // newest first
+    if (names.size() >= 2 && table.size > bytes) break;  // not worth rewriting for a few rows
     bytes += table.size;
     if (bytes > limit || table.being_compacted) break;
     names.push_back(table.name);
@@ -69,6 +72,8 @@ void MergeSmallTables(rocksdb::DB& db) {
   if (names.size() < 2) return;
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // that of the database
+  std::optional<PacedScope> paced;
+  if (!IsPaced()) paced.emplace(shared.scheduler(), [&shared] { return shared.FlushPriority(); });
   // A refusal changes nothing. An I/O error stops the database, and the flush reports it.
   db.CompactFiles(options, names, /*output_level=*/0).PermitUncheckedError();
 }
@@ -151,7 +156,7 @@ Status RocksDatabase::Flush() {
   if (flush_refused_ && Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
     return Error(Errc::kBusy, path_ + ": a flush is waiting for descriptors or space");
   }
-  if (unflushed_bytes() > 0 && !disk_full()) MergeSmallTables(*db_);
+  if (unflushed_bytes() > 0 && !disk_full()) MergeSmallTables(*db_, *shared_);
   const std::uint64_t before = written_bytes_;
   Status flushed = Written(shared_->Flush(*db_));
   flush_refused_ = !flushed && flushed.error() == Errc::kBusy;

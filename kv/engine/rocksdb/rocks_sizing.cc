@@ -38,8 +38,12 @@ RocksSizing::RocksSizing(rocksdb::DB& db) : db_(db), fitted_to_(kSmallestFlush) 
   // That option is only an upper bound. What the levels hold shows how large the flushes were.
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
-  recent_bytes_ =
-      std::max(tables.levels.at(1).size, tables.levels.at(2).size / 10) / kFlushesPerLevel;
+  // It is rounded up, or the first flush after a move or restart would leave a level over its size
+  // and start compactions. The size of level 1 also limits level 0.
+  const auto& levels = tables.levels;
+  const std::uint64_t held =
+      std::max({levels.at(0).size, levels.at(1).size, levels.at(2).size / 10});
+  recent_bytes_ = std::bit_ceil(held) / kFlushesPerLevel;
   fitted_to_ = 0;
 }
 
