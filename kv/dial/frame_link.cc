@@ -100,7 +100,7 @@ bool FrameLink::MakeRoom() {
   const bool full = end_ == size_ && size_ < kUsualBuffer;
   std::size_t size = size_;
   if (full || held == size_) size = 2 * size_;
-  if (held == 0 && size > kUsualBuffer) size = kUsualBuffer;
+  if (held == 0 && size > kUsualBuffer && !owner_->KeepsBuffer(size)) size = kUsualBuffer;
   if (frame > size) size = frame + kUsualBuffer;
   size = std::min(size, kLargestBuffer);
   if (size != size_) {

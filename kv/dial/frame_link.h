@@ -24,6 +24,8 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
     virtual void OnReadDone() {}                   // after the frames of one read
     virtual bool MayRead() { return true; }        // false: paused until Resume (back-pressure)
     virtual void OnClosed(const std::string& reason) = 0;  // once, not after Close by the owner
+    // Whether to keep a read buffer that has grown to this size for a large frame.
+    virtual bool KeepsBuffer(std::size_t /*bytes*/) const { return false; }
   };
 
   // The link keeps its owner alive until it is closed.

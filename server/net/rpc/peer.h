@@ -72,6 +72,8 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
 
   void OnFrame(const Frame& frame) override;
   void OnClosed(const std::string& reason) override;
+  // Otherwise each chunk of a snapshot would allocate one, and copy its first part.
+  bool KeepsBuffer(std::size_t bytes) const override { return bytes <= std::size_t{1} << 20; }
 
   void Wake();
   void Kick();

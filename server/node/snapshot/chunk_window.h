@@ -15,7 +15,8 @@ namespace decree::node {
 
 class ChunkWindow {
  public:
-  static constexpr std::size_t kChunks = 16;
+  static constexpr std::size_t kChunks = 8;
+  static constexpr std::uint32_t kSmallChunkBytes = 256U << 10;
   // An answer within that lets one more be under way; one that takes longer than the other, or none
   // at all, fewer: on a slow link each would wait for those before it, and be given up for that.
   static constexpr Duration kQuick = 500ms;
@@ -48,6 +49,9 @@ class ChunkWindow {
   bool HasRoom() const;
   void OnAnswer(const Chunk& chunk, Instant now);
   void OnSilence() { limit_ = 1; }
+  // Each chunk wakes four threads, so a link that has proved fast gets larger ones. They stay
+  // moderate, because the workers of both nodes copy and hash each while requests wait.
+  std::uint32_t ChunkBytes() const { return (limit_ > kChunks / 2 ? 2 : 1) * kSmallChunkBytes; }
   // The next piece, of at most so many bytes, at the end of the window. Null: it is full, or there
   // is none.
   Chunk* Extend(std::uint32_t most);

@@ -22,13 +22,12 @@ constexpr std::uint64_t kCallTimeoutMs = 5000;
 constexpr Duration kFirstChunkWait = 500ms;
 constexpr Duration kLongestChunkWait = 2s;
 constexpr std::size_t kChecksumBytes = 8;
-// The workers of both nodes copy and hash each chunk while requests wait.
-constexpr std::uint32_t kMaxChunkBytes = 256U << 10;
 // Files written at once: a disk has two background threads, and writes to one file take turns.
 constexpr std::size_t kWriteStreams = 2;
 
 // At 128 KiB/s, beside what a source waits for its turn: a shard may have no quorum meanwhile.
 std::uint64_t PatienceMs(std::uint32_t bytes, Duration wait) {
+  bytes = std::min(bytes, ChunkWindow::kSmallChunkBytes);  // larger ones go over fast links
   return std::min(kCallTimeoutMs, static_cast<std::uint64_t>(wait / 1ms) + bytes / 128);
 }
 
@@ -382,7 +381,8 @@ void SnapshotFetch::Pull::Pump() {
     if (chunk.state == State::kWanted && window.HasRoom()) Ask(chunk);
   }
   while (window.HasRoom() && !window.Any(State::kWaiting)) {
-    const std::uint32_t bytes = std::min(kMaxChunkBytes, env->move_gate(*disk).ChunkBytes(lane()));
+    const std::uint32_t bytes =
+        std::min(window.ChunkBytes(), env->move_gate(*disk).ChunkBytes(lane()));
     Chunk* chunk = window.Extend(bytes);
     if (chunk == nullptr) break;
     if (chunk->state == State::kWanted) Ask(*chunk);

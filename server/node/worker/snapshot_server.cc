@@ -22,15 +22,6 @@ RpcResponse Refuse(const Error& error) {
   return response;
 }
 
-std::string Checksummed(std::string_view bytes) {
-  std::uint64_t hash = Hash64(bytes);
-  std::string out;
-  out.reserve(sizeof hash + bytes.size());
-  for (std::size_t i = 0; i < sizeof hash; ++i, hash >>= 8) out.push_back(static_cast<char>(hash));
-  out.append(bytes);
-  return out;
-}
-
 RpcResponse Lent(std::uint64_t id, const store::SnapshotSource* source, NodeId node) {
   FrozenShard frozen{id, {}};
   for (std::size_t i = 0; source != nullptr && i < source->files().size(); ++i) {
@@ -40,12 +31,18 @@ RpcResponse Lent(std::uint64_t id, const store::SnapshotSource* source, NodeId n
   return {.served_by = node, .body = Encode(frozen)};
 }
 
-// On one of the disk's threads.
+// On one of the disk's threads. The checksum comes first. The read starts that much earlier, so
+// that the chunk need not be copied to make room for it.
 RpcResponse ReadChunk(const store::SnapshotSource& source, const SnapshotRead& read) {
-  const Result<std::string> bytes = source.Read(read.file, read.offset, read.size);
+  constexpr std::size_t kHashBytes = sizeof(std::uint64_t);
+  const std::size_t early = std::min<std::uint64_t>(read.offset, kHashBytes);
+  Result<std::string> bytes = source.Read(read.file, read.offset - early, read.size + early);
   if (!bytes) return Refuse(bytes.error());
-  RpcResponse response;
-  response.body = Checksummed(*bytes);
+  RpcResponse response{.body = *std::move(bytes)};
+  std::string& body = response.body;
+  body.replace(0, early, kHashBytes, '\0');
+  std::uint64_t hash = Hash64(std::string_view(body).substr(kHashBytes));
+  for (std::size_t i = 0; i < kHashBytes; ++i, hash >>= 8) body[i] = static_cast<char>(hash);
   return response;
 }
 

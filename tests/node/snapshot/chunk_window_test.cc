@@ -138,5 +138,19 @@ TEST(ChunkWindowTest, AsksForMoreAtATimeWhileAnswersAreQuick) {
   EXPECT_EQ(room(), 1u);
 }
 
+TEST(ChunkWindowTest, ChunksAreLargeOnlyWhileTheLinkIsFast) {
+  ChunkWindow window;
+  const auto answers = [&](Duration after) {
+    for (std::size_t i = 0; i < ChunkWindow::kChunks; ++i) window.OnAnswer({}, Instant{} + after);
+    return window.ChunkBytes() >> 10;
+  };
+  EXPECT_EQ(answers(700ms), 256U);
+  EXPECT_EQ(answers(10ms), 512U);
+  EXPECT_EQ(answers(2s), 256U);
+  EXPECT_EQ(answers(10ms), 512U);
+  window.OnSilence();
+  EXPECT_EQ(window.ChunkBytes() >> 10, 256U);
+}
+
 }  // namespace
 }  // namespace decree::node
