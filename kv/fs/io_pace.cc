@@ -53,11 +53,11 @@ double IoPace::ShareOf(IoPriority priority, Instant now) const {
   return priority == IoPriority::kHigh ? std::max(share_, kMinHighShare) : share_;
 }
 
-Instant IoPace::EndSlice(Instant began, Instant now, IoPriority priority) {
-  DECREE_CHECK(began <= now);
+Instant IoPace::EndSlice(Instant began, Instant now, IoPriority priority, double weight) {
+  DECREE_CHECK(began <= now && weight >= 1);
   if (priority == IoPriority::kUrgent || IsIdle(now)) return now;
   const Duration charged = std::min(now - began, kMaxChargedSlice);
-  const auto cost = std::chrono::duration_cast<Duration>(charged / ShareOf(priority, now));
+  const auto cost = std::chrono::duration_cast<Duration>(weight * charged / ShareOf(priority, now));
   Instant& free_at = free_at_.at(static_cast<std::size_t>(priority));
   free_at = std::max(free_at, now - charged) + cost;
   window_.limited = window_.limited || free_at > now;

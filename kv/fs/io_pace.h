@@ -28,8 +28,9 @@ class IoPace {
   void OnSync(Instant now, Duration took);
   // A worker that serves requests ran a due task this much too late.
   void OnWorkerDelay(Instant now, Duration delay);
-  // Background work has run from `began` until `now`. Returns when it may continue.
-  Instant EndSlice(Instant began, Instant now, IoPriority priority);
+  // Background work has run from `began` until `now`, which counts `weight` times. Returns when it
+  // may continue.
+  Instant EndSlice(Instant began, Instant now, IoPriority priority, double weight = 1);
 
   bool IsIdle(Instant now) const { return now >= busy_until_; }
   double ShareOf(IoPriority priority, Instant now) const;

@@ -1,6 +1,5 @@
 // Files are written and freed in small pieces, so that a log sync never queues behind much. Some
-// background work is not paced: the merge of small tables within level 0, reads of blob files,
-// opening a database and taking a checkpoint.
+// background work is not paced: reads of blob files, opening a database and taking a checkpoint.
 #include "kv/fs/io_scheduler.h"
 
 #include <chrono>
@@ -39,9 +38,9 @@ void IoScheduler::Count(DiskCounts& counts) const {
   counts.background_paused = paused_;
 }
 
-Instant IoScheduler::EndSlice(Instant began, Instant now, IoPriority priority) {
+Instant IoScheduler::EndSlice(Instant began, Instant now, IoPriority priority, double weight) {
   const std::lock_guard lock(mutex_);
-  const Instant resume_at = pace_.EndSlice(began, now, priority);
+  const Instant resume_at = pace_.EndSlice(began, now, priority, weight);
   running_ += now - began;
   paused_ += resume_at - now;
   return resume_at;
@@ -60,10 +59,14 @@ PacedScope::~PacedScope() {
 }
 
 void PacedScope::EndSlice(Instant now) {
-  const Instant resume_at = scheduler_.EndSlice(slice_began_, now, priority_());
+  const Instant resume_at = scheduler_.EndSlice(slice_began_, now, priority_(), weight_);
   if (resume_at > now) std::this_thread::sleep_for(resume_at - now);
   PauseIfExiting();
   slice_began_ = SteadyNow();
+}
+
+void SetPacedWeight(double weight) {
+  if (paced_scope != nullptr) paced_scope->weight_ = weight;
 }
 
 bool IsPaced() { return paced_scope != nullptr; }

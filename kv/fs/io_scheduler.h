@@ -21,7 +21,7 @@ class IoScheduler {
 
  private:
   friend class PacedScope;
-  Instant EndSlice(Instant began, Instant now, IoPriority priority);
+  Instant EndSlice(Instant began, Instant now, IoPriority priority, double weight);
 
   mutable std::mutex mutex_;
   IoPace pace_;
@@ -40,16 +40,21 @@ class PacedScope {
 
  private:
   friend void YieldToRequests();
+  friend void SetPacedWeight(double weight);
   void EndSlice(Instant now);
 
   IoScheduler& scheduler_;
   const std::function<IoPriority()> priority_;
   Instant slice_began_;
+  double weight_ = 1;
 };
 
 // Pauses if this thread is in a PacedScope and has used up its slice. The caller must hold no lock
 // that a request could need.
 void YieldToRequests();
+// For a job that also causes work on unpaced threads: the slices of this thread's PacedScope, if it
+// has one, count `weight` times against the share.
+void SetPacedWeight(double weight);
 bool IsPaced();  // this thread is in a PacedScope
 
 }  // namespace decree::store

@@ -104,5 +104,12 @@ TEST_F(IoPaceTest, AHangingWriteIsNotFollowedByALongPause) {
   EXPECT_LT(pace_.EndSlice(now_ - 1min, now_, IoPriority::kNormal) - now_, 100ms);
 }
 
+TEST_F(IoPaceTest, AWeightedSliceUsesUpMoreOfTheShare) {
+  Run(2s, 10);
+  const Instant first = pace_.EndSlice(now_ - kSlice, now_, IoPriority::kNormal);
+  const Instant second = pace_.EndSlice(now_ - kSlice, now_, IoPriority::kNormal, 1.5);
+  EXPECT_EQ(second - first, 12 * kSlice);
+}
+
 }  // namespace
 }  // namespace decree::store

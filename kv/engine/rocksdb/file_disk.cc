@@ -85,7 +85,13 @@ class FileDisk : public Disk {
   void RunInBackground(Task job) override { parts_.pools.jobs->Submit(nullptr, std::move(job)); }
   void RunPaced(IoPriority priority, Task job) override {
     const auto& pool = priority == IoPriority::kNormal ? parts_.pools.paced : parts_.pools.repairs;
-    pool->Submit(nullptr, std::move(job));
+    // Most such jobs copy snapshots. Workers spend half as long again on sending and receiving the
+    // bytes, and cannot pause. Repairs are not slowed for that.
+    const double weight = priority == IoPriority::kNormal ? 1.5 : 1;
+    pool->Submit(nullptr, [weight, job = std::move(job)] {
+      SetPacedWeight(weight);
+      job();
+    });
   }
   void OnWorkerDelay(Duration delay) override { parts_.scheduler->OnWorkerDelay(delay); }
   void StopWaiting() override {
