@@ -22,6 +22,7 @@ constexpr int kRounds = 16;
 constexpr std::size_t kHandlers = 64;
 // Turns until a spare task is told that no spare time has come.
 constexpr int kSpareTurns = 4;
+constexpr Duration kMaxFlushDelay = 1ms;
 
 thread_local const Worker* running_here = nullptr;
 
@@ -64,6 +65,18 @@ void Worker::PostLast(Task task) {
   last_.push_back(std::move(task));
 }
 
+void Worker::PostFlush(Task task) {
+  if (running_here != this) return Post(std::move(task));
+  if (flushes_.empty()) flush_deadline_ = Now() + kMaxFlushDelay;
+  flushes_.push_back(std::move(task));
+}
+
+void Worker::RunFlushes(bool idle) {
+  if (flushes_.empty() || (!idle && Now() < flush_deadline_)) return;
+  batch_.swap(flushes_);
+  RunBatch();
+}
+
 // False: there was nothing.
 bool Worker::RunMailbox() {
   {
@@ -86,6 +99,7 @@ void Worker::RunBatch() {
 // What posts lead to is run in the same turn. True: more wait.
 bool Worker::RunPosts() {
   for (int round = 0; round < kRounds; ++round) {
+    RunFlushes(/*idle=*/false);
     if (RunMailbox()) continue;
     if (last_.empty()) return false;
     RunLast();
@@ -155,9 +169,11 @@ void Worker::Loop() {
       PauseIfExiting();
       RunDue();
       more = more || !last_.empty();
-      std::size_t handled = more || !spare_.empty() ? 0 : Sleep();
+      std::size_t handled = more || !spare_.empty() || !flushes_.empty() ? 0 : Sleep();
       while (handled < kHandlers && io_.poll_one() > 0) ++handled;
-      if (!UseSpareTime(!more && handled == 0)) continue;
+      const bool idle = !more && handled == 0;
+      RunFlushes(idle);  // first, because a spare task may wait for a sync
+      if (!UseSpareTime(idle)) continue;
       // What came meanwhile is heard before any timer judges the silence.
       for (std::size_t heard = 0; heard < kHandlers && io_.poll_one() > 0;) ++heard;
     }
@@ -192,6 +208,7 @@ void Worker::DropTasks() {
   dropped.clear();
   batch_.clear();
   last_.clear();
+  flushes_.clear();
   spare_.Drop();
   timers_.Clear();
 }

@@ -30,6 +30,11 @@ class Worker final : public Executor {
   WallMs WallNow() override;
   std::uint64_t RandomWord() override { return random_.Next(); }
 
+  // For a task that writes out a buffer. On this worker it waits until nothing else is ready, or
+  // for a millisecond and the tasks that are running by then, so that more messages share the
+  // write.
+  void PostFlush(Task task);
+
   void Start();
   void RequestStop();  // any thread
   void Join();
@@ -49,6 +54,7 @@ class Worker final : public Executor {
   void RunLast();
   void RunBatch();
   void RunDue();
+  void RunFlushes(bool idle);
   std::size_t Sleep();
   bool UseSpareTime(bool free);
   bool stopping() const { return stopping_.load(std::memory_order_relaxed); }
@@ -71,6 +77,8 @@ class Worker final : public Executor {
   // Of the loop.
   std::vector<Task> batch_;
   std::vector<Task> last_;
+  std::vector<Task> flushes_;
+  Instant flush_deadline_;
   SpareTime spare_;
   int waited_ = 0;  // turns, of the spare tasks
   std::atomic<bool> stopping_{false};

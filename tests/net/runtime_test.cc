@@ -103,6 +103,42 @@ TEST(RuntimeTest, WhatIsPostedLastComesAfterAllThatPostsLeadTo) {
   EXPECT_EQ(seen, (std::vector<int>{1, 2, 3, 4}));
 }
 
+TEST(RuntimeTest, ABusyWorkerDelaysAFlushButNotForever) {
+  Runtime runtime({.workers = 1});
+  Worker& worker = runtime.worker(0);
+  bool busy = true;
+  std::promise<Duration> delay;
+  std::function<void()> again = [&] {
+    if (busy) worker.Post(again);
+  };
+  worker.Post([&] {
+    again();
+    worker.PostFlush([&, posted = worker.Now()] {
+      busy = false;
+      worker.Post([&, took = worker.Now() - posted] { delay.set_value(took); });
+    });
+  });
+  runtime.Start();
+  EXPECT_GE(delay.get_future().get(), 1ms);
+}
+
+TEST(RuntimeTest, AnIdleWorkerFlushesBeforeItUsesSpareTimeOrSleeps) {
+  Runtime runtime({.workers = 1});
+  Worker& worker = runtime.worker(0);
+  std::vector<int> seen;
+  std::promise<void> done;
+  worker.Post([&] {
+    spare_time->Ask(&worker, [&](bool /*free*/) {
+      seen.push_back(2);
+      worker.PostFlush([&] { done.set_value(); });
+    });
+    worker.PostFlush([&] { seen.push_back(1); });
+  });
+  runtime.Start();
+  done.get_future().wait();
+  EXPECT_EQ(seen, (std::vector<int>{1, 2}));
+}
+
 TEST(RuntimeTest, SpareTimeComesWhenNothingIsLeftAndABusyWorkerSaysThatThereIsNone) {
   Runtime runtime({.workers = 1});
   runtime.Start();

@@ -345,7 +345,14 @@ void NativeSession::Reply(std::uint64_t id, const RpcResponse& response) {
     if (!self->link_) return;
     if (refused) return self->Close("the remote side is not reading its responses");
     self->UseSeat();
-    self->link_->Kick();
+    // A client may wait for these responses before it sends more, so only a peer's are delayed.
+    if (self->IsPeer()) {
+      self->worker_.PostFlush([self] {
+        if (self->link_) self->link_->Kick();
+      });
+    } else {
+      self->link_->Kick();
+    }
     self->link_->Resume();
   });
 }

@@ -46,7 +46,7 @@ std::string Peer::Name() const {
 // ---- any thread ----
 
 void Peer::Wake() {
-  worker_.PostLast([self = shared_from_this()] { self->Kick(); });
+  worker_.PostFlush([self = shared_from_this()] { self->Kick(); });
 }
 
 void Peer::Call(Executor& on, const RpcRequest& request, RpcReply reply) {
@@ -132,6 +132,7 @@ void Peer::EndBackoff() {
 
 void Peer::Shutdown() {
   worker_.Post([self = shared_from_this()] {
+    if (self->state_ == State::kUp) self->link_->Kick();  // a busy worker has not flushed yet
     self->told_ = true;
     self->CloseLink("this node is stopping");
     self->state_ = State::kShut;
@@ -140,6 +141,7 @@ void Peer::Shutdown() {
 
 void Peer::Sever() {
   dialer_.Cancel();
+  if (link_) link_->Kick();  // the worker may have stopped before it got to Shutdown
   if (link_) link_->Close();
   link_.reset();
 }
