@@ -132,7 +132,9 @@ class Subject:
             raise RuntimeError(f"{directory} is not a three-node cluster with {keys} values of "
                                f"{value_bytes} bytes; remove it")
         directory.mkdir(exist_ok=True)
-        self._filled = Cluster(directory, self.decreed(memory), self.tools.slow_reads_library)
+        # The daily comparison of replicas waits for moves, so it would slow only calm intervals.
+        command = ["env", "DECREE_COMPARE_EVERY_S=0", *self.decreed(memory)]
+        self._filled = Cluster(directory, command, self.tools.slow_reads_library)
         if marker.exists():
             self.cluster.start_existing()
         else:
