@@ -39,7 +39,8 @@ void Linger() { ::poll(nullptr, 0, 100); }
 // These run after the destructors of all that the store has created.
 void RegisterEarlyHandlers(const std::string& name) {
   std::atexit(Linger);
-  if (name == "write") std::atexit([] { Write(6); });
+  // With what the store has not flushed yet, this is usually more than its write buffers hold.
+  if (name == "write") std::atexit([] { Write(10); });
   if (name == "connect") std::atexit([] { Require(Put(unused_client, 8)); });
   if (name == "join") std::atexit([] { std::thread([] { Require(Put(store, 8)); }).join(); });
 }

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+
+#include "kv/base/process_exit.h"
 #include "tests/node/replica/host_cluster.h"
 
 namespace decree::node {
@@ -65,6 +68,20 @@ TEST_F(FlushSchedulerTest, ProposalsWaitAboveTheLimitUntilMemoryIsFree) {
   scheduler_.Remove(KeyOfShard(0));
   EXPECT_EQ(resumed_, Shards{1});
   EXPECT_TRUE(scheduler_.AdmitProposal(KeyOfShard(1), 151));
+}
+
+TEST_F(FlushSchedulerTest, ExitHandlersGetBoundedRoomBesideFlushesThatNeverFinish) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto admits_at = [this](std::uint64_t bytes) {
+    scheduler_.Update(KeyOfShard(0), {bytes, 0});
+    return scheduler_.AdmitProposal(KeyOfShard(0), 1);
+  };
+  EXPECT_FALSE(admits_at(901));
+  const auto exiting = [&] {
+    EndMaintenanceForExit();
+    std::_Exit(admits_at(1800) && !admits_at(1801) ? 0 : 1);
+  };
+  EXPECT_EXIT(exiting(), ::testing::ExitedWithCode(0), "");
 }
 
 TEST_F(FlushSchedulerTest, AHangingFlushLeavesOtherReplicasHalfOfAShare) {

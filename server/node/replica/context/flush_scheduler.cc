@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/base/process_exit.h"
 
 namespace decree::node {
 
@@ -75,7 +76,11 @@ std::uint64_t FlushScheduler::FlushBytes(std::uint64_t smallest, std::uint64_t d
 // With less than half, flushes would become too small to keep up.
 std::uint64_t FlushScheduler::Limit() const {
   const std::uint64_t charged = entries_.size() * budget_.unflushed_charge_bytes;
-  return budget_.unflushed_bytes - std::min(charged, budget_.unflushed_bytes / 2);
+  const std::uint64_t limit =
+      budget_.unflushed_bytes - std::min(charged, budget_.unflushed_bytes / 2);
+  // Late in `exit`, no flush finishes any more. The program's last handlers get the same room
+  // however full the buffers were by then.
+  return HasMaintenanceEnded() ? 2 * std::min(limit, kUnlimitedBytes / 2) : limit;
 }
 
 void FlushScheduler::SetUsage(Entry& entry, Usage usage) {
