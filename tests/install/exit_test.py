@@ -12,6 +12,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from certificates import Authority  # noqa: E402
 
 CASES = ("return", "thread", "write", "connect", "join", "close", "backup")
+# Workers divide the write buffers, and their default number depends on the machine.
+WORKERS = {"static": 1, "shared": 8}
 
 
 class ExitTest(unittest.TestCase):
@@ -24,7 +26,7 @@ class ExitTest(unittest.TestCase):
                 done = subprocess.run(
                     [programs / f"exit_{linking}", case, str(random.randint(4, 20)),
                      "&".join(["timeout=60s", *tls]), "shards=2", "memory=128MiB",
-                     "listen=127.0.0.1:0", *tls],
+                     f"workers={WORKERS[linking]}", "listen=127.0.0.1:0", *tls],
                     cwd=folder, capture_output=True, timeout=120, check=False,
                     env={**os.environ, "MALLOC_PERTURB_": "165"})
                 self.assertEqual((done.returncode, done.stderr), (0, b""))

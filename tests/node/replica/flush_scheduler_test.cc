@@ -79,7 +79,7 @@ TEST_F(FlushSchedulerTest, ExitHandlersGetBoundedRoomBesideFlushesThatNeverFinis
   EXPECT_FALSE(admits_at(901));
   const auto exiting = [&] {
     EndMaintenanceForExit();
-    std::_Exit(admits_at(1800) && !admits_at(1801) ? 0 : 1);
+    std::_Exit(admits_at(900 + (32 << 20)) && !admits_at(901 + (32 << 20)) ? 0 : 1);
   };
   EXPECT_EXIT(exiting(), ::testing::ExitedWithCode(0), "");
 }

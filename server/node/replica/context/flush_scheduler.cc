@@ -78,9 +78,10 @@ std::uint64_t FlushScheduler::Limit() const {
   const std::uint64_t charged = entries_.size() * budget_.unflushed_charge_bytes;
   const std::uint64_t limit =
       budget_.unflushed_bytes - std::min(charged, budget_.unflushed_bytes / 2);
-  // Late in `exit`, no flush finishes any more. The program's last handlers get the same room
-  // however full the buffers were by then.
-  return HasMaintenanceEnded() ? 2 * std::min(limit, kUnlimitedBytes / 2) : limit;
+  // Late in `exit`, no flush finishes any more. The program's last handlers get room
+  // however small the buffers are, and however full they were by then.
+  constexpr std::uint64_t kExitBytes = std::uint64_t{32} << 20;
+  return HasMaintenanceEnded() ? limit + std::min(kExitBytes, kUnlimitedBytes - limit) : limit;
 }
 
 void FlushScheduler::SetUsage(Entry& entry, Usage usage) {
