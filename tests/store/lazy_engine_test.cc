@@ -118,5 +118,26 @@ TEST_F(LazyEngineTest, ATableThatACrashLeftBehindIsDeletedAtOnce) {
   EXPECT_EQ(RowOr(engine_->Get("k")), "1");
 }
 
+// A writable instance would rewrite tables as soon as the replica has loaded its state.
+TEST_F(LazyEngineTest, LoadingAnInstalledSnapshotChangesNoFile) {
+  ASSERT_TRUE(WriteRow(*engine_, "k", "1"));
+  const auto source = CheckpointAndWait(*engine_).value();
+  engine_.reset();
+  const auto staging = disk_->Stage(Key(1, 1)).value();
+  std::set<std::string> copied;
+  for (const SnapshotFile& file : source->files()) {
+    ASSERT_TRUE(staging->Append(file.name, 0, *source->Read(file.name, 0, file.bytes)));
+    copied.insert(file.name);
+  }
+  engine_ = staging->Commit().value();
+  EXPECT_EQ(Dump(*engine_->View()), "k=1");
+  EXPECT_EQ(FileNames(), copied);
+
+  ASSERT_TRUE(WriteRow(*engine_, "l", "2"));
+  ASSERT_TRUE(FlushAndWait(*engine_));
+  Reopen();
+  EXPECT_EQ(Dump(*engine_->View()), "k=1 l=2");
+}
+
 }  // namespace
 }  // namespace decree::store

@@ -110,7 +110,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::Open(ReplicaKey key) {
   if (Status closed = AwaitClosed(key); !closed) return closed.error();
   std::unique_lock lock(mutex_);
   if (Status unused = CheckUnused(key); !unused) return unused.error();
-  return OpenAndUnlock(key, RocksAccess::kReadOnly, std::move(lock));
+  return OpenAndUnlock(key, std::move(lock));
 }
 
 // One more replica: refused unless there is a descriptor for its manifest and one for a table.
@@ -131,7 +131,7 @@ Status FileDiskRows::MakeRoom(const std::string& path) {
 }
 
 // The entry in uses_ keeps others away from the directory, so databases open side by side.
-Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key, RocksAccess access,
+Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key,
                                                             std::unique_lock<std::mutex> lock) {
   const std::string path = RowPath(key);
   if (Status finished = FinishReplace(path); !finished) return finished.error();
@@ -145,19 +145,19 @@ Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key, Rock
   lock.unlock();
   LazyDatabase::Options options{path, staging_, shared_, pools_, use, lazy_};
   auto database = *create ? std::make_shared<LazyDatabase>(std::move(options), nullptr, nullptr)
-                          : OpenExisting(std::move(options), access);
+                          : OpenExisting(std::move(options));
   if (database) return NewLazyEngine(*std::move(database), databases_);
   use->EngineGone();
   return database.error();
 }
 
-Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::Options options,
-                                                                 RocksAccess access) {
-  if (access == RocksAccess::kReadOnly) {
-    auto settled = OpenIfSettled(options);
-    if (!settled) return settled.error();
-    if (*settled) return std::make_shared<LazyDatabase>(std::move(options), nullptr, *settled);
-  }
+// The replica loads its state through a view. Releasing the first view of a writable instance makes
+// RocksDB rewrite each bottom table that it has only moved there, which is most after ordered
+// writes.
+Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::Options options) {
+  auto settled = OpenIfSettled(options);
+  if (!settled) return settled.error();
+  if (*settled) return std::make_shared<LazyDatabase>(std::move(options), nullptr, *settled);
   auto writable = OpenRocksDatabase(options.path, false, shared_, options.use, options.filter);
   if (!writable) return writable.error();
   return std::make_shared<LazyDatabase>(std::move(options), *std::move(writable), nullptr);
@@ -269,7 +269,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::Replace(ReplicaKey key, const std:
     return renamed.error();
   }
   if (Status synced = SyncRows(); !synced) return synced.error();
-  return OpenAndUnlock(key, RocksAccess::kReadWrite, std::move(lock));
+  return OpenAndUnlock(key, std::move(lock));
 }
 
 }  // namespace decree::store

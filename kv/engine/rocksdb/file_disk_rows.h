@@ -52,10 +52,8 @@ class FileDiskRows {
   Status AwaitClosed(ReplicaKey key);
   Status CheckUnused(ReplicaKey key) const;
   Result<bool> NeverCreated(const std::string& path) const;
-  Result<std::unique_ptr<Engine>> OpenAndUnlock(ReplicaKey key, RocksAccess access,
-                                                std::unique_lock<std::mutex> lock);
-  Result<std::shared_ptr<LazyDatabase>> OpenExisting(LazyDatabase::Options options,
-                                                     RocksAccess access);
+  Result<std::unique_ptr<Engine>> OpenAndUnlock(ReplicaKey key, std::unique_lock<std::mutex> lock);
+  Result<std::shared_ptr<LazyDatabase>> OpenExisting(LazyDatabase::Options options);
   Result<std::shared_ptr<RocksDatabase>> OpenIfSettled(const LazyDatabase::Options& options);
   Status MakeRoom(const std::string& path);
   Status MoveAside(const std::string& path);
