@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "kv/base/random.h"
@@ -33,7 +34,7 @@ class RocksSmallTablesTest : public testing::Test {
     const std::string name = std::to_string(key);
     rocksdb::DB& db = database->db();
     ASSERT_TRUE((value ? db.Put(unlogged, name, *value) : db.Delete(unlogged, name)).ok());
-    database->CountWritten(1);
+    database->CountWritten(name.size() + value.value_or("").size());
     model.erase(name);
     if (value) model.emplace(name, *value);
   }
@@ -48,6 +49,14 @@ class RocksSmallTablesTest : public testing::Test {
     for (int i = 0; i < 4; ++i) Put(random.Next() % kHotKeys);
     Write(random.Next() % kHotKeys, std::nullopt);
     ASSERT_TRUE(database->Flush());
+  }
+  // Too large to be merged. Returns when the compactions that they start have ended.
+  void FlushLargeTables(int tables, bool for_checkpoint) {
+    for (int i = 0; i < tables; ++i) {
+      for (std::uint64_t key = 0; key < kKeys; key += 3) Put(key);
+      ASSERT_TRUE(database->Flush(for_checkpoint));
+    }
+    while (database->NeedsCompaction()) std::this_thread::yield();
   }
   std::vector<std::string> TablesOf(std::size_t level) const {
     rocksdb::ColumnFamilyMetaData tables;
@@ -113,6 +122,33 @@ TEST_F(RocksSmallTablesTest, PartlyFilledTablesAreMergedOnce) {
   EXPECT_EQ(TablesOf(0).back(), merged);
   EXPECT_EQ(TablesOf(1), before);
   EXPECT_TRUE(MatchesModel());
+}
+
+TEST_F(RocksSmallTablesTest, EarlyFlushesLeaveTheCompactionToTheNextRegularOne) {
+  FlushLargeTables(4, /*for_checkpoint=*/false);
+  ASSERT_EQ(TablesOf(0).size(), 0U);
+  FlushLargeTables(3, /*for_checkpoint=*/false);
+  FlushLargeTables(1, /*for_checkpoint=*/true);
+  EXPECT_EQ(TablesOf(0).size(), 4U);
+
+  database.reset();  // as on the target of a move
+  database = *OpenRocksDatabase(path, false, shared);
+  EXPECT_FALSE(database->NeedsCompaction());
+  FlushLargeTables(1, /*for_checkpoint=*/false);
+  EXPECT_EQ(TablesOf(0).size(), 0U);
+
+  FlushLargeTables(3, /*for_checkpoint=*/false);
+  FlushSmallTable();
+  EXPECT_FALSE(database->NeedsCompaction());
+  EXPECT_EQ(TablesOf(0).size(), 4U);
+  EXPECT_TRUE(MatchesModel());
+}
+
+TEST_F(RocksSmallTablesTest, SixTablesAreCompactedEvenIfAllFlushesWereEarly) {
+  FlushLargeTables(5, /*for_checkpoint=*/true);
+  EXPECT_EQ(TablesOf(0).size(), 5U);
+  FlushLargeTables(1, /*for_checkpoint=*/true);
+  EXPECT_EQ(TablesOf(0).size(), 0U);
 }
 
 }  // namespace

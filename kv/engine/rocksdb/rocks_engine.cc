@@ -22,6 +22,8 @@
 namespace decree::store {
 namespace {
 
+constexpr std::uint64_t kFewRowsBytes = std::uint64_t{256} << 10;
+
 std::size_t SizeOf(const RowBatch& batch) {
   constexpr std::size_t kAround = 16;
   std::size_t bytes = kAround;
@@ -50,16 +52,16 @@ bool FallsBehind(rocksdb::DB& db) {
          Property(db, Properties::kEstimatePendingCompactionBytes) >= kMuchToCompact;
 }
 
-// Moves, backups and restarts flush early. RocksDB counts the tables of level 0, so every fourth
-// such flush would make it rewrite all of level 1, after a move on both nodes. Before that flush,
-// this merges the newest tables if that costs less than the quarter of a rewrite that it saves.
-// They must be adjacent in age, to keep the order of level 0.
+// Moves, backups and restarts flush early. RocksDB counts the tables of level 0, so a few such
+// flushes would make it rewrite all of level 1. Before a flush that may reach the count, this
+// merges the newest tables if that costs less than a quarter of the rewrite. They must be adjacent
+// in age, to keep the order of level 0.
 void MergeSmallTables(rocksdb::DB& db, RocksShared& shared) {
   constexpr std::uint64_t kMaxBytes = std::uint64_t{4} << 20;  // the flush waits for the merge
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
-  const int trigger = db.GetOptions().level0_file_num_compaction_trigger;
-  if (std::ssize(tables.levels.at(0).files) + 1 != trigger) return;
+  const auto next = std::ssize(tables.levels.at(0).files) + 1;
+  if (next != RocksSizing::kLevel0Tables && next != RocksSizing::kDeferredLevel0Tables) return;
   const std::uint64_t limit = std::min(kMaxBytes, tables.levels.at(1).size / 4);
   std::vector<std::string> names;
   std::uint64_t bytes = 0;
@@ -89,6 +91,7 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
                                                     std::shared_ptr<CurrentFilter> filter) {
   options.compaction_filter_factory = NewFilterFactory(filter);
   options.max_bytes_for_level_base = RocksSizing::Level1BytesAtOpen(*options.env, path);
+  options.level0_file_num_compaction_trigger = RocksSizing::kDeferredLevel0Tables;
   std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
     return RocksError(status, path);
@@ -150,19 +153,29 @@ RocksDatabase::~RocksDatabase() {
   use_->DatabaseClosed();
 }
 
-Status RocksDatabase::Flush() {
+Status RocksDatabase::Flush(bool for_checkpoint) {
   // RocksDB retries a flush that lacked a descriptor or space. In version 11 that retry waits
   // for all other flush requests, so repeating ours would postpone it forever.
   if (flush_refused_ && Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
     return Error(Errc::kBusy, path_ + ": a flush is waiting for descriptors or space");
   }
-  if (unflushed_bytes() > 0 && !disk_full()) MergeSmallTables(*db_, *shared_);
+  // Flushes of a few rows follow moves too, such as when the idle database closes.
+  const bool early = for_checkpoint || unflushed_bytes() < std::min(bytes() / 64, kFewRowsBytes);
+  if (unflushed_bytes() > 0 && !disk_full()) {
+    MergeSmallTables(*db_, *shared_);
+    if (early) {
+      if (Status deferred = Written(sizing_.DeferCompaction()); !deferred) return deferred;
+    }
+  }
   const std::uint64_t before = written_bytes_;
   Status flushed = Written(shared_->Flush(*db_));
   flush_refused_ = !flushed && flushed.error() == Errc::kBusy;
   const std::uint64_t earlier = flushed ? flushed_bytes_.exchange(before) : before;
   // RocksDB blocks writes while it stores new options, which a full disk could hold up.
-  if (earlier < before && !disk_full()) flushed = Written(sizing_.OnFlushed(before - earlier));
+  if (earlier < before && !disk_full()) {
+    flushed = Written(sizing_.OnFlushed(before - earlier));
+    if (flushed && !early) flushed = Written(sizing_.ResumeCompaction());
+  }
   has_blobs_ = Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0;
   ++flushes_;
   return flushed;
@@ -369,7 +382,8 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
   const bool queued = pools_.jobs->Submit(
       database_->use(), [database = database_, shared_done, directory, removals = pools_.removals] {
         if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));
-        if (Status flushed = database->Flush(); !flushed) return (*shared_done)(flushed.error());
+        if (Status flushed = database->Flush(/*for_checkpoint=*/true); !flushed)
+          return (*shared_done)(flushed.error());
         (*shared_done)(FreezeRocks(database->db(), directory, database->files(), removals));
       });
   if (!queued) (*shared_done)(EngineClosed(*database_));

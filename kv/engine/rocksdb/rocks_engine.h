@@ -34,7 +34,7 @@ class RocksDatabase {
   const std::string& path() const { return path_; }
   const std::shared_ptr<Files>& files() const { return shared_->files(); }
   // Returns when everything written before the call is durable.
-  Status Flush();
+  Status Flush(bool for_checkpoint = false);
   // False if a compaction is queued already. Otherwise the caller must arrange for Compact.
   bool QueueCompaction() { return !compaction_queued_.exchange(true); }
   Status Compact();  // returns when it has finished; kNoSpace if its output does not fit

@@ -7,9 +7,8 @@
 namespace decree::store {
 namespace {
 
-// Level 0 is compacted at this many tables. A memtable holds as many flushes, so that RocksDB does
-// not flush by itself.
-constexpr std::uint64_t kFlushesPerLevel = 4;
+// A memtable holds as many flushes as level 0, so that RocksDB does not flush by itself.
+constexpr std::uint64_t kFlushesPerLevel = RocksSizing::kLevel0Tables;
 constexpr std::uint64_t kSmallestFlush = RocksSizing::kMemtableBytes / kFlushesPerLevel;
 constexpr std::uint64_t kLargestFlush = std::uint64_t{64} << 20;
 
@@ -58,6 +57,24 @@ rocksdb::Status RocksSizing::OnFlushed(std::uint64_t bytes) {
                       {"max_bytes_for_level_base", std::to_string(Level1BytesFor(flush))}});
   if (changed.ok()) fitted_to_ = flush;
   return changed;
+}
+
+rocksdb::Status RocksSizing::DeferCompaction() {
+  return ChangeTrigger(kLevel0Tables, kDeferredLevel0Tables, kLevel0Tables - 1);
+}
+
+rocksdb::Status RocksSizing::ResumeCompaction() {
+  return ChangeTrigger(kDeferredLevel0Tables, kLevel0Tables, kLevel0Tables);
+}
+
+// Storing options blocks writes, so it waits until level 0 has enough tables for it to matter.
+rocksdb::Status RocksSizing::ChangeTrigger(int from, int to, int min_tables) {
+  const std::lock_guard lock(mutex_);
+  if (db_.GetOptions().level0_file_num_compaction_trigger != from) return {};
+  rocksdb::ColumnFamilyMetaData tables;
+  db_.GetColumnFamilyMetaData(&tables);
+  if (std::ssize(tables.levels.at(0).files) < min_tables) return {};
+  return db_.SetOptions({{"level0_file_num_compaction_trigger", std::to_string(to)}});
 }
 
 }  // namespace decree::store

@@ -17,6 +17,10 @@ class RocksSizing {
   // For a small shard.
   static constexpr std::uint64_t kMemtableBytes = std::uint64_t{16} << 20;
   static constexpr std::uint64_t kLevel1Bytes = std::uint64_t{32} << 20;
+  // Level 0 is compacted at so many tables, or at the larger number while that is deferred. A
+  // database opens deferred, because it may be the copy of one that was.
+  static constexpr int kLevel0Tables = 4;
+  static constexpr int kDeferredLevel0Tables = 6;
 
   // The size of level 1 with which to open the database at `path`. It is the largest that the
   // database is likely to have had, because a smaller one would start compactions at every opening.
@@ -29,7 +33,14 @@ class RocksSizing {
   // database's manifest, so an error is a failed write.
   rocksdb::Status OnFlushed(std::uint64_t bytes);
 
+  // An early flush should not bring a compaction forward: after a move, both nodes would run it.
+  // Defer before such a flush, and resume after any other. Threads and errors are as for OnFlushed.
+  rocksdb::Status DeferCompaction();
+  rocksdb::Status ResumeCompaction();
+
  private:
+  rocksdb::Status ChangeTrigger(int from, int to, int min_tables);
+
   rocksdb::DB& db_;
   std::mutex mutex_;
   std::uint64_t recent_bytes_ = 0;  // the largest flush, fading with each smaller one
