@@ -1,6 +1,7 @@
 #include "bench/cluster/bench_cluster.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <ostream>
 #include <thread>
 
@@ -14,6 +15,9 @@ BenchCluster::BenchCluster(Context& context, const BenchArgs& args,
                            std::chrono::milliseconds timeout)
     : context_(context) {
   if (!args.running) {
+    // The daily comparison of replicas waits for moves, so it would slow only calm intervals. Not a
+    // flag, which an old --decreed would refuse.
+    ::setenv("DECREE_COMPARE_EVERY_S", "0", /*replace=*/0);  // NOLINT(concurrency-mt-unsafe)
     OrThrow(DemoCluster::Make(args.decreed, "decree-bench", args.shards, local_));
     for (std::uint32_t i = 0; i < args.nodes; ++i) OrThrow(local_->AddNode());
     sync_us_ = MeasureSync(local_->directory());

@@ -58,7 +58,7 @@ double MeasureSync(const std::string& directory) {
 json::object DaemonConfig(std::vector<std::string> command, const std::string& path) {
   constexpr std::string_view kTold[] = {"leases",          "heartbeat-ms",    "election-min-ms",
                                         "lease-ms",        "lease-drift-ppm", "sleep-after-ms",
-                                        "election-max-ms", "workers"};
+                                        "election-max-ms", "workers",         "compare-every-s"};
   command.emplace_back("--print-config");
   auto process = ChildProcess::Start(command, path);
   if (!process) return {};
