@@ -89,6 +89,9 @@ class Page:
             "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
         self.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {
             "features": [{"name": "prefers-color-scheme", "value": scheme}]})
+        # Two frames later the sizes and colours are drawn.
+        self.value("new Promise(done => requestAnimationFrame(() => "
+                   "requestAnimationFrame(() => done(true))))")
 
     def photograph(self, path):
         """The whole page, however long it is. WebDriver's own screenshot is of the viewport."""

@@ -128,9 +128,6 @@ class Dashboard:
         for look in ((*SCREEN, "light"), (*SCREEN, "dark"), (390, 844, "light"),
                      (390, 844, "dark")):
             self.page.look(*look)
-            # Two frames later the sizes and colours are drawn.
-            self.page.value("new Promise(done => requestAnimationFrame(() => "
-                            "requestAnimationFrame(() => done(true))))")
             self.page.photograph(os.path.join(self.photographs, f"{name}-{look[0]}-{look[2]}.png"))
             width = self.page.value("document.documentElement.scrollWidth")
             expect(width <= look[0], f"{name} is {width} pixels wide on a screen of {look[0]}")

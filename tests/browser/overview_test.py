@@ -92,6 +92,10 @@ def check_one_screen(dashboard):
         .filter((box) => box.scrollHeight > box.clientHeight || box.scrollWidth > box.clientWidth)
         .map((box) => box.closest('section').id)""")
     expect(not clipped, f"these need scrolling: {clipped}")
+    cut = dashboard.page.value("""[...document.querySelectorAll('#move-list button span')]
+        .filter((route) => route.scrollWidth > route.clientWidth)
+        .map((route) => route.parentNode.textContent)""")
+    expect(not cut, f"these moves do not show their target: {cut}")
 
 
 def check_the_list_of_moves(dashboard):
