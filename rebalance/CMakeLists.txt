@@ -1,2 +1,2 @@
 file(GLOB sources CONFIGURE_DEPENDS move/*.cc placement/*.cc planner/*.cc)
-decree_library(decree_rebalance SOURCES ${sources} DEPS decree_api decree_consensus)
+decree_library(decree_rebalance COLD ${sources} DEPS decree_api decree_consensus)

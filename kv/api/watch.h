@@ -29,6 +29,7 @@ struct KeyEvent {
 struct EventExpiry {
   WallMs expires_at_ms = 0;  // of a put, in wall time; 0: never
   bool expired = false;      // of a delete
+  bool operator==(const EventExpiry&) const = default;
   DECREE_FIELDS(expires_at_ms, expired)
 };
 

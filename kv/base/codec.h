@@ -24,12 +24,9 @@
 #include <vector>
 
 #include "decree/result.h"
+#include "kv/base/fields.h"
 #include "kv/base/ids.h"
 #include "kv/base/time.h"
-
-#define DECREE_FIELDS(...)                     \
-  auto Tie() { return std::tie(__VA_ARGS__); } \
-  auto Tie() const { return std::tie(__VA_ARGS__); }
 
 namespace decree {
 
@@ -132,11 +129,6 @@ class Reader {
   bool ok_ = true;
 };
 
-template <class T>
-concept HasFields = requires(T t) {
-  t.Tie();
-};
-
 // ---- encoding ----
 
 namespace codec_detail {
@@ -234,7 +226,7 @@ void Put(BasicWriter<Out>& w, const T& v) {
   } else {
     static_assert(HasFields<T>, "add DECREE_FIELDS(...) to the struct");
     if constexpr (requires { v.PutPrefix(w); }) v.PutPrefix(w);
-    std::apply([&w](const auto&... field) { (Put(w, field), ...); }, v.Tie());
+    v.VisitFields([&w](const auto&... field) { (Put(w, field), ...); });
   }
 }
 
@@ -340,7 +332,7 @@ void Get(Reader& r, T& v) {
   } else {
     static_assert(HasFields<T>, "add DECREE_FIELDS(...) to the struct");
     if constexpr (requires { v.GetPrefix(r); }) v.GetPrefix(r);
-    std::apply([&r](auto&... field) { (Get(r, field), ...); }, v.Tie());
+    v.VisitFields([&r](auto&... field) { (Get(r, field), ...); });
   }
 }
 

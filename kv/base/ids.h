@@ -6,7 +6,8 @@
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <tuple>
+
+#include "kv/base/fields.h"
 
 namespace decree {
 
@@ -37,8 +38,7 @@ struct ReplicaKey {
   ShardId shard;
   ReplicaId replica;
   auto operator<=>(const ReplicaKey&) const = default;
-  auto Tie() { return std::tie(shard, replica); }
-  auto Tie() const { return std::tie(shard, replica); }
+  DECREE_FIELDS(shard, replica)
 };
 
 template <class Tag, class Rep>

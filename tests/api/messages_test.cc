@@ -109,7 +109,7 @@ void Randomize(Random& random, T& value) {
   } else if constexpr (IsVariant<T>::value) {
     RandomizeVariant(random, value, random.Below(std::variant_size_v<T>));
   } else {
-    std::apply([&random](auto&... field) { (Randomize(random, field), ...); }, value.Tie());
+    value.VisitFields([&random](auto&... field) { (Randomize(random, field), ...); });
   }
 }
 

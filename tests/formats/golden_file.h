@@ -52,7 +52,7 @@ bool TellsFieldsApart(const T& value) {
       // A trailing field that a later release added has no bytes in an earlier example.
       if (!kFlag && !Encode(field).empty()) fields.push_back(Encode(field));
     };
-    std::apply([&](const auto&... field) { (add(field), ...); }, value.Tie());
+    value.VisitFields([&](const auto&... field) { (add(field), ...); });
     std::sort(fields.begin(), fields.end());
     apart = apart && std::adjacent_find(fields.begin(), fields.end()) == fields.end();
   } else if constexpr (codec_detail::IsVector<T>::value) {

@@ -12,7 +12,7 @@ WatchItemPtr ItemPool::Make(WatchItem item) {
   const bool large = item.value.size() >= kLargeItemBytes;
   if (large) {
     WatchItemPtr known = live_->large[{item.version, item.key}].lock();
-    if (known && known->value == item.value && known->expiry.Tie() == item.expiry.Tie())
+    if (known && known->value == item.value && known->expiry == item.expiry)
       return known;
   }
   live_->bytes += SizeOf(item);
