@@ -16,6 +16,8 @@ inline constexpr FormatLevel kFormatLevel3 = 3;
 // A move can limit the rate at which its shard is written. Compaction removes the keys that a split
 // gave away, and a shard's limits grow with its hash range.
 inline constexpr FormatLevel kFormatLevel4 = 4;
-inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel4;
+// What release 0.5.0 adds; docs/storage-formats.md lists it.
+inline constexpr FormatLevel kFormatLevel5 = 5;
+inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel5;
 
 }  // namespace decree

@@ -10,8 +10,9 @@ from harness import expect
 from load import kv
 
 VERSION = os.environ.get("DECREE_RELEASE", "0.1.0")
-LEVEL = {"0.1.0": 1, "0.2.0": 2, "0.3.0": 3}[VERSION]  # the newest format level of the release
-CURRENT_LEVEL = 4
+# The newest format level of the release.
+LEVEL = {"0.1.0": 1, "0.2.0": 2, "0.3.0": 3, "0.4.0": 4}[VERSION]
+CURRENT_LEVEL = 5
 BUILD = Path(os.environ["DECREE_RELEASE_BUILD"])
 SOURCE = BUILD.parent
 DAEMON = str(BUILD / "decreed")
