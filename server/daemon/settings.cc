@@ -121,7 +121,7 @@ constexpr Setting kSettings[] = {
      "Target number of replicas per shard in a new cluster, from 1 to 5."},
     {"bootstrap-expect", kNumber, "0", "N", "Cluster",
      "Form a new cluster from N nodes that start together. Above 1, requires --join."},
-    {"format-level", kNumber, "4", "N", "Cluster",
+    {"format-level", kNumber, "5", "N", "Cluster",
      "Format level of a new cluster. Release 0.N.0 can join up to level N."},
     {"ports-file", kText, "", "FILE", "Network",
      "Write the ports and node ID to this JSON file once the node is listening and registered."},

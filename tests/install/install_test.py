@@ -24,7 +24,7 @@ target_link_libraries(with_node PRIVATE decree::node)
 """
 SHARED = """cmake_minimum_required(VERSION 3.25)
 project(shared LANGUAGES CXX)
-foreach(version 0.1 0.2 0.3 0.4)
+foreach(version 0.1 0.2 0.3 0.4 0.5)
   find_package(decree ${{version}} REQUIRED COMPONENTS client_shared)
 endforeach()
 add_executable(app app.cc)

@@ -141,7 +141,7 @@ TEST(NodeOpenTest, ADirectoryThatANewerDecreeUsedIsNoLostDisk) {
     return Node::Open(std::move(options));
   };
   ASSERT_TRUE(open());
-  std::string identity = "decree data directory\nformat 5\n";
+  std::string identity = "decree data directory\nformat 9\n";
   char check[17];
   std::snprintf(check, sizeof check, "%016llx", static_cast<unsigned long long>(Hash64(identity)));
   std::ofstream(dir.Sub("b/IDENTITY")) << identity << "check " << check << "\n";

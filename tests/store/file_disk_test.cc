@@ -134,10 +134,10 @@ TEST_F(FileDiskTest, WhatANewerDecreeWroteIsNamedAsThatAndLeftAlone) {
     Write(Path(file), good);
     EXPECT_TRUE(TryOpen());
   };
-  std::string identity = "decree data directory\nformat 5\nincarnation and much more than that\n";
+  std::string identity = "decree data directory\nformat 9\nincarnation and much more than that\n";
   char check[17];
   std::snprintf(check, sizeof check, "%016llx", static_cast<unsigned long long>(Hash64(identity)));
-  refused("IDENTITY", identity + "check " + check + "\n", '5');
+  refused("IDENTITY", identity + "check " + check + "\n", '9');
   std::string header = EncodeSegmentHeader({.sequence = 1, .salt = 7, .bytes = 1 << 16});
   header.replace(0, 7, "DCRLOG2");
   const std::uint64_t sum = Hash64(std::string_view(header).substr(0, kSegmentHeaderBytes - 8));

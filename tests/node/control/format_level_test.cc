@@ -42,11 +42,11 @@ class FormatLevelTest : public ::testing::Test {
 
 TEST_F(FormatLevelTest, ANewClusterStartsAtTheNewestLevelAndRefusesAnOldNode) {
   founding_level_ = kNewestFormatLevel;
-  EXPECT_EQ(Start(4).disk(0).format_level(), 4u);
-  EXPECT_EQ(Start(4).disk(0).format_level(), 4u);
+  EXPECT_EQ(Start(kNewestFormatLevel).disk(0).format_level(), kNewestFormatLevel);
+  EXPECT_EQ(Start(kNewestFormatLevel).disk(0).format_level(), kNewestFormatLevel);
   EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":5,"upgrade_due":false)"));
   EXPECT_EQ(Finalize().body, R"({"format_level":5,"previous_format_level":5})");
-  for (const FormatLevel release : {1u, 2u, 3u}) {
+  for (const FormatLevel release : {1u, 2u, 3u, 4u}) {
     WorldNode& old = Start(release);
     ASSERT_FALSE(*old.started);
     EXPECT_THAT(old.started->error().detail(), HasSubstr("format level 5"));
@@ -106,7 +106,7 @@ TEST_F(FormatLevelTest, FinalizingRaisesEveryDirectoryAndSurvivesRestarts) {
 }
 
 TEST_F(FormatLevelTest, FinalizingIsNotDueUntilEveryNodeSupportsTheNewestLevel) {
-  Start(4);
+  Start(kNewestFormatLevel);
   WorldNode& second = Start(3);
   EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":1,"upgrade_due":false)"));
   EXPECT_THAT(Finalize().body, HasSubstr("node 2 supports only format level 3"));
@@ -137,11 +137,11 @@ TEST_F(FormatLevelTest, MoveVerifyIsASettingFromLevel3On) {
 
 TEST_F(FormatLevelTest, FinalizingFromLevel3KeepsItsSettingsAndReachesEveryNode) {
   founding_level_ = kFormatLevel3;
-  WorldNode& first = Start(4);
-  WorldNode& second = Start(4);
+  WorldNode& first = Start(kNewestFormatLevel);
+  WorldNode& second = Start(kNewestFormatLevel);
   ASSERT_EQ(world_.Admin(first, "PATCH", "settings", R"({"move_verify":"full"})").status, 200u);
   EXPECT_EQ(Finalize().body, R"({"format_level":5,"previous_format_level":3})");
-  EXPECT_EQ(second.disk(0).format_level(), 4u);
+  EXPECT_EQ(second.disk(0).format_level(), kNewestFormatLevel);
   EXPECT_THAT(world_.Admin(first, "GET", "settings").body, HasSubstr(R"("move_verify":"full")"));
 }
 
