@@ -23,5 +23,14 @@ TEST(ScratchFileTest, ReadsWhatWasAppendedAndIsRemovedWithItsOwner) {
   EXPECT_FALSE(MakeScratchFile(SystemFiles(), removals, directory.Sub("no/such"))->Append("x"));
 }
 
+TEST(ScratchFileTest, AReadFailsIfTheFileIsGone) {
+  const TempDir directory;
+  const auto removals = std::make_shared<BackgroundPool>([](const Task& task) { task(); });
+  const auto file = MakeScratchFile(SystemFiles(), removals, directory.Sub("scratch"));
+  ASSERT_TRUE(file->Append("first"));
+  std::filesystem::remove(directory.Sub("scratch"));
+  EXPECT_FALSE(file->Read(0, 5));
+}
+
 }  // namespace
 }  // namespace decree::store

@@ -55,6 +55,7 @@ struct MemCore {
   std::uint64_t compactions = 0;
   MemImage image;
   int scratch_refusals = 0;
+  Errc scratch_read_error = Errc::kOk;
   bool dead = false;
   bool full = false;
   SpacePressure pressure = SpacePressure::kNone;

@@ -125,6 +125,9 @@ class MemScratchFile : public ScratchFile {
     return {};
   }
   Result<std::string> Read(std::uint64_t offset, std::size_t size) const override {
+    const std::lock_guard lock(core_->mutex);
+    const Errc code = std::exchange(core_->scratch_read_error, Errc::kOk);
+    if (code != Errc::kOk) return Error(code, "injected: a failed read");
     return bytes_->substr(offset, size);
   }
 
@@ -248,6 +251,11 @@ std::uint64_t MemDisk::scratch_bytes() const {
 void MemDisk::RefuseScratchWrites(int count) {
   const std::lock_guard lock(impl_->core->mutex);
   impl_->core->scratch_refusals = count;
+}
+
+void MemDisk::FailNextScratchRead(Errc code) {
+  const std::lock_guard lock(impl_->core->mutex);
+  impl_->core->scratch_read_error = code;
 }
 
 void MemDisk::DamageScratchFiles() {

@@ -78,6 +78,7 @@ class MemDisk : public Disk {
   void DamageNextSnapshot();
   void DamageScratchFiles();
   void RefuseScratchWrites(int count);  // with kBusy
+  void FailNextScratchRead(Errc code);
   // Rows of a replica, or a fact, as they were: to be put back after later ones. Only while no node
   // uses the disk.
   struct Backup;

@@ -100,13 +100,10 @@ Status LogArchive::WritePages(const std::shared_ptr<store::ScratchFile>& file,
 void LogArchive::OnWritten(const std::vector<Page>& pages, const Status& status) {
   DECREE_CHECK(writing_);
   if (!status && status.error() == Errc::kBusy && ++refused_writes_ <= kArchiveRetries) {
-    context_.env().executor().RunAt(context_.Now() + kArchiveRetryDelay, context_.Guard([this] {
-      writing_ = false;
-      StartWrite();
-    }));
+    context_.env().executor().RunAt(context_.Now() + kArchiveRetryDelay,
+                                    context_.Guard([this] { EndWrite(); }));
     return;
   }
-  writing_ = false;
   refused_writes_ = 0;
   if (!status) Abandon(status.error().ToString());
   for (const Page& written : pages) {
@@ -116,6 +113,13 @@ void LogArchive::OnWritten(const std::vector<Page>& pages, const Status& status)
     unwritten_bytes_ -= page->bytes;
     *page = written;
   }
+  EndWrite();
+}
+
+// Also reports after a refused write. If its pages were dropped meanwhile, no other write follows,
+// and the shard's writers would keep waiting for memory that is free.
+void LogArchive::EndWrite() {
+  writing_ = false;
   StartWrite();
   on_written_();
 }

@@ -25,7 +25,8 @@ namespace decree::node {
 // All calls are made on the replica's worker, and none waits for the disk.
 class LogArchive {
  public:
-  // `on_written` is called whenever a write has lowered unwritten_bytes().
+  // `on_written` is called after each attempt to write. One follows every fall of
+  // unwritten_bytes().
   LogArchive(const ReplicaContext& context, HostLoop& loop, store::Disk& disk, Task on_written)
       : context_(context), loop_(loop), disk_(disk), on_written_(std::move(on_written)) {}
   LogArchive(const LogArchive&) = delete;
@@ -70,6 +71,7 @@ class LogArchive {
   Page* Find(Slot slot);
   void StartWrite();
   void OnWritten(const std::vector<Page>& pages, const Status& status);
+  void EndWrite();
 
   const ReplicaContext& context_;
   HostLoop& loop_;
