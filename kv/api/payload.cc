@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/per_thread.h"
 #include "kv/base/unknown_format.h"
 
 namespace decree {
@@ -117,8 +118,7 @@ struct DecodedPayload::Parts {
 
 // Null while an instance uses it.
 std::unique_ptr<DecodedPayload::Parts>& DecodedPayload::Spare() {
-  thread_local std::unique_ptr<Parts> spare;
-  return spare;
+  return PerThread<std::unique_ptr<Parts>>();
 }
 
 DecodedPayload::DecodedPayload(const Blob& payload) : parts_(std::move(Spare())) {

@@ -6,9 +6,9 @@ namespace decree {
 
 const std::vector<PlantedBug>& PlantedBugs() {
 #define DECREE_BUG_ROW(name, area, where, what) {#name, area, where, what},
-  static const std::vector<PlantedBug> bugs = {DECREE_BUG_LIST(DECREE_BUG_ROW)};
+  static const auto* const bugs = new std::vector<PlantedBug>{DECREE_BUG_LIST(DECREE_BUG_ROW)};
 #undef DECREE_BUG_ROW
-  return bugs;
+  return *bugs;
 }
 
 #ifdef DECREE_BUGS

@@ -283,8 +283,8 @@ class PosixFiles : public Files {
 }  // namespace
 
 std::shared_ptr<Files> SystemFiles() {
-  static const auto files = std::make_shared<PosixFiles>();
-  return files;
+  static const auto* const files = new auto(std::make_shared<PosixFiles>());
+  return *files;
 }
 
 }  // namespace decree::store

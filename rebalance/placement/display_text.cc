@@ -15,7 +15,7 @@ using Captures = std::vector<std::string_view>;
 
 // Indexed by first byte, because one response can hold 10,000 decrees.
 const std::vector<DisplayTemplate>& TemplatesStartingWith(char first) {
-  static const auto index = [] {
+  static const auto* const index = new auto([] {
     std::array<std::vector<DisplayTemplate>, 256> by_byte;
     for (const DisplayTemplate& entry : DisplayTemplates()) {
       DECREE_CHECK(!entry.stored.empty() && entry.stored.front() != '*');
@@ -23,8 +23,8 @@ const std::vector<DisplayTemplate>& TemplatesStartingWith(char first) {
       by_byte[static_cast<unsigned char>(entry.stored.front())].push_back(entry);
     }
     return by_byte;
-  }();
-  return index[static_cast<unsigned char>(first >= '0' && first <= '9' ? '#' : first)];
+  }());
+  return (*index)[static_cast<unsigned char>(first >= '0' && first <= '9' ? '#' : first)];
 }
 
 bool AtClauseSeparator(std::string_view text) {

@@ -71,6 +71,7 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
 EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process_exit*",
+              "kv/base/per_thread*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
               "kv/engine/row_cut*", "kv/engine/row_cache*", "server/node/common/read_door*"]
@@ -149,7 +150,6 @@ TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", 
                   "tests/support/")
 # source -> (the test file that covers it, why it has none of its own name)
 COVERED_BY = {
-    "kv/base/process_exit.cc": ("tests/install/exit_test.py", "it needs a real exit"),
     "kv/api/range_check.cc": ("tests/txn/range_test.cc", "checks against a shard"),
     "kv/state/range_cache.cc": ("tests/txn/range_test.cc", "beside the checks that use it"),
     "kv/state/range_heads.cc": ("tests/txn/range_test.cc", "checks against a shard"),

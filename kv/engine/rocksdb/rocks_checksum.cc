@@ -72,8 +72,8 @@ std::string NumberedName(std::uint64_t number, const char* extension) {
 }  // namespace
 
 std::shared_ptr<rocksdb::FileChecksumGenFactory> WholeFileChecksums() {
-  static const auto factory = std::make_shared<Factory>();
-  return factory;
+  static const auto* const factory = new auto(std::make_shared<Factory>());
+  return *factory;
 }
 
 Result<FileChecksums> ChecksumsOf(rocksdb::DB& db, const std::string& path) {

@@ -12,11 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/process_exit.h"
 #include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_filter_pass.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
+#include "kv/engine/rocksdb/rocks_statics.h"
 #include "kv/engine/rocksdb/rocks_view.h"
 
 namespace decree::store {
@@ -144,7 +146,7 @@ RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, 
 
 RocksDatabase::~RocksDatabase() {
   const rocksdb::DB* const closed = db_.get();
-  db_.reset();
+  CloseRocks(std::move(db_));
   shared_->counts().Forget(closed);
   if (access_ == RocksAccess::kReadWrite) shared_->counts().ForgetRefusedFlush(path_);
   pinned_files_.reset();
@@ -249,6 +251,7 @@ Status RocksDatabase::RewriteUpTo(std::uint64_t last_blob_file) {
 // In RocksDB 7.8, only a shutdown ends CompactFiles.
 void RocksDatabase::CancelCompaction() {
   closing_ = true;
+  if (HasMaintenanceEnded()) return;  // a shutdown needs RocksDB's static timer
   if (pass_token_.use_count() > 1) rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/false);
 }
 

@@ -5,7 +5,9 @@
 
 #include <utility>
 
+#include "kv/base/process_exit.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
+#include "kv/engine/rocksdb/rocks_statics.h"
 
 namespace decree::store {
 namespace {
@@ -29,6 +31,7 @@ class ReadOnlyCursor : public RowCursor {
 class ReadOnlyRows : public RowView {
  public:
   explicit ReadOnlyRows(std::string path) : path_(std::move(path)), shared_(Options()) {}
+  ~ReadOnlyRows() override { CloseRocks(std::move(db_)); }
 
   Status Open() {
     const auto opened = OpenRocks(shared_.RowOptions(), path_, RocksAccess::kReadOnly, &db_);
@@ -66,6 +69,9 @@ class ReadOnlyRows : public RowView {
 }  // namespace
 
 Result<std::unique_ptr<RowView>> OpenRocksReadOnly(const std::string& path) {
+  if (HasMaintenanceEnded()) {
+    return Error(Errc::kShuttingDown, "cannot read " + path + ": the process is exiting");
+  }
   auto rows = std::make_unique<ReadOnlyRows>(path);
   if (Status opened = rows->Open(); !opened) return opened.error();
   return std::unique_ptr<RowView>(std::move(rows));
