@@ -40,6 +40,7 @@ if(DECREE_WITH_NODE)
   endforeach()
 endif()
 add_subdirectory(client ${on_demand})
+set(DECREE_CHECK_STATICS OFF)  # The rest is programs and tests, which control their own exit.
 if(DECREE_WITH_PROGRAMS)
   foreach(part client/cli server/daemon rebalance/tools)
     add_subdirectory(${part} ${on_demand})

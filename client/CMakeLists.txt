@@ -22,4 +22,5 @@ target_link_libraries(decree_client_shared PUBLIC decree_flags Threads::Threads 
   PRIVATE PkgConfig::XXHASH OpenSSL::SSL ${DECREE_CLIENT_BOOST})
 target_include_directories(decree_client_shared PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
+decree_check_statics(decree_client_shared)
 add_library(decree::client_shared ALIAS decree_client_shared)

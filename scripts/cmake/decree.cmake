@@ -6,6 +6,7 @@ set(DECREE_SOURCE_DIR ${CMAKE_CURRENT_SOURCE_DIR})
 
 include(${CMAKE_CURRENT_LIST_DIR}/dependencies.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/bundles.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/statics.cmake)
 
 if(PROJECT_IS_TOP_LEVEL)
   find_program(DECREE_CCACHE ccache)
@@ -96,6 +97,7 @@ function(decree_library name)
   set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE ON)
   target_link_libraries(${name} PUBLIC decree_flags ${ARG_DEPS}
     PRIVATE $<BUILD_INTERFACE:decree_warnings>)
+  decree_check_statics(${name})
   if(ARG_EDGE AND DECREE_SANITIZE)
     target_compile_options(${name} PRIVATE $<BUILD_INTERFACE:-O0>)
   endif()
