@@ -7,6 +7,7 @@
 # These install what `cmake --preset release` needs, and:
 #   --release     nothing else
 #   --quick       the programs that scripts/test.sh runs without options
+#   --compat      what the Python package of release 0.4.0 needs
 #   --sanitizers  clang, its sanitizers and its symbolizer
 #   --lint        the linters
 #   --packaging   what builds and tests the Debian packages, alert rules and API reference
@@ -36,18 +37,19 @@ for option in "${options[@]}"; do
   case "$option" in
     --demo) development=() ;;
     --release) ;;
+    --compat) packages+=(python3-httpx) ;;
     --quick | --tests)
       packages+=(wrk hey "${node[@]}" zsh iproute2 openssl git nginx etcd-server etcd-client)
       packages+=(chromium chromium-driver python3-selenium)
       packages+=(python3-httpx python3-pip python3-setuptools python3-wheel)
+      packages+=(gunicorn python3-uvicorn)
       ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
       packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy "${node[@]}" git)
-      packages+=(python3-httpx)  # mypy reads its types.
       ;;
     --packaging) packages+=(doxygen debootstrap git locales "$promtool") ;;
-    -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "error: unknown option $option; see scripts/install-deps.sh --help" >&2; exit 2 ;;
   esac
 done

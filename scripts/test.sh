@@ -119,7 +119,7 @@ case $mode in
     step "tests" "4 min" run_tests build 15 "$@"
     ;;
   compat)
-    packages --release
+    packages --compat
     build release build decreed decree decree_client_shared decree_c
     stage_compat "$@"
     ;;

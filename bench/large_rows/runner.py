@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
-               idle, large_shard, memory, move, native, overload, ranges, rates, rebalance,
-               request_cpu, restart, scale_out, small, space, split, tail, tenfold, tombstones,
-               watch)
+               idle, large_shard, memory, move, native, overload, python_writes, ranges, rates,
+               rebalance, request_cpu, restart, scale_out, small, space, split, tail, tenfold,
+               tombstones, watch)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -108,6 +108,7 @@ ROWS = {
     "space": Row((space.measure,)),
     "overwrite-64": Row((functools.partial(space.after_overwrites, 1),)),
     "overwrite-256": Row((functools.partial(space.after_overwrites, 4),)),
+    "python-writes": Row((python_writes.measure,), default=False),
     "embedded": Row((embedded.measure,)),
     "idle": Row((idle.idle_cpu,)),
     "shards": Row((idle.many_shards,)),

@@ -1,6 +1,11 @@
-# The package in client/python against real nodes. Debian installs httpx for the system's Python,
-# which tests/browser found.
+# The package in client/python against real nodes. Debian installs gunicorn for the system's
+# Python, which tests/browser found.
 if(TARGET decreed AND TARGET decree AND NOT DECREE_SANITIZE)
+  # The suffix makes it part of quick_tests.
+  add_executable(lock_peer_of_python_test lock_peer.cc)
+  target_link_libraries(lock_peer_of_python_test PRIVATE decree::client)
+  set_target_properties(lock_peer_of_python_test PROPERTIES
+    RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
   add_test(NAME python_test COMMAND ${DECREE_BROWSER_PYTHON} -B
     ${PROJECT_SOURCE_DIR}/tests/cluster/run.py --build ${CMAKE_BINARY_DIR}
     --directory ${CMAKE_CURRENT_SOURCE_DIR} -j 4)

@@ -1,5 +1,6 @@
 """Imports the package from this checkout, and connects it to a test's nodes and proxies."""
 import contextlib
+import os
 import sys
 from pathlib import Path
 
@@ -33,6 +34,21 @@ def raises(kind, **attributes):
 
 def keys(items):
     return [item.key.decode() for item in items]
+
+
+def open_sockets():
+    found = set()
+    for name in os.listdir("/proc/self/fd"):
+        with contextlib.suppress(FileNotFoundError):
+            found.add(os.readlink(f"/proc/self/fd/{name}"))
+    return {target for target in found if target.startswith("socket:")}
+
+
+@contextlib.contextmanager
+def says(kind, words, **attributes):
+    with raises(kind, **attributes) as caught:
+        yield
+    expect(words in str(caught[0]), f"{words!r} is not in {caught[0]!r}")
 
 
 def fill(db, *names):

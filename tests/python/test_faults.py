@@ -81,7 +81,7 @@ def test_a_late_copy_of_a_failed_commit_is_not_applied(cluster):
         statuses.append(request.forward(node).status)
         request.respond(answer.status, answer.body)
 
-    with proxy(handle) as repeating, connect(repeating) as db, connect(node) as direct:
+    with proxy(handle, node) as repeating, connect(repeating) as db, connect(node) as direct:
         for prefix in ("{tag}/", "plain/"):
             with raises(decree.Conflict):
                 db.transact(lambda txn: txn.put(prefix, str(txn.count(prefix))), max_runs=1)
@@ -99,7 +99,7 @@ def test_a_refusal_does_not_hide_an_earlier_unknown_outcome(cluster):
         else:
             request.respond(401, b'{"code":"unauthorized","outcome":"not_applied"}')
 
-    with proxy(handle) as scripted, connect(scripted) as db, connect(node) as direct:
+    with proxy(handle, node) as scripted, connect(scripted) as db, connect(node) as direct:
         for total, response in enumerate((None, (504, b'{"outcome":"unknown"}'), (502, b"<html>"),
                                           (503, b""), (500, b""), (200, b"<html>")), 1):
             script.append(response)
@@ -117,8 +117,8 @@ def test_a_write_that_no_node_took_was_not_applied(cluster):
         for call in (lambda: db.put("k", "v"), db.watch):
             with raises(decree.Unavailable, maybe_applied=False):
                 call()
-    with proxy(lambda request: request.respond(statuses.pop(), b'{"outcome":"not_applied"}')) \
-            as full, connect(dead, full) as db, raises(decree.Refused, status=507):
+    with proxy(lambda request: request.respond(statuses.pop(), b'{"outcome":"not_applied"}'),
+               False) as full, connect(dead, full) as db, raises(decree.Refused, status=507):
         db.put("k", "v")
 
 
@@ -154,7 +154,7 @@ def test_an_idempotency_key_with_special_characters_can_be_repeated(cluster):
         sent.add(request.headers["Idempotency-Key"])
         request.respond(500, b"")
 
-    with proxy(handle) as failing, connect(failing) as db:
+    with proxy(handle, False) as failing, connect(failing) as db:
         for _ in range(2):
             with raises(decree.OutcomeUnknown) as caught:
                 db.add("n", idempotency_key=key)
@@ -167,7 +167,7 @@ def test_a_slow_delete_by_prefix_is_not_sent_twice(cluster):
         time.sleep(3.5)
         request.respond(200, b'{"deleted":9}')
 
-    with proxy(handle) as slow, \
+    with proxy(handle, False) as slow, \
             proxy(lambda request: request.respond(200, b'{"deleted":0}')) as other, \
             connect(slow, other) as db:
         equal(db.delete_prefix("k"), 9)
@@ -203,6 +203,8 @@ def test_tls_and_tokens(cluster):
             db.put("k", "v")
         with raises(decree.Refused, status=status):
             asyncio.run(put(**options))
+    with connect(node, tls=authority.cert, token=token) as db:
+        equal(db.get("k").value, b"v")
     with decree.Client(f"https://127.0.0.1:{node.http}") as db, raises(decree.Refused, status=None):
         db.get("k")
     with raises(ValueError):

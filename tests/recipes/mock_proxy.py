@@ -1,15 +1,27 @@
 """An HTTP proxy in front of a real node, with which a test chooses the moment of a failure."""
 import contextlib
 import http.server
+import re
 import threading
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.server.handle(self)
+        if self.path != "/v1/sessions" or self.server.sessions is None:
+            self.server.handle(self)
+        elif self.server.sessions:
+            self.relay(self.server.sessions)
+        else:
+            self.respond(404, b"")
 
     do_DELETE = do_PUT = do_POST = do_GET
+
+    @property
+    def write_id(self):
+        """What all attempts of one write have in common."""
+        numbered = re.search(r"session=[^&]+&sequence=\d+", self.path)
+        return numbered[0] if numbered else self.headers["Idempotency-Key"]
 
     def forward(self, node):
         return node.call(self.command, self.path, self.body or None, dict(self.headers), 70)
@@ -42,10 +54,13 @@ def serving(handler):
 
 
 @contextlib.contextmanager
-def proxy(handle):
-    """Calls handle(request) for each request. If that does not respond, the connection closes."""
+def proxy(handle, sessions=None):
+    """Calls handle(request) for each request. If that does not respond, the connection closes.
+
+    Requests for a session bypass it if `sessions` is a node to relay them to, or False to refuse.
+    """
     with serving(Handler) as server:
-        server.handle = handle
+        server.handle, server.sessions = handle, sessions
         yield server
 
 

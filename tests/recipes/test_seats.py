@@ -18,7 +18,7 @@ def sell(cluster, show):
     commits, answered, killed = set(), set(), []
 
     def handle(request):
-        if commit := request.headers["Idempotency-Key"]:
+        if commit := request.write_id:
             commits.add(commit)
             if len(commits) >= BUYERS:
                 all_counted.set()

@@ -18,7 +18,7 @@ def test_failover_after_a_node_dies_with_the_answer(cluster):
         if request.forward(victim).status == 201:
             victim.kill()
 
-    with proxy(write_and_die) as doomed:
+    with proxy(write_and_die, victim) as doomed:
         said = run([doomed, victim, *survivors], "failover.py", key, "paid")
     expect(said == ["created"] and not victim.alive(), f"{said}")
     said = run_together([victim, *survivors], [("failover.py", name, "again")
@@ -84,7 +84,7 @@ def test_lock_holders_take_turns_in_the_order_of_their_tokens(cluster):
 
 def test_a_former_holder_neither_writes_nor_releases(cluster):
     node = cluster.first(4)
-    with interrupting(node, b'"touch"', lambda: put(node, "{report}/lock", "next")) as racing:
+    with interrupting(node, b'"check"', lambda: put(node, "{report}/lock", "next")) as racing:
         said = run([racing], "lock.py", "ada", status=1)
     expect(said == ["the lock expired, so nothing was written"], f"{said}")
     expect(get(node, "{report}/authors") is None and get(node, "{report}/lock") == "next", "kept")

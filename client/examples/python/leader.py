@@ -3,17 +3,17 @@ import contextlib
 import sys
 import time
 
-from decree import ConditionFailed, op
-from lock import NO_ANSWER, Lock
+from connection import db
+from decree import ConditionFailed, OutcomeUnknown, Unavailable, op
 
 
 def campaign(name: str) -> None:
     while True:
-        with contextlib.suppress(*NO_ANSWER), Lock("{app}/leader", name, ttl="5s") as lock:
-            print(f"{name} leads with fencing token {lock.fencing_token}", flush=True)
-            with contextlib.suppress(ConditionFailed, *NO_ANSWER):
-                while True:
-                    lock.renew(op.add("{app}/ticks"))
+        with db.lock("{app}/leader", ttl="5s", owner=name) as lock:
+            print(f"{name} leads with fencing token {lock.token}", flush=True)
+            with contextlib.suppress(ConditionFailed, OutcomeUnknown, Unavailable):
+                while lock.held:
+                    lock.batch(op.add("{app}/ticks"))
                     time.sleep(1)
             print(f"{name} no longer leads", flush=True)
 

@@ -7,15 +7,16 @@
 AsyncClient has the same methods for asyncio.
 """
 from . import op
-from ._blocking import Client, Transaction, Watch
+from ._blocking import Client, Lock, Transaction, Watch
 from ._client import AsyncClient
 from ._errors import ConditionFailed, Conflict, Error, OutcomeUnknown, Refused, Unavailable
+from ._lock import AsyncLock
 from ._transaction import AsyncTransaction
 from ._values import Event, Item, Result
 from ._watch import AsyncWatch
 
 __all__ = [
-    "AsyncClient", "AsyncTransaction", "AsyncWatch", "Client", "ConditionFailed", "Conflict",
-    "Error", "Event", "Item", "OutcomeUnknown", "Refused", "Result", "Transaction", "Unavailable",
-    "Watch", "op",
+    "AsyncClient", "AsyncLock", "AsyncTransaction", "AsyncWatch", "Client", "ConditionFailed",
+    "Conflict", "Error", "Event", "Item", "Lock", "OutcomeUnknown", "Refused", "Result",
+    "Transaction", "Unavailable", "Watch", "op",
 ]

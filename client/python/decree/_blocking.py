@@ -2,13 +2,15 @@
 import functools
 import inspect
 import ssl
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
-from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+import types
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator
+from typing import Any, Concatenate, ParamSpec, TypeVar, cast, get_args, get_origin
 
 from ._client import AsyncClient
 from ._io import BlockingIo, Io
+from ._lock import AsyncLock
 from ._transaction import AsyncTransaction
-from ._values import Data, Event
+from ._values import Data, Duration, Event
 from ._watch import AsyncWatch
 
 P = ParamSpec("P")
@@ -35,6 +37,14 @@ def _forward(method: Callable[..., Any], finish: Callable[[Any], Any]) -> Callab
     @functools.wraps(method, assigned=("__name__", "__doc__"))
     def forward(self: Any, /, *args: Any, **kwargs: Any) -> Any:
         return finish(method(self._twin, *args, **kwargs))
+
+    signature = inspect.signature(method)  # For help().
+    returned = signature.return_annotation
+    if get_origin(returned) is AsyncIterator:
+        returned = types.GenericAlias(Iterator, get_args(returned))
+    elif get_origin(returned) is Coroutine:
+        returned = get_args(returned)[-1]
+    setattr(forward, "__signature__", signature.replace(return_annotation=returned))
     return forward
 
 
@@ -53,8 +63,8 @@ def _iterating(method: Callable[Concatenate[Any, P], AsyncIterator[T]]
 
 
 class _ClientOnBlockingIo(AsyncClient):
-    def _make_io(self, tls: ssl.SSLContext) -> Io:
-        return BlockingIo(tls)
+    def _make_io(self) -> Io:
+        return BlockingIo()
 
 
 class _Stopped(Exception):
@@ -93,15 +103,47 @@ class Watch:
     def __next__(self) -> Event:
         return next(_iterate(self._twin))
 
+    next = _blocking(AsyncWatch.next)
     close = _blocking(AsyncWatch.close)
 
 
+class Lock:
+    """A distributed lock, which a `with` statement acquires and releases. It is not reentrant.
+
+    A process can pause after it has checked `held`, and lose the lock meanwhile. So write to Decree
+    with batch(), and send `token` to other systems, which must refuse one below their highest.
+    """
+
+    def __init__(self, twin: AsyncLock) -> None:
+        self._twin = twin
+
+    def __enter__(self) -> "Lock":
+        self.acquire()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.release()
+
+    @property
+    def token(self) -> int:
+        """The fencing token, higher than that of every earlier holder. Renewals keep it."""
+        return self._twin.token
+
+    @property
+    def held(self) -> bool:
+        """Turns false before another client can acquire the lock. It makes no request."""
+        return self._twin.held
+
+    acquire = _blocking(AsyncLock.acquire)
+    release = _blocking(AsyncLock.release)
+    batch = _blocking(AsyncLock.batch)
+
+
 class Client:
-    """A blocking client. Threads may share it, but a forked process needs its own.
+    """A blocking client. Threads and forked processes may share it.
 
     Keys and values are bytes, or text that is stored as UTF-8. A failed request is retried on the
-    next node. Every write but `delete_prefix` carries an idempotency key, so that it is applied
-    at most once.
+    next node of the same cluster. Every write but `delete_prefix` is applied at most once.
     """
 
     def __init__(self, endpoints: str | Iterable[str], *, token: str | None = None,
@@ -109,11 +151,11 @@ class Client:
         """Connects on first use, and ignores proxy settings in the environment.
 
         endpoints: The nodes' HTTP addresses, as a list or separated by commas. The client uses the
-            first until it fails.
+            first until it fails. A host without a scheme and port has port 4780.
         token: A bearer token.
         tls: The trusted authorities and any client certificate, as from
             ssl.create_default_context(cafile="ca.crt"). By default, https trusts the system's.
-        timeout: How many seconds each request is retried.
+        timeout: How many seconds each request is retried, unless its call has a `timeout`.
         """
         self._twin = _ClientOnBlockingIo(endpoints, token=token, tls=tls, timeout=timeout)
 
@@ -134,27 +176,34 @@ class Client:
     count = _blocking(AsyncClient.count)
     delete_prefix = _blocking(AsyncClient.delete_prefix)
 
-    def transact(self, function: Callable[[Transaction], T], *, max_runs: int | None = None) -> T:
+    def transact(self, function: Callable[[Transaction], T], *, max_runs: int | None = None,
+                 timeout: float | None = None) -> T:
         """Runs the function as a strictly serializable transaction, and returns its result.
 
         If something that it read has changed by the commit, the function runs again, so it must be
         safe to repeat. Such a run may see values of different moments. After `max_runs` or the
-        client's timeout, Conflict is raised. An exception of the function discards its writes.
+        timeout, Conflict is raised. An exception of the function discards its writes.
 
         A transaction can use 512 keys and pages. Its ranges can cover 10,000 keys together.
         """
         async def run(twin: AsyncTransaction) -> T:
             try:
-                result = function(Transaction(twin))
+                result = function(transaction := Transaction(twin))
             except StopIteration as stop:
                 raise _Stopped(stop) from None
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError("the transaction's function is async; use AsyncClient")
+            # A generator that does not use the transaction is an ordinary result.
+            if inspect.isasyncgen(result) or inspect.isgeneratorfunction(function) or (
+                    inspect.isgenerator(result) and
+                    any(v is transaction for v in inspect.getgeneratorlocals(result).values())):
+                raise TypeError("the transaction's function is a generator, which would run only "
+                                "after the commit; return a list instead")
             return result
 
         try:
-            return _run(self._twin.transact(run, max_runs=max_runs))
+            return _run(self._twin.transact(run, max_runs=max_runs, timeout=timeout))
         except _Stopped as stopped:
             raise stopped.args[0] from None
 
@@ -163,6 +212,16 @@ class Client:
         """Watches a prefix or one key, from now on or from the `cursor` of an earlier event.
 
         With `initial`, the current values come first. Once started, a watch resumes after failures
-        for as long as it takes. Events may then repeat, with the same version.
+        for as long as it takes. It then drops repeated events of the last 10,000 keys.
         """
         return Watch(self._twin.watch(prefix, key=key, initial=initial, cursor=cursor))
+
+    def lock(self, key: Data, *, timeout: float | None = None, ttl: Duration = 10,
+             owner: str = "") -> Lock:
+        """Returns a lock for a `with` statement. It also excludes holders of decree::Lock in C++.
+
+        timeout: How many seconds to wait, also through outages. 0 tries once. None has no limit.
+        ttl: How long a dead holder blocks others, at least 2 seconds. A thread renews it.
+        owner: The start of the key's value, to show who holds the lock.
+        """
+        return Lock(self._twin.lock(key, timeout=timeout, ttl=ttl, owner=owner))

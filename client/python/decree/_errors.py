@@ -26,7 +26,7 @@ class ConditionFailed(Error):
 
 
 class Conflict(Error):
-    """Other writers kept changing what a transaction read. It wrote nothing."""
+    """Others kept changing what a transaction read, or kept holding a lock. Nothing was written."""
 
     __module__ = "decree"
 
@@ -48,6 +48,7 @@ class OutcomeUnknown(Error):
 
     To learn the result of a call that takes an `idempotency_key`, repeat it within an hour with the
     key of this exception. If the repeat raises Refused or Unavailable, the result is still unknown.
+    docs/python.md names the cases in which it raises OutcomeUnknown again.
     """
 
     __module__ = "decree"

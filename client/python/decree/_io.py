@@ -1,94 +1,147 @@
 """The only code that waits, once for asyncio and once for threads.
 
-The protocol is written as coroutines on top of Io. Those of BlockingIo block instead of suspending,
-so the blocking client runs the same protocol without an event loop.
+The coroutines of BlockingIo block instead of suspending, so the blocking client runs the same
+calls without an event loop.
 """
 import asyncio
-import socket
-import ssl
+import select
 import time
-from collections.abc import AsyncIterator
-from typing import Any, Protocol
+from collections import OrderedDict
+from typing import Protocol, TypeVar, cast
 
-import httpx
+from ._steps import Steps, Wait
 
-# Older versions of httpx let some errors of the TLS layer through as OSError.
-BROKEN = (httpx.RequestError, httpx.StreamClosed, OSError)
+T = TypeVar("T")
 
-# Each watch holds a connection, so a limit on connections would let watches block other calls.
-_LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=64, keepalive_expiry=30)
+MAX_CALLS = 128  # That an asyncio client starts together. Each needs a connection.
+_STALLED_S = 1.0  # After this, a call no longer counts, so a failed shard cannot block the others.
+_POLL_S = 0.05
 
 
 class Io(Protocol):
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        """Returns once the response's headers have arrived."""
+    async def run(self, steps: Steps[T]) -> T:
+        """Runs the steps to their end, or closes them."""
 
-    async def read(self, response: httpx.Response) -> None:
-        """Receives the whole body."""
-
-    def chunks(self, response: httpx.Response) -> AsyncIterator[bytes]:
-        """Receives the body in parts."""
-
-    async def release(self, response: httpx.Response) -> None:
-        """Discards the rest of the body."""
-
-    async def sleep(self, seconds: float) -> None:
-        """Pauses the caller."""
-
-    async def close(self) -> None:
-        """Closes all connections."""
+    async def call(self, steps: Steps[T], timeout_s: float) -> T:
+        """Like run(), for a request. It may first wait for its turn, for part of the timeout."""
 
 
-class AsyncIo:
-    def __init__(self, tls: ssl.SSLContext) -> None:
-        self._http = httpx.AsyncClient(verify=tls, limits=_LIMITS, trust_env=False)
+def block(wait: Wait) -> bool:
+    """Returns whether the socket is ready."""
+    seconds = max(0, wait.until - time.monotonic())
+    if wait.sock is None:
+        time.sleep(seconds)
+        return False
+    if not hasattr(select, "poll"):
+        one = [wait.sock]
+        return any(select.select([] if wait.to_write else one, one if wait.to_write else [], one,
+                                 seconds))
+    poll = select.poll()  # Unlike select(), it takes descriptors above 1,023.
+    poll.register(wait.sock, select.POLLOUT if wait.to_write else select.POLLIN)
+    return bool(poll.poll(seconds * 1000))
 
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        return await self._http.send(request, stream=True)
 
-    async def read(self, response: httpx.Response) -> None:
-        await response.aread()
-
-    def chunks(self, response: httpx.Response) -> AsyncIterator[bytes]:
-        return response.aiter_bytes()
-
-    async def release(self, response: httpx.Response) -> None:
-        await response.aclose()
-
-    async def sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-
-    async def close(self) -> None:
-        await self._http.aclose()
+def run_blocking(steps: Steps[T]) -> T:
+    try:
+        while True:
+            block(next(steps))
+    except StopIteration as returned:
+        return cast(T, returned.value)
+    finally:
+        steps.close()
 
 
 class BlockingIo:
-    def __init__(self, tls: ssl.SSLContext) -> None:
-        self._http = httpx.Client(verify=tls, limits=_LIMITS, trust_env=False)
+    async def run(self, steps: Steps[T]) -> T:
+        return run_blocking(steps)
 
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        request.extensions = {**request.extensions, "trace": _disable_nagle}
-        return self._http.send(request, stream=True)
-
-    async def read(self, response: httpx.Response) -> None:
-        response.read()
-
-    async def chunks(self, response: httpx.Response) -> AsyncIterator[bytes]:
-        for chunk in response.iter_bytes():
-            yield chunk
-
-    async def release(self, response: httpx.Response) -> None:
-        response.close()
-
-    async def sleep(self, seconds: float) -> None:
-        time.sleep(seconds)
-
-    async def close(self) -> None:
-        self._http.close()
+    async def call(self, steps: Steps[T], timeout_s: float) -> T:
+        return run_blocking(steps)
 
 
-def _disable_nagle(event: str, details: dict[str, Any]) -> None:
-    """With httpx 0.23, each body would wait 40 ms for the acknowledgment of its headers."""
-    if event == "connection.connect_tcp.complete":
-        connection = details["return_value"].get_extra_info("socket")
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+class AsyncIo:
+    """A socket is known to the event loop only during a wait, so a client can outlive its loop."""
+
+    def __init__(self) -> None:
+        self._turns: _Turns | None = None
+
+    async def run(self, steps: Steps[T]) -> T:
+        try:
+            while True:
+                await _suspend(next(steps))
+        except StopIteration as returned:
+            return cast(T, returned.value)
+        finally:
+            steps.close()
+
+    async def call(self, steps: Steps[T], timeout_s: float) -> T:
+        loop, turns = asyncio.get_running_loop(), self._turns
+        if turns is None or turns.loop is not loop:
+            turns = self._turns = _Turns(loop)
+        turn, stalled = turns.join(), None
+        try:
+            if not turn.done():
+                await _woken(turn, timeout_s / 2)
+            stalled = loop.call_later(_STALLED_S, turns.leave, turn)
+            return await self.run(steps)
+        finally:
+            turns.leave(turn)
+            if stalled:
+                stalled.cancel()
+
+
+class _Turns:
+    """Starts calls in their order, so that a large gather() does not run out of descriptors."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self._running: set[asyncio.Future[None]] = set()
+        self._waiting: OrderedDict[asyncio.Future[None], None] = OrderedDict()
+
+    def join(self) -> asyncio.Future[None]:
+        turn = self.loop.create_future()
+        self._waiting[turn] = None
+        self._start_next()
+        return turn
+
+    def leave(self, turn: asyncio.Future[None]) -> None:
+        self._running.discard(turn)
+        self._waiting.pop(turn, None)
+        self._start_next()
+
+    def _start_next(self) -> None:
+        if self._waiting and len(self._running) < MAX_CALLS:
+            turn, _ = self._waiting.popitem(last=False)
+            self._running.add(turn)
+            _wake(turn)
+
+
+def _wake(future: asyncio.Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)
+
+
+async def _woken(future: asyncio.Future[None], timeout_s: float) -> None:
+    timer = future.get_loop().call_later(timeout_s, _wake, future)
+    try:
+        await future
+    finally:
+        timer.cancel()
+
+
+async def _suspend(wait: Wait) -> None:
+    loop, began = asyncio.get_running_loop(), time.monotonic()
+    if wait.sock is None:
+        return await asyncio.sleep(wait.until - began)
+    ready, descriptor = loop.create_future(), wait.sock.fileno()
+    try:
+        (loop.add_writer if wait.to_write else loop.add_reader)(descriptor, _wake, ready)
+    except NotImplementedError:  # The default loop of Windows cannot wait for readiness.
+        while (now := time.monotonic()) < wait.until and not block(wait._replace(until=0)):
+            await asyncio.sleep(min((now - began) / 4, _POLL_S))
+        return
+    try:
+        await _woken(ready, wait.until - began)
+    finally:
+        if wait.sock.fileno() == descriptor:  # If not, this is a child, and the loop its parent's.
+            (loop.remove_writer if wait.to_write else loop.remove_reader)(descriptor)

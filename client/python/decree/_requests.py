@@ -1,16 +1,14 @@
-"""The requests that clients and transactions share."""
+"""The requests that clients, transactions and locks share."""
 import json
-import uuid
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from urllib.parse import quote
 
-import httpx
-
-from ._errors import Refused
-from ._session import Request, Session
-from ._values import (Data, Item, Query, Result, parse_item, parse_result, parse_time,
-                      parse_version, to_bytes)
+from ._attempt import Request
+from ._errors import ConditionFailed, Error
+from ._http import Response
+from ._values import (Data, Duration, Item, Query, Result, format_duration, parse_item,
+                      parse_result, parse_time, parse_version, to_bytes, to_int, to_number)
 from .op import Op
 
 PAGE_ROWS = 1000
@@ -41,63 +39,92 @@ class Page:
 
 
 def rows_wanted(limit: int | None) -> int:
-    if limit is not None and limit < 0:
+    if limit is not None and to_number(limit, "limit") < 0:
         raise ValueError(f"limit must not be negative, but is {limit}")
     return 2**62 if limit is None else limit
 
 
 def key_path(key: Data) -> str:
-    # httpx would resolve the keys "." and ".." as relative paths.
+    # A proxy would resolve the keys "." and ".." as relative paths.
     return "/v1/kv/" + quote(to_bytes(key), safe="").replace(".", "%2E")
 
 
-def idempotency_header(key: str | None) -> dict[str, str]:
-    return {"Idempotency-Key": str(uuid.uuid4()) if key is None else quote(key)}
+def _condition(if_version: int | None) -> str:
+    if if_version is None:
+        return ""
+    version = to_int(if_version, "if_version")
+    return f'If-Match: "{version:d}"\r\n' if version else "If-None-Match: *\r\n"
 
 
-async def get(session: Session, key: bytes, stale: bool = False) -> Item | None:
-    def parse(response: httpx.Response) -> Item | None:
-        return Item(key, response.content, parse_version(response.headers["ETag"]),
-                    parse_time(response.headers.get("Decree-Expires-At")))
+def get(key: bytes, stale: bool = False) -> Request[Item | None]:
+    def parse(response: Response) -> Item | None:
+        return Item(key, response.content, parse_version(response.headers["etag"]),
+                    parse_time(response.headers.get("decree-expires-at")))
 
-    request = Request("GET", key_path(key), parse, {"consistency": "stale" if stale else None})
-    try:
-        return await session.call(request)
-    except Refused as error:
+    def recover(error: Error) -> None:
         if error.code != "not_found":
-            raise
-    return None
+            raise error
+
+    return Request("GET", key_path(key), parse, {"consistency": "stale" if stale else None},
+                   recover=recover)
 
 
-async def page(session: Session, query: Query, cursor: str | None, rows: int) -> Page:
-    def parse(response: httpx.Response) -> Page:
+def put(key: Data, value: Data, ttl: Duration | None, if_version: int | None,
+        if_present: bool = False, idempotency_key: str | None = None) -> Request[int]:
+    return Request("PUT", key_path(key), lambda response: parse_version(response.headers["etag"]),
+                   {"ttl": format_duration(ttl)},
+                   "If-Match: *\r\n" if if_present else _condition(if_version), to_bytes(value),
+                   writes=True, idempotency_key=idempotency_key)
+
+
+def delete(key: Data, if_version: int | None, idempotency_key: str | None = None) -> Request[None]:
+    return Request("DELETE", key_path(key), lambda _: None, headers=_condition(if_version),
+                   writes=True, idempotency_key=idempotency_key)
+
+
+def delete_prefix(prefix: Data) -> Request[int]:
+    return Request("DELETE", "/v1/kv", lambda response: int(response.json()["deleted"]),
+                   {"prefix": to_bytes(prefix)}, writes=True, remembered=False)
+
+
+def page(query: Query, cursor: str | None, rows: int) -> Request[Page]:
+    def parse(response: Response) -> Page:
         body = response.json()
         return Page([parse_item(item) for item in body["items"]],
                     None if body["complete"] else body["cursor"], body.get("range_token"))
 
-    return await session.call(Request("GET", "/v1/kv", parse,
-                                      {**query, "cursor": cursor, "limit": rows}))
+    return Request("GET", "/v1/kv", parse, {**query, "cursor": cursor, "limit": rows})
 
 
-async def count(session: Session, query: Query) -> tuple[int, str | None]:
-    """Returns the number of keys, and the range token if the query asks for one."""
-    def parse(response: httpx.Response) -> tuple[int, str | None]:
+def count(query: Query) -> Request[tuple[int, str | None]]:
+    """Gives the number of keys, and the range token if the query asks for one."""
+    def parse(response: Response) -> tuple[int, str | None]:
         body = response.json()
         return body["count"], body.get("range_token")
 
-    return await session.call(Request("GET", "/v1/kv", parse, {**query, "count": "true"}))
+    return Request("GET", "/v1/kv", parse, {**query, "count": "true"})
 
 
-async def batch(session: Session, ops: Sequence[Op],
-                idempotency_key: str | None = None) -> list[Result]:
-    def parse(response: httpx.Response) -> list[Result]:
+def flatten(arguments: Iterable[Op | Iterable[Op]]) -> list[Op]:
+    ops = [op for given in arguments for op in (given if isinstance(given, Iterable) else [given])]
+    for op in ops:
+        if not isinstance(op, Op):
+            raise TypeError(f"a batch takes operations of decree.op, not {type(op).__name__}")
+    return ops
+
+
+def batch(ops: Sequence[Op], idempotency_key: str | None = None) -> Request[list[Result]]:
+    def parse(response: Response) -> list[Result]:
         return [parse_result(result) for result in response.json()["results"]]
 
-    if not ops:
-        return []
+    def recover(error: Error) -> list[Result]:
+        if isinstance(error, ConditionFailed) and not error.version and \
+                any(i == error.op and op.fields["op"] == "touch" for i, op in enumerate(ops)):
+            error.args = (f"operation {error.op} cannot set a TTL: the key does not exist",)
+        raise error
+
     writes = any(op.writes for op in ops)
-    headers = {"Content-Type": "application/json"}
-    if writes:  # With a key, a read-only batch would take locks and need the write role.
-        headers |= idempotency_header(idempotency_key)
     body = json.dumps({"ops": [op.fields for op in ops]}).encode()
-    return await session.call(Request("POST", "/v1/batch", parse, {}, headers, body, writes))
+    # With a key, a read-only batch would take locks and need the write role.
+    return Request("POST", "/v1/batch", parse, {}, "Content-Type: application/json\r\n", body,
+                   writes, recover=recover, idempotency_key=idempotency_key if writes else None)

@@ -1,15 +1,18 @@
 """Optimistic transactions: a run buffers its writes, and one batch checks its reads and commits."""
+import inspect
 import re
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from dataclasses import dataclass, replace
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from . import _requests, op
+from ._attempt import Request
+from ._caller import Caller
 from ._errors import ConditionFailed, Conflict, Error, Refused
 from ._requests import PAGE_ROWS, Page, Range, rows_wanted
-from ._session import Session, pauses
-from ._values import Data, Duration, Item, format_duration, to_bytes
+from ._steps import pauses, sleep
+from ._values import Data, Duration, Item, format_duration, to_bytes, to_number
 
 T = TypeVar("T")
 
@@ -57,12 +60,13 @@ class _Overlay:
 class AsyncTransaction:
     """One run of the function given to transact(). Its reads see its own writes."""
 
-    def __init__(self, session: Session) -> None:
-        self._session = session
+    def __init__(self, caller: Caller) -> None:
+        self._caller = caller
         self._reads: dict[bytes, Item | None] = {}
         self._range_tokens: set[str | None] = set()
         self._writes: dict[bytes, _Write] = {}
         self._read_error: Error | None = None
+        self._adds: list[Coroutine[Any, Any, int]] = []
         self._ended = False
 
     async def get(self, key: Data) -> Item | None:
@@ -84,8 +88,12 @@ class AsyncTransaction:
         self._require_running()
         self._writes[to_bytes(key)] = _Write(None)
 
-    async def add(self, key: Data, delta: int = 1) -> int:
+    def add(self, key: Data, delta: int = 1) -> Coroutine[Any, Any, int]:
         """Reads a counter, adds to it and returns the sum. The key keeps its expiry."""
+        self._adds.append(self._add(key, delta))
+        return self._adds[-1]
+
+    async def _add(self, key: Data, delta: int) -> int:
         if not isinstance(delta, int):
             raise TypeError(f"delta must be int, not {type(delta).__name__}")
         await self.get(key)
@@ -111,11 +119,11 @@ class AsyncTransaction:
         own = _Overlay(self._writes, keys, reverse)
         while wanted:
             rows = min(wanted + own.deletes(), PAGE_ROWS)
-            page = await self._read(_requests.page(self._session, query, cursor, rows))
+            page = await self._read(_requests.page(query, cursor, rows))
             items = own.merge(page)[:wanted]
             if len(items) == wanted and (needed := own.rows_to_reach(page, items[-1].key)) < rows:
                 # Because of the run's own writes, the token covers more than the caller will see.
-                page = await self._read(_requests.page(self._session, query, cursor, needed))
+                page = await self._read(_requests.page(query, cursor, needed))
                 items = own.merge(page)[:wanted]
             self._range_tokens.add(page.range_token)
             for item in items:
@@ -129,12 +137,23 @@ class AsyncTransaction:
         """Counts the keys of a range. Any change within the range conflicts."""
         keys = Range(prefix, start, end)
         query = keys.query(range_token=True)
-        total, token = await self._read(_requests.count(self._session, query))
+        total, token = await self._read(_requests.count(query))
         self._range_tokens.add(token)
         for key, write in list(self._writes.items()):
             if key in keys:
                 total += (write.item is not None) - (await self._stored(key) is not None)
         return total
+
+    async def _run(self, function: Callable[["AsyncTransaction"], Awaitable[T]]) -> T:
+        try:
+            if not inspect.isawaitable(running := function(self)):
+                raise TypeError("the transaction's function must be `async def`, without `yield`")
+            result: T = await running
+        finally:
+            self._ended = True
+        if any(inspect.getcoroutinestate(add) != inspect.CORO_CLOSED for add in self._adds):
+            raise TypeError("the transaction's add() was not awaited, so nothing was written")
+        return result
 
     def _require_running(self) -> None:
         if self._ended:
@@ -143,12 +162,12 @@ class AsyncTransaction:
     async def _stored(self, key: bytes) -> Item | None:
         if key not in self._reads:
             # Tasks that read a key together must all see the version that the commit checks.
-            self._reads.setdefault(key, await self._read(_requests.get(self._session, key)))
+            self._reads.setdefault(key, await self._read(_requests.get(key)))
         return self._reads[key]
 
-    async def _read(self, request: Awaitable[T]) -> T:
+    async def _read(self, request: Request[T]) -> T:
         try:
-            result = await request
+            result = await self._caller.call(request)
         except Error as error:
             self._read_error = self._read_error or error
             raise
@@ -167,7 +186,6 @@ class AsyncTransaction:
 
     async def _commit(self) -> bool:
         """Returns False if something that the run read has changed."""
-        self._ended = True
         if self._read_error:  # The function may have caught it, but the read cannot be checked.
             raise self._read_error
         ops = self._ops()
@@ -175,19 +193,22 @@ class AsyncTransaction:
             raise Refused(f"the transaction uses {len(ops)} keys and pages; the limit is "
                           f"{_MAX_OPS}, so divide it into several transactions", "too_large")
         try:
-            await _requests.batch(self._session, ops)
+            if ops:
+                await self._caller.call(_requests.batch(ops))
         except ConditionFailed:
             return False
         return True
 
 
-async def transact(session: Session, function: Callable[[AsyncTransaction], Awaitable[T]],
+async def transact(caller: Caller, function: Callable[[AsyncTransaction], Awaitable[T]],
                    max_runs: int | None) -> T:
-    deadline = time.monotonic() + session.timeout_s
+    deadline = caller.deadline()
+    if max_runs is not None:
+        to_number(max_runs, "max_runs")
     for runs, pause_s in enumerate(pauses(), 1):
-        transaction = AsyncTransaction(session)
+        transaction = AsyncTransaction(caller)
         try:
-            result = await function(transaction)
+            result = await transaction._run(function)
         except Exception:
             # Reads of different moments may have caused the exception, so they are checked too.
             transaction._writes.clear()
@@ -199,6 +220,6 @@ async def transact(session: Session, function: Callable[[AsyncTransaction], Awai
         if runs == max_runs or time.monotonic() >= deadline:
             break
         # Pauses shrink towards the deadline, or new transactions would starve the old ones.
-        await session.io.sleep(max(0, min(pause_s, (deadline - time.monotonic()) / 8)))
+        await caller.io.run(sleep(min(pause_s, (deadline - time.monotonic()) / 8)))
     raise Conflict(f"other writers changed what the transaction read (runs: {runs}); nothing was "
                    f"written; raise {'max_runs' if runs == max_runs else 'timeout'}", "conflict")

@@ -1,6 +1,9 @@
 """What calls take and return, and its encoding in the HTTP API."""
 import base64
 import math
+import operator
+import re
+import time
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal, Union
@@ -11,6 +14,8 @@ Json = dict[str, Any]
 Query = dict[str, Union[str, bytes, int, None]]
 
 _EPOCH = datetime.fromtimestamp(0, timezone.utc)
+_UNIT_S = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
+_DURATION_PART = r"([0-9]+(?:\.[0-9]+)?)(ms|s|m|h|d)"
 
 
 @dataclass(frozen=True)
@@ -37,6 +42,11 @@ class Result:
     created: bool
     expires_at: datetime | None
 
+    @property
+    def text(self) -> str | None:
+        """The value, decoded as UTF-8, or None if there is none."""
+        return None if self.value is None else self.value.decode()
+
 
 @dataclass(frozen=True)
 class Event:
@@ -54,6 +64,11 @@ class Event:
     expired: bool  # Whether the end of a TTL caused this delete.
     cursor: str | None
 
+    @property
+    def text(self) -> str | None:
+        """The value, decoded as UTF-8, or None if there is none."""
+        return None if self.value is None else self.value.decode()
+
 
 def to_bytes(data: Data) -> bytes:
     if isinstance(data, str):
@@ -67,10 +82,44 @@ def to_base64(data: Data) -> str:
     return base64.b64encode(to_bytes(data)).decode()
 
 
+def to_int(value: int, name: str) -> int:
+    try:
+        return operator.index(value)
+    except TypeError:
+        raise TypeError(f"{name} must be an int, not {value!r}") from None
+
+
+def to_number(value: float, name: str, expected: str = "a number") -> float:
+    if not hasattr(value, "__float__"):
+        raise TypeError(f"{name} must be {expected}, not {value!r}")
+    return float(value)
+
+
+def timeout_seconds(timeout: float) -> float:
+    return to_number(timeout, "timeout", "a number of seconds")
+
+
+def deadline_after(timeout: float | None) -> float:
+    seconds = math.inf if timeout is None else timeout_seconds(timeout)
+    if not seconds >= 0:
+        raise ValueError(f"timeout must be at least 0 seconds, not {timeout}")
+    return time.monotonic() + seconds
+
+
+def ttl_seconds(ttl: Duration) -> float:
+    if isinstance(ttl, timedelta):
+        return ttl.total_seconds()
+    if not isinstance(ttl, str):
+        return to_number(ttl, "ttl", "a number of seconds, a timedelta or a string")
+    if not re.fullmatch(f"(?:{_DURATION_PART})+", ttl):
+        raise ValueError(f'ttl must be a duration such as "1m30s", not {ttl!r}')
+    return sum(float(count) * _UNIT_S[unit] for count, unit in re.findall(_DURATION_PART, ttl))
+
+
 def format_duration(duration: Duration | None) -> str | None:
     if duration is None or isinstance(duration, str):
         return duration
-    seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    seconds = ttl_seconds(duration)
     if not 0 < seconds < math.inf:
         raise ValueError(f"a duration must be positive and finite, not {duration!r}")
     return f"{max(1, round(seconds * 1000))}ms"

@@ -21,7 +21,7 @@ class Op:
 
 
 def get(key: Data) -> Op:
-    """Reads a key. A batch can get 2 MiB of values, or 64 KiB if it also writes."""
+    """Reads a key. A batch can get 2 MiB of values, or 64 KiB under an idempotency key."""
     return _op("get", key)
 
 

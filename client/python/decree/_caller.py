@@ -1,0 +1,36 @@
+"""Sends requests with one timeout, from a thread or from a task."""
+import time
+from collections.abc import Awaitable
+from typing import NamedTuple, TypeVar
+
+from ._attempt import Request
+from ._delivery import Delivery
+from ._io import Io
+from ._values import timeout_seconds
+
+T = TypeVar("T")
+
+_MAX_TIMEOUT_S = 1800  # Retries must end well within the hour that an idempotency key lasts.
+
+
+def checked_timeout(timeout: float) -> float:
+    if not 0 < (seconds := timeout_seconds(timeout)) <= _MAX_TIMEOUT_S:
+        raise ValueError(f"timeout must be above 0 and at most {_MAX_TIMEOUT_S} seconds, "
+                         f"not {timeout}")
+    return seconds
+
+
+class Caller(NamedTuple):
+    io: Io
+    delivery: Delivery
+    timeout_s: float
+
+    def within(self, timeout: float | None) -> "Caller":
+        return self if timeout is None else self._replace(timeout_s=checked_timeout(timeout))
+
+    def deadline(self) -> float:
+        return time.monotonic() + self.timeout_s
+
+    def call(self, request: Request[T]) -> Awaitable[T]:
+        self.delivery.require_open()
+        return self.io.call(self.delivery.send(request, self.deadline()), self.timeout_s)

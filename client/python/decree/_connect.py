@@ -1,0 +1,92 @@
+"""Opens a non-blocking socket: name lookup, TCP and TLS. Every failure is an OSError."""
+import contextlib
+import os
+import socket
+import ssl
+import threading
+import time
+from collections.abc import Sequence
+from typing import Any
+
+from ._fork import closed_in_children
+from ._http import WOULD_BLOCK, wait_for
+from ._io import block
+from ._steps import Steps, Wait
+
+
+def connect(host: bytes, ports: Sequence[int], tls: ssl.SSLContext | None,
+            timeout_s: float) -> Steps[tuple[socket.socket, int]]:
+    """Returns a socket to the first address and port that accept, and that port."""
+    until = time.monotonic() + timeout_s
+    found = yield from _resolve(host, until)
+    addresses = [(family, (address[0], port, *address[2:]))
+                 for port in ports for family, *_, address in found]
+    errors = []
+    for tried, (family, address) in enumerate(addresses):
+        now = time.monotonic()
+        try:
+            sock = yield from _open(family, address, now + (until - now) / (len(addresses) - tried))
+        except OSError as error:
+            errors.append(str(error))
+            continue
+        return (yield from _secure(sock, host, tls, until)) if tls else sock, address[1]
+    raise OSError("; ".join(dict.fromkeys(errors)))
+
+
+def _resolve(host: bytes, until: float) -> Steps[Sequence[Any]]:
+    with contextlib.suppress(socket.gaierror):
+        return socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+    outcome: list[Sequence[Any] | OSError] = []
+    done, signal = (closed_in_children(end) for end in socket.socketpair())
+
+    def look_up() -> None:
+        with signal:
+            try:
+                outcome.append(socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM))
+            except OSError as error:
+                outcome.append(error)
+
+    with done:
+        try:
+            threading.Thread(target=look_up, name="decree-lookup", daemon=True).start()
+        except RuntimeError:  # An exit handler cannot start threads.
+            look_up()
+        while not outcome:
+            yield wait_for(done, until, False)
+    if isinstance(outcome[0], OSError):
+        raise outcome[0]
+    return outcome[0]
+
+
+def _open(family: int, address: Any, until: float) -> Steps[socket.socket]:
+    sock = closed_in_children(socket.socket(family))
+    try:
+        sock.setblocking(False)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with contextlib.suppress(BlockingIOError, InterruptedError):
+            sock.connect(address)
+        while not block(Wait(0, sock, True)):
+            yield wait_for(sock, until, True)
+        if code := sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+            raise OSError(code, os.strerror(code))
+        return sock
+    except BaseException:
+        sock.close()
+        raise
+
+
+def _secure(plain: socket.socket, host: bytes, tls: ssl.SSLContext,
+            until: float) -> Steps[socket.socket]:
+    with plain:  # The wrapper takes its descriptor over.
+        sock = closed_in_children(
+            tls.wrap_socket(plain, server_hostname=host.decode(), do_handshake_on_connect=False))
+    try:
+        while True:
+            try:
+                sock.do_handshake()
+                return sock
+            except WOULD_BLOCK as blocked:
+                yield wait_for(sock, until, isinstance(blocked, ssl.SSLWantWriteError))
+    except BaseException:
+        sock.close()
+        raise

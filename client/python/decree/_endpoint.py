@@ -1,0 +1,108 @@
+"""The address of a node or proxy, and the idle connections to it."""
+import base64
+import contextlib
+import re
+import ssl
+import time
+from collections import deque
+from urllib.parse import quote, unquote_to_bytes, urlsplit
+
+from ._connect import connect
+from ._fork import PerProcess
+from ._http import Connection
+from ._io import MAX_CALLS
+from ._steps import Steps
+
+DEFAULT_PORT = 4780
+SCHEME_PORTS = {"http": 80, "https": 443}
+_MAX_IDLE_S = 30  # A node closes a connection after 60 seconds.
+
+
+class Endpoint:
+    """Threads share it without a lock, because each operation on a deque is atomic."""
+
+    def __init__(self, text: str, tls: ssl.SSLContext | None, token: str | None) -> None:
+        if not isinstance(text, str):
+            raise TypeError(f"an endpoint must be str, not {type(text).__name__}")
+        text, schemes = text.strip(), ("https",) if tls else ("http", "https")
+        invalid = f"invalid endpoint {text!r}; expected {schemes[0]}://HOST:PORT"
+        try:
+            url = urlsplit(text if "://" in text else f"{schemes[0]}://{text}")
+            self._host, port = (url.hostname or "").encode("idna"), url.port
+        except ValueError:
+            raise ValueError(invalid) from None
+        if url.scheme not in schemes or url.query or url.fragment or \
+                not re.fullmatch(rb"[\w.:%-]+", self._host):
+            raise ValueError(invalid)
+        if re.search(r"/v1/kv(/|$)", url.path):
+            raise ValueError(f"{invalid}, without /v1/kv")
+        self._ports = [SCHEME_PORTS[url.scheme] if port is None else port]
+        if port is None and "://" not in text:
+            self._ports.insert(0, DEFAULT_PORT)  # Release 0.4.0 used only the scheme's port.
+        host = f"[{self._host.decode()}]" if b":" in self._host else self._host.decode()
+        authority = host if port is None else f"{host}:{port}"
+        self._prefix = quote(url.path.rstrip("/"), safe="/%:@!$&'()*+,;=")
+        self.url = f"{url.scheme}://{authority}{self._prefix}"
+        self._headers = f"Host: {authority}\r\nAccept-Encoding: identity\r\n"
+        if url.username or url.password:
+            user = base64.b64encode(unquote_to_bytes(f"{url.username}:{url.password or ''}"))
+            self._headers += f"Authorization: Basic {user.decode()}\r\n"
+        elif token:
+            self._headers += f"Authorization: Bearer {token}\r\n"
+        self._tls = tls or (ssl.create_default_context() if url.scheme == "https" else None)
+        self._idle: PerProcess[deque[Connection]] = PerProcess(deque)
+        self._max_idle = MAX_CALLS
+        self._has_answered = False
+        self.cluster = ""  # The last one that it named.
+        self.checks_cluster = False  # Its last response named the client's cluster.
+
+    def encode(self, method: str, target: str, headers: str = "", body: bytes | None = None
+               ) -> bytes:
+        if body is not None:
+            headers += f"Content-Length: {len(body)}\r\n"
+        head = f"{method} {self._prefix}{target} HTTP/1.1\r\n{self._headers}{headers}\r\n"
+        return head.encode() + (body or b"")
+
+    def take(self, timeout_s: float) -> Steps[Connection]:
+        while connection := self._pop():
+            if time.monotonic() - connection.idle_since < _MAX_IDLE_S and \
+                    not connection.closed_by_peer():
+                break
+            connection.close()
+        else:
+            sock, port = yield from connect(self._host, self._ports, self._tls, timeout_s)
+            connection = Connection(sock, self.url, port)
+        connection.silence_s = timeout_s
+        return connection
+
+    def give_back(self, connection: Connection) -> None:
+        """Keeps the connection only if its response was read to the end."""
+        if not connection.reusable:
+            return connection.close()
+        connection.idle_since = time.monotonic()
+        idle = self._idle.get()
+        idle.append(connection)
+        if len(idle) > self._max_idle:
+            with contextlib.suppress(IndexError):
+                idle.popleft().close()
+
+    def close(self) -> None:
+        """Connections that are in use are closed when they come back."""
+        self._max_idle = 0
+        while connection := self._pop():
+            connection.close()
+
+    def on_answer(self, connection: Connection) -> None:
+        self._has_answered, self._ports = True, [connection.port]
+
+    def advice(self) -> str:
+        """For a port that accepts connections but does not respond."""
+        return "" if self._has_answered else (
+            "; check that this is a node's --http port, not its --listen port, and "
+            + ("that it uses TLS" if self._tls else "whether it needs https"))
+
+    def _pop(self) -> Connection | None:
+        try:
+            return self._idle.get().pop()
+        except IndexError:
+            return None
