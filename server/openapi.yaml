@@ -43,12 +43,13 @@ paths:
         - {$ref: '#/components/parameters/maxStaleness'}
         - {$ref: '#/components/parameters/ifNoneMatchRead'}
         - {$ref: '#/components/parameters/ifMatch'}
+        - {$ref: '#/components/parameters/cluster'}
       responses:
         '200':
           description: The value, byte for byte
           headers: {ETag: {$ref: '#/components/headers/ETag'}, Decree-Expires-At: {$ref: '#/components/headers/ExpiresAt'},
                     Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                    Decree-Node: {$ref: '#/components/headers/Node'}}
+                    Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
           content: {application/octet-stream: {schema: {type: string, format: binary}}}
         '304': {$ref: '#/components/responses/NotModified'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -64,6 +65,10 @@ paths:
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/ifNoneMatchWrite'}
         - {$ref: '#/components/parameters/idempotencyKey'}
+        - {$ref: '#/components/parameters/session'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/oldest'}
+        - {$ref: '#/components/parameters/cluster'}
       requestBody:
         required: true
         content: {application/octet-stream: {schema: {type: string, format: binary}}}
@@ -76,6 +81,7 @@ paths:
             Decree-Shard: {$ref: '#/components/headers/Shard'}
             Decree-Epoch: {$ref: '#/components/headers/Epoch'}
             Decree-Node: {$ref: '#/components/headers/Node'}
+            Decree-Cluster: {$ref: '#/components/headers/Cluster'}
         '201': {description: Created, headers: *written}
         '411': {$ref: '#/components/responses/Problem'}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -89,11 +95,15 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/idempotencyKey'}
+        - {$ref: '#/components/parameters/session'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/oldest'}
+        - {$ref: '#/components/parameters/cluster'}
       responses:
         '204':
           description: The key was deleted or did not exist
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                    Decree-Node: {$ref: '#/components/headers/Node'}}
+                    Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '422': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
@@ -125,11 +135,12 @@ paths:
             Also return `range_token`, for a batch's check_range. A page of `limit` items is then
             never `complete`. A page that is not `complete` covers nothing after its last item.
             A count covers the whole range, and returns 413 above 10000 keys.
+        - {$ref: '#/components/parameters/cluster'}
       responses:
         '200':
           description: 'One page, or with `count=true` the count. If the prefix contains a complete `{tag}`, only one shard is read'
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                    Decree-Node: {$ref: '#/components/headers/Node'}}
+                    Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/ScanAnswer'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '413': {$ref: '#/components/responses/Problem'}
@@ -146,11 +157,12 @@ paths:
       parameters:
         - {name: prefix, in: query, required: true, description: Delete the keys with this prefix, schema: {type: string, minLength: 1}}
         - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/cluster'}
       responses:
         '200':
           description: The keys were deleted
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                    Decree-Node: {$ref: '#/components/headers/Node'}}
+                    Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
           content:
             application/json:
               schema: {type: object, required: [deleted], properties: {deleted: {type: integer, minimum: 0, description: Number of deleted keys}}}
@@ -172,6 +184,10 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/idempotencyKey'}
+        - {$ref: '#/components/parameters/session'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/oldest'}
+        - {$ref: '#/components/parameters/cluster'}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Batch'}}}
@@ -179,17 +195,37 @@ paths:
         '200':
           description: The batch was applied; one result per operation
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                    Decree-Node: {$ref: '#/components/headers/Node'}}
+                    Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/BatchResults'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '411': {$ref: '#/components/responses/Problem'}
         '412':
           description: A condition failed; nothing was written
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                    Decree-Node: {$ref: '#/components/headers/Node'}}
+                    Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
           content: {application/problem+json: {schema: {$ref: '#/components/schemas/BatchProblem'}}}
         '413': {$ref: '#/components/responses/Problem'}
         '415': {$ref: '#/components/responses/Problem'}
+        '422': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/sessions:
+    post:
+      tags: [data]
+      operationId: createSession
+      summary: Get a session, in which writes are safe to repeat
+      description: >-
+        The session is valid at every node, for all keys, and only with the same token. Use it for
+        new writes for up to ten minutes. It need not be closed. Returns 422 below format level 5.
+        Earlier releases return 403 or 404.
+      parameters:
+        - {$ref: '#/components/parameters/cluster'}
+      responses:
+        '200':
+          description: A new session
+          headers: {Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
+          content:
+            application/json:
+              schema: {type: object, required: [session], properties: {session: {type: string, description: An opaque ID that needs no escaping in a URL}}}
         '422': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/watch:
@@ -235,11 +271,12 @@ paths:
           description: Resume after the event with this id
         - {name: cursor, in: query, description: 'The same as Last-Event-ID, which overrides it', schema: {type: string}}
         - {name: timeout, in: query, description: Timeout for starting the watch, schema: {type: string, default: 10s}}
+        - {$ref: '#/components/parameters/cluster'}
       responses:
         '200':
           description: Event stream in UTF-8; ends when the client disconnects or the node stops
           headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                    Decree-Node: {$ref: '#/components/headers/Node'}}
+                    Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
           content: {text/event-stream: {schema: {$ref: '#/components/schemas/WatchEvent'}}}
         '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
@@ -859,7 +896,33 @@ components:
         a rejected request is evaluated again, and one that returned 504 may execute again.
       schema: {type: string, minLength: 1, maxLength: 255}
     ifNoneMatchRead: {name: If-None-Match, in: header, description: Return 304 if this is the current version, schema: {type: string}}
+    session:
+      name: session
+      in: query
+      schema: {type: string}
+      description: >-
+        An ID from `POST /v1/sessions`. A write that repeats `session` and `sequence` gets the first
+        response and does not run again. Returns 409 with the code `session_expired` if that
+        response may be gone. Not with Idempotency-Key, or with several versions in If-Match.
+    sequence:
+      name: sequence
+      in: query
+      schema: {type: integer, minimum: 1}
+      description: The number of this write in its session. Required with `session`. Never use it for another request
+    oldest:
+      name: oldest
+      in: query
+      schema: {type: integer, minimum: 1}
+      description: >-
+        The lowest sequence number that the client still waits for or may repeat. Earlier responses
+        are released. The default is `sequence`, so concurrent writes must set it.
+    cluster:
+      name: Decree-Cluster
+      in: header
+      schema: {type: string}
+      description: The expected cluster ID. A node of another cluster returns 421 with the code `wrong_cluster`
   headers:
+    Cluster: {description: 'The cluster ID in 16 hexadecimal digits; absent until the node has joined', schema: {type: string}}
     ETag: {description: The version in double quotes, schema: {type: string}}
     ExpiresAt: {description: 'Expiry in Unix milliseconds, if the key has a TTL', schema: {type: integer}}
     Shard:
@@ -876,19 +939,19 @@ components:
       description: Not modified; If-None-Match matches the current version
       headers: {ETag: {$ref: '#/components/headers/ETag'}, Decree-Expires-At: {$ref: '#/components/headers/ExpiresAt'},
                 Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                Decree-Node: {$ref: '#/components/headers/Node'}}
+                Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
     Problem:
       description: Error details
       headers: {Retry-After: {description: Seconds to wait; sent with 429 and 503, schema: {type: integer}},
                 Allow: {description: Allowed methods; sent with 405, schema: {type: string}},
                 Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                Decree-Node: {$ref: '#/components/headers/Node'}}
+                Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     PreconditionFailed:
       description: The condition failed; ETag holds the current version
       headers: {ETag: {$ref: '#/components/headers/ETag'},
                 Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
-                Decree-Node: {$ref: '#/components/headers/Node'}}
+                Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Accepted:
       description: Accepted; the change proceeds in the background
@@ -922,6 +985,7 @@ components:
         op: {type: integer, minimum: 0, description: 'For a batch, the zero-based index of the operation that caused a 412, 413 or 422 when it ran'}
         version: {type: [string, 'null'], description: 'For the 412 of a batch, the current version of the key; null if it does not exist'}
         deleted: {type: integer, minimum: 0, description: 'For a delete by prefix, the number of keys known to be deleted before the failure'}
+        session: {type: string, description: 'With the code `session_expired`, a new session to continue in'}
     ScanAnswer:
       type: object
       description: 'A page, or with `count=true` a count. Read only the fields of the answer that you asked for'

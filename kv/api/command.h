@@ -74,6 +74,7 @@ struct SessionRef {
   std::uint64_t acked_below = 0;  // the client has the answers of all sequences below
   // The version that kOpenSession answered; 0: do not compare. A late duplicate of kOpenSession may
   // bring a forgotten client id back, but then this differs, and late commands stay refused.
+  // A session that needs no kOpenSession has its issue time here: kv/api/implicit_session.h.
   std::uint64_t opened = 0;
   DECREE_FIELDS(client, sequence, acked_below, opened)
 };

@@ -10,7 +10,19 @@ namespace decree {
 namespace {
 
 bool IsHashed(std::string_view payload) {
-  return payload.starts_with(kHashedPayloadFormat) || payload.starts_with(kRootDepthPayloadFormat);
+  return payload.starts_with(kHashedPayloadFormat) ||
+         payload.starts_with(kRootDepthPayloadFormat) || payload.starts_with(kLevel5PayloadFormat);
+}
+
+void SetFormatFlags(std::string_view payload, PayloadHeader& header) {
+  header.hashed = IsHashed(payload);
+  header.level_5 = payload.starts_with(kLevel5PayloadFormat);
+}
+
+std::uint8_t PayloadFormatOf(const PayloadHeader& header) {
+  if (header.level_5) return kLevel5PayloadFormat;
+  if (*header.root_depth) return kRootDepthPayloadFormat;
+  return header.hashed ? kHashedPayloadFormat : kPayloadFormat;
 }
 
 bool HasHeader(std::string_view payload) {
@@ -35,15 +47,14 @@ PayloadParts SplitPayload(std::string_view payload) {
 
 void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& header) {
   if (!header) return payload.push_back(static_cast<char>(kPlainPayloadFormat));
-  const std::uint8_t earlier = header->hashed ? kHashedPayloadFormat : kPayloadFormat;
-  payload.push_back(static_cast<char>(*header->root_depth ? kRootDepthPayloadFormat : earlier));
+  payload.push_back(static_cast<char>(PayloadFormatOf(*header)));
   Writer(payload).Sized(Encode(*header));
 }
 
 Status CheckPayloadFormat(std::string_view payload) {
   if (payload.empty() || HasKnownFormat(payload)) return {};
   return UnknownFormat("a batch of commands in the log", static_cast<std::uint8_t>(payload.front()),
-                       kRootDepthPayloadFormat);
+                       kLevel5PayloadFormat);
 }
 
 // Unlike Decode, it keeps the capacity of the vectors in `into`.
@@ -89,7 +100,7 @@ std::optional<PayloadHeader> DecodePayloadHeader(std::string_view payload) {
   if (!HasHeader(payload)) return std::nullopt;
   Result<PayloadHeader> header = Decode<PayloadHeader>(*SplitPayload(payload).header);
   if (!header) return std::nullopt;
-  header->hashed = IsHashed(payload);
+  SetFormatFlags(payload, *header);
   return std::move(*header);
 }
 
@@ -131,7 +142,7 @@ DecodedPayload::DecodedPayload(const Blob& payload) : parts_(std::move(Spare()))
   if (!split.header || !DecodeInto(*split.header, header ? *header : header.emplace())) {
     header.reset();
   }
-  if (header) header->hashed = IsHashed(*payload);
+  if (header) SetFormatFlags(*payload, *header);
   parts_->has_batch = known && DecodeInto(split.batch, parts_->batch);
 }
 

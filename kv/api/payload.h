@@ -24,6 +24,7 @@ inline constexpr std::uint8_t kPlainPayloadFormat = 3;  // format level 1: only 
 inline constexpr std::uint8_t kPayloadFormat = 4;       // a PayloadHeader, then the batch
 inline constexpr std::uint8_t kHashedPayloadFormat = 5;  // level 3: as 4, with `hashed` set
 inline constexpr std::uint8_t kRootDepthPayloadFormat = 6;  // level 4: as 5, with `root_depth`
+inline constexpr std::uint8_t kLevel5PayloadFormat = 7;     // as 5 or 6, with `level_5` set
 
 // What applying a write needs to know of the row under its key.
 struct RowHead {
@@ -47,6 +48,8 @@ struct PayloadHeader {
   // The depth of the shards that the store began with. The first slot that names it moves the shard
   // to format level 4.
   Trailing<std::optional<Depth>> root_depth = {};
+  // The slot is applied by the rules of format level 5 (F4). Encoded as the payload's format.
+  bool level_5 = false;
   DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms, root_depth)
 };
 

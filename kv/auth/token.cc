@@ -16,11 +16,18 @@ std::string NewToken() {
   return ToHex(bytes);
 }
 
+// Unlike SHA256(), these functions use no global state, so they work after OpenSSL's exit handler.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 TokenHash HashToken(std::string_view token) {
   TokenHash hash{};
-  SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(), hash.data());
+  SHA256_CTX context;
+  SHA256_Init(&context);
+  SHA256_Update(&context, token.data(), token.size());
+  SHA256_Final(hash.data(), &context);
   return hash;
 }
+#pragma GCC diagnostic pop
 
 bool SameHash(const TokenHash& a, const TokenHash& b) {
   return CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;

@@ -112,6 +112,8 @@
       "a write that may be chosen later is answered as not done")                                 \
   BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller.cc",                                \
       "a write that may have run goes again under another session when its own is lost")          \
+  BUG(FORGOTTEN_SESSION_REOPENED, "session", "kv/state/sessions.cc",                              \
+      "a late duplicate opens an implicit session that the shard has forgotten")                  \
   BUG(IDEMPOTENCY_KEY_FORGOTTEN, "session", "kv/state/idempotency.cc",                            \
       "a write that is sent again under its idempotency key runs again")                          \
   BUG(FULL_DISK_REFUSES_REPEAT, "session", "server/node/worker/space_gate.cc",                    \

@@ -1,6 +1,9 @@
-// Bytes as lower-case hexadecimal digits.
+// Bytes and numbers as lower-case hexadecimal digits.
 #pragma once
 
+#include <charconv>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,6 +17,27 @@ inline std::string ToHex(std::string_view bytes) {
     text += kDigits[static_cast<unsigned char>(c) & 15];
   }
   return text;
+}
+
+inline constexpr std::size_t kHex64Digits = 16;
+
+inline void AppendHex64(std::string& text, std::uint64_t number) {
+  for (int shift = 60; shift >= 0; shift -= 4) text += "0123456789abcdef"[(number >> shift) & 15];
+}
+
+inline std::string ToHex64(std::uint64_t number) {
+  std::string text;
+  AppendHex64(text, number);
+  return text;
+}
+
+// Takes exactly 16 digits, in either case.
+inline std::optional<std::uint64_t> ParseHex64(std::string_view text) {
+  if (text.size() != kHex64Digits) return std::nullopt;
+  std::uint64_t number = 0;
+  const char* const end = text.data() + text.size();
+  if (std::from_chars(text.data(), end, number, 16).ptr != end) return std::nullopt;
+  return number;
 }
 
 }  // namespace decree

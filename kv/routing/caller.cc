@@ -278,7 +278,10 @@ void Caller::OnResult(Call& call, bool is_latest, NodeId target, const RpcRespon
     return Fail(call, {Errc::kCorruption, "malformed response from node " + ToString(target)});
   }
   --call.attempts.unanswered;
-  if (call.Writes() && result.code == Errc::kSessionExpired) {
+  if (call.Is(DeliveryMode::kRelayedWrite) && result.code == Errc::kSessionExpired) {
+    // Only the sender can change its session, and it must learn if another attempt may have run.
+    if (call.attempts.unanswered > 0) return Fail(call, {result.code, result.detail});
+  } else if (call.Writes() && result.code == Errc::kSessionExpired) {
     call.refusal.error = Error(result.code, result.detail);
     if (call.session) call.session->MarkLost();
     if (is_latest) OnSessionLost(call);

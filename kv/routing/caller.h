@@ -94,7 +94,10 @@ class Caller : public std::enable_shared_from_this<Caller> {
     Refusal refusal;  // the latest one
 
     bool Is(DeliveryMode mode) const { return delivery.mode == mode; }
-    bool Writes() const { return Is(DeliveryMode::kWrite) || Is(DeliveryMode::kOpenSession); }
+    bool Writes() const {
+      return Is(DeliveryMode::kWrite) || Is(DeliveryMode::kRelayedWrite) ||
+             Is(DeliveryMode::kOpenSession);
+    }
     bool NearsItsDeadline(Instant now) const;
   };
   // The place of one attempt in a window.

@@ -64,6 +64,9 @@ struct Operation {
   // whatever depth the shard has.
   std::optional<Depth> depth = 0;
   bool bulk = false;  // set by the BulkQueue once the write may start
+  // Put, delete, batch: the sender's own session (kv/api/implicit_session.h), with which it can
+  // repeat the write through any Router. Client 0: the Router uses one of its sessions.
+  SessionRef session = {};
 };
 
 // A call to a shard's leader that is safe to repeat, and so needs no session. If a leader answers,

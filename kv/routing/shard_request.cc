@@ -33,8 +33,10 @@ DeliveryMode ReadMode(Consistency consistency) {
 }
 
 Delivery DeliveryOf(const Operation& operation, bool writes = false) {
-  return {writes ? DeliveryMode::kWrite : ReadMode(operation.consistency), operation.timeout,
-          operation.retry, SizeOf(operation)};
+  const DeliveryMode write =
+      operation.session.client == 0 ? DeliveryMode::kWrite : DeliveryMode::kRelayedWrite;
+  return {writes ? write : ReadMode(operation.consistency), operation.timeout, operation.retry,
+          SizeOf(operation)};
 }
 
 // The sender may have heard of a split before this table has.
@@ -124,6 +126,7 @@ class CommandRequest : public ShardRequest {
   CommandRequest(Operation& operation, std::optional<OnceToken> once, bool needs_session)
       : ShardRequest(DeliveryOf(operation, needs_session)),
         command_{.kind = KindOf(operation),
+                 .session = operation.session,
                  .key = std::move(operation.key),
                  .value = std::move(operation.value),
                  .condition = std::move(operation.condition),
@@ -134,7 +137,7 @@ class CommandRequest : public ShardRequest {
 
   void Encode(const SessionRef& session, RpcRequest& attempt) const override {
     CommandView view = ViewOf(command_);
-    view.session = session;
+    if (delivery().mode != DeliveryMode::kRelayedWrite) view.session = session;
     if (bulk_) view.condition = kBulkCondition;
     attempt.method = Method::kWrite;
     attempt.body = decree::Encode(view);
@@ -296,6 +299,8 @@ ShardRequestPtr MakeWriteRequest(Operation&& write, std::optional<OnceToken> onc
 ShardRequestPtr MakeBatchRequest(Operation&& batch, std::optional<OnceToken> once,
                                  std::optional<txn::HomeRule> rule) {
   DECREE_CHECK(!once || rule);  // the claim of an idempotency key fixes the rule
+  // A repeat may come through a Router that has not learned the format level yet.
+  if (batch.session.client != 0) rule = txn::HomeRule::kCounter;
   return std::make_unique<BatchRequest>(batch, once, rule);
 }
 

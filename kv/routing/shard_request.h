@@ -16,11 +16,12 @@
 namespace decree {
 
 enum class DeliveryMode : std::uint8_t {
-  kRead,         // goes to the leader, and is safe to repeat
-  kStaleRead,    // goes to any replica
-  kPoll,         // a read that may wait for a change, so its latency says nothing about load
-  kWrite,        // carries a session and a sequence number, so that it runs only once
-  kOpenSession,  // the Caller's own
+  kRead,          // goes to the leader, and is safe to repeat
+  kStaleRead,     // goes to any replica
+  kPoll,          // a read that may wait for a change, so its latency says nothing about load
+  kWrite,         // carries a session and a sequence number, so that it runs only once
+  kRelayedWrite,  // likewise, but the request brings them along
+  kOpenSession,   // the Caller's own
 };
 
 struct Delivery {
@@ -44,7 +45,7 @@ class ShardRequest {
 
   // The table has a map.
   virtual Destination Locate(RoutingTable& table) = 0;
-  // Sets the method and body of `attempt`. The session is empty unless this is a write.
+  // Sets the method and body of `attempt`. The session is empty unless the mode is kWrite.
   virtual void Encode(const SessionRef& session, RpcRequest& attempt) const = 0;
   // Fills this request's part of the result. Returns false if the body is malformed.
   virtual bool Decode(const std::string& body, OperationResult& result) const = 0;

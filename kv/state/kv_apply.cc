@@ -112,6 +112,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
   // The hints of later slots are no older than those of this one.
   heads_.BeginSlot(slot_, header ? header->heads_as_of : slot_.Prev());
   hints_ = header && heads_.KnowsChangesAfter(header->heads_as_of) ? Hints(header->heads) : Hints();
+  level_5_ = header && header->level_5;
   facts_.time_ms = std::max(facts_.time_ms, batch.time_ms);
   if (header && header->hashed && !facts_.apply_hash) {
     facts_.apply_hash = slot_.value;

@@ -80,7 +80,7 @@ class KvApply final : private txn::KeyStore {
   void Expired(std::string_view key);  // tells who watches
   void RecordEvent(std::uint64_t version, KeyEventKind kind, std::string_view key,
                    std::string_view value, EventExpiry expiry);
-  ApplyMoment Now() const { return {slot_, facts_.time_ms}; }
+  ApplyMoment Now() const { return {slot_, facts_.time_ms, facts_.clock_offset_ms, level_5_}; }
 
   RowOverlay rows_;
   RowHeads& heads_;
@@ -93,6 +93,7 @@ class KvApply final : private txn::KeyStore {
   EarliestExpiry& key_expiry_;
   const ShardId shard_;
   Slot slot_;
+  bool level_5_ = false;  // of that slot
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
   Removals removals_;
   std::optional<Depth> compacted_depth_;

@@ -11,6 +11,7 @@
 //   "e" expires_at_ms key      size of the value: which data rows expire, earliest first
 //   "s" client                 session header
 //   "r" client sequence        result of one command of a session
+//   "msessions"                latest issue time of an implicit session that has ended
 //   "i" name                   answer of the command that had this idempotency key
 //   "x" expires_at_ms name     size of that answer: which are forgotten, earliest first
 //   "monce"                    size of all of them
@@ -42,6 +43,7 @@ inline constexpr std::string_view kApplyHashKey = "mhash";
 inline constexpr std::string_view kLimitsKey = "mlimits";
 inline constexpr std::string_view kCompactedDepthKey = "lcompacted";
 inline constexpr std::string_view kOnceBytesKey = "monce";
+inline constexpr std::string_view kForgottenSessionsKey = "msessions";
 inline constexpr WallMs kNoExpiry = UINT64_MAX;
 
 struct DataRow {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "kv/api/implicit_session.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -16,6 +17,8 @@ constexpr std::uint64_t kSessionBytes = 64;
 constexpr std::uint64_t kResultBytes = 32;
 // Above every result of format level 1, which has no values.
 constexpr std::uint64_t kLargeResultBytes = std::uint64_t{64} << 10;
+// Once it is forgotten, a session from the future keeps out all that are issued before that time.
+constexpr WallMs kMaxIssueTimeLeadMs = 60'000;
 
 }  // namespace
 
@@ -27,12 +30,21 @@ Status SessionTable::Load(const RowView& view) {
     if (!client) return client.error();
     Result<SessionHeader> header = Decode<SessionHeader>(cursor->value());
     if (!header) return header.error();
-    by_use_.emplace(header->used, *client);
-    sessions_[*client].header = *header;
-    bytes_ += kSessionBytes;
+    Add(*client, *header);
   }
   if (!cursor->status()) return cursor->status();
+  if (Status loaded = LoadForgotten(view); !loaded) return loaded;
   return LoadResults(view);
+}
+
+Status SessionTable::LoadForgotten(const RowView& view) {
+  const Result<std::optional<std::string>> row = view.Get(kForgottenSessionsKey);
+  if (!row) return row.error();
+  if (!*row) return {};
+  const Result<WallMs> issued_ms = Decode<WallMs>(**row);
+  if (!issued_ms) return issued_ms.error();
+  forgotten_through_ms_ = *issued_ms;
+  return {};
 }
 
 Status SessionTable::LoadResults(const RowView& view) {
@@ -56,12 +68,7 @@ CommandResult SessionTable::Open(std::uint64_t client, ApplyMoment moment, RowOv
     End(at, rows);
     at = sessions_.end();
   }
-  if (at == sessions_.end()) {
-    at = sessions_.emplace(client, Session{}).first;
-    at->second.header.opened = at->second.header.used = moment.slot;
-    by_use_.emplace(moment.slot, client);
-    bytes_ += kSessionBytes;
-  }
+  if (at == sessions_.end()) at = Add(client, {.opened = moment.slot, .used = moment.slot});
   if (at->second.header.opened != moment.slot) SOMETIMES(session_opened_again);
   Touch(at, moment);
   CommandResult result;
@@ -70,20 +77,59 @@ CommandResult SessionTable::Open(std::uint64_t client, ApplyMoment moment, RowOv
   return result;
 }
 
+SessionTable::UseOrder& SessionTable::OrderOf(const SessionHeader& header) {
+  return IsImplicit(header.opened.value) ? implicit_by_use_ : explicit_by_use_;
+}
+
+SessionTable::Sessions::iterator SessionTable::Add(std::uint64_t client,
+                                                   const SessionHeader& header) {
+  const auto [at, added] = sessions_.emplace(client, Session{header, {}});
+  DECREE_CHECK(added);
+  OrderOf(header).emplace(header.used, client);
+  bytes_ += kSessionBytes;
+  return at;
+}
+
+bool SessionTable::MayOpenImplicitly(const SessionRef& session, ApplyMoment moment) const {
+  if (!moment.opens_implicit_sessions || !IsImplicit(session.opened)) return false;
+  const WallMs issued_ms = IssueTimeOf(session.opened);
+  if (issued_ms <= forgotten_through_ms_ && !DECREE_BUG_FORGOTTEN_SESSION_REOPENED) {
+    SOMETIMES(implicit_session_too_old);
+    return false;
+  }
+  // After a clock was set back, other shards may ask for issue times from before the correction.
+  const WallMs now = std::max(moment.time_ms, ToWallTime(moment.time_ms, moment.clock_offset_ms));
+  return issued_ms <= std::max(now + kMaxIssueTimeLeadMs, forgotten_through_ms_ + 1);
+}
+
+CommandResult SessionTable::Refusal(const SessionRef& session, ApplyMoment moment,
+                                    std::string detail) const {
+  const WallMs acceptable_ms =
+      std::max(ToWallTime(moment.time_ms, moment.clock_offset_ms), forgotten_through_ms_ + 1);
+  const bool implicit = moment.opens_implicit_sessions && IsImplicit(session.opened);
+  return FailedResult(Errc::kSessionExpired, std::move(detail), implicit ? acceptable_ms : 0);
+}
+
 Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& session,
                                                          ApplyMoment moment, RowOverlay& rows) {
-  const auto at = sessions_.find(session.client);
+  auto at = sessions_.find(session.client);
+  if (at == sessions_.end() && MayOpenImplicitly(session, moment)) {
+    SOMETIMES(implicit_session_opened);
+    Touch(Add(session.client, {.opened = Slot{session.opened}, .used = moment.slot}), moment);
+    EvictOverLimits(rows);
+    at = sessions_.find(session.client);
+  }
   if (at == sessions_.end() || Idle(at->second, moment.time_ms) ||
       (session.opened != 0 && session.opened != at->second.header.opened.value)) {
     SOMETIMES(session_unknown_at_apply);
-    return FailedResult(Errc::kSessionExpired, "the session is unknown to this shard");
+    return Refusal(session, moment, "the session is unknown to this shard");
   }
   Touch(at, moment);
   DropResultsBelow(at, session.acked_below, rows);
   if (session.sequence < at->second.header.acked_below) {
     // The client has this answer already: a late duplicate, whose result is gone.
     SOMETIMES(session_stale_duplicate);
-    return FailedResult(Errc::kSessionExpired, "the sequence was acknowledged already");
+    return Refusal(session, moment, "the sequence was acknowledged already");
   }
   if (!at->second.results.contains(session.sequence)) return std::optional<CommandResult>();
   SOMETIMES(session_duplicate_answered);
@@ -117,12 +163,14 @@ void SessionTable::Remember(const SessionRef& session, const CommandResult& resu
 }
 
 void SessionTable::ExpireIdle(WallMs now, RowOverlay& rows) {
-  for (std::size_t i = 0; i < limits_.expiries_per_slot && !by_use_.empty(); ++i) {
-    const auto at = sessions_.find(by_use_.begin()->second);
-    DECREE_CHECK(at != sessions_.end());
-    if (!Idle(at->second, now)) return;
-    SOMETIMES(session_expired_idle);
-    End(at, rows);
+  for (const UseOrder* order : {&explicit_by_use_, &implicit_by_use_}) {
+    for (std::size_t i = 0; i < limits_.expiries_per_slot && !order->empty(); ++i) {
+      const auto at = sessions_.find(order->begin()->second);
+      DECREE_CHECK(at != sessions_.end());
+      if (!Idle(at->second, now)) break;
+      SOMETIMES(session_expired_idle);
+      End(at, rows);
+    }
   }
 }
 
@@ -135,21 +183,36 @@ void SessionTable::TakeHeaders(SessionHeaders& headers) {
 }
 
 WallMs SessionTable::NextExpiry() const {
-  if (by_use_.empty()) return 0;
-  return sessions_.at(by_use_.begin()->second).header.used_ms + limits_.idle_ms;
+  WallMs next = kNoExpiry;
+  for (const UseOrder* order : {&explicit_by_use_, &implicit_by_use_}) {
+    if (!order->empty()) next = std::min(next, ExpiryOf(sessions_.at(order->begin()->second)));
+  }
+  return next == kNoExpiry ? 0 : next;
+}
+
+std::uint64_t SessionTable::RecentPart(std::uint64_t usage, WallMs now) const {
+  if (implicit_by_use_.empty()) return usage;
+  const WallMs oldest_ms = sessions_.at(implicit_by_use_.begin()->second).header.used_ms;
+  return now <= oldest_ms + limits_.idle_ms ? usage : usage * limits_.idle_ms / (now - oldest_ms);
+}
+
+WallMs SessionTable::ExpiryOf(const Session& session) const {
+  const bool implicit = IsImplicit(session.header.opened.value);
+  return session.header.used_ms + (implicit ? limits_.implicit_idle_ms() : limits_.idle_ms);
 }
 
 bool SessionTable::Idle(const Session& session, WallMs now) const {
-  return session.header.used_ms + limits_.idle_ms <= now;
+  return ExpiryOf(session) <= now;
 }
 
 void SessionTable::Touch(Sessions::iterator at, ApplyMoment moment) {
   SessionHeader& header = at->second.header;
   touched_.insert(at->first);
   if (header.used != moment.slot) {
-    auto place = by_use_.extract({header.used, at->first});
+    UseOrder& order = OrderOf(header);
+    auto place = order.extract({header.used, at->first});
     place.value().first = moment.slot;
-    by_use_.insert(by_use_.end(), std::move(place));
+    order.insert(order.end(), std::move(place));
   }
   header.used = moment.slot;
   header.used_ms = moment.time_ms;
@@ -175,7 +238,12 @@ void SessionTable::End(Sessions::iterator at, RowOverlay& rows) {
     rows.Delete(ResultKey(at->first, sequence));
   }
   bytes_ -= kSessionBytes;
-  by_use_.erase({at->second.header.used, at->first});
+  const SessionHeader& header = at->second.header;
+  if (IsImplicit(header.opened.value) && IssueTimeOf(header.opened.value) > forgotten_through_ms_) {
+    forgotten_through_ms_ = IssueTimeOf(header.opened.value);
+    rows.Put(std::string(kForgottenSessionsKey), Encode(forgotten_through_ms_));
+  }
+  OrderOf(header).erase({header.used, at->first});
   touched_.insert(at->first);
   sessions_.erase(at);
 }
@@ -183,7 +251,10 @@ void SessionTable::End(Sessions::iterator at, RowOverlay& rows) {
 void SessionTable::EvictOverLimits(RowOverlay& rows) {
   while (sessions_.size() > limits_.sessions || bytes_ > limits_.bytes) {
     SOMETIMES(session_evicted_over_limit);
-    End(sessions_.find(by_use_.begin()->second), rows);
+    const bool implicit =
+        explicit_by_use_.empty() ||
+        (!implicit_by_use_.empty() && *implicit_by_use_.begin() < *explicit_by_use_.begin());
+    End(sessions_.find((implicit ? implicit_by_use_ : explicit_by_use_).begin()->second), rows);
   }
 }
 

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <string>
 #include <unordered_map>
 #include <utility>
 
@@ -35,12 +36,17 @@ struct SessionLimits {
   // All limits of a shard, also those of its history, double with each level that it is shallower
   // than this (shard_quotas.h).
   Depth unscaled_depth = 6;
+
+  // A client uses an implicit session for up to `idle_ms`, and may then repeat a write for an hour.
+  WallMs implicit_idle_ms() const { return 7 * idle_ms; }
 };
 
 // When a command is applied.
 struct ApplyMoment {
   Slot slot;
   WallMs time_ms = 0;
+  std::int64_t clock_offset_ms = 0;
+  bool opens_implicit_sessions = false;  // kv/api/implicit_session.h
 };
 
 // By client. None: the session has ended.
@@ -75,6 +81,9 @@ class SessionTable {
   std::size_t count() const { return sessions_.size(); }
   std::uint64_t bytes() const { return bytes_; }
   WallMs NextExpiry() const;  // 0: there is no session
+  // Of a usage, the part that is due to the last `idle_ms`, if sessions were used at an even rate.
+  // Older implicit sessions stay only while there is room, so they are no reason for an alarm.
+  std::uint64_t RecentPart(std::uint64_t usage, WallMs now) const;
 
  private:
   struct Session {
@@ -82,8 +91,15 @@ class SessionTable {
     boost::container::flat_map<std::uint64_t, std::uint64_t> results;  // sequence -> its bytes
   };
   using Sessions = std::unordered_map<std::uint64_t, Session>;
+  using UseOrder = std::set<std::pair<Slot, std::uint64_t>>;  // (last used, client), oldest first
 
   Status LoadResults(const RowView& view);
+  Status LoadForgotten(const RowView& view);
+  UseOrder& OrderOf(const SessionHeader& header);
+  Sessions::iterator Add(std::uint64_t client, const SessionHeader& header);
+  bool MayOpenImplicitly(const SessionRef& session, ApplyMoment moment) const;
+  CommandResult Refusal(const SessionRef& session, ApplyMoment moment, std::string detail) const;
+  WallMs ExpiryOf(const Session& session) const;
   bool Idle(const Session& session, WallMs now) const;
   void Touch(Sessions::iterator at, ApplyMoment moment);
   void DropResultsBelow(Sessions::iterator at, std::uint64_t sequence, RowOverlay& rows);
@@ -92,7 +108,9 @@ class SessionTable {
 
   SessionLimits limits_;
   Sessions sessions_;
-  std::set<std::pair<Slot, std::uint64_t>> by_use_;  // (last used, client), oldest first
+  UseOrder explicit_by_use_;
+  UseOrder implicit_by_use_;
+  WallMs forgotten_through_ms_ = 0;  // the latest issue time of an implicit session that has ended
   std::uint64_t bytes_ = 0;
   boost::container::flat_set<std::uint64_t> touched_;  // clients whose header row is behind
 };

@@ -319,6 +319,8 @@ const Removals& KvMachine::removals() const { return impl_->removals; }
 
 const ShardQuotas& KvMachine::quotas() const { return impl_->tables.quotas; }
 
+const SessionTable& KvMachine::sessions() const { return impl_->tables.sessions; }
+
 QuotaUsage KvMachine::Usage() const { return impl_->tables.Usage(impl_->facts.time_ms); }
 
 Depth KvMachine::compacted_depth() const {

@@ -140,6 +140,7 @@ class KvMachine : public StateMachine {
   void LimitHeads(std::size_t bytes);  // see RowHeads::SetLimit
   const Removals& removals() const;  // since the machine was opened
   const ShardQuotas& quotas() const;
+  const SessionTable& sessions() const;
   QuotaUsage Usage() const;
 
   // This replica holds no key outside the range that its shard had at this depth. It is stored with

@@ -20,6 +20,8 @@ add_custom_command(OUTPUT ${openapi}
   COMMAND ${DECREE_PYTHON} ${PROJECT_SOURCE_DIR}/scripts/openapi.py ${openapi}
   DEPENDS ${PROJECT_SOURCE_DIR}/server/openapi.yaml ${PROJECT_SOURCE_DIR}/scripts/openapi.py
   VERBATIM)
+# The document is longer than the 64 KiB that the standard guarantees for a string literal.
+set_property(SOURCE ${openapi} APPEND PROPERTY COMPILE_OPTIONS -Wno-overlength-strings)
 
 decree_library(decree_net EDGE SOURCES ${net_sources} ${ui_table} ${openapi}
   DEPS decree_node_core decree_rocks decree_trust Threads::Threads ZLIB::ZLIB)

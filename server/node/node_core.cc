@@ -158,6 +158,7 @@ void NodeCore::Admin(AdminRequest request, Duration timeout,
 
 NodeId NodeCore::id() const { return impl_->node(); }
 ClusterId NodeCore::cluster() const { return impl_->cluster(); }
+FormatLevel NodeCore::format_level() const { return impl_->format_level; }
 bool NodeCore::ready() const { return impl_->serving && !impl_->stopping; }
 std::size_t NodeCore::workers() const { return impl_->workers.size(); }
 

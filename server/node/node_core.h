@@ -76,7 +76,8 @@ class NodeCore final : public NodeDoor {
   void Figures(std::function<void(const NodeFigures&)> done) override;
 
   NodeId id() const override;  // 0 before it is known
-  ClusterId cluster() const;
+  ClusterId cluster() const override;
+  FormatLevel format_level() const override;
   bool ready() const override;  // serving and not stopping: /readyz. Any thread.
   // Any thread; the answer runs on worker 0.
   void CheckStrictReadiness(ReadinessScope scope,

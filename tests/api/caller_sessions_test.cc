@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "kv/api/implicit_session.h"
 #include "kv/routing/operation.h"
 #include "tests/api/caller_fixture.h"
 
@@ -41,6 +42,30 @@ TEST_F(CallerTest, AcknowledgesBelowTheOldestUnansweredSequence) {
   executor_.RunFor(100ms);
   EXPECT_EQ(courier_.calls.back().command().session.sequence, 6u);
   EXPECT_EQ(courier_.calls.back().command().session.acked_below, 3u);
+}
+
+TEST_F(CallerTest, ARelayedWriteKeepsItsSessionAndReportsItsExpiry) {
+  Operation put = PutOperation("a");
+  put.session = {7, 3, 2, ImplicitlyOpened(100)};
+  courier_.on_call = [](const SeenCall& call) {
+    return Executes(FailedResult(Errc::kSessionExpired, "", 200), call.node);
+  };
+  const OperationResult result = Do(put);
+  EXPECT_EQ(result.code, Errc::kSessionExpired);
+  EXPECT_EQ(result.command.version, 200U);
+  ASSERT_EQ(courier_.calls.size(), 1U);
+  EXPECT_EQ(Encode(courier_.calls[0].command().session), Encode(put.session));
+}
+
+TEST_F(CallerTest, ARelayedWriteThatExpiresAfterALostResponseHasAnUnknownOutcome) {
+  Operation put = PutOperation("a");
+  put.session = {7, 3, 2, ImplicitlyOpened(100)};
+  courier_.on_call = [this](const SeenCall& call) {
+    if (courier_.calls.size() == 1) return Refuses(Errc::kOutcomeUnknown);
+    return Executes(FailedResult(Errc::kSessionExpired, ""), call.node);
+  };
+  EXPECT_EQ(Do(put).code, Errc::kOutcomeUnknown);
+  EXPECT_EQ(courier_.calls.size(), 2U);
 }
 
 TEST_F(CallerTest, ExpiredSessionIsReplacedUnderANewIdAndTheWriteSentAgain) {

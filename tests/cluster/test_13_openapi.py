@@ -45,7 +45,8 @@ class Judge:
         that every answer has are there."""
         own = {name for name in answer.headers
                if name.startswith("Decree-") or name in ("ETag", "Retry-After")}
-        missing = {"Decree-Shard", "Decree-Epoch", "Decree-Node"} & set(described) - own
+        always = {"Decree-Shard", "Decree-Epoch", "Decree-Node", "Decree-Cluster"}
+        missing = always & set(described) - own
         expect(own <= set(described) and not missing, f"{where}: {own}, described: {described}")
 
     def data(self, node, method, path, target, status, body=None, headers=None):
@@ -97,6 +98,10 @@ def test_answers_about_keys_have_the_described_headers(cluster):
         judge.answer(node, "get", "/v1/kv", "/v1/kv?" + query)
     judge.data(node, "delete", "/v1/kv", "/v1/kv?prefix=a", "200")
     judge.answer(node, "delete", "/v1/kv", "/v1/kv?prefix=n")
+    judge.data(node, "post", "/v1/sessions", "/v1/sessions", "200")
+    target = f"/v1/kv/s?session={judge.answer(node, 'post', '/v1/sessions')['session']}&sequence="
+    judge.data(node, "put", "/v1/kv/{key}", target + "2", "201", b"1")
+    judge.answer(node, "put", "/v1/kv/{key}", target + "1", b"1", status="409")
 
 
 def test_watch_events_are_as_described(cluster):

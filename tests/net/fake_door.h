@@ -66,6 +66,8 @@ class FakeDoor : public NodeDoor {
   }
   void Figures(std::function<void(const node::NodeFigures&)> done) override { done(figures); }
   NodeId id() const override { return node; }
+  ClusterId cluster() const override { return ClusterId{cluster_id}; }
+  FormatLevel format_level() const override { return level; }
   bool ready() const override { return is_ready; }
   std::uint64_t Operate(std::size_t worker, Operation&& operation,
                         OperationCallback done) override {
@@ -90,6 +92,8 @@ class FakeDoor : public NodeDoor {
   std::vector<std::uint64_t> cancelled;
   std::atomic<std::uint64_t> operations{0};
   NodeId node{1};
+  std::atomic<std::uint64_t> cluster_id{0};
+  std::atomic<FormatLevel> level{kNewestFormatLevel};
   std::atomic<bool> is_ready{true};
   node::NodeFigures figures;
   std::function<void(NodeId, RpcRequest, RpcReply)> on_request;

@@ -104,6 +104,12 @@ class MachineOnDisk {
         EncodePayload({.hashed = true, .root_depth = {root_depth}}, {time_ms_, {}}));
     EXPECT_TRUE(machine_->Apply({chosen}));
   }
+  CommandResult DoAtLevel5(Command command, std::optional<std::int64_t> clock_offset_ms = {}) {
+    consensus::ChosenDecree chosen = BatchDecree(facts().applied.Next(), 0, {});
+    chosen.decree.payload = std::make_shared<const std::string>(EncodePayload(
+        {.clock_offset_ms = clock_offset_ms, .level_5 = true}, {time_ms_, {std::move(command)}}));
+    return machine_->Apply({chosen}).value().at(0).results.at(0);
+  }
   // It becomes the lower half.
   void Split() {
     const Depth depth = facts().split.range.depth;

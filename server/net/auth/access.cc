@@ -12,6 +12,7 @@
 #include "server/net/http/handlers/http_batch.h"
 #include "server/net/http/handlers/http_kv.h"
 #include "server/net/http/handlers/http_scan.h"
+#include "server/net/http/handlers/http_session.h"
 #include "server/net/http/handlers/http_ui.h"
 #include "server/net/http/handlers/http_watch.h"
 #include "server/net/http/http_cors.h"
@@ -142,7 +143,7 @@ Role Needed(const RpcRequest& request) {
 
 bool IsData(std::string_view path) {
   return path.starts_with(kKvPrefix) || path == kScanPath || path == kWatchPath ||
-         path == kBatchPath;
+         path == kBatchPath || path == kSessionsPath;
 }
 
 bool Narrow(std::string_view allowed, std::string* prefix) {

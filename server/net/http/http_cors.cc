@@ -59,7 +59,8 @@ void CorsOrigins::Apply(const std::optional<std::string>& origin, HttpRequest* r
   request->from_cors_origin = true;
   request->cors_fields += "Access-Control-Allow-Origin: " + *origin +
                           "\r\nAccess-Control-Expose-Headers: ETag, Retry-After, Warning, "
-                          "Decree-Expires-At, Decree-Shard, Decree-Epoch, Decree-Node\r\n";
+                          "Decree-Expires-At, Decree-Shard, Decree-Epoch, Decree-Node, "
+                          "Decree-Cluster\r\n";
 }
 
 std::optional<HttpResponse> PreflightResponse(const HttpRequest& request) {
@@ -70,7 +71,7 @@ std::optional<HttpResponse> PreflightResponse(const HttpRequest& request) {
   // The wildcard admits tracing headers. It does not cover Authorization.
   response.AddField("Access-Control-Allow-Headers",
                     "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, "
-                    "Last-Event-ID, *");
+                    "Last-Event-ID, Decree-Cluster, *");
   response.AddField("Access-Control-Max-Age", "600");
   return response;
 }

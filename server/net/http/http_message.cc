@@ -7,6 +7,7 @@
 #include <boost/json/value.hpp>
 #include <utility>
 
+#include "kv/base/hex.h"
 #include "kv/base/utf8.h"
 
 namespace decree::net {
@@ -56,7 +57,7 @@ int StatusOf(Errc code) {
 }  // namespace
 
 std::string_view StatusText(int status) {
-  static constexpr std::array<std::pair<int, std::string_view>, 30> kTexts = {{
+  static constexpr std::array<std::pair<int, std::string_view>, 31> kTexts = {{
       {100, "Continue"},
       {200, "OK"},
       {201, "Created"},
@@ -77,6 +78,7 @@ std::string_view StatusText(int status) {
       {414, "URI Too Long"},
       {415, "Unsupported Media Type"},
       {417, "Expectation Failed"},
+      {421, "Misdirected Request"},
       {422, "Unprocessable Content"},
       {429, "Too Many Requests"},
       {431, "Request Header Fields Too Large"},
@@ -150,6 +152,7 @@ HttpResponse EventStreamResponse() {
 void AppendResponse(std::string& out, const HttpResponse& response, const Framing& framing) {
   out.append("HTTP/1.1 ").append(std::to_string(response.status)).append(" ");
   out.append(StatusText(response.status)).append("\r\nDate: ").append(framing.date);
+  if (framing.cluster) AppendHex64(out.append("\r\nDecree-Cluster: "), framing.cluster.value);
   out.append("\r\n").append(response.fields);
   if (!response.content_type.empty()) {
     out.append("Content-Type: ").append(response.content_type).append("\r\n");

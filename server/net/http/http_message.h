@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "decree/result.h"
+#include "kv/base/ids.h"
 #include "kv/base/token_entry.h"
 
 namespace decree::net {
@@ -45,6 +46,7 @@ struct HttpRequest {
   std::string content_encoding = {};  // unless it is "identity"
   std::string cors_fields = {};       // header lines for the response (http_cors.h)
   bool from_cors_origin = false;      // a page of another origin that may use this route
+  std::optional<std::string> expected_cluster = {};  // Decree-Cluster
   bool safe() const { return verb == Verb::kGet || verb == Verb::kHead; }
 };
 
@@ -89,6 +91,7 @@ struct Framing {
   bool keep_alive = true;
   bool http10 = false;
   std::string_view date;  // IMF-fixdate
+  ClusterId cluster = {};  // 0: the node has none yet
 };
 void AppendResponse(std::string& out, const HttpResponse& response, const Framing& framing);
 

@@ -310,6 +310,19 @@ void Add(Text& text, const std::vector<node::LimitUsage>& limits) {
   }
 }
 
+void Add(Text& text, const node::RememberedResponses& remembered) {
+  text.Gauge("decree_sessions", "Client sessions in all replicas on this node.",
+             remembered.sessions);
+  text.Gauge(
+      "decree_session_bytes",
+      "Size of the sessions and their unacknowledged responses in all replicas on this node.",
+      remembered.session_bytes);
+  text.Gauge(
+      "decree_idempotency_bytes",
+      "Size of the results kept for idempotency keys and batches across shards on this node.",
+      remembered.idempotency_bytes);
+}
+
 void Add(Text& text, const node::NodeFigures& figures) {
   Add(text, figures.limits);
   text.Gauge("decree_replicas", "Replicas on this node.", figures.replicas);
@@ -427,6 +440,7 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
   text.Durations("decree_http_kv_duration_seconds", "op=\"read\"", metrics.reads);
   text.Durations("decree_http_kv_duration_seconds", "op=\"write\"", metrics.writes);
   Add(text, figures);
+  Add(text, figures.remembered);
   text.Gauge("decree_memory_budget_bytes", "Memory budget of this node, or 0 if it has none.",
              figures.memory_budget_bytes);
   text.Gauge("decree_row_cache_bytes", "Memory that the row cache uses.", figures.row_cache.bytes);

@@ -189,6 +189,7 @@ void HttpParser::OnExtensionField(string_view name, string_view value) {
   const auto is = [name](string_view wanted) { return boost::beast::iequals(name, wanted); };
   if (is("Last-Event-ID")) request_.last_event_id = std::string(value);
   if (is("Idempotency-Key")) AddTo(request_.idempotency_key, std::string(value));
+  if (is("Decree-Cluster")) AddTo(request_.expected_cluster, std::string(value));
   if (is("Sec-Fetch-Site")) origin_fields_.fetch_site = std::string(value);
   if (is("X-Requested-With")) origin_fields_.requested_with = true;
 }

@@ -4,6 +4,8 @@
 #include <boost/beast/core/string.hpp>
 #include <utility>
 
+#include "kv/base/cluster_name.h"
+#include "kv/base/hex.h"
 #include "server/net/auth/access.h"
 #include "server/net/http/handlers/http_batch.h"
 #include "server/net/http/handlers/http_events.h"
@@ -105,6 +107,18 @@ std::optional<HttpResponse> WrongPort(HttpPart part, std::string_view path) {
   return ToResponse({404, "no_such_route", std::move(detail)});
 }
 
+std::optional<HttpResponse> WrongCluster(const HttpRequest& request, ClusterId own) {
+  if (!request.expected_cluster) return std::nullopt;
+  const std::string& text = *request.expected_cluster;
+  const std::optional<std::uint64_t> expected = ParseHex64(text);
+  if (!expected) return BadRequest("Decree-Cluster: " + text + ": expected 16 hexadecimal digits");
+  if (!own) return ErrorResponse(Errc::kUnavailable, "this node has not joined a cluster yet");
+  if (*expected == own.value) return std::nullopt;
+  return ToResponse({421, ErrcName(Errc::kWrongCluster),
+                     "this node belongs to cluster " + ClusterName(own) + ", not " + text +
+                         "; check the client's endpoints"});
+}
+
 bool IsKvVerb(const HttpRequest& request) {
   return request.safe() || request.verb == Verb::kPut || request.verb == Verb::kDelete;
 }
@@ -154,6 +168,7 @@ HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
 }
 
 std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, HttpDone done) {
+  if (auto wrong = WrongCluster(request, cluster())) return Refuse(done, Signed(std::move(*wrong)));
   const auto target = ParseTarget(request.target);
   const std::string_view path = target ? std::string_view(target->path) : std::string_view();
   if (target && !WrongPort(request.part, path)) {
@@ -171,6 +186,9 @@ void HttpRoutes::Route(std::size_t worker, HttpRequest& request, const Result<Ta
   const std::string_view path = target->path;
   if (auto wrong = WrongPort(request.part, path)) return done(std::move(*wrong));
   if (path == kWatchPath) return Watch(worker, request, *target, Signing(std::move(done)));
+  if (path == kSessionsPath) {
+    return done(Signed(SessionsOf(worker, request).Create(request, *target)));
+  }
   if (path == kEventsPath) return Events(worker, request, *target, done);
   if (path.starts_with(kAdminPrefix)) return Admin(worker, request, *target, done);
   if (IsUi(path)) return done(UiResponse(request, path));
@@ -187,6 +205,10 @@ void HttpRoutes::Route(std::size_t worker, HttpRequest& request, const Result<Ta
   }
   if (path == "/openapi.json") return done(Text(std::string(kOpenApi), "application/json"));
   done(Text("{\"program\":\"decreed\",\"version\":\"" DECREE_VERSION "\"}\n", "application/json"));
+}
+
+HttpSessions HttpRoutes::SessionsOf(std::size_t worker, const HttpRequest& request) const {
+  return {door_, runtime_.executor(worker), request.token};
 }
 
 // Every answer about data names a node: the one that held the shard, else this one, which refused
@@ -222,22 +244,29 @@ std::uint64_t HttpRoutes::Key(std::size_t worker, HttpRequest& request, const Ta
   if (!operation.key.starts_with(request.only_prefix)) {
     return refuse(OutsideThePrefix(request.only_prefix));
   }
-  return RunKey(worker, *std::move(kv), std::move(operation), std::move(done));
+  const HttpSessions sessions = SessionsOf(worker, request);
+  if (auto wrong = sessions.Attach(target, &operation)) return refuse(std::move(*wrong));
+  // The session would remember the 412 of the first version that is tried.
+  if (kv->listed_write && operation.session.client != 0) {
+    return refuse(BadRequest("in a session, If-Match takes one version"));
+  }
+  return RunKey(worker, sessions, *std::move(kv), std::move(operation), std::move(done));
 }
 
-std::uint64_t HttpRoutes::RunKey(std::size_t worker, KvRequest&& kv, Operation&& operation,
-                                 HttpDone&& done) {
+std::uint64_t HttpRoutes::RunKey(std::size_t worker, const HttpSessions& sessions, KvRequest&& kv,
+                                 Operation&& operation, HttpDone&& done) {
   Executor& executor = runtime_.executor(worker);
-  auto respond = [this, worker, begun = executor.Now(), &executor, kv = std::move(kv),
+  auto respond = [this, worker, sessions, begun = executor.Now(), &executor, kv = std::move(kv),
                   done = std::move(done)](OperationResult&& result) mutable {
     HttpMetrics& metrics = metrics_.at(worker);
     (kv.kind == OperationKind::kGet ? metrics.reads : metrics.writes)
         .Record(executor.Now() - begun);
+    if (result.code == Errc::kSessionExpired) return done(Signed(sessions.Expired(result)));
     const auto next = NextListedVersion(kv, result);
     if (!next) return done(Signed(KvResponse(kv, std::move(result))));
     kv.listed_write->condition.version = *next;
     Operation again = *kv.listed_write;
-    RunKey(worker, std::move(kv), std::move(again), std::move(done));
+    RunKey(worker, sessions, std::move(kv), std::move(again), std::move(done));
   };
   std::optional<OperationResult> leased = door_.TryRead(worker, operation);
   if (!leased) return Operate(door_, worker, std::move(operation), std::move(respond));
@@ -317,6 +346,8 @@ std::uint64_t HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const 
   if (const Status key = SetIdempotencyKey(request, &*batch); !key) {
     return Refuse(done, BadRequest(key.error().detail()));
   }
+  const HttpSessions sessions = SessionsOf(worker, request);
+  if (auto wrong = sessions.Attach(target, &*batch)) return Refuse(done, std::move(*wrong));
   std::vector<BatchOpKind> kinds;
   for (const BatchOp& op : batch->ops) {
     if (!op.key.starts_with(request.only_prefix)) {
@@ -327,10 +358,11 @@ std::uint64_t HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const 
   Executor& executor = runtime_.executor(worker);
   const Instant begun = executor.Now();
   return Operate(door_, worker, std::move(*batch),
-                 [this, worker, begun, writes, &executor, kinds = std::move(kinds),
+                 [this, worker, sessions, begun, writes, &executor, kinds = std::move(kinds),
                   done = std::move(done)](const OperationResult& result) {
                    HttpMetrics& metrics = metrics_.at(worker);
                    (writes ? metrics.writes : metrics.reads).Record(executor.Now() - begun);
+                   if (result.code == Errc::kSessionExpired) return done(sessions.Expired(result));
                    done(BatchResponse(kinds, result));
                  });
 }

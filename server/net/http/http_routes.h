@@ -6,6 +6,7 @@
 
 #include "server/net/door.h"
 #include "server/net/http/handlers/http_kv.h"
+#include "server/net/http/handlers/http_session.h"
 #include "server/net/http/handlers/metrics_page.h"
 #include "server/net/http/http_message.h"
 #include "server/net/http/http_target.h"
@@ -28,12 +29,14 @@ class HttpRoutes {
   std::uint64_t Handle(std::size_t worker, HttpRequest&& request, HttpDone done);
   void Cancel(std::size_t worker, std::uint64_t operation) { door_.Cancel(worker, operation); }
   MetricsPage& metrics() { return metrics_; }
+  ClusterId cluster() const { return door_.cluster(); }
 
  private:
   void Route(std::size_t worker, HttpRequest& request, const Result<Target>& target, HttpDone done);
   std::uint64_t Key(std::size_t worker, HttpRequest& request, const Target& target,
                     HttpDone&& done);
-  std::uint64_t RunKey(std::size_t worker, KvRequest&& kv, Operation&& operation, HttpDone&& done);
+  std::uint64_t RunKey(std::size_t worker, const HttpSessions& sessions, KvRequest&& kv,
+                       Operation&& operation, HttpDone&& done);
   std::uint64_t Scan(std::size_t worker, const HttpRequest& request, const Target& target,
                      HttpDone done);
   void Watch(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
@@ -42,6 +45,7 @@ class HttpRoutes {
   void Events(std::size_t worker, const HttpRequest& request, const Target& target,
               const HttpDone& done);
   void Admin(std::size_t worker, HttpRequest& request, const Target& target, const HttpDone& done);
+  HttpSessions SessionsOf(std::size_t worker, const HttpRequest& request) const;
   HttpResponse Signed(HttpResponse response) const;
   HttpDone Signing(HttpDone done) const;
 

@@ -27,6 +27,14 @@ inline constexpr std::array kShardLimits = {
 
 using LimitPercents = std::array<std::uint32_t, kShardLimits.size()>;
 
+// What replicas store in order to answer repeated writes.
+struct RememberedResponses {
+  std::uint64_t sessions = 0;
+  std::uint64_t session_bytes = 0;
+  std::uint64_t idempotency_bytes = 0;
+  bool operator==(const RememberedResponses&) const = default;
+};
+
 // The shard on a node that is closest to one limit.
 struct LimitUsage {
   ShardId shard;

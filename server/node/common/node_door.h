@@ -36,6 +36,8 @@ class NodeDoor {
                      std::function<void(AdminResponse)> done) = 0;
   virtual void Figures(std::function<void(const NodeFigures&)> done) = 0;
   virtual NodeId id() const = 0;
+  virtual ClusterId cluster() const = 0;  // 0 before it is known
+  virtual FormatLevel format_level() const = 0;
   virtual bool ready() const = 0;
   virtual void CheckStrictReadiness(ReadinessScope /*scope*/,
                                     const std::function<void(const Status&)>& done) {

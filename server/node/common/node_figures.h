@@ -104,6 +104,7 @@ struct NodeFigures {
   std::vector<DiskFigures> disks;
   std::vector<PeerFigures> peers;
   std::vector<LimitUsage> limits;  // for each of kShardLimits
+  RememberedResponses remembered;
   HostTimes times;
   MoveCounts ended_moves;  // while this node led the placement group
   double move_share = 1;   // the lowest background share of a disk, at most 1

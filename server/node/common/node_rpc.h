@@ -106,6 +106,7 @@ struct ReplicaReport {
   SplitReport split = {};  // travels in Level3Report
   StorageReport storage = {};  // travels in Level4Report
   LimitPercents limits = {};   // stays on its node
+  RememberedResponses remembered = {};  // likewise
   bool operator==(const ReplicaReport&) const = default;
   DECREE_FIELDS(key, disk, leader, voter, behind, epoch, applied, keys, bytes, ops_per_s)
 };

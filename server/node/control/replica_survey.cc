@@ -47,6 +47,7 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   if (host.facts().hides_foreign_rows())
     report.storage = {host.compacted_depth(), host.answer_bytes()};
   report.limits = host.MeasureLimits();
+  report.remembered = {host.facts().sessions, host.facts().session_bytes, host.answer_bytes()};
   const std::uint64_t operations = host.operations();
   const auto known = operations_.try_emplace(host.key(), operations).first;
   // The count starts again when a replica is reopened.

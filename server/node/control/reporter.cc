@@ -84,6 +84,9 @@ NodeFigures Reporter::Sum(const NodeReport& report) const {
     sum.leaders += replica.leader;
     sum.behind += replica.behind;
     sum.bytes += replica.bytes;
+    sum.remembered.sessions += replica.remembered.sessions;
+    sum.remembered.session_bytes += replica.remembered.session_bytes;
+    sum.remembered.idempotency_bytes += replica.remembered.idempotency_bytes;
   }
   for (std::size_t i = 0; i < report.disks.size(); ++i) {
     const DiskReport& disk = report.disks[i];

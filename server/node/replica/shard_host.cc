@@ -470,14 +470,17 @@ LimitPercents ShardHost::MeasureLimits() const {
   // A full history is normal, and a danger only if it reaches back less than a minute.
   constexpr WallMs kMinuteMs = 60'000;
   const WallMs span_ms = std::max(facts().time_ms - kv_->history().first_ms, kMinuteMs);
-  return {quotas.answer_bytes.Percent(used.answer_bytes),
-          std::max(quotas.sessions.Percent(used.sessions),
-                   quotas.session_bytes.Percent(used.session_bytes)),
-          quotas.history_bytes.Percent(used.history_bytes * kMinuteMs / span_ms),
-          quotas.prefixes.Percent(used.prefixes),
-          executor_.UsagePercent(),
-          locks_.UsagePercent(),
-          intents.Percent(kv_->transactions().locks().bytes())};
+  // Replicated time stands still in an idle shard.
+  const WallMs now = AddMs(context_.env().executor().WallNow(), facts().clock_offset_ms);
+  return {
+      quotas.answer_bytes.Percent(used.answer_bytes),
+      std::max(quotas.sessions.Percent(kv_->sessions().RecentPart(used.sessions, now)),
+               quotas.session_bytes.Percent(kv_->sessions().RecentPart(used.session_bytes, now))),
+      quotas.history_bytes.Percent(used.history_bytes * kMinuteMs / span_ms),
+      quotas.prefixes.Percent(used.prefixes),
+      executor_.UsagePercent(),
+      locks_.UsagePercent(),
+      intents.Percent(kv_->transactions().locks().bytes())};
 }
 
 void ShardHost::Fail(const Error& error) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "kv/api/implicit_session.h"
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
 #include "kv/base/bug.h"
@@ -59,10 +60,11 @@ Status CheckFormatLevel(const CommandView& command, FormatLevel level) {
     return Error(Errc::kInvalidArgument, "watched prefixes need format level 3");
   }
   if (level >= kNewestFormatLevel) return {};
-  const FormatLevel required = txn::RequiredLevel(command);
+  const bool implicit = IsImplicit(command.session.opened);
+  const FormatLevel required = implicit ? kFormatLevel5 : txn::RequiredLevel(command);
   if (level >= required) return {};
   // Its sender knows that the level has risen, and this node is about to be told.
-  if (command.kind == CommandKind::kTransactionStep) {
+  if (implicit || command.kind == CommandKind::kTransactionStep) {
     return Error(Errc::kUnavailable,
                  "this node has not reached format level " + std::to_string(required) + " yet");
   }

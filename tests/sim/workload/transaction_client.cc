@@ -8,6 +8,15 @@ namespace {
 
 constexpr double kKeyedBatches = 0.15;
 constexpr unsigned kMaxKeyedCalls = 3;
+constexpr double kSessionWrites = 0.25;
+constexpr unsigned kMaxSessionsPerWrite = 3;
+constexpr Nanos kMaxDuplicateDelay = 3 * kSeconds;
+
+bool TakesSession(const Operation& operation) {
+  return operation.idempotency_key.empty() &&
+         (operation.kind == OperationKind::kPut || operation.kind == OperationKind::kDelete ||
+          std::ranges::any_of(operation.ops, Writes, &BatchOp::kind));
+}
 
 bool IsFinalAnswer(Errc code) { return code == Errc::kOk || code == Errc::kPreconditionFailed; }
 
@@ -70,20 +79,39 @@ void TransactionClient::Send(Operation operation, const Done& done) {
   if (batch && random().Chance(kKeyedBatches)) {
     operation.idempotency_key = "transaction" + std::to_string(NextNumber());
   }
-  SendUntilKnown(operation, 0, [=, this, &checker](const OperationResult& result) {
+  const Done judge = [=, this, &checker](const OperationResult& result) {
     history_.Answered(handle, result);
     checker.Answered(operation, result);
     if (result.code == Errc::kImpossible && cluster_.options().format_level >= kFormatLevel2) {
       world().Fail("a valid batch was refused: " + result.detail);
     }
     done(result);
+  };
+  const bool in_session = cluster_.options().format_level >= kFormatLevel5 &&
+                          TakesSession(operation) && random().Chance(kSessionWrites);
+  in_session ? SendInSession(operation, 0, judge) : SendUntilKnown(operation, 0, judge);
+}
+
+void TransactionClient::SendInSession(Operation write, unsigned earlier_sessions,
+                                      const Done& done) {
+  write.session = sessions_.Begin(random());
+  SendUntilKnown(write, 0, [=, this](const OperationResult& result) {
+    sessions_.End(write.session);
+    if (IsFinalAnswer(result.code)) {
+      // By then the write may be acknowledged, or its session forgotten.
+      After(world().Between(0, kMaxDuplicateDelay), [=, this] { ExpectSameAnswer(write, result); });
+    }
+    if (result.code != Errc::kSessionExpired) return done(result);
+    sessions_.Renew(result.command.version);
+    if (earlier_sessions + 1 == kMaxSessionsPerWrite) return done({.code = Errc::kUnavailable});
+    SendInSession(write, earlier_sessions + 1, done);
   });
 }
 
 void TransactionClient::SendUntilKnown(const Operation& operation, unsigned earlier_calls,
                                        const Done& done) {
   SendOnce(operation, [=, this](const OperationResult& result) {
-    if (operation.idempotency_key.empty()) return done(result);
+    if (operation.idempotency_key.empty() && operation.session.client == 0) return done(result);
     if (IsFinalAnswer(result.code)) {
       if (random().Chance(0.5)) ExpectSameAnswer(operation, result);
       return done(result);
@@ -98,7 +126,8 @@ void TransactionClient::ExpectSameAnswer(const Operation& operation, const Opera
   SendOnce(operation, [this, key = operation.idempotency_key,
                        answer = Encode(first.command)](const OperationResult& again) {
     if (!IsFinalAnswer(again.code) || Encode(again.command) == answer) return;
-    world().Fail("a batch that was sent again under key " + key +
+    world().Fail("a write that was sent again " +
+                 (key.empty() ? "in its session" : "under key " + key) +
                  " got another answer than before");
   });
 }

@@ -1,5 +1,6 @@
 // Sends the requests of the transaction, range and lock workloads, through a client outside the
-// cluster or through a node. Some batches get an idempotency key, and are sent again with it.
+// cluster or through a node. Some writes get an idempotency key or an implicit session, and are
+// sent again with it.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +13,7 @@
 #include "tests/linearizability/list_append.h"
 #include "tests/sim/env/cluster.h"
 #include "tests/sim/workload/history.h"
+#include "tests/sim/workload/implicit_sessions.h"
 
 namespace decree::sim {
 
@@ -50,6 +52,7 @@ class TransactionClient {
 
  private:
   void SendOnce(const Operation& operation, const Done& done);
+  void SendInSession(Operation write, unsigned earlier_sessions, const Done& done);
   void SendUntilKnown(const Operation& operation, unsigned earlier_calls, const Done& done);
   void ExpectSameAnswer(const Operation& operation, const OperationResult& first);
   void Supervise(const std::shared_ptr<Life>& life, const std::shared_ptr<bool>& answered,
@@ -59,6 +62,7 @@ class TransactionClient {
   History& history_;
   const StartOutside outside_;
   const Duration timeout_;
+  ImplicitSessions sessions_;
   std::size_t under_way_ = 0;
   std::uint64_t last_number_ = 0;
 };

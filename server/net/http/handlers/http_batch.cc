@@ -10,6 +10,7 @@
 #include "kv/json/batch_json.h"
 #include "server/net/http/handlers/http_json.h"
 #include "server/net/http/handlers/http_kv.h"
+#include "server/net/http/handlers/http_session.h"
 
 namespace decree::net {
 namespace {
@@ -95,6 +96,7 @@ Result<Operation> ParseBatch(const Target& target, std::string_view body) {
   Operation operation;
   operation.kind = OperationKind::kBatch;
   for (const auto& [name, value] : target.query) {
+    if (IsSessionParameter(name)) continue;
     if (name != "timeout")
       return Invalid("the parameter '" + name + "' is not supported for this request");
     const auto timeout = ParseTimeout(value);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/routing/idempotency.h"
+#include "server/net/http/handlers/http_session.h"
 
 namespace decree::net {
 namespace {
@@ -16,7 +17,7 @@ Status SetParameters(const Target& target, Operation* operation) {
   for (const auto& [name, value] : target.query) {
     const auto known = read ? bound.Take(name, value) : Result<bool>(false);
     if (!known) return known.error();
-    if (*known) continue;
+    if (*known || (!read && IsSessionParameter(name))) continue;
     if (name == "timeout") {
       const auto timeout = ParseTimeout(value);
       if (!timeout) return timeout.error();

@@ -1,0 +1,126 @@
+#include "server/net/http/handlers/http_session.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+
+#include "kv/api/implicit_session.h"
+#include "kv/auth/token.h"
+#include "kv/base/cluster_name.h"
+#include "kv/base/hex.h"
+#include "server/net/http/handlers/http_kv.h"
+
+namespace decree::net {
+namespace {
+
+// An ID has these hexadecimal parts. Without the checksum, a retry with another token or at another
+// cluster would open a second session and run again.
+constexpr std::size_t kIssueTimeDigits = kHex64Digits;
+constexpr std::size_t kNonceDigits = 24;
+constexpr std::size_t kChecksumDigits = 8;
+constexpr std::size_t kUncheckedDigits = kIssueTimeDigits + kNonceDigits;
+
+struct SessionParameters {
+  std::string_view id;
+  std::uint64_t sequence = 0;
+  std::uint64_t oldest = 0;
+};
+
+Result<SessionParameters> ParseSessionParameters(const Target& target) {
+  SessionParameters parsed;
+  for (const auto& [name, value] : target.query) {
+    if (name == "session") {
+      if (value.size() != kUncheckedDigits + kChecksumDigits ||
+          value.find_first_not_of("0123456789abcdef") != std::string::npos) {
+        return BadParameter(name, value, "an ID from POST /v1/sessions");
+      }
+      parsed.id = value;
+    } else if (IsSessionParameter(name)) {
+      std::uint64_t& number = name == "sequence" ? parsed.sequence : parsed.oldest;
+      const char* const end = value.data() + value.size();
+      if (std::from_chars(value.data(), end, number).ptr != end || number == 0) {
+        return BadParameter(name, value, "a positive 64-bit integer");
+      }
+    }
+  }
+  if (parsed.id.empty() || parsed.sequence == 0) {
+    return Error(Errc::kInvalidArgument,
+                 "a write in a session needs both ?session= and ?sequence=");
+  }
+  if (parsed.oldest > parsed.sequence) {
+    return BadParameter("oldest", std::to_string(parsed.oldest), "at most the value of ?sequence=");
+  }
+  if (parsed.oldest == 0) parsed.oldest = parsed.sequence;
+  return parsed;
+}
+
+}  // namespace
+
+bool IsSessionParameter(std::string_view name) {
+  return name == "session" || name == "sequence" || name == "oldest";
+}
+
+HttpResponse HttpSessions::Create(const HttpRequest& request, const Target& target) const {
+  if (request.verb != Verb::kPost) return MethodNotAllowed(request.method, "POST");
+  if (!target.query.empty() || !request.body.empty() || request.too_large) {
+    return BadRequest("this route accepts no query parameters and no body");
+  }
+  if (!node_.ready()) {
+    return ErrorResponse(Errc::kUnavailable, "this node is starting or stopping; use another node");
+  }
+  if (node_.format_level() < kFormatLevel5) {
+    return ErrorResponse(
+        Errc::kImpossible,
+        "sessions need format level 5: upgrade all nodes, then run 'decree upgrade finalize'");
+  }
+  return {.content_type = "application/json",
+          .body = "{" + NewIdMember(executor_.WallNow()) + "}\n"};
+}
+
+std::optional<HttpResponse> HttpSessions::Attach(const Target& target, Operation* write) const {
+  const auto of_session = [](const auto& parameter) { return IsSessionParameter(parameter.first); };
+  if (std::ranges::none_of(target.query, of_session)) return std::nullopt;
+  const Result<SessionParameters> given = ParseSessionParameters(target);
+  if (!given) return BadRequest(given.error().detail());
+  if (!write->idempotency_key.empty()) {
+    return BadRequest("a write takes either a session or an Idempotency-Key, not both");
+  }
+  // The node that issued the ID knew the level, so this one is about to learn it.
+  if (!node_.cluster() || node_.format_level() < kFormatLevel5) {
+    return ErrorResponse(Errc::kUnavailable, "this node has not reached format level 5 yet");
+  }
+  const std::string hash = ToHex(HashOf(given->id.substr(0, kUncheckedDigits)));
+  if (!hash.ends_with(given->id.substr(kUncheckedDigits))) {
+    return ErrorResponse(Errc::kSessionExpired,
+                         "the session was not issued for this token by this cluster",
+                         NewIdMember(executor_.WallNow()));
+  }
+  const std::uint64_t client = *ParseHex64(std::string_view(hash).substr(0, kHex64Digits));
+  write->session = {.client = std::max<std::uint64_t>(client, 1),
+                    .sequence = given->sequence,
+                    .acked_below = given->oldest,
+                    .opened = ImplicitlyOpened(*ParseHex64(given->id.substr(0, kIssueTimeDigits)))};
+  return std::nullopt;
+}
+
+HttpResponse HttpSessions::Expired(const OperationResult& result) const {
+  HttpResponse response = ErrorResponse(result.code, DetailOf(result.code, result),
+                                        NewIdMember(result.command.version));
+  AddPlace(result, &response);
+  return response;
+}
+
+// Nodes of all releases must agree on it (docs/storage-formats.md).
+TokenHash HttpSessions::HashOf(std::string_view unchecked_id) const {
+  return HashToken(ClusterName(node_.cluster()).append(ToHex(token_)).append(unchecked_id));
+}
+
+// The nonce is hashed because the same generator picks the IDs of this node's own sessions.
+std::string HttpSessions::NewIdMember(WallMs issued_ms) const {
+  const std::string random = ToHex64(executor_.RandomWord()) + ToHex64(executor_.RandomWord());
+  const std::string id = ToHex64(issued_ms) + ToHex(HashToken(random)).substr(0, kNonceDigits);
+  const std::string hash = ToHex(HashOf(id));
+  return R"("session":")" + id + hash.substr(hash.size() - kChecksumDigits) + '"';
+}
+
+}  // namespace decree::net

@@ -1,0 +1,27 @@
+// Implicit sessions (kv/api/implicit_session.h) with whole nodes.
+#include <gtest/gtest.h>
+
+#include "kv/base/mark.h"
+#include "tests/sim/scenarios/scenario_fixture.h"
+
+namespace decree::sim {
+namespace {
+
+class SessionScenarioTest : public ScenarioTest {};
+
+TEST_F(SessionScenarioTest, LateDuplicatesOfEvictedSessionsDoNotRunAgain) {
+  Form(3, {.shards = 2, .max_wall_skew_ms = 500, .sessions = {.sessions = 3, .unscaled_depth = 0}});
+  StartLoad({.max_think = 800 * kMillis, .transactions = {.max_pause = 200 * kMillis}});
+  for (MachineId victim = 1; victim <= 3; ++victim) {
+    world_.RunFor(4 * kSeconds);
+    cluster_->node(victim).Crash();
+    world_.RunFor(2 * kSeconds);
+    cluster_->BootAll();
+  }
+  StopLoad();
+  ExpectAllIsWell();
+  EXPECT_TRUE(MarksReached().at("implicit_session_too_old"));
+}
+
+}  // namespace
+}  // namespace decree::sim

@@ -1,0 +1,108 @@
+#include "kv/api/implicit_session.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/store/machine_fixture.h"
+
+namespace decree::store {
+namespace {
+
+class ImplicitSessionTest : public testing::Test, protected MachineOnDisk {
+ protected:
+  static constexpr WallMs kMinute = 60'000;
+
+  static Command PutOf(std::uint64_t client, WallMs issued_ms, std::uint64_t sequence = 1) {
+    Command put = PutCommand("k", "v");
+    put.session = {client, sequence, sequence, ImplicitlyOpened(issued_ms)};
+    return put;
+  }
+  Errc CodeOf(const Command& command) { return DoAtLevel5(command).code; }
+};
+
+TEST_F(ImplicitSessionTest, ARepeatGetsTheFirstResultForAnHour) {
+  const Command put = PutOf(7, time_ms());
+  const CommandResult first = DoAtLevel5(put);
+  EXPECT_TRUE(first.created);
+  Do(OpenCommand(8));
+  PassTime(60 * kMinute);
+  EXPECT_EQ(facts().sessions, 1U);  // it does not delay the end of the other one
+  Reopen();
+  EXPECT_EQ(Encode(DoAtLevel5(put)), Encode(first));
+  EXPECT_EQ(machine().NextExpiry(), time_ms() + 70 * kMinute);
+}
+
+TEST_F(ImplicitSessionTest, AnAcknowledgedWriteTakesNoSpaceAndDoesNotRunAgain) {
+  for (std::uint64_t sequence = 1; sequence <= 20; ++sequence) DoAtLevel5(PutOf(7, 5, sequence));
+  EXPECT_EQ(RowsWith("r"), 1U);
+  EXPECT_EQ(CodeOf(PutOf(7, 5, 19)), Errc::kSessionExpired);
+  EXPECT_EQ(facts().last_version, 20U);
+}
+
+TEST_F(ImplicitSessionTest, AnExpiredSessionStaysClosedAfterASplitAndARestart) {
+  EnterLevel4();
+  const Command put = PutOf(7, time_ms());
+  DoAtLevel5(put);
+  PassTime(70 * kMinute);
+  EXPECT_EQ(RowsWith("s") + RowsWith("r"), 0U);
+  Split();
+  Reopen();
+  const CommandResult late = DoAtLevel5(put);
+  EXPECT_EQ(late.code, Errc::kSessionExpired);
+  EXPECT_EQ(late.version, time_ms());
+  EXPECT_EQ(facts().last_version, 1U);
+}
+
+TEST_F(ImplicitSessionTest, ShortLivedClientsEvictTheLeastRecentlyUsedAndNeverRunTwice) {
+  Reopen({}, {.sessions = 4});
+  Do(OpenCommand(100));
+  Do(OpenCommand(101));
+  for (std::uint64_t client = 1; client <= 20; ++client) {
+    EXPECT_EQ(CodeOf(PutOf(client, client)), Errc::kOk);
+    EXPECT_EQ(CodeOf(PutOf(99, 1, client)), Errc::kOk);
+    EXPECT_EQ(CodeOf(InSession(PutCommand("k", "v"), 100, client)), Errc::kOk);
+  }
+  EXPECT_EQ(CodeOf(InSession(PutCommand("k", "v"), 101, 1)), Errc::kSessionExpired);
+  for (std::uint64_t client = 1; client <= 20; ++client) {
+    EXPECT_EQ(CodeOf(PutOf(client, client)), client <= 18 ? Errc::kSessionExpired : Errc::kOk);
+  }
+  EXPECT_EQ(facts().last_version, 60U);
+}
+
+TEST_F(ImplicitSessionTest, ARefusalNamesAnIssueTimeThatIsAccepted) {
+  Reopen({}, {.sessions = 1});
+  const CommandResult early = DoAtLevel5(PutOf(1, time_ms() + kMinute + 1));
+  EXPECT_EQ(early.code, Errc::kSessionExpired);
+  EXPECT_EQ(CodeOf(PutOf(2, time_ms() + kMinute)), Errc::kOk);
+  EXPECT_EQ(CodeOf(PutOf(3, early.version)), Errc::kOk);
+  const CommandResult behind_the_evicted = DoAtLevel5(PutOf(4, time_ms()));
+  EXPECT_EQ(behind_the_evicted.code, Errc::kSessionExpired);
+  EXPECT_EQ(CodeOf(PutOf(5, behind_the_evicted.version)), Errc::kOk);
+}
+
+TEST_F(ImplicitSessionTest, IssueTimesFollowACorrectedClock) {
+  const WallMs wall_ms = time_ms() + 60 * kMinute;
+  EXPECT_EQ(DoAtLevel5(PutOf(1, wall_ms), -3'600'000).code, Errc::kOk);
+  EXPECT_EQ(DoAtLevel5(PutOf(2, 0)).version, wall_ms);
+}
+
+TEST_F(ImplicitSessionTest, CannotReadOrReleaseTheResultOfANativeSession) {
+  const std::uint64_t opened = Do(OpenCommand(7)).version;
+  Do(InSession(PutCommand("k", "v"), 7, 1));
+  EXPECT_EQ(CodeOf(PutOf(7, opened, 1)), Errc::kSessionExpired);
+  EXPECT_EQ(CodeOf(PutOf(7, opened, 2)), Errc::kSessionExpired);
+  EXPECT_TRUE(Do(InSession(PutCommand("k", "v"), 7, 1)).created);
+}
+
+TEST_F(ImplicitSessionTest, IsUnknownInASlotOfAnEarlierLevel) {
+  EXPECT_EQ(Encode(Do(PutOf(7, time_ms()))), Encode(Do(InSession(PutCommand("k", "v"), 8, 1))));
+  EXPECT_EQ(facts().sessions, 0U);
+}
+
+TEST_F(ImplicitSessionTest, TheAlarmCountsTenMinutesOfSessions) {
+  DoAtLevel5(PutOf(7, time_ms()));
+  EXPECT_EQ(machine().sessions().RecentPart(1000, time_ms() + 10 * kMinute), 1000U);
+  EXPECT_EQ(machine().sessions().RecentPart(1000, time_ms() + 50 * kMinute), 200U);
+}
+
+}  // namespace
+}  // namespace decree::store
