@@ -217,8 +217,13 @@ AdminResponse AdminProblem(const Problem& problem, std::string_view detail) {
 
 AdminResponse AdminProblem(Errc code, const std::string& detail) {
   const auto [status, title] = StatusOf(code);
+  // A replica that loses its leadership, and a call that times out, report only a code.
+  const std::string fallback =
+      code == Errc::kOutcomeUnknown
+          ? "the placement group leader changed or timed out before it confirmed the request"
+          : std::string(title);
   return AdminProblem({status, title, ErrcName(code), IsRetryable(code), MaybeApplied(code)},
-                      detail);
+                      detail.empty() ? fallback : detail);
 }
 
 }  // namespace decree::node

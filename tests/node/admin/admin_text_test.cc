@@ -31,5 +31,11 @@ TEST_F(AdminServiceTest, ErrorQuotesABoundedPartOfTheOffendingValue) {
   EXPECT_LT(Ask("PATCH", "settings", body).body.size(), 400u);
 }
 
+TEST(AdminProblemTest, AnErrorWithoutADetailGetsOne) {
+  EXPECT_THAT(AdminProblem(Errc::kOutcomeUnknown, "").body,
+              ::testing::HasSubstr("placement group leader changed or timed out"));
+  EXPECT_EQ(json::parse(AdminProblem(Errc::kBusy, "").body).at("detail").as_string(), "Busy");
+}
+
 }  // namespace
 }  // namespace decree::node
