@@ -44,6 +44,24 @@ def test_its_former_peers_stop_it_over_tls(cluster):
     _expect_refusal_then_rejoin(cluster)
 
 
+def test_it_is_stopped_after_its_id_was_removed(cluster):
+    first, second, *_ = cluster.of(4, 1)
+    cluster.expect_equal_replicas()
+    _wipe(first)
+    for action in ("drain", "remove"):
+        wait_until(action, lambda: cluster.cli("node", action, "1").returncode == 0, 120, every=1)
+    wait_until("it is removed",
+               lambda: second.get_json("/v1/admin/cluster")["nodes_total"] == 3, 120)
+    for node in cluster.live():  # or a link to the former member could still claim its address
+        node.kill()
+        node.start()
+    first.spawn()
+    expect(first.ended(30) == 1 and "start with --join" in first.log(), first.log())
+    _wipe(first)
+    first.flags += ["--join", f"{second.host}:{second.rpc}"]
+    expect(first.start().id == 5, "a new member can use the address")
+
+
 def test_only_a_node_certificate_can_stop_it(cluster):
     ca = with_tls(cluster)
     node = cluster.nodes[0]

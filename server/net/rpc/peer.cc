@@ -11,6 +11,8 @@ namespace decree::net {
 namespace {
 
 constexpr Duration kMeasureEvery = 1s;  // the round trip
+// A cluster that ignores a claim is there on purpose, and logs each one.
+constexpr Duration kClaimAgainAfter = 60s;
 constexpr char kIsHttpPort[] = "it is an HTTP port, not a node's --listen port";
 
 std::uint64_t Jittered(std::uint64_t word, Duration upto) {
@@ -128,6 +130,12 @@ void Peer::IdentityChanged() {
 
 void Peer::EndBackoff() {
   worker_.Post([self = shared_from_this()] { self->retry_at_ = Instant{}; });
+}
+
+void Peer::Claim() {
+  worker_.Post([self = shared_from_this()] {
+    if (self->worker_.Now() >= self->claim_at_) self->Kick();
+  });
 }
 
 void Peer::Shutdown() {
@@ -248,6 +256,7 @@ void Peer::OnHello(const Frame& frame) {
 // cannot precede every Hello.
 void Peer::OnOtherCluster(ClusterId theirs, ClusterId ours) {
   const bool claim = node_ && !claims_;
+  if (claims_) claim_at_ = worker_.Now() + kClaimAgainAfter;
   const char* const consequence =
       node_ ? ""
             : "; this address is ignored and the node stays in its cluster, because --join can "

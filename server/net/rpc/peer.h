@@ -44,6 +44,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   void SetAddress(const std::string& address);
   void IdentityChanged();
   void EndBackoff();
+  void Claim();     // dials although there is nothing to send
   void Shutdown();  // answers all calls; dials no more
   void Sever();     // only when no worker runs: lets go of the link
   // Adds what this link did; `shows`: it tells whether the node can be reached.
@@ -123,6 +124,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   Instant sweep_for_ = kNever;  // the deadline whose timer counts
   Instant retry_at_{};
   Instant measure_at_{};
+  Instant claim_at_{};
   Duration backoff_{};
   bool claims_ = false;     // this connection starts with FrameType::kClaim
   bool told_ = false;       // the failure was logged; once until it works again

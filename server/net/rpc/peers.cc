@@ -59,6 +59,7 @@ struct Peers::Impl {
   std::map<NodeId, std::string> addresses;
   std::map<PeerKey, std::shared_ptr<Peer>> peers;
   std::map<std::string, std::shared_ptr<Peer>> by_address;  // while joining
+  std::map<std::string, std::shared_ptr<Peer>> claimed;
   std::vector<std::shared_ptr<Peer>> all;
   bool shut = false;
 };
@@ -161,6 +162,14 @@ void Peers::CallAddress(Executor& on, const std::string& rpc_address, RpcRequest
     answer.detail = "this node is stopping";
     reply(std::move(answer));
   });
+}
+
+void Peers::ClaimAddress(NodeId node, const std::string& rpc_address) {
+  const std::lock_guard lock(impl_->mutex);
+  if (impl_->shut) return;
+  std::shared_ptr<Peer>& peer = impl_->claimed[rpc_address];
+  if (!peer) peer = impl_->Make(node, rpc_address, node.value);
+  peer->Claim();
 }
 
 void Peers::SetAddresses(std::map<NodeId, std::string> rpc_addresses) {

@@ -32,6 +32,9 @@ class Transport {
   // The same to an address: before a node knows who lives there (join).
   virtual void CallAddress(Executor& on, const std::string& rpc_address, RpcRequest request,
                            RpcReply reply) = 0;
+  // Tells a process of another cluster at the address that `node` lived there (founder_guard.h).
+  // Links to members do so by themselves. Any thread.
+  virtual void ClaimAddress(NodeId /*node*/, const std::string& /*rpc_address*/) {}
   // Who lives where. Called whenever the node learns of it; replaces the former table. Any thread.
   virtual void SetAddresses(std::map<NodeId, std::string> rpc_addresses) = 0;
   // Who this node is, for Hello: known after bootstrap, join or restart. Any thread.

@@ -10,6 +10,8 @@ namespace {
 
 // Running peers call within a second. This also covers those that start after a common outage.
 constexpr Duration kClaimableFor = std::chrono::minutes(10);
+// Long enough to repair a machine. After that, its address is likely to have another use.
+constexpr WallMs kClaimAfterDeathMs = std::chrono::days(30) / milliseconds(1);
 
 Error FoundedByMistake(ClusterId claimant) {
   return {Errc::kWrongCluster,
@@ -21,6 +23,17 @@ Error FoundedByMistake(ClusterId claimant) {
 }
 
 }  // namespace
+
+// Only node 1 can have started without --join. If it was removed alive, it was retired on purpose.
+const rebalance::NodeRecord* FindLostFirstNode(const rebalance::PlacementState& state, WallMs now) {
+  const rebalance::NodeRecord* first = state.Node(NodeId{1});
+  if (!first || first->state != rebalance::NodeState::kRemoved || !first->dead()) return nullptr;
+  if (now > first->dead_since_ms + kClaimAfterDeathMs) return nullptr;
+  for (const auto& [id, node] : state.nodes()) {
+    if (id != first->id && node.rpc == first->rpc) return nullptr;
+  }
+  return first;
+}
 
 Status FounderGuard::Start(const BootResult& boot) {
   if (!boot.identity.founder) return {};

@@ -14,6 +14,9 @@
 
 namespace decree::node {
 
+// The removed first node whose address the placement leader still claims; null if there is none.
+const rebalance::NodeRecord* FindLostFirstNode(const rebalance::PlacementState& state, WallMs now);
+
 class FounderGuard {
  public:
   FounderGuard(ControlContext& node, Catalogs& catalogs, const MapCache& maps)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/api/limits.h"
+#include "server/node/control/founder_guard.h"
 #include "server/node/worker/placement_machine.h"
 
 namespace decree::node {
@@ -68,6 +69,10 @@ Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request, Format
 
 void PlacementDesk::OnReport(NodeReport report, FormatLevel used) {
   if (!leading_) return;
+  if (report.node.id == self() && state()) {  // twice a second, without a timer of its own
+    const rebalance::NodeRecord* lost = FindLostFirstNode(*state(), Time());
+    if (lost) node_->transport->ClaimAddress(lost->id, lost->rpc);
+  }
   upgrader_.OnReport(report.node.id, used);
   repeated_copies_.OnReport(report, executor().Now());
   leader_.OnReport(std::move(report));

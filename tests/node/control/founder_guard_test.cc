@@ -61,5 +61,41 @@ TEST_F(FounderGuardTest, AClusterOfTwoIgnoresClaims) {
   EXPECT_TRUE(SurvivesClaim());
 }
 
+class LostFirstNodeTest : public ::testing::Test {
+ protected:
+  // Node 2 takes over all replicas.
+  LostFirstNodeTest() {
+    Apply(rebalance::Bootstrap{ClusterId{7}, 1, 1, {.rpc = "n:1", .disks = {{Incarnation{1}}}}});
+    Apply(rebalance::RegisterNode{{.rpc = "n:2", .disks = {{Incarnation{2}}}}});
+    for (const ShardId shard : {ShardId{0}, kPlacementShard}) {
+      Apply(rebalance::FollowLog{shard, {Epoch{9}, {{ReplicaId{9}, NodeId{2}, Incarnation{2}}}}});
+    }
+  }
+  void Apply(const rebalance::PlacementChange& change) {
+    slot_ = slot_.Next();
+    EXPECT_EQ(state_.Apply(slot_, 1, {NodeId{2}, change}).code, Errc::kOk);
+  }
+  void Set(rebalance::NodeState next) { Apply(rebalance::SetNodeState{NodeId{1}, next, {}}); }
+  bool ClaimedOnDay(WallMs day) { return FindLostFirstNode(state_, day * 86'400'000) != nullptr; }
+
+  Slot slot_;
+  rebalance::PlacementState state_;
+};
+
+TEST_F(LostFirstNodeTest, ItsAddressIsClaimedForThirtyDaysOrUntilAMemberHasIt) {
+  Set(rebalance::NodeState::kDead);
+  EXPECT_FALSE(ClaimedOnDay(1)) << "the links to a member claim it";
+  Set(rebalance::NodeState::kRemoved);
+  EXPECT_TRUE(ClaimedOnDay(29));
+  EXPECT_FALSE(ClaimedOnDay(31));
+  Apply(rebalance::RegisterNode{{.rpc = "n:1", .disks = {{Incarnation{3}}}}});
+  EXPECT_FALSE(ClaimedOnDay(1));
+}
+
+TEST_F(LostFirstNodeTest, TheAddressOfANodeThatWasRemovedAliveIsFree) {
+  Set(rebalance::NodeState::kRemoved);
+  EXPECT_FALSE(ClaimedOnDay(1));
+}
+
 }  // namespace
 }  // namespace decree::node
