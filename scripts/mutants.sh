@@ -121,6 +121,7 @@ trap 'rm -rf "$results"' EXIT
 caught_by() {
   case $1 in
     *"a damaged move"*) echo "damaged moves" ;;
+    *"a new cluster of"*) echo "first writes" ;;
     *"a busy move"*) echo "busy moves" ;;
     *INV-*) grep -o 'INV-[0-9]*' <<<"$1" | head -1 ;;
     *"breaks rule "[TX]*) grep -o 'rule [TX][0-9]*' <<<"$1" | head -1 ;;

@@ -269,6 +269,10 @@
       "the format level rises although a node did not respond (F3)")                              \
   BUG(HINTS_SENT_AT_LEVEL_1, "placement", "server/node/replica/write/write_pipeline.cc",          \
       "a leader sends hints before the format level allows them (F2)")                            \
+  BUG(WIPED_FOUNDER_VOTES, "placement", "rebalance/placement/founding.cc",                        \
+      "an emptied disk recreates the voters that the founding gave it (P9)")                      \
+  BUG(PLACEMENT_FOUNDED_ALONE, "placement", "rebalance/placement/founding.cc",                    \
+      "the placement group of three founders starts with one voter")                              \
   BUG(STAMP_NOT_SAVED, "placement", "server/node/control/restore_guard.cc",                       \
       "peers hear of a disk's stamp that is not durable")                                         \
   BUG(ARCHIVE_SKIPS_A_SLOT, "snapshot", "server/node/replica/storage/log_archive.cc",             \

@@ -46,6 +46,9 @@ void Describe(const RegisterNode& change, DecreeRecord& record) {
 void Describe(const BootstrapAtLevel& change, DecreeRecord& record) {
   Describe(change.bootstrap, record);
 }
+void Describe(const Founding& change, DecreeRecord& record) {
+  Describe(Bootstrap{change.cluster, std::max(change.shards, 1U), change.replicas, {}}, record);
+}
 void Describe(const JoinAtLevel& change, DecreeRecord& record) { Describe(change.join, record); }
 void Describe(const RaiseFormatLevel& change, DecreeRecord& record) {
   record.kind = "format_level";
@@ -232,8 +235,9 @@ CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCo
       [&](const auto& change) {
         Describe(change, record);
         using Change = std::decay_t<decltype(change)>;
-        const bool first =
-            std::is_same_v<Change, Bootstrap> || std::is_same_v<Change, BootstrapAtLevel>;
+        const bool first = std::is_same_v<Change, Bootstrap> ||
+                           std::is_same_v<Change, BootstrapAtLevel> ||
+                           std::is_same_v<Change, Founding>;
         if (!first && !bootstrapped()) return Refuse(Errc::kUnavailable, "there is no cluster yet");
         return On(change, now);
       },

@@ -53,6 +53,7 @@ struct DiskRecord {
   // Failed because its node has not named it since then; 0: the node has named it last time. It may
   // come back, so its copies are replaced only after the delay of a dead node.
   WallMs missing_since_ms = 0;
+  bool operator==(const DiskRecord&) const = default;
   DECREE_FIELDS(incarnation, path, capacity_bytes, state, missing_since_ms)
 };
 
@@ -72,6 +73,7 @@ struct NodeRecord {
   WallMs maintained_until_ms = 0;
   bool dead() const { return dead_since_ms != 0; }
   bool maintained(WallMs now) const { return now < maintained_until_ms; }
+  bool operator==(const NodeRecord&) const = default;
   DECREE_FIELDS(id, name, rpc, http, zone, state, disks, dead_since_ms, maintained_until_ms)
 };
 
@@ -337,6 +339,16 @@ struct BootstrapAtLevel {
   Trailing<bool> split = {};  // the setting, from level 3 on
   DECREE_FIELDS(bootstrap, level, split)
 };
+// Level 5: the first decree of a cluster whose shards start with all their voters (founding.h).
+struct Founding {
+  ClusterId cluster;
+  std::uint32_t shards = 0;  // 0: one that splits
+  std::uint32_t replicas = 0;
+  FormatLevel level = 0;
+  std::vector<NodeRecord> nodes;  // the founders, which get the ids 1, 2... in this order
+  bool operator==(const Founding&) const = default;
+  DECREE_FIELDS(cluster, shards, replicas, level, nodes)
+};
 // RegisterNode, for a node that joins a cluster above the first format level. Refused (kConflict)
 // if the cluster is at another level by now.
 struct JoinAtLevel {
@@ -377,7 +389,7 @@ using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
-                 NoteComparison, ChangeLevel3Settings, StartSplit, SetSplitWaits>;
+                 NoteComparison, ChangeLevel3Settings, StartSplit, SetSplitWaits, Founding>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;
@@ -408,9 +420,6 @@ inline constexpr std::size_t kKeptDecrees = 100'000;
 inline constexpr std::size_t kMostApproved = 10'000;
 inline constexpr std::uint32_t kPlacementCopies = 3;
 
-// The disk that holds the first replica of a shard after Bootstrap: shards go round the disks, the
-// placement group lives on the first.
-Incarnation BootstrapDisk(const NodeRecord& first, ShardId shard);
 // What a move that has ended came to: "12.3 MiB in 4.1 s, writes waited 3 ms".
 std::string Account(const MoveRecord& move);
 // True if a move may go from its present stage to `next` (docs/rebalancing.md has the table).
@@ -512,6 +521,8 @@ class PlacementState {
   CommandResult On(const ChangeLevel3Settings& change, const Moment& now);
   CommandResult On(const StartSplit& change, const Moment& now);
   CommandResult On(const SetSplitWaits& change, const Moment& now);
+  CommandResult On(const Founding& change, const Moment& now);
+  void PlaceFirstReplicas();
   CommandResult Register(const RegisterNode& change, const Moment& now);
   CommandResult Start(const StartMove& change, ShardRecord& shard, bool approved,
                       const Moment& now);

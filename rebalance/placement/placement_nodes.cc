@@ -70,11 +70,6 @@ std::string WhatChanged(const NodeRecord& known, const NodeRecord& next) {
 
 }  // namespace
 
-Incarnation BootstrapDisk(const NodeRecord& first, ShardId shard) {
-  if (shard == kPlacementShard) return first.disks.front().incarnation;
-  return first.disks[shard.value % first.disks.size()].incarnation;
-}
-
 CommandResult PlacementState::On(const Bootstrap& change, const Moment& now) {
   if (bootstrapped()) {
     const bool again =
@@ -94,17 +89,9 @@ CommandResult PlacementState::On(const Bootstrap& change, const Moment& now) {
   cluster_ = change.cluster;
   settings_.replicas = change.replicas;
   AddNode(change.first, now);
-  const auto first_record = [&](ShardId shard) {
-    ShardRecord record;
-    record.entry.epoch = Epoch{1};
-    record.entry.replicas = {{ReplicaId{1}, NodeId{1}, BootstrapDisk(change.first, shard), true}};
-    record.last_replica = ReplicaId{1};
-    record.id = shard;
-    TouchShard(shard);
-    return record;
-  };
-  for (std::uint32_t i = 0; i < change.shards; ++i) shards_.push_back(first_record(ShardId{i}));
-  placement_ = first_record(kPlacementShard);
+  for (std::uint32_t i = 0; i < change.shards; ++i) shards_.emplace_back().id = ShardId{i};
+  placement_.id = kPlacementShard;
+  PlaceFirstReplicas();
   ranges_ = ShardRanges(change.shards);
   return Accept(1);
 }

@@ -259,6 +259,15 @@ class Cluster:
         self.wait_healthy()
         return self.nodes
 
+    def gatherers(self, count, shards):
+        """Nodes with --bootstrap-expect, not started yet. The first will found the cluster."""
+        ports = sorted((self.free_port() for _ in range(count)), key=str)
+        join = ",".join(f"127.0.0.1:{port}" for port in ports)
+        for port in ports:
+            self.new_node("--bootstrap-expect", str(count), "--join", join,
+                          "--shards", str(shards)).rpc = port
+        return self.nodes[-count:]
+
     def live(self):
         return [n for n in self.nodes if n.alive()]
 

@@ -31,6 +31,23 @@ def test_three_nodes_found_one_cluster_however_they_are_spelled(cluster):
     expect(nodes[2].call("PUT", kv("a"), b"1").status == 201, "PUT")
 
 
+def test_the_first_writes_survive_the_loss_of_the_first_node(cluster):
+    first, second, _ = nodes = cluster.gatherers(3, 64)
+    for node in nodes:
+        node.spawn()
+    for node in nodes:
+        node.await_ports()
+    targets = [kv(f"key{i}") + "?timeout=20s" for i in range(10)]
+    for target in targets:
+        expect(first.call("PUT", target, b"v", timeout=30).status == 201, "PUT")
+    first.kill()
+    for target in targets:
+        answer = second.call("GET", target, timeout=30)
+        expect(answer.body == b"v", f"{target}: {answer}")
+    second.set(moves_per_disk=3)
+    expect(second.get_json("/v1/admin/moves")["moves"] == [], "the founding needed moves")
+
+
 def test_nodes_that_all_changed_their_addresses_find_each_other(cluster):
     nodes = cluster.of(3, 4)
     expect(nodes[0].call("PUT", kv("a"), b"1").status == 201, "PUT")

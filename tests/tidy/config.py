@@ -300,7 +300,6 @@ COVERED_BY = {
     "server/node/snapshot/snapshot_fetch.cc":
         ("tests/node/replica/shard_host_test.cc", "LearnerInstalls..."),
     # Start, join, restart, reports and placement are the work of whole nodes.
-    "server/node/control/gathering.cc": ("tests/node/control/boot_test.cc", "GatherTest"),
     "server/node/control/cluster_search.cc": ("tests/node/control/boot_test.cc", "coming back"),
     "server/node/control/control_dispatcher.cc":
         ("tests/node/control/control_test.cc", "requests and failures of whole nodes"),

@@ -38,6 +38,23 @@ Result<WithLevel<Body>> DecodeWithLevel(std::string_view bytes) {
   return WithLevel<Body>{*std::move(body), 0};
 }
 
+// The same, followed by what format level 5 adds to it.
+template <class Body, class Extension>
+struct Extended {
+  Body body;
+  FormatLevel level = 0;
+  Trailing<Extension> extension = {};
+  DECREE_FIELDS(body, level, extension)
+};
+template <class Message>
+Result<Message> DecodeExtended(const RpcResponse& response) {
+  if (response.code != Errc::kOk) return response.code;
+  if (auto longer = Decode<Message>(response.body)) return longer;
+  auto body = Decode<decltype(Message::body)>(response.body);
+  if (!body) return body.error();
+  return Message{*std::move(body)};
+}
+
 // kRaiseFormat -> the newest FormatLevel that the node supports. With neither field it only asks.
 struct RaiseFormat {
   FormatLevel directories = 0;  // durably raise all data directories to this level
@@ -58,6 +75,8 @@ struct JoinAnswer {
   rebalance::TokenList tokens;
   DECREE_FIELDS(node, map, tokens)
 };
+// Extended if several nodes founded the cluster. Any member answers one of those.
+using JoinResponse = Extended<JoinAnswer, rebalance::Founding>;
 
 // kGetMap, by a node that does not find its cluster (cluster_search.h); clients send nothing.
 struct SearchCall {
@@ -75,6 +94,8 @@ struct GatherAnswer {
   std::string address;   // as it is advertised
   DECREE_FIELDS(cluster, gathers, token, address)
 };
+// Extended if the request is a format level of 5 or more, and the node would found at such a level.
+using GatherResponse = Extended<GatherAnswer, rebalance::NodeRecord>;
 
 struct SplitReport {
   Depth depth = 0;  // 0: the shard has never split, or this is a twin that awaits its Split

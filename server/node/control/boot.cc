@@ -6,18 +6,48 @@
 #include "kv/base/histogram.h"
 #include "kv/base/mark.h"
 #include "rebalance/placement/display_text.h"
+#include "rebalance/placement/founding.h"
 
 namespace decree::node {
 namespace {
 
 constexpr Duration kJoinPause = 200ms;
 
-consensus::Config Genesis(NodeId node) {
+consensus::Config Genesis(const ShardEntry& shard) {
   consensus::Config genesis;
-  genesis.epoch = Epoch{1};
+  genesis.epoch = shard.epoch;
   genesis.start = Slot{1};
-  genesis.voters = {{ReplicaId{1}, node}};
+  for (const ReplicaPlace& place : shard.replicas) {
+    genesis.voters.push_back({place.replica, place.node});
+  }
   return genesis;
+}
+
+// Creates the voters that the founding assigns to this disk, which has no identity yet. They cannot
+// have voted: no replica opens on such a disk, and emptying a disk changes its incarnation.
+Status SaveFirstShells(Catalog& catalog, const rebalance::Founding& founding, NodeId node) {
+  const rebalance::FoundingDisk here =
+      FindFoundingDisk(founding, {catalog.disk().incarnation(), catalog.disk().path()});
+  if (here.node != node) return {};
+  const Result<ShardMap> map = FirstMap(founding);
+  if (!map) return map.error();
+  std::vector<ReplicaShell> shells;
+  const auto add = [&](ShardId id) {
+    const ShardEntry& shard = *map->Find(id);
+    for (const ReplicaPlace& place : shard.replicas) {
+      if (place.disk == here.disk) shells.push_back({{id, place.replica}, Genesis(shard), {}});
+    }
+  };
+  add(kPlacementShard);
+  for (const ShardId id : map->Ids()) add(id);
+  return catalog.SaveShells(shells);
+}
+
+// Founders need each other's addresses before the placement group can choose its first decree.
+std::optional<ShardMap> ProvisionalMap(const Identity& identity) {
+  Result<ShardMap> map = FirstMap(*identity.founding);
+  if (!map || !map->Address(identity.node)) return std::nullopt;
+  return *std::move(map);
 }
 
 // Everything a disk holds that no identity stands for.
@@ -122,6 +152,7 @@ void Boot::Rejoin(const Identity& identity) {
   const FormatLevel level = AlignFormatLevels();
   OnEachDisk([&](Catalog& catalog) { return Adopt(catalog, identity, served); });
   if (catalogs_->Working().empty()) return Finish(*lost_disk_);
+  if (!newest) newest = ProvisionalMap(identity);
   Finish(BootResult{identity, std::move(newest), {}, level, true});
 }
 
@@ -155,7 +186,8 @@ Status Boot::Adopt(Catalog& catalog, const Identity& identity, bool served) {
     const Status cleared = Clear(catalog);
     if (!cleared) return cleared;
   }
-  return catalog.SaveIdentity(identity);
+  const Status saved = SaveFirstShells(catalog, *identity.founding, identity.node);
+  return saved ? catalog.SaveIdentity(identity) : saved;
 }
 
 // ---- a node that never was ----
@@ -176,8 +208,11 @@ void Boot::Begin() {
   Join(0);
 }
 
-Status Boot::SaveIdentity(const Identity& identity, FormatLevel level) {
+// Shells first, identity last: a crash in between leaves a directory without identity.
+Status Boot::Initialize(const Identity& identity, FormatLevel level,
+                        const rebalance::Founding& founding) {
   for (Catalog* catalog : catalogs_->Working()) {
+    if (Status saved = SaveFirstShells(*catalog, founding, identity.node); !saved) return saved;
     if (Status saved = catalog->SaveFormatLevel(level); !saved) return saved;
   }
   for (Catalog* catalog : catalogs_->Working()) {
@@ -187,40 +222,26 @@ Status Boot::SaveIdentity(const Identity& identity, FormatLevel level) {
   return {};
 }
 
-// Shells first, identity last: a crash in between leaves a directory without identity.
-void Boot::Found(FormatLevel level) {
-  Executor& executor = node_->control_executor();
-  const NodeId node{1};
-  const Status written = WriteFoundersShells(node);
-  if (!written) return Finish(written.error());
-  const Identity identity{ClusterId{executor.RandomWord() | 1}, node, node_->config.shards,
-                          node_->config.replicas, true};
-  const Status saved = SaveIdentity(identity, level);
+// The other founders learn of the cluster only once it is durable here, by joining it.
+void Boot::Found(FormatLevel level, const std::vector<rebalance::NodeRecord>& others) {
+  const NodeConfig& config = node_->config;
+  const ClusterId cluster{node_->control_executor().RandomWord() | 1};
+  rebalance::Founding founding{cluster, config.shards, config.replicas, level, others};
+  founding.nodes.insert(founding.nodes.begin(), DescribeNode(*node_, *catalogs_, NodeId{}));
+  Identity identity{cluster, NodeId{1}, config.shards, config.replicas, true};
+  if (!others.empty()) *identity.founding = founding;
+  const Status saved = Initialize(identity, level, founding);
   if (!saved) return Finish(saved.error());
-  Finish(BootResult{identity, std::nullopt, {}, level});
-}
-
-// Shard i on disk i modulo their number, as rebalance::BootstrapDisk says.
-Status Boot::WriteFoundersShells(NodeId node) {
-  const std::vector<Catalog*> disks = catalogs_->Working();
-  std::vector<std::vector<ReplicaShell>> shells(disks.size());
-  shells.front().push_back({{kPlacementShard, ReplicaId{1}}, Genesis(node), {}});
-  for (std::uint32_t shard = 0; shard < std::max(node_->config.shards, 1U); ++shard) {
-    shells[shard % disks.size()].push_back({{ShardId{shard}, ReplicaId{1}}, Genesis(node), {}});
-  }
-  Status written;
-  for (std::size_t i = 0; written && i < disks.size(); ++i) {
-    written = disks[i]->SaveShells(shells[i]);
-  }
-  return written;
+  Finish(BootResult{identity, ProvisionalMap(identity), {}, level});
 }
 
 void Boot::Gather() {
   const auto gathered = [self = shared_from_this()](Result<Gathering::Outcome> outcome) {
     if (!outcome) return self->Finish(outcome.error());
-    outcome->founder ? self->Found(outcome->format_level) : self->Join(0);
+    if (outcome->member) return self->Join(*outcome->member);
+    self->Found(outcome->format_level, outcome->other_founders);
   };
-  std::make_shared<Gathering>(*node_, gathered)->Run();
+  std::make_shared<Gathering>(*node_, join_by_.value_or(kNever), gathered)->Run();
 }
 
 // ---- joining ----
@@ -243,18 +264,19 @@ void Boot::OnJoinAnswer(std::size_t asked, bool with_level, const RpcResponse& r
   if (node_->stopping) return Finish(Error(Errc::kShuttingDown, "stopped while joining"));
   // The answer of release 0.1.0 to a request with a level.
   if (with_level && response.code == Errc::kInvalidArgument) return Join(asked, false);
-  Result<WithLevel<JoinAnswer>> answer = Errc::kUnavailable;
-  if (response.code == Errc::kOk) answer = DecodeWithLevel<JoinAnswer>(response.body);
+  Result<JoinResponse> answer = DecodeExtended<JoinResponse>(response);
   if (response.code == Errc::kImpossible || response.code == Errc::kWrongCluster) {
     return Finish(Error(response.code, rebalance::DisplayText(response.detail)));
   }
   if (!answer) return OnRefusal(asked, response);
   JoinAnswer& joined = answer->body;
   const FormatLevel level = std::max(answer->level, kFirstFormatLevel);
-  const Identity identity{joined.map.cluster, joined.node, 0, 0, false};
-  const Status saved = SaveIdentity(identity, level);
+  const Identity identity{joined.map.cluster, joined.node, 0, 0, false, answer->extension};
+  const Status saved = Initialize(identity, level, *identity.founding);
   if (!saved) return Finish(saved.error());
-  Finish(BootResult{identity, std::move(joined.map), std::move(joined.tokens), level});
+  // A founder's disk may be a copy or a snapshot from before it joined, which its peers can tell.
+  const bool founder = joined.node.value <= identity.founding->nodes.size();
+  Finish(BootResult{identity, std::move(joined.map), std::move(joined.tokens), level, founder});
 }
 
 void Boot::OnRefusal(std::size_t asked, const RpcResponse& response) {

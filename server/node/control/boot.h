@@ -18,10 +18,10 @@ namespace decree::node {
 
 struct BootResult {
   Identity identity;
-  std::optional<ShardMap> map;  // the last one known; none for a founder before its first decree
+  std::optional<ShardMap> map;  // the last one known; a sole founder starts without
   rebalance::TokenList tokens;  // of a node that has just joined
   FormatLevel format_level = kFirstFormatLevel;
-  bool rejoined = false;  // the identity came from the disks
+  bool rejoined = false;  // the cluster may know these disks from an earlier run
 };
 
 class Boot : public std::enable_shared_from_this<Boot> {
@@ -37,9 +37,9 @@ class Boot : public std::enable_shared_from_this<Boot> {
   static Status Adopt(Catalog& catalog, const Identity& identity, bool served);
   void Begin();
   FormatLevel AlignFormatLevels();
-  Status SaveIdentity(const Identity& identity, FormatLevel level);
-  void Found(FormatLevel level);
-  Status WriteFoundersShells(NodeId node);
+  Status Initialize(const Identity& identity, FormatLevel level,
+                    const rebalance::Founding& founding);
+  void Found(FormatLevel level, const std::vector<rebalance::NodeRecord>& others = {});
   void Gather();
   void Join(std::size_t next, bool with_level = true);
   void OnJoinAnswer(std::size_t asked, bool with_level, const RpcResponse& response);

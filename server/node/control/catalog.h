@@ -20,8 +20,10 @@ struct Identity {
   std::uint32_t shards = 0;    // founder only: as in NodeConfig
   std::uint32_t replicas = 0;  // founder only
   bool founder = false;
+  // If several nodes founded the cluster. Every member keeps it for a founder that comes late.
+  Trailing<rebalance::Founding> founding = {};
   bool operator==(const Identity&) const = default;
-  DECREE_FIELDS(cluster, node, shards, replicas, founder)
+  DECREE_FIELDS(cluster, node, shards, replicas, founder, founding)
 };
 
 struct ReplicaShell {

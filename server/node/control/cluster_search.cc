@@ -5,6 +5,7 @@
 
 #include "kv/base/mark.h"
 #include "kv/base/period.h"
+#include "rebalance/placement/founding.h"
 
 namespace decree::node {
 namespace {
@@ -25,7 +26,7 @@ void ClusterSearch::Start() {
 }
 
 bool ClusterSearch::Lost() const {
-  if (!maps_.map()) return true;
+  if (!maps_.map() || rebalance::IsProvisional(*maps_.map())) return true;
   const Instant heard = std::max(started_, link_.answered_at());
   return node_->control_executor().Now() - heard > kPatience;
 }
@@ -36,8 +37,10 @@ void ClusterSearch::Tick() {
   const bool others = !node_->config.join.empty() || (maps_.map() && maps_.map()->nodes.size() > 1);
   if (lost && !lost_ && others) {
     SOMETIMES(cluster_searched_at_join_addresses);
-    node_->Log(LogLevel::kInfo,
-               "cannot reach the placement group; asking all other known nodes for the shard map");
+    const bool forming = maps_.map() && rebalance::IsProvisional(*maps_.map());
+    node_->Log(LogLevel::kInfo, forming ? "waiting for a quorum of the cluster's first nodes"
+                                        : "cannot reach the placement group; asking all other "
+                                          "known nodes for the shard map");
   }
   lost_ = lost;
   for (std::size_t i = 0; lost && i < node_->config.join.size(); ++i) Ask(node_->config.join[i]);

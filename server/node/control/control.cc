@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/histogram.h"
 #include "kv/base/mark.h"
+#include "rebalance/placement/founding.h"
 
 namespace decree::node {
 namespace {
@@ -58,8 +60,8 @@ Control::Control(ControlContext& node)
       clocks_(node.control_executor(), ClockHooks(node)),
       reporter_(node, catalogs_, maps_, tokens_, restores_, clocks_, link_,
                 [this](const std::string& reason) { OnDuplicate(reason); }),
-      dispatcher_(node, {maps_, replicas_, placement_, restores_, duplicates_, search_, clocks_,
-                         format_, relay_, [this] { OnPlacementHost(); }}) {}
+      dispatcher_(node, {catalogs_, maps_, replicas_, placement_, restores_, duplicates_, search_,
+                         clocks_, format_, relay_, [this] { OnPlacementHost(); }}) {}
 
 Control::~Control() = default;
 
@@ -82,6 +84,7 @@ void Control::CheckReadiness(ReadinessScope scope, StrictReadiness::Done done) {
 
 void Control::Start(std::function<void(Status)> ready) {
   ready_ = std::move(ready);
+  started_ = node_->control_executor().Now();
   std::make_shared<Boot>(*node_, catalogs_, [this](Result<BootResult> boot) {
     OnBooted(std::move(boot));
   })->Run();
@@ -98,6 +101,10 @@ void Control::OnBooted(Result<BootResult> boot) {
   node_->transport->SetIdentity(identity_.cluster, identity_.node);
   tokens_.Start(std::move(boot->tokens));
   if (boot->map) maps_.Offer(std::move(*boot->map));
+  const Duration timeout = node_->config.join_timeout;
+  if (timeout > Duration{0} && maps_.map() && rebalance::IsProvisional(*maps_.map())) {
+    node_->control_executor().RunAt(started_ + timeout, [this] { OnJoinTimeout(); });
+  }
   restores_.Load();
   if (!boot->rejoined) return Admit();
   restores_.AskPeers(nullptr);
@@ -152,6 +159,7 @@ void Control::OnReplicasOpened() {
 // The next start takes a saved map for the proof that this node has served (boot.cc).
 void Control::ServeIfReady() {
   if (!opened_ || !maps_.saved() || !ready_ || node_->stopping) return;
+  if (rebalance::IsProvisional(*maps_.map())) return;
   node_->serving = true;
   reporter_.Start();
   relief_.Start();
@@ -164,24 +172,39 @@ void Control::FinishStart(Status status) {
   if (ready) ready(std::move(status));
 }
 
-void Control::ProposeBootstrap() {
-  if (bootstrap_proposed_) return;
-  bootstrap_proposed_ = true;
+// The other founders answered the gathering, and have stopped since.
+void Control::OnJoinTimeout() {
+  if (!rebalance::IsProvisional(*maps_.map())) return;
+  std::string text = "failed to form the cluster within " +
+                     FormatDuration(node_->config.join_timeout.count()) + ": found " +
+                     std::to_string(maps_.map()->nodes.size()) + " nodes, but they have no quorum";
+  const char* separator = "; check the nodes at ";
+  for (const NodeAddress& peer : maps_.map()->nodes) {
+    if (peer.node != identity_.node) text += std::exchange(separator, ", ") + peer.rpc;
+  }
+  FinishStart(Error(Errc::kUnavailable, text));
+}
+
+rebalance::PlacementChange Control::FirstDecree() {
+  if (identity_.founding->cluster) return *identity_.founding;
   rebalance::Bootstrap bootstrap{identity_.cluster, std::max(identity_.shards, 1U),
                                  identity_.replicas,
                                  DescribeNode(*node_, catalogs_, identity_.node)};
   const FormatLevel level = node_->format_level;
-  rebalance::PlacementChange change = bootstrap;
   const bool splits = identity_.shards == 0 && level >= kFormatLevel3;
   if (identity_.shards == 0 && !splits) {
     node_->Log(LogLevel::kWarn,
                "automatic shards need format level 3: run `decree upgrade finalize`, then turn the "
                "setting split on");
   }
-  if (level > kFirstFormatLevel) {
-    change = rebalance::BootstrapAtLevel{std::move(bootstrap), level, {splits}};
-  }
-  desk_.Propose(std::move(change), [this](CommandResult result) {
+  if (level == kFirstFormatLevel) return bootstrap;
+  return rebalance::BootstrapAtLevel{std::move(bootstrap), level, {splits}};
+}
+
+void Control::ProposeBootstrap() {
+  if (bootstrap_proposed_) return;
+  bootstrap_proposed_ = true;
+  desk_.Propose(FirstDecree(), [this](CommandResult result) {
     bootstrap_proposed_ = result.code == Errc::kOk;  // else again when this node leads again
   });
 }
@@ -197,7 +220,7 @@ void Control::OnPlacementHost() {
   if (!state) return;
   if (state->bootstrapped()) {
     maps_.Offer(state->Map());
-  } else if (identity_.founder && node_->LeadsPlacement()) {
+  } else if ((identity_.founder || identity_.founding->cluster) && node_->LeadsPlacement()) {
     ProposeBootstrap();
   }
 }
@@ -208,6 +231,7 @@ void Control::OnMapChanged(const ShardMap& map) {
   for (const NodeAddress& member : map.nodes) members.push_back(member.node);
   node_->has_peers = members.size() > 1;
   clocks_.SetMembers(identity_.node, members);
+  ServeIfReady();  // it may have replaced a provisional map
 }
 
 void Control::OnDiskFailed(store::Disk& disk, const Error& error) {

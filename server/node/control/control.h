@@ -39,6 +39,8 @@ class Control {
   void OnReplicasOpened();
   void ServeIfReady();
   void FinishStart(Status status);
+  void OnJoinTimeout();
+  rebalance::PlacementChange FirstDecree();
   void ProposeBootstrap();
   void OnPlacementHost();  // a replica of the placement group on this node changed
   void OnMapChanged(const ShardMap& map);
@@ -55,6 +57,7 @@ class Control {
   void CloseWorkers(std::function<void()> done);
 
   ControlContext* node_;
+  Identity identity_;
   // A part refers only to those above it. Events travel the other way through callbacks.
   Catalogs catalogs_;
   MapCache maps_;
@@ -73,11 +76,11 @@ class Control {
   ClockMonitor clocks_;
   Reporter reporter_;
   PlacementDesk desk_{*node_, restores_, clocks_, relay_};
-  PlacementService placement_{*node_, maps_, desk_, link_, duplicates_};
+  PlacementService placement_{*node_, maps_, desk_, link_, duplicates_, identity_};
   ControlDispatcher dispatcher_;
 
   std::function<void(Status)> ready_;
-  Identity identity_;
+  Instant started_;
   bool opened_ = false;  // the replicas on the disks
   bool bootstrap_proposed_ = false;
 };

@@ -62,9 +62,7 @@ void ControlDispatcher::Handle(NodeId from, RpcRequest&& request, RpcReply&& rep
   if (node_->stopping) return reply(Refusal(Errc::kUnavailable, "this node is stopping"));
   if (request.method == Method::kGather) {
     if (to_.duplicates.RefusesProbe(request)) return reply(Refusal(Errc::kConflict));
-    RpcResponse response = Success(Encode(DescribeGatherer(*node_, node_->cluster())));
-    if (!request.body.empty()) AppendEncoded(response.body, FoundingLevel(node_->config));
-    return reply(std::move(response));
+    return reply(AnswerGatherer(*node_, to_.catalogs, request));
   }
   if (!node_->cluster()) {
     return reply(Refusal(Errc::kBusy, "this node does not belong to a cluster yet"));

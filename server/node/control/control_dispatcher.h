@@ -17,6 +17,7 @@ namespace decree::node {
 class ControlDispatcher final : public WorkerListener {
  public:
   struct Handlers {
+    const Catalogs& catalogs;
     MapCache& maps;
     ReplicaManager& replicas;
     PlacementService& placement;

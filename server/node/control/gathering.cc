@@ -4,17 +4,20 @@
 #include <tuple>
 #include <utility>
 
+#include "kv/base/histogram.h"
+#include "server/node/control/boot.h"
+
 namespace decree::node {
 namespace {
 
 constexpr Duration kGatherPause = 200ms;
 constexpr std::uint64_t kGatherTimeoutMs = 1000;
+// With fewer nodes, a shard has one voter in any case.
+constexpr std::size_t kFewestFounders = 3;
 
-bool Lower(const GatherAnswer& a, const GatherAnswer& b) {
-  return std::tie(a.address, a.token) < std::tie(b.address, b.token);
+bool Lower(const GatherResponse& a, const GatherResponse& b) {
+  return std::tie(a.body.address, a.body.token) < std::tie(b.body.address, b.body.token);
 }
-
-}  // namespace
 
 GatherAnswer DescribeGatherer(const ControlContext& node, ClusterId cluster) {
   GatherAnswer self;
@@ -25,6 +28,19 @@ GatherAnswer DescribeGatherer(const ControlContext& node, ClusterId cluster) {
   return self;
 }
 
+}  // namespace
+
+RpcResponse AnswerGatherer(const ControlContext& node, const Catalogs& catalogs,
+                           const RpcRequest& request) {
+  GatherResponse self{DescribeGatherer(node, node.cluster()), FoundingLevel(node.config)};
+  if (request.body.empty()) return Success(Encode(self.body));
+  const Result<FormatLevel> asked = Decode<FormatLevel>(request.body);
+  if (self.body.gathers && asked && std::min(*asked, self.level) >= kFormatLevel5) {
+    *self.extension = DescribeNode(node, catalogs, NodeId{});
+  }
+  return Success(Encode(self));
+}
+
 FormatLevel FoundingLevel(const NodeConfig& config) {
   return std::min(config.format_level, config.newest_format_level);
 }
@@ -33,44 +49,75 @@ void Gathering::Run() {
   if (node_->stopping) {
     return done_(Error(Errc::kShuttingDown, "stopped while waiting to bootstrap"));
   }
-  present_ = {DescribeGatherer(*node_, ClusterId{})};
+  present_ = {GatherResponse{DescribeGatherer(*node_, ClusterId{})}};
+  silent_.clear();
   level_ = FoundingLevel(node_->config);
   missing_ = node_->config.join.size();
-  for (const std::string& address : node_->config.join) {
+  for (std::size_t i = 0; i < node_->config.join.size(); ++i) {
     node_->transport->CallAddress(
-        node_->control_executor(), address,
+        node_->control_executor(), node_->config.join[i],
         RpcRequest{Method::kGather, kPlacementShard, kGatherTimeoutMs, Encode(level_)},
-        [self = shared_from_this()](RpcResponse response) { self->OnAnswer(response); });
+        [self = shared_from_this(), i](RpcResponse response) { self->OnAnswer(i, response); });
   }
 }
 
-void Gathering::OnAnswer(const RpcResponse& response) {
-  Result<WithLevel<GatherAnswer>> answer = Errc::kUnavailable;
-  if (response.code == Errc::kOk) answer = DecodeWithLevel<GatherAnswer>(response.body);
-  if (answer && answer->body.cluster) cluster_found_ = true;
-  const auto same = [&](const GatherAnswer& known) { return known.token == answer->body.token; };
+void Gathering::OnAnswer(std::size_t asked, const RpcResponse& response) {
+  Result<GatherResponse> answer = DecodeExtended<GatherResponse>(response);
+  if (!answer) silent_.insert(node_->config.join[asked]);
+  if (answer && answer->body.cluster) member_ = asked;
+  const auto same = [&](const auto& known) { return known.body.token == answer->body.token; };
   if (answer && answer->body.gathers && std::none_of(present_.begin(), present_.end(), same)) {
     level_ = std::clamp(answer->level, kFirstFormatLevel, level_);
-    present_.push_back(std::move(answer->body));
+    present_.push_back(*std::move(answer));
   }
   if (--missing_ == 0) OnRound();
 }
 
 void Gathering::OnRound() {
   if (node_->stopping) return Run();
-  if (cluster_found_) return done_(Outcome{});
+  if (member_) return done_(Outcome{member_});
   const bool enough = present_.size() >= node_->config.bootstrap_expect;
   const bool lowest = std::min_element(present_.begin(), present_.end(), Lower) == present_.begin();
-  if (enough && lowest) return done_(Outcome{true, level_});
+  if (enough && lowest) return Found();
+  if (node_->control_executor().Now() >= deadline_) return done_(TimedOut());
   LogProgress();
   node_->RunAfter(kGatherPause, [self = shared_from_this()] { self->Run(); });
 }
 
+void Gathering::Found() {
+  Outcome outcome{std::nullopt, level_};
+  if (present_.size() < kFewestFounders) return done_(outcome);
+  if (level_ < kFormatLevel5) {
+    node_->Log(LogLevel::kWarn,
+               "at format level " + std::to_string(level_) +
+                   ", every shard starts with one replica, on this node; wait for "
+                   "/readyz?strict=true before writing data that must survive its loss");
+    return done_(outcome);
+  }
+  std::ranges::sort(present_, Lower);
+  for (std::size_t i = 1; i < present_.size(); ++i) {
+    outcome.other_founders.push_back(*present_[i].extension);
+  }
+  done_(outcome);
+}
+
+std::string Gathering::Progress() const {
+  return "found " + std::to_string(present_.size()) + " of " +
+         std::to_string(node_->config.bootstrap_expect) + " expected nodes";
+}
+
+Error Gathering::TimedOut() const {
+  std::string text = "failed to form the cluster within " +
+                     FormatDuration(node_->config.join_timeout.count()) + ": " + Progress();
+  const char* separator = "; no response from ";
+  for (const std::string& address : silent_) text += std::exchange(separator, ", ") + address;
+  return {Errc::kUnavailable,
+          text + "; start all nodes with the same join list and bootstrap_expect"};
+}
+
 void Gathering::LogProgress() {
   if (std::exchange(logged_, present_.size()) == present_.size()) return;
-  node_->Log(LogLevel::kInfo,
-             "waiting to bootstrap the cluster: found " + std::to_string(present_.size()) + " of " +
-                 std::to_string(node_->config.bootstrap_expect) + " expected nodes");
+  node_->Log(LogLevel::kInfo, "waiting to bootstrap the cluster: " + Progress());
 }
 
 }  // namespace decree::node

@@ -6,6 +6,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "rebalance/placement/founding.h"
 
 namespace decree::node {
 namespace {
@@ -19,8 +20,8 @@ void MapCache::Offer(ShardMap map) {
   if (map_ && map.version == map_->version) return;
   if (map_ && map.version < map_->version && !DECREE_BUG_MAP_VERSION_BACKWARDS) return;
   if (map.cluster != node_.cluster()) return;
-  const bool only_shards =
-      map_ && map.nodes == map_->nodes && Encode(map.placement) == Encode(map_->placement);
+  const bool only_shards = map_ && !rebalance::IsProvisional(*map_) && map.nodes == map_->nodes &&
+                           Encode(map.placement) == Encode(map_->placement);
   map_ = std::make_shared<const ShardMap>(std::move(map));
   node_.map_version = map_->version;
   node_.read_doors.Make(static_cast<std::uint32_t>(map_->shards.size()));

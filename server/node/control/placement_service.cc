@@ -6,6 +6,7 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
+#include "rebalance/placement/founding.h"
 #include "server/node/admin/admin_json.h"
 
 namespace decree::node {
@@ -102,6 +103,14 @@ void PlacementService::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& 
     return reply(Refusal(Errc::kWrongCluster,
                          "the joining node belongs to a different cluster; check --join"));
   }
+  // A founder has its id already, and the placement group may have no quorum without it.
+  const NodeId founder = FindFounder(*identity_.founding, join->body.node);
+  const FormatLevel level = node_->format_level;
+  if (founder && join->level >= level) {
+    if (!maps_.map()) return reply(Refusal(Errc::kBusy, "this node is starting"));
+    const JoinResponse answer{{founder, *maps_.map(), {}}, level, identity_.founding};
+    return reply(Success(Encode(answer)));
+  }
   if (node_->LeadsPlacement()) return RegisterJoiner(*join, std::move(reply));
   if (from) return reply(NotLeader());
   link_.Call(std::move(request), Repeat::kUnanswered, std::move(reply));
@@ -127,8 +136,8 @@ void PlacementService::RegisterJoiner(const WithLevel<JoinRequest>& join, RpcRep
     if (result.code == Errc::kOk) {
       const NodeId id{static_cast<std::uint32_t>(result.version)};
       node_->Log(LogLevel::kInfo, "node " + ToString(id) + " joined the cluster");
-      response.body = Encode(JoinAnswer{id, state->Map(), state->Tokens()});
-      if (told != 0) AppendEncoded(response.body, told);
+      const JoinResponse answer{{id, state->Map(), state->Tokens()}, told, identity_.founding};
+      response.body = told != 0 ? Encode(answer) : Encode(answer.body);
     }
     reply(std::move(response));
   });

@@ -14,8 +14,13 @@ namespace decree::node {
 class PlacementService {
  public:
   PlacementService(ControlContext& node, const MapCache& maps, PlacementDesk& desk,
-                   PlacementLink& link, DuplicateCheck& duplicates)
-      : node_(&node), maps_(maps), desk_(desk), link_(link), duplicates_(duplicates) {}
+                   PlacementLink& link, DuplicateCheck& duplicates, const Identity& identity)
+      : node_(&node),
+        maps_(maps),
+        desk_(desk),
+        link_(link),
+        duplicates_(duplicates),
+        identity_(identity) {}
 
   void HandleAdmin(NodeId from, RpcRequest&& request, RpcReply&& reply);
   void HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply);
@@ -34,6 +39,7 @@ class PlacementService {
   PlacementDesk& desk_;
   PlacementLink& link_;
   DuplicateCheck& duplicates_;
+  const Identity& identity_;
 };
 
 }  // namespace decree::node

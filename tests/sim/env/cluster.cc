@@ -1,5 +1,6 @@
 #include "tests/sim/env/cluster.h"
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <utility>
 
@@ -16,7 +17,7 @@ Cluster::Cluster(World& world, ClusterOptions options)
   atlas_.SetRoots(options_.shards);
 }
 
-Machine& Cluster::Add() {
+Machine& Cluster::Add(MachineId expected) {
   MachineOptions machine;
   machine.id = size() + 1;
   machine.workers = options_.workers;
@@ -48,7 +49,10 @@ Machine& Cluster::Add() {
   machine.config.snapshots_from_followers = options_.snapshots_from_followers;
   machine.config.sessions = options_.sessions;
   machine.config.history = options_.history;
-  for (MachineId id = 1; id <= size(); ++id) machine.config.join.push_back(AddressOf(id));
+  machine.config.bootstrap_expect = expected;
+  for (MachineId id = 1; id <= std::max(size(), expected); ++id) {
+    machine.config.join.push_back(AddressOf(id));
+  }
   machines_.push_back(std::make_unique<Machine>(world_, network_, std::move(machine)));
   machines_.back()->Boot();
   return *machines_.back();

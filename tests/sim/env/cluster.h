@@ -69,7 +69,8 @@ class Cluster {
   const ClusterOptions& options() const { return options_; }
 
   // A new machine, booted: the first founds the cluster, the others join it.
-  Machine& Add();
+  // The first `expected` machines form it together instead, as with --bootstrap-expect.
+  Machine& Add(MachineId expected = 0);
   MachineId size() const { return static_cast<MachineId>(machines_.size()); }
   Machine& node(MachineId id) { return *machines_.at(id - 1); }
   std::vector<MachineId> Up();  // started, not stopping, not paused

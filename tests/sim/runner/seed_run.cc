@@ -6,6 +6,7 @@
 #include "tests/sim/checkers/busy_move.h"
 #include "tests/sim/checkers/damaged_move.h"
 #include "tests/sim/checkers/final_checks.h"
+#include "tests/sim/checkers/first_writes.h"
 #include "tests/sim/checkers/liveness.h"
 #include "tests/sim/env/cluster.h"
 #include "tests/sim/faults/faults.h"
@@ -128,7 +129,7 @@ class Run {
   }
 
  private:
-  bool Form() {
+  void FoundAlone() {
     Machine& first = cluster_.Add();
     if (draw_.Chance(0.1)) {  // in the middle of founding the cluster
       first.CrashInDiskCall(1 + draw_.Below(60));
@@ -136,7 +137,12 @@ class Run {
       world_.RunFor(2 * Machine::kLongestDying);
     }
     if (!cluster_.WaitReady(5 * kSeconds)) world_.Fail("the first node does not come up");
-    for (MachineId i = 1; i < machines_; ++i) cluster_.Add();
+  }
+
+  bool Form() {
+    const bool together = Random(seed_ ^ 0x676174686572).Chance(0.15);
+    if (!together) FoundAlone();
+    while (cluster_.size() < machines_) cluster_.Add(together ? machines_ : 0);
     if (!cluster_.WaitReady(20 * kSeconds)) world_.Fail("the cluster does not form");
     std::string problem;
     // Half of the seeds let faults loose on the growing cluster.
@@ -305,6 +311,7 @@ std::string SeedReport::Shortfall() const {
 }
 
 // Of eight seeds, one also tries a damaged move and one a busy move, with each kind in turn.
+// Another loses a node of a cluster that is being founded.
 SeedReport RunSeed(const RunOptions& options) {
   constexpr std::uint64_t kPeriod = 8;
   SeedReport report = Run(options).Go();
@@ -317,6 +324,9 @@ SeedReport RunSeed(const RunOptions& options) {
   } else if (options.seed % kPeriod == kPeriod / 2) {
     problem = CheckBusyMove(options.seed, static_cast<BusyMoveKind>(turn % kBusyMoveKinds));
     ++report.compared["busy moves"];
+  } else if (options.seed % kPeriod == 2) {
+    problem = CheckFirstWrites(options.seed);
+    ++report.compared["new clusters"];
   }
   if (!problem.empty()) report.failures.push_back(std::move(problem));
   return report;
