@@ -233,6 +233,15 @@ std::string SweptShards(const Client& db) {
   return boost::json::serialize(swept);
 }
 
+void ExpectSwept(const Client& db, const std::string& swept) {
+  auto watch = db.Watch({.prefix = "k"});
+  ASSERT_TRUE(watch) << watch.error().ToString();
+  for (int i = 0; i < 1200 && SweptShards(db) != swept; ++i) {
+    ASSERT_FALSE(watch->Next(std::chrono::milliseconds(50))) << "a sweep causes no event";
+  }
+  EXPECT_EQ(SweptShards(db), swept) << kAdvice;
+}
+
 // Recorded from the programs of 0.3.0, at format level 3. Shard 1 has split into 1 and 3, and the
 // node was killed with 620 of 1,483 foreign keys left to sweep. The counts are those that 0.3.0
 // reached after a restart.
@@ -251,13 +260,7 @@ TEST(GoldenDiskTest, ASweepThatTheThirdReleaseBeganFinishes) {
                                                     {"in the log", "4"}});
   ASSERT_EQ(ContentsOf(db), expected) << kAdvice;
 
-  const std::string swept = "[[0,1522,21594],[1,736,6082],[3,747,6149]]";
-  auto watch = db.Watch({.prefix = "k"});
-  ASSERT_TRUE(watch) << watch.error().ToString();
-  for (int i = 0; i < 1200 && SweptShards(db) != swept; ++i) {
-    ASSERT_FALSE(watch->Next(std::chrono::milliseconds(50))) << "a sweep causes no event";
-  }
-  EXPECT_EQ(SweptShards(db), swept) << kAdvice;
+  ExpectSwept(db, "[[0,1522,21594],[1,736,6082],[3,747,6149]]");
   EXPECT_EQ(ContentsOf(db), expected) << kAdvice;
   const auto moved =
       db.Execute(WriteBatch().Add("a", -1).Add("b", 1), {.timeout = std::chrono::minutes(1)});
@@ -265,11 +268,41 @@ TEST(GoldenDiskTest, ASweepThatTheThirdReleaseBeganFinishes) {
   EXPECT_EQ(moved->at(0).value, "34") << kAdvice;
 }
 
-// Verifies a backup of release 0.3.0, and restores it into a new node.
-void ExpectRestored(const std::string& name, const Contents& expected, const ShardGaps& gaps = {}) {
+// Recorded from the programs of 0.4.0, at format level 4. Shard 1 has split and compacted. The node
+// was killed after shard 0 had split, before the recount. The last batch checked the range of the
+// token and kept a TTL. The counts are those that 0.4.0 reached after a restart.
+TEST(GoldenDiskTest, ACompactionThatTheFourthReleaseBeganFinishes) {
+  const store::TempDir dir;
+  Restore(std::string(kFourthRelease) + "/node", dir.Sub("node"));
+  NodeOptions options = OptionsFor(dir.Sub("node"));
+  options.shards = 2;
+  auto node = Node::Open(options);
+  ASSERT_TRUE(node) << node.error().ToString() << kAdvice;
+  const Client db = (*node)->client();
+  const Contents expected = WithNumberedKeys(1000, {{"a", "35"},
+                                                    {"b", "65"},
+                                                    {"for a century", "2"},
+                                                    {"in a blob file", std::string(9000, 'b')},
+                                                    {"in the log", "4"}});
+  ASSERT_EQ(ContentsOf(db), expected) << kAdvice;
+  ExpectSwept(db, "[[0,254,1739],[1,240,1618],[2,259,10774],[3,252,1694]]");
+  EXPECT_EQ(ContentsOf(db), expected) << kAdvice;
+
+  // The token is older than both splits, and covers the keys that begin with k10.
+  WriteBatch insert;
+  insert.CheckRange(GoldenFile("node_token.txt", kFourthRelease).Bytes("k10", "")).Put("k10x", "");
+  const auto first = db.Execute(insert, {.timeout = std::chrono::minutes(1)});
+  ASSERT_TRUE(first) << first.error().ToString() << kAdvice;
+  const auto second = db.Execute(insert, {.timeout = std::chrono::minutes(1)});
+  EXPECT_EQ(second.error(), Errc::kPreconditionFailed) << kAdvice;
+}
+
+// Verifies a backup of a release, and restores it into a new node.
+void ExpectRestored(const std::string& name, const Contents& expected, const ShardGaps& gaps = {},
+                    const char* release = kThirdRelease) {
   const store::TempDir dir;
   const std::string copy = dir.Sub("backup");
-  fs::copy(fs::path(kThirdRelease) / name, copy, fs::copy_options::recursive);
+  fs::copy(fs::path(release) / name, copy, fs::copy_options::recursive);
   const auto backup = Backup::OpenPartial(copy);
   ASSERT_TRUE(backup) << backup.error().ToString() << kAdvice;
   EXPECT_EQ(backup->manifest().GapsById().stale, gaps.stale) << kAdvice;
@@ -312,6 +345,18 @@ TEST(GoldenDiskTest, ABackupOfFormat4RestoresEachKeyOnce) {
 // Shards 0 and 1 come from a replica that missed both splits, so each has a RANGE file.
 TEST(GoldenDiskTest, APartialBackupOfFormat4RestoresRowsFromBeforeASplit) {
   ExpectRestored("backup-4-partial", WithNumberedKeys(32), {.stale = {0, 1, 3}});
+}
+
+// The second was taken when only one half of a split had dropped its foreign rows.
+TEST(GoldenDiskTest, BackupsOfTheFourthReleaseRestoreEachKeyOnce) {
+  const Contents expected = WithNumberedKeys(1000, {{"a", "40"},
+                                                    {"b", "60"},
+                                                    {"deleted later", "3"},
+                                                    {"for a century", "1"},
+                                                    {"in a blob file", std::string(9000, 'b')}});
+  for (const char* name : {"backup", "backup-split"}) {
+    ExpectRestored(name, expected, {}, kFourthRelease);
+  }
 }
 
 // The facts of a node, under the names that they have on its disk.

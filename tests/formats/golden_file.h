@@ -95,4 +95,14 @@ class GoldenFile {
   std::set<std::string> asked_;
 };
 
+// For examples that leave the fields of earlier releases empty.
+template <class T>
+void ExpectWrittenAndRead(GoldenFile& file, const std::string& name, const T& value) {
+  const std::string recorded = file.Bytes(name, Encode(value));
+  EXPECT_EQ(Encode(value), recorded) << name << kAdvice;
+  const Result<T> read = Decode<T>(recorded);
+  ASSERT_TRUE(read) << name << kAdvice;
+  EXPECT_EQ(Encode(*read), recorded) << name << kAdvice;
+}
+
 }  // namespace decree::formats

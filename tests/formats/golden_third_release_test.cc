@@ -12,15 +12,6 @@ namespace {
 
 constexpr ShardRange kRecordedRange{.shard = ShardId{11}, .prefix = 13, .depth = 4};
 
-template <class T>
-void ExpectWrittenAndRead(GoldenFile& file, const std::string& name, const T& value) {
-  const std::string recorded = file.Bytes(name, Encode(value));
-  EXPECT_EQ(Encode(value), recorded) << name << kAdvice;
-  const Result<T> read = Decode<T>(recorded);
-  ASSERT_TRUE(read) << name << kAdvice;
-  EXPECT_EQ(Encode(*read), recorded) << name << kAdvice;
-}
-
 TEST(GoldenThirdReleaseTest, CallsOfASplitAreWrittenAndReadAsBefore) {
   GoldenFile file("split_calls.txt", kThirdRelease);
   using node::ChangeKind;

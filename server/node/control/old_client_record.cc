@@ -13,12 +13,6 @@ constexpr Duration kOldClientSaveInterval = 10min;
 // A saved sighting also stands for those until the next save.
 constexpr WallMs kSavedOldClientMemoryMs = (kOldClientMemory + kOldClientSaveInterval) / 1ms;
 
-struct OldClientSighting {
-  std::string address;
-  WallMs time_ms = 0;
-  DECREE_FIELDS(address, time_ms)
-};
-
 }  // namespace
 
 void OldClientRecord::Load() {

@@ -10,6 +10,13 @@
 
 namespace decree::node {
 
+// As it is stored.
+struct OldClientSighting {
+  std::string address;
+  WallMs time_ms = 0;
+  DECREE_FIELDS(address, time_ms)
+};
+
 class OldClientRecord {
  public:
   OldClientRecord(const ControlContext& node, Catalogs& catalogs)
