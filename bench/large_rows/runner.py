@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
-               idle, large_shard, memory, move, native, overload, python_writes, ranges, rates,
-               rebalance, request_cpu, restart, scale_out, small, space, split, tail, tenfold,
-               tombstones, watch)
+               idle, large_shard, memory, move, native, overload, python_writes, range_commit,
+               ranges, rates, rebalance, request_cpu, restart, scale_out, small, space, split, tail,
+               tenfold, tombstones, watch)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -67,6 +67,7 @@ ROWS = {
     "latency": Row((native.single_put_filled,), filled=True, max_rounds=None),
     "put": Row((rates.hot_put, rates.put, rates.slow_put), filled=True, max_rounds=None),
     "range": Row((ranges.measure,), filled=True, max_rounds=None, default=False),
+    "range-commit": Row((range_commit.measure,), max_rounds=None, default=False),
     "wrk": Row((rates.beside_wrk,), filled=True, max_rounds=None, default=False),
     "overload": Row((overload.measure,), filled=True),
     "import": Row((rates.import_existing,), filled=True, max_rounds=2),

@@ -40,6 +40,7 @@ class Sizes:
     overload_s: int = 20
     imported_keys: int = 200_000
     memory_phase_s: int = 8
+    range_mb: int = 100
     large_values: int = 1024
     removed_keys: int = 150_000
     bulk_keys: int = 400_000
@@ -67,7 +68,8 @@ TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000,
              rebalance_keys=2000, native_keys=500, shard_counts=(1, 2, 4, 8), move_mib=4,
              sustained_s=2, bulk_keys=4000, overwritten_mib=1, overwrite_wait_s=1, calm_s=1,
              kills=1, tenfold_s=2, idle_connections=(50,), far_settle_s=1, far_phase_s=1,
-             large_shard_mib=4, large_import_keys=5000, restarts=1, queue_jobs=2000, watchers=100)
+             large_shard_mib=4, large_import_keys=5000, restarts=1, queue_jobs=2000, watchers=100,
+             range_mb=1)
 
 
 class Build(NamedTuple):

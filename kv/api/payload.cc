@@ -14,11 +14,6 @@ bool IsHashed(std::string_view payload) {
          payload.starts_with(kRootDepthPayloadFormat) || payload.starts_with(kLevel5PayloadFormat);
 }
 
-void SetFormatFlags(std::string_view payload, PayloadHeader& header) {
-  header.hashed = IsHashed(payload);
-  header.level_5 = payload.starts_with(kLevel5PayloadFormat);
-}
-
 std::uint8_t PayloadFormatOf(const PayloadHeader& header) {
   if (header.level_5) return kLevel5PayloadFormat;
   if (*header.root_depth) return kRootDepthPayloadFormat;
@@ -48,7 +43,10 @@ PayloadParts SplitPayload(std::string_view payload) {
 void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& header) {
   if (!header) return payload.push_back(static_cast<char>(kPlainPayloadFormat));
   payload.push_back(static_cast<char>(PayloadFormatOf(*header)));
-  Writer(payload).Sized(Encode(*header));
+  std::string bytes;
+  if (header->level_5) AppendEncoded(bytes, header->ranges);
+  AppendEncoded(bytes, *header);
+  Writer(payload).Sized(bytes);
 }
 
 Status CheckPayloadFormat(std::string_view payload) {
@@ -62,6 +60,16 @@ template <class T>
 bool DecodeInto(std::string_view bytes, T& into) {
   Reader reader(bytes);
   Get(reader, into);
+  return reader.done();
+}
+
+bool DecodeHeaderInto(std::string_view payload, PayloadHeader& header) {
+  Reader reader(*SplitPayload(payload).header);
+  header.hashed = IsHashed(payload);
+  header.level_5 = payload.starts_with(kLevel5PayloadFormat);
+  header.ranges.clear();
+  if (header.level_5) Get(reader, header.ranges);
+  Get(reader, header);
   return reader.done();
 }
 
@@ -98,16 +106,16 @@ std::string EncodePayload(const PayloadHeader& header, const CommandBatch& batch
 
 std::optional<PayloadHeader> DecodePayloadHeader(std::string_view payload) {
   if (!HasHeader(payload)) return std::nullopt;
-  Result<PayloadHeader> header = Decode<PayloadHeader>(*SplitPayload(payload).header);
-  if (!header) return std::nullopt;
-  SetFormatFlags(payload, *header);
-  return std::move(*header);
+  PayloadHeader header;
+  if (!DecodeHeaderInto(payload, header)) return std::nullopt;
+  return header;
 }
 
 std::string WithoutHints(std::string_view payload) {
   std::optional<PayloadHeader> header = DecodePayloadHeader(payload);
   if (!header) return std::string(payload);
   header->heads.clear();
+  header->ranges.clear();
   std::string stripped;
   AppendHeader(stripped, header);
   return stripped.append(SplitPayload(payload).batch);
@@ -139,10 +147,9 @@ DecodedPayload::DecodedPayload(const Blob& payload) : parts_(std::move(Spare()))
   const bool known = HasKnownFormat(View(payload));
   const PayloadParts split = known ? SplitPayload(*payload) : PayloadParts();
   std::optional<PayloadHeader>& header = parts_->header;
-  if (!split.header || !DecodeInto(*split.header, header ? *header : header.emplace())) {
+  if (!split.header || !DecodeHeaderInto(*payload, header ? *header : header.emplace())) {
     header.reset();
   }
-  if (header) SetFormatFlags(*payload, *header);
   parts_->has_batch = known && DecodeInto(split.batch, parts_->batch);
 }
 

@@ -15,6 +15,7 @@
 
 #include "decree/result.h"
 #include "kv/api/command.h"
+#include "kv/api/range_check.h"
 #include "kv/base/ids.h"
 #include "kv/base/shard_range.h"
 
@@ -24,7 +25,7 @@ inline constexpr std::uint8_t kPlainPayloadFormat = 3;  // format level 1: only 
 inline constexpr std::uint8_t kPayloadFormat = 4;       // a PayloadHeader, then the batch
 inline constexpr std::uint8_t kHashedPayloadFormat = 5;  // level 3: as 4, with `hashed` set
 inline constexpr std::uint8_t kRootDepthPayloadFormat = 6;  // level 4: as 5, with `root_depth`
-inline constexpr std::uint8_t kLevel5PayloadFormat = 7;     // as 5 or 6, with `level_5` set
+inline constexpr std::uint8_t kLevel5PayloadFormat = 7;     // as 5 or 6, with `level_5`, `ranges`
 
 // What applying a write needs to know of the row under its key.
 struct RowHead {
@@ -34,6 +35,16 @@ struct RowHead {
   std::size_t value_bytes = 0;
   bool operator==(const RowHead&) const = default;
   DECREE_FIELDS(exists, version, expires_at_ms, value_bytes)
+};
+
+// The keys of a checked range at an earlier slot, without those that expire by the batch's time.
+struct RangeHint {
+  Slot as_of;
+  bool complete = true;  // false: these are too many for the check, and there may be more
+  std::vector<txn::BucketDigest> digests = {};
+  // The earliest ones, in order: at most one more than there are keys beyond the expected number.
+  std::vector<WallMs> first_expiries = {};
+  DECREE_FIELDS(as_of, complete, digests, first_expiries)
 };
 
 struct PayloadHeader {
@@ -50,6 +61,9 @@ struct PayloadHeader {
   Trailing<std::optional<Depth>> root_depth = {};
   // The slot is applied by the rules of format level 5 (F4). Encoded as the payload's format.
   bool level_5 = false;
+  // Hints for the batch's range checks, in their order (T16). Encoded before the other fields, and
+  // only with `level_5`.
+  std::vector<std::optional<RangeHint>> ranges = {};
   DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms, root_depth)
 };
 
@@ -73,6 +87,21 @@ void VisitKeys(const CommandView& command, const Visitor& visit) {
   }
   for (const BatchOpView& op : command.ops) {
     if (!IsRange(op.kind)) visit(AccessOf(op));
+  }
+}
+
+// Visits each range check of the batch with its hint, or with null.
+template <class Visitor>
+void VisitRanges(const CommandBatchView& batch, const std::optional<PayloadHeader>& header,
+                 const Visitor& visit) {
+  std::size_t index = 0;
+  for (const CommandView& command : batch.commands) {
+    for (const BatchOpView& op : command.ops) {
+      if (!IsRange(op.kind)) continue;
+      const bool hinted = header && index < header->ranges.size() && header->ranges[index];
+      visit(op, hinted ? &*header->ranges[index] : nullptr);
+      ++index;
+    }
   }
 }
 

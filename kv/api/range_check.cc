@@ -28,12 +28,27 @@ bool IsValidCheck(const RangeCheck& check) {
   return true;
 }
 
+std::uint64_t HashOfVersion(std::string_view key, std::uint64_t version) {
+  return Hash64(Encode(version).append(key));
+}
+
 }  // namespace
+
+RangeDigest::RangeDigest(const std::vector<BucketDigest>& digests) {
+  for (const BucketDigest& each : digests) digests_.emplace_hint(digests_.end(), each.bucket, each);
+}
 
 void RangeDigest::Add(std::string_view key, std::uint64_t version) {
   const std::uint32_t bucket = BucketOf(key);
   BucketDigest& digest = digests_[bucket];
-  digest = {bucket, digest.keys + 1, digest.sum + Hash64(Encode(version).append(key))};
+  digest = {bucket, digest.keys + 1, digest.sum + HashOfVersion(key, version)};
+}
+
+void RangeDigest::Remove(std::string_view key, std::uint64_t version) {
+  const std::uint32_t bucket = BucketOf(key);
+  BucketDigest& digest = digests_[bucket];
+  digest = {bucket, digest.keys - 1, digest.sum - HashOfVersion(key, version)};
+  if (digest.keys == 0) digests_.erase(bucket);
 }
 
 std::vector<BucketDigest> RangeDigest::Take() {

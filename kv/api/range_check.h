@@ -59,7 +59,11 @@ struct BucketDigest {
 // Digests keys, which may come in any order.
 class RangeDigest {
  public:
+  RangeDigest() = default;
+  explicit RangeDigest(const std::vector<BucketDigest>& digests);
+
   void Add(std::string_view key, std::uint64_t version);
+  void Remove(std::string_view key, std::uint64_t version);  // undoes an Add
   std::vector<BucketDigest> Take();  // by bucket
 
  private:

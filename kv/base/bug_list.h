@@ -295,7 +295,7 @@
       "a cached row is served although a split gave its key to the other half")                   \
   BUG(PUT_LEAVES_RANGE_EMPTY, "reads", "kv/engine/empty_ranges.cc",                               \
       "scans skip a key that was put into a range of tombstones")                                 \
-  BUG(LATE_RANGE_TRUSTED, "reads", "server/node/replica/storage/tombstone_tracker.cc",            \
+  BUG(LATE_RANGE_TRUSTED, "reads", "server/node/replica/context/tombstone_tracker.cc",            \
       "scans skip a key that was put while its range was found empty")                            \
   BUG(FOREIGN_KEY_EXPIRES, "test", "kv/state/kv_apply.cc",                                        \
       "a foreign key expires where compaction has left it (X26)")                                 \
@@ -351,6 +351,8 @@
       "a range is not checked in a shard that a split has created (T14)")                         \
   BUG(RANGE_READ_MISSES_WRITES, "transaction", "kv/state/range_heads.cc",                         \
       "a range that was read before its slot lacks the writes in between")                        \
+  BUG(RANGE_HINT_MISSES_WRITES, "transaction", "kv/state/range_hints.cc",                         \
+      "a range hint is used without the writes that were applied after it (T16)")                 \
   BUG(TTL_NOT_KEPT, "transaction", "kv/txn/batch.cc",                                             \
       "a put that is to keep the TTL removes it")                                                 \
   BUG(CACHED_RANGE_MISSES_INSERT, "transaction", "kv/state/range_cache.cc",                       \

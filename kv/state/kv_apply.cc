@@ -100,7 +100,7 @@ Result<CommandResult> KvApply::Sweep(const CommandView& command) {
     ++removals_.keys;
     removals_.bytes += key.size() + current->head.value_bytes;
     rows_.Delete(DataKey(key));
-    heads_.Set(key, {});
+    heads_.Set(key, {}, current->head);
   }
   // A step of an earlier leader may come late.
   if (!step->next || *step->next > *split.sweep_from) split.sweep_from = step->next;
@@ -113,6 +113,10 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
   heads_.BeginSlot(slot_, header ? header->heads_as_of : slot_.Prev());
   hints_ = header && heads_.KnowsChangesAfter(header->heads_as_of) ? Hints(header->heads) : Hints();
   level_5_ = header && header->level_5;
+  range_hints_.clear();
+  VisitRanges(batch, header, [this](const BatchOpView& op, const RangeHint* hint) {
+    if (hint != nullptr) range_hints_.emplace(op.value.data(), hint);
+  });
   facts_.time_ms = std::max(facts_.time_ms, batch.time_ms);
   if (header && header->hashed && !facts_.apply_hash) {
     facts_.apply_hash = slot_.value;
@@ -297,7 +301,10 @@ Result<KvApply::Current> KvApply::Load(const KeyAccess& access, std::size_t inde
 }
 
 Result<txn::RangeState> KvApply::LoadRange(const BatchOpView& op) const {
-  const auto known = heads_.ranges().Validate(slot_, op, facts_.time_ms);
+  auto known = heads_.ranges().Validate(slot_, op, facts_.time_ms);
+  if (const auto hint = range_hints_.find(op.value.data()); !known && hint != range_hints_.end()) {
+    known = heads_.changes().Validate(txn::RangeCheck::Of(op), *hint->second, facts_.time_ms);
+  }
   if (known && !verify_heads_) return *known;
   const Result<txn::RangeState> stored = ValidateRange(rows_, op, facts_.time_ms);
   DECREE_CHECK(!known || !stored || *stored == *known);
@@ -333,7 +340,7 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
   }
   rows_.Write({DataKey(key), DataValue({result.version, result.expires_at_ms, value}),
                !current.head.exists || DECREE_BUG_ROW_TAKEN_FOR_FRESH});
-  heads_.Set(key, {true, result.version, result.expires_at_ms, value.size()});
+  heads_.Set(key, {true, result.version, result.expires_at_ms, value.size()}, current.head);
   ++facts_.keys;
   facts_.data_bytes += key.size() + value.size();
   result.expires_at_ms = ToWallTime(result.expires_at_ms, facts_.clock_offset_ms);
@@ -348,7 +355,7 @@ BatchOpResult KvApply::Delete(std::string_view key, const Current& current) {
   ++removals_.keys;
   removals_.bytes += key.size() + current.head.value_bytes;
   rows_.Delete(DataKey(key));
-  heads_.Set(key, {});
+  heads_.Set(key, {}, current.head);
   if (!current.live) return result;  // it had expired: its absence is no news
   result.version = ++facts_.last_version;
   result.created = true;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -95,6 +96,7 @@ class KvApply final : private txn::KeyStore {
   Slot slot_;
   bool level_5_ = false;  // of that slot
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
+  std::map<const char*, const RangeHint*> range_hints_;  // by the check's place in the payload
   Removals removals_;
   std::optional<Depth> compacted_depth_;
   std::size_t unhashed_writes_ = 0;  // of the slots before the apply hash began

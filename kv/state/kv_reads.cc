@@ -23,7 +23,7 @@ class RowKeyReader final : public txn::KeyReader {
   Result<txn::RangeState> LoadRange(const BatchOpView& op) const override {
     DECREE_CHECK(rows_.view != nullptr);
     const txn::RangeCheck check = txn::RangeCheck::Of(op);
-    const auto found = ReadRange(*rows_.view, {{}, time_.now, check.ToOp()}, rows_.mode);
+    const auto found = ReadRange(*rows_.view, check, time_.now, rows_.mode);
     if (!found) return found.error();
     txn::RangeValidator validator(check, time_.now);
     for (const auto& [key, head] : found->heads) validator.Add(key, head);
@@ -90,23 +90,32 @@ Result<txn::KeyState> ToKeyState(const StoredRow& row, const KeyAccess& access, 
 Result<RangeRows> ReadRange(const RowView& view, const RangeRead& read, ReadMode mode) {
   const auto check = txn::RangeCheck::Parse(read.op.key, read.op.value);
   if (!check) return check.error();
-  const StoredBounds bounds(check->range);
-  RangeRows rows;
+  return ReadRange(view, *check, read.time_ms, mode);
+}
+
+Result<RangeRows> ReadRange(const RowView& view, const txn::RangeCheck& check, WallMs now,
+                            ReadMode mode, RangeRows rows, std::size_t max_bytes) {
+  StoredBounds bounds(check.range);
+  if (!rows.next.empty()) bounds.from = std::exchange(rows.next, {});
   if (bounds.from >= bounds.until) return rows;
-  const std::size_t expected = std::min(check->keys(), kMaxRangeKeys);
+  const std::size_t limit = MaxRangeRows(check);
   const auto cursor = view.NewPrefixCursor(
-      {bounds.prefix, mode, /*fill_cache=*/expected <= kShortScanRows, false, bounds.until});
+      {bounds.prefix, mode, /*fill_cache=*/check.keys() <= kShortScanRows, false, bounds.until});
   std::size_t read_bytes = 0;
   std::size_t visited = 0;
   for (cursor->Seek(bounds.from); cursor->Valid() && cursor->key() < bounds.until; cursor->Next()) {
+    if (read_bytes >= max_bytes) {
+      rows.next = cursor->key();
+      break;
+    }
     const std::string_view key = cursor->key().substr(1);
     const Result<DataRow> row = ParseDataValue(cursor->value());
     if (!row) return row.error();
-    read_bytes += row->value.size();
+    read_bytes += key.size() + row->value.size();
     if (IsLongScan(++visited, read_bytes) && mode == ReadMode::kNonBlocking) return Errc::kBusy;
-    if (HasExpired(row->expires_at_ms, read.time_ms) || !check->Covers(key)) continue;
+    if (HasExpired(row->expires_at_ms, now) || !check.Covers(key)) continue;
     rows.heads.emplace_back(key, HeadOf(*row));
-    rows.complete = rows.heads.size() <= expected + txn::kSurplusRangeKeys;
+    rows.complete = rows.heads.size() < limit;
     if (!rows.complete) break;
   }
   if (!cursor->status()) return cursor->status().error();

@@ -26,6 +26,9 @@ Result<txn::KeyState> ToKeyState(const StoredRow& row, const KeyAccess& access, 
 
 // Fails with kBusy as ReadPage does.
 Result<RangeRows> ReadRange(const RowView& view, const RangeRead& read, ReadMode mode);
+// Continues the read that returned `rows`. After about `max_bytes` it stops, and sets `next`.
+Result<RangeRows> ReadRange(const RowView& view, const txn::RangeCheck& check, WallMs now,
+                            ReadMode mode, RangeRows rows = {}, std::size_t max_bytes = SIZE_MAX);
 // Blocks. For a check that was not read in advance.
 Result<txn::RangeState> ValidateRange(const RowOverlay& rows, const BatchOpView& op, WallMs now);
 

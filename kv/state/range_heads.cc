@@ -1,5 +1,7 @@
 #include "kv/state/range_heads.h"
 
+#include <utility>
+
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -26,8 +28,11 @@ void RangeHeads::Finish(const RangeRead& read, RangeRows rows) {
 
 void RangeHeads::OnChange(std::string_view key, const RowHead& head, Slot slot) {
   cache_.OnChange(key, head);
-  if (reads_.empty() || DECREE_BUG_RANGE_READ_MISSES_WRITES) return;
-  changes_.insert_or_assign(std::string(key), Change{head, slot});
+  if (DECREE_BUG_RANGE_READ_MISSES_WRITES) return;
+  for (const std::weak_ptr<TrackedRange>& tracked : tracked_) {
+    if (const auto range = tracked.lock()) range->OnChange(key, head);
+  }
+  if (!reads_.empty()) changes_.insert_or_assign(std::string(key), Change{head, slot});
 }
 
 std::optional<txn::RangeState> RangeHeads::Validate(Slot slot, const BatchOpView& op, WallMs now) {
@@ -62,6 +67,7 @@ std::optional<txn::RangeState> RangeHeads::Validate(Slot slot, const BatchOpView
 // visits all changes, so it waits until they have doubled.
 void RangeHeads::Release(Slot applied, std::size_t cache_bytes) {
   cache_.Limit(cache_bytes);
+  std::erase_if(tracked_, [](const auto& range) { return range.expired(); });
   if (reads_.empty()) return;
   reads_.erase(reads_.begin(), reads_.lower_bound({applied.Next(), {}, {}}));
   if (!reads_.empty() && changes_.size() < 2 * changes_after_pruning_) return;
@@ -69,6 +75,25 @@ void RangeHeads::Release(Slot applied, std::size_t cache_bytes) {
   std::erase_if(changes_, [oldest](const auto& entry) { return entry.second.slot <= oldest; });
   changes_after_pruning_ = changes_.size();
   DECREE_CHECK(!reads_.empty() || changes_.empty());
+}
+
+void RangeHeads::Reset() { tracked_ = std::exchange(*this, {}).tracked_; }
+
+std::shared_ptr<TrackedRange> RangeHeads::Track(const txn::RangeCheck& check) {
+  auto range = std::make_shared<TrackedRange>(check);
+  tracked_.push_back(range);
+  return range;
+}
+
+std::shared_ptr<TrackedRange> RangeHeads::FindTracked(const txn::RangeCheck& check, WallMs now) {
+  for (const std::weak_ptr<TrackedRange>& tracked : tracked_) {
+    if (auto range = tracked.lock(); range && range->Serves(check, now)) return range;
+  }
+  return nullptr;
+}
+
+void RangeHeads::Cache(const txn::RangeCheck& check, const KeyHeads& heads) {
+  if (heads.size() <= RangeCache::kMaxKeys && !cache_.Find(check)) cache_.Insert(check, heads);
 }
 
 }  // namespace decree::store

@@ -1,16 +1,20 @@
-// The ranges that were read for slots that are about to be applied, so that their checks need no
-// disk. A read may see any state from its Begin on. Later changes are kept here and laid over it.
+// The ranges that a replica holds in memory: those that it reads as a leader, the cached ones, and
+// those that it reads for slots without a hint. Such a read may see any state from its Begin on.
+// Later changes are kept here and laid over it.
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "kv/state/range_cache.h"
+#include "kv/state/tracked_range.h"
 
 namespace decree::store {
 
@@ -18,12 +22,6 @@ struct RangeRead {
   Slot slot;
   WallMs time_ms = 0;  // at or before that of the slot
   BatchOp op;
-};
-
-// The live rows that a check covers.
-struct RangeRows {
-  KeyHeads heads;
-  bool complete = true;  // false: the read stopped, because it found too many
 };
 
 class RangeHeads {
@@ -37,6 +35,14 @@ class RangeHeads {
   // Returns nothing if what was read cannot decide the check.
   std::optional<txn::RangeState> Validate(Slot slot, const BatchOpView& op, WallMs now);
   void Release(Slot applied, std::size_t cache_bytes);
+  void Reset();  // forgets all but the tracked ranges
+
+  // The result learns of every change for as long as it has an owner.
+  std::shared_ptr<TrackedRange> Track(const txn::RangeCheck& check);
+  std::shared_ptr<TrackedRange> FindTracked(const txn::RangeCheck& check, WallMs now);
+  // As in RangeCache.
+  const KeyHeads* FindCached(const txn::RangeCheck& check) const { return cache_.Find(check); }
+  void Cache(const txn::RangeCheck& check, const KeyHeads& heads);
 
  private:
   struct Read {
@@ -52,6 +58,7 @@ class RangeHeads {
   std::map<std::string, Change, std::less<>> changes_;
   std::size_t changes_after_pruning_ = 0;
   RangeCache cache_;
+  std::vector<std::weak_ptr<TrackedRange>> tracked_;
 };
 
 }  // namespace decree::store

@@ -24,9 +24,10 @@ const RowHead* RowHeads::Find(std::string_view key) const {
   return nullptr;
 }
 
-void RowHeads::Set(std::string_view key, const RowHead& head) {
+void RowHeads::Set(std::string_view key, const RowHead& head, const RowHead& replaced) {
   if (!prefetched_.empty() && !DECREE_BUG_STALE_PREFETCH_USED) prefetched_.erase(key);
   ranges_.OnChange(key, head, slot_);
+  changes_.Add(key, replaced, head);
   const auto known = recent_.find(key);
   if (known != recent_.end()) {
     known->second = head;
@@ -38,13 +39,16 @@ void RowHeads::Set(std::string_view key, const RowHead& head) {
 
 void RowHeads::Reset(Slot applied) {
   const std::size_t limit = max_recent_bytes_;
-  *this = {};
+  ranges_ = std::exchange(*this, {}).ranges_;
+  ranges_.Reset();
+  changes_ = ChangeLog(applied);
   SetLimit(limit);
   recent_after_ = former_after_ = applied;
 }
 
 void RowHeads::BeginSlot(Slot slot, Slot keep_after) {
   slot_ = slot;
+  changes_.BeginSlot(slot, keep_after);
   if (recent_bytes_ <= max_recent_bytes_ || recent_after_ > keep_after) return;
   former_.swap(recent_);
   recent_.clear();

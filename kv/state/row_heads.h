@@ -13,6 +13,7 @@
 #include "kv/base/flat_map.h"
 #include "kv/base/ids.h"
 #include "kv/state/range_heads.h"
+#include "kv/state/range_hints.h"
 
 namespace decree::store {
 
@@ -24,9 +25,9 @@ class RowHeads {
   void SetLimit(std::size_t bytes) { max_recent_bytes_ = bytes; }
   // Null if nothing is known. Valid until the next change.
   const RowHead* Find(std::string_view key) const;
-  // Every change of a data row has to be told.
-  void Set(std::string_view key, const RowHead& head);
-  // Forgets everything. The rows are as of `applied`.
+  // Every change of a data row has to be told. `replaced` matters only if that row was live.
+  void Set(std::string_view key, const RowHead& head, const RowHead& replaced = {});
+  // Forgets everything but the tracked ranges. The rows are as of `applied`.
   void Reset(Slot applied);
   // Call before the changes of each slot. It may forget the changes of slots up to `keep_after`.
   void BeginSlot(Slot slot, Slot keep_after);
@@ -39,6 +40,7 @@ class RowHeads {
   void FinishPrefetch(std::string_view key, Slot slot, const RowHead& head);
   void ReleasePrefetched(Slot applied);
   RangeHeads& ranges() { return ranges_; }
+  const ChangeLog& changes() const { return changes_; }
 
  private:
   struct Prefetch {
@@ -56,6 +58,7 @@ class RowHeads {
   Slot former_after_;  // the same for both together
   FlatMap<std::string, Prefetch> prefetched_;  // only keys unchanged since their read began
   RangeHeads ranges_;
+  ChangeLog changes_;
   Slot slot_;  // that is being applied
 };
 

@@ -282,15 +282,15 @@ ColdRows KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
   const WallMs time_ms = std::max(payload.batch()->time_ms, impl_->facts.time_ms);
   for (const CommandView& command : payload.batch()->commands) {
     VisitKeys(command, [&](const KeyAccess& access) { visit(access.key); });
-    for (const BatchOpView& op : command.ops) {
-      if (!IsRange(op.kind)) continue;
-      RangeRead read{chosen.slot, time_ms, {op.kind, std::string(op.key), std::string(op.value)}};
-      if (impl_->heads.ranges().Begin(read, facts().applied)) cold.checks.push_back(read);
-    }
     if (!command.once) continue;
     const std::string row_key = OnceKey(*command.once);
     if (WouldBlock(impl_->engine.TryGet(row_key))) cold.ranges.push_back({row_key, row_key, 0});
   }
+  VisitRanges(*payload.batch(), header, [&](const BatchOpView& op, const RangeHint* hint) {
+    if (hint != nullptr && impl_->heads.changes().Reaches(*hint)) return;
+    RangeRead read{chosen.slot, time_ms, {op.kind, std::string(op.key), std::string(op.value)}};
+    if (ranges().Begin(read, facts().applied)) cold.checks.push_back(std::move(read));
+  });
   impl_->FindColdRanges(time_ms, PurgeLimit(header), cold.ranges);
   return cold;
 }
@@ -310,6 +310,8 @@ Result<RowHead> KvMachine::TryHead(std::string_view key) const {
   if (const RowHead* known = impl_->heads.Find(key)) return *known;
   return HeadOf(impl_->engine.TryGet(DataKey(key)));
 }
+
+RangeHeads& KvMachine::ranges() { return impl_->heads.ranges(); }
 
 void KvMachine::VerifyHeads() { impl_->verify_heads = true; }
 

@@ -135,6 +135,7 @@ class KvMachine : public StateMachine {
   void OnPrefetched(Slot slot, std::string_view key, const StoredRow& row);
   void OnPrefetched(const RangeRead& read, RangeRows rows);
   Result<RowHead> TryHead(std::string_view key) const;  // non-blocking; as of the applied slot
+  RangeHeads& ranges();
   // From now on Apply asserts that each cached, prefetched or hinted head equals the stored one.
   void VerifyHeads();
   void LimitHeads(std::size_t bytes);  // see RowHeads::SetLimit

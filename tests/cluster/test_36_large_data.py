@@ -32,7 +32,8 @@ def _fill(node, keys):
     wait_until("a table is written", lambda: _table_bytes(node) > 3 << 20, 60)
 
 
-def test_a_hanging_table_read_delays_no_other_shard(cluster):
+def with_slow_reads(cluster):
+    """Returns the control file of slow_reads.cc, and a function that sets the delay."""
     library = cluster.program("tests/cluster/libslow_reads.so")
     if not os.path.exists(library):
         raise Skipped("a sanitizer's build cannot preload the library that delays reads")
@@ -45,6 +46,11 @@ def test_a_hanging_table_read_delays_no_other_shard(cluster):
 
     environment = {"LD_PRELOAD": library, "DECREE_SLOW_READS": str(control)}
     cluster.outfit = lambda node: setattr(node, "environment", environment)
+    return control, set_delay
+
+
+def test_a_hanging_table_read_delays_no_other_shard(cluster):
+    control, set_delay = with_slow_reads(cluster)
     node = cluster.first(2, "--workers", "1")
     cold = _call(node, "PUT", "{a}1", b"cold").headers["Decree-Shard"]
     other = next(key for key in map(str, range(100))

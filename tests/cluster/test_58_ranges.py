@@ -1,8 +1,11 @@
 """Range tokens and ttl=keep over HTTP and the command line."""
 import json
+import time
+from concurrent import futures
 
-from harness import expect
+from harness import expect, wait_until
 from test_24_security import _with_tokens
+from test_36_large_data import with_slow_reads
 from test_48_transactions import batch, op, results, scan
 from test_52_splits import run, split
 
@@ -34,6 +37,33 @@ def test_a_token_outlives_splits_and_sees_a_change_in_every_shard(cluster):
     for fields in ({"token": "x"}, {"token": 1}, {"token": None}, {"key": "k"}, {"ttl": "1s"},
                    {"token": scan(node, "limit=1")["cursor"]}, {"op": "get", "key": "k"}):
         expect_status(node, [{**head, **fields}], 400)
+
+
+def test_puts_pass_commits_whose_ranges_wait_for_the_disk(cluster):
+    control, set_delay = with_slow_reads(cluster)
+    node = cluster.first(2)
+    others = [op("put", key, value="v") for key in ("{t}z", *"stuvwxyz")]
+    for prefix, query in (("{t}r", "%7Bt%7Dr"), ("r", "r")):  # in one shard, and in both
+        results(node, [op("put", f"{prefix}{i}", value="v" * 10_000) for i in range(100)])
+        check = check_of(node, f"prefix={query}&count=true")
+        run(cluster, "compact")
+        expect(node.terminate() == 0, "the stop failed")  # which empties the caches
+        node.start()
+        results(node, others)  # Their next puts read nothing from the disk.
+        delayed = control.read_bytes()[8:]
+        set_delay(600_000_000)
+        with futures.ThreadPoolExecutor(1) as pool:
+            try:
+                commit = pool.submit(results, node, [check, others[0]])
+                wait_until("a read hangs", lambda: control.read_bytes()[8:] != delayed, 20)
+                until = time.monotonic() + 1.2  # beyond the commit's first attempt
+                while time.monotonic() < until:
+                    for put in others:
+                        results(node, [put])
+                expect(not commit.done(), "the commit did not wait for the disk")
+            finally:
+                set_delay(0)
+            commit.result()
 
 
 def test_a_count_with_a_token_has_a_limit(cluster):

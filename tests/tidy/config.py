@@ -285,7 +285,7 @@ COVERED_BY = {
         ("tests/node/replica/shard_host_log_test.cc", "ShardHostLogTest"),
     "server/node/replica/membership/membership_changer.cc":
         ("tests/node/replica/shard_host_test.cc", "ReplacementTest"),
-    "server/node/replica/storage/tombstone_tracker.cc":
+    "server/node/replica/context/tombstone_tracker.cc":
         ("tests/node/replica/read_executor_test.cc", "ColdRowsTest"),
     "server/node/replica/read/read_queue.cc":
         ("tests/node/replica/shard_host_reads_test.cc", "ManyReadsTest"),

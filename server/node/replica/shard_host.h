@@ -234,10 +234,10 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // Each part refers only to members declared above it.
   LeadershipTracker leadership_;
   ReadWatchdog watchdog_;
+  TombstoneTracker tombstones_;
   WritePipeline writes_;
   TransactionRecovery recovery_;
   LockQueue locks_;
-  TombstoneTracker tombstones_;
   Applier applier_;
   ReadExecutor executor_;
   ReadQueue reads_;

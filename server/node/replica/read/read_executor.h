@@ -15,7 +15,7 @@
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
-#include "server/node/replica/storage/tombstone_tracker.h"
+#include "server/node/replica/context/tombstone_tracker.h"
 
 namespace decree::node {
 

@@ -14,7 +14,7 @@
 #include "server/node/common/host_watch.h"
 #include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
-#include "server/node/replica/storage/tombstone_tracker.h"
+#include "server/node/replica/context/tombstone_tracker.h"
 
 namespace decree::node {
 

@@ -1,10 +1,13 @@
 #include "server/node/replica/write/hint_collector.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "kv/api/limits.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
+#include "kv/state/range_hints.h"
 
 namespace decree::node {
 namespace {
@@ -12,16 +15,27 @@ namespace {
 // No further command starts while this many reads are pending, so that a long queue of writes does
 // not put all its reads in front of those of clients.
 constexpr std::size_t kMaxHintReads = 64;
+// Of one batch, so that it still fits a frame. Checks that hold never need as many.
+constexpr std::size_t kMaxHintedRangeRows = 4 * kMaxRangeKeys;
 
 }  // namespace
 
 // It looks no further ahead than one batch: the older a hint, the more changes every replica has to
 // remember in order to use it.
-std::size_t HintCollector::Collect(const WriteQueue& queue, std::size_t limit) {
+std::size_t HintCollector::Collect(WriteQueue& queue, std::size_t limit) {
   DECREE_CHECK(commands_.size() <= queue.waiting() && limit <= WriteQueue::kMaxBatchCommands);
-  const std::size_t goal = std::min(queue.waiting(), limit);
-  while (commands_.size() < goal && pending_reads_ < kMaxHintReads) {
-    Add(*queue.At(commands_.size()));
+  const bool hints_ranges = context_.env().format_level() >= kFormatLevel5;
+  while (commands_.size() < std::min(queue.waiting(), limit) && pending_reads_ < kMaxHintReads) {
+    const PendingWrite& write = queue.WriteAt(commands_.size());
+    const CommandView& command = *write.command;
+    const auto checks = std::ranges::count_if(command.ops, IsRange, &BatchOpView::kind);
+    if (checks == 0 || !hints_ranges) {
+      Add(command, std::vector<CheckedRange>(static_cast<std::size_t>(checks)));
+    } else if (auto ranges = ranges_.TryRead(write)) {
+      Add(command, *std::move(ranges));
+    } else {
+      ranges_.Hold(queue.Take(commands_.size()));
+    }
   }
   if (pending_reads_ == 0) return commands_.size();
   const auto reading =
@@ -29,8 +43,8 @@ std::size_t HintCollector::Collect(const WriteQueue& queue, std::size_t limit) {
   return static_cast<std::size_t>(reading - commands_.begin());
 }
 
-void HintCollector::Add(const CommandView& command) {
-  commands_.push_back({machine_.facts().applied});
+void HintCollector::Add(const CommandView& command, std::vector<CheckedRange> ranges) {
+  commands_.push_back({machine_.facts().applied, std::move(ranges)});
   VisitKeys(command, [this](const KeyAccess& access) {
     ++commands_.back().keys;
     heads_.emplace_back();
@@ -66,14 +80,22 @@ void HintCollector::OnRead(std::uint64_t command, std::uint64_t head, const stor
   on_read_();
 }
 
-PayloadHeader HintCollector::Header(std::size_t commands) const {
+PayloadHeader HintCollector::Header(std::size_t commands, WallMs time_ms) const {
   DECREE_CHECK(commands <= commands_.size());
   PayloadHeader header;
   header.heads_as_of = commands_.empty() ? machine_.facts().applied : commands_.front().as_of;
   std::ptrdiff_t keys = 0;
+  std::size_t range_rows = 0;
   for (std::size_t i = 0; i < commands; ++i) {
     DECREE_CHECK(commands_[i].pending_reads == 0);
     keys += static_cast<std::ptrdiff_t>(commands_[i].keys);
+    for (const auto& [check, rows] : commands_[i].ranges) {
+      std::optional<RangeHint>& hint = header.ranges.emplace_back();
+      if (!rows) continue;
+      range_rows += std::min(rows->heads.size(), store::MaxRangeRows(check));
+      if (range_rows > kMaxHintedRangeRows) continue;
+      hint = store::SummarizeRange(check, *rows, commands_[i].as_of, time_ms);
+    }
   }
   header.heads.assign(heads_.begin(), heads_.begin() + keys);
   return header;

@@ -1,5 +1,6 @@
-// Reads the heads of the rows that a leader's waiting writes are going to replace (S2). They travel
-// with the batch, so that no other replica has to read them. Follows the WriteQueue's order.
+// Reads the heads of the rows that a leader's waiting writes are going to replace (S2), and the
+// ranges that they check. They travel with the batch, so that no other replica has to read them.
+// Follows the WriteQueue's order.
 #pragma once
 
 #include <cstddef>
@@ -8,11 +9,13 @@
 #include <functional>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "kv/api/payload.h"
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
+#include "server/node/replica/write/range_reader.h"
 #include "server/node/replica/write/write_queue.h"
 
 namespace decree::node {
@@ -21,36 +24,39 @@ class HintCollector {
  public:
   // `on_read` is called on the worker after each read from disk.
   HintCollector(const ReplicaContext& context, store::Engine& engine,
-                const store::KvMachine& machine, ReadWatchdog& watchdog,
+                const store::KvMachine& machine, RangeReader& ranges, ReadWatchdog& watchdog,
                 std::function<void()> on_read)
       : context_(context),
         engine_(engine),
         machine_(machine),
+        ranges_(ranges),
         watchdog_(watchdog),
         on_read_(std::move(on_read)) {}
 
   // Starts the reads of the first `limit` waiting commands. Returns how many at the front have all
-  // of theirs.
-  std::size_t Collect(const WriteQueue& queue, std::size_t limit);
-  // The hints of the first `commands`, which must be complete.
-  PayloadHeader Header(std::size_t commands) const;
+  // of theirs. It moves those whose ranges need the disk from the queue to the RangeReader.
+  std::size_t Collect(WriteQueue& queue, std::size_t limit);
+  // The hints of the first `commands`, which must be complete, for a batch with this time.
+  PayloadHeader Header(std::size_t commands, WallMs time_ms) const;
   void Pop(std::size_t commands);  // they have left the queue
   void Clear() { Pop(commands_.size()); }
 
  private:
   struct Entry {
     Slot as_of;
+    std::vector<CheckedRange> ranges;  // one for each check; without rows below format level 5
     std::size_t keys = 0;
     std::size_t pending_reads = 0;
   };
 
-  void Add(const CommandView& command);
+  void Add(const CommandView& command, std::vector<CheckedRange> ranges);
   void ReadInBackground(std::string_view key);
   void OnRead(std::uint64_t command, std::uint64_t head, const store::StoredRow& row);
 
   const ReplicaContext& context_;
   store::Engine& engine_;
   const store::KvMachine& machine_;
+  RangeReader& ranges_;
   ReadWatchdog& watchdog_;
   const std::function<void()> on_read_;
 

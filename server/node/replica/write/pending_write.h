@@ -4,13 +4,19 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "kv/api/encoded_command.h"
 #include "kv/api/rpc.h"
 #include "kv/base/ids.h"
 #include "kv/base/time.h"
+
+namespace decree::store {
+class TrackedRange;
+}  // namespace decree::store
 
 namespace decree::node {
 
@@ -24,7 +30,7 @@ struct WriteReply;
 class WriteObserver {
  public:
   virtual void OnWriteEnded(const WriteReply& reply, Errc code) = 0;
-  // The write has to wait for a lock. False: too much is waiting, so it must be refused.
+  // The write has to wait for a lock, or for its ranges. False: too much is waiting.
   virtual bool OnLockWait(WriteReply& reply) = 0;
 
  protected:
@@ -57,6 +63,7 @@ struct PendingWrite {
   EncodedCommand command;
   WriteReply reply;
   std::size_t touched_bytes = 0;  // of the values that it writes again or checks, roughly
+  std::vector<std::shared_ptr<store::TrackedRange>> ranges = {};  // if it has waited for them
 };
 
 // Marks, fences and steps without operations release what others wait for.

@@ -47,17 +47,23 @@ std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& mac
 
 WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
                              consensus::Replica& replica, store::Engine& engine,
-                             const store::StateMachine& machine, ReadWatchdog& watchdog)
+                             store::StateMachine& machine, TombstoneTracker& tombstones,
+                             ReadWatchdog& watchdog)
     : context_(context),
       loop_(loop),
       replica_(replica),
       engine_(engine),
       machine_(machine),
-      kv_(dynamic_cast<const store::KvMachine*>(&machine)),
+      kv_(dynamic_cast<store::KvMachine*>(&machine)),
       purges_(context.env().purge_budget()),
       clock_(context, replica, machine),
       depth_(machine.facts().split.range.depth) {
-  if (kv_) hints_.emplace(context, engine, *kv_, watchdog, [&loop] { loop.Mark(); });
+  if (!kv_) return;
+  ranges_.emplace(context, *kv_, tombstones, watchdog, [this](PendingWrite&& write) {
+    queue_.Push(std::move(write));
+    loop_.Mark();
+  });
+  hints_.emplace(context, engine, *kv_, *ranges_, watchdog, [&loop] { loop.Mark(); });
 }
 
 void WritePipeline::Write(PendingWrite&& write) {
@@ -125,8 +131,9 @@ bool WritePipeline::ProposeBatch() {
   const bool with_header = hints_ && (context_.env().format_level() >= kFormatLevel2 ||
                                       DECREE_BUG_HINTS_SENT_AT_LEVEL_1);
   const std::size_t limit = BatchLimit();
+  const bool for_writes = queue_.HasWaiting();  // Collect may take them all out
   const std::size_t ready = with_header ? std::min(hints_->Collect(queue_, limit), limit) : limit;
-  if (ready == 0 && queue_.HasWaiting()) return false;
+  if (ready == 0 && for_writes) return false;
   if (replica_.inflight() >= context_.config().max_open_batches) return false;
   if (kv_ && !HasMemoryForBatch()) return false;
   const Instant now = context_.Now();
@@ -158,7 +165,7 @@ std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallM
                                                      bool with_hints) {
   const std::optional<std::int64_t> offset = clock_.NewOffset();
   if (!with_hints && !offset) return std::nullopt;
-  PayloadHeader header = with_hints ? hints_->Header(commands) : PayloadHeader();
+  PayloadHeader header = with_hints ? hints_->Header(commands, time_ms) : PayloadHeader();
   header.clock_offset_ms = offset;
   header.hashed =
       kv_ && (context_.env().format_level() >= kFormatLevel3 || DECREE_BUG_HASH_BEGUN_AT_LEVEL_2);
@@ -176,7 +183,9 @@ std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallM
 
 WriteSteps WritePipeline::FailWaiting(const RpcResponse& answer) {
   if (hints_) hints_->Clear();
-  return queue_.FailWaiting(answer);
+  const WriteSteps steps = queue_.FailWaiting(answer);
+  if (ranges_) ranges_->FailAll(answer);
+  return steps;
 }
 
 // After a refusal, the scheduler marks the host when memory is free.

@@ -25,7 +25,8 @@ inline constexpr int kStallElectionTimeouts = 4;
 class WritePipeline {
  public:
   WritePipeline(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-                store::Engine& engine, const store::StateMachine& machine, ReadWatchdog& watchdog);
+                store::Engine& engine, store::StateMachine& machine, TombstoneTracker& tombstones,
+                ReadWatchdog& watchdog);
   WritePipeline(const WritePipeline&) = delete;
   WritePipeline& operator=(const WritePipeline&) = delete;
 
@@ -77,12 +78,13 @@ class WritePipeline {
   consensus::Replica& replica_;
   const store::Engine& engine_;
   const store::StateMachine& machine_;
-  const store::KvMachine* const kv_;  // null in the placement group
+  store::KvMachine* const kv_;  // null in the placement group
 
   WriteQueue queue_;
   WriteThrottle throttle_;
   Timer throttle_timer_;
-  std::optional<HintCollector> hints_;  // none in the placement group
+  std::optional<RangeReader> ranges_;  // the placement group has neither of these
+  std::optional<HintCollector> hints_;
   PurgePacer purges_;
   LeaderClock clock_;
   Depth depth_;  // that all waiting writes are meant for

@@ -21,6 +21,13 @@ void WriteQueue::Push(PendingWrite&& write) {
   waiting_.push_back(std::move(write));
 }
 
+PendingWrite WriteQueue::Take(std::size_t index) {
+  PendingWrite write = std::move(waiting_.at(index));
+  waiting_.erase(waiting_.begin() + static_cast<std::ptrdiff_t>(index));
+  waiting_bytes_ -= QueuedBytes(write);
+  return write;
+}
+
 WriteQueue::BatchSize WriteQueue::NextBatch(std::size_t max_commands) const {
   BatchSize batch;
   std::size_t queued = 0;

@@ -27,6 +27,8 @@ class WriteQueue {
   bool HasWaiting() const { return !waiting_.empty(); }
   std::size_t waiting() const { return waiting_.size(); }
   const EncodedCommand& At(std::size_t index) const { return waiting_[index].command; }
+  const PendingWrite& WriteAt(std::size_t index) const { return waiting_[index]; }
+  PendingWrite Take(std::size_t index);
   std::size_t NextBatchBytes() const { return std::min(waiting_bytes_, kMaxBatchBytes); }  // about
 
   struct BatchSize {

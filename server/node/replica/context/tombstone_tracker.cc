@@ -1,4 +1,4 @@
-#include "server/node/replica/storage/tombstone_tracker.h"
+#include "server/node/replica/context/tombstone_tracker.h"
 
 #include <utility>
 
