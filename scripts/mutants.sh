@@ -40,6 +40,7 @@ declare -A tests=(
   [RESULTS_MERGED_BY_NEW_RANGES]=${scenario}ABatchThatIsRepeatedAfterSplits*
   [OLD_NODE_JOINS]="$old finalizing_under_load"
   [POLL_SURVIVES_SPLIT]=${scenario/Split/Watch}APollThatWaits*
+  [NEW_LEADER_IGNORES_HORIZON]=${scenario/Split/Watch}NoEventIsLost*
   [HISTORY_SURVIVES_A_RESTORE]=${scenario/Split/Watch}ACursorOf*
   [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
   [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"

@@ -4,10 +4,10 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from . import (bulk, contention, distance, embedded, expiry, failover, floor, harness, http_rates,
-               idle, large_shard, memory, move, native, overload, python_writes, range_commit,
-               ranges, rates, rebalance, request_cpu, restart, scale_out, small, space, split, tail,
-               tenfold, tombstones, watch)
+from . import (bulk, busy_watch, contention, distance, embedded, expiry, failover, floor, harness,
+               http_rates, idle, large_shard, memory, move, native, overload, python_writes,
+               range_commit, ranges, rates, rebalance, request_cpu, restart, scale_out, small,
+               space, split, tail, tenfold, tombstones, watch)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -132,6 +132,7 @@ ROWS = {
     "watch-fanout": Row((PeerStep("etcd", watch.fanout_etcd), watch.fanout), max_rounds=None,
                         default=False),
     "watch-shards": Row((watch.many_shards,), default=False),
+    "watch-busy": Row((busy_watch.quiet_beside_busy,), max_rounds=None, default=False),
     "watch-stop": Row((watch.orderly_stop,), default=False),
     "lock": Row((contention.lock_turns,), max_rounds=None, default=False),
     "far": Row((distance.far,), max_rounds=None, default=False),

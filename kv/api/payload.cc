@@ -44,7 +44,10 @@ void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& head
   if (!header) return payload.push_back(static_cast<char>(kPlainPayloadFormat));
   payload.push_back(static_cast<char>(PayloadFormatOf(*header)));
   std::string bytes;
-  if (header->level_5) AppendEncoded(bytes, header->ranges);
+  if (header->level_5) {
+    AppendEncoded(bytes, header->ranges);
+    AppendEncoded(bytes, header->watch);
+  }
   AppendEncoded(bytes, *header);
   Writer(payload).Sized(bytes);
 }
@@ -68,7 +71,11 @@ bool DecodeHeaderInto(std::string_view payload, PayloadHeader& header) {
   header.hashed = IsHashed(payload);
   header.level_5 = payload.starts_with(kLevel5PayloadFormat);
   header.ranges.clear();
-  if (header.level_5) Get(reader, header.ranges);
+  header.watch = {};
+  if (header.level_5) {
+    Get(reader, header.ranges);
+    Get(reader, header.watch);
+  }
   Get(reader, header);
   return reader.done();
 }

@@ -47,6 +47,13 @@ struct RangeHint {
   DECREE_FIELDS(as_of, complete, digests, first_expiries)
 };
 
+// What the leader of a watched shard says about the time of its events (kv/state/history.h).
+struct WatchStamp {
+  std::uint64_t leader = 0;  // differs for each ballot; 0: it has served no watch
+  WallMs floor_ms = 0;       // no event from this slot on has an earlier time
+  DECREE_FIELDS(leader, floor_ms)
+};
+
 struct PayloadHeader {
   std::uint32_t purge_limit = 0;  // the most expired keys that this slot removes
   // Hints (S2), which never change a result: for each key in the order of VisitKeys, its head at
@@ -64,6 +71,7 @@ struct PayloadHeader {
   // Hints for the batch's range checks, in their order (T16). Encoded before the other fields, and
   // only with `level_5`.
   std::vector<std::optional<RangeHint>> ranges = {};
+  WatchStamp watch = {};  // likewise, after the ranges
   DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms, root_depth)
 };
 

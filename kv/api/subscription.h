@@ -44,6 +44,13 @@ struct ShardPoll {
   DECREE_FIELDS(shard, depth, ticket, after, max_bytes, waits)
 };
 
+// Asks the shard to advance its watch time this far, and then to answer its pending poll.
+struct ShardAdvance {
+  ShardId shard;
+  WallMs time_ms = 0;
+  DECREE_FIELDS(shard, time_ms)
+};
+
 // All calls of a subscription must name the same RpcRequest::shard, which selects the worker.
 struct SubscribeRequest {
   std::uint64_t id = 0;        // random
@@ -53,7 +60,10 @@ struct SubscribeRequest {
   std::vector<SubscribedPrefix> removed;
   std::vector<ShardPoll> polls;
   std::vector<ShardId> flushes;  // whose polls are to stop waiting
-  DECREE_FIELDS(id, sequence, prefix, added, removed, polls, flushes)
+  // Format level 5. The second needs the first.
+  Trailing<bool> with_times = {};
+  TrailingVector<ShardAdvance> advances = {};
+  DECREE_FIELDS(id, sequence, prefix, added, removed, polls, flushes, with_times, advances)
 };
 
 struct ShardChanges {

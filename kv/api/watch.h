@@ -35,7 +35,7 @@ struct EventExpiry {
 
 enum class WatchFrom : std::uint8_t {
   kNow = 0,      // what is written from now on; answered at once, with the place where that begins
-  kTime = 1,     // events at or after `position`, in replicated time
+  kTime = 1,     // events at or after `position`, in watch time
   kVersion = 2,  // events above `position`: where an earlier answer ended
   kMax = kVersion
 };
@@ -50,23 +50,33 @@ struct WatchRequest {
   std::uint64_t wait_ms = 0;
   std::uint64_t max_bytes = 0;  // of the events of one answer (EventBytes)
   Trailing<bool> with_expiries = {};  // format level 3
+  Trailing<bool> with_times = {};     // format level 5; only together with the expiries
   // A node sets these two for the polls of a subscription, which are answered with ShardChanges.
   std::shared_ptr<const PrefixFilter> filter = nullptr;
   std::uint64_t subscription = 0;
-  DECREE_FIELDS(prefix, from, position, wait_ms, max_bytes, with_expiries)
+  DECREE_FIELDS(prefix, from, position, wait_ms, max_bytes, with_expiries, with_times)
+};
+
+struct EventTimes {
+  WallMs latest_ms = 0;           // no event that the shard has applied is later
+  std::vector<WallMs> of_events;  // one for each event of the result
+  bool operator==(const EventTimes&) const = default;
+  DECREE_FIELDS(latest_ms, of_events)
 };
 
 struct WatchResult {
   std::vector<KeyEvent> events;
   std::uint64_t after = 0;  // the version above which it goes on
   // Every event before this time is at or below `after`. Such times, of all shards together, are a
-  // place to resume from: they are in the log, so no clock has to be trusted.
+  // place to resume from: the log vouches for them, so no clock has to be trusted.
   WallMs time_ms = 0;
   bool reset = false;  // what was asked for is gone; `after` is now
   // The next event alone has so many bytes, more than were asked for; 0: it does not.
   std::uint64_t next_bytes = 0;
   TrailingVector<EventExpiry> expiries = {};  // one for each event, if they were asked for
-  DECREE_FIELDS(events, after, time_ms, reset, next_bytes, expiries)
+  // If they were asked for. `expiries` then has at least one entry, or it would not be encoded.
+  Trailing<EventTimes> times = {};
+  DECREE_FIELDS(events, after, time_ms, reset, next_bytes, expiries, times)
 };
 
 // What an event counts in an answer. One of kLargestEvent has room for any.

@@ -331,6 +331,16 @@
       "a watch joins a feed that has passed its position")                                        \
   BUG(OLD_POLL_MOVES_A_NEW_WATCH, "watch", "kv/routing/watch/key_watch.cc",                       \
       "a poll that lacks a watch's prefix moves that watch's position")                           \
+  BUG(TIME_CLOSED_OVER_OPEN_BATCH, "watch", "server/node/replica/write/watch_clock.cc",           \
+      "a cursor passes the time of a batch that is not applied yet")                              \
+  BUG(NEW_LEADER_IGNORES_HORIZON, "test", "kv/state/history.cc",                                  \
+      "a new leader stamps events before a time that the former one has closed")                  \
+  BUG(IDLE_SHARD_HOLDS_CURSOR, "watch", "kv/routing/watch/watch_hub.cc",                          \
+      "idle shards are not asked to pass the time of delivered events")                           \
+  BUG(SYNCED_BEFORE_OLD_EVENTS, "watch", "kv/routing/watch/initial_values.cc",                    \
+      "the cursor of synced lies before events that the initial values replace")                  \
+  BUG(READ_BY_OLD_TIME, "reads", "server/node/replica/read/read_queue.cc",                        \
+      "a read judges expiry by the time of the last batch, however old that is")                  \
   BUG(FEED_RESET_IGNORED, "watch", "kv/routing/watch/watch_hub.cc",                               \
       "watches stay attached to a feed that has skipped events")                                  \
   BUG(HISTORY_SURVIVES_A_RESTORE, "test", "kv/state/kv_apply.cc",                                 \

@@ -214,6 +214,7 @@ class PollRequest final : public ShardRequest {
   // The depth was taken from this table. It is higher only if unsafe recovery has undone a split.
   Destination Locate(RoutingTable& table) override {
     *poll_.with_expiries = table.format_level() >= kFormatLevel3;
+    *poll_.with_times = table.format_level() >= kFormatLevel5;
     return {.shard = shard_.id, .has_split = table.ranges()->DepthOf(shard_.id) != shard_.depth};
   }
   void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {

@@ -18,6 +18,9 @@ namespace {
 constexpr std::string_view kHistoryFactsKey = "mhistory";
 // One answer looks through so much; whoever asked goes on from there.
 constexpr std::uint64_t kLookedThroughAtOnce = std::uint64_t{1} << 20;
+// While the floor is ahead of the clock, watchers raise it by 1 ms at a time. A lease has room for
+// so many steps.
+constexpr WallMs kLeaseStepsMs = 250;
 
 bool AtEvent(const RowCursor& cursor, std::string_view row_prefix = kHistoryPrefix) {
   return cursor.Valid() && cursor.key().starts_with(row_prefix);
@@ -59,10 +62,24 @@ Status History::Load(const RowView& view) {
 
 // ---- applying ----
 
+void History::BeginBatch(WallMs now, const WatchStamp& stamp) {
+  WatchLease& lease = *facts_.lease;
+  const WatchLease before = lease;
+  if (lease.holder != stamp.leader && !DECREE_BUG_NEW_LEADER_IGNORES_HORIZON) {
+    lease.floor_ms = std::max(lease.floor_ms, lease.horizon_ms);
+  }
+  lease.holder = stamp.leader;
+  lease.floor_ms = std::max(lease.floor_ms, stamp.floor_ms);
+  // While events are recorded, the horizon bounds every cursor that is ahead of the clock.
+  if (now <= facts_.watched_until_ms) lease.horizon_ms = std::max(lease.horizon_ms, lease.floor_ms);
+  changed_ |= lease != before;
+}
+
 // What was written while nobody watched is missing: the history begins anew. Who comes back with a
 // time after the end of the former one was there when this one began, here or, a little earlier, in
 // another shard: nothing before it is owed to him.
 void History::Watch(WallMs now, std::uint64_t last_version, std::string_view prefixes) {
+  WatchLease& lease = *facts_.lease;
   if (now > facts_.watched_until_ms) {
     prefixes_.Restart();
     if (facts_.watched_until_ms != 0) SOMETIMES(history_began_anew);
@@ -72,6 +89,15 @@ void History::Watch(WallMs now, std::uint64_t last_version, std::string_view pre
     // stopped, so until then its cursors look like those of the lost history.
     facts_.whole_from_ms =
         std::max({facts_.watched_until_ms + 1, began_elsewhere, facts_.whole_from_ms});
+    if (lease.horizon_ms != 0) {  // cursors of the former history may lie ahead of `now`
+      lease.floor_ms = std::max(lease.floor_ms, lease.horizon_ms + 1);
+      facts_.whole_from_ms = std::max(facts_.whole_from_ms, lease.horizon_ms + 1);
+      lease.latest_ms = lease.horizon_ms + 1;
+    }
+  }
+  if (lease.holder != 0) {
+    lease.horizon_ms =
+        std::max({lease.horizon_ms, now + limits_.lease_ms(), lease.floor_ms + kLeaseStepsMs});
   }
   facts_.watched_until_ms = now + limits_.keep_ms + limits_.renew_ms;
   changed_ = true;
@@ -82,11 +108,16 @@ void History::Watch(WallMs now, std::uint64_t last_version, std::string_view pre
 void History::Invalidate(WallMs now, WallMs valid_from) {
   facts_.watched_until_ms = std::min(facts_.watched_until_ms, now - std::min<WallMs>(now, 1));
   facts_.whole_from_ms = std::max(facts_.whole_from_ms, valid_from);
+  // The lost history may have had leases that this replica has not seen.
+  WallMs& horizon_ms = facts_.lease->horizon_ms;
+  if (horizon_ms != 0) horizon_ms = std::max(horizon_ms, valid_from + limits_.max_lead_ms());
   changed_ = true;
 }
 
-void History::Add(std::uint64_t version, const HistoryRow& event, RowOverlay& rows) {
+void History::Add(std::uint64_t version, HistoryRow event, RowOverlay& rows) {
   if (event.time_ms > facts_.watched_until_ms) return;
+  WatchLease& lease = *facts_.lease;
+  if (event.time_ms < lease.floor_ms) event.time_ms = lease.latest_ms = lease.floor_ms;
   std::string row_key = HistoryKey(version);
   std::string row_value = HistoryValue(event);
   facts_.bytes += row_key.size() + row_value.size();
@@ -223,6 +254,7 @@ class History::Page {
     result_.events.push_back(
         {event.kind, std::string(event.key), std::string(event.value), row.version});
     if (*request_.with_expiries) result_.expiries.push_back(event.expiry);
+    if (*request_.with_times) result_.times->of_events.push_back(event.time_ms);
     return true;
   }
 
@@ -256,10 +288,11 @@ class History::Page {
 
 Result<WatchResult> History::Read(const RowView& view, std::uint64_t last_version, WallMs now,
                                   const WatchRequest& request, std::uint64_t* read_bytes,
-                                  const ShardRange& range) const {
+                                  const ShardRange& range, WallMs closed_ms) const {
   WatchResult result;
   result.after = last_version;
-  result.time_ms = now;
+  result.time_ms = std::max({now, facts_.lease->floor_ms, closed_ms});
+  if (*request.with_times) result.times->latest_ms = std::max(now, facts_.lease->latest_ms);
   if (request.from == WatchFrom::kNow) return result;
   // The usual poll of a subscription, which needs no look at the rows.
   if (request.from == WatchFrom::kVersion && request.position == last_version) return result;

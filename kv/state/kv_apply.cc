@@ -129,6 +129,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
   }
   if (header && *header->root_depth && !facts_.limits) EnterLevel4(**header->root_depth);
   tables_.UpdateQuotas(facts_);
+  history_.BeginBatch(facts_.time_ms, header ? header->watch : WatchStamp());
   if (const Status purged = PurgeExpired(PurgeLimit(header)); !purged) return purged;
   if (const Status purged = answers_.Purge(facts_.time_ms, rows_); !purged) return purged;
   sessions_.ExpireIdle(facts_.time_ms, rows_);

@@ -348,7 +348,8 @@ Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) co
 
 // A row that never expires is the same at any time. Of one that does, time and row must be those of
 // one moment, or a key could be gone before what was written as it went.
-std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) const {
+std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key,
+                                                        WallMs* current_until) const {
   const std::uint64_t turn = impl_->turn;
   if (impl_->has_locks) return std::nullopt;
   const std::uint64_t first = impl_->read_first_hash;
@@ -365,14 +366,20 @@ std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key) co
   // A store, so that nothing of the read happens after it.
   if (turn % 2 != 0 || impl_->turn.fetch_add(0) != turn) return std::nullopt;
   if (HasExpired(row->expires_at_ms, now)) return Result<ReadResult>(Errc::kNotFound);
+  if (current_until != nullptr) *current_until = std::max(row->expires_at_ms, now + kMaxTimeLagMs);
   row->expires_at_ms = ToWallTime(row->expires_at_ms, impl_->read_offset_ms);
   return row;
 }
 
-Result<WatchResult> KvMachine::Watch(const WatchRequest& request, std::uint64_t* read_bytes) const {
+WallMs KvMachine::CurrentUntil() const {
+  return std::max(impl_->key_expiry.value(), impl_->facts.time_ms + kMaxTimeLagMs);
+}
+
+Result<WatchResult> KvMachine::Watch(const WatchRequest& request, std::uint64_t* read_bytes,
+                                     WallMs closed_ms) const {
   const MachineFacts& facts = impl_->facts;
   return impl_->tables.history.Read(*impl_->engine.View(), facts.last_version, facts.time_ms,
-                                    request, read_bytes, facts.split.range);
+                                    request, read_bytes, facts.split.range, closed_ms);
 }
 
 Status KvMachine::VisitEventKeys(std::uint64_t after,

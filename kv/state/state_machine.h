@@ -35,6 +35,9 @@ namespace decree::store {
 class RowBuffer;
 
 inline constexpr std::size_t kPurgedKeysPerSlot = 512;  // bounds the work of one batch
+// Reads may judge expiry by a batch of this age. Where keys expire all the time, the leader's own
+// batches come more often, so that reads need not wait for one.
+inline constexpr WallMs kMaxTimeLagMs = 300;
 
 // Results of the commands of one slot, in their order; empty for decrees without commands.
 struct AppliedSlot {
@@ -156,11 +159,18 @@ class KvMachine : public StateMachine {
   // Reads see everything applied. kNotFound for absent and expired keys.
   Result<ReadResult> Read(const ReadRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   // The same on any thread, while the worker applies. Nothing: it cannot be told from here whether
-  // the key has expired, is locked, or belongs to this shard.
-  std::optional<Result<ReadResult>> ReadBeside(std::string_view key) const;
+  // the key has expired, is locked, or belongs to this shard. For a key with a TTL it sets
+  // `current_until`, which is CurrentUntil for that key alone.
+  std::optional<Result<ReadResult>> ReadBeside(std::string_view key,
+                                               WallMs* current_until = nullptr) const;
+  // From this replicated time on, a read could find a key that should have expired, unless another
+  // batch is applied first. kNoExpiry: no key has a TTL.
+  WallMs CurrentUntil() const;
   // For those who watch the shard. What it answers is whole only while history() says that the
-  // shard is watched. Adds the size of the events that it passed to `read_bytes`.
-  Result<WatchResult> Watch(const WatchRequest& request, std::uint64_t* read_bytes = nullptr) const;
+  // shard is watched. Adds the size of the events that it passed to `read_bytes`. `closed_ms` is
+  // as for History::Read.
+  Result<WatchResult> Watch(const WatchRequest& request, std::uint64_t* read_bytes = nullptr,
+                            WallMs closed_ms = 0) const;
   Status VisitEventKeys(std::uint64_t after,
                         const std::function<void(std::string_view)>& visit) const;
   const HistoryFacts& history() const;

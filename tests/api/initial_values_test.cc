@@ -50,6 +50,15 @@ class InitialValuesTest : public testing::Test {
   static KeyEvent PutOf(const std::string& key, std::uint64_t version) {
     return {KeyEventKind::kPut, key, std::to_string(version), version};
   }
+  // As at format level 5. An event's time is its version.
+  void AnswerWithTimes(std::uint64_t after, WallMs closed_ms, std::vector<KeyEvent> events = {}) {
+    WatchResult result{.events = std::move(events), .after = after, .time_ms = closed_ms};
+    result.times->latest_ms = after;
+    for (const KeyEvent& event : result.events) result.times->of_events.push_back(event.version);
+    ASSERT_TRUE(watch_->Next());
+    ASSERT_TRUE(watch_->Take(ShardId{0}, result));
+    (*watch_)->TrySync(false);
+  }
 
   std::unique_ptr<LoneWatch> watch_;
 };
@@ -65,6 +74,39 @@ TEST_F(InitialValuesTest, ComeInPagesAndOnlySyncedHasACursor) {
   EXPECT_EQ(Items(), "+b4 synced* ");
   EXPECT_EQ(watch_->cursor(), kShardTime);
   EXPECT_EQ(Answer(At(10)).position, 10U);
+}
+
+TEST_F(InitialValuesTest, TheLastPageBecomesTheStateAtTheCursorOfSynced) {
+  Begin({.text = "", .initial = true});
+  AnswerWithTimes(10, 10);
+  Scan({{"a", "3", 3}, {"b", "4", 4}, {"c", "14", 14}}, true);
+  EXPECT_EQ(Items(), "");
+  const KeyEvent deleted{KeyEventKind::kDelete, "b", "", 12};
+  AnswerWithTimes(14, 14, {PutOf("a", 11), deleted, PutOf("c", 13), PutOf("c", 14)});
+  EXPECT_EQ(Items(), "");
+  EXPECT_EQ((*watch_)->WantedTime(), 15U);
+  AnswerWithTimes(16, 16, {PutOf("a", 16)});
+  EXPECT_EQ(Items(), "+a11 +c14 synced* +a16* ");
+}
+
+TEST_F(InitialValuesTest, SyncedHasNoCursorIfAnEarlierPageHasChanged) {
+  Begin({.text = "", .initial = true});
+  AnswerWithTimes(10, 11);
+  Scan({{"a", "3", 3}}, false);
+  EXPECT_EQ(Items(), "+a3 ");
+  Scan({{"b", "13", 13}}, true);
+  AnswerWithTimes(13, 14, {PutOf("a", 11), PutOf("b", 12), PutOf("b", 13)});
+  EXPECT_EQ(Items(), "+b13 synced +a11* ");
+}
+
+TEST_F(InitialValuesTest, AShardThatLagsDelaysTheCursorButNotTheValues) {
+  Begin({.text = "", .initial = true});
+  AnswerWithTimes(10, 10);
+  Scan({{"a", "10", 10}}, true);
+  (*watch_)->TrySync(true);
+  EXPECT_EQ(Items(), "+a10 synced ");
+  AnswerWithTimes(10, 11);
+  EXPECT_EQ(watch_->cursor(), 11U);
 }
 
 TEST_F(InitialValuesTest, NoEventIsOlderThanTheScannedValue) {

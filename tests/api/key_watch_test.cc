@@ -338,5 +338,19 @@ TEST(ItemPoolTest, CountsAnEqualLargeItemOnceWhileItIsHeld) {
   EXPECT_FALSE(pool.over_budget());
 }
 
+TEST(KeyWatchBudgetTest, ReadsGrowButOnlyAPartIsTakenOnceMemoryIsShort) {
+  Writers shard(1);
+  LoneWatch watch({}, std::nullopt, 1);
+  ASSERT_TRUE(watch.Take({}, shard.Answer(watch.Next().value())));
+  for (int i = 0; i < 100; ++i) shard.Put("k", std::string(1000, 'v'));
+  watch->TakeJoining();
+  const WatchResult result = shard.Answer({{}, watch->NextRead(false).value().request});
+  ASSERT_EQ(result.events.size(), 100U);
+  const WatchItemPtr of_others = watch.items.Make({.value = std::string(65U << 20, 'v')});
+  ASSERT_TRUE(watch.Take({}, result));
+  EXPECT_EQ(watch->TakePage().entries.size(), 16U);
+  EXPECT_EQ(watch.Next().value().request.position, 16U);
+}
+
 }  // namespace
 }  // namespace decree

@@ -181,6 +181,8 @@ COVERED_BY = {
         ("tests/cluster/test_52_splits.py", "an export that has lost one half"),
     "server/node/replica/write/leader_clock.cc":
         ("tests/sim/scenarios/scenario_clock_test.cc", "restarts under wrong clocks"),
+    "server/node/replica/write/watch_clock.cc":
+        ("tests/sim/scenarios/scenario_watch_test.cc", "watches across leaders and clock steps"),
     # One suite runs against every kind of disk, so that files and memory keep the same contract.
     "tests/support/mem_log.cc": ("tests/store/log_test.cc", "conformance suite of Log"),
     "tests/support/mem_engine.cc": ("tests/store/engine_test.cc", "conformance suite of Engine"),

@@ -120,15 +120,27 @@ WallMs KeyWatch::Earliest() const {
   return only ? feeds_.At(*only).time_ms : std::min(own, feeds_.earliest());
 }
 
+WallMs KeyWatch::ResumeTime() const {
+  const WallMs earliest = Earliest();
+  return !values_ || values_->AllowsCursor(earliest) ? earliest : kExpiredCursor;
+}
+
+// The waiter of a lock never resumes.
+WallMs KeyWatch::WantedTime() const {
+  if (latest_ms_ == 0 || !started() || scope_.kind == WatchScope::Kind::kLock) return 0;
+  const WallMs latest = awaits_sync() ? values_->latest_ms() : latest_ms_;
+  return Earliest() > latest ? 0 : latest + 1;
+}
+
 ShardId KeyWatch::first_unstarted() const {
   DECREE_CHECK(!started());
   return *unstarted_.begin();
 }
 
 void KeyWatch::MarkStarted(ShardId shard) {
-  const bool was_unstarted = unstarted_.erase(shard) != 0;
+  unstarted_.erase(shard);
   if (!started()) return;
-  if (was_unstarted) taken_ = std::min(taken_, Earliest());  // the cursor may have been made up
+  if (taken_ == UINT64_MAX) taken_ = Earliest();
   if (values_due_) return BeginValues();
   if (!std::exchange(reset_due_, false)) return;
   // Every shard names a new position then, or each that is far behind would cause another scan.
@@ -198,6 +210,7 @@ bool KeyWatch::OnFeedMoved(ShardId shard, Generation generation, const ShardChan
   const bool included = generation >= generation_ || DECREE_BUG_OLD_POLL_MOVES_A_NEW_WATCH;
   if (own.from == WatchFrom::kNow) {
     if (!included) return true;
+    latest_ms_ = std::max(latest_ms_, changes.result.times->latest_ms);
     own = {own.depth, WatchFrom::kVersion, std::max(changes.last_version, feed.after),
            feed.time_ms};
   } else if (included && !changes.result.reset) {
@@ -232,7 +245,9 @@ std::optional<KeyWatch::Read> KeyWatch::NextRead(bool waits) {
     reads_large_event_ |= large;
     Read read{{last_read_, own.depth}, {PrefixToRead(scope_), own.from, own.value}};
     // Nothing can be taken before the start, so until then it asks only for positions.
-    if (started()) read.request.max_bytes = std::max(kWatchPollBytes, own.next_bytes);
+    const bool grows = !waits && !frugal;  // or it could not catch up over a slow link
+    const std::uint64_t share = grows ? kWatchReadBytes / (reads_ + behind_.size()) : 0;
+    if (started()) read.request.max_bytes = std::max({kWatchPollBytes, share, own.next_bytes});
     const std::size_t rounds = 1 + (positions_.size() - 1) / kWatchPollsAtOnce;
     if (waits && started()) read.request.wait_ms = std::uint64_t{kWatchWait.count()} / rounds;
     return read;
@@ -247,9 +262,23 @@ Status KeyWatch::OnRead(ShardId shard, const WatchResult& result) {
     return Error(Errc::kCorruption,
                  "shard " + ToString(shard) + " returned a watch position that moved backwards");
   }
-  for (std::size_t i = 0; i < result.events.size(); ++i) AddEvent(items_.MakeEvent(result, i));
-  SetPosition(shard, {own.depth, WatchFrom::kVersion, result.after,
-                      std::max(own.time_ms, result.time_ms), result.next_bytes});
+  if (own.from == WatchFrom::kNow || result.reset) {
+    latest_ms_ = std::max(latest_ms_, result.times->latest_ms);
+  }
+  // The cursor may have been made up.
+  if (own.from == WatchFrom::kTime) taken_ = std::min(taken_, result.time_ms);
+  Position next{own.depth, WatchFrom::kVersion, result.after, std::max(own.time_ms, result.time_ms),
+                result.next_bytes};
+  for (std::size_t i = 0, bytes = 0; i < result.events.size(); ++i) {
+    // Thousands of watches may get the same large response, which would then fill the memory.
+    if (bytes >= kWatchPollBytes && items_.over_budget()) {
+      next = {own.depth, WatchFrom::kVersion, result.events[i - 1].version, own.time_ms};
+      break;
+    }
+    bytes += EventBytes(result.events[i].key.size(), result.events[i].value.size());
+    AddEvent(items_.MakeEvent(result, i));
+  }
+  SetPosition(shard, next);
   reset_due_ |= result.reset;
   // The older events of the other shards would follow the reset, and be of no use.
   must_restart_ |= result.reset && !started();
@@ -278,7 +307,8 @@ void KeyWatch::BeginValues() {
     Detach(shard.id);
     positions[ranges_.RangeOf(shard.id).first()] = positions_.at(shard.id).value;
   }
-  values_ = std::make_unique<InitialValues>(scope_, std::move(positions));
+  const WallMs latest_ms = scope_.kind == WatchScope::Kind::kLock ? 0 : latest_ms_;
+  values_ = std::make_unique<InitialValues>(scope_, std::move(positions), latest_ms);
 }
 
 std::optional<Operation> KeyWatch::NextValues() const {
@@ -288,14 +318,24 @@ std::optional<Operation> KeyWatch::NextValues() const {
 
 void KeyWatch::OnValues(OperationResult&& result) {
   DECREE_CHECK(ReadsValues() && !subscribed());
-  const WallMs cursor = DECREE_BUG_RESUMES_BEFORE_SYNCED ? Earliest() : kExpiredCursor;
-  for (ScanRow& row : values_->Take(std::move(result))) {
-    WatchItem put{WatchItemKind::kPut, std::move(row.key), std::move(row.value), row.version};
-    put.expiry.expires_at_ms = row.expires_at_ms;
-    Enqueue(items_.Make(std::move(put)), cursor);
-  }
-  if (values_->complete()) Enqueue(items_.Make({WatchItemKind::kSynced}), Earliest());
+  for (ScanRow& row : values_->Take(std::move(result))) EnqueueValue(std::move(row));
   must_restart_ = values_->overflowed();
+  TrySync(false);
+}
+
+void KeyWatch::EnqueueValue(ScanRow&& row) {
+  WatchItem put{WatchItemKind::kPut, std::move(row.key), std::move(row.value), row.version};
+  put.expiry.expires_at_ms = row.expires_at_ms;
+  Enqueue(items_.Make(std::move(put)),
+          DECREE_BUG_RESUMES_BEFORE_SYNCED ? Earliest() : kExpiredCursor);
+}
+
+void KeyWatch::TrySync(bool at_once) {
+  if (!awaits_sync() || !(at_once || values_->full() || values_->AllowsCursor(Earliest()))) return;
+  InitialValues::Rest rest = values_->Release(Earliest());
+  for (auto& [key, row] : rest.values) EnqueueValue(std::move(row));
+  Enqueue(items_.Make({WatchItemKind::kSynced}), rest.cursor);
+  for (WatchItemPtr& event : rest.events) Enqueue(std::move(event), rest.cursor);
 }
 
 // ---- the queue ----
@@ -303,8 +343,9 @@ void KeyWatch::OnValues(OperationResult&& result) {
 // The position moves only after all events of a response, so a resume from one gets the later ones.
 void KeyWatch::AddEvent(const WatchItemPtr& item) {
   if (scope_.kind != WatchScope::Kind::kPrefix && item->key != scope_.text) return;
-  if (values_ && values_->Includes(item->key, item->version)) return;
-  Enqueue(item, Earliest());
+  latest_ms_ = std::max(latest_ms_, item->time_ms);
+  if (values_ && values_->Includes(*item)) return;
+  awaits_sync() ? values_->Hold(item) : Enqueue(item, ResumeTime());
 }
 
 void KeyWatch::Enqueue(WatchItemPtr item, WallMs cursor) {
@@ -338,8 +379,8 @@ WatchPage KeyWatch::TakePage() {
 }
 
 WallMs KeyWatch::cursor() const {
-  if (!started() || !queue_.empty() || ReadsValues()) return taken_;
-  return std::max(taken_, Earliest());
+  if (!started() || !queue_.empty() || ReadsValues() || awaits_sync()) return taken_;
+  return std::max(taken_, ResumeTime());
 }
 
 }  // namespace decree

@@ -1,8 +1,8 @@
 // One watcher's stream of what is written to its shards, in the order of each shard.
 //
-// The cursor is a time: everything written before it, in each shard's replicated time, has been
-// taken. So it is that of the shard that is furthest behind. Resuming there repeats what the others
-// wrote since, and leaves nothing out.
+// The cursor is a time: everything written before it, in each shard's watch time, has been taken.
+// So it is that of the shard that is furthest behind. Resuming there repeats what the others wrote
+// since, and leaves nothing out. To keep that short, the owner advances the shards to WantedTime.
 //
 // In each shard, the watch is in one of three states:
 //
@@ -12,7 +12,8 @@
 //
 // Where a shard no longer has what follows, the stream says kReset, which replaces all items that
 // were not taken. A watch with initial values delivers them as puts, then kSynced, then the events.
-// Until kSynced its cursor is kExpiredCursor, so a resume starts over.
+// Until kSynced its cursor is kExpiredCursor, so a resume starts over. It stays so for as long as a
+// resume could bring events that are older than the values.
 //
 // This class does no I/O. After any call that changes it, its owner must do what must_restart,
 // WantsFeeds, TakeJoining, NextRead and NextValues ask for, in that order.
@@ -35,10 +36,11 @@
 
 namespace decree {
 
-// A watch reads this many shards at a time. Responses are small, so that little is held for a slow
-// watcher. A larger event is read by itself.
+// A watch reads this many shards at a time. Together, the responses have at most kWatchReadBytes,
+// so that little is held for a slow watcher. A larger event is read by itself.
 inline constexpr std::size_t kWatchPollsAtOnce = 64;
 inline constexpr std::uint64_t kWatchPollBytes = std::uint64_t{16} << 10;
+inline constexpr std::uint64_t kWatchReadBytes = kWatchPollsAtOnce * kWatchPollBytes;
 inline constexpr milliseconds kWatchWait{5000};  // of a read, below format level 4
 // A watch with more queued than this leaves the feeds until its watcher has taken everything.
 inline constexpr std::size_t kMaxWatchQueueBytes = std::size_t{2} << 20;
@@ -75,6 +77,8 @@ class KeyWatch {
   void OnFeedEvent(ShardId shard, Generation generation, const WatchItemPtr& item);
   void Detach(ShardId shard);
   bool OnFeedMoved(ShardId shard, Generation generation, const ShardChanges& changes);
+  // What its shards' times should reach, so that the cursor passes the events it knows. 0: nothing.
+  WallMs WantedTime() const;
 
   // ---- its own reads ----
   struct Read {
@@ -90,6 +94,10 @@ class KeyWatch {
   // is offered again until its result has been passed to OnValues.
   std::optional<Operation> NextValues() const;
   void OnValues(OperationResult&& result);
+  // The last values and kSynced wait for a cursor. TrySync must then follow each move of a feed and
+  // each read. With `at_once` they stop waiting.
+  bool awaits_sync() const { return values_ && values_->holding(); }
+  void TrySync(bool at_once);
 
   // ---- the watcher ----
   // Every shard has said where it begins, so all later writes will be seen.
@@ -113,6 +121,8 @@ class KeyWatch {
   void ErasePosition(ShardId shard);
   void MarkStarted(ShardId shard);
   WallMs Earliest() const;
+  WallMs ResumeTime() const;
+  void EnqueueValue(ScanRow&& row);
   bool IsAttachedTo(ShardId shard) const;
   void AddEvent(const WatchItemPtr& item);
   void Enqueue(WatchItemPtr item, WallMs cursor);
@@ -135,6 +145,7 @@ class KeyWatch {
   ShardId last_read_;  // shards take turns
   std::size_t reads_ = 0;
   bool reads_large_event_ = false;
+  WallMs latest_ms_ = 0;  // of the events that it has got, or that came before its start
 
   bool reset_due_ = false;   // once every shard has started
   bool values_due_ = false;  // likewise

@@ -36,6 +36,12 @@ void NodeSubscription::Flush(ShardId shard) {
   SendSoon();
 }
 
+void NodeSubscription::Advance(ShardId shard, WallMs time_ms) {
+  AskForTimes();
+  advances_[shard] = time_ms;
+  SendSoon();
+}
+
 void NodeSubscription::SendSoon() {
   if (!std::exchange(send_posted_, true)) executor_.Post(scope_.Guard([this] { Send(); }));
 }
@@ -43,13 +49,17 @@ void NodeSubscription::SendSoon() {
 // A second call makes the node answer the first, so a third would only queue behind them.
 void NodeSubscription::Send() {
   send_posted_ = false;
-  const bool has_news = !polls_.empty() || !flushes_.empty();
+  const bool has_news = !polls_.empty() || !flushes_.empty() || !advances_.empty();
   if (calls_ > (has_news ? 1U : 0U)) return;
   SubscribeRequest request{.id = id_,
                            .sequence = sequence_++,
                            .added = {added_.begin(), added_.end()},
                            .removed = {removed_.begin(), removed_.end()},
-                           .flushes = {flushes_.begin(), flushes_.end()}};
+                           .flushes = {flushes_.begin(), flushes_.end()},
+                           .with_times = {with_times_}};
+  for (const auto& [shard, time] : std::exchange(advances_, {})) {
+    request.advances.push_back({shard, time});
+  }
   for (const auto& [shard, poll] : std::exchange(polls_, {})) request.polls.push_back(poll);
   added_.clear();
   removed_.clear();

@@ -28,6 +28,9 @@ class NodeSubscription {
   void Remove(const SubscribedPrefix& prefix);
   void Poll(const ShardPoll& poll);
   void Flush(ShardId shard);
+  // These two need format level 5.
+  void AskForTimes() { with_times_ = true; }
+  void Advance(ShardId shard, WallMs time_ms);
 
  private:
   void SendSoon();
@@ -46,6 +49,8 @@ class NodeSubscription {
   std::set<SubscribedPrefix> removed_;
   std::map<ShardId, ShardPoll> polls_;
   std::set<ShardId> flushes_;
+  std::map<ShardId, WallMs> advances_;
+  bool with_times_ = false;
   unsigned calls_ = 0;  // in flight
   bool send_posted_ = false;
   Scope scope_;

@@ -15,6 +15,8 @@ constexpr Duration kLocateTimeout = 4s;
 constexpr std::uint64_t kMaxTimeoutTicks = 24;
 // The polls of all feeds share this, but each gets at least kWatchPollBytes.
 constexpr std::uint64_t kAllFeedsBytes = std::uint64_t{512} << 10;
+// Busy feeds share this too.
+constexpr std::uint64_t kBusyFeedsBytes = std::uint64_t{8} << 20;
 constexpr std::size_t kLargePollsAtOnce = 8;
 // Heartbeats also make idle shards renew their history. Not too many should do that at once.
 constexpr std::uint32_t kShardsPerHeartbeat = 128;
@@ -51,10 +53,23 @@ void ShardFeeds::Retain(const std::function<bool(ShardId)>& is_watched) {
       return false;
     }
     positions_.Erase(entry.first);
+    demands_.erase(entry.first);
     reading_large_.erase(entry.first);
     return true;
   });
   std::erase_if(subscriptions_, [&](const auto& entry) { return !in_use.contains(entry.first); });
+}
+
+// The earliest time goes first, because a shard ignores one that is too far ahead of its own.
+void ShardFeeds::Advance(std::optional<ShardId> only, WallMs time_ms) {
+  auto [next, end] = only ? feeds_.equal_range(*only) : std::pair(feeds_.begin(), feeds_.end());
+  for (; next != end; ++next) {
+    auto& [shard, feed] = *next;
+    if (feed.state != State::kPolling || (feed.asked_ms != 0 && feed.asked_ms <= time_ms)) continue;
+    if (positions_.At(shard).time_ms >= time_ms) continue;
+    feed.asked_ms = time_ms;
+    subscriptions_.at(feed.node).Advance(shard, time_ms);
+  }
 }
 
 // Both halves have the history of their parent, so both continue from its position.
@@ -131,10 +146,31 @@ void ShardFeeds::Poll(ShardId shard, Feed& feed, bool waits) {
   feed.state = State::kPolling;
   feed.polled = generation_;
   feed.due_tick = waits ? 0 : tick_ + timeout_ticks_;
-  const std::uint64_t bytes =
-      std::max({kWatchPollBytes, kAllFeedsBytes / feeds_.size(), feed.next_bytes});
-  SubscriptionTo(feed.node, shard)
-      .Poll({shard, feed.depth, feed.ticket, positions_.At(shard).after, bytes, waits});
+  feed.asked_ms = 0;
+  const std::uint64_t bytes = std::max(PollBytes(shard), feed.next_bytes);
+  NodeSubscription& subscription = SubscriptionTo(feed.node, shard);
+  if (runner_.table().format_level() >= kFormatLevel5) subscription.AskForTimes();
+  subscription.Poll({shard, feed.depth, feed.ticket, positions_.At(shard).after, bytes, waits});
+}
+
+std::uint64_t ShardFeeds::PollBytes(ShardId shard) const {
+  const std::uint64_t usual = std::max(kWatchPollBytes, kAllFeedsBytes / feeds_.size());
+  const auto demand = demands_.find(shard);
+  if (demand == demands_.end()) return usual;
+  return std::max(usual, std::min(demand->second, kBusyFeedsBytes / demands_.size()));
+}
+
+// A feed gets one poll per round trip. If that cannot take all new events, every watch of the shard
+// falls behind, however few of them are its own. So polls have room to spare, and shrink slowly.
+void ShardFeeds::NoteDemand(ShardId shard, const ShardChanges& changes) {
+  std::uint64_t bytes = 0;
+  for (const KeyEvent& event : changes.result.events) {
+    bytes += EventBytes(event.key.size(), event.value.size());
+  }
+  std::uint64_t demand = changes.result.after < changes.last_version ? kLargestEvent : 8 * bytes;
+  if (const auto former = demands_.extract(shard))
+    demand = std::max(demand, former.mapped() / 8 * 7);
+  if (demand > kWatchPollBytes) demands_[shard] = std::min(demand, kLargestEvent);
 }
 
 void ShardFeeds::PollQueued() {
@@ -178,6 +214,7 @@ void ShardFeeds::OnUpdate(const ShardUpdate& update, std::string_view allowed_pr
   }
   feed.failed = false;
   feed.next_bytes = changes->result.next_bytes;
+  NoteDemand(update.shard, *changes);
   Deliver(
       {update.shard, feed.polled, *std::move(changes), feed.node, update.epoch, allowed_prefix});
   if (reading_large_.erase(update.shard) != 0) PollQueued();

@@ -13,6 +13,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -61,6 +62,8 @@ class ShardFeeds {
   // Must be called once for each Subscribe. The feeds continue until Retain drops them.
   void Unsubscribe(const SubscribedPrefix& prefix);
   void Retain(const std::function<bool(ShardId)>& is_watched);
+  // Asks the feed of one shard, or of all, to reach this time. Must be repeated until they have.
+  void Advance(std::optional<ShardId> only, WallMs time_ms);
   // `ranges` must contain all splits of the earlier calls.
   void FollowSplits(const ShardRanges& ranges);
   // Must be called every kWatchTick while there is a feed.
@@ -77,6 +80,7 @@ class ShardFeeds {
     NodeId node = {};
     std::uint64_t due_tick = 0;    // when its poll is overdue; 0: the poll may wait for an event
     std::uint64_t next_bytes = 0;  // of an event that did not fit
+    WallMs asked_ms = 0;           // the time that its pending poll is to reach
     bool failed = false;           // since its last update
   };
   static constexpr std::uint64_t kMinTimeoutTicks = 3;
@@ -84,6 +88,8 @@ class ShardFeeds {
   void Locate(ShardId shard, Feed& feed);
   void OnLocated(ShardId shard, std::uint64_t ticket, OperationResult&& result);
   void Poll(ShardId shard, Feed& feed, bool waits);
+  std::uint64_t PollBytes(ShardId shard) const;
+  void NoteDemand(ShardId shard, const ShardChanges& changes);
   void PollQueued();
   void Flush(ShardId shard, Feed& feed);
   NodeSubscription& SubscriptionTo(NodeId node, ShardId shard);
@@ -99,8 +105,9 @@ class ShardFeeds {
   FeedPositions positions_;
   std::map<SubscribedPrefix, std::size_t> subscribers_;
   std::map<NodeId, NodeSubscription> subscriptions_;
-  std::set<ShardId> reading_large_;  // feeds whose poll is for a large event
-  std::deque<ShardId> queued_;       // those that wait to become one of them
+  std::map<ShardId, std::uint64_t> demands_;  // the bytes that busy feeds want for a poll
+  std::set<ShardId> reading_large_;           // feeds whose poll is for a large event
+  std::deque<ShardId> queued_;                // those that wait to become one of them
   Generation generation_ = 0;
   std::uint64_t last_ticket_ = 0;
   std::uint64_t tick_ = 0;

@@ -14,6 +14,7 @@ constexpr Duration kKeepAliveAfter = 4900ms - kWatchTick;
 // One event may wake thousands of watchers. The thread's other work runs between these steps.
 constexpr std::size_t kStepsPerTurn = 64;
 constexpr std::size_t kInitialScansAtOnce = 32;
+constexpr std::uint64_t kMaxSyncTicks = 4;
 
 bool IsTemporary(Errc code) {
   return code == Errc::kUnavailable || code == Errc::kDeadlineExceeded || code == Errc::kBusy ||
@@ -187,6 +188,7 @@ void WatchHub::Step(Watcher& watcher) {
     if (watcher.done && !has_items) return End(watcher, *watcher.error);
   }
   if (!watcher.watch) return;
+  watcher.watch->TrySync(tick_ >= watcher.sync_by);
   std::optional<OperationResult> page = watcher.done ? NextPage(watcher) : std::nullopt;
   if (!watcher.error) Request(watcher);
   if (page) std::exchange(watcher.done, nullptr)(*std::move(page));
@@ -233,6 +235,17 @@ void WatchHub::Request(Watcher& watcher) {
                  [this, &watcher, shard](const auto& result) { OnRead(watcher, shard, result); });
   }
   if (!watcher.reads_values) RequestValues(watcher);
+  if (!watch.awaits_sync()) return;
+  syncing_[watch.only_shard()].insert(watcher.id);
+  if (const WallMs time = watch.WantedTime()) feeds_.Advance(watch.only_shard(), time);
+}
+
+void WatchHub::WakeSyncing(std::optional<ShardId> only) {
+  const auto ids = syncing_.extract(only);
+  if (!ids) return;
+  for (const Id id : ids.mapped()) {
+    if (const auto found = watchers_.find(id); found != watchers_.end()) Wake(found->second);
+  }
 }
 
 void WatchHub::OnRead(Watcher& watcher, ShardAtDepth shard, const OperationResult& result) {
@@ -283,6 +296,7 @@ void WatchHub::OnValues(Watcher& watcher, OperationResult&& result) {
   watcher.reads_values = false;
   if (result.code == Errc::kOk || result.code == Errc::kNotFound) {
     watcher.values_wanted_since.reset();
+    watcher.sync_by = tick_ + kMaxSyncTicks;
     watcher.watch->OnValues(std::move(result));
     Wake(watcher);
   } else if (!IsTemporary(result.code)) {
@@ -320,6 +334,8 @@ void WatchHub::OnFeedMoved(const FeedUpdate& update) {
     allowed_prefix_ = update.allowed_prefix;
     for (auto& [id, watcher] : watchers_) CheckAccess(watcher);
   }
+  WakeSyncing(update.shard);
+  WakeSyncing(std::nullopt);
   std::erase_if(joining_[update.shard], [&](Id id) {
     const auto found = watchers_.find(id);
     if (found == watchers_.end()) return true;
@@ -362,9 +378,13 @@ void WatchHub::Tick() {
   if (++tick_ % kFeedHeartbeatTicks == 0) {
     DropUnwatchedFeeds();
     // Nothing else would tell a client that only watches that the level has risen.
-    if (!HasFeeds()) runner_.table().fetcher().FetchInBackground();
+    if (runner_.table().format_level() < kFormatLevel5) {
+      runner_.table().fetcher().FetchInBackground();
+    }
   }
   feeds_.Tick();
+  if (!DECREE_BUG_IDLE_SHARD_HOLDS_CURSOR) AdvanceFeeds();
+  while (!syncing_.empty()) WakeSyncing(syncing_.begin()->first);
   const Instant now = runner_.executor().Now();
   const std::uint64_t judged_tick = tick_ - std::min(tick_, feeds_.extra_ticks());
   const bool most_are_silent = health_.MostAreSilent(judged_tick);
@@ -381,6 +401,22 @@ void WatchHub::Tick() {
   ticking_ = !watchers_.empty() || !feeds_.empty();
   if (ticking_) runner_.executor().RunAt(now + kWatchTick, scope_.Guard([this] { Tick(); }));
   if (!ticking_) health_ = {};
+}
+
+// An idle shard would otherwise hold back the cursors, and a resume would repeat the events of the
+// others. Without new events this sends nothing.
+void WatchHub::AdvanceFeeds() {
+  std::map<std::optional<ShardId>, WallMs> wanted;
+  for (const auto& [id, watcher] : watchers_) {
+    const WallMs time = watcher.watch ? watcher.watch->WantedTime() : 0;
+    if (time == 0) continue;
+    WallMs& latest = wanted[watcher.watch->only_shard()];
+    latest = std::max(latest, time);
+  }
+  const WallMs of_all = wanted.contains(std::nullopt) ? wanted.at(std::nullopt) : 0;
+  for (const auto& [only, time] : wanted) {
+    if (!only || time > of_all) feeds_.Advance(only, time);
+  }
 }
 
 void WatchHub::DropUnwatchedFeeds() {

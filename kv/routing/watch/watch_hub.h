@@ -55,7 +55,8 @@ class WatchHub final : private FeedListener, public std::enable_shared_from_this
     NodeId node;  // these two are for the first page
     Epoch epoch;
     std::optional<std::uint64_t> values_wanted_since;  // the tick of the first unanswered read
-    std::optional<Error> error;                        // ends it once its items are taken
+    std::uint64_t sync_by = 0;   // the tick at which kSynced stops waiting for a cursor
+    std::optional<Error> error;  // ends it once its items are taken
     bool proxied = false;
     bool begun = false;  // it has got its first page
     bool reads_values = false;
@@ -82,6 +83,8 @@ class WatchHub final : private FeedListener, public std::enable_shared_from_this
   void OnValues(Watcher& watcher, OperationResult&& result);
   void OnResponseFrom(ShardId shard);
   void Tick();
+  void AdvanceFeeds();
+  void WakeSyncing(std::optional<ShardId> only);
   void DropUnwatchedFeeds();
 
   void OnFeedEvents(const FeedUpdate& update) override;
@@ -98,7 +101,8 @@ class WatchHub final : private FeedListener, public std::enable_shared_from_this
   std::map<Id, Watcher> watchers_;
   std::map<std::weak_ptr<const WatchSpec>, Id, std::owner_less<>> ids_;
   PrefixIndex subscribed_;
-  // These three may name watchers that have ended.
+  // These four may name watchers that have ended.
+  std::map<std::optional<ShardId>, std::set<Id>> syncing_;  // by KeyWatch::only_shard
   std::map<ShardId, std::set<Id>> joining_;
   std::deque<Id> woken_;
   std::set<Id> waiting_to_scan_;

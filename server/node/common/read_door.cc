@@ -10,11 +10,13 @@
 
 namespace decree::node {
 
-void ReadDoor::Open(const store::KvMachine& rows, Instant until) {
+void ReadDoor::Open(const store::KvMachine& rows, Instant until,
+                    std::optional<std::int64_t> time_base) {
   if (rows_ != &rows) {
     if (const store::KvMachine* former = rows_) Leave(*former);
     rows_ = &rows;
   }
+  if (time_base_ != time_base.value_or(INT64_MAX)) time_base_ = time_base.value_or(INT64_MAX);
   if (until_ns_ != until.ns) until_ns_ = until.ns;  // a store waits for all before it
   open_ = true;
 }
@@ -48,11 +50,14 @@ std::optional<Result<ReadResult>> ReadDoor::Read(std::string_view key, Executor&
   const std::uint64_t turn = turn_;
   const store::KvMachine* rows = rows_;
   if (rows == nullptr || until_ns_ == 0) return std::nullopt;
-  std::optional<Result<ReadResult>> row = rows->ReadBeside(key);
+  WallMs current_until = 0;
+  std::optional<Result<ReadResult>> row = rows->ReadBeside(key, &current_until);
   turn_.fetch_add(0);  // a store, so that nothing of the read happens after it
   const std::int64_t until = until_ns_;
-  const bool in_time = clock.Now().ns < until;
-  if (!in_time || turn_ != turn) return std::nullopt;
+  const Instant now = clock.Now();
+  const std::int64_t due_base = static_cast<std::int64_t>(current_until) - now.ns / 1'000'000;
+  if (current_until != 0 && time_base_ >= due_base) return std::nullopt;
+  if (now.ns >= until || turn_ != turn) return std::nullopt;
   SOMETIMES(read_by_the_asking_thread);
   const std::uint64_t number = reads_.fetch_add(1, std::memory_order_relaxed);
   if (row && HotTagDetector::Samples(number)) hot_tag_.Add(number, std::array{HashOfKey(key)});

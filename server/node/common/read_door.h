@@ -25,14 +25,17 @@ class alignas(64) ReadDoor {
   // ---- the shard's worker ----
   // Until then, on the clock of that worker; open before: it stays open for longer. Of two replicas
   // on this node the one that opened last has the door, and what the other says is nothing.
-  void Open(const store::KvMachine& rows, Instant until);
+  // `time_base` is the ClockBase of replicated time. Without it, no key with a TTL is returned.
+  void Open(const store::KvMachine& rows, Instant until,
+            std::optional<std::int64_t> time_base = std::nullopt);
   void Shut(const store::KvMachine& rows);
   // The same, and waits for whoever is still reading: the rows may go.
   void Leave(const store::KvMachine& rows);
   bool IsOpenOf(const store::KvMachine& rows) const { return open_ && rows_ == &rows; }
 
   // ---- any thread ----
-  // Nothing: the door was not open from the beginning of the read to its end.
+  // Nothing: the door was not open from the beginning of the read to its end, or the key is due to
+  // expire.
   std::optional<Result<ReadResult>> Read(std::string_view key, Executor& clock) const;
   bool has_rows() const { return rows_ != nullptr; }
   std::uint64_t reads() const { return reads_.load(std::memory_order_relaxed); }  // so far
@@ -44,6 +47,7 @@ class alignas(64) ReadDoor {
 
   std::atomic<const store::KvMachine*> rows_{nullptr};
   std::atomic<std::int64_t> until_ns_{0};
+  std::atomic<std::int64_t> time_base_{0};
   mutable std::atomic<std::uint64_t> turn_{0};  // grows whenever the door shuts
   mutable std::atomic<std::uint32_t> inside_{0};
   mutable std::atomic<std::uint64_t> reads_{0};

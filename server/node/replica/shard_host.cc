@@ -51,7 +51,7 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       locks_(context_, *this, *replica_, kv_, writes_, recovery_),
       applier_(context_, *this, *this, *replica_, *engine_, *machine_, tombstones_, watchdog_),
       executor_(context_, *engine_, kv_, tombstones_, watchdog_),
-      reads_(context_, *this, *replica_, kv_, locks_, executor_),
+      reads_(context_, *this, *replica_, kv_, locks_, executor_, writes_.clock()),
       membership_(context_, *this, *replica_, *machine_, writes_),
       digests_(context_, disk, *engine_),
       sender_(context_, *replica_, *engine_, *machine_),
@@ -60,7 +60,7 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       requested_compaction_(context_, *engine_),
       receiver_(context_, *this, *replica_, disk),
       log_search_(context_, *replica_),
-      watches_(context_, *this, kv_, leadership_, writes_),
+      watches_(context_, *this, kv_, leadership_, writes_, reads_),
       sweeper_(context_, *this, *replica_, *engine_, *machine_, writes_),
       split_compactor_(context_, *this, *engine_, kv_),
       recounter_(context_, *this, *replica_, *engine_, *machine_, writes_, split_compactor_) {
@@ -203,7 +203,8 @@ void ShardHost::Drive() {
   while (!closed() && (applier_.ApplyReady() || reads_.StartRound() || membership_.Step())) {
     CarryOutAll();
   }
-  if (!closed() && (writes_.HasWaiting() || expiry_due) && writes_.ProposeBatch()) {
+  const bool time_due = !closed() && reads_.ResumeCurrent();
+  if (!closed() && (writes_.HasWaiting() || expiry_due || time_due) && writes_.ProposeBatch()) {
     CarryOutAll();
     if (writes_.HasWaiting()) Mark();
   }
@@ -469,7 +470,8 @@ LimitPercents ShardHost::MeasureLimits() const {
   const store::Quota intents{quotas.scale * txn::kMaxIntentBytes};
   // A full history is normal, and a danger only if it reaches back less than a minute.
   constexpr WallMs kMinuteMs = 60'000;
-  const WallMs span_ms = std::max(facts().time_ms - kv_->history().first_ms, kMinuteMs);
+  const WallMs first_ms = kv_->history().first_ms;  // watch time, so it may lie ahead
+  const WallMs span_ms = std::max(facts().time_ms, first_ms + kMinuteMs) - first_ms;
   // Replicated time stands still in an idle shard.
   const WallMs now = AddMs(context_.env().executor().WallNow(), facts().clock_offset_ms);
   return {

@@ -30,7 +30,8 @@ bool IsWellFormed(const SubscribeRequest& request) {
   return request.prefix.size() <= kMaxKeyBytes && request.polls.size() <= kMaxShards &&
          request.flushes.size() <= kMaxShards && std::ranges::all_of(request.added, fits) &&
          std::ranges::all_of(request.polls, exists, &ShardPoll::shard) &&
-         std::ranges::all_of(request.flushes, exists);
+         std::ranges::all_of(request.flushes, exists) && request.advances.size() <= kMaxShards &&
+         std::ranges::all_of(request.advances, exists, &ShardAdvance::shard);
 }
 
 struct ForwardedPoll {
@@ -104,6 +105,7 @@ void SubscriptionService::ForwardPolls(Subscription& subscription,
   struct Work {
     std::vector<ForwardedPoll> polls;
     std::vector<ShardId> flushes;
+    std::vector<ShardAdvance> advances;
   };
   std::map<std::size_t, Work> by_worker;
   const auto work_of = [&](ShardId shard) -> Work& {
@@ -122,6 +124,7 @@ void SubscriptionService::ForwardPolls(Subscription& subscription,
     const std::uint64_t wait_ms = poll.waits ? kSubscriptionTimeout.count() : 0;
     WatchRequest watch{request.prefix, WatchFrom::kVersion, poll.after, wait_ms, poll.max_bytes};
     *watch.with_expiries = true;
+    watch.with_times = request.with_times;
     watch.filter = subscription.filter;
     watch.subscription = subscription.local_id;
     work_of(poll.shard)
@@ -132,12 +135,16 @@ void SubscriptionService::ForwardPolls(Subscription& subscription,
                           ReplyTo(subscription, poll)});
   }
   for (const ShardId shard : request.flushes) work_of(shard).flushes.push_back(shard);
+  for (const ShardAdvance& to : request.advances) work_of(to.shard).advances.push_back(to);
   for (auto& [index, work] : by_worker) {
     Worker& worker = *node_.workers[index];
     worker.executor().Post([&worker, id = subscription.local_id, work = std::move(work)]() mutable {
       for (ForwardedPoll& poll : work.polls) PollOnWorker(worker, std::move(poll));
       for (const ShardId shard : work.flushes) {
         if (const auto host = worker.FindShard(shard)) host->watches().Flush(id);
+      }
+      for (const auto& [shard, time_ms] : work.advances) {
+        if (const auto host = worker.FindShard(shard)) host->watches().Advance(id, time_ms);
       }
     });
   }

@@ -19,6 +19,7 @@ void TtlJudge::Answered(const Operation& operation, ShardId shard, const Operati
 void TtlJudge::OnPut(Key& key, const Operation& operation, ShardId shard,
                      const OperationResult& result) {
   key.value = operation.value;
+  key.missed = false;
   key.expires = result.command.expires_at_ms;
   const WallMs applied = key.expires - operation.ttl_ms;
   WallMs& time = time_[shard];
@@ -32,11 +33,12 @@ void TtlJudge::OnPut(Key& key, const Operation& operation, ShardId shard,
   std::erase_if(absences_[shard], [&](const Absence& absence) { return absence.expires <= time; });
 }
 
-void TtlJudge::OnRead(const Key& key, const Operation& operation, ShardId shard,
+void TtlJudge::OnRead(Key& key, const Operation& operation, ShardId shard,
                       const OperationResult& result) {
   if (key.expires == 0) return;
   if (result.code == Errc::kNotFound) {
     ++judged_;
+    key.missed = true;
     if (key.expires > time_[shard]) {
       absences_[shard].push_back({world_.Stamp(), key.expires, operation.key});
     }
@@ -47,6 +49,8 @@ void TtlJudge::OnRead(const Key& key, const Operation& operation, ShardId shard,
   if (result.read.value != key.value) {
     world_.Fail("key " + operation.key + " holds " + result.read.value + ", its owner put " +
                 key.value);
+  } else if (key.missed) {
+    world_.Fail("key " + operation.key + " came back after it had expired");
   } else if (key.known_then > key.expires) {
     world_.Fail("key " + operation.key + " was read " +
                 std::to_string(key.known_then - key.expires) + " ms after it had expired");

@@ -3,6 +3,7 @@
 // answers: it was applied at its expiry less its ttl.
 //   - A key is never read when an apply later than its expiry was known before the read began.
 //   - A key is never missing when a put that began after the read was applied before its expiry.
+//   - A key that was missing is never read again before its next put.
 #pragma once
 
 #include <map>
@@ -31,6 +32,7 @@ class TtlJudge {
     WallMs expires = 0;  // 0: nothing was put
     std::uint64_t called = 0;
     WallMs known_then = 0;  // the shard's time when the last operation began
+    bool missed = false;    // since its last put
   };
   struct Absence {
     std::uint64_t seen = 0;
@@ -39,7 +41,7 @@ class TtlJudge {
   };
 
   void OnPut(Key& key, const Operation& operation, ShardId shard, const OperationResult& result);
-  void OnRead(const Key& key, const Operation& operation, ShardId shard,
+  void OnRead(Key& key, const Operation& operation, ShardId shard,
               const OperationResult& result);
 
   World& world_;

@@ -58,6 +58,13 @@ TEST_F(TtlJudgeTest, AKeyThatIsMissingMustHaveExpiredBeforeAnythingLaterWasAppli
   EXPECT_EQ(Failures(), 1u);
 }
 
+TEST_F(TtlJudgeTest, AnExpiredKeyDoesNotComeBack) {
+  Put("a", "v", 1'000);
+  Read("a", "");
+  Read("a", "v");
+  EXPECT_EQ(Failures(), 1u);
+}
+
 TEST_F(TtlJudgeTest, TheOwnersLastValueIsTheOnlyOne) {
   Put("a", "v1", 1'000);
   Put("a", "v2", 1'010);

@@ -22,6 +22,12 @@ void WatchJudge::Wrote(ShardId shard, const DoneWrite& write) {
   writes_[shard].emplace(write.version, write);
 }
 
+void WatchJudge::AsksForValues(Reader& reader) const {
+  for (const auto& [shard, writes] : writes_) {
+    if (!writes.empty()) reader.replaced[shard] = writes.rbegin()->first;
+  }
+}
+
 void WatchJudge::Begins(Reader& reader) const {
   reader.there.clear();
   reader.syncing = reader.initial;
@@ -97,7 +103,8 @@ void WatchJudge::Took(Reader& reader, const WatchItem& item) {
     }
     return;
   }
-  if (!reader.resumed && item.version <= reader.InitialVersionOf(item.key)) {
+  if (!reader.resumed &&
+      item.version <= std::max(reader.InitialVersionOf(item.key), reader.replaced[shard])) {
     world_.Fail(who + " went back behind the initial value of " + item.key);
   }
   if (item.version <= reader.told[shard]) return;  // again

@@ -4,7 +4,8 @@
 // No result tells of keys that expire. But one that is put where there is none was deleted before.
 //
 // Initial values stand in for the writes up to their versions. Any write that they do not reflect
-// is owed, however early it was.
+// is owed, however early it was. From format level 5 on, no event is older than they are, not even
+// after a resume.
 #pragma once
 
 #include <cstdint>
@@ -29,8 +30,9 @@ class WatchJudge {
     bool exact = false;                     // the prefix is a key
     bool initial = false;                   // it asks for initial values
     bool syncing = false;                   // they are arriving
-    bool resumed = false;                   // since then, so events may be older than they are
+    bool resumed = false;                   // since then, below format level 5
     std::map<std::string, std::uint64_t> initial_versions = {};
+    std::map<ShardId, std::uint64_t> replaced = {};  // by the initial values: versions up to these
 
     bool Wants(const std::string& key) const {
       return exact ? key == prefix : key.starts_with(prefix);
@@ -42,6 +44,8 @@ class WatchJudge {
   };
 
   void Wrote(ShardId shard, const DoneWrite& write);
+  // Before it asks for initial values: they will reflect all writes so far.
+  void AsksForValues(Reader& reader) const;
   // The watch has begun, or was told to begin anew: what is written from now on is owed to it.
   void Begins(Reader& reader) const;
   void Took(Reader& reader, const WatchItem& item);

@@ -78,6 +78,16 @@ TEST_F(WatchJudgeTest, WhatIsCreatedAgainWasDeletedBefore) {
   EXPECT_EQ(world_.failures().size(), 1u);
 }
 
+TEST_F(WatchJudgeTest, AKeyThatWasDeletedBeforeTheInitialValuesDoesNotComeBack) {
+  reader_.initial = true;
+  Write("k", "old");
+  judge_.Wrote({}, {HashOfWrite(false, "k", ""), ++version_, false, "k"});
+  judge_.AsksForValues(reader_);
+  judge_.Begins(reader_);
+  EXPECT_EQ(Take(WatchItemKind::kSynced, "", "", 0), 0u);
+  EXPECT_EQ(Put("k", "old", 1), 1u);
+}
+
 TEST_F(WatchJudgeTest, WhatTheInitialValuesLackIsOwed) {
   reader_.initial = true;
   Write("k1", "old");

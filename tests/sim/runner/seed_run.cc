@@ -7,7 +7,9 @@
 #include "tests/sim/checkers/damaged_move.h"
 #include "tests/sim/checkers/final_checks.h"
 #include "tests/sim/checkers/first_writes.h"
+#include "tests/sim/checkers/late_expiry.h"
 #include "tests/sim/checkers/liveness.h"
+#include "tests/sim/checkers/watch_resume.h"
 #include "tests/sim/env/cluster.h"
 #include "tests/sim/faults/faults.h"
 #include "tests/sim/runner/seed_options.h"
@@ -310,8 +312,7 @@ std::string SeedReport::Shortfall() const {
   return text;
 }
 
-// Of eight seeds, one also tries a damaged move and one a busy move, with each kind in turn.
-// Another loses a node of a cluster that is being founded.
+// Some seeds also run a check that needs a cluster of its own, with each of its kinds in turn.
 SeedReport RunSeed(const RunOptions& options) {
   constexpr std::uint64_t kPeriod = 8;
   SeedReport report = Run(options).Go();
@@ -327,6 +328,13 @@ SeedReport RunSeed(const RunOptions& options) {
   } else if (options.seed % kPeriod == 2) {
     problem = CheckFirstWrites(options.seed);
     ++report.compared["new clusters"];
+  } else if (options.seed % kPeriod == 3) {
+    problem = CheckExpiryAfterOutage(options.seed, static_cast<Outage>(turn % kOutages));
+    ++report.compared["expiries during an outage"];
+  } else if (options.seed % kPeriod == 7) {
+    const auto before = static_cast<BeforeResume>(turn % kBeforeResumeKinds);
+    problem = CheckCaughtUpResume(options.seed, before);
+    ++report.compared["resumes of a caught-up watch"];
   }
   if (!problem.empty()) report.failures.push_back(std::move(problem));
   return report;

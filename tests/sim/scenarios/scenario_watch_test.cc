@@ -101,6 +101,92 @@ TEST_F(WatchScenarioTest, IdleWatchersCauseNoRequests) {
   EXPECT_GT(first.cursor, began);
 }
 
+TEST_F(WatchScenarioTest, IdleShardsWriteNoMoreOftenBesideABusyOne) {
+  Form(1, {.shards = 2});
+  Watch("");
+  const ShardId idle{1 - ShardOf("{busy}", 2).value};
+  const auto slots = [&] {
+    return cluster_->Status(1, idle).value_or(rebalance::ReplicaStatus()).applied.value;
+  };
+  const std::uint64_t before = slots();
+  for (int i = 0; i < 650; ++i) Write("{busy}", 1);
+  EXPECT_EQ(slots() - before, 3U) << "one renewal every 20 s";
+}
+
+TEST_F(WatchScenarioTest, ABusyWatchDoesNotDelayAQuietOneOverASlowLink) {
+  Form(3, {.network = {.ordered = true}, .shards = 32});
+  Patch(R"({"rebalance":"off"})");
+  const std::uint32_t shard = ShardOf("{t}", 32).value;
+  cluster_->Admin(1, "POST", "/v1/admin/shards/" + std::to_string(shard) + ":transfer-leader",
+                  R"({"to":2})");
+  ASSERT_TRUE(WaitUntil([&] { return AwaitLeader(shard) == 2; }, 10 * kSeconds));
+  cluster_->network().Slow(LinksBetween({1}, {2, 3}), 15 * kMillis);
+  const Watcher& all = Watch("");
+  const Watcher& quiet = Watch("{t}quiet");
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(cluster_->Put(2, "{t}busy", std::string(26'000, 'v')).code, Errc::kOk);
+    world_.RunFor(9 * kMillis);
+  }
+  ASSERT_EQ(cluster_->Put(2, "{t}quiet", "v").code, Errc::kOk);
+  world_.RunFor(80 * kMillis);
+  EXPECT_EQ(quiet.keys, WatchedKeys{"{t}quiet"});
+  EXPECT_EQ(all.keys.size(), 101U);
+}
+
+TEST_F(WatchScenarioTest, NoEventIsLostWhenTheClockStepsBackDuringARestart) {
+  Form(1, {.shards = 2});
+  const Watcher& first = Watch("");
+  world_.RunFor(15 * kSeconds);
+  const std::uint64_t cursor = first.cursor;
+  cluster_->node(1).Crash();
+  cluster_->node(1).JumpWall(-14'000);
+  cluster_->BootAll();
+  ASSERT_TRUE(cluster_->WaitReady(10 * kSeconds));
+  const WatchedKeys written = Write("k", 4);
+  const Watcher& resumed = Watch("", cursor);
+  world_.RunFor(kSeconds);
+  EXPECT_EQ(resumed.keys, written);
+}
+
+TEST_F(WatchScenarioTest, AfterARestartTheCursorOfAReleasedClientStillMoves) {
+  Form(1, {.shards = 1});
+  const auto poll = [this](const WatchRequest& request) {
+    return Decode<WatchResult>(Call(Method::kWatch, Encode(request)).body).value();
+  };
+  poll({});
+  cluster_->node(1).Crash();
+  cluster_->BootAll();
+  ASSERT_TRUE(cluster_->WaitReady(10 * kSeconds));
+  Write("k", 1);
+  poll({});
+  for (int i = 0; i < 30; ++i) Write("k", 1);
+  EXPECT_LE(poll({"", WatchFrom::kTime, poll({}).time_ms, 0, 10'000}).events.size(), 3U);
+}
+
+TEST_F(WatchScenarioTest, AShardWhoseTimeStaysBehindDoesNotWriteForEveryAdvance) {
+  Form(1, {.shards = 1});
+  const WallMs ahead = Watch("").cursor / kCursorTags + 30'000;
+  const auto slots = [&] {
+    return cluster_->Status(1, {}).value_or(rebalance::ReplicaStatus()).applied.value;
+  };
+  const std::uint64_t before = slots();
+  for (std::uint64_t i = 0; i < 150; ++i) {
+    const SubscribeRequest advance{
+        .id = i, .with_times = {true}, .advances = {{{}, ahead + 100 * i}}};
+    Call(Method::kSubscribe, Encode(advance));
+  }
+  EXPECT_EQ(slots() - before, 9U);
+}
+
+TEST_F(WatchScenarioTest, ASubscriberCannotAdvanceTheTimeFarAhead) {
+  Form(1, {.shards = 1});
+  const std::uint64_t before = Watch("").cursor / kCursorTags;
+  const SubscribeRequest far{.id = 7, .with_times = {true}, .advances = {{{}, before + 600'000}}};
+  Call(Method::kSubscribe, Encode(far));
+  Write("k", 1);
+  EXPECT_LT(Watch("").cursor / kCursorTags, before + 1000);
+}
+
 TEST_F(WatchScenarioTest, BelowLevel4TheirNumberIsLimited) {
   Form(1, {.shards = 1, .format_level = kFormatLevel3});
   for (std::size_t i = 0; i < kMaxPollingWatches; ++i) ASSERT_EQ(Watch("").end, Errc::kOk);

@@ -55,7 +55,9 @@ void Watchers::Connect(Watcher& watcher) {
       watcher.cursor.reset();
       reader.told.clear();
     }
-    reader.resumed = true;
+    const bool has_times = cluster_.options().format_level >= kFormatLevel5;
+    if (has_times && reader.initial && !watcher.cursor) judge_.AsksForValues(reader);
+    reader.resumed = !has_times;
     const auto kind = reader.exact ? WatchScope::Kind::kKey : WatchScope::Kind::kPrefix;
     watcher.watch = std::make_shared<WatchSpec>(
         WatchSpec{{reader.prefix, kind, reader.initial}, watcher.cursor});
@@ -100,7 +102,11 @@ void Watchers::Read(Watcher& watcher) {
   std::uint64_t most = random_.Chance(0.2) ? random_.Below(5) : UINT64_MAX;
   for (; most > 0; --most) {
     if (watcher.unread.empty()) return Ask(watcher);
-    judge_.Took(watcher.reader, *watcher.unread.front().item);
+    const WatchItem& item = *watcher.unread.front().item;
+    judge_.Took(watcher.reader, item);
+    if (item.time_ms != 0 && item.time_ms < watcher.cursor.value_or(0) / kCursorTags) {
+      world_.Fail(watcher.reader.name + " had a cursor that skips the event of " + item.key);
+    }
     watcher.cursor = watcher.unread.front().cursor;
     watcher.unread.pop_front();
     const bool breaks_off = watcher.reader.syncing && !finishing_ && random_.Chance(0.02);

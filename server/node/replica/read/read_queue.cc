@@ -1,18 +1,23 @@
 #include "server/node/replica/read/read_queue.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "kv/api/backup.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "kv/state/kv_rows.h"
 
 namespace decree::node {
 namespace {
 
 // Reads under a lease bypass the replica, which has to see one now and then to stay awake.
 constexpr Duration kRoundInterval = 250ms;
+// A leader that cannot write for this long refuses the reads that would wait for a batch.
+constexpr Duration kMaxWaitForTime = 5s;
 
 txn::AccessSet ReadSetOf(const ReadRequest& request) { return {.keys = {{request.key}}}; }
 
@@ -47,13 +52,65 @@ ReadQueue::Query ReadQueue::UnlessSplit(Run run) const {
   };
 }
 
+// Reads never hide a key by the leader's own clock, because the next leader's may be behind, and
+// the key would return. That clock only says when they have to wait for a batch.
+bool ReadQueue::IsCurrent(Instant arrived) {
+  const WallMs until = kv_->CurrentUntil();
+  if (until == store::kNoExpiry || DECREE_BUG_READ_BY_OLD_TIME) return true;
+  if (!replica_.ReadyLeader() || !clock_.Start()) return false;
+  const auto waited_ms = static_cast<WallMs>((context_.Now() - arrived) / milliseconds(1));
+  return clock_.Time() < until + waited_ms;
+}
+
 template <class Request>
-void ReadQueue::ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout) {
+bool ReadQueue::IsCurrentFor(const Request& request, Instant arrived) {
+  if (IsCurrent(arrived)) return true;
+  if constexpr (std::is_same_v<Request, ReadRequest>) {
+    const Result<RowHead> head = kv_->TryHead(request.key);
+    return head && head->expires_at_ms == 0;
+  }
+  return false;
+}
+
+template <class Request>
+void ReadQueue::ExecuteWhenReady(const Request& request, RpcReply&& reply, Duration timeout,
+                                 Instant arrived) {
+  if (!IsCurrentFor(request, arrived)) {
+    SOMETIMES(read_waits_for_the_time);
+    if (!awaiting_time_.empty() && arrived - awaiting_time_.front().arrived > kMaxWaitForTime) {
+      return reply(context_.Busy("this shard cannot record that keys have expired; retry later"));
+    }
+    auto read = [this, request, timeout, arrived](RpcReply&& to) {
+      ExecuteWhenReady(request, std::move(to), timeout, arrived);
+    };
+    awaiting_time_.push_back({UnlessSplit(std::move(read)), std::move(reply), arrived});
+    return loop_.Mark();
+  }
   if (locks_.idle()) return executor_.Execute(request, std::move(reply));
   txn::AccessSet access = ReadSetOf(request);
   if (!locks_.BlocksRead(access)) return executor_.Execute(request, std::move(reply));
-  auto read = [this, request](RpcReply&& to) { executor_.Execute(request, std::move(to)); };
+  // The commit that frees the lock may have been stamped before a pause.
+  auto read = [this, request, timeout, arrived](RpcReply&& to) {
+    if (IsCurrentFor(request, arrived)) return executor_.Execute(request, std::move(to));
+    ExecuteWhenReady(request, std::move(to), timeout, arrived);
+  };
   locks_.WaitToRead(std::move(access), timeout, UnlessSplit(std::move(read)), std::move(reply));
+}
+
+bool ReadQueue::ResumeCurrent() {
+  if (awaiting_time_.empty()) return false;
+  const bool leads = replica_.role() == consensus::Role::kLeader;
+  if (!leads || IsCurrent(awaiting_time_.front().arrived)) {
+    for (PendingRead& read : std::exchange(awaiting_time_, {})) {
+      if (leads || context_.closed()) {
+        Execute(true, read.query, std::move(read.reply));
+      } else {
+        Enqueue(std::move(read.query), std::move(read.reply));
+      }
+    }
+  }
+  return !awaiting_time_.empty() && replica_.inflight() == 0 &&
+         kv_->facts().applied == replica_.chosen();
 }
 
 template <class Request>
@@ -62,17 +119,18 @@ void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& re
   if (consistency != Consistency::kLinearizable && replica_.config().epoch) {
     return executor_.Execute(request, std::move(reply));
   }
-  if (HoldsLease()) return ExecuteUnlocked(request, std::move(reply), timeout);
-  auto query = [this, timeout, request = std::forward<Request>(request)](RpcReply&& to) {
-    ExecuteUnlocked(request, std::move(to), timeout);
+  const Instant now = context_.Now();
+  if (HoldsLease(now)) return ExecuteWhenReady(request, std::move(reply), timeout, now);
+  auto query = [this, timeout, now, request = std::forward<Request>(request)](RpcReply&& to) {
+    ExecuteWhenReady(request, std::move(to), timeout, now);
   };
   Enqueue(UnlessSplit(std::move(query)), std::move(reply));
 }
 
 // The rows change only on this thread, so it does not matter if the lease ends during the read.
 // A follower may already show what is chosen here, so that must be applied first.
-bool ReadQueue::HoldsLease() const {
-  return context_.Now() < std::min(lease_until_, next_round_at_) &&
+bool ReadQueue::HoldsLease(Instant now) const {
+  return now < std::min(lease_until_, next_round_at_) &&
          (replica_.applied() == replica_.chosen() || DECREE_BUG_LEASED_READ_BEFORE_APPLY);
 }
 
@@ -82,7 +140,9 @@ void ReadQueue::Count(std::string_view key) {
 }
 
 std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
-  if (!HoldsLease() || !Owns(kv_->facts().split.range, request.key)) return std::nullopt;
+  const Instant now = context_.Now();
+  if (!HoldsLease(now) || !Owns(kv_->facts().split.range, request.key)) return std::nullopt;
+  if (!IsCurrent(now)) return std::nullopt;
   if (!locks_.idle() && !DECREE_BUG_INLINE_READ_IGNORES_LOCKS) return std::nullopt;
   std::optional<Result<ReadResult>> result = executor_.TryRead(request);
   if (result) Count(request.key);
@@ -204,7 +264,7 @@ void ReadQueue::PublishLease() {
   if (until) published_ballot_ = replica_.promised();
   ReadDoor* door = context_.env().read_door(context_.key().shard);
   if (door && (new_ballot || !until)) door->Shut(*kv_);
-  if (door && until) door->Open(*kv_, *until);
+  if (door && until) door->Open(*kv_, *until, clock_.Base());
 }
 
 void ReadQueue::StopDirectReads() {
@@ -217,6 +277,7 @@ void ReadQueue::Close(const RpcResponse& answer) {
   DECREE_CHECK(context_.closed());  // so a reply cannot add a read during these loops
   for (const PendingRead& read : waiting_) read.reply(answer);
   for (const PendingRead& read : std::exchange(held_, {})) read.reply(answer);
+  for (const PendingRead& read : std::exchange(awaiting_time_, {})) read.reply(answer);
   for (const auto& [id, reads] : rounds_) {
     for (const PendingRead& read : reads) read.reply(answer);
   }

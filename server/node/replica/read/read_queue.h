@@ -1,7 +1,7 @@
 // The read path of a shard. A linearizable read needs a lease, or waits for a round in which a
-// quorum confirms the leader, and then waits for the locks on its keys; a stale read does neither.
-// Either then goes to the ReadExecutor. The queue also publishes the lease to threads that read
-// directly (read_door.h).
+// quorum confirms the leader, then for replicated time to be current, and then for the locks on its
+// keys; a stale read waits for nothing. Either then goes to the ReadExecutor. The queue also
+// publishes the lease to threads that read directly (read_door.h).
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/read/read_executor.h"
+#include "server/node/replica/write/leader_clock.h"
 #include "server/node/txn/lock_queue.h"
 
 namespace decree::node {
@@ -23,13 +24,15 @@ class ReadQueue {
  public:
   // `kv` is null in the placement group, which refuses these reads.
   ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-            const store::KvMachine* kv, LockQueue& locks, ReadExecutor& executor)
+            const store::KvMachine* kv, LockQueue& locks, ReadExecutor& executor,
+            LeaderClock& clock)
       : context_(context),
         loop_(loop),
         replica_(replica),
         kv_(kv),
         locks_(locks),
-        executor_(executor) {}
+        executor_(executor),
+        clock_(clock) {}
   ReadQueue(const ReadQueue&) = delete;
   ReadQueue& operator=(const ReadQueue&) = delete;
 
@@ -40,13 +43,15 @@ class ReadQueue {
   void Scan(ScanRequest&& request, RpcReply&& reply);
   void Scan(ShardScan&& scan, RpcReply&& reply);
   void ReadSlot(RpcReply&& reply);
-  // Nullopt: the read would have to wait, for a round, a lock or the disk.
+  // Nullopt: the read would have to wait, for a round, the time, a lock or the disk.
   std::optional<Result<ReadResult>> TryRead(const ReadRequest& request);
   // One round for all reads that have arrived since the last. False: there are none.
   bool StartRound();
   void OnRoundsDecided(const std::vector<consensus::ReadReady>& ready);
   // Runs or redirects the reads that were held during an election.
   void ResubmitHeld();
+  // Runs the reads for which replicated time has become current. True: others need a new batch.
+  bool ResumeCurrent();
 
   // Call before sending any output: peers may rely on a lease having been given up.
   void PublishLease();
@@ -67,12 +72,17 @@ class ReadQueue {
   void Submit(Consistency consistency, Request&& request, RpcReply&& reply,
               Duration timeout = kDefaultTimeout);
   template <class Request>
-  void ExecuteUnlocked(const Request& request, RpcReply&& reply, Duration timeout);
+  void ExecuteWhenReady(const Request& request, RpcReply&& reply, Duration timeout,
+                        Instant arrived);
+  // Whether the applied time hides the keys that had expired when a read arrived.
+  bool IsCurrent(Instant arrived);
+  template <class Request>
+  bool IsCurrentFor(const Request& request, Instant arrived);
   void Enqueue(Query query, RpcReply&& reply);
   // The query, refused if the shard splits before it runs.
   template <class Run>
   Query UnlessSplit(Run run) const;
-  bool HoldsLease() const;
+  bool HoldsLease(Instant now) const;
   void Count(std::string_view key);
   void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
 
@@ -82,10 +92,12 @@ class ReadQueue {
   const store::KvMachine* const kv_;
   LockQueue& locks_;
   ReadExecutor& executor_;
+  LeaderClock& clock_;
 
   std::vector<PendingRead> waiting_;                              // for the next round
   std::map<consensus::ReadId, std::vector<PendingRead>> rounds_;  // requested, not yet decided
   std::vector<PendingRead> held_;                                 // while HostLoop::AwaitsLeader
+  std::vector<PendingRead> awaiting_time_;
   consensus::ReadId last_round_ = 0;
   consensus::Ballot published_ballot_;  // the last one in which direct reads were allowed
   Instant lease_until_;                 // as published

@@ -30,6 +30,13 @@ void WatchDesk::Flush(std::uint64_t subscription, Instant now) {
   }
 }
 
+void WatchDesk::FlushAt(std::uint64_t subscription, WallMs time_ms) {
+  const auto is_its = [&](const Poll& poll) { return poll.request.subscription == subscription; };
+  if (waiting_.contains(subscription) || std::ranges::any_of(due_, is_its)) {
+    flush_at_[subscription] = time_ms;
+  }
+}
+
 // Those who wait have seen all that was applied, unless it is about their keys, or left the history
 // before they could see it.
 bool WatchDesk::FindConcerned(const store::KvMachine& machine) {
@@ -63,7 +70,12 @@ void WatchDesk::MakeDue(Instant now) {
 }
 
 void WatchDesk::Serve(const store::KvMachine& machine, bool watched, const RpcResponse& frame,
-                      Instant now) {
+                      Instant now, WallMs closed_ms) {
+  closed_ms_ = closed_ms;
+  std::erase_if(flush_at_, [&](const auto& flush) {
+    if (flush.second <= closed_ms) Flush(flush.first, now);
+    return flush.second <= closed_ms;
+  });
   const bool concerns = FindConcerned(machine);
   seen_ = machine.facts().last_version;
   const bool sweep = concerns || now >= next_end_;  // else nobody who waits is looked at
@@ -108,7 +120,7 @@ bool WatchDesk::Answer(const store::KvMachine& machine, const RpcResponse& frame
   RpcResponse response = frame;
   constexpr std::uint64_t kSeekBytes = 4096;  // a seek costs about as much as reading these
   read_bytes_ += kSeekBytes;
-  Result<WatchResult> result = machine.Watch(poll.request, &read_bytes_);
+  Result<WatchResult> result = machine.Watch(poll.request, &read_bytes_, closed_ms_);
   if (!result) {
     response.code = result.error().code();
     response.detail = result.error().detail();
@@ -122,6 +134,8 @@ bool WatchDesk::Answer(const store::KvMachine& machine, const RpcResponse& frame
     poll.request.position = result->after;
     return false;
   }
+  flush_at_.erase(poll.request.subscription);
+  if (*poll.request.with_times && result->expiries.empty()) result->expiries.emplace_back();
   response.body = poll.request.filter
                       ? Encode(ShardChanges{machine.facts().last_version, *std::move(result)})
                       : Encode(*result);
@@ -131,6 +145,7 @@ bool WatchDesk::Answer(const store::KvMachine& machine, const RpcResponse& frame
 
 void WatchDesk::Refuse(const RpcResponse& answer) {
   next_end_ = kNever;
+  flush_at_.clear();
   std::vector<Poll> polls = std::exchange(due_, {});
   for (auto& [id, poll] : std::exchange(waiting_, {})) polls.push_back(std::move(poll));
   for (Poll& poll : polls) poll.reply(answer);

@@ -9,7 +9,19 @@
 
 namespace decree::node {
 
+// From a leader that is behind, a watch would start too early and get events that are older than
+// its initial values. A feed polls without waiting when it has a new watch.
 void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
+  const bool starts = request.filter ? request.wait_ms == 0 : request.from != WatchFrom::kVersion;
+  if (!starts || !*request.with_times) return Add(std::move(request), std::move(reply));
+  reads_.ReadSlot(
+      [this, request = std::move(request), reply = std::move(reply)](RpcResponse read) mutable {
+        if (read.code != Errc::kOk) return reply(std::move(read));
+        Add(std::move(request), std::move(reply));
+      });
+}
+
+void WatchService::Add(WatchRequest&& request, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   if (!leadership_.leads()) return reply(loop_.Redirect());
   RefuseAfterSplit();
@@ -21,6 +33,13 @@ void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
 void WatchService::Flush(std::uint64_t subscription) {
   DECREE_CHECK(subscription != 0);
   watchers_.Flush(subscription, context_.Now());
+  Serve();
+}
+
+void WatchService::Advance(std::uint64_t subscription, WallMs time_ms) {
+  if (context_.closed() || !kv_ || !leadership_.leads()) return;
+  writes_.watch_clock().AdvanceTo(time_ms);
+  watchers_.FlushAt(subscription, time_ms);
   Serve();
 }
 
@@ -38,8 +57,10 @@ void WatchService::Serve() {
   if (context_.closed() || !leadership_.leads() || watchers_.empty()) return;
   DECREE_CHECK(kv_ != nullptr);
   RefuseAfterSplit();
+  writes_.watch_clock().WantLease();
   RenewHistory();
-  watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now());
+  watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now(),
+                  writes_.watch_clock().Close());
   loop_.WakeAt(deadline());
   // One large value can be due to hundreds of watchers. The worker's other tasks run in between.
   if (!watchers_.paused() || std::exchange(resuming_, true)) return;
@@ -58,8 +79,10 @@ void WatchService::RefuseAfterSplit() {
 }
 
 // History is recorded for one retention period after the last request. The next batch carries this
-// leader's time or a later one, so by this clock no write can go unrecorded.
+// leader's time or a later one, so by this clock no write can go unrecorded. Until it has the
+// lease, it could report an earlier time than its predecessor did.
 bool WatchService::IsWatched() {
+  if (writes_.watch_clock().AwaitsLease()) return false;
   return kv_->history().watched_until_ms >
          writes_.clock().Time() + context_.config().history.keep_ms;
 }
@@ -72,10 +95,11 @@ void WatchService::NotePrefix(std::string_view prefix) {
   prefix_due_ |= kv_->watched_prefixes().NeedsWatch(prefix, writes_.clock().Time());
 }
 
-// The command also advances replicated time on an idle shard, so that a watch resumes close to
-// where it ended.
+// The command also extends the lease on watch time.
 void WatchService::RenewHistory() {
-  if (renewing_ || (IsWatched() && (!prefix_due_ || context_.Now() < next_prefixes_at_))) return;
+  if (renewing_) return;
+  const bool prefix_due = prefix_due_ && context_.Now() >= next_prefixes_at_;
+  if (IsWatched() && !prefix_due && !writes_.watch_clock().TakeEarlyRenewal()) return;
   // Each command rewrites the whole list of prefixes, so a long list changes in fewer steps.
   constexpr Duration kLongListPause = 1s;
   if (kv_->watched_prefixes().size() > store::kMaxWatchedPrefixes) {

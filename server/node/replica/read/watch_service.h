@@ -1,6 +1,6 @@
 // Serves watch requests at a shard's leader and keeps the shard's history enabled for them.
-// Watchers see only applied slots, which are final, so no read round is needed: a deposed leader
-// reports nothing wrong, only nothing new.
+// Watchers see only applied slots, which are final, so a deposed leader reports nothing wrong, only
+// nothing new. Only a request that can decide where a watch starts needs a linearizable read.
 #pragma once
 
 #include <set>
@@ -10,6 +10,7 @@
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/leadership_tracker.h"
 #include "server/node/replica/context/replica_context.h"
+#include "server/node/replica/read/read_queue.h"
 #include "server/node/replica/read/watch_desk.h"
 #include "server/node/replica/write/write_pipeline.h"
 
@@ -19,14 +20,21 @@ class WatchService {
  public:
   // `kv` is null in the placement group, which cannot be watched.
   WatchService(const ReplicaContext& context, HostLoop& loop, const store::KvMachine* kv,
-               const LeadershipTracker& leadership, WritePipeline& writes)
-      : context_(context), loop_(loop), kv_(kv), leadership_(leadership), writes_(writes) {}
+               const LeadershipTracker& leadership, WritePipeline& writes, ReadQueue& reads)
+      : context_(context),
+        loop_(loop),
+        kv_(kv),
+        leadership_(leadership),
+        writes_(writes),
+        reads_(reads) {}
   WatchService(const WatchService&) = delete;
   WatchService& operator=(const WatchService&) = delete;
 
   void Watch(WatchRequest&& request, RpcReply&& reply);
   // Answers the polls of that subscription without waiting for an event.
   void Flush(std::uint64_t subscription);
+  // Advances the watch time, and flushes the subscription once it has come that far.
+  void Advance(std::uint64_t subscription, WallMs time_ms);
   // Keeps a history for each prefix that may have keys in `range`, which is the shard's. A
   // subscription must repeat this every few seconds, before one of its polls.
   void KeepHistoryOf(const PrefixFilter& filter, const ShardRange& range);
@@ -36,6 +44,7 @@ class WatchService {
   void FailAll(const RpcResponse& answer) { watchers_.Refuse(answer); }
 
  private:
+  void Add(WatchRequest&& request, RpcReply&& reply);
   bool IsWatched();
   void RefuseAfterSplit();
   void NotePrefix(std::string_view prefix);
@@ -46,6 +55,7 @@ class WatchService {
   const store::KvMachine* const kv_;
   const LeadershipTracker& leadership_;
   WritePipeline& writes_;
+  ReadQueue& reads_;
 
   WatchDesk watchers_;
   Depth depth_ = 0;                 // that the waiting requests are meant for

@@ -29,6 +29,10 @@ class LeaderClock {
   // Before Start has succeeded, these are estimates that start nothing.
   WallMs Time();
   WallMs HeartbeatTime();  // 0: unknown
+  // Replicated time as a ClockBase, for other threads. None before Start has succeeded.
+  std::optional<std::int64_t> Base() const {
+    return started_ ? std::optional(clock_.base()) : std::nullopt;
+  }
 
   // Whether an idle leader should propose an empty batch to store the offset.
   bool MustStoreOffset();

@@ -26,6 +26,7 @@ class ReplicatedClock {
   WallMs Read(Instant now, const ClockReading& cluster, WallMs floor);
   std::int64_t offset_ms() const { return offset_ms_; }
   WallMs Expected(Instant now) const;  // by the monotonic clock alone; 0 unless anchored
+  std::int64_t base() const { return ClockBase(anchor_, anchor_time_); }  // of Expected
 
  private:
   void Anchor(Instant now, WallMs time);

@@ -57,6 +57,7 @@ WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
       kv_(dynamic_cast<store::KvMachine*>(&machine)),
       purges_(context.env().purge_budget()),
       clock_(context, replica, machine),
+      watch_clock_(context, replica, kv_, clock_),
       depth_(machine.facts().split.range.depth) {
   if (!kv_) return;
   ranges_.emplace(context, *kv_, tombstones, watchdog, [this](PendingWrite&& write) {
@@ -169,6 +170,7 @@ std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallM
   header.clock_offset_ms = offset;
   header.hashed =
       kv_ && (context_.env().format_level() >= kFormatLevel3 || DECREE_BUG_HASH_BEGUN_AT_LEVEL_2);
+  header.watch = watch_clock_.Stamp(time_ms);
   if (header.hashed && context_.env().format_level() >= kFormatLevel4 && !kv_->facts().limits) {
     *header.root_depth = context_.env().root_depth();
   }

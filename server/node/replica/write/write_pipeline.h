@@ -14,6 +14,7 @@
 #include "server/node/replica/write/hint_collector.h"
 #include "server/node/replica/write/leader_clock.h"
 #include "server/node/replica/write/switch_pause.h"
+#include "server/node/replica/write/watch_clock.h"
 #include "server/node/replica/write/write_queue.h"
 #include "server/node/replica/write/write_throttle.h"
 
@@ -45,6 +46,7 @@ class WritePipeline {
 
   // ---- replicated time ----
   LeaderClock& clock() { return clock_; }
+  WatchClock& watch_clock() { return watch_clock_; }
   // Returns when IsExpiryDue should next be asked.
   Instant ScheduleExpiry();
   bool IsExpiryDue();  // then propose an empty batch
@@ -87,6 +89,7 @@ class WritePipeline {
   std::optional<HintCollector> hints_;
   PurgePacer purges_;
   LeaderClock clock_;
+  WatchClock watch_clock_;
   Depth depth_;  // that all waiting writes are meant for
   Instant expiry_at_ = kNever;
   std::optional<Instant> stalled_since_;  // the first write refused in this stall
