@@ -78,6 +78,10 @@ using ValueLimits = TrailingVector<std::uint32_t>;
 inline constexpr Errc kValuesWithheld = Errc::kConflict;
 using ValueSizes = std::vector<std::uint32_t>;
 
+// As Prepare::keep_ms, from format level 5 on: as long as an idempotency key if the shard has room
+// to spare, and otherwise for a minute. So no rate of such batches fills the shard for an hour.
+inline constexpr std::uint64_t kKeepIfRoomMs = UINT64_MAX;
+
 // Locks and evaluates a participant's operations (T3). On success, `detail` is its LogPosition.
 struct Prepare {
   Attempt attempt;

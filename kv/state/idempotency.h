@@ -55,6 +55,8 @@ class IdempotencyTable {
                                                    const RowOverlay& rows);
   // Beyond the limit, so that idempotency keys alone cannot stop transactions.
   bool HasRoomToKeep() const { return HasRoom(limits_.bytes + limits_.bytes / 2); }
+  bool HasRoomToSpare() const { return bytes_ < limits_.bytes / 4; }
+  WallMs kept_ms() const { return limits_.kept_ms; }
   // Forgets what is over, a bounded number; the rest counts as unknown already.
   Status Purge(WallMs now, RowOverlay& rows);
   // Writes the sum of the sizes if it changed since the last call.

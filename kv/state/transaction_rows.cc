@@ -70,6 +70,10 @@ void TransactionRows::SetFences(const std::vector<txn::FenceRecord>& fences) {
 
 void TransactionRows::KeepResult(txn::AttemptId id, const CommandResult& result,
                                  std::uint64_t keep_ms) {
+  constexpr WallMs kLeastKeepMs = 70'000;
+  if (keep_ms == txn::kKeepIfRoomMs) {
+    keep_ms = kLeastKeepMs + (answers_.HasRoomToSpare() ? answers_.kept_ms() : 0);
+  }
   // Rounded up, so that few slots have to search for expired results.
   constexpr WallMs kExpiryStepMs = 4000;
   const WallMs expires_at_ms = ((now_ + keep_ms) / kExpiryStepMs + 1) * kExpiryStepMs;

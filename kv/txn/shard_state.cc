@@ -24,7 +24,7 @@ bool IsWellFormed(const Step& step, const CommandView& command) {
   }
   const auto* prepare = std::get_if<Prepare>(&step);
   if (prepare == nullptr) return ops == 0;
-  return ops > 0 && prepare->keep_ms <= kMaxTtlMs &&
+  return ops > 0 && (prepare->keep_ms <= kMaxTtlMs || prepare->keep_ms == kKeepIfRoomMs) &&
          (prepare->value_limits.empty() || prepare->value_limits.size() == ops) &&
          PositionsFit(prepare->positions, ops, kMaxBatchOps);
 }

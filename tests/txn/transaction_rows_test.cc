@@ -115,6 +115,26 @@ TEST_F(TransactionRowsTest, ALaterAttemptGetsTheCommitOfItsSessionOrIdempotencyK
   EXPECT_EQ(ValueOf("n"), "1");
 }
 
+TEST(KeptResultsTest, OfHttpSessionsLastAnHourOnlyWhileThereIsRoomToSpare) {
+  TestShard shard;
+  const auto machine = store::KvMachine::OpenWith({.idempotency = {.bytes = 2000}}, shard.engine(),
+                                                  store::GenesisConfig())
+                           .value();
+  const auto apply = [&](const Command& command, WallMs later_ms) {
+    const auto decree =
+        store::BatchDecree(machine->facts().applied.Next(), kStart + later_ms, {command});
+    return machine->Apply({decree}).value()[0].results.at(0);
+  };
+  std::vector<Command> commits;
+  for (std::uint64_t attempt = 0; attempt < 10; ++attempt) {
+    const Prepare prepare{AttemptOf(attempt), {0}, kKeepIfRoomMs};
+    apply(commits.emplace_back(CommitOf(attempt, apply(StepCommand(prepare, {AddOp("n")}), 0))), 0);
+  }
+  EXPECT_EQ(apply(commits.back(), 60'000).code, Errc::kOk);
+  EXPECT_EQ(apply(commits.back(), 80'000).code, Errc::kNotFound);
+  EXPECT_EQ(apply(commits.front(), 3'600'000).code, Errc::kOk);
+}
+
 TEST(KeptResultsTest, HaveRoomBeyondTheLimitOfIdempotencyKeysButNotWithoutBound) {
   TestShard shard;
   const auto machine = store::KvMachine::OpenWith({.idempotency = {.bytes = 1000}}, shard.engine(),

@@ -25,8 +25,6 @@ constexpr Duration kMaxCoordination = 30s;  // then the client has to ask again
 constexpr Duration kResolveTimeout = 2s;
 constexpr Duration kMaxRetryPause = 50ms;
 constexpr Duration kKeepMargin = 10s;
-// The timeout of an HTTP request does not cover its repeats.
-constexpr Duration kMinImplicitKeep = 60s;
 // A call that fails sooner only shows that its client was in a hurry.
 constexpr Duration kUnresponsiveAfter = 100ms;
 // Below CallerOptions::attempt_timeout, so that the client learns that nothing was applied.
@@ -34,9 +32,10 @@ constexpr Duration kMaxPostponement = 400ms;
 
 std::uint64_t WholeMs(Duration duration) { return static_cast<std::uint64_t>(duration / 1ms); }
 
-// A request is repeated until its timeout, or with an idempotency key as long as that is kept.
+// A request is repeated until its timeout, or with an idempotency key as long as that is kept. The
+// timeout of a request in an HTTP session does not cover its repeats.
 std::uint64_t KeepMs(const CommandView& batch, Duration timeout, const NodeConfig& config) {
-  if (IsImplicit(batch.session.opened)) timeout = std::max(timeout, kMinImplicitKeep);
+  if (IsImplicit(batch.session.opened) && !batch.once) return txn::kKeepIfRoomMs;
   const std::uint64_t longest = config.sessions.idempotency.kept_ms;
   return (batch.once ? longest : std::min(WholeMs(timeout), longest)) + WholeMs(kKeepMargin);
 }
