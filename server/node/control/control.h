@@ -76,7 +76,7 @@ class Control {
   ClockMonitor clocks_;
   Reporter reporter_;
   PlacementDesk desk_{*node_, restores_, clocks_, relay_};
-  PlacementService placement_{*node_, maps_, desk_, link_, duplicates_, identity_};
+  PlacementService placement_{*node_, maps_, desk_, link_, duplicates_, identity_, tokens_};
   ControlDispatcher dispatcher_;
 
   std::function<void(Status)> ready_;

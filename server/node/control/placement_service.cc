@@ -108,7 +108,7 @@ void PlacementService::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& 
   const FormatLevel level = node_->format_level;
   if (founder && join->level >= level) {
     if (!maps_.map()) return reply(Refusal(Errc::kBusy, "this node is starting"));
-    const JoinResponse answer{{founder, *maps_.map(), {}}, level, identity_.founding};
+    const JoinResponse answer{{founder, *maps_.map(), tokens_.known()}, level, identity_.founding};
     return reply(Success(Encode(answer)));
   }
   if (node_->LeadsPlacement()) return RegisterJoiner(*join, std::move(reply));

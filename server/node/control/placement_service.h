@@ -8,19 +8,22 @@
 #include "server/node/control/duplicate_check.h"
 #include "server/node/control/placement_desk.h"
 #include "server/node/control/placement_link.h"
+#include "server/node/control/token_keeper.h"
 
 namespace decree::node {
 
 class PlacementService {
  public:
   PlacementService(ControlContext& node, const MapCache& maps, PlacementDesk& desk,
-                   PlacementLink& link, DuplicateCheck& duplicates, const Identity& identity)
+                   PlacementLink& link, DuplicateCheck& duplicates, const Identity& identity,
+                   const TokenKeeper& tokens)
       : node_(&node),
         maps_(maps),
         desk_(desk),
         link_(link),
         duplicates_(duplicates),
-        identity_(identity) {}
+        identity_(identity),
+        tokens_(tokens) {}
 
   void HandleAdmin(NodeId from, RpcRequest&& request, RpcReply&& reply);
   void HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply);
@@ -40,6 +43,7 @@ class PlacementService {
   PlacementLink& link_;
   DuplicateCheck& duplicates_;
   const Identity& identity_;
+  const TokenKeeper& tokens_;
 };
 
 }  // namespace decree::node

@@ -16,6 +16,7 @@ class TokenKeeper {
   void Offer(rebalance::TokenList told);  // taken if it is newer
   // Advances only after the disks have the list: a revoked token must not return with a restart.
   const rebalance::TokensVersion& version() const { return saved_version_; }
+  const rebalance::TokenList& known() const { return known_; }
 
  private:
   void Save();

@@ -121,6 +121,19 @@ TEST_F(FoundersTest, ALateFounderRestoresTheQuorumThroughAnyMember) {
   EXPECT_EQ(world_.Get(*nodes_[2], "k").read.value, "v");
 }
 
+TEST_F(FoundersTest, ALateFounderKnowsTheTokensFromItsStart) {
+  Prepare(3);
+  FoundAndKillOthers();
+  ASSERT_TRUE(Serve({nodes_[1]}));
+  world_.Admin(*nodes_[0], "PUT", "tokens/app",
+               R"({"role":"read","hash":"sha256:)" + std::string(64, 'a') + "\"}");
+  world_.clock().RunFor(2s);
+  std::vector<std::size_t> counts;
+  nodes_[2]->config.on_tokens = [&](const auto& tokens) { counts.push_back(tokens.size()); };
+  ASSERT_TRUE(Serve({nodes_[2]}));
+  EXPECT_EQ(counts.at(0), 1U);
+}
+
 TEST_F(FoundersTest, FoundersFindEachOtherAtNewAddresses) {
   Prepare(3);
   FoundAndKillOthers();
