@@ -33,6 +33,15 @@ def test_a_bare_host_has_the_default_port_or_else_that_of_its_scheme(cluster):
             equal(db.add("n"), total)
 
 
+def test_a_bare_host_with_tls_passes_over_a_plain_default_port(cluster):
+    with_tls(cluster)
+    secure, plain = cluster.nodes[0], cluster.first(1)
+    with mock.patch.multiple("decree._endpoint", DEFAULT_PORT=plain.http,
+                             SCHEME_PORTS={"https": secure.http}), \
+            decree.Client("127.0.0.1", tls=cluster.tls) as db:
+        equal(db.add("n"), 1)
+
+
 def test_an_endpoint_with_a_route(cluster):
     with says(ValueError, "without /v1/kv"):
         decree.Client(f"http://127.0.0.1:{cluster.free_port()}/v1/kv/")

@@ -24,12 +24,21 @@ def connect(host: bytes, ports: Sequence[int], tls: ssl.SSLContext | None,
     errors = []
     for tried, (family, address) in enumerate(addresses):
         now = time.monotonic()
+        share = now + (until - now) / (len(addresses) - tried)
         try:
-            sock = yield from _open(family, address, now + (until - now) / (len(addresses) - tried))
+            sock = yield from _open(family, address, share)
         except OSError as error:
             errors.append(str(error))
             continue
-        return (yield from _secure(sock, host, tls, until)) if tls else sock, address[1]
+        is_last_port = address[1] == ports[-1]
+        try:
+            if tls:
+                sock = yield from _secure(sock, host, tls, until if is_last_port else share)
+            return sock, address[1]
+        except OSError as error:
+            if is_last_port:
+                raise
+            errors.append(str(error))  # A plain node may have a TLS proxy on the next port.
     raise OSError("; ".join(dict.fromkeys(errors)))
 
 
