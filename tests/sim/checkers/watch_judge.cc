@@ -32,6 +32,7 @@ void WatchJudge::Begins(Reader& reader) const {
   reader.there.clear();
   reader.syncing = reader.initial;
   reader.initial_versions.clear();
+  reader.absent_since.clear();
   for (std::uint32_t i = 0; i < shards_; ++i) {
     const auto writes = writes_.find(ShardId{i});
     const bool any = writes != writes_.end() && !writes->second.empty();
@@ -46,6 +47,8 @@ const DoneWrite* WatchJudge::FirstOwed(const Reader& reader, ShardId shard,
   auto write = writes->second.upper_bound(reader.told.at(shard));
   for (; write != writes->second.end() && write->first < below; ++write) {
     const std::string& key = write->second.key;
+    const auto absent = reader.absent_since.find(key);
+    if (absent != reader.absent_since.end() && write->first <= absent->second) continue;
     if (reader.Wants(key) && write->first > reader.InitialVersionOf(key)) return &write->second;
   }
   return nullptr;
@@ -71,6 +74,7 @@ void WatchJudge::Synced(Reader& reader) {
       if (!reader.Wants(write.key) || version <= seen) continue;
       if (seen == 0 && (!write.put || MayExpire(write.key))) {
         missing.erase(write.key);  // explains its absence
+        reader.absent_since[write.key] = version;
       } else {
         missing.emplace(write.key, version);
       }
@@ -112,6 +116,7 @@ void WatchJudge::Took(Reader& reader, const WatchItem& item) {
     world_.Fail(who + " was not told of " + Words(*owed));
   }
   reader.told[shard] = item.version;
+  reader.absent_since.erase(item.key);
   const auto there = reader.there.find(item.key);
   if (known && put && write->second.created && there != reader.there.end() && there->second) {
     world_.Fail(who + " was not told that " + item.key + " expired before version " +

@@ -33,6 +33,8 @@ class WatchJudge {
     bool resumed = false;                   // since then, below format level 5
     std::map<std::string, std::uint64_t> initial_versions = {};
     std::map<ShardId, std::uint64_t> replaced = {};  // by the initial values: versions up to these
+    // For keys that the values lack and that have had no event since: the write that explains it.
+    std::map<std::string, std::uint64_t> absent_since = {};
 
     bool Wants(const std::string& key) const {
       return exact ? key == prefix : key.starts_with(prefix);

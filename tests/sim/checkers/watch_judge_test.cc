@@ -88,6 +88,17 @@ TEST_F(WatchJudgeTest, AKeyThatWasDeletedBeforeTheInitialValuesDoesNotComeBack) 
   EXPECT_EQ(Put("k", "old", 1), 1u);
 }
 
+TEST_F(WatchJudgeTest, ADeleteThatTheInitialValuesReflectIsOwedOnlyAfterItsPut) {
+  reader_.initial = true;
+  judge_.Begins(reader_);
+  Write("k", "v");
+  judge_.Wrote({}, {HashOfWrite(false, "k", ""), ++version_, false, "k"});
+  EXPECT_EQ(Take(WatchItemKind::kSynced, "", "", 0), 0u);
+  EXPECT_EQ(judge_.Owed(reader_), "");
+  EXPECT_EQ(Put("k", "v", 1), 0u);
+  EXPECT_EQ(judge_.Owed(reader_), "the delete of k at version 2");
+}
+
 TEST_F(WatchJudgeTest, WhatTheInitialValuesLackIsOwed) {
   reader_.initial = true;
   Write("k1", "old");

@@ -15,7 +15,7 @@ constexpr std::size_t kPutsPerSecond = 10;
 
 struct TakenStream {
   std::shared_ptr<const WatchSpec> spec;
-  std::vector<WatchItemKind> kinds = {};
+  std::vector<WatchItemKind> kinds;
   std::uint64_t cursor = 0;  // of the last item
 };
 

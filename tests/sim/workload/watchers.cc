@@ -103,8 +103,10 @@ void Watchers::Read(Watcher& watcher) {
   for (; most > 0; --most) {
     if (watcher.unread.empty()) return Ask(watcher);
     const WatchItem& item = *watcher.unread.front().item;
+    // A write from just before the watch began may come too, but is not owed.
+    const bool owed = item.version > watcher.reader.told.at(cluster_.CellOf(item.key));
     judge_.Took(watcher.reader, item);
-    if (item.time_ms != 0 && item.time_ms < watcher.cursor.value_or(0) / kCursorTags) {
+    if (owed && item.time_ms != 0 && item.time_ms < watcher.cursor.value_or(0) / kCursorTags) {
       world_.Fail(watcher.reader.name + " had a cursor that skips the event of " + item.key);
     }
     watcher.cursor = watcher.unread.front().cursor;
