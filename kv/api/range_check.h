@@ -64,7 +64,7 @@ class RangeDigest {
 
   void Add(std::string_view key, std::uint64_t version);
   void Remove(std::string_view key, std::uint64_t version);  // undoes an Add
-  std::vector<BucketDigest> Take();  // by bucket
+  std::vector<BucketDigest> Take();                          // by bucket
 
  private:
   std::map<std::uint32_t, BucketDigest> digests_;

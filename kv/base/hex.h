@@ -36,7 +36,8 @@ inline std::optional<std::uint64_t> ParseHex64(std::string_view text) {
   if (text.size() != kHex64Digits) return std::nullopt;
   std::uint64_t number = 0;
   const char* const end = text.data() + text.size();
-  if (std::from_chars(text.data(), end, number, 16).ptr != end) return std::nullopt;
+  if (std::from_chars(text.data(), text.data() + text.size(), number, 16).ptr != end)
+    return std::nullopt;
   return number;
 }
 

@@ -17,8 +17,8 @@ namespace decree::store {
 // The live rows that a check covers.
 struct RangeRows {
   KeyHeads heads;
-  bool complete = true;   // false: there may be more, usually because the read found too many
-  std::string next = {};  // the stored key at which an unfinished read continues
+  bool complete = true;  // false: there may be more, usually because the read found too many
+  std::string next;      // the stored key at which an unfinished read continues
 };
 
 // A read of the range stops at this many live rows.

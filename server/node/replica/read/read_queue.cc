@@ -83,7 +83,8 @@ void ReadQueue::ExecuteWhenReady(const Request& request, RpcReply&& reply, Durat
     auto read = [this, request, timeout, arrived](RpcReply&& to) {
       ExecuteWhenReady(request, std::move(to), timeout, arrived);
     };
-    awaiting_time_.push_back({UnlessSplit(std::move(read)), std::move(reply), arrived});
+    awaiting_time_.push_back({nullptr, std::move(reply), arrived});
+    awaiting_time_.back().query = UnlessSplit(std::move(read));
     return loop_.Mark();
   }
   if (locks_.idle()) return executor_.Execute(request, std::move(reply));

@@ -63,7 +63,7 @@ struct PendingWrite {
   EncodedCommand command;
   WriteReply reply;
   std::size_t touched_bytes = 0;  // of the values that it writes again or checks, roughly
-  std::vector<std::shared_ptr<store::TrackedRange>> ranges = {};  // if it has waited for them
+  std::vector<std::shared_ptr<store::TrackedRange>> ranges;  // if it has waited for them
 };
 
 // Marks, fences and steps without operations release what others wait for.
