@@ -1,5 +1,6 @@
 """A lock has one holder at a time, in Python and in C++."""
 import asyncio
+import signal
 import subprocess
 import threading
 import time
@@ -35,6 +36,18 @@ def test_threads_and_tasks_take_turns(cluster):
         asyncio.run(tasks())
         equal((len(list(threads)), db.get("n").text, db.get("lock")), (20, "40", None))
     equal(tokens, sorted(set(tokens)))
+
+
+def test_a_renewal_leaves_a_silent_node_in_time(cluster):
+    leader = cluster.first(1, "--replicas", "1")
+    leader.set(rebalance="off")
+    silent = cluster.join()
+    with connect(silent, leader) as db:
+        db.put("k", "v")
+        with db.lock("lock", ttl=5) as lock:
+            silent.process.send_signal(signal.SIGSTOP)
+            time.sleep(5.5)
+            expect(lock.held, "the lock was lost")
 
 
 def test_python_and_cpp_exclude_each_other(cluster):

@@ -33,6 +33,7 @@ class Request(Generic[T]):
     remembered: bool = True  # Nodes can recognize a repeat of this write, by one of the following.
     session: str = ""  # Query parameters.
     idempotency_key: str | None = None
+    urgent: bool = False  # However short its timeout, a silent node may take only a part of it.
 
 
 @dataclass

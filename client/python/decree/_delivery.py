@@ -1,4 +1,5 @@
 """Delivers one request: chooses a node, retries, and applies a write at most once."""
+import dataclasses
 import os
 import re
 import ssl
@@ -80,7 +81,7 @@ class Delivery:
             return (yield from self._repeat(request, repeated, deadline))
         while True:
             # Also for a write that uses no session, this first learns which cluster may run it.
-            ticket = yield from self._begin(sessions, deadline)
+            ticket = yield from self._begin(sessions, deadline, request.urgent)
             if key is not None or not request.remembered or not ticket:
                 break
             request.session = ticket.query()
@@ -105,14 +106,15 @@ class Delivery:
             request.idempotency_key = str(uuid.uuid4())
         return (yield from self._retry(request, deadline))
 
-    def _begin(self, sessions: Sessions, deadline: float) -> Steps[Ticket | None]:
+    def _begin(self, sessions: Sessions, deadline: float, urgent: bool) -> Steps[Ticket | None]:
         while True:
             try:
                 return sessions.begin()
             except LookupError:
                 pass
             try:
-                sessions.offer((yield from self._retry(_OPEN_SESSION, deadline)))
+                request = dataclasses.replace(_OPEN_SESSION, urgent=urgent)
+                sessions.offer((yield from self._retry(request, deadline)))
             except Refused as error:
                 if error.status in (None, 401, 421):
                     raise
@@ -131,13 +133,15 @@ class Delivery:
 
     def _retry(self, request: Request[T], deadline: float) -> Steps[T]:
         url, attempt_s, backoff = self._url, _FIRST_ATTEMPT_S, pauses()
+        if request.urgent:
+            attempt_s = min(attempt_s, max(deadline - time.monotonic(), _SLOW_S) / 6)
         unknown, untried, fit = False, set(self._endpoints), set(self._endpoints)
         while True:
             began = time.monotonic()
             left_s = max(deadline - began, 0.001)
             timeout_s = min(attempt_s, left_s)
             last_s = left_s + (_MARGIN_S if request.writes else _READ_MARGIN_S)
-            silence_s = min(timeout_s + _MARGIN_S, last_s)
+            silence_s = min(timeout_s + min(_MARGIN_S, attempt_s / 2), last_s)
             try:
                 # An abandoned attempt that is not remembered could run after its retry returned.
                 ended = yield from attempt(request, self._endpoints[url], self._identity, timeout_s,

@@ -37,7 +37,7 @@ class Feed:
         self._entering = True
         try:
             yield from self._advance(lambda: self._started, float("inf"))
-        except BaseException:  # Nobody will close a watch that could not be entered.
+        except BaseException:  # A watch that could not be entered is never closed.
             self._disconnect()
             raise
         finally:

@@ -4,6 +4,7 @@ The key has a TTL, and a value that is unique to its holder. Each write is condi
 disturb another holder, however late it arrives.
 """
 import contextlib
+import dataclasses
 import threading
 import time
 import uuid
@@ -122,9 +123,12 @@ class Holder:
                 return
             sent = time.monotonic()  # The new TTL begins no earlier, however late the response is.
             with contextlib.suppress(Error):
-                self._version = run_blocking(self.as_owner(self._put, self._valid_until))
+                self._version = run_blocking(self.as_owner(self._renewal, self._valid_until))
                 if self.held:
                     self._valid_until = sent + self._validity_s
+
+    def _renewal(self, version: int) -> Request[int]:
+        return dataclasses.replace(self._put(version), urgent=True)
 
     def _delete(self) -> Steps[None]:
         """If this fails, the key expires by its TTL."""

@@ -79,7 +79,7 @@ class Sessions:
                 self._running.pop(ticket.sequence, None)
 
     def retire(self, ticket: Ticket) -> None:
-        """No further write begins in this session, so none releases the ticket's response."""
+        """No further write begins in the ticket's session, so none releases its response."""
         with self._mutex:
             if ticket.session == self._id:
                 self._use_until = 0
