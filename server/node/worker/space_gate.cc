@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "kv/api/implicit_session.h"
 #include "kv/api/limits.h"
 #include "kv/api/no_space.h"
 #include "kv/api/payload.h"
@@ -33,8 +34,10 @@ bool DecreeAddsData(const consensus::Decree& decree) {
 }
 
 // Also true after a failed read, which applying the command then reports.
-bool MayRememberAnswer(const ShardHost& host, const OnceToken& token) {
-  const store::StoredRow answer = host.engine().Get(store::OnceKey(token));
+bool MayRememberAnswer(const ShardHost& host, const CommandView& command) {
+  const store::StoredRow answer = host.engine().Get(
+      command.once ? store::OnceKey(*command.once)
+                   : store::ResultKey(command.session.client, command.session.sequence));
   return !answer || answer->has_value();
 }
 
@@ -97,21 +100,22 @@ void SpaceGate::Write(ShardHost& host, PendingWrite&& write) {
   Refuse(host, std::move(write), std::move(detail));
 }
 
-// A write that repeats an idempotency key only fetches its first answer, and a refusal would deny
-// that it was applied. So the key is looked up first, with the guarantee of a linearizable read.
+// A write that repeats an idempotency key or the sequence number of an HTTP session only fetches
+// its first answer, and a refusal would deny that it was applied. So that answer is looked up
+// first, with the guarantee of a linearizable read.
 void SpaceGate::Refuse(ShardHost& host, PendingWrite&& write, std::string detail) {
   SOMETIMES(write_refused_for_space);
   detail += "; reads and deletes still work, and writes resume when space is freed";
   RpcResponse refusal =
       AsNoSpaceRefusal(GateResponse(host, worker_.node(), Errc::kNoSpace, std::move(detail)));
-  if (!write.command->once || DECREE_BUG_FULL_DISK_REFUSES_REPEAT) {
+  const bool repeatable = write.command->once || IsImplicit(write.command->session.opened);
+  if (!repeatable || DECREE_BUG_FULL_DISK_REFUSES_REPEAT) {
     return write.reply.Send(std::move(refusal));
   }
   host.ReadSlot(
       [&host, write = std::move(write), refusal = std::move(refusal)](RpcResponse read) mutable {
         if (read.code != Errc::kOk) return write.reply.Send(std::move(read));
-        if (!MayRememberAnswer(host, *write.command->once))
-          return write.reply.Send(std::move(refusal));
+        if (!MayRememberAnswer(host, *write.command)) return write.reply.Send(std::move(refusal));
         host.Write(std::move(write));
       });
 }

@@ -1,4 +1,5 @@
 // Disks on which only the reserve is left, with whole nodes.
+#include "kv/api/implicit_session.h"
 #include "tests/sim/scenarios/scenario_fixture.h"
 
 namespace decree::sim {
@@ -114,6 +115,16 @@ TEST_F(OutdatedFullDisksTest, ElectedAgainItRefusesInsteadOfSteppingDown) {
   KeepBusyWithOthersAt(SpacePressure::kFull);
   EXPECT_EQ(cluster_->Put(third_, "second", "v").code, Errc::kNoSpace);
   EXPECT_EQ(AwaitLeader(0), leader_);
+}
+
+TEST_F(FullDiskScenarioTest, ARepeatInAnHttpSessionStillGetsItsFirstAnswer) {
+  Operation put{.kind = OperationKind::kPut, .key = "k", .session = {7, 1, 1, ImplicitlyOpened(1)}};
+  const std::uint64_t version = cluster_->Do(leader_, put).command.version;
+  ASSERT_NE(version, 0U);
+  Set({1, 2, 3}, SpacePressure::kFull);
+  EXPECT_EQ(cluster_->Do(leader_, put).command.version, version);
+  ++put.session.sequence;
+  EXPECT_EQ(cluster_->Do(leader_, put).code, Errc::kNoSpace);
 }
 
 TEST_F(FullDiskScenarioTest, ARepeatedIdempotencyKeyStillGetsItsFirstAnswer) {

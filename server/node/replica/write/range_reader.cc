@@ -79,7 +79,7 @@ std::shared_ptr<const store::RangeRows> RangeReader::TryRead(const txn::RangeChe
 }
 
 // A step must not outlast its attempt: other shards hold locks for it, and a late Prepare would
-// take locks that nobody releases in time. Its coordinator tries again, while the read goes on.
+// take locks that are released too late. Its coordinator tries again, while the read goes on.
 void RangeReader::Hold(PendingWrite&& write) {
   DECREE_CHECK(write.ranges.empty());
   SOMETIMES(write_waits_for_its_ranges);
