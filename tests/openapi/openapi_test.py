@@ -44,7 +44,8 @@ def door_routes():
     text = source("server/net/http/http_routes.cc")
     for path in re.findall(r'path == "(/[^"]+)"', text):
         yield "GET", path
-    for name in ("kScanPath", "kKvPrefix", "kBatchPath", "kWatchPath", "kEventsPath", "IsUi"):
+    for name in ("kScanPath", "kKvPrefix", "kBatchPath", "kWatchPath", "kEventsPath", "IsUi",
+                 "kSessionsPath"):
         assert name in text, name
     for path in ("/", "/ui", "/ui/index.html"):
         yield "GET", path
@@ -54,6 +55,7 @@ def door_routes():
     yield "GET", "/v1/kv"
     yield "DELETE", "/v1/kv"
     yield "POST", "/v1/batch"
+    yield "POST", "/v1/sessions"
     for method in ("GET", "PUT", "DELETE"):
         yield method, "/v1/kv/{key}"
 

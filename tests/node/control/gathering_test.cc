@@ -130,8 +130,9 @@ TEST_F(FoundersTest, ALateFounderKnowsTheTokensFromItsStart) {
   world_.clock().RunFor(2s);
   std::vector<std::size_t> counts;
   nodes_[2]->config.on_tokens = [&](const auto& tokens) { counts.push_back(tokens.size()); };
-  ASSERT_TRUE(Serve({nodes_[2]}));
-  EXPECT_EQ(counts.at(0), 1U);
+  nodes_[2]->Restart();
+  ASSERT_TRUE(world_.clock().RunUntil([&] { return !counts.empty(); }));
+  EXPECT_EQ(counts.back(), 1U);
 }
 
 TEST_F(FoundersTest, FoundersFindEachOtherAtNewAddresses) {
