@@ -1,2 +1,4 @@
-file(GLOB sources CONFIGURE_DEPENDS move/*.cc placement/*.cc planner/*.cc)
-decree_library(decree_rebalance COLD ${sources} DEPS decree_api decree_consensus)
+file(GLOB sources CONFIGURE_DEPENDS move/*.cc placement/*.cc)
+# A plan holds up a worker, and takes half as long again if the planner is compiled as cold code.
+file(GLOB planner CONFIGURE_DEPENDS planner/*.cc)
+decree_library(decree_rebalance SOURCES ${planner} COLD ${sources} DEPS decree_api decree_consensus)
