@@ -92,7 +92,10 @@ void Watchers::OnAnswer(Watcher& watcher, const OperationResult& result) {
   if (result.detail.ends_with("moved backwards"))
     world_.Fail(watcher.reader.name + ": " + result.detail);
   if (result.code != Errc::kOk) return Leave(watcher);
-  if (watcher.reader.told.empty()) judge_.Begins(watcher.reader);
+  if (watcher.reader.told.empty()) {
+    judge_.Begins(watcher.reader);
+    watcher.first_cursor = result.watch.cursor;
+  }
   watcher.unread.assign(result.watch.entries.begin(), result.watch.entries.end());
   if (watcher.unread.empty()) watcher.cursor = result.watch.cursor;
   Read(watcher);
@@ -103,8 +106,11 @@ void Watchers::Read(Watcher& watcher) {
   for (; most > 0; --most) {
     if (watcher.unread.empty()) return Ask(watcher);
     const WatchItem& item = *watcher.unread.front().item;
-    // A write from just before the watch began may come too, but is not owed.
-    const bool owed = item.version > watcher.reader.told.at(cluster_.CellOf(item.key));
+    // A write from just before the watch began may come too, but is not owed. The judge does not
+    // know the versions of expiries, so those count once the cursor has moved.
+    const bool owed = item.version > watcher.reader.told.at(cluster_.CellOf(item.key)) &&
+                      !(item.expiry.expired && watcher.cursor == watcher.first_cursor);
+    if (item.kind == WatchItemKind::kReset) watcher.first_cursor = watcher.unread.front().cursor;
     judge_.Took(watcher.reader, item);
     if (owed && item.time_ms != 0 && item.time_ms < watcher.cursor.value_or(0) / kCursorTags) {
       world_.Fail(watcher.reader.name + " had a cursor that skips the event of " + item.key);

@@ -26,6 +26,7 @@ class Watchers {
   struct Watcher {
     WatchJudge::Reader reader;
     std::optional<WallMs> cursor;
+    WallMs first_cursor = 0;  // of its start, or of its last reset
     std::shared_ptr<const WatchSpec> watch;  // while it is connected
     std::deque<WatchEntry> unread;
     MachineId door = 0;
