@@ -124,3 +124,22 @@ def test_another_cluster_at_the_same_address_is_refused(cluster):
             with says(decree.Refused, "belongs to cluster", code="wrong_cluster"):
                 call()
     equal(node.get_json("/v1/kv")["items"], [])
+
+
+def test_an_ended_session_releases_its_last_responses(cluster):
+    def tickets_after_rotation(unknown):
+        sessions = decree._sessions.Sessions()
+        with mock.patch("decree._sessions.time") as clock:
+            clock.monotonic.return_value = 0
+            sessions.offer("old")
+            running = sessions.begin()
+            clock.monotonic.return_value = decree._sessions._LIFETIME_S
+            sessions.offer("new")
+            equal(sessions.begin(), ("new", 1, 1))
+            if unknown:
+                sessions.retire(running)
+            sessions.finish(running)
+            return [sessions.begin(), sessions.begin()]
+
+    equal(tickets_after_rotation(False), [("old", 2, 2), ("new", 2, 1)])
+    equal(tickets_after_rotation(True), [("new", 2, 1), ("new", 3, 1)])

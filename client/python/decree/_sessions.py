@@ -1,4 +1,6 @@
 """Numbers the writes of one process, so that a shard recognizes a repeat (docs/http-api.md)."""
+import dataclasses
+import math
 import re
 import threading
 import time
@@ -8,7 +10,9 @@ from typing import Any, NamedTuple
 from ._attempt import Request
 from ._errors import Refused
 
-_LIFETIME_S = 600.0  # Each write can then be repeated for an hour.
+# After both together, a write can still be repeated for an hour.
+_LIFETIME_S = 570.0
+_LAST_WRITE_S = 30.0
 _UNSUPPORTED_S = 60.0  # The cluster may be upgraded meanwhile.
 _MAX_SPAN = 1024  # Bounds the responses that one stuck write makes the shards keep.
 _KEY = re.compile(r"decree-session\.([0-9]+)\.([0-9a-f]+)\.([\w.~%-]+)=*", re.ASCII)
@@ -42,44 +46,55 @@ def _digest(request: Request[Any]) -> str:
     return f"{zlib.crc32(head.encode() + (request.body or b'')):x}"
 
 
+@dataclasses.dataclass
+class _Session:
+    id: str | None = None  # None: the cluster has no sessions.
+    use_until: float = -math.inf
+    last: int = 0
+    running: dict[int, None] = dataclasses.field(default_factory=dict)  # Sequences, in order.
+
+
 class Sessions:
     """The session in which new writes begin."""
 
     def __init__(self) -> None:
         self._mutex = threading.RLock()  # A signal handler or finalizer may write too.
-        self._id: str | None = None  # None: the cluster has no sessions.
-        self._use_until = 0.0
-        self._last = 0
-        self._running: dict[int, None] = {}  # The sequence numbers, in order.
+        self._current = self._previous = _Session()
 
     def begin(self) -> Ticket | None:
         """Returns None if the cluster has no sessions. Raises LookupError if one must be opened."""
         with self._mutex:
-            if time.monotonic() >= self._use_until:
+            session, ended, now = self._current, self._previous, time.monotonic()
+            if now >= session.use_until:
                 raise LookupError
-            if self._id is None:
+            # Only a further write releases the responses of those that ran when a session ended.
+            if ended.id and not ended.running and now < ended.use_until + _LAST_WRITE_S:
+                session, self._previous = ended, _Session()
+            if session.id is None:
                 return None
-            self._last = sequence = self._last + 1
-            self._running[sequence] = None
-            oldest = next(iter(self._running))
+            session.last = sequence = session.last + 1
+            session.running[sequence] = None
+            oldest = next(iter(session.running))
             if sequence - oldest >= _MAX_SPAN:
-                self._use_until = 0
-            return Ticket(self._id, sequence, oldest)
+                session.use_until = -math.inf
+            return Ticket(session.id, sequence, oldest)
 
     def offer(self, session: str | None) -> None:
         """Of several calls that opened a session together, the first decides."""
         with self._mutex:
-            if (now := time.monotonic()) >= self._use_until:
-                self._id, self._last, self._running = session, 0, {}
-                self._use_until = now + (_LIFETIME_S if session else _UNSUPPORTED_S)
+            if (now := time.monotonic()) >= self._current.use_until:
+                until = now + (_LIFETIME_S if session else _UNSUPPORTED_S)
+                self._previous, self._current = self._current, _Session(session, until)
 
     def finish(self, ticket: Ticket) -> None:
         with self._mutex:
-            if ticket.session == self._id:
-                self._running.pop(ticket.sequence, None)
+            for session in (self._current, self._previous):
+                if ticket.session == session.id:
+                    session.running.pop(ticket.sequence, None)
 
     def retire(self, ticket: Ticket) -> None:
         """No further write begins in the ticket's session, so none releases its response."""
         with self._mutex:
-            if ticket.session == self._id:
-                self._use_until = 0
+            for session in (self._current, self._previous):
+                if ticket.session == session.id:
+                    session.use_until = -math.inf
