@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/base/bug.h"
+#include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "rebalance/move/move_members.h"
 #include "rebalance/move/split.h"
@@ -71,7 +72,7 @@ class Situation {
   Action Advance(Stage stage, std::string why) const;
   Action Cancel(std::string why) const { return Do(ActionKind::kCancel, std::move(why)); }
 
-  std::string Problem() const;
+  std::optional<std::string> Problem() const;
   Action BeforeSwitch() const;
   Action Rest() const;
   Action RollBack() const;
@@ -114,6 +115,7 @@ Action Situation::Do(ActionKind kind, std::string why) const {
 }
 
 Action Situation::Advance(Stage stage, std::string why) const {
+  DECREE_CHECK(IsLegalSuccessor(move_, stage) || Sealed());
   Action action;
   action.kind = ActionKind::kAdvance;
   action.advance.move = move_.id;
@@ -147,11 +149,11 @@ Action Situation::BeforeSwitch() const {
     return Advance(next, "the Seal is chosen");
   }
   if (move_.cancelled) return RollBack();
-  if (const std::string problem = Problem(); !problem.empty()) return Cancel(problem);
+  if (const auto problem = Problem()) return Cancel(*problem);
   if (move_.paused) return Rest();
-  if (!view_.gives_way.empty())
-    return Cancel("its shard must be repaired first: " + view_.gives_way);
-  if (!view_.waits.empty()) return Wait("it waits for its turn: " + view_.waits);
+  if (view_.turn.gives_way)
+    return Cancel("its shard must be repaired first: " + Describe(*view_.turn.gives_way));
+  if (view_.turn.waits) return Wait("it waits for its turn: " + Describe(*view_.turn.waits));
   switch (move_.stage) {
     case Stage::kIntent:
       return move_.sheds() ? Advance(Stage::kSeal, "nothing is to be brought") : CreateTarget();
@@ -178,16 +180,16 @@ Action Situation::Rest() const {
     if (voter.id == move_.source.replica && move_.cause == MoveCause::kRepair) continue;
     SOMETIMES(move_at_rest_makes_way);
     return Cancel("replica " + ToString(voter.id) + " on node " + ToString(voter.node) +
-                  " must be replaced first: " + gone->second);
+                  " must be replaced first: " + Describe(gone->second));
   }
   return Wait("paused");
 }
 
 // Why the move cannot succeed any more, as long as no Seal is chosen.
-std::string Situation::Problem() const {
-  if (!view_.target_gone.empty()) {
+std::optional<std::string> Situation::Problem() const {
+  if (view_.target_gone) {
     SOMETIMES(move_lost_its_target);
-    return view_.target_gone;
+    return Describe(*view_.target_gone);
   }
   if (Removed()) return "the shard's log has ended this move";
   if (newest_ && newest_->config.epoch > move_.epoch)
@@ -197,13 +199,15 @@ std::string Situation::Problem() const {
     if (destroyed || move_.stage > Stage::kIntent)
       return "the new replica is gone from node " + ToString(move_.target.node);
   }
-  return view_.stalled;
+  if (view_.stalled) return Describe(*view_.stalled);
+  return std::nullopt;
 }
 
 // Step 13: back is only through the shard's log; the target is destroyed after RemoveLearner is
 // chosen. One that cannot be reached is not waited for: the map does not know it, so it goes when
 // its node reports it.
 Action Situation::RollBack() const {
+  DECREE_CHECK(move_.cancelled && !Sealed());
   if (!Removed() && !DECREE_BUG_ROLLBACK_DESTROYS_FIRST) {
     if (!view_.leader) return Wait("no leader to take the learner away");
     // Before the stage add_learner nobody proposed one, so there is nothing to take away, unless
@@ -217,7 +221,7 @@ Action Situation::RollBack() const {
       return remove;
     }
   }
-  if (view_.target_gone.empty() && view_.stalled.empty() && !move_.sheds() && !KeepsTarget()) {
+  if (!view_.target_gone && !view_.stalled && !move_.sheds() && !KeepsTarget()) {
     if (!view_.target) return Wait("the target's node does not answer");
     const bool destroyed = !view_.target->exists && view_.target->tombstone >= move_.target.replica;
     if (!destroyed) {
@@ -225,7 +229,7 @@ Action Situation::RollBack() const {
       return Do(ActionKind::kDestroyTarget, "the learner is removed");
     }
   }
-  if (!view_.target_gone.empty()) SOMETIMES(move_rolled_back_without_its_target);
+  if (view_.target_gone) SOMETIMES(move_rolled_back_without_its_target);
   Action action = Advance(Stage::kRolledBack, "rolled back");
   action.advance.note = move_.error;
   if (Removed()) action.advance.members = newest_->config;
@@ -234,6 +238,7 @@ Action Situation::RollBack() const {
 
 // Step 2: a learner shell, durable before the shard hears of it.
 Action Situation::CreateTarget() const {
+  DECREE_CHECK(move_.target.replica);
   if (!view_.target) return Wait("the target's node does not answer");
   if (view_.target->exists) return Advance(Stage::kAddLearner, "the shell exists");
   return Do(ActionKind::kCreateTarget, "the shell is missing");
@@ -264,6 +269,7 @@ Action Situation::AwaitCatchUp() const {
 
 // Step 5, second half: never skipped. The target's rows must be those of the source and the leader.
 Action Situation::Verify() const {
+  DECREE_CHECK(move_.target.replica && !move_.paused);
   if (!view_.leader || !view_.target) return Wait("leader or target does not answer");
   if (DECREE_BUG_DIGESTS_NOT_COMPARED) return AfterDigests({});
   if (!view_.mark) return Do(ActionKind::kMark, "no common slot yet");
@@ -382,13 +388,14 @@ NextMembers Situation::MembersAfterSeal(const std::set<ReplicaId>& caught_up) co
   std::set<ReplicaId> dead;
   for (const auto& [id, why] : view_.others_gone) dead.insert(id);
   NextMembers living = after(dead);
-  const bool repair = !view_.source_gone.empty();
+  const bool repair = view_.source_gone.has_value();
   if (repair) SOMETIMES(move_seals_a_repair);
   return repair && living.voters.size() >= config.QuorumSize() ? living : after({});
 }
 
 // Steps 6 and 7. The leader itself drains its pipeline before it proposes the Seal.
 Action Situation::Seal() const {
+  DECREE_CHECK(move_.stage == Stage::kSeal && !move_.cancelled && !Sealed() && !Removed());
   if (!view_.leader) return Wait("no leader");
   if (std::optional<Action> hindrance = NotArrived()) return *hindrance;
   if (std::optional<Action> transfer = MoveLeaderAway()) return *transfer;
@@ -396,6 +403,7 @@ Action Situation::Seal() const {
   if (std::optional<Action> hindrance = TooFewVotes(next)) return *hindrance;
   if (std::optional<Action> hindrance = CrowdsAZone(next)) return *hindrance;
   if (std::optional<Action> hindrance = NotWhole(next)) return *hindrance;
+  DECREE_CHECK(std::ranges::count(next.voters, move_.source.replica, &consensus::Member::id) == 0);
   Action action = Do(ActionKind::kSeal, "everything is ready");
   action.next_voters = std::move(next.voters);
   action.next_learners = std::move(next.learners);
@@ -422,7 +430,7 @@ std::optional<Action> Situation::TooFewVotes(const NextMembers& next) const {
     const auto gone = view_.others_gone.find(learner.id);
     if (gone == view_.others_gone.end()) continue;
     return Cancel("replica " + ToString(learner.id) + " on node " + ToString(learner.node) +
-                  " cannot take the vote: " + gone->second);
+                  " cannot take the vote: " + Describe(gone->second));
   }
   SOMETIMES(move_sheds_only_when_a_learner_can_vote);
   return Wait("a learner must catch up for the vote that goes");
@@ -434,7 +442,7 @@ std::optional<Action> Situation::CrowdsAZone(const NextMembers& next) const {
     return LargestZone(voters, view_.zones) > voters.size() / 2;
   };
   const consensus::Config& config = view_.leader->config;
-  if (!view_.source_gone.empty() || !crowded(next.voters) || crowded(config.voters)) return {};
+  if (view_.source_gone || !crowded(next.voters) || crowded(config.voters)) return {};
   std::set<ReplicaId> expected = CaughtUpLearners();
   for (const consensus::Member& learner : config.learners) {
     if (!view_.others_gone.contains(learner.id)) expected.insert(learner.id);
@@ -452,7 +460,7 @@ std::optional<Action> Situation::NotWhole(const NextMembers& next) const {
     if (checked) continue;
     const std::string name = "replica " + ToString(voter.id) + " on node " + ToString(voter.node);
     if (const auto gone = view_.others_gone.find(voter.id); gone != view_.others_gone.end())
-      return Cancel(name + " must be replaced first: " + gone->second);
+      return Cancel(name + " must be replaced first: " + Describe(gone->second));
     const auto status = view_.others.find(voter.id);
     const bool destroyed = status != view_.others.end() && !status->second.exists &&
                            status->second.tombstone >= voter.id;
@@ -506,8 +514,9 @@ Action Situation::Activate() const {
 // Step 12. A source that cannot be reached holds up nobody: it is sealed out, and its tombstone is
 // written when it is reported again.
 Action Situation::CleanUp() const {
-  const std::string& why = view_.source_gone.empty() ? view_.stalled : view_.source_gone;
-  if (!why.empty()) {
+  DECREE_CHECK(move_.source.replica && !move_.splits());
+  if (view_.source_gone || view_.stalled) {
+    const auto why = view_.source_gone ? Describe(*view_.source_gone) : Describe(*view_.stalled);
     SOMETIMES(move_leaves_its_source_behind);
     Action action = Advance(Stage::kDone, why);
     action.advance.note = why + "; the old replica goes when its node reports it";

@@ -13,6 +13,7 @@
 
 #include "consensus/membership.h"
 #include "kv/base/time.h"
+#include "rebalance/move/move_reasons.h"
 #include "rebalance/placement/placement.h"
 #include "rebalance/placement/zones.h"
 
@@ -84,13 +85,11 @@ struct MoveView {
   // What the shard's other replicas say: which voter can take over, which learners are caught up.
   std::map<ReplicaId, ReplicaStatus> others;
   std::map<ReplicaId, ReplicaStatus> twins;  // of a split
-  // Why a replica will not answer soon ("node 3 is dead", its disk has failed); empty: it may.
-  std::map<ReplicaId, std::string> others_gone;
-  std::string source_gone;
-  std::string target_gone;
-  std::string waits;      // for its turn (WaitingTurns of planner.h); empty: it has had it
-  std::string gives_way;  // why its shard cannot wait that long; empty: it can
-  std::string stalled;    // "no progress for 60 s: " and why; empty: it gets on
+  std::map<ReplicaId, Gone> others_gone;
+  std::optional<Gone> source_gone;
+  std::optional<Gone> target_gone;
+  Turn turn;
+  std::optional<Stall> stalled;
 };
 
 enum class ActionKind : std::uint8_t {

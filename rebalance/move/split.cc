@@ -43,8 +43,8 @@ class SplitSituation {
     // X9: a chosen Split goes forward, whatever was asked for.
     if (forked_) return Advance(NextStage(), "the Split is chosen");
     if (move_.cancelled) return RollBack();
-    if (std::string problem = Problem(); !problem.empty()) {
-      return Act(ActionKind::kCancel, std::move(problem));
+    if (auto problem = Problem()) {
+      return Act(ActionKind::kCancel, *std::move(problem));
     }
     if (move_.paused) return WaitFor("paused");
     if (!view_.leader) return WaitFor("no leader");
@@ -90,8 +90,8 @@ class SplitSituation {
   }
 
   // A shard has one move at a time, so a split gives way to any repair.
-  std::string Problem() const {
-    if (!view_.others_gone.empty()) return view_.others_gone.begin()->second;
+  std::optional<std::string> Problem() const {
+    if (!view_.others_gone.empty()) return Describe(view_.others_gone.begin()->second);
     if (outdated_) return "the shard has split before, and the map lacks that child; recover it";
     if (Removed()) return "the shard's log has ended this move";
     if (newest_ != nullptr && newest_->config.epoch > move_.epoch) {
@@ -104,7 +104,8 @@ class SplitSituation {
         return "the new replica is gone from node " + ToString(twin.node);
       }
     }
-    return view_.stalled;
+    if (view_.stalled) return Describe(*view_.stalled);
+    return std::nullopt;
   }
 
   // The stages up to the Split. The leader and all twins have answered.
@@ -159,7 +160,7 @@ class SplitSituation {
       return WithTwins(Act(ActionKind::kRemoveLearner, "rolling back"));
     }
     for (const ReplicaPlace& twin : plan_.twins) {
-      if (view_.others_gone.contains(twin.replica) || !view_.stalled.empty()) continue;
+      if (view_.others_gone.contains(twin.replica) || view_.stalled) continue;
       const ReplicaStatus* status = Twin(twin);
       if (status == nullptr) return WaitFor(TwinName(twin) + " does not answer");
       if (!status->exists && status->tombstone >= twin.replica) continue;

@@ -15,7 +15,7 @@ constexpr std::uint32_t kFreshSnapshots = 4;  // begun again, which still counts
 }  // namespace
 
 void StallWatch::Observe(const MoveRecord& move, const MoveView& view, Instant now) {
-  bool progress = Advanced(move, view) || move.paused || !view.waits.empty();
+  bool progress = Advanced(move, view) || move.paused || view.turn.waits;
   if (view.leader) top_ = std::max(top_, view.leader->chosen);
   if (view.target) progress |= Learned(move.target.replica, *view.target, view);
   for (const auto& [id, status] : view.others) progress |= Learned(id, status, view);

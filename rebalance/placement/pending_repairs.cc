@@ -72,7 +72,7 @@ std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallM
     for (std::size_t i = 0; i < node.disks.size(); ++i) {
       const DiskRecord& disk = node.disks[i];
       if (disk.state == DiskState::kOk) continue;
-      add({node.id, i, {}, state.WhyGone({{}, node.id, disk.incarnation, true})},
+      add({node.id, i, {}, Describe(*state.WhyGone({{}, node.id, disk.incarnation, true}))},
           disk.missing_since_ms == 0 ? 0 : disk.missing_since_ms + delay_ms,
           [&](const ReplicaPlace& place) { return place.disk == disk.incarnation; });
     }

@@ -20,6 +20,7 @@
 #include "kv/base/format_level.h"
 #include "kv/base/ids.h"
 #include "kv/base/token_entry.h"
+#include "rebalance/placement/gone.h"
 #include "rebalance/placement/split_waits.h"
 
 namespace decree::rebalance {
@@ -474,9 +475,7 @@ class PlacementState {
   std::optional<WallMs> DrainBegan(NodeId id) const;
   const MoveRecord* Move(MoveId id) const;
   const NodeRecord* Node(NodeId id) const;
-  // Why a replica there will not answer soon: its node is unknown, removed or dead, its disk is
-  // unknown or has failed. Empty if it may answer.
-  std::string WhyGone(const ReplicaPlace& place) const;
+  std::optional<Gone> WhyGone(const ReplicaPlace& place) const;  // none: it may answer
   // Copies a shard should have: the setting; the placement group has 3, or one on each node if
   // fewer stay. `leaving`: a node that is counted as if it were being drained; 0: none.
   std::uint32_t WantedCopies(ShardId shard, NodeId leaving = {}) const;

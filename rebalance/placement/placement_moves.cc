@@ -119,7 +119,7 @@ Status PlacementState::ChoosePlaces(const StartMove& change, const ShardRecord& 
   if (!change.source) return Impossible("a move without a source names a node");
   const std::uint32_t wanted = WantedCopies(change.shard);
   if (shard.entry.replicas.size() > wanted) return {};
-  if (!move.source.voter && !WhyGone(move.source).empty()) return {};
+  if (!move.source.voter && WhyGone(move.source)) return {};
   return Impossible(ShardName(change.shard) + " has no more than its " + std::to_string(wanted) +
                     " copies");
 }

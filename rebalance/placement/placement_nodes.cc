@@ -158,17 +158,15 @@ CommandResult PlacementState::UpdateNode(NodeRecord& known, const NodeRecord& to
   return Accept(known.id.value, std::move(changes));
 }
 
-std::string PlacementState::WhyGone(const ReplicaPlace& place) const {
-  const std::string name = "node " + ToString(place.node);
+std::optional<Gone> PlacementState::WhyGone(const ReplicaPlace& place) const {
   const NodeRecord* node = Node(place.node);
-  if (!node || node->state == NodeState::kRemoved) return name + " was removed";
-  if (node->dead()) return name + " is dead";
+  if (!node || node->state == NodeState::kRemoved) return Gone{GoneCause::kNodeRemoved, place.node};
+  if (node->dead()) return Gone{GoneCause::kNodeDead, place.node};
   const DiskRecord* disk = FindDisk(*node, place.disk);
-  if (!disk) return name + " has no such disk any more";
-  if (disk->missing_since_ms) return "disk " + disk->path + " of " + name + " is missing";
-  if (disk->state == DiskState::kFailed)
-    return "disk " + disk->path + " of " + name + " has failed";
-  return {};
+  if (!disk) return Gone{GoneCause::kDiskUnknown, place.node};
+  if (disk->missing_since_ms) return Gone{GoneCause::kDiskMissing, place.node, disk->path};
+  if (disk->state == DiskState::kOk) return std::nullopt;
+  return Gone{GoneCause::kDiskFailed, place.node, disk->path};
 }
 
 bool PlacementState::Steady() const {
@@ -220,7 +218,7 @@ std::string PlacementState::DrainProblem(NodeId id) const {
     const ShardRecord& shard = *Shard(shard_id);
     const auto& replicas = shard.entry.replicas;
     const bool here = std::any_of(replicas.begin(), replicas.end(), [&](const ReplicaPlace& place) {
-      return place.node == id && (place.voter || WhyGone(place).empty());
+      return place.node == id && (place.voter || !WhyGone(place));
     });
     const std::size_t stay = std::min<std::size_t>(CopiesOf(shard), WantedCopies(shard_id, id));
     if (!here || stay <= left) return {};

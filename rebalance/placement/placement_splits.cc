@@ -30,8 +30,8 @@ Status PlacementState::CheckSplit(ShardId id) const {
                  "move " + ToString(shard->active_move) + " of " + name + " is running");
   }
   for (const ReplicaPlace& place : shard->entry.replicas) {
-    if (std::string why = WhyGone(place); !why.empty()) {
-      return Error(Errc::kImpossible, why.insert(0, name + " must be repaired first: "));
+    if (const auto why = WhyGone(place)) {
+      return Error(Errc::kImpossible, Describe(*why).insert(0, name + " must be repaired first: "));
     }
   }
   return {};

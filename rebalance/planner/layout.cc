@@ -179,8 +179,8 @@ const Copy* Layout::AwayVoter(const ShardLayout& shard, const Copy* leaving) con
 }
 
 std::string Layout::WhyLost(const Copy& copy) const {
-  const std::string why = view_.state->WhyGone({copy.replica, copy.node, copy.incarnation, true});
-  return why.empty() ? "node " + ToString(copy.node) + " is gone" : why;
+  const auto why = view_.state->WhyGone({copy.replica, copy.node, copy.incarnation, true});
+  return why ? Describe(*why) : "node " + ToString(copy.node) + " is gone";
 }
 
 std::string Layout::WhyAwaited(const Copy& copy) const {

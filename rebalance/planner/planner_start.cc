@@ -3,7 +3,6 @@
 // counts fully, a tiny one as a sixteenth (it costs round trips, hardly any bytes).
 #include <algorithm>
 
-#include "kv/base/c_locale.h"
 #include "kv/base/mark.h"
 #include "rebalance/planner/failed_moves.h"
 #include "rebalance/planner/planner.h"
@@ -19,16 +18,6 @@ std::uint64_t Parts(std::uint64_t bytes) {
   return std::clamp<std::uint64_t>(bytes / kBytesPerPart, 1, kWholeMove);
 }
 
-std::string DiskName(const PlacementState& state, Incarnation id) {
-  for (const auto& [node_id, node] : state.nodes()) {
-    for (std::size_t i = 0; i < node.disks.size(); ++i) {
-      if (node.disks[i].incarnation != id) continue;
-      return "disk " + std::to_string(i) + " of node " + ToString(node_id);
-    }
-  }
-  return "a disk that is gone";
-}
-
 class Limits {
  public:
   explicit Limits(const ClusterView& view)
@@ -39,7 +28,7 @@ class Limits {
           move->stage >= Stage::kPublish || move->paused || !move->target.replica;
       if (brings_nothing) continue;
       const bool asked = move->cause == MoveCause::kOperator && move->stage == Stage::kIntent;
-      const bool repairs = !view.state->WhyGone(move->source).empty() && !move->fills();
+      const bool repairs = view.state->WhyGone(move->source) && !move->fills();
       if (asked && !repairs && !move->cancelled) {
         asked_.push_back(move);
         continue;
@@ -63,7 +52,7 @@ class Limits {
       asked.bytes = view_.loads.contains(move->shard) ? Bytes(move->shard) : kWholeMoveBytes;
       Turn& turn = wait[move->id];
       turn.waits = Admit(asked);
-      if (turn.waits.empty()) continue;
+      if (!turn.waits) continue;
       turn.gives_way = LostVoter(*move);
       Reserve(asked);
     }
@@ -74,7 +63,7 @@ class Limits {
   bool IsBusy(ShardId shard) const { return busy_.contains(shard); }
   // Takes the move's share if it fits, else says why not. A disk that carries nothing takes any
   // move.
-  std::string Admit(const PlannedMove& move) {
+  std::optional<QueueWait> Admit(const PlannedMove& move) {
     if (!move.start.to) return {};  // no bytes
     const std::uint64_t parts = Parts(move.bytes);
     const Incarnation source = SourceDisk(move.start.shard, move.from_disk);
@@ -83,10 +72,10 @@ class Limits {
     const std::uint64_t in_first = reserved_in_[move.start.to_disk];
     const std::uint64_t out_first = reserved_out_[source];
     if (in + in_first && in + in_first + parts > limit_) {
-      return Full(move.start.to_disk, in, "in", parts, in_first);
+      return Full(move.start.to_disk, in, QueueWait::Cause::kMovesIn, parts, in_first);
     }
     if (out + out_first && out + out_first + parts > limit_) {
-      return Full(source, out, "out", parts, out_first);
+      return Full(source, out, QueueWait::Cause::kMovesOut, parts, out_first);
     }
     in += parts;
     out += parts;
@@ -100,10 +89,10 @@ class Limits {
     reserved_out_[SourceDisk(move.start.shard, move.from_disk)] += Parts(move.bytes);
   }
   // A voter that is to be replaced now, by another move than this one.
-  std::string LostVoter(const MoveRecord& move) const {
+  std::optional<Gone> LostVoter(const MoveRecord& move) const {
     for (const ReplicaPlace& place : view_.state->Shard(move.shard)->entry.replicas) {
       if (!place.voter || place.replica == move.source.replica || !IsDue(place)) continue;
-      if (std::string why = view_.state->WhyGone(place); !why.empty()) return why;
+      if (auto why = view_.state->WhyGone(place)) return why;
     }
     return {};
   }
@@ -127,15 +116,20 @@ class Limits {
     }
     return shard->entry.replicas.front().disk;
   }
-  std::string Full(Incarnation disk, std::uint64_t now, const char* way, std::uint64_t parts,
-                   std::uint64_t first) {
+  QueueWait Full(Incarnation disk, std::uint64_t now, QueueWait::Cause cause, std::uint64_t parts,
+                 std::uint64_t first) {
     const auto moves = [](std::uint64_t sixteenths) {
-      return FormatDecimal(static_cast<double>(sixteenths) / static_cast<double>(kWholeMove), 3,
-                           std::chars_format::general);
+      return static_cast<double>(sixteenths) / static_cast<double>(kWholeMove);
     };
-    return DiskName(*view_.state, disk) + " has " + moves(now) + " moves " + way + " of " +
-           moves(limit_) + " at a time, " + (first ? "others wait before it, " : "") +
-           "this one counts as " + moves(parts);
+    QueueWait wait{cause, {}, 0, moves(now), moves(limit_), moves(parts), first > 0};
+    for (const auto& [id, node] : view_.state->nodes()) {
+      const auto found = std::ranges::find(node.disks, disk, &DiskRecord::incarnation);
+      if (found == node.disks.end()) continue;
+      wait.node = id;
+      wait.disk = static_cast<std::size_t>(found - node.disks.begin());
+      break;
+    }
+    return wait;
   }
 
   const ClusterView& view_;
@@ -190,9 +184,9 @@ class Starter {
       SOMETIMES(placement_rests_after_failed_moves);
       return Block(move, "resting", rest);
     }
-    if (const std::string full = limits_.Admit(move); !full.empty()) {
+    if (const auto full = limits_.Admit(move)) {
       waits_for_room_ = true;
-      return Block(move, "in_flight_limit", full);
+      return Block(move, "in_flight_limit", Describe(*full));
     }
     first_[move.start.shard] = {move.start.cause, ""};
     out_.start.push_back(move);

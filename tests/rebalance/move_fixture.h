@@ -18,6 +18,8 @@ inline constexpr Member kTarget{ReplicaId{4}, NodeId{4}};
 inline constexpr Member kFifth{ReplicaId{5}, NodeId{5}};
 inline constexpr MoveId kMove{9};
 
+inline Gone DeadNode(std::uint32_t node) { return {GoneCause::kNodeDead, NodeId{node}}; }
+
 // A shard of three voters on nodes 1 to 3 in epoch 1; the move replaces replica 1 by replica 4.
 class MoveStagesTest : public ::testing::Test {
  protected:

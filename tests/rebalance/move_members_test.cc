@@ -56,9 +56,9 @@ TEST_F(MoveStagesTest, ASealWaitsForTheLearnerThatKeepsTheVotersSpreadUnlessItRe
   view_.leader->config.learners = {kTarget, kFifth};
   view_.others[kFifth.id] = Member(1);
   EXPECT_EQ(At(Stage::kSeal).kind, ActionKind::kWait);
-  view_.source_gone = "node 1 is dead";
+  view_.source_gone = DeadNode(1);
   EXPECT_THAT(At(Stage::kSeal).next_voters, ::testing::ElementsAre(kSecond, kThird, kTarget));
-  view_.source_gone.clear();
+  view_.source_gone.reset();
   view_.others[kFifth.id] = Member();
   EXPECT_THAT(At(Stage::kSeal).next_voters, ::testing::ElementsAre(kSecond, kThird, kFifth));
 }
@@ -127,7 +127,7 @@ TEST_F(SheddingTest, TheVoteThatGoesIsTakenOverOrTheMoveGivesWay) {
   view_.others[kTarget.id] = Member();
   EXPECT_THAT(At(Stage::kSeal).next_voters, ::testing::ElementsAre(kSecond, kThird, kTarget));
   view_.others.erase(kTarget.id);
-  view_.others_gone[kTarget.id] = "node 4 is dead";
+  view_.others_gone[kTarget.id] = DeadNode(4);
   EXPECT_EQ(At(Stage::kSeal).kind, ActionKind::kCancel);
 }
 

@@ -103,7 +103,7 @@ TEST_F(MoveStagesTest, ASenderThatIsSourceAndLeaderCannotVouchForItsOwnCopy) {
   EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kCancel);
   view_.others.erase(kThird.id);
   EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kWait) << "the silent voter decides";
-  view_.others_gone[kThird.id] = "node 3 is dead";
+  view_.others_gone[kThird.id] = DeadNode(3);
   EXPECT_EQ(At(Stage::kVerify).kind, ActionKind::kCancel) << "one against one";
   view_.others[kSecond.id].digests = {{view_.mark, "abc"}};
   ExpectAdvance(Stage::kVerify, Stage::kSeal);
@@ -152,7 +152,7 @@ TEST_F(MoveStagesTest, SealWaitsUntilEveryVoterOfTheNewSetIsCaughtUp) {
 TEST_F(MoveStagesTest, ADeadVoterThatStaysMakesTheMoveGiveWayToItsRepair) {
   AddLearner();
   view_.others.erase(kThird.id);
-  view_.others_gone[kThird.id] = "node 3 is dead";
+  view_.others_gone[kThird.id] = DeadNode(3);
   const Action action = At(Stage::kSeal);
   EXPECT_EQ(action.kind, ActionKind::kCancel);
   EXPECT_THAT(action.why, ::testing::HasSubstr("node 3 is dead"));
@@ -165,21 +165,21 @@ TEST_F(MoveStagesTest, ARepairWithAnotherDeadVoterOfFiveSealsWithTheLivingMajori
   view_.replicas_wanted = 5;
   view_.others[fifth.id] = Member();
   view_.source.reset();
-  view_.source_gone = "node 1 is dead";
-  view_.others_gone = {{kSource.id, "node 1 is dead"}, {sixth.id, "node 6 is dead"}};
+  view_.source_gone = DeadNode(1);
+  view_.others_gone = {{kSource.id, DeadNode(1)}, {sixth.id, DeadNode(6)}};
   const Action action = At(Stage::kSeal);
   EXPECT_EQ(action.kind, ActionKind::kSeal) << action.why;
   EXPECT_THAT(action.next_voters, ::testing::ElementsAre(kSecond, kThird, fifth));
   EXPECT_THAT(action.next_learners, ::testing::ElementsAre(kTarget, sixth));
-  view_.source_gone.clear();
+  view_.source_gone.reset();
   EXPECT_EQ(At(Stage::kSeal).kind, ActionKind::kCancel) << "no repair: the dead voter goes first";
 }
 
 TEST_F(MoveStagesTest, ThreeVotersOfWhichTwoAreGoneNeverBecomeOne) {
   AddLearner();
-  view_.source_gone = "node 1 is dead";
+  view_.source_gone = DeadNode(1);
   view_.others.erase(kThird.id);
-  view_.others_gone[kThird.id] = "the disk of node 3 has failed";
+  view_.others_gone[kThird.id] = {GoneCause::kDiskFailed, NodeId{3}, "/disk"};
   EXPECT_EQ(At(Stage::kSeal).kind, ActionKind::kCancel);
 }
 
@@ -263,7 +263,7 @@ TEST_F(MoveStagesTest, ASourceThatWentOnAloneIsNotDestroyed) {
 TEST_F(MoveStagesTest, ADeadSourceDoesNotBlockTheShard) {
   Seal();
   view_.source.reset();
-  view_.source_gone = "node 1 is dead";
+  view_.source_gone = DeadNode(1);
   ExpectAdvance(Stage::kCleanUp, Stage::kDone);
   EXPECT_THAT(At(Stage::kCleanUp).advance.note, ::testing::HasSubstr("node 1 is dead"));
 }
@@ -271,7 +271,7 @@ TEST_F(MoveStagesTest, ADeadSourceDoesNotBlockTheShard) {
 TEST_F(MoveStagesTest, ADeadSourceDoesNotHinderItsReplacement) {
   AddLearner();
   view_.source.reset();
-  view_.source_gone = "node 1 is dead";
+  view_.source_gone = DeadNode(1);
   view_.mark = Slot{900};
   Digest(view_.target, "abc");
   Digest(view_.leader, "abc");
@@ -358,7 +358,7 @@ TEST_F(MoveStagesTest, RollbackWaitsForALeaderAndForTheTarget) {
   RemoveLearner();
   view_.target.reset();
   EXPECT_EQ(At(Stage::kCatchUp).kind, ActionKind::kWait);
-  view_.target_gone = "node 4 is dead";
+  view_.target_gone = DeadNode(4);
   ExpectAdvance(Stage::kCatchUp, Stage::kRolledBack);
 }
 
@@ -383,12 +383,12 @@ TEST_F(MoveStagesTest, AChosenSealBeatsTheWishToCancel) {
 
 TEST_F(MoveStagesTest, TroubleBeforeTheSealIsCancelledByDecree) {
   AddLearner();
-  view_.target_gone = "node 4 is dead";
+  view_.target_gone = DeadNode(4);
   for (const Stage stage : kBeforeSwitch) {
     EXPECT_EQ(At(stage).kind, ActionKind::kCancel) << StageName(stage);
     EXPECT_FALSE(At(stage).why.empty());
   }
-  view_.target_gone.clear();
+  view_.target_gone.reset();
   view_.target->exists = false;
   for (const Stage stage : {Stage::kAddLearner, Stage::kSnapshot, Stage::kSeal}) {
     EXPECT_EQ(At(stage).kind, ActionKind::kCancel) << StageName(stage);
@@ -403,9 +403,9 @@ TEST_F(MoveStagesTest, APausedMoveRestsUnlessItCannotSucceedOrItsSealIsChosen) {
   for (const Stage stage : kBeforeSwitch) {
     EXPECT_EQ(At(stage).kind, ActionKind::kWait) << StageName(stage);
   }
-  view_.target_gone = "node 4 is dead";
+  view_.target_gone = DeadNode(4);
   EXPECT_EQ(At(Stage::kSnapshot).kind, ActionKind::kCancel);
-  view_.target_gone.clear();
+  view_.target_gone.reset();
   Seal();
   ExpectAdvance(Stage::kSeal, Stage::kActivate);
 }
@@ -413,39 +413,41 @@ TEST_F(MoveStagesTest, APausedMoveRestsUnlessItCannotSucceedOrItsSealIsChosen) {
 TEST_F(MoveStagesTest, APausedMoveMakesWayForTheRepairOfItsShard) {
   AddLearner();
   move_.paused = true;
-  view_.others_gone[kSource.id] = view_.source_gone = "node 1 is dead";
+  view_.source_gone = view_.others_gone[kSource.id] = DeadNode(1);
   move_.cause = MoveCause::kRepair;
   EXPECT_EQ(At(Stage::kSnapshot).kind, ActionKind::kWait) << "it is the repair";
   move_.cause = MoveCause::kBalance;
   EXPECT_EQ(At(Stage::kSnapshot).kind, ActionKind::kCancel);
-  view_.others_gone = {{kThird.id, "node 3 is dead"}};
+  view_.others_gone = {{kThird.id, DeadNode(3)}};
   EXPECT_EQ(At(Stage::kIntent).kind, ActionKind::kCancel);
   EXPECT_NE(At(Stage::kIntent).why.find("node 3 is dead"), std::string::npos);
 }
 
 TEST_F(MoveStagesTest, AMoveThatWaitsForItsTurnRestsAndMakesWay) {
-  view_.waits = "disk 0 of node 4 has 2 moves in";
+  view_.turn.waits = {QueueWait::Cause::kMovesIn, NodeId{4}, 0, 2, 2, 1};
   EXPECT_EQ(At(Stage::kIntent).kind, ActionKind::kWait);
-  EXPECT_EQ(At(Stage::kIntent).why, "it waits for its turn: disk 0 of node 4 has 2 moves in");
-  view_.others_gone = {{kThird.id, "node 3 is dead"}};
+  EXPECT_EQ(At(Stage::kIntent).why,
+            "it waits for its turn: disk 0 of node 4 has 2 moves in of 2 at a time, this one "
+            "counts as 1");
+  view_.others_gone = {{kThird.id, DeadNode(3)}};
   EXPECT_EQ(At(Stage::kIntent).kind, ActionKind::kWait) << "it may come back";
-  view_.gives_way = "node 3 is dead";
+  view_.turn.gives_way = DeadNode(3);
   EXPECT_EQ(At(Stage::kIntent).kind, ActionKind::kCancel);
 }
 
 TEST_F(MoveStagesTest, AStallBeforeTheSealIsAnAbort) {
   AddLearner();
-  view_.stalled = "no progress for 60 s: the disk is full";
+  view_.stalled = {Stall::Cause::kNoProgress, "the disk is full", 60s};
   for (const Stage stage : kBeforeSwitch) {
     EXPECT_EQ(At(stage).kind, ActionKind::kCancel) << StageName(stage);
-    EXPECT_EQ(At(stage).why, view_.stalled);
+    EXPECT_EQ(At(stage).why, Describe(*view_.stalled));
   }
 }
 
 TEST_F(MoveStagesTest, AStalledRollbackStillGoesThroughTheLogButLeavesTheTargetBehind) {
   AddLearner();
   move_.cancelled = true;
-  view_.stalled = "no progress for 60 s";
+  view_.stalled = {Stall::Cause::kNoProgress, "the disk is full", 60s};
   EXPECT_EQ(At(Stage::kCatchUp).kind, ActionKind::kRemoveLearner);
   RemoveLearner();
   view_.target.reset();
@@ -454,7 +456,7 @@ TEST_F(MoveStagesTest, AStalledRollbackStillGoesThroughTheLogButLeavesTheTargetB
 
 TEST_F(MoveStagesTest, AStallAfterTheSealOnlyEndsTheCleanUp) {
   Seal();
-  view_.stalled = "no progress for 60 s";
+  view_.stalled = {Stall::Cause::kNoProgress, "the disk is full", 60s};
   ExpectAdvance(Stage::kSeal, Stage::kActivate);
   view_.leader->epoch_started = false;
   EXPECT_EQ(At(Stage::kActivate).kind, ActionKind::kWait);
@@ -473,7 +475,7 @@ TEST_F(MoveStagesTest, ADestroyedVoterThatStaysMakesTheMoveGiveWay) {
 TEST_F(MoveStagesTest, TroubleAfterTheSealChangesNothing) {
   Seal();
   view_.target.reset();
-  view_.target_gone = "node 4 is dead";
+  view_.target_gone = DeadNode(4);
   ExpectAdvance(Stage::kSeal, Stage::kActivate);
   ExpectAdvance(Stage::kActivate, Stage::kPublish);
   ExpectAdvance(Stage::kPublish, Stage::kCleanUp);

@@ -190,7 +190,7 @@ class Telling {
     std::size_t voters = 0, reached = 0;
     for (const ReplicaPlace& place : shard.entry.replicas) {
       voters += place.voter;
-      reached += place.voter && sim_.state().WhyGone(place).empty();
+      reached += place.voter && !sim_.state().WhyGone(place);
     }
     return 2 * reached > voters;
   }

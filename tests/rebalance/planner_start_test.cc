@@ -102,7 +102,10 @@ TEST(StartableTest, MovesOfAnOperatorHaveTheirTurnOneAfterTheOther) {
     ASSERT_EQ(started.code, Errc::kOk) << started.detail;
     moves.push_back(MoveId{started.version});
   }
-  const auto why = [&](int move) { return WaitingTurns(cluster.Look())[moves[move]].waits; };
+  const auto why = [&](int move) {
+    const auto waits = WaitingTurns(cluster.Look())[moves[move]].waits;
+    return waits ? Describe(*waits) : "";
+  };
   EXPECT_EQ(why(0), "");
   EXPECT_EQ(why(1), "");
   EXPECT_EQ(why(2), "disk 0 of node 4 has 2 moves in of 2 at a time, this one counts as 1");
@@ -130,7 +133,7 @@ TEST(StartableTest, SmallMovesDoNotKeepALargeOneOfAnOperatorWaiting) {
   const ReplicaPlace& source = cluster.state.Shard(large)->entry.replicas.front();
   const auto asked = cluster.Do(cluster.Intent(large, source.replica, four));
   ASSERT_EQ(asked.code, Errc::kOk) << asked.detail;
-  EXPECT_NE(WaitingTurns(cluster.Look())[MoveId{asked.version}].waits, "");
+  EXPECT_TRUE(WaitingTurns(cluster.Look())[MoveId{asked.version}].waits);
   const MoveRecord first = *cluster.state.ActiveMoves().front();
   cluster.Do(CancelMove{first.id, ""});
   cluster.To(first.id, Stage::kRolledBack);

@@ -171,7 +171,7 @@ COVERED_BY = {
         ("tests/sim/scenarios/scenario_split_test.cc", "the checkers count each replica's keys"),
     "server/node/replica/storage/split_compactor.cc":
         ("tests/sim/scenarios/scenario_split_test.cc", "the checkers look for foreign rows"),
-    "server/node/placement/split_cleanup.cc":
+    "rebalance/monitor/split_cleanup.cc":
         ("tests/sim/scenarios/scenario_split_test.cc", "it needs the reports of whole nodes"),
     "server/node/control/old_client_record.cc":
         ("tests/sim/scenarios/scenario_growth_test.cc", "it needs a node that restarts"),

@@ -57,7 +57,7 @@ std::string SoleVoterNote(const rebalance::PlacementState& state, NodeId node, W
   const auto can_take_vote = [&](const ReplicaPlace& place) {
     const rebalance::NodeRecord* other = state.Node(place.node);
     return other != nullptr && other->state == rebalance::NodeState::kUp &&
-           !other->maintained(now) && state.WhyGone(place).empty();
+           !other->maintained(now) && !state.WhyGone(place);
   };
   const auto votes_elsewhere = [&](const auto& place) { return place.voter && place.node != node; };
   bool sole = false;

@@ -333,7 +333,7 @@ ClusterCounts CountCluster(const AdminView& view) {
     const ShardHealth health = HealthOf(view, reported, view.state.Shard(reported)->entry);
     const bool led = health.leader || view.leader.LedLately(reported);
     counts.shards_healthy += led && health.full() && !view.findings.differing.contains(shard.id);
-    const SplitCleanup cleanup = view.leader.CleanupOf(shard.id);
+    const rebalance::SplitCleanup cleanup = view.leader.CleanupOf(shard.id);
     counts.shards_sweeping += cleanup.sweeping;
     counts.shards_compacting += cleanup.uncompacted_splits > 0;
     counts.shards_under_replicated += !health.full();
@@ -421,7 +421,7 @@ json::object ShardJson(const AdminView& view, ShardId shard) {
   }
   const bool numbered = shard != kPlacementShard;
   const ShardRange range = numbered ? view.state.ranges().RangeOf(shard) : ShardRange{};
-  const SplitCleanup cleanup = view.leader.CleanupOf(shard);
+  const rebalance::SplitCleanup cleanup = view.leader.CleanupOf(shard);
   return {{"id", ShardNumber(shard)},
           {"hash_start", numbered ? json::value(Hex(range.first())) : json::value()},
           {"hash_end", numbered ? json::value(Hex(range.last())) : json::value()},

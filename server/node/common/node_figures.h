@@ -11,9 +11,15 @@
 #include "kv/base/ids.h"
 #include "kv/engine/row_cache.h"
 #include "kv/fs/disk_counts.h"
-#include "server/node/common/limit_usage.h"
+#include "rebalance/monitor/limit_usage.h"
 
 namespace decree::node {
+
+using rebalance::kShardLimits;
+using rebalance::LimitPercents;
+using rebalance::LimitUsage;
+using rebalance::RememberedResponses;
+using rebalance::ShardLimit;
 
 // How long the requests and the steps of a worker's shards take.
 struct HostTimes {

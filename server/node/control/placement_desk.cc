@@ -89,7 +89,7 @@ std::string PlacementDesk::EncodeShortage(const rebalance::PlacementState& state
   for (const FullDisk& full : full_disks) shortage.full_disks.push_back(full.disk);
   for (const auto& [id, node] : state.nodes()) {
     for (const rebalance::DiskRecord& disk : node.disks) {
-      const bool usable = state.WhyGone({.node = id, .disk = disk.incarnation}).empty();
+      const bool usable = !state.WhyGone({.node = id, .disk = disk.incarnation});
       if (!usable) shortage.unusable_disks.push_back(disk.incarnation);
     }
   }

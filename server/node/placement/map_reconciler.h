@@ -14,11 +14,6 @@
 
 namespace decree::node {
 
-struct ReceivedReport {
-  NodeReport report;
-  Instant at;
-};
-
 class MapReconciler {
  public:
   MapReconciler(PlacementPort& port, const std::map<NodeId, ReceivedReport>& reports)

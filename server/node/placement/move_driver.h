@@ -1,7 +1,5 @@
-// Carries out moves while this node leads the placement group: asks the shard's replicas how they
-// are, lets rebalance::NextAction decide, does that one thing, asks again. Every step is idempotent
-// and the progress is in the decree log, so a new leader resumes where the old one was. Worker 0
-// only.
+// Runs a rebalance::MoveController for each active move while this node leads the placement group,
+// and carries its calls, proposals and timers. Worker 0 only.
 #pragma once
 
 #include <algorithm>
@@ -14,28 +12,12 @@
 #include <utility>
 
 #include "kv/base/scope.h"
-#include "rebalance/move/move.h"
-#include "rebalance/planner/planner.h"
+#include "rebalance/move/move_controller.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/placement/move_spacing.h"
+#include "rebalance/scheduler/move_spacing.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {
-
-// What an operator wants to see of a running move beyond its record.
-struct MoveProgress {
-  std::uint64_t bytes_total = 0;
-  std::uint64_t bytes_done = 0;
-  double bytes_per_s = 0;
-  std::uint64_t lag = 0;               // slots the target's durable chosen is behind the leader
-  std::optional<double> seconds_left;  // for copying and comparing; none: not known
-  std::string problem;                 // why it does not get on; empty: it does
-  bool stalled = false;                // so long that it is an alarm
-  // As in rebalance::CatchUpController.
-  std::uint32_t copies = 1;
-  std::uint64_t write_limit = 0;
-  std::string warning;
-};
 
 class MoveDriver {
  public:
@@ -53,43 +35,20 @@ class MoveDriver {
   void Stop();
   // The placement state changed: looks for moves that began or ended.
   void Kick();
-  std::optional<MoveProgress> Progress(MoveId move) const;
+  std::optional<rebalance::MoveProgress> Progress(MoveId move) const;
   std::uint64_t CountThrottling() const;  // moves that limit their shard's writes
   // If that node is being drained, the transfer's pause counts towards the shard's move off it.
   void OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer);
 
  private:
-  struct Task;
-  using TaskPtr = std::shared_ptr<Task>;
+  using TaskPtr = std::shared_ptr<rebalance::MoveController>;
 
   void Tick();
   const rebalance::MoveRecord* Record(const TaskPtr& task) const;  // null: ended, or not ours
-  std::string WhyGone(const ReplicaPlace& place) const;
+  std::optional<rebalance::Gone> WhyGone(const rebalance::Participant& participant) const;
   Instant StartTime(const rebalance::MoveRecord& move);
   void Poll(const TaskPtr& task);
-  void Ask(const TaskPtr& task, const ReplicaPlace& place);
-  void OnStatus(const TaskPtr& task, const ReplicaPlace& place,
-                Result<rebalance::ReplicaStatus> status);
-  void Decide(const TaskPtr& task);
-  void NoteProgress(const TaskPtr& task);
-  void SteerCatchUp(const TaskPtr& task, const rebalance::MoveRecord& move);
-  void CheckStall(const TaskPtr& task, const rebalance::MoveRecord& move);
-  static std::uint64_t LargestReplica(const TaskPtr& task);
-  void NoteComparison(const TaskPtr& task);
-  std::optional<double> SecondsLeft(const TaskPtr& task) const;
-  void Execute(const TaskPtr& task, const rebalance::MoveRecord& move,
-               const rebalance::Action& action);
-  void Wait(const TaskPtr& task, const rebalance::MoveRecord& move);
-  void Create(const TaskPtr& task, const rebalance::MoveRecord& move, const ReplicaPlace& place);
-  void Destroy(const TaskPtr& task, const rebalance::MoveRecord& move, const ReplicaPlace& place);
-  void Mark(const TaskPtr& task, const rebalance::MoveRecord& move);
-  void Change(const TaskPtr& task, const rebalance::MoveRecord& move,
-              const rebalance::Action& action);
-  void Advance(const TaskPtr& task, const rebalance::MoveRecord& move,
-               rebalance::AdvanceMove advance);
-  void Propose(const TaskPtr& task, rebalance::PlacementChange change);
-  void OnDone(const TaskPtr& task, const RpcResponse& response);
-  void PollSoon(const TaskPtr& task, bool succeeded);
+  void Dispatch(const TaskPtr& task, rebalance::MoveController::Output output);
 
   PlacementPort* port_;
   std::function<bool(NodeId)> gone_;
@@ -98,8 +57,8 @@ class MoveDriver {
   bool running_ = false;
   Scope scope_;  // of one leadership
   std::map<MoveId, TaskPtr> tasks_;
-  MoveSpacing spacing_;
-  std::map<std::pair<ShardId, NodeId>, Duration> drain_pauses_;  // until the replica's cutover
+  rebalance::MoveSpacing spacing_;
+  std::map<std::pair<ShardId, NodeId>, Duration> drain_pauses_;  // for moves that may follow
 };
 
 }  // namespace decree::node

@@ -18,7 +18,6 @@
 #include "kv/engine/row_buffer.h"
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
-#include "server/node/common/limit_usage.h"
 #include "server/node/replica/context/host_env.h"
 #include "server/node/replica/context/leadership_tracker.h"
 #include "server/node/replica/context/read_watchdog.h"

@@ -8,6 +8,7 @@
 #include "kv/base/frame.h"
 #include "kv/base/mark.h"
 #include "server/node/snapshot/chunk_window.h"
+#include "server/node/snapshot/fetch_phase.h"
 
 namespace decree::node {
 namespace {
@@ -71,6 +72,7 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
     std::uint64_t id = 0;
   };
 
+  FetchPhase phase;
   HostEnv* env;
   store::Disk* disk;
   ReplicaKey key;
@@ -91,8 +93,8 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   std::uint64_t received = 0;
   std::size_t writing = 0;          // jobs that use the staging place on threads of the disk
   std::set<std::size_t> busy;       // the files that they write
-  std::optional<Error> ending;      // as soon as they are over
-  bool spoiled = false;             // one of them failed, so no later fetch may use the files
+  Error failure{Errc::kOk};         // in kFailing
+  bool spoiled = false;             // a write failed, so no later fetch may use the files
   Duration chunk_wait = kFirstChunkWait;
   std::optional<Instant> asked_at;  // or since the source last answered one of several questions
   FetchPace pace = FetchPace::kUsual;
@@ -112,6 +114,7 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   void LinkFrom(std::size_t index, const std::set<std::string>& kept);
   void StartChunks();
   Lane lane() const;
+  bool ended() const { return phase == FetchPhase::kEnded; }
   bool held() const { return pace == FetchPace::kHeld; }
   void Pump();
   void Ask(Chunk& chunk);
@@ -154,7 +157,8 @@ SnapshotFetch::SnapshotFetch(HostEnv& env, store::Disk& disk, ReplicaKey key, co
 SnapshotFetch::~SnapshotFetch() {
   if (pull_->writing == 0) pull_->staging.reset();  // before the disk goes
   pull_->partial = {};
-  if (!pull_->done) return;  // it has ended by itself
+  if (pull_->ended()) return;
+  pull_->phase.Enter(FetchPhase::kEnded);
   pull_->done = nullptr;
   pull_->Close();
 }
@@ -175,7 +179,7 @@ void SnapshotFetch::SetPace(FetchPace pace) {
 Slot SnapshotFetch::at_least() const { return pull_->info.at_least; }
 std::uint64_t SnapshotFetch::bytes_total() const { return pull_->total; }
 std::uint64_t SnapshotFetch::bytes_done() const { return pull_->received; }
-bool SnapshotFetch::opening() const { return pull_->info.files.empty() && pull_->asked_at; }
+bool SnapshotFetch::opening() const { return pull_->phase == FetchPhase::kOpening; }
 bool SnapshotFetch::unanswered() const { return pull_->unanswered || opening(); }
 ReplicaId SnapshotFetch::asked_first() const {
   return pull_->referrer ? pull_->referrer->member.id : pull_->from.id;
@@ -186,6 +190,7 @@ std::optional<Instant> SnapshotFetch::asked_at() const { return pull_->asked_at;
 // ---- opening ----
 
 void SnapshotFetch::Pull::Open(bool here, Slot at_least) {
+  phase.Enter(FetchPhase::kOpening);
   asked_at = env->executor().Now();
   SnapshotOpen open{{group, from.id}, key.replica, here, avoid, chunks, at_least};
   if (group != key.shard) *open.child = key.shard;
@@ -198,9 +203,9 @@ void SnapshotFetch::Pull::OnOpened(const RpcResponse& response) {
   asked_at.reset();
   Result<SnapshotInfo> decoded = Error(response.code, response.detail);
   if (response.code == Errc::kOk) decoded = Decode<SnapshotInfo>(response.body);
-  if (decoded && done && decoded->instead.id && !referrer) return GoTo(*decoded);
+  if (decoded && !ended() && decoded->instead.id && !referrer) return GoTo(*decoded);
   if (decoded) info = std::move(*decoded);
-  if (!done) {  // dropped meanwhile
+  if (ended()) {  // dropped meanwhile
     SOMETIMES(snapshot_fetch_dropped);
     return Close();
   }
@@ -265,6 +270,7 @@ Status SnapshotFetch::Pull::TakeSpace(std::uint64_t kept) {
 
 // What came before and is of no use goes before room is asked for.
 void SnapshotFetch::Pull::Prepare() {
+  phase.Enter(FetchPhase::kStaging);
   KeepAlive();
   staging = std::move(partial.staging);
   if (!staging) return TakeRoom({});
@@ -313,6 +319,7 @@ void SnapshotFetch::Pull::Fill(const std::set<std::string>& kept) {
 // Each link is a job of its own, because it reads the file: the move sees progress, and can change
 // the priority. Without a link a file of this machine is copied like any other.
 void SnapshotFetch::Pull::LinkFrom(std::size_t index, const std::set<std::string>& kept) {
+  phase.Enter(FetchPhase::kLinking);
   while (index < info.files.size() && kept.contains(info.files[index].name)) ++index;
   if (index == info.files.size()) return StartChunks();
   const auto link = [this, index](store::Staging& to) {
@@ -330,6 +337,7 @@ void SnapshotFetch::Pull::LinkFrom(std::size_t index, const std::set<std::string
 }
 
 void SnapshotFetch::Pull::StartChunks() {
+  phase.Enter(FetchPhase::kCopying);
   info.contents.clear();
   received = 0;
   std::vector<ChunkWindow::File> files;
@@ -348,17 +356,18 @@ void SnapshotFetch::Pull::StartChunks() {
 // heartbeats to send. The worker does not touch the staging place meanwhile.
 void SnapshotFetch::Pull::InBackground(std::function<Status(store::Staging&)> work,
                                        std::function<void(Pull&, Status)> then) {
+  DECREE_CHECK(phase.running() && staging && writing < kWriteStreams);
   ++writing;
   disk->RunPaced(PriorityOf(lane()), [pull = shared_from_this(), executor = &env->executor(),
                                       work = std::move(work), then = std::move(then)] {
     const Status status = work(*pull->staging);
     executor->Post([pull, status, then] {
       --pull->writing;
-      if (pull->done && !pull->ending) return then(*pull, status);
+      if (pull->phase.running()) return then(*pull, status);
       pull->spoiled = pull->spoiled || !status;
       if (pull->writing > 0) return;
-      if (!pull->done) return pull->staging.reset();
-      pull->Fail(*pull->ending);
+      if (pull->ended()) return pull->staging.reset();
+      pull->Fail(pull->failure);
     });
   });
 }
@@ -371,7 +380,7 @@ Lane SnapshotFetch::Pull::lane() const {
 // What has come is written; meanwhile as many chunks are asked for as the window holds and the gate
 // lets pass.
 void SnapshotFetch::Pull::Pump() {
-  if (ending) return;
+  if (phase != FetchPhase::kCopying) return;
   Write();
   if (held()) {
     Rest();
@@ -402,7 +411,7 @@ void SnapshotFetch::Pull::AskLater(Duration wait, Chunk& chunk) {
   chunk.state = State::kWaiting;
   Executor& executor = env->executor();
   executor.RunAt(executor.Now() + wait, [pull = shared_from_this(), number = chunk.number] {
-    if (!pull->done) return;
+    if (pull->ended()) return;
     Chunk& waited = *pull->window.Find(number);
     waited.state = State::kWanted;
     if (!pull->held()) pull->SendAsk(waited);
@@ -423,7 +432,7 @@ void SnapshotFetch::Pull::KeepAlive() {
   Executor& executor = env->executor();
   executor.RunAt(executor.Now() + kKeepAlive, [weak = weak_from_this()] {
     const auto pull = weak.lock();
-    if (!pull || !pull->done) return;
+    if (!pull || pull->ended()) return;
     pull->keeping_alive = false;
     if (pull->referrer) pull->Touch(pull->referrer->member, pull->referrer->id);
     pull->Touch(pull->from, pull->info.id);  // verifying linked files reads no chunk either
@@ -446,7 +455,7 @@ void SnapshotFetch::Pull::SendAsk(Chunk& chunk) {
   env->Call(from.node, Channel::kBulk, {Method::kSnapshotRead, group, timeout_ms, Encode(read)},
             [pull = shared_from_this(), number = chunk.number,
              hurried = chunk_wait < kLongestChunkWait](RpcResponse response) {
-              if (pull->done && !pull->ending) pull->OnChunk(number, hurried, std::move(response));
+              if (pull->phase.running()) pull->OnChunk(number, hurried, std::move(response));
             });
 }
 
@@ -481,6 +490,7 @@ void SnapshotFetch::Pull::AskAgain(Chunk& chunk, const Error& why) {
 
 void SnapshotFetch::Pull::Write() {
   if (writing == 0 && window.finished()) {
+    phase.Enter(FetchPhase::kVerifying);
     return InBackground([](store::Staging& to) { return to.Prepare(); },
                         [](Pull& pull, const Status& status) { pull.OnPrepared(status); });
   }
@@ -551,14 +561,16 @@ void SnapshotFetch::Pull::CloseAt(const consensus::Member& member, std::uint64_t
 // What is just being written is part of what has come.
 void SnapshotFetch::Pull::Fail(const Error& why) {
   if (writing > 0) {
-    ending = why;
-    return;
+    failure = why;
+    return phase.Enter(FetchPhase::kFailing);
   }
   if (spoiled) staging.reset();
   Finish(why);
 }
 
 void SnapshotFetch::Pull::Finish(Result<std::unique_ptr<store::Staging>> result) {
+  DECREE_CHECK(writing == 0 && (!result || phase == FetchPhase::kVerifying));
+  phase.Enter(FetchPhase::kEnded);
   Done finished = std::move(done);
   done = nullptr;
   finished(std::move(result));  // installs the rows

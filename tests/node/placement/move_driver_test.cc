@@ -147,7 +147,7 @@ TEST(MoveDriverSpacingTest, OnlyOptionalMovesOnBusyNodesStartOneByOne) {
     world.calls.clear();
     driver.Start();
     driver.Kick();
-    world.clock().RunFor(MoveSpacing::kInterval - 1ms);
+    world.clock().RunFor(rebalance::MoveSpacing::kInterval - 1ms);
     const auto started = std::ranges::count(world.calls, Method::kCreateReplica);
     EXPECT_TRUE(world.clock().RunUntil([&] { return world.state()->ActiveMoves().empty(); }));
     return started;
@@ -412,13 +412,14 @@ TEST_F(MoveDriverTest, AMoveWhoseTurnHasNotComeWaitsForItAndSaysSo) {
   Grow();
   driver_.Stop();
   world_.Apply(rebalance::ChangeSettings{.move_stall_s = 10});
-  rebalance::Turn turn{"disk 0 of node 4 has 2 moves in", ""};
+  rebalance::Turn turn{{{rebalance::QueueWait::Cause::kMovesIn, NodeId{4}, 0, 2, 2, 1}}};
   MoveDriver driver(world_, {}, 128, [&](MoveId) { return turn; });
   const MoveId id = world_.Start(kShard, ReplicaId{2}, NodeId{4});
   driver.Start();
   world_.clock().RunFor(30s);
   EXPECT_EQ(world_.Move(id).stage, Stage::kIntent) << "and it is no stall";
-  EXPECT_EQ(driver.Progress(id)->problem, "waits: disk 0 of node 4 has 2 moves in");
+  EXPECT_EQ(driver.Progress(id)->problem,
+            "waits: disk 0 of node 4 has 2 moves in of 2 at a time, this one counts as 1");
   turn = {};
   EXPECT_TRUE(world_.clock().RunUntil([&] { return world_.Ended(id); }, 30s));
   EXPECT_EQ(world_.Move(id).stage, Stage::kDone);

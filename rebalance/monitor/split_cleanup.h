@@ -4,18 +4,18 @@
 #include <functional>
 #include <map>
 
+#include "rebalance/monitor/node_report.h"
 #include "rebalance/placement/placement.h"
-#include "server/node/placement/map_reconciler.h"
 
-namespace decree::node {
+namespace decree::rebalance {
 
 struct SplitCleanup {
   bool sweeping = false;         // no replica has reported exact counters
   Depth uncompacted_splits = 0;  // as in ShardLoad, of the live members; 0 below format level 4
 };
 
-SplitCleanup FindSplitCleanup(const rebalance::PlacementState& state, ShardId shard,
+SplitCleanup FindSplitCleanup(const PlacementState& state, ShardId shard,
                               const std::map<NodeId, ReceivedReport>& reports,
                               const std::function<bool(NodeId)>& alive);
 
-}  // namespace decree::node
+}  // namespace decree::rebalance

@@ -7,7 +7,7 @@
 #include "kv/base/codec.h"
 #include "kv/base/ids.h"
 
-namespace decree::node {
+namespace decree::rebalance {
 
 struct ShardLimit {
   const char* name;         // in metrics and alarms
@@ -43,4 +43,4 @@ struct LimitUsage {
   DECREE_FIELDS(shard, percent)
 };
 
-}  // namespace decree::node
+}  // namespace decree::rebalance

@@ -7,7 +7,7 @@
 #include "kv/base/ids.h"
 #include "kv/base/time.h"
 
-namespace decree::node {
+namespace decree::rebalance {
 
 class MoveSpacing {
  public:
@@ -22,4 +22,4 @@ class MoveSpacing {
   std::map<NodeId, Instant> next_start_;
 };
 
-}  // namespace decree::node
+}  // namespace decree::rebalance

@@ -1,8 +1,8 @@
-#include "server/node/placement/move_spacing.h"
+#include "rebalance/scheduler/move_spacing.h"
 
 #include <gtest/gtest.h>
 
-namespace decree::node {
+namespace decree::rebalance {
 namespace {
 
 class MoveSpacingTest : public ::testing::Test {
@@ -34,4 +34,4 @@ TEST_F(MoveSpacingTest, NoMoveWaitsLongerThanAllowed) {
 }
 
 }  // namespace
-}  // namespace decree::node
+}  // namespace decree::rebalance

@@ -1,8 +1,8 @@
-#include "server/node/placement/copy_rate.h"
+#include "rebalance/move/copy_rate.h"
 
 #include <gtest/gtest.h>
 
-namespace decree::node {
+namespace decree::rebalance {
 namespace {
 
 Instant AtTenths(int tenths) { return Instant{} + std::chrono::milliseconds(100 * tenths); }
@@ -40,4 +40,4 @@ TEST(CopyRateTest, PredictsNothingFromTheFirstFewBytes) {
 }
 
 }  // namespace
-}  // namespace decree::node
+}  // namespace decree::rebalance

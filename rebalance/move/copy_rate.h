@@ -10,7 +10,7 @@
 
 #include "kv/base/time.h"
 
-namespace decree::node {
+namespace decree::rebalance {
 
 class CopyRate {
  public:
@@ -50,4 +50,4 @@ class CopyRate {
   Instant last_at_;
 };
 
-}  // namespace decree::node
+}  // namespace decree::rebalance

@@ -1,10 +1,10 @@
-#include "server/node/placement/split_cleanup.h"
+#include "rebalance/monitor/split_cleanup.h"
 
 #include <algorithm>
 
-namespace decree::node {
+namespace decree::rebalance {
 
-SplitCleanup FindSplitCleanup(const rebalance::PlacementState& state, ShardId shard,
+SplitCleanup FindSplitCleanup(const PlacementState& state, ShardId shard,
                               const std::map<NodeId, ReceivedReport>& reports,
                               const std::function<bool(NodeId)>& alive) {
   const Depth depth = state.ranges().DepthOf(shard);
@@ -33,4 +33,4 @@ SplitCleanup FindSplitCleanup(const rebalance::PlacementState& state, ShardId sh
   return cleanup;
 }
 
-}  // namespace decree::node
+}  // namespace decree::rebalance

@@ -1,10 +1,10 @@
-#include "server/node/placement/move_spacing.h"
+#include "rebalance/scheduler/move_spacing.h"
 
 #include <algorithm>
 
 #include "kv/base/check.h"
 
-namespace decree::node {
+namespace decree::rebalance {
 
 Instant MoveSpacing::Reserve(Instant now, NodeId source, NodeId target, Duration max_wait) {
   DECREE_CHECK(max_wait >= Duration::zero());
@@ -22,4 +22,4 @@ Instant MoveSpacing::Reserve(Instant now, NodeId source, NodeId target, Duration
   return start;
 }
 
-}  // namespace decree::node
+}  // namespace decree::rebalance

@@ -1,0 +1,277 @@
+#include "rebalance/monitor/cluster_monitor.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::rebalance {
+namespace {
+
+// Moves to a node are given up after this many times suspect_after. Its replicas are replaced only
+// after the setting dead_node_delay_s.
+constexpr int kDeadAfterWindows = 4;
+constexpr int kReportsOfASwitch = 4;  // may pass until a shard's next leader has reported
+constexpr int kFirstReport = 2;       // times report_every: nodes first have to find the leader
+
+// A node that is there to serve: up, or not yet empty; and nobody has declared it dead.
+bool IsExpected(const NodeRecord& node) {
+  const bool serves = node.state == NodeState::kUp || node.state == NodeState::kDraining;
+  return serves && !node.dead();
+}
+
+// Within a twentieth: some file systems take from the whole for themselves as they fill. 0 is what
+// is said of one that does not answer.
+bool SameSize(std::uint64_t a, std::uint64_t b) {
+  return b == 0 || std::max(a, b) - std::min(a, b) <= std::max(a, b) / 20;
+}
+
+bool SameRegistration(const NodeRecord& known, const NodeRecord& said) {
+  const bool name = said.name.empty() || said.name == known.name;
+  if (!name || said.rpc != known.rpc || said.http != known.http || said.zone != known.zone) {
+    return false;
+  }
+  const auto tells = [](const NodeRecord& node, const DiskRecord& disk) {
+    return std::any_of(node.disks.begin(), node.disks.end(), [&](const auto& d) {
+      return d.incarnation == disk.incarnation && d.state == disk.state &&
+             SameSize(d.capacity_bytes, disk.capacity_bytes);
+    });
+  };
+  // A disk that is not told of any more did not open, or was emptied: it is failed.
+  return std::all_of(said.disks.begin(), said.disks.end(),
+                     [&](const auto& disk) { return tells(known, disk); }) &&
+         std::all_of(known.disks.begin(), known.disks.end(), [&](const auto& disk) {
+           return disk.state == DiskState::kFailed || tells(said, disk);
+         });
+}
+
+// A node is unknown if its join was lost with the placement group's majority.
+bool NeedsRegistration(const PlacementState& state, const NodeRecord& reported) {
+  const NodeRecord* known = state.Node(reported.id);
+  if (known == nullptr) return state.recovered();
+  return known->state != NodeState::kRemoved &&
+         (known->dead() || !SameRegistration(*known, reported));
+}
+
+// " after 12 s"; empty if this replica did not see the drain begin.
+std::string DrainTime(const PlacementState& state, NodeId node, WallMs time_ms) {
+  const std::optional<WallMs> began = state.DrainBegan(node);
+  if (!began) return {};
+  return " after " + std::to_string((time_ms - std::min(time_ms, *began)) / 1000) + " s";
+}
+
+std::span<const ReplicaReport> ReplicasOf(const ReceivedReport& received, ShardId shard) {
+  const auto shard_of = [](const ReplicaReport& replica) { return replica.key.shard; };
+  return std::ranges::equal_range(received.report.replicas, shard, {}, shard_of);
+}
+
+}  // namespace
+
+ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, NodeReport report,
+                                                 Instant now) {
+  DECREE_CHECK(now >= started_);
+  const NodeId node = report.node.id;
+  Receipt receipt;
+  if (NeedsRegistration(state, report.node) && proposing_.insert(node).second) {
+    receipt.registration = {node, RegisterNode{report.node}};
+  }
+  if (state.Node(node) == nullptr) return receipt;
+  if (!std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key)) {
+    std::ranges::sort(report.replicas, {}, &ReplicaReport::key);
+  }
+  ReceivedReport& received = reports_[node];
+  receipt.replicas_changed = received.report.replicas != report.replicas;
+  if (receipt.replicas_changed) RememberLeaders(received);
+  received = {std::move(report), now};
+  receipt.report = &received.report;
+  return receipt;
+}
+
+// Call before a report is dropped, or replaced by one with other replicas.
+void ClusterMonitor::RememberLeaders(const ReceivedReport& received) {
+  for (const ReplicaReport& replica : received.report.replicas) {
+    if (replica.leader) led_[replica.key.shard] = std::max(led_[replica.key.shard], received.at);
+  }
+}
+
+std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState& state, Instant now,
+                                                           WallMs time_ms) {
+  DECREE_CHECK(now >= started_);
+  std::erase_if(reports_, [&](const auto& item) {
+    const NodeRecord* node = state.Node(item.first);
+    const bool removed = node == nullptr || node->state == NodeState::kRemoved;
+    if (removed) RememberLeaders(item.second);
+    return removed;
+  });
+  std::vector<Proposal> proposals;
+  const auto propose = [&](NodeId node, PlacementChange change) {
+    if (proposing_.insert(node).second) proposals.push_back({node, std::move(change)});
+  };
+  for (const auto& [id, node] : state.nodes()) {
+    known_since_.try_emplace(id, now);
+    if (!IsExpected(node) || !Silent(id, now)) continue;
+    SOMETIMES(node_declared_dead);
+    const std::string seconds = std::to_string(SilenceOf(id, now) / 1s);
+    propose(id, SetNodeState{id, NodeState::kDead, "no report for " + seconds + " s"});
+  }
+  for (const auto& [id, node] : state.nodes()) {
+    if (node.state != NodeState::kDraining || state.HoldsReplicas(id)) continue;
+    propose(id, SetNodeState{id, NodeState::kDrained,
+                             "nothing is left on it" + DrainTime(state, id, time_ms)});
+  }
+  return proposals;
+}
+
+// A node that joined during this leadership has been silent only since then.
+Duration ClusterMonitor::SilenceOf(NodeId node, Instant now) const {
+  if (const auto last = reports_.find(node); last != reports_.end()) return now - last->second.at;
+  const auto known = known_since_.find(node);
+  return known == known_since_.end() ? Duration::zero() : now - known->second;
+}
+
+bool ClusterMonitor::Alive(NodeId node, Instant now) const {
+  const auto last = reports_.find(node);
+  return last != reports_.end() && now - last->second.at <= options_.suspect_after;
+}
+
+bool ClusterMonitor::Silent(NodeId node, Instant now) const {
+  return SilenceOf(node, now) > options_.suspect_after * kDeadAfterWindows;
+}
+
+std::vector<NodeId> ClusterMonitor::Suspects(const PlacementState& state, Instant now) const {
+  std::vector<NodeId> suspects = state.Members();
+  std::erase_if(suspects, [&](NodeId id) { return SilenceOf(id, now) <= options_.suspect_after; });
+  return suspects;
+}
+
+std::vector<NodeId> ClusterMonitor::Unheard(const PlacementState& state, Instant now) const {
+  std::vector<NodeId> unheard;
+  for (const auto& [id, node] : state.nodes()) {
+    if (IsExpected(node) && !Alive(id, now)) unheard.push_back(id);
+  }
+  return unheard;
+}
+
+bool ClusterMonitor::AwaitsFirstReports(const PlacementState& state, Instant now) const {
+  return std::ranges::any_of(Unheard(state, now), [&](NodeId node) {
+    return !reports_.contains(node) && SilenceOf(node, now) <= kFirstReport * options_.report_every;
+  });
+}
+
+// Of two that say they lead, one is in the former epoch.
+NodeId ClusterMonitor::LeaderOf(ShardId shard, Instant now) const {
+  NodeId leader;
+  Epoch epoch;
+  for (const auto& [id, received] : reports_) {
+    for (const ReplicaReport& replica : ReplicasOf(received, shard)) {
+      if (!replica.leader || replica.epoch < epoch || !Alive(id, now)) continue;
+      epoch = replica.epoch;
+      leader = id;
+    }
+  }
+  return leader;
+}
+
+bool ClusterMonitor::LedLately(ShardId shard, Instant now) const {
+  const auto led = led_.find(shard);
+  Instant last = led == led_.end() ? started_ : led->second;
+  for (const auto& [id, received] : reports_) {
+    if (std::ranges::any_of(ReplicasOf(received, shard), &ReplicaReport::leader))
+      last = std::max(last, received.at);
+  }
+  return now - last <= kReportsOfASwitch * options_.report_every;
+}
+
+SplitCleanup ClusterMonitor::CleanupOf(const PlacementState& state, ShardId shard,
+                                       Instant now) const {
+  return FindSplitCleanup(state, shard, reports_, [&](NodeId id) { return Alive(id, now); });
+}
+
+ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallMs time_ms) const {
+  ClusterView view;
+  view.state = &state;
+  view.time_ms = time_ms;
+  // Replicated time counts too, because a new leader has that in common with the old one.
+  const auto overdue = [&](WallMs since_ms, Duration seen) {
+    const std::uint64_t delay_s = state.settings().dead_node_delay_s;
+    return seen > std::chrono::seconds(delay_s) || time_ms > since_ms + delay_s * 1000;
+  };
+  for (const auto& [id, node] : view.state->nodes()) {
+    view.alive[id] = Alive(id, now);
+    const bool maintained = node.maintained(time_ms);
+    if (maintained) view.maintained.insert(id);
+    view.dead_for_good[id] =
+        !maintained && node.dead() && overdue(node.dead_since_ms, SilenceOf(id, now));
+    for (const DiskRecord& disk : node.disks) {
+      const bool missing = disk.missing_since_ms != 0;
+      if (missing && !overdue(disk.missing_since_ms, {})) {
+        view.awaited_disks.insert(disk.incarnation);
+      }
+    }
+    const auto received = reports_.find(id);
+    if (received == reports_.end()) continue;
+    const NodeSplitReport& split = received->second.report.split;
+    if (Alive(id, now)) view.workers += split.workers;
+    if (!split.old_client.empty()) view.old_client = split.old_client;
+    for (const DiskReport& disk : received->second.report.disks) {
+      view.disk_used_bytes[disk.incarnation] = disk.used_bytes;
+    }
+    for (const PeerRoundTrip& link : received->second.report.latencies.peers) {
+      view.round_trips[{id, link.peer}] = std::chrono::microseconds(link.round_trip_us);
+    }
+  }
+  AddLoads(view, now);
+  return view;
+}
+
+// What a node said that is silent now counts for sizes only, where nobody else knows them: who
+// leads is what the living say. Two of them may say that they do, one in the former epoch. The rows
+// of a learner may still be on their way.
+void ClusterMonitor::AddLoads(ClusterView& view, Instant now) const {
+  std::map<ShardId, Epoch> led;                // in which epoch the leader leads
+  std::map<ShardId, std::uint64_t> otherwise;  // bytes, as the others say
+  for (const auto& [id, received] : reports_) {
+    const bool alive = Alive(id, now);
+    for (const ReplicaReport& replica : received.report.replicas) {
+      if (view.state->Shard(replica.key.shard) == nullptr) continue;  // a twin
+      ShardLoad& load = view.loads[replica.key.shard];
+      const bool whole = alive && replica.voter;
+      std::uint64_t& bytes = whole ? load.bytes : otherwise[replica.key.shard];
+      bytes = std::max(bytes, replica.bytes);
+      load.answer_bytes = std::max(load.answer_bytes, replica.storage.answer_bytes);
+      if (alive) load.ops_per_s += replica.ops_per_s;
+      if (replica.behind) view.behind.insert({replica.key.shard, replica.key.replica});
+      if (!alive || !replica.leader || replica.epoch < led[replica.key.shard]) continue;
+      led[replica.key.shard] = replica.epoch;
+      load.leader = id;
+      load.hot_tag = replica.split.hot_tag;
+    }
+  }
+  // A child that has not reported yet must not look like an empty shard that is ready to move.
+  for (const ShardRecord& shard : view.state->shards()) {
+    if (shard.id.value >= view.state->ranges().roots()) view.loads.try_emplace(shard.id);
+  }
+  for (auto& [shard, load] : view.loads) {
+    if (load.bytes == 0) load.bytes = otherwise[shard];
+    const SplitCleanup cleanup = CleanupOf(*view.state, shard, now);
+    load.sweeping = cleanup.sweeping;
+    load.uncompacted_splits = cleanup.uncompacted_splits;
+    const auto lasting = lasting_ops_.find(shard);
+    if (lasting != lasting_ops_.end()) load.lasting_ops_per_s = lasting->second;
+  }
+}
+
+void ClusterMonitor::SmoothLoads(const ClusterView& view, Instant now) {
+  if (now - smoothed_at_ < 1s) return;
+  const std::chrono::duration<double> elapsed = now - std::exchange(smoothed_at_, now);
+  const double idle_weight = std::min(1.0, elapsed / 30s);
+  for (const auto& [shard, load] : view.loads) {
+    const auto [known, fresh] = lasting_ops_.try_emplace(shard, load.ops_per_s);
+    const double weight = load.ops_per_s > 0 ? 1.0 / 30 : idle_weight;  // under load: each second
+    if (!fresh) known->second += (load.ops_per_s - known->second) * weight;
+  }
+}
+
+}  // namespace decree::rebalance

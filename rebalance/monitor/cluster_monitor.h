@@ -1,0 +1,83 @@
+// Turns the nodes' reports into a ClusterView, and decides when a node is dead, back or drained. It
+// has no clock and sends nothing.
+//
+// One monitor serves one leadership of the placement group, and starts without any knowledge. The
+// caller must call Tick several times a second, propose what the monitor returns, and report the
+// end of each proposal. At most one proposal about a node is in flight.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "rebalance/monitor/cluster_view.h"
+#include "rebalance/monitor/node_report.h"
+#include "rebalance/monitor/split_cleanup.h"
+
+namespace decree::rebalance {
+
+class ClusterMonitor {
+ public:
+  struct Options {
+    Duration report_every = 500ms;
+    Duration suspect_after = 3s;
+  };
+  struct Proposal {
+    NodeId node;
+    PlacementChange change;
+  };
+  struct Receipt {
+    std::optional<Proposal> registration;  // the node is back, or its addresses or disks changed
+    const NodeReport* report = nullptr;    // as stored; null if the node is unknown
+    bool replicas_changed = false;
+  };
+
+  ClusterMonitor(const Options& options, Instant now) : options_(options), started_(now) {}
+
+  // For the next leadership. It keeps only the time at which loads were last smoothed.
+  void Restart(const Options& options, Instant now) {
+    const Instant smoothed_at = smoothed_at_;
+    *this = {options, now};
+    smoothed_at_ = smoothed_at;
+  }
+  Receipt OnReport(const PlacementState& state, NodeReport report, Instant now);
+  // `time_ms` is replicated time, here and below.
+  std::vector<Proposal> Tick(const PlacementState& state, Instant now, WallMs time_ms);
+  bool proposes(NodeId node) const { return proposing_.contains(node); }
+  void OnProposalEnded(NodeId node) { proposing_.erase(node); }
+  // Adds the view's request rates to their averages, at most once a second.
+  void SmoothLoads(const ClusterView& view, Instant now);
+
+  // The view points to `state`.
+  ClusterView View(const PlacementState& state, Instant now, WallMs time_ms) const;
+  const std::map<NodeId, ReceivedReport>& reports() const { return reports_; }
+  bool Alive(NodeId node, Instant now) const;   // it reported within suspect_after
+  bool Silent(NodeId node, Instant now) const;  // for so long that it is called dead
+  // Members that have not reported within suspect_after.
+  std::vector<NodeId> Suspects(const PlacementState& state, Instant now) const;
+  // Nodes that should be up but are not alive. Nothing may be planned without them.
+  std::vector<NodeId> Unheard(const PlacementState& state, Instant now) const;
+  // Until this is false, the monitor would call nodes down that are not.
+  bool AwaitsFirstReports(const PlacementState& state, Instant now) const;
+  NodeId LeaderOf(ShardId shard, Instant now) const;  // 0: no live node says that it leads
+  // The shard had a leader so recently that a normal election or cutover may still be running.
+  bool LedLately(ShardId shard, Instant now) const;
+  SplitCleanup CleanupOf(const PlacementState& state, ShardId shard, Instant now) const;
+
+ private:
+  Duration SilenceOf(NodeId node, Instant now) const;
+  void RememberLeaders(const ReceivedReport& received);
+  void AddLoads(ClusterView& view, Instant now) const;
+
+  Options options_;
+  Instant started_;
+  std::map<NodeId, ReceivedReport> reports_;  // the last of each node, its replicas in key order
+  std::map<NodeId, Instant> known_since_;
+  std::map<ShardId, Instant> led_;  // by a report that is no longer in reports_
+  std::set<NodeId> proposing_;
+  std::map<ShardId, double> lasting_ops_;  // per second, over about half a minute
+  Instant smoothed_at_;
+};
+
+}  // namespace decree::rebalance

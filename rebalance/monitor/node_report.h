@@ -1,0 +1,98 @@
+// What each node tells the placement leader about itself and its replicas.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/base/time.h"
+#include "rebalance/monitor/limit_usage.h"
+#include "rebalance/placement/placement.h"
+
+namespace decree::rebalance {
+
+struct SplitReport {
+  Depth depth = 0;  // 0: the shard has never split, or this is a twin that awaits its Split
+  bool sweeping = false;
+  bool hot_tag = false;  // as a leader has sampled its requests
+  bool operator==(const SplitReport&) const = default;
+  DECREE_FIELDS(depth, sweeping, hot_tag)
+};
+
+struct StorageReport {
+  std::optional<Depth> compacted_depth;  // as in KvMachine; none below format level 4
+  std::uint64_t answer_bytes = 0;
+  bool operator==(const StorageReport&) const = default;
+  DECREE_FIELDS(compacted_depth, answer_bytes)
+};
+
+// kReport -> ReportAnswer; every report_every, to the placement leader.
+struct ReplicaReport {
+  ReplicaKey key;
+  Incarnation disk;
+  bool leader = false;
+  bool voter = false;
+  bool behind = false;  // it waits for a snapshot
+  Epoch epoch;
+  Slot applied;
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;
+  double ops_per_s = 0;
+  SplitReport split = {};               // travels in Level3Report
+  StorageReport storage = {};           // travels in Level4Report
+  LimitPercents limits = {};            // stays on its node
+  RememberedResponses remembered = {};  // likewise
+  bool operator==(const ReplicaReport&) const = default;
+  DECREE_FIELDS(key, disk, leader, voter, behind, epoch, applied, keys, bytes, ops_per_s)
+};
+struct DiskReport {
+  Incarnation incarnation;
+  std::uint64_t capacity_bytes = 0;
+  std::uint64_t used_bytes = 0;
+  bool failed = false;
+  DECREE_FIELDS(incarnation, capacity_bytes, used_bytes, failed)
+};
+struct PeerRoundTrip {
+  NodeId peer;
+  std::uint64_t round_trip_us = 0;
+  DECREE_FIELDS(peer, round_trip_us)
+};
+struct SlowDisk {
+  Incarnation disk;
+  std::uint64_t sync_ms = 0;
+  DECREE_FIELDS(disk, sync_ms)
+};
+struct NodeLatencies {
+  std::vector<PeerRoundTrip> peers;
+  std::vector<SlowDisk> slow_disks;
+  DECREE_FIELDS(peers, slow_disks)
+};
+struct NodeSplitReport {
+  std::uint32_t workers = 0;
+  std::string old_client;  // X24: the address of one that was served within the last day
+  bool operator==(const NodeSplitReport&) const = default;
+  DECREE_FIELDS(workers, old_client)
+};
+
+struct NodeReport {
+  NodeRecord node;
+  std::vector<DiskReport> disks;
+  std::vector<ReplicaReport> replicas;
+  std::uint64_t map_version = 0;   // what this node has
+  double move_share = 1;           // only releases before 0.3.0 change or read it
+  std::string admin_http;          // host:port of its administration, if that has its own
+  TokensVersion tokens;            // what this node has
+  bool guarded = false;            // its doors ask who comes
+  NodeLatencies latencies;         // travel in Level3Report
+  NodeSplitReport split = {};      // likewise
+  std::vector<LimitUsage> limits;  // for each of kShardLimits; travel in Level4Report
+  DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
+};
+
+struct ReceivedReport {
+  NodeReport report;
+  Instant at;
+};
+
+}  // namespace decree::rebalance

@@ -1,0 +1,146 @@
+#include "rebalance/scheduler/scheduler.h"
+
+#include <algorithm>
+
+#include "kv/base/check.h"
+
+namespace decree::rebalance {
+namespace {
+
+constexpr Duration kReplanEvery = 1s;
+constexpr Duration kReplanIdleEvery = 10s;
+constexpr std::size_t kPlanLimit = 256;
+// Of a plan that is shown: it may be approved, by a single decree of far less than 1 MiB.
+constexpr std::size_t kShownMoves = 5'000;
+constexpr std::size_t kShownReasons = 10'000;
+constexpr int kLoadTransfersATime = 16;
+constexpr Duration kLoadSettles = 15s;
+// Nodes report at different moments, so any change of the load looks uneven at first.
+constexpr Duration kLoadPersists = 3s;
+// Before copies move for it: far more than transfers take to even out what they can.
+constexpr Duration kLoadLasts = 60s;
+constexpr Duration kPlacedFor = 10min;
+
+// So that leaderships are spread in a quarter of a minute, however many shards there are.
+int TransfersATime(std::size_t shards) { return std::max(4, static_cast<int>(shards / 16)); }
+
+}  // namespace
+
+Scheduler::StateVersion Scheduler::VersionOf(const PlacementState& state) {
+  const auto drains = [](const auto& node) { return node.second.state == NodeState::kDraining; };
+  return {state.version(), state.ActiveMoves().size(),
+          std::ranges::count_if(state.nodes(), drains)};
+}
+
+bool Scheduler::IsDue(const PlacementState& state, Instant now) const {
+  if (proposing_ > 0) return false;
+  if (planned_for_ != VersionOf(state) || planned_at_.ns == 0) return true;
+  const bool idle = idle_since_ == state.decrees().rbegin()->first && state.Steady();
+  return now - planned_at_ >= (idle ? kReplanIdleEvery : kReplanEvery);
+}
+
+void Scheduler::Annotate(ClusterView& view, Instant now) const {
+  for (const auto& [shard, at] : placed_) {
+    if (IsPlaced(shard, now)) view.placed_leaders.insert(shard);
+  }
+  view.load_lasts =
+      load_moves_wanted_since_ != kNever && now - load_moves_wanted_since_ >= kLoadLasts;
+}
+
+Scheduler::Output Scheduler::Run(ClusterView view, Instant now) {
+  DECREE_CHECK(proposing_ == 0 && now >= planned_at_);
+  const PlacementState& state = *view.state;
+  planned_at_ = now;
+  planned_for_ = VersionOf(state);
+  const Plan plan = MakePlan(view, kPlanLimit);
+  splits_.Observe(view);
+  const auto unused = [](const auto& shard) { return shard.second.ops_per_s == 0; };
+  const bool idle = plan.moves.empty() && plan.transfers.empty() && splits_.waits().empty() &&
+                    std::ranges::all_of(view.loads, unused);
+  idle_since_ = idle ? std::optional(state.decrees().rbegin()->first) : std::nullopt;
+  load_moves_wanted_since_ = plan.load_is_uneven ? std::min(load_moves_wanted_since_, now) : kNever;
+
+  Output output{ChooseTransfers(state, plan, now)};
+  const SplitAdvice splits = splits_.Advise(view);
+  view.shrinking = splits.shrinking;
+  const Startable moves = StartableNow(view, plan);
+  // Splits come after repairs and drains, and before balancing.
+  if (moves.urgent || splits.start.empty()) {
+    for (const PlannedMove& move : moves.start) {
+      const bool keeps_evidence =
+          move.start.cause == MoveCause::kBalance && view.differing.contains(move.start.shard);
+      if (!keeps_evidence) output.proposals.emplace_back(move.start);
+    }
+  } else {
+    output.proposals.assign(splits.start.begin(), splits.start.end());
+  }
+  if (state.format_level() >= kFormatLevel4 && state.split_waits() != splits_.waits()) {
+    output.proposals.emplace_back(SetSplitWaits{splits_.waits()});
+  }
+  proposing_ = output.proposals.size();
+  return output;
+}
+
+void Scheduler::OnProposalEnded() {
+  DECREE_CHECK(proposing_ > 0);
+  --proposing_;
+}
+
+// Reported rates lag behind a transfer. Those for load therefore pause until the reports have
+// followed, or they would go too far and have to come back.
+std::vector<PlannedTransfer> Scheduler::ChooseTransfers(const PlacementState& state,
+                                                        const Plan& plan, Instant now) {
+  const auto for_load = [](const auto& transfer) { return transfer.cause == TransferCause::kLoad; };
+  const bool wanted = std::ranges::any_of(plan.transfers, for_load);
+  load_transfers_wanted_since_ = wanted ? std::min(load_transfers_wanted_since_, now) : kNever;
+  const bool settled = wanted && now - load_transfers_wanted_since_ >= kLoadPersists &&
+                       (load_transfers_at_.ns == 0 || now - load_transfers_at_ >= kLoadSettles);
+  const int most = TransfersATime(state.shards().size());
+  std::vector<PlannedTransfer> chosen;
+  for (const PlannedTransfer& transfer : plan.transfers) {
+    const bool load = transfer.cause == TransferCause::kLoad;
+    const bool leaves = transfer.cause == TransferCause::kLeaves;
+    if (!leaves && !state.settings().rebalance) continue;
+    if (load && !settled) continue;
+    if (std::ssize(chosen) >= (load ? kLoadTransfersATime : most)) continue;
+    if (load) load_transfers_at_ = now;
+    chosen.push_back(transfer);
+  }
+  return chosen;
+}
+
+bool Scheduler::IsPlaced(ShardId shard, Instant now) const {
+  const auto placed = placed_.find(shard);
+  return placed != placed_.end() && now - placed->second < kPlacedFor;
+}
+
+bool Scheduler::IsOutdated(const PlannedTransfer& transfer, NodeId leader, Instant now) const {
+  if (leader && leader != transfer.from) return true;
+  return transfer.cause != TransferCause::kLeaves && IsPlaced(transfer.shard, now);
+}
+
+std::optional<Turn> Scheduler::TurnOf(const PlacementState& state, MoveId move, Instant now) const {
+  const bool fresh = turns_for_ == VersionOf(state) && now - turns_at_ < kReplanEvery;
+  const auto turn = turns_.find(move);
+  return fresh && turn != turns_.end() ? std::optional(turn->second) : std::nullopt;
+}
+
+void Scheduler::UpdateTurns(const ClusterView& view, Instant now) {
+  turns_ = WaitingTurns(view);
+  turns_for_ = VersionOf(*view.state);
+  turns_at_ = now;
+}
+
+Plan Scheduler::Explain(ClusterView view) const {
+  const std::size_t shards = view.state->shards().size();
+  view.reasons_a_shard = std::clamp<std::size_t>(kShownReasons / shards, 3, 50);
+  const SplitAdvice splits = splits_.Advise(view);
+  view.shrinking = splits.shrinking;
+  Plan plan = PlanToShow(view, kShownMoves);
+  for (const PendingSplit& split : splits.pending) {
+    plan.rejected.push_back({split.shard, {}, {}, split.rule, split.reason});
+  }
+  return plan;
+}
+
+}  // namespace decree::rebalance
