@@ -33,7 +33,8 @@ lint() {
 
 clang_tidy() {
   cmake --preset clang -B build-lint -DDECREE_UNITY=ON >/dev/null || return
-  python3 -B scripts/lint/clang_tidy.py build-lint "$cache_directory/clang-tidy" \
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 \
+    python3 -B scripts/lint/clang_tidy.py build-lint "$cache_directory/clang-tidy" \
     "$(build_jobs)" "$@"
 }
 

@@ -66,6 +66,9 @@ declare -A tests=(
   [OLD_CLIENT_NOT_REFUSED]="$old a_released_client_keeps"
   [MAINTENANCE_KEEPS_VOTE]="build-bugs/tests/sim/sim_test --gtest_filter=TwoNodesScenarioTest.*"
   [REBUILT_WITHOUT_LOG]="$splits a_replica_from_before_the_split"
+  [PLACEMENT_STAYS_AT_THREE]=${scenario/Split/Placement}FiveReplicas*
+  [RESTART_ENDS_DISK_DRAIN]=${scenario/Split/Placement}ADisk*
+  [USED_DISK_REMOVED]=${scenario/Split/Placement}ADisk*
   [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
   [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
 

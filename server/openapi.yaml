@@ -472,7 +472,13 @@ paths:
       summary: 'Move all replicas off a node; with for_s, move only leadership away for that many seconds'
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
-        content: {application/json: {schema: {type: object, properties: {for_s: {type: integer, minimum: 1}}}}}
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                for_s: {type: integer, minimum: 1}
+                safe: {type: boolean, description: 'With for_s: return 409 if a group could not write without this node and those in maintenance'}
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
         '422': {$ref: '#/components/responses/Problem'}
@@ -498,6 +504,66 @@ paths:
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
         '422': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/nodes/{id}:drain-disk:
+    parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
+    post:
+      tags: [cluster]
+      operationId: drainDisk
+      summary: Move all replicas off one disk of a node; needs format level 5
+      parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [disk], properties: {disk: {$ref: '#/components/schemas/Id'}}}}}
+      responses:
+        '202': {$ref: '#/components/responses/Accepted'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/nodes/{id}:undrain-disk:
+    parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
+    post:
+      tags: [cluster]
+      operationId: undrainDisk
+      summary: End the drain of a disk; needs format level 5
+      parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [disk], properties: {disk: {$ref: '#/components/schemas/Id'}}}}}
+      responses:
+        '202': {$ref: '#/components/responses/Accepted'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/nodes/{id}:remove-disk:
+    parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
+    post:
+      tags: [cluster]
+      operationId: removeDisk
+      summary: Remove an empty disk permanently; needs format level 5
+      parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [disk], properties: {disk: {$ref: '#/components/schemas/Id'}}}}}
+      responses:
+        '202': {$ref: '#/components/responses/Accepted'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/nodes:check-stop:
+    get:
+      tags: [cluster]
+      operationId: checkStop
+      summary: Check whether every shard and the placement group can write without some nodes
+      parameters:
+        - {name: nodes, in: query, required: true, description: Node IDs separated by commas, schema: {type: string}}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The result
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [safe, groups, reason]
+                properties:
+                  safe: {type: boolean}
+                  groups: {type: array, description: Those that could not write, items: {$ref: '#/components/schemas/ShardId'}}
+                  reason: {type: string}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/shards:
     get:
@@ -957,7 +1023,13 @@ components:
       description: Accepted; the change proceeds in the background
       content:
         application/json:
-          schema: {type: object, properties: {note: {type: string, description: 'For a drain, why no replicas are moving yet; for maintenance, a warning if the node is the only voter of a shard'}}}
+          schema:
+            type: object
+            properties:
+              note: {type: string, description: 'For a drain, why no replicas are moving yet; for maintenance, a warning if the node is the only voter of a shard'}
+              warning: {type: string, description: 'For maintenance, the groups that could not write if the node stopped'}
+              draining: {type: boolean, description: 'An undrain has ended only the maintenance of a draining node'}
+              disk: {$ref: '#/components/schemas/Id'}
   schemas:
     Id: {type: integer, minimum: 0}
     ShardId: {type: [integer, string], description: 'Shard number, or `placement` for the placement group'}
@@ -1106,6 +1178,9 @@ components:
         shards_sweeping: {type: integer, description: 'Shards whose counters include keys that a split gave away. Absent before release 0.3.0'}
         shards_compacting: {type: integer, description: 'Shards with a replica that still stores such keys. Absent before release 0.4.0'}
         splits_pending: {$ref: '#/components/schemas/PendingSplits'}
+        placement_replicas: {type: integer, description: 'Replication target of the placement group. Absent before release 0.5.0'}
+        failures_tolerated: {type: integer, description: 'Further voters that every group can lose, or -1 if one cannot write. Absent before release 0.5.0'}
+        nodes_degraded: {type: object, additionalProperties: {type: string}, description: 'By node ID, a voter of one of its groups that is behind or on a full disk. Absent before release 0.5.0'}
         shards_healthy: {type: integer}
         shards_under_replicated: {type: integer}
         shards_leaderless: {type: integer}
@@ -1141,7 +1216,7 @@ components:
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
-              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
+              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow`, `node_slow`, `node_unsteady`, `replica_stuck`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
               limit: {type: string, description: 'For `shard_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
@@ -1179,7 +1254,12 @@ components:
               path: {type: string}
               capacity_bytes: {type: integer}
               used_bytes: {type: integer}
-              state: {type: string, enum: [ok, failed]}
+              state: {type: string, enum: [ok, failed, draining, drained, removed]}
+              replicas: {type: integer, description: Absent before release 0.5.0}
+              replica_bytes: {type: integer, description: 'Estimated size of its replicas on disk. Absent before release 0.5.0'}
+              high: {type: boolean, description: 'It is full or above disk_high_percent. Absent before release 0.5.0'}
+        health: {type: string, enum: [healthy, slow, unsteady], description: Absent before release 0.5.0}
+        load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU. Null below format level 5. Absent before release 0.5.0'}
         replicas: {type: integer}
         leaders: {type: integer}
         bytes: {type: integer}
@@ -1225,6 +1305,7 @@ components:
               node: {$ref: '#/components/schemas/Id'}
               disk: {$ref: '#/components/schemas/NullableId'}
               role: {type: string, enum: [voter, learner]}
+              state: {type: string, enum: [ok, node_down, not_open, disk_full, behind], description: 'Whether it can take part in a new write. Absent before release 0.5.0'}
               applied: {type: [integer, 'null']}
         keys: {type: integer}
         bytes: {type: integer}
@@ -1260,6 +1341,7 @@ components:
         error_text: {type: [string, 'null'], description: '`error` worded for display (see DisplayText); null if `error` is null'}
         created: {type: integer}
         finished: {type: [integer, 'null']}
+    Goal: {type: string, enum: [replicas, zones, space, leaders, load, balance], description: 'What the action improves. Absent before release 0.5.0'}
     Plan:
       type: object
       required: [id, moves, more, transfers, rejected, rejected_more, bytes, seconds, spread_before, spread_after]
@@ -1272,6 +1354,7 @@ components:
             type: object
             required: [shard, from, to, from_disk, to_disk, reason, bytes, seconds]
             properties:
+              goal: {$ref: '#/components/schemas/Goal'}
               shard: {$ref: '#/components/schemas/ShardId'}
               from: {$ref: '#/components/schemas/NullableId'}
               to: {$ref: '#/components/schemas/NullableId'}
@@ -1281,6 +1364,8 @@ components:
               reason_text: {$ref: '#/components/schemas/DisplayText'}
               bytes: {type: integer}
               seconds: {type: number}
+        nodes: {type: array, description: Absent before release 0.5.0, items: {$ref: '#/components/schemas/Node'}}
+        incomplete: {type: boolean, description: 'The search was cut short, so later plans may find further moves. Absent before release 0.5.0'}
         more: {type: integer, description: Number of moves not listed; executing the plan runs only the listed ones}
         transfers:
           type: array
@@ -1289,6 +1374,7 @@ components:
             type: object
             required: [shard, from, to, reason]
             properties:
+              goal: {$ref: '#/components/schemas/Goal'}
               shard: {$ref: '#/components/schemas/ShardId'}
               from: {$ref: '#/components/schemas/Id'}
               to: {$ref: '#/components/schemas/Id'}
@@ -1323,7 +1409,8 @@ components:
           description: >-
             One of bootstrap, settings, plan_execute, token_set, token_drop; node_join, node_update
             (the outcome lists the changes), node_up, node_dead, node_drain, node_drained, format_level,
-            node_remove, node_maintain; move_ followed by a stage, move_cancel, move_pause,
+            node_remove, node_maintain; disk_drain, disk_undrain, disk_remove;
+            move_ followed by a stage, move_cancel, move_pause,
             move_resume; leader_transfer (by the balancer, a plan or an operator; leader changes
             caused by elections and cutovers are not logged); shard_recovered, shard_lost (after
             unsafe recovery); replicas_differ, replicas_equal (results of a comparison).
@@ -1401,6 +1488,7 @@ components:
         drain: {$ref: '#/components/schemas/Switch'}
         replicas: {type: integer, minimum: 1, maximum: 5, description: 'Replication factor; if it is even, one replica is a learner'}
         threshold_percent: {type: integer, minimum: 1, maximum: 100}
+        disk_high_percent: {type: integer, minimum: 10, maximum: 100, description: 'Replicas leave a disk above this while others have room. Below format level 5 it is absent, setting it returns 422, and 90 applies'}
         move_rate_bytes_per_s: {type: integer, minimum: 1024, maximum: 1099511627776}
         moves_per_disk: {type: integer, minimum: 1, maximum: 64, description: 'Maximum concurrent moves per disk in each direction. A shard under 64 MiB counts as a fraction of a move, at least 1/16'}
         dead_node_delay_s: {type: integer, minimum: 1}

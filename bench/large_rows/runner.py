@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from . import (bulk, busy_watch, contention, distance, embedded, expiry, failover, floor, harness,
-               http_rates, idle, large_shard, memory, move, native, overload, python_writes,
-               range_commit, ranges, rates, rebalance, request_cpu, restart, scale_out, small,
-               space, split, tail, tenfold, tombstones, watch)
+               http_rates, idle, large_shard, memory, move, native, overload, placement,
+               python_writes, range_commit, ranges, rates, rebalance, request_cpu, restart,
+               scale_out, small, space, split, tail, tenfold, tombstones, watch)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -109,6 +109,9 @@ ROWS = {
     "space": Row((space.measure,)),
     "overwrite-64": Row((functools.partial(space.after_overwrites, 1),)),
     "overwrite-256": Row((functools.partial(space.after_overwrites, 4),)),
+    "filling-disk": Row((placement.filling_disk,), default=False),
+    "slow-node": Row((placement.slow_node,), default=False),
+    "steady": Row((placement.steady,), default=False),
     "python-writes": Row((python_writes.measure,), default=False),
     "embedded": Row((embedded.measure,)),
     "idle": Row((idle.idle_cpu,)),

@@ -33,7 +33,7 @@ NodeRecord MakeNode(std::uint32_t number) {
 
 // A state whose shards lie where `node_of(shard, copy)` says, built from its rows.
 template <class NodeOf>
-PlacementState MakeState(std::uint32_t nodes, NodeOf node_of) {
+PlacementState MakeState(std::uint32_t nodes, NodeOf node_of, std::uint32_t shards = kShards) {
   PlacementState founded;
   std::uint64_t slot = 0;
   Bootstrap bootstrap;
@@ -46,7 +46,7 @@ PlacementState MakeState(std::uint32_t nodes, NodeOf node_of) {
   }
   std::map<std::string, std::string> rows;
   for (const auto& [key, value] : founded.TakeChangedRows()) rows[key] = *value;
-  for (std::uint32_t shard = 0; shard < kShards; ++shard) {
+  for (std::uint32_t shard = 0; shard < shards; ++shard) {
     ShardRecord record;
     record.entry.epoch = Epoch{1};
     record.last_replica = ReplicaId{kCopies};
@@ -99,6 +99,45 @@ void PlanOf(benchmark::State& state) {
 BENCHMARK(PlanOf)
     ->ArgNames({"case", "whole"})
     ->ArgsProduct({{kAtRest, kNewNode, kDeadNode, kScattered}, {0, 1}})
+    ->Unit(benchmark::kMillisecond);
+
+enum HardCase : std::int64_t { kDoubled = kScattered + 1, kDeadZone, kNearlyFull, kOneZoneFull };
+
+// 4,096 shards. From kScattered on, their sizes and loads differ up to a hundredfold.
+void PlanOf200Nodes(benchmark::State& state) {
+  constexpr std::uint32_t kMachines = 200;
+  const std::int64_t kind = state.range(0);
+  const std::uint32_t used = kind == kDoubled ? kMachines / 2 : kMachines;
+  const auto node_of = [&](std::uint32_t shard, std::uint32_t copy) {
+    return 1 + (shard * kCopies + copy) % used;
+  };
+  const PlacementState placement = MakeState(kMachines + (kind == kNewNode), node_of, 4096);
+  ClusterView view;
+  view.state = &placement;
+  view.max_effort = kLeaderEffort;
+  Random random(1);
+  for (const auto& [id, node] : placement.nodes()) {
+    const bool dead = kind == kDeadZone ? node.zone == "a" : kind == kDeadNode && id.value == 7;
+    view.alive[id] = !dead;
+    view.dead_for_good[id] = dead;
+    const bool full = kind == kNearlyFull || (kind == kOneZoneFull && node.zone == "a");
+    const DiskRecord& disk = node.disks.front();
+    view.disk_used_bytes[disk.incarnation] =
+        disk.capacity_bytes / 1000 * (full ? random.Between(845, 930) : 100);
+  }
+  const auto skew = [&] { return kind >= kScattered ? 100 / random.Between(1, 100) : 1; };
+  for (const ShardRecord& shard : placement.shards()) {
+    const NodeId leader = shard.entry.replicas[shard.id.value % kCopies].node;
+    view.loads[shard.id] = {skew() << 26, 10 * static_cast<double>(skew()), leader};
+  }
+  const std::size_t limit = state.range(1) != 0 ? kWhole : kOfTheLeader;
+  std::size_t moves = 0;
+  for (auto _ : state) moves = MakePlan(view, limit).moves.size();
+  state.counters["moves"] = static_cast<double>(moves);
+}
+BENCHMARK(PlanOf200Nodes)
+    ->ArgNames({"case", "whole"})
+    ->ArgsProduct({benchmark::CreateDenseRange(kAtRest, kOneZoneFull, 1), {0, 1}})
     ->Unit(benchmark::kMillisecond);
 
 }  // namespace

@@ -171,13 +171,18 @@ int Context::AdminDo(const char* method, const std::string& target, const json::
                      const std::string& done) {
   int exit = kExitOk;
   const auto answer = Admin(method, target, body, &exit);
-  if (!answer) return exit;
+  return answer ? ShowDone(*answer, done) : exit;
+}
+
+int Context::ShowDone(const json::value& answer, const std::string& done) {
   if (json_wanted()) {
-    out << JsonText(answer->is_null() ? json::value(json::object()) : *answer) << '\n';
+    out << JsonText(answer.is_null() ? json::value(json::object()) : answer) << '\n';
   } else {
     out << Printable(done) << '\n';
-    const bool notes = answer->is_object() && answer->get_object().contains("note");
-    if (notes) out << Printable(Field(*answer, "note")) << '\n';
+    if (At(answer, "note").is_string()) out << Printable(Field(answer, "note")) << '\n';
+  }
+  if (At(answer, "warning").is_string()) {
+    err << "warning: " << Printable(Field(answer, "warning")) << '\n';
   }
   return kExitOk;
 }
@@ -256,8 +261,8 @@ void DefineCli(CLI::App& app, Context& context) {
   AddCommandGroup(app, context, "Import, export and backup",
                   {AddImportCommand, AddExportCommand, AddBackupCommand, AddRestoreCommand});
   AddCommandGroup(app, context, "Cluster",
-                  {AddClusterCommands, AddShardCommands, AddCheckCommand, AddCompactCommand,
-                   AddTokenCommand, AddUpgradeCommand});
+                  {AddClusterCommands, AddDiskCommands, AddShardCommands, AddCheckCommand,
+                   AddCompactCommand, AddTokenCommand, AddUpgradeCommand});
   AddCommandGroup(app, context, "Rebalancing", {AddMoveCommands, AddPlanCommands, AddLogCommand});
   AddCommandGroup(app, context, "Tools",
                   {AddDevCommand, AddDemoCommand, AddBenchCommand, AddDebugCommand,

@@ -81,6 +81,7 @@ class Context {
   // For calls whose answer is of no interest: says `done` unless JSON was asked for.
   int AdminDo(const char* method, const std::string& target, const json::value& body,
               const std::string& done);
+  int ShowDone(const json::value& answer, const std::string& done);  // after such a call
   // JSON if asked for (the answer as it came), else the table.
   int Show(const json::value& answer, const Table& table);
 
@@ -127,6 +128,7 @@ void AddExportCommand(CLI::App& app, Context& context);
 void AddBackupCommand(CLI::App& app, Context& context);  // backup, backup verify
 void AddRestoreCommand(CLI::App& app, Context& context);
 void AddClusterCommands(CLI::App& app, Context& context);  // status, node
+void AddDiskCommands(CLI::App& app, Context& context);
 void AddShardCommands(CLI::App& app, Context& context);
 void AddMoveCommands(CLI::App& app, Context& context);
 void AddPlanCommands(CLI::App& app, Context& context);  // plan, rebalance

@@ -369,6 +369,12 @@
       "a cached range lacks a key that was inserted after its last check")                        \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
+  BUG(PLACEMENT_STAYS_AT_THREE, "test", "rebalance/placement/placement.cc",                       \
+      "the placement group has three replicas although the shards have five")                     \
+  BUG(RESTART_ENDS_DISK_DRAIN, "test", "rebalance/placement/placement_nodes.cc",                  \
+      "a node that registers again forgets the drain of its disk")                                \
+  BUG(USED_DISK_REMOVED, "test", "rebalance/placement/placement_nodes.cc",                        \
+      "a disk that still holds replicas is removed")                                              \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \
       "a new move gets the id of the last one")                                                   \
   BUG(REPLICA_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                   \

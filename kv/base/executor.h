@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "kv/base/time.h"
@@ -29,6 +30,8 @@ class Executor {
   virtual WallMs WallNow() = 0;
   // From this worker's seeded stream. Call from this worker.
   virtual std::uint64_t RandomWord() = 0;
+  // How long this worker has run or waited for a CPU; none if that is unknown. Call from it.
+  virtual std::optional<Duration> BusyTime() { return std::nullopt; }
 };
 
 // One deadline that moves. Its task may refer to the timer's owner, because it ends with the timer.

@@ -138,6 +138,9 @@ class Engine {
   virtual bool Stalled() const = 0;
   // As of the last Disk::space. Cheap.
   virtual bool DiskFull() const { return false; }
+  // If space is short: the share of ApproximateBytes that may become garbage before Compact should
+  // run. All replicas of a disk together then take half of its free space.
+  virtual std::optional<double> GarbageLimit() const { return std::nullopt; }
   // Any thread.
   virtual Result<std::optional<std::string>> Get(std::string_view key) const = 0;
   virtual StoredRow TryGet(std::string_view key) const = 0;  // ReadMode::kNonBlocking

@@ -51,6 +51,7 @@ class RowBuffer : public Engine {
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override { return engine_->Stalled(); }
   bool DiskFull() const override { return engine_->DiskFull(); }
+  std::optional<double> GarbageLimit() const override { return engine_->GarbageLimit(); }
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;

@@ -19,6 +19,9 @@ struct DiskCounts {
   std::uint64_t pending_bytes = 0;    // that RocksDB is yet to merge, as of its last flush or merge
   std::uint64_t stalls = 0;           // how often a replica's rows could take no more for a while
   std::uint64_t background_reads = 0;
+  std::uint64_t row_reads = 0;  // those of one row, and what they took without queueing
+  Duration row_read_time{};
+  std::uint64_t max_replicas = 0;  // that the limit of open files allows; 0: any number
   double background_share = 1;  // see IoPace, now
   Duration background_running{};
   Duration background_paused{};

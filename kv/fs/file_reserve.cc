@@ -65,6 +65,8 @@ DiskSpace FileReserve::Measure(const SpaceDemand& demand) {
   const std::uint64_t resume_at = reserve + base;
   const bool was_full = pressure_ >= SpacePressure::kFull;
   const bool full = demand.flush_refused || available < (was_full ? resume_at : full_below);
+  space.reserved_bytes = Excess(reserve, held_bytes_);
+  spare_bytes_ = full ? 0 : available - full_below;
   log_budget_bytes_ = std::bit_floor(std::clamp(full ? 0 : Excess(available, reserve) / 2,
                                                 kMinLogBudgetBytes, kMaxLogBudgetBytes));
   if (full) {

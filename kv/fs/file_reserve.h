@@ -41,6 +41,7 @@ class FileReserve {
   // Reads the free space, and updates the pressure, the log budget and the file's target size.
   DiskSpace Measure(const SpaceDemand& demand);
   SpacePressure pressure() const { return pressure_; }
+  std::uint64_t spare_bytes() const { return spare_bytes_; }            // until the disk is full
   std::uint64_t log_budget_bytes() const { return log_budget_bytes_; }  // a power of two
 
   // True if the caller must arrange for one call of Resize, which may wait for the disk.
@@ -68,6 +69,7 @@ class FileReserve {
   // As of the last Measure.
   std::atomic<std::uint64_t> base_bytes_{0};
   std::atomic<std::uint64_t> free_bytes_{0};
+  std::atomic<std::uint64_t> spare_bytes_{UINT64_MAX};
   std::atomic<std::uint64_t> target_bytes_{0};
   std::atomic<std::uint64_t> log_budget_bytes_{kMaxLogBudgetBytes};
   std::atomic<SpacePressure> pressure_{SpacePressure::kNone};

@@ -25,6 +25,7 @@ struct DiskSpace {
   std::uint64_t used_bytes = 0;   // by everybody, as df says
   std::uint64_t file_system = 0;  // equal where directories share one; 0: this one has its own
   SpacePressure pressure = SpacePressure::kNone;  // set by Disk::space only
+  std::uint64_t reserved_bytes = 0;  // likewise: the part of the reserve that df counts as free
 };
 
 // An open file. One thread at a time writes; reads are safe beside it.

@@ -62,6 +62,19 @@ std::string DrainTime(const PlacementState& state, NodeId node, WallMs time_ms) 
   return " after " + std::to_string((time_ms - std::min(time_ms, *began)) / 1000) + " s";
 }
 
+// A whole move can pass between two reports. It has checked its new replicas more recently.
+std::set<ReplicaKey> NewReplicas(const PlacementState& state, WallMs time_ms, Duration age) {
+  std::set<ReplicaKey> replicas;
+  for (const auto& [id, move] : state.moves()) {
+    if (IsFinal(move.stage) && time_ms > move.finished_ms + static_cast<WallMs>(age / 1ms))
+      continue;
+    replicas.insert({move.shard, move.target.replica});
+    for (const ReplicaPlace& twin : move.split->twins)
+      replicas.insert({move.split->child(), twin.replica});
+  }
+  return replicas;
+}
+
 std::span<const ReplicaReport> ReplicasOf(const ReceivedReport& received, ShardId shard) {
   const auto shard_of = [](const ReplicaReport& replica) { return replica.key.shard; };
   return std::ranges::equal_range(received.report.replicas, shard, {}, shard_of);
@@ -84,6 +97,8 @@ ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, No
   ReceivedReport& received = reports_[node];
   receipt.replicas_changed = received.report.replicas != report.replicas;
   if (receipt.replicas_changed) RememberLeaders(received);
+  changed_ = changed_ || receipt.replicas_changed;
+  health_.OnReport(node);
   received = {std::move(report), now};
   receipt.report = &received.report;
   return receipt;
@@ -105,6 +120,8 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
     if (removed) RememberLeaders(item.second);
     return removed;
   });
+  if (health_.Tick(state, reports_, now, time_ms)) changed_ = true;
+  WatchDisks(state, now);
   std::vector<Proposal> proposals;
   const auto propose = [&](NodeId node, PlacementChange change) {
     if (proposing_.insert(node).second) proposals.push_back({node, std::move(change)});
@@ -122,6 +139,38 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
                              "nothing is left on it" + DrainTime(state, id, time_ms)});
   }
   return proposals;
+}
+
+void ClusterMonitor::WatchDisks(const PlacementState& state, Instant now) {
+  for (const auto& [id, received] : reports_) {
+    for (const DiskReport& disk : received.report.disks) {
+      if (!IsAboveHighMark(state.settings(), received.report, disk)) continue;
+      high_disks_[disk.incarnation].OnFault(now);
+      if (recently_high_.insert(disk.incarnation).second) changed_ = true;
+    }
+  }
+  const auto recovered = [&](Incarnation disk) { return !high_disks_.at(disk).Active(now); };
+  if (std::erase_if(recently_high_, recovered) > 0) changed_ = true;
+}
+
+const ReplicaReport* ClusterMonitor::ReportOf(ShardId shard, const ReplicaPlace& place) const {
+  const auto received = reports_.find(place.node);
+  if (received == reports_.end()) return nullptr;
+  for (const ReplicaReport& replica : ReplicasOf(received->second, shard)) {
+    if (replica.key.replica == place.replica) return &replica;
+  }
+  return nullptr;
+}
+
+std::optional<std::uint64_t> ClusterMonitor::DiskBytes(const PlacementState& state,
+                                                       ShardId shard) const {
+  std::vector<const ReplicaReport*> replicas;
+  for (const ReplicaPlace& place : state.Shard(shard)->entry.replicas) {
+    if (const ReplicaReport* report = ReportOf(shard, place)) replicas.push_back(report);
+  }
+  ShardLoad load;
+  estimates_.Estimate(shard, replicas, load);
+  return load.disk_bytes;
 }
 
 // A node that joined during this leadership has been silent only since then.
@@ -217,12 +266,22 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
     if (!split.old_client.empty()) view.old_client = split.old_client;
     for (const DiskReport& disk : received->second.report.disks) {
       view.disk_used_bytes[disk.incarnation] = disk.used_bytes;
+      if (disk.full() && !disk.failed) view.full_disks.insert(disk.incarnation);
     }
+    const auto& vitals = received->second.report.vitals.disks;
+    view.disk_vitals.insert(vitals.begin(), vitals.end());
     for (const PeerRoundTrip& link : received->second.report.latencies.peers) {
       view.round_trips[{id, link.peer}] = std::chrono::microseconds(link.round_trip_us);
     }
   }
   AddLoads(view, now);
+  const auto newcomers = NewReplicas(state, time_ms, kReportsOfASwitch * options_.report_every);
+  for (const ShardRecord& shard : state.shards()) AddMembers(view, shard, newcomers, now);
+  AddMembers(view, state.placement(), newcomers, now);
+  ShardEstimates::FillGaps(view);
+  health_.AddTo(view);
+  view.recently_high_disks = recently_high_;
+  for (const auto& [id, load] : node_loads_) view.node_loads[id] = load.steady();
   return view;
 }
 
@@ -235,14 +294,21 @@ void ClusterMonitor::AddLoads(ClusterView& view, Instant now) const {
   for (const auto& [id, received] : reports_) {
     const bool alive = Alive(id, now);
     for (const ReplicaReport& replica : received.report.replicas) {
-      if (view.state->Shard(replica.key.shard) == nullptr) continue;  // a twin
+      const ShardRecord* shard = view.state->Shard(replica.key.shard);
+      if (shard == nullptr) continue;  // a twin
+      const MoveRecord* move = view.state->Move(shard->active_move);
+      const bool arrives = move != nullptr && move->target.replica == replica.key.replica;
+      if (!arrives && std::ranges::count(shard->entry.replicas, replica.key.replica,
+                                         &ReplicaPlace::replica) == 0) {
+        view.disk_leftover_bytes[replica.disk] +=
+            replica.vitals ? replica.vitals->file_bytes : replica.bytes;
+      }
       ShardLoad& load = view.loads[replica.key.shard];
       const bool whole = alive && replica.voter;
       std::uint64_t& bytes = whole ? load.bytes : otherwise[replica.key.shard];
       bytes = std::max(bytes, replica.bytes);
       load.answer_bytes = std::max(load.answer_bytes, replica.storage.answer_bytes);
       if (alive) load.ops_per_s += replica.ops_per_s;
-      if (replica.behind) view.behind.insert({replica.key.shard, replica.key.replica});
       if (!alive || !replica.leader || replica.epoch < led[replica.key.shard]) continue;
       led[replica.key.shard] = replica.epoch;
       load.leader = id;
@@ -258,19 +324,50 @@ void ClusterMonitor::AddLoads(ClusterView& view, Instant now) const {
     const SplitCleanup cleanup = CleanupOf(*view.state, shard, now);
     load.sweeping = cleanup.sweeping;
     load.uncompacted_splits = cleanup.uncompacted_splits;
-    const auto lasting = lasting_ops_.find(shard);
-    if (lasting != lasting_ops_.end()) load.lasting_ops_per_s = lasting->second;
   }
 }
 
+void ClusterMonitor::AddMembers(ClusterView& view, const ShardRecord& shard,
+                                const std::set<ReplicaKey>& newcomers, Instant now) const {
+  std::vector<const ReplicaReport*> current;
+  Slot applied;
+  for (const ReplicaPlace& place : shard.entry.replicas) {
+    const ReplicaKey key{shard.id, place.replica};
+    const ReplicaReport* report = ReportOf(shard.id, place);
+    if (!Alive(place.node, now) ||
+        (newcomers.contains(key) && (report == nullptr || !report->voter)))
+      continue;
+    if (report == nullptr) {
+      view.unreported.insert(key);
+      continue;
+    }
+    if (report->stuck()) view.stuck[key] = report->vitals->fetch_error;
+    applied = std::max(applied, report->applied);
+    current.push_back(report);
+  }
+  // A replica that has just started does not know yet that it needs a snapshot.
+  std::erase_if(current, [&](const ReplicaReport* report) {
+    const bool unconfirmed = report->vitals && report->vitals->unconfirmed;
+    const bool behind = report->behind || (unconfirmed && report->applied < applied);
+    if (behind) view.behind.insert({shard.id, report->key.replica});
+    return behind || !report->voter;
+  });
+  const auto load = view.loads.find(shard.id);
+  if (load != view.loads.end()) estimates_.Estimate(shard.id, current, load->second);
+}
+
 void ClusterMonitor::SmoothLoads(const ClusterView& view, Instant now) {
+  constexpr double kNegligibleLoad = 0.02;
   if (now - smoothed_at_ < 1s) return;
-  const std::chrono::duration<double> elapsed = now - std::exchange(smoothed_at_, now);
-  const double idle_weight = std::min(1.0, elapsed / 30s);
-  for (const auto& [shard, load] : view.loads) {
-    const auto [known, fresh] = lasting_ops_.try_emplace(shard, load.ops_per_s);
-    const double weight = load.ops_per_s > 0 ? 1.0 / 30 : idle_weight;  // under load: each second
-    if (!fresh) known->second += (load.ops_per_s - known->second) * weight;
+  Duration elapsed = now - std::exchange(smoothed_at_, now);
+  // An idle cluster is looked at rarely, and the first requests do not stand for that whole time.
+  const bool idle = std::ranges::all_of(
+      view.loads, [](const auto& shard) { return shard.second.ops_per_s == 0; });
+  if (std::exchange(was_idle_, idle) && !idle) elapsed = 1s;
+  estimates_.Remember(view, elapsed, now);
+  for (const auto& [id, received] : reports_) {
+    if (const auto load = received.report.vitals.load())
+      node_loads_[id].Add(*load, elapsed, now, kNegligibleLoad);
   }
 }
 

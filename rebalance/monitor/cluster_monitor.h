@@ -9,10 +9,13 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "rebalance/monitor/cluster_view.h"
+#include "rebalance/monitor/health_tracker.h"
 #include "rebalance/monitor/node_report.h"
+#include "rebalance/monitor/shard_estimates.h"
 #include "rebalance/monitor/split_cleanup.h"
 
 namespace decree::rebalance {
@@ -33,25 +36,24 @@ class ClusterMonitor {
     bool replicas_changed = false;
   };
 
-  ClusterMonitor(const Options& options, Instant now) : options_(options), started_(now) {}
+  ClusterMonitor(const Options& options, Instant now)
+      : options_(options), started_(now), health_(options.report_every, now) {}
 
-  // For the next leadership. It keeps only the time at which loads were last smoothed.
-  void Restart(const Options& options, Instant now) {
-    const Instant smoothed_at = smoothed_at_;
-    *this = {options, now};
-    smoothed_at_ = smoothed_at;
-  }
   Receipt OnReport(const PlacementState& state, NodeReport report, Instant now);
   // `time_ms` is replicated time, here and below.
   std::vector<Proposal> Tick(const PlacementState& state, Instant now, WallMs time_ms);
-  bool proposes(NodeId node) const { return proposing_.contains(node); }
   void OnProposalEnded(NodeId node) { proposing_.erase(node); }
-  // Adds the view's request rates to their averages, at most once a second.
+  // Adds the view's measurements to their averages, at most once a second.
   void SmoothLoads(const ClusterView& view, Instant now);
+  // Whether a replica, a node's health or a disk's state has changed since the last call.
+  bool TakeChanged() { return std::exchange(changed_, false); }
 
   // The view points to `state`.
   ClusterView View(const PlacementState& state, Instant now, WallMs time_ms) const;
   const std::map<NodeId, ReceivedReport>& reports() const { return reports_; }
+  const ReplicaReport* ReportOf(ShardId shard, const ReplicaPlace& place) const;  // may be null
+  // The size of the shard's largest replica on disk. None below format level 5.
+  std::optional<std::uint64_t> DiskBytes(const PlacementState& state, ShardId shard) const;
   bool Alive(NodeId node, Instant now) const;   // it reported within suspect_after
   bool Silent(NodeId node, Instant now) const;  // for so long that it is called dead
   // Members that have not reported within suspect_after.
@@ -69,6 +71,9 @@ class ClusterMonitor {
   Duration SilenceOf(NodeId node, Instant now) const;
   void RememberLeaders(const ReceivedReport& received);
   void AddLoads(ClusterView& view, Instant now) const;
+  void AddMembers(ClusterView& view, const ShardRecord& shard,
+                  const std::set<ReplicaKey>& newcomers, Instant now) const;
+  void WatchDisks(const PlacementState& state, Instant now);
 
   Options options_;
   Instant started_;
@@ -76,8 +81,15 @@ class ClusterMonitor {
   std::map<NodeId, Instant> known_since_;
   std::map<ShardId, Instant> led_;  // by a report that is no longer in reports_
   std::set<NodeId> proposing_;
-  std::map<ShardId, double> lasting_ops_;  // per second, over about half a minute
+  bool changed_ = false;
+
+  HealthTracker health_;
+  std::map<Incarnation, Probation> high_disks_;
+  std::set<Incarnation> recently_high_;  // those of them whose probation is running
+  ShardEstimates estimates_;
+  std::map<NodeId, SteadyAverage> node_loads_;
   Instant smoothed_at_;
+  bool was_idle_ = true;  // at that time
 };
 
 }  // namespace decree::rebalance

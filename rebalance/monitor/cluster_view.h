@@ -1,6 +1,7 @@
 // What is true of the cluster now, as far as the placement leader knows.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -9,13 +10,13 @@
 #include <utility>
 
 #include "kv/base/time.h"
+#include "rebalance/monitor/node_report.h"
 #include "rebalance/placement/placement.h"
 
 namespace decree::rebalance {
 
-// Load of one shard as reported, the mean over its replicas.
 struct ShardLoad {
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = 0;  // of keys and values
   double ops_per_s = 0;
   NodeId leader;
   std::optional<double> lasting_ops_per_s;  // over the last half minute; none: as now
@@ -23,6 +24,27 @@ struct ShardLoad {
   bool hot_tag = false;            // most of its requests are for keys with one hash
   Depth uncompacted_splits = 0;    // of how many splits some replica still stores the other half
   std::uint64_t answer_bytes = 0;  // of idempotency keys, which both halves of a split keep
+  // These three stay constant while the reports only fluctuate (ShardEstimates).
+  std::optional<double> steady_ops_per_s;
+  std::optional<std::uint64_t> disk_bytes;  // of its largest replica; none below format level 5
+  double compression = 1;                   // bytes on disk per byte, without garbage; at most 1
+  bool compression_known = false;           // otherwise it is that of the other shards
+
+  std::uint64_t space() const { return disk_bytes.value_or(bytes); }  // that a new replica needs
+};
+
+struct NodeHealth {
+  // kDoubtful: slow, but not for long yet. The node keeps its leaders and gets no more.
+  enum class State : std::uint8_t { kHealthy, kDoubtful, kSlow, kUnsteady };
+  State state = State::kHealthy;
+  Duration probation{};  // that is left; 0 while the node is still slow or silent
+  // The last evidence.
+  LatencyKind kind = LatencyKind::kSync;
+  Duration own{};
+  Duration peers{};
+  std::uint32_t silences = 0;
+
+  bool unhealthy() const { return state >= State::kSlow; }
 };
 
 struct ClusterView {
@@ -36,14 +58,52 @@ struct ClusterView {
   std::set<ShardId> placed_leaders;                // an operator chose who leads: left alone
   bool load_lasts = true;  // false: it was even a moment ago; no copy moves for a passing wave
   std::size_t reasons_a_shard = 3;  // why not, at most
-  NodeId also_draining;             // planned as if this node were being drained; 0: none
+  // Bounds the search for optional moves, in candidates that it looks at. Another `search_round`
+  // makes it begin at other disks, so that hopeless ones cannot hide the rest for ever.
+  std::size_t max_effort = SIZE_MAX;
+  std::size_t search_round = 0;
+  NodeId also_draining;  // planned as if this node were being drained; 0: none
   std::map<Incarnation, std::uint64_t> disk_used_bytes;
+  std::map<Incarnation, std::uint64_t> disk_leftover_bytes;  // of replicas that have moved away
+  std::map<Incarnation, DiskVitals> disk_vitals;
+  std::set<Incarnation> full_disks;
+  std::set<Incarnation> recently_high_disks;  // above the high mark, or on probation after that
+  Incarnation also_draining_disk;             // as also_draining
+  std::set<ReplicaKey> unreported;            // members that their live node does not have open
+  std::map<ReplicaKey, Errc> stuck;           // members that keep failing to fetch a snapshot
+  std::map<NodeId, NodeHealth> health;        // missing: healthy
+  std::map<NodeId, double> node_loads;        // from 0 to 1, steady; missing: unknown
   std::map<std::pair<NodeId, NodeId>, Duration> round_trips;  // as the first one has measured it
   WallMs time_ms = 0;           // replicated time; 0: unknown, and no shard rests
   std::size_t workers = 0;      // of all nodes that are alive
   std::string old_client;       // the address of a recent client that cannot follow a split
   std::set<ShardId> differing;  // their replicas are evidence, which a split would rewrite
   std::set<ShardId> shrinking;  // as in SplitAdvice
+
+  NodeHealth HealthOf(NodeId node) const {
+    const auto found = health.find(node);
+    return found == health.end() ? NodeHealth() : found->second;
+  }
 };
+
+// Replicas leave a disk that uses more than this. A full disk always does.
+inline std::uint64_t HighMarkBytes(const Settings& settings, std::uint64_t capacity) {
+  const double mark = static_cast<double>(capacity) * settings.disk_high_percent / 100;
+  return capacity == 0 ? UINT64_MAX : std::min(static_cast<std::uint64_t>(mark), capacity - 1);
+}
+
+// No move or split may fill a disk beyond this share. The gap to the high mark keeps replicas from
+// going back and forth, and a node refuses a snapshot at 95 %.
+inline double TargetLimit(const Settings& settings) {
+  return (std::min(settings.disk_high_percent, 95U) - 5) / 100.0;
+}
+
+inline bool IsAboveHighMark(const Settings& settings, const NodeReport& node,
+                            const DiskReport& disk) {
+  const auto vitals = node.vitals.disks.find(disk.incarnation);
+  const std::uint64_t reserved =
+      vitals == node.vitals.disks.end() ? 0 : vitals->second.reserved_bytes;
+  return disk.used_bytes + reserved > HighMarkBytes(settings, disk.capacity_bytes);
+}
 
 }  // namespace decree::rebalance

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,6 +29,43 @@ struct StorageReport {
   DECREE_FIELDS(compacted_depth, answer_bytes)
 };
 
+// What format level 5 adds about a replica.
+struct ReplicaVitals {
+  std::uint64_t file_bytes = 0;
+  std::uint64_t unflushed_bytes = 0;  // not compressed yet
+  bool unconfirmed = false;           // it has heard of no leader since its node started
+  Errc fetch_error = Errc::kOk;       // why it keeps failing to get the snapshot that it needs
+  bool operator==(const ReplicaVitals&) const = default;
+  DECREE_FIELDS(file_bytes, unflushed_bytes, unconfirmed, fetch_error)
+};
+
+struct DiskVitals {
+  std::uint64_t max_replicas = 0;  // that the limit of open files allows; 0: any number
+  // Free, but set aside for compactions. It counts towards the high mark, or else a small disk
+  // would be full before it reached the mark.
+  std::uint64_t reserved_bytes = 0;
+  bool operator==(const DiskVitals&) const = default;
+  DECREE_FIELDS(max_replicas, reserved_bytes)
+};
+
+enum class LatencyKind : std::uint8_t { kSync, kRead, kEventLoop, kMax = kEventLoop };
+
+struct NodeVitals {
+  // Typical recent values, of the slowest disk. A kind without recent samples is absent.
+  std::map<LatencyKind, std::uint64_t> latencies_us;
+  // For each worker, how much of the time it ran or waited for a CPU. Empty: unknown.
+  std::vector<std::uint32_t> busy_percents;
+  std::map<Incarnation, DiskVitals> disks;
+
+  std::optional<double> load() const {
+    if (busy_percents.empty()) return std::nullopt;
+    return std::accumulate(busy_percents.begin(), busy_percents.end(), 0.0) / 100 /
+           static_cast<double>(busy_percents.size());
+  }
+  bool operator==(const NodeVitals&) const = default;
+  DECREE_FIELDS(latencies_us, busy_percents, disks)
+};
+
 // kReport -> ReportAnswer; every report_every, to the placement leader.
 struct ReplicaReport {
   ReplicaKey key;
@@ -43,6 +82,8 @@ struct ReplicaReport {
   StorageReport storage = {};           // travels in Level4Report
   LimitPercents limits = {};            // stays on its node
   RememberedResponses remembered = {};  // likewise
+  std::optional<ReplicaVitals> vitals;  // travels in Level5Report
+  bool stuck() const { return vitals && vitals->fetch_error != Errc::kOk; }
   bool operator==(const ReplicaReport&) const = default;
   DECREE_FIELDS(key, disk, leader, voter, behind, epoch, applied, keys, bytes, ops_per_s)
 };
@@ -51,6 +92,8 @@ struct DiskReport {
   std::uint64_t capacity_bytes = 0;
   std::uint64_t used_bytes = 0;
   bool failed = false;
+  // A node reports a disk that takes no more data as completely used.
+  bool full() const { return capacity_bytes != 0 && used_bytes >= capacity_bytes; }
   DECREE_FIELDS(incarnation, capacity_bytes, used_bytes, failed)
 };
 struct PeerRoundTrip {
@@ -87,6 +130,7 @@ struct NodeReport {
   NodeLatencies latencies;         // travel in Level3Report
   NodeSplitReport split = {};      // likewise
   std::vector<LimitUsage> limits;  // for each of kShardLimits; travel in Level4Report
+  NodeVitals vitals = {};          // travels in Level5Report
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 

@@ -13,13 +13,15 @@ SplitCleanup FindSplitCleanup(const PlacementState& state, ShardId shard,
   const std::vector<ReplicaPlace>& members = state.Shard(shard)->entry.replicas;
   SplitCleanup cleanup{.sweeping = true};
   bool any_live = false;
-  for (const auto& [node, received] : reports) {
+  for (const ReplicaPlace& place : members) {
+    const auto found = reports.find(place.node);
+    if (found == reports.end()) continue;
+    const auto& [node, received] = *found;
     const auto shard_of = [](const ReplicaReport& replica) { return replica.key.shard; };
     for (const ReplicaReport& replica :
          std::ranges::equal_range(received.report.replicas, shard, {}, shard_of)) {
       if (replica.split.depth == depth && !replica.split.sweeping) cleanup.sweeping = false;
-      const bool member =
-          std::ranges::count(members, replica.key.replica, &ReplicaPlace::replica) > 0;
+      const bool member = replica.key.replica == place.replica;
       if (!member || !alive(node) || !replica.storage.compacted_depth) continue;
       any_live = true;
       const Depth splits = depth - std::min(depth, *replica.storage.compacted_depth);

@@ -67,9 +67,9 @@ bool ExpectsDigest(const MoveView& view) {
   return expects;
 }
 
-Call CreateCall(const MoveRecord& move, const MoveView& view, const ReplicaPlace& place) {
+Call CreateCall(const MoveRecord& move, const ReplicaPlace& place, std::uint64_t bytes) {
   DECREE_CHECK(move.stage == Stage::kIntent);
-  const CreateReplica create{KeyOf(move, place), place.disk, move.id, LargestReplicaBytes(view)};
+  const CreateReplica create{KeyOf(move, place), place.disk, move.id, bytes};
   return {place.node, {Method::kCreateReplica, create.key.shard, kActionTimeoutMs, Encode(create)}};
 }
 
@@ -117,10 +117,10 @@ Call ChangeCall(const PlacementState& state, const MoveRecord& move, const MoveV
 }
 
 Call CallFor(const PlacementState& state, const MoveRecord& move, const MoveView& view,
-             const Action& action) {
+             const Action& action, std::uint64_t bytes) {
   switch (action.kind) {
     case ActionKind::kCreateTarget:
-      return CreateCall(move, view, TargetOf(move, action.to.id));
+      return CreateCall(move, TargetOf(move, action.to.id), bytes);
     case ActionKind::kDestroyTarget:
       return DestroyCall(move, TargetOf(move, action.to.id));
     case ActionKind::kDestroySource:
@@ -185,6 +185,7 @@ MoveController::Output MoveController::Poll(const PlacementState& state, Conditi
     if (id == move.source.replica) view_.source_gone = gone;
     if (id == move.target.replica) view_.target_gone = gone;
   }
+  disk_bytes_ = conditions.disk_bytes;
   polled_ = ParticipantsOf(state, move);
   std::erase_if(
       polled_, [&](const Participant& one) { return view_.others_gone.contains(one.key.replica); });
@@ -207,14 +208,13 @@ Call MoveController::StatusCall(const MoveRecord& move, const Participant& parti
   return {place.node, {Method::kReplicaStatus, key.shard, kStatusTimeoutMs, Encode(status)}};
 }
 
-MoveController::Output MoveController::OnResponse(const PlacementState* state, std::size_t call,
+MoveController::Output MoveController::OnResponse(const PlacementState& state, std::size_t call,
                                                   const RpcResponse& response, Instant now) {
-  if (!state && (phase_ == Phase::kPolling || last_action_ == ActionKind::kCreateTarget)) return {};
   if (phase_ == Phase::kPolling) {
     if (auto status = DecodeStatus(response, asks_for_log_)) {
-      OnStatus(Record(*state), polled_.at(call), *std::move(status));
+      OnStatus(Record(state), polled_.at(call), *std::move(status));
     }
-    if (--unanswered_ == 0) Decide(*state, now);
+    if (--unanswered_ == 0) Decide(state, now);
   } else {
     DECREE_CHECK(phase_ == Phase::kCalling && call == 0);
     OnStepDone(response, now);
@@ -283,7 +283,10 @@ void MoveController::Execute(const PlacementState& state, const Action& action, 
   if (action.kind == ActionKind::kAdvance) return Advance(action.advance);
   if (action.kind == ActionKind::kSeal && now < next_seal_) return PollAgain(false, now);
   phase_ = Phase::kCalling;
-  output_.calls.push_back(CallFor(state, move, view_, action));
+  // The target reserves this much until it knows the snapshot's files.
+  const std::uint64_t bytes =
+      std::min(LargestReplicaBytes(view_), disk_bytes_.value_or(UINT64_MAX));
+  output_.calls.push_back(CallFor(state, move, view_, action, bytes));
 }
 
 // The recorded pause adds the transfers off the source to the Seal. An abandoned Seal does not
@@ -306,14 +309,13 @@ void MoveController::Cancel(CancelMove cancel) {
   output_.proposal = std::move(cancel);
 }
 
-MoveController::Output MoveController::OnResult(const PlacementState* state,
+MoveController::Output MoveController::OnResult(const PlacementState& state,
                                                 const CommandResult& result, Instant now) {
   DECREE_CHECK(phase_ == Phase::kAdvancing || phase_ == Phase::kCancelling);
   const bool ok = result.code == Errc::kOk;
-  if (ok && !state && phase_ == Phase::kAdvancing) return {};
   // The statuses at hand are as good for the next stage.
   if (ok && phase_ == Phase::kAdvancing) {
-    Decide(*state, now);
+    Decide(state, now);
   } else {
     PollAgain(ok, now);
   }

@@ -45,6 +45,7 @@ class MoveController {
     WallMs time_ms = 0;              // replicated time
     std::map<ReplicaId, Gone> gone;  // participants that are not worth asking
     Turn turn;
+    std::optional<std::uint64_t> disk_bytes;  // of a replica, if the nodes report that
   };
   struct Call {
     NodeId to;
@@ -61,12 +62,12 @@ class MoveController {
   MoveController(MoveId move, const Options& options, Instant now)
       : id_(move), options_(options), tracker_(options.min_write_limit, now) {}
 
-  // The move must be active in `state`. An answer that comes after its end has none.
+  // The move must be active in `state`.
   Output Poll(const PlacementState& state, Conditions conditions, Instant now);
   // `call` is an index into the calls that were last returned.
-  Output OnResponse(const PlacementState* state, std::size_t call, const RpcResponse& response,
+  Output OnResponse(const PlacementState& state, std::size_t call, const RpcResponse& response,
                     Instant now);
-  Output OnResult(const PlacementState* state, const CommandResult& result, Instant now);
+  Output OnResult(const PlacementState& state, const CommandResult& result, Instant now);
   // The transfer that began the drain of the source counts towards the move's write pause.
   void SetDrainPause(Duration pause) { drain_pause_ = pause; }
 
@@ -96,6 +97,7 @@ class MoveController {
   MoveTracker tracker_;
 
   MoveView view_;
+  std::optional<std::uint64_t> disk_bytes_;
   std::vector<Participant> polled_;
   std::size_t unanswered_ = 0;  // not 0 exactly in kPolling
   bool asks_for_log_ = false;

@@ -62,7 +62,7 @@ class FirstLayout {
 }  // namespace
 
 void PlacementState::PlaceFirstReplicas() {
-  FirstLayout(nodes_).Place(placement_, DECREE_BUG_PLACEMENT_FOUNDED_ALONE ? 1 : kPlacementCopies);
+  FirstLayout(nodes_).Place(placement_, DECREE_BUG_PLACEMENT_FOUNDED_ALONE ? 1 : PlacementCopies());
   TouchShard(kPlacementShard);
   FirstLayout layout(nodes_);
   for (ShardRecord& shard : shards_) {

@@ -1,4 +1,4 @@
-// Why a replica will not answer soon.
+// Why a replica is not worth waiting for.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,7 @@ enum class GoneCause : std::uint8_t {
   kDiskMissing,
   kDiskFailed,
   kDiskRestored,  // from an old snapshot
+  kStuck,         // it answers, but cannot get the snapshot that it needs
 };
 
 struct Gone {
@@ -40,6 +41,8 @@ inline std::string Describe(const Gone& gone) {
       return "disk " + gone.disk_path + " of " + node + " is missing";
     case GoneCause::kDiskFailed:
       return "disk " + gone.disk_path + " of " + node + " has failed";
+    case GoneCause::kStuck:
+      return "the replica on " + node + " cannot catch up";
     case GoneCause::kDiskRestored:
       break;
   }

@@ -7,7 +7,7 @@ namespace decree::rebalance {
 namespace {
 
 bool TakesReplicas(const NodeRecord& node) {
-  const auto works = [](const DiskRecord& disk) { return disk.state == DiskState::kOk; };
+  const auto works = [](const DiskRecord& disk) { return disk.takes_replicas(); };
   return node.state == NodeState::kUp && std::ranges::any_of(node.disks, works);
 }
 

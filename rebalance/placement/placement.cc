@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "kv/base/bug.h"
+#include "rebalance/move/move_members.h"
 #include "rebalance/placement/refusal.h"
 
 namespace decree::rebalance {
@@ -99,6 +101,17 @@ void Describe(const ChangeLevel3Settings& change, DecreeRecord& record) {
   if (!change.leader_zones) return;
   add(change.leader_zones->empty() ? "leader_zones cleared" : "leader_zones");
   for (const std::string& zone : *change.leader_zones) record.reason += " " + zone;
+}
+void Describe(const ChangeLevel5Settings& change, DecreeRecord& record) {
+  Describe(change.others, record);
+  if (!change.disk_high_percent) return;
+  if (!record.reason.empty()) record.reason += ", ";
+  record.reason += "disk_high_percent " + std::to_string(*change.disk_high_percent);
+}
+void Describe(const SetDiskUse& change, DecreeRecord& record) {
+  constexpr std::array<const char*, 3> kKinds = {"disk_undrain", "disk_drain", "disk_remove"};
+  record.kind = kKinds[static_cast<std::size_t>(change.use)];
+  record.reason = "disk " + std::to_string(change.disk) + " of node " + ToString(change.node);
 }
 void Describe(const Maintain& change, DecreeRecord& record) {
   record.kind = "node_maintain";
@@ -209,6 +222,13 @@ MoveVerify PlacementState::VerificationOf(ShardId shard) const {
   return full ? MoveVerify::kFull : settings_.move_verify;
 }
 
+// The group tolerates as many failures as a shard. Releases before format level 5 refuse a fourth
+// replica, and all replicas must apply a command alike.
+std::uint32_t PlacementState::PlacementCopies() const {
+  if (format_level_ < kFormatLevel5 || DECREE_BUG_PLACEMENT_STAYS_AT_THREE) return kPlacementCopies;
+  return std::max(kPlacementCopies, static_cast<std::uint32_t>(VotesOf(settings_.replicas)));
+}
+
 // A dead node may come back, and counts until somebody drains it.
 std::uint32_t PlacementState::WantedCopies(ShardId shard, NodeId leaving) const {
   if (shard != kPlacementShard) return settings_.replicas;
@@ -216,7 +236,7 @@ std::uint32_t PlacementState::WantedCopies(ShardId shard, NodeId leaving) const 
     const NodeState state = item.second.state;
     return item.first != leaving && (state == NodeState::kUp || state == NodeState::kDead);
   });
-  return static_cast<std::uint32_t>(std::clamp<std::ptrdiff_t>(stay, 1, kPlacementCopies));
+  return static_cast<std::uint32_t>(std::clamp<std::ptrdiff_t>(stay, 1, PlacementCopies()));
 }
 
 CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCommand& command) {
@@ -289,6 +309,18 @@ CommandResult PlacementState::On(const ChangeLevel3Settings& change, const Momen
   SetSplitSettings({change.split->automatic.value_or(split.automatic),
                     change.split->bytes.value_or(split.bytes),
                     change.split->ops_per_s.value_or(split.ops_per_s)});
+  return result;
+}
+
+CommandResult PlacementState::On(const ChangeLevel5Settings& change, const Moment& now) {
+  const std::uint32_t mark = change.disk_high_percent.value_or(settings_.disk_high_percent);
+  if (mark < kMinDiskHighPercent || mark > 100) {
+    return Refuse(Errc::kInvalidArgument, "disk_high_percent must be from 10 to 100");
+  }
+  CommandResult result = On(change.others, now);
+  if (result.code != Errc::kOk) return result;
+  settings_.disk_high_percent = mark;
+  TouchDiskHighMark();
   return result;
 }
 

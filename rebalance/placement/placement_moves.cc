@@ -98,7 +98,12 @@ Result<Incarnation> PlacementState::ChooseDisk(const StartMove& change,
       if (change.to_disk) return Impossible("the replica is on that disk already");
       continue;
     }
-    if (disk.state == DiskState::kOk) return disk.incarnation;
+    // A stale replica must be replaced before it can be drained.
+    const bool stays = same_node && disk.incarnation == source->disk;
+    if (disk.takes_replicas() || (stays && disk.state == DiskState::kOk)) return disk.incarnation;
+    if (change.to_disk && disk.use != DiskUse::kInUse) {
+      return Impossible("that disk of " + NodeName(change.to) + " is drained or removed");
+    }
     if (change.to_disk) return Impossible("that disk of " + NodeName(change.to) + " has failed");
   }
   if (change.to_disk) return Impossible(NodeName(change.to) + " has no such disk");
@@ -216,8 +221,7 @@ CommandResult PlacementState::Start(const StartMove& change, ShardRecord& shard,
     return Refuse(chosen.error());
   }
   const NodeRecord* leaves = Node(move.source.node);
-  const bool drains = leaves && (leaves->state == NodeState::kDraining ||  //
-                                 leaves->state == NodeState::kDrained);
+  const bool drains = IsDraining(move.source);
   if (change.cause == MoveCause::kDrain && leaves && !drains) {  // planned before it was ended
     return Refuse(Errc::kConflict, "node " + ToString(leaves->id) + " is not being drained");
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "rebalance/placement/refusal.h"
 
@@ -29,7 +30,9 @@ std::vector<DiskRecord> MergeDisks(const NodeRecord& known, const NodeRecord& to
   for (DiskRecord& disk : disks) {
     if (const DiskRecord* said = FindDisk(told, disk.incarnation)) {
       const std::uint64_t capacity = disk.capacity_bytes;
+      const DiskUse use = disk.use;
       disk = *said;
+      if (!DECREE_BUG_RESTART_ENDS_DISK_DRAIN) disk.use = use;
       disk.missing_since_ms = 0;
       if (disk.capacity_bytes == 0) disk.capacity_bytes = capacity;  // it does not answer just now
     } else if (disk.state == DiskState::kOk) {
@@ -60,7 +63,8 @@ std::string WhatChanged(const NodeRecord& known, const NodeRecord& next) {
     const bool was_good = !fresh && known.disks[i].state == DiskState::kOk;
     const bool good = disk.state == DiskState::kOk;
     say(fresh, name + "is new");
-    say(was_good && !good, name + (disk.missing_since_ms ? "is missing" : "has failed"));
+    say(was_good && !good && disk.use != DiskUse::kRemoved,
+        name + (disk.missing_since_ms ? "is missing" : "has failed"));
     say(!fresh && !was_good && good, name + "is back");
     say(was_good && good && known.disks[i].capacity_bytes != disk.capacity_bytes,
         name + "has another size");
@@ -170,7 +174,9 @@ std::optional<Gone> PlacementState::WhyGone(const ReplicaPlace& place) const {
 }
 
 bool PlacementState::Steady() const {
-  const auto works = [](const DiskRecord& disk) { return disk.state == DiskState::kOk; };
+  const auto works = [](const DiskRecord& disk) {
+    return disk.takes_replicas() || disk.use == DiskUse::kRemoved;
+  };
   const auto steady = [&](const auto& item) {
     const NodeRecord& node = item.second;
     if (node.state == NodeState::kRemoved) return true;
@@ -180,17 +186,29 @@ bool PlacementState::Steady() const {
   return active_.empty() && approved_.empty() && std::ranges::all_of(nodes_, steady);
 }
 
-bool PlacementState::HoldsReplicas(NodeId id) const {
-  const auto here = [id](const ShardRecord& shard) {
-    const auto& replicas = shard.entry.replicas;
-    return std::any_of(replicas.begin(), replicas.end(),
-                       [id](const ReplicaPlace& place) { return place.node == id; });
+bool PlacementState::HoldsReplicas(NodeId id, Incarnation disk) const {
+  const auto there = [&](const ReplicaPlace& place) {
+    return place.node == id && (!disk || place.disk == disk);
+  };
+  const auto here = [&](const ShardRecord& shard) {
+    return std::ranges::any_of(shard.entry.replicas, there);
   };
   if (here(placement_) || std::any_of(shards_.begin(), shards_.end(), here)) return true;
   const auto moving = [&](MoveId move) {
-    return moves_.at(move).target.node == id || moves_.at(move).source.node == id;
+    return there(moves_.at(move).target) || there(moves_.at(move).source);
   };
   return std::any_of(active_.begin(), active_.end(), moving);
+}
+
+const DiskRecord* PlacementState::Disk(const ReplicaPlace& place) const {
+  const NodeRecord* node = Node(place.node);
+  return node ? FindDisk(*node, place.disk) : nullptr;
+}
+
+bool PlacementState::IsDraining(const ReplicaPlace& place) const {
+  const NodeRecord* node = Node(place.node);
+  const DiskRecord* disk = Disk(place);
+  return (node && node->drains()) || (disk && disk->use != DiskUse::kInUse);
 }
 
 std::size_t PlacementState::CopiesOf(const ShardRecord& shard) const {
@@ -211,7 +229,7 @@ std::string PlacementState::DrainProblem(NodeId id) const {
     const auto& disks = item.second.disks;
     return item.first != id && item.second.state == NodeState::kUp &&
            std::any_of(disks.begin(), disks.end(),
-                       [](const DiskRecord& disk) { return disk.state == DiskState::kOk; });
+                       [](const DiskRecord& disk) { return disk.takes_replicas(); });
   };
   const auto left = static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), stays));
   const auto problem = [&](const std::string& name, ShardId shard_id) -> std::string {
@@ -253,6 +271,8 @@ void PlacementState::EndDrain(NodeRecord& node) {
   for (const MoveId id : active_) {
     MoveRecord& move = moves_.at(id);
     const bool leaves = move.cause == MoveCause::kDrain && move.source.node == node.id;
+    const DiskRecord* disk = Disk(move.source);
+    if (disk && disk->use != DiskUse::kInUse) continue;
     if (leaves && move.stage <= Stage::kSeal) Cancel(move, "the drain was ended");
   }
 }
@@ -277,6 +297,8 @@ CommandResult PlacementState::On(const SetNodeState& change, const Moment& now) 
       const std::string problem = DrainProblem(change.node);
       if (!problem.empty()) return Refuse(Errc::kImpossible, problem);
       drains_began_[change.node] = now.time_ms;
+      // An undrain ends maintenance first, which is right only if that began during the drain.
+      if (format_level_ >= kFormatLevel5) node.maintained_until_ms = 0;
       break;
     }
     case NodeState::kDrained:
@@ -309,10 +331,48 @@ CommandResult PlacementState::On(const Maintain& change, const Moment& now) {
   if (change.for_ms > kLongestMaintenanceMs) {
     return Refuse(Errc::kInvalidArgument, "maintenance lasts a day at most");
   }
-  const bool drains = node.state == NodeState::kDraining || node.state == NodeState::kDrained;
-  if (drains) return Refuse(Errc::kConflict, name + " is being drained");
+  if (node.drains() && format_level_ < kFormatLevel5) {
+    return Refuse(Errc::kConflict, name + " is being drained");
+  }
   node.maintained_until_ms = change.for_ms == 0 ? 0 : now.time_ms + change.for_ms;
   TouchNode(change.node);
+  return Accept();
+}
+
+CommandResult PlacementState::On(const SetDiskUse& change, const Moment& /*now*/) {
+  const auto found = nodes_.find(change.node);
+  const std::string name =
+      "disk " + std::to_string(change.disk) + " of node " + ToString(change.node);
+  if (found == nodes_.end() || change.disk >= found->second.disks.size()) {
+    return Refuse(Errc::kNotFound, name + " does not exist");
+  }
+  NodeRecord& node = found->second;
+  DiskRecord& disk = node.disks[change.disk];
+  if (disk.use == change.use) return Accept(0, "it was so already");
+  if (disk.use == DiskUse::kRemoved || node.state == NodeState::kRemoved) {
+    return Refuse(Errc::kImpossible, name + " was removed");
+  }
+  if (change.use == DiskUse::kRemoved) {
+    if (HoldsReplicas(node.id, disk.incarnation) && !DECREE_BUG_USED_DISK_REMOVED) {
+      return Refuse(Errc::kImpossible, name + " still holds replicas; drain it first");
+    }
+    const auto remains = [&](const DiskRecord& other) {
+      return &other != &disk && other.state == DiskState::kOk && other.use != DiskUse::kRemoved;
+    };
+    if (std::ranges::none_of(node.disks, remains)) {
+      return Refuse(Errc::kImpossible, name + " is its last working disk; remove the node instead");
+    }
+  }
+  SOMETIMES(placement_disk_use_changed);
+  disk.use = change.use;
+  TouchDiskUse(node.id, change.disk);
+  for (const MoveId id : active_) {
+    MoveRecord& move = moves_.at(id);
+    const bool leaves = move.cause == MoveCause::kDrain && move.source.disk == disk.incarnation;
+    if (leaves && !IsDraining(move.source) && move.stage <= Stage::kSeal) {
+      Cancel(move, "the drain was ended");
+    }
+  }
   return Accept();
 }
 

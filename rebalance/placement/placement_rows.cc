@@ -8,6 +8,8 @@
 //   pl                    SplitSettings, once they were changed; from level 3 on
 //   pm + move (8 bytes)   MoveRecord
 //   pa + number (8 bytes) StartMove of an approved plan
+//   ph                    the setting disk_high_percent, once it was set; from level 5 on
+//   pq + node (4 bytes), disk index (4 bytes)   DiskUse, once it was set; from level 5 on
 //   pi + name             RememberAnswer
 //   pt                    slot of the last change of a token
 //   pt + name             TokenEntry
@@ -32,6 +34,7 @@ constexpr char kLeaderZonesRow[] = "pz";
 constexpr char kRootsRow[] = "pr";
 constexpr char kSplitSettingsRow[] = "pl";
 constexpr char kSplitWaitsRow[] = "pw";
+constexpr char kDiskHighMarkRow[] = "ph";
 
 struct Head {
   ClusterId cluster;
@@ -100,6 +103,10 @@ void PlacementState::SetSplitSettings(const SplitSettings& split) {
   if (std::exchange(settings_.split, split) != split) changed_.insert(kSplitSettingsRow);
 }
 
+void PlacementState::TouchDiskHighMark() { changed_.insert(kDiskHighMarkRow); }
+void PlacementState::TouchDiskUse(NodeId node, std::uint32_t disk) {
+  changed_.insert("pq" + BigEndian(node.value, 4) + BigEndian(disk, 4));
+}
 void PlacementState::TouchRoots() { changed_.insert(kRootsRow); }
 void PlacementState::TouchSplitWaits() { changed_.insert(kSplitWaitsRow); }
 void PlacementState::TouchNode(NodeId id) { changed_.insert(RowKey(id)); }
@@ -134,6 +141,12 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(settings_.split);
     case 'w':
       return Encode(split_waits_);
+    case 'h':
+      return Encode(settings_.disk_high_percent);
+    case 'q': {
+      const NodeId node{static_cast<std::uint32_t>(FromBigEndian(id.substr(0, 4)))};
+      return Encode(nodes_.at(node).disks.at(FromBigEndian(id.substr(4))).use);
+    }
     case 'r':
       return Encode(ranges_.roots());
     case 'n':
@@ -182,12 +195,18 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kLeaderZonesRow) return DecodeInto(settings_.leader_zones, value);
   if (key == kSplitSettingsRow) return DecodeInto(settings_.split, value);
   if (key == kSplitWaitsRow) return DecodeInto(split_waits_, value);
+  if (key == kDiskHighMarkRow) return DecodeInto(settings_.disk_high_percent, value);
   if (key.size() < 3 || key[0] != 'p') return false;
   const std::string_view id = std::string_view(key).substr(2);
   if (key[1] == 't') return DecodeInto(tokens_[std::string(id)], value);
   const auto small = static_cast<std::uint32_t>(FromBigEndian(id.substr(0, 4)));
   if (key[1] == 'n' && id.size() == 4) return DecodeInto(nodes_[NodeId{small}], value);
   if (key[1] == 'x' && id.size() == 4) return DecodeInto(differences_[ShardId{small}], value);
+  if (key[1] == 'q' && id.size() == 8) {  // after the node's row
+    std::vector<DiskRecord>& disks = nodes_[NodeId{small}].disks;
+    const std::uint64_t disk = FromBigEndian(id.substr(4));
+    return disk < disks.size() && DecodeInto(disks[disk].use, value);
+  }
   if (key[1] == 'm' && id.size() == 8) {
     return DecodeInto(moves_[MoveId{FromBigEndian(id)}], value);
   }

@@ -12,7 +12,8 @@
 
 namespace decree::rebalance {
 
-enum class SplitCause : std::uint8_t { kSize, kNodes, kLoad, kMax = kLoad };
+// kSpace has no waiting time, so it is never stored.
+enum class SplitCause : std::uint8_t { kSize, kNodes, kLoad, kSpace, kMax = kLoad };
 
 // In replicated time. kNodes concerns the whole store, and is listed under shard 0.
 using SplitWaits = std::map<std::pair<ShardId, SplitCause>, WallMs>;

@@ -7,7 +7,7 @@ namespace {
 
 // How many voters the cluster has room for if no zone may hold more than `per_zone`.
 std::size_t VoterCapacity(const PlacementState& state, std::size_t per_zone) {
-  const auto works = [](const DiskRecord& disk) { return disk.state == DiskState::kOk; };
+  const auto works = [](const DiskRecord& disk) { return disk.takes_replicas(); };
   std::map<std::string, std::size_t> nodes;
   for (const auto& [id, node] : state.nodes()) {
     if (node.state == NodeState::kUp && std::ranges::any_of(node.disks, works)) ++nodes[node.zone];

@@ -6,6 +6,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "rebalance/monitor/quorum.h"
 
 namespace decree::rebalance {
 namespace {
@@ -15,12 +16,18 @@ bool Holds(const std::map<NodeId, bool>& facts, NodeId node) {
   return found != facts.end() && found->second;
 }
 
+template <class Value>
+Value ValueOf(const std::map<Incarnation, Value>& values, Incarnation disk) {
+  const auto found = values.find(disk);
+  return found == values.end() ? Value() : found->second;
+}
+
 }  // namespace
 
 Layout::Layout(const ClusterView& view, Plan& plan) : view_(view), plan_(plan) {
   AddDisks();
   const PlacementState& state = *view.state;
-  shards_.reserve(state.shards().size() + 1);
+  shards_.reserve(state.shards().size() + 1);  // the disks point into it
   for (const ShardRecord& shard : state.shards()) AddShard(shard.id, shard);
   for (const ShardLayout& shard : shards_) mean_count_ += shard.count();
   mean_count_ = shards_.empty() ? 1 : mean_count_ / static_cast<double>(shards_.size());
@@ -41,9 +48,11 @@ void Layout::AddDisks() {
   double capacities = 0;
   bool known = true;
   std::size_t counted = 0;
+  std::map<std::string, std::size_t> zone_ids = {{"", 0}};
   for (const auto& [id, node] : view_.state->nodes()) {
     if (node.state == NodeState::kRemoved) continue;
     const bool up = node.state == NodeState::kUp && id != view_.also_draining;
+    const bool unsteady = view_.HealthOf(id).state == NodeHealth::State::kUnsteady;
     for (const DiskRecord& record : node.disks) {
       DiskLoad disk;
       disk.id = record.incarnation;
@@ -51,11 +60,19 @@ void Layout::AddDisks() {
       disk.index = static_cast<std::size_t>(&record - node.disks.data());
       disk.zone = node.zone;
       disk.capacity = record.capacity_bytes;
-      const auto used = view_.disk_used_bytes.find(disk.id);
-      if (used != view_.disk_used_bytes.end()) disk.used = used->second;
+      disk.first = first_disks_.try_emplace(id, disks_.size()).first->second;
+      disk.zone_id = zone_ids.try_emplace(node.zone, zone_ids.size()).first->second;
+      disk.used = ValueOf(view_.disk_used_bytes, disk.id);
+      disk.leaving = ValueOf(view_.disk_leftover_bytes, disk.id);
+      disk.vitals = ValueOf(view_.disk_vitals, disk.id);
       disk.good = record.state == DiskState::kOk;
       disk.awaited = view_.awaited_disks.contains(disk.id);
-      disk.counted = up && disk.good && !Holds(view_.dead_for_good, id);
+      disk.lost = Holds(view_.dead_for_good, id) || (!disk.good && !disk.awaited);
+      disk.live = !disk.lost && disk.good && Holds(view_.alive, id);
+      disk.draining = node.drains() || id == view_.also_draining ||
+                      record.use != DiskUse::kInUse || disk.id == view_.also_draining_disk;
+      disk.on_probation = unsteady || view_.recently_high_disks.contains(disk.id);
+      disk.counted = up && disk.good && !disk.lost && !disk.draining;
       disk.open = disk.counted && Holds(view_.alive, id) && !view_.maintained.contains(id);
       if (disk.counted) {
         capacities += static_cast<double>(disk.capacity);
@@ -78,9 +95,13 @@ void Layout::AddShard(ShardId id, const ShardRecord& record) {
   shard.id = id;
   shard.epoch = record.entry.epoch;
   if (const auto load = view_.loads.find(id); load != view_.loads.end()) {
-    shard.bytes = load->second.bytes;
+    shard.data_bytes = load->second.bytes;
+    shard.bytes = static_cast<std::uint64_t>(static_cast<double>(shard.data_bytes) *
+                                             load->second.compression);
+    shard.space = load->second.space();
     shard.ops = load->second.ops_per_s;
-    shard.lasting_ops = load->second.lasting_ops_per_s.value_or(shard.ops);
+    shard.lasting_ops =
+        load->second.steady_ops_per_s.value_or(load->second.lasting_ops_per_s.value_or(shard.ops));
     shard.leader = load->second.leader;
   }
   for (const ReplicaPlace& place : record.entry.replicas) {
@@ -89,6 +110,7 @@ void Layout::AddShard(ShardId id, const ShardRecord& record) {
     copy.node = place.node;
     copy.incarnation = place.disk;
     copy.voter = place.voter;
+    copy.stuck = view_.stuck.contains({id, place.replica});
     Put(shard, std::move(copy));
   }
   if (!record.active_move) return;
@@ -114,7 +136,8 @@ void Layout::ApplyMoveInFlight(ShardLayout& shard, const MoveRecord& move) {
   copy.arriving = true;
   Put(shard, std::move(copy));
   if (const DiskIndex disk = shard.copies.back().disk; disk != kNoDisk) {
-    disks_[disk].used += shard.bytes;
+    disks_[disk].used += shard.space;
+    disks_[disk].arriving += shard.space;
   }
 }
 
@@ -125,18 +148,20 @@ void Layout::Put(ShardLayout& shard, Copy copy) {
     DiskLoad& disk = disks_[copy.disk];
     disk.count += shard.count();
     disk.bytes += shard.bytes;
-    disk.shards.insert(disk.shards.end(), shard.id);  // at first they come in order
+    if (!copy.planned) disk.largest = std::max(disk.largest, shard.space);
+    disk.shards.insert(std::ranges::lower_bound(disk.shards, &shard), &shard);
   }
   shard.copies.push_back(std::move(copy));
 }
 
 void Layout::Take(ShardLayout& shard, std::size_t index) {
   const DiskIndex at = shard.copies[index].disk;
+  if (at != kNoDisk && !shard.copies[index].planned) disks_[at].leaving += shard.space;
   if (shard.numbered() && at != kNoDisk) {
     DiskLoad& disk = disks_[at];
     disk.count -= shard.count();
     disk.bytes -= shard.bytes;
-    disk.shards.erase(shard.id);
+    disk.shards.erase(std::ranges::lower_bound(disk.shards, &shard));
   }
   shard.copies.erase(shard.copies.begin() + static_cast<std::ptrdiff_t>(index));
 }
@@ -146,28 +171,40 @@ ShardLayout& Layout::Shard(ShardId id) {
   return *std::ranges::lower_bound(shards_, id, {}, &ShardLayout::id);
 }
 
-bool Layout::IsLost(const Copy& copy) const {
-  if (copy.disk == kNoDisk || Holds(view_.dead_for_good, copy.node)) return true;
-  return !disks_[copy.disk].good && !disks_[copy.disk].awaited;
+DiskIndex Layout::FirstDiskOf(NodeId node) const {
+  const auto found = first_disks_.find(node);
+  return found == first_disks_.end() ? kNoDisk : found->second;
 }
 
-bool Layout::IsLive(const Copy& copy) const {
-  return !IsLost(copy) && disks_[copy.disk].good && Holds(view_.alive, copy.node);
+bool Layout::IsLost(const Copy& copy) const {
+  return copy.disk == kNoDisk || copy.stuck || disks_[copy.disk].lost;
 }
+
+bool Layout::IsLive(const Copy& copy) const { return !IsLost(copy) && disks_[copy.disk].live; }
 
 bool Layout::IsDraining(const Copy& copy) const {
-  if (copy.node == view_.also_draining) return true;
-  const NodeRecord* node = view_.state->Node(copy.node);
-  return node && (node->state == NodeState::kDraining || node->state == NodeState::kDrained);
+  if (copy.disk != kNoDisk) return disks_[copy.disk].draining;
+  return copy.node == view_.also_draining || view_.state->IsDraining({.node = copy.node});
+}
+
+std::string Layout::WhyDraining(const Copy& copy) const {
+  const bool whole = copy.node == view_.also_draining || view_.state->Node(copy.node)->drains();
+  return (whole ? "node " + ToString(copy.node) : NameOf(disks_[copy.disk])) + " is being drained";
+}
+
+bool Layout::CouldLead(const ShardLayout& shard, const Copy& copy) const {
+  if (!copy.voter || copy.arriving || copy.planned || !IsLive(copy)) return false;
+  const ReplicaPlace place{copy.replica, copy.node, copy.incarnation};
+  return disks_[copy.disk].open && UsabilityOf(view_, shard.id, place) == Usability::kUsable;
 }
 
 bool Layout::RestsFromBalance(const ShardLayout& shard) const {
   return shard.failed && view_.time_ms != 0 &&
-         view_.time_ms < RestsUntil(*shard.failed, MoveCause::kBalance, shard.bytes);
+         view_.time_ms < RestsUntil(*shard.failed, MoveCause::kBalance, shard.data_bytes);
 }
 
 std::string Layout::WhyFailed(const ShardLayout& shard) const {
-  const WallMs until = RestsUntil(*shard.failed, MoveCause::kBalance, shard.bytes);
+  const WallMs until = RestsUntil(*shard.failed, MoveCause::kBalance, shard.data_bytes);
   return Describe(*shard.failed, RestsFromBalance(shard) ? until : 0, view_.time_ms);
 }
 
@@ -179,6 +216,7 @@ const Copy* Layout::AwayVoter(const ShardLayout& shard, const Copy* leaving) con
 }
 
 std::string Layout::WhyLost(const Copy& copy) const {
+  if (copy.stuck) return Describe(Gone{GoneCause::kStuck, copy.node});
   const auto why = view_.state->WhyGone({copy.replica, copy.node, copy.incarnation, true});
   return why ? Describe(*why) : "node " + ToString(copy.node) + " is gone";
 }
@@ -209,6 +247,7 @@ std::string Layout::NameOf(const DiskLoad& disk) const {
 }
 
 std::string Layout::WhyAway(const Copy& voter) const {
+  if (voter.stuck) return WhyLost(voter);
   const bool node = Holds(view_.alive, voter.node);
   return (node ? "the disk of its voter on node " : "its voter on node ") + ToString(voter.node) +
          (node ? " has failed" : " does not answer");
@@ -219,8 +258,8 @@ ZoneCollisions Layout::Collisions(const ShardLayout& shard, const Copy* leaving,
   ZoneCollisions collisions;
   if (disk.zone.empty()) return collisions;
   for (const Copy& copy : shard.copies) {
-    const NodeRecord* node = view_.state->Node(copy.node);
-    if (&copy == leaving || !node || node->zone != disk.zone) continue;
+    const DiskIndex at = copy.disk != kNoDisk ? copy.disk : FirstDiskOf(copy.node);
+    if (&copy == leaving || at == kNoDisk || disks_[at].zone_id != disk.zone_id) continue;
     ++collisions.all;
     collisions.live += IsLive(copy);
   }
@@ -228,19 +267,29 @@ ZoneCollisions Layout::Collisions(const ShardLayout& shard, const Copy* leaving,
 }
 
 std::string_view Layout::Obstacle(const ShardLayout& shard, const Copy* leaving,
-                                  const DiskLoad& disk) const {
+                                  const DiskLoad& disk, Room room) const {
   if (!disk.open) return "not_open";
   for (const Copy& copy : shard.copies) {
     if (&copy == leaving ? copy.incarnation == disk.id : copy.node == disk.node) {
       return "node_holds_replica";
     }
   }
-  const auto limit = static_cast<double>(disk.capacity) * kFullShare;
-  const bool full = disk.capacity && static_cast<double>(disk.used + shard.bytes) > limit;
   // A copy that is to leave it would stay: no more bytes than there are.
-  const bool home = std::any_of(shard.copies.begin(), shard.copies.end(),
-                                [&](const Copy& copy) { return IsHome(&copy, disk); });
-  return full && !home ? "disk_full" : "";
+  for (const Copy& copy : shard.copies) {
+    if (!IsHome(&copy, disk)) continue;
+    const bool must_leave = plan_.moves[*copy.planned].goal == Goal::kReplicas;
+    return must_leave || disk.room_promised ? "in_flight" : "";
+  }
+  // One more is for the placement group.
+  const std::uint64_t most = disk.vitals.max_replicas;
+  if (most != 0 && disk.shards.size() + shard.numbered() >= most) return "open_files";
+  return WithinLimit(disk, disk.UsedAfter(shard.space, room), room) ? "" : "disk_full";
+}
+
+bool Layout::WithinLimit(const DiskLoad& disk, std::uint64_t used, Room room) const {
+  constexpr double kSwapLimit = 0.94;  // a node refuses a snapshot at 95 %
+  const double share = room == Room::kForSwap ? kSwapLimit : TargetLimit(settings());
+  return !disk.capacity || static_cast<double>(used) <= share * static_cast<double>(disk.capacity);
 }
 
 std::string Layout::WhyNot(std::string_view rule, const ShardLayout& shard,
@@ -250,9 +299,15 @@ std::string Layout::WhyNot(std::string_view rule, const ShardLayout& shard,
   if (rule == "node_holds_replica") return node + " holds a copy already";
   if (rule == "disk_full") {
     const double share =
-        static_cast<double>(disk.used + shard.bytes) / static_cast<double>(disk.capacity);
+        static_cast<double>(disk.used + shard.space) / static_cast<double>(disk.capacity);
     return name + " would be " + std::to_string(std::lround(share * 100)) +
-           " % full, the limit is " + std::to_string(std::lround(kFullShare * 100)) + " %";
+           " % full, the limit is " + std::to_string(std::lround(TargetLimit(settings()) * 100)) +
+           " %";
+  }
+  if (rule == "in_flight") return "another move of the shard comes first";
+  if (rule == "open_files") {
+    return "the limit of open files allows " + std::to_string(disk.vitals.max_replicas) +
+           " replicas on " + name + "; raise it (ulimit -n)";
   }
   const NodeRecord* record = view_.state->Node(disk.node);
   const NodeState state = record ? record->state : NodeState::kRemoved;
@@ -263,7 +318,7 @@ std::string Layout::WhyNot(std::string_view rule, const ShardLayout& shard,
   if (state == NodeState::kDead || Holds(view_.dead_for_good, disk.node)) return node + " is dead";
   if (!Holds(view_.alive, disk.node)) return node + " does not report";
   if (view_.maintained.contains(disk.node)) return node + " is under maintenance";
-  return name + " has failed";
+  return name + (disk.draining ? " is being drained" : " has failed");
 }
 
 std::string Layout::WhyNoTarget(const ShardLayout& shard, const Copy* leaving) const {
@@ -276,6 +331,7 @@ std::string Layout::WhyNoTarget(const ShardLayout& shard, const Copy* leaving) c
     const std::string_view rule = Obstacle(shard, leaving, disk);
     const bool holds = std::any_of(shard.copies.begin(), shard.copies.end(),
                                    [&](const Copy& copy) { return copy.node == disk.node; });
+    if (rule == "open_files") return WhyNot(rule, shard, disk);
     if (rule == "disk_full" && (!full || share(disk) < share(*full))) full = &disk;
     if (rule == "not_open" && !holds && !closed) closed = &disk;
   }
@@ -291,6 +347,9 @@ DiskIndex Layout::BestTarget(const ShardLayout& shard, const Copy* leaving,
   DiskIndex chosen = kNoDisk;
   for (DiskIndex i = 0; i < disks_.size(); ++i) {
     const DiskLoad& disk = disks_[i];
+    const bool only_level_counts =
+        best && shard.numbered() && !std::get<0>(*best) && std::get<1>(*best).all == 0;
+    if (only_level_counts && disk.CountLevel(shard.count()) > std::get<2>(*best)) continue;
     if (!Obstacle(shard, leaving, disk).empty()) continue;
     const ZoneCollisions collisions = Collisions(shard, leaving, disk);
     if (below && collisions >= *below) continue;
@@ -309,22 +368,25 @@ DiskIndex Layout::BestTarget(const ShardLayout& shard, const Copy* leaving,
 }
 
 void Layout::PlanMove(ShardLayout& shard, std::optional<std::size_t> index, DiskIndex to,
-                      MoveCause cause, std::string reason) {
+                      MoveCause cause, std::string reason, Goal goal, Room room) {
   if (index && Return(shard, *index, to)) return;
   if (index && TakeItsWay(shard, *index, to, reason)) return;
   const Copy leaving = index ? shard.copies[*index] : Copy{};
-  if (leaving.planned) disks_[leaving.disk].used -= shard.bytes;
+  if (leaving.planned) disks_[leaving.disk].used -= shard.space;
   if (index) Take(shard, *index);
   Copy copy;
   copy.node = disks_[to].node;
   copy.incarnation = disks_[to].id;
   copy.voter = !index || leaving.voter;
   copy.planned = leaving.planned.value_or(plan_.moves.size());
-  if (!leaving.planned) PlanLeaving(shard, leaving, cause, std::move(reason)).bytes = shard.bytes;
-  StartMove& start = plan_.moves[*copy.planned].start;
-  start.to = copy.node;
-  start.to_disk = copy.incarnation;
-  disks_[to].used += shard.bytes;
+  if (!leaving.planned) PlanLeaving(shard, leaving, cause, std::move(reason)).goal = goal;
+  PlannedMove& move = plan_.moves[*copy.planned];
+  move.bytes = shard.data_bytes;
+  move.start.to = copy.node;
+  move.start.to_disk = copy.incarnation;
+  move.awaits_room = room == Room::kAfterDepartures;
+  if (move.awaits_room) disks_[to].room_promised = true;
+  disks_[to].used += shard.space;
   Put(shard, std::move(copy));
 }
 
@@ -346,9 +408,10 @@ bool Layout::IsHome(const Copy* copy, const DiskLoad& disk) const {
 bool Layout::Return(ShardLayout& shard, std::size_t index, DiskIndex to) {
   const Copy planned = shard.copies[index];
   if (!IsHome(&planned, disks_[to])) return false;
-  disks_[planned.disk].used -= shard.bytes;
+  disks_[planned.disk].used -= shard.space;
   idle_.insert(*planned.planned);
   Take(shard, index);
+  disks_[to].leaving -= shard.space;
   Put(shard, AtHome(planned));
   return true;
 }
@@ -375,6 +438,7 @@ bool Layout::TakeItsWay(ShardLayout& shard, std::size_t index, DiskIndex to,
   };
   take(gone);
   take(mover);
+  disks_[to].leaving -= shard.space;
   Put(shard, std::move(home));
   Put(shard, std::move(gone));
   return true;
@@ -407,8 +471,10 @@ PlannedMove& Layout::PlanLeaving(const ShardLayout& shard, const Copy& leaving, 
   return move;
 }
 
-void Layout::PlanPromotion(const ShardLayout& shard, const Copy& learner, const std::string& why) {
+void Layout::PlanPromotion(const ShardLayout& shard, const Copy& learner, const std::string& why,
+                           Goal goal) {
   PlannedMove move;
+  move.goal = goal;
   move.start.shard = shard.id;
   move.start.epoch = shard.epoch;
   move.start.to = learner.node;
@@ -420,7 +486,7 @@ void Layout::PlanPromotion(const ShardLayout& shard, const Copy& learner, const 
 
 bool Layout::MayReject(ShardId shard) {
   const auto found = rejections_.find(shard);
-  if (found == rejections_.end() || found->second < view_.reasons_a_shard) return true;
+  if ((found == rejections_.end() ? 0 : found->second) < view_.reasons_a_shard) return true;
   ++plan_.unsaid;
   return false;
 }

@@ -19,22 +19,45 @@ namespace decree::rebalance {
 using DiskIndex = std::size_t;
 inline constexpr DiskIndex kNoDisk = static_cast<DiskIndex>(-1);
 
+// How full a move may make its target.
+enum class Room : std::uint8_t {
+  kNow,              // up to TargetLimit
+  kAfterDepartures,  // the same, once the replicas that are leaving it have gone
+  kForSwap,          // nearly full, because a larger replica leaves it next
+};
+
+struct ShardLayout;
+
 struct DiskLoad {
   Incarnation id;
   NodeId node;
   std::size_t index = 0;  // among the disks of its node
+  DiskIndex first = 0;    // of those; it stands for the node
   std::string zone;
+  std::size_t zone_id = 0;  // 0: it has none
   double weight = 1;           // capacity, relative to the mean
   std::uint64_t capacity = 0;  // 0: unknown
   std::uint64_t used = 0;      // with what is on its way counted
+  std::uint64_t arriving = 0;  // of `used`, by moves in flight, which may be counted twice
+  std::uint64_t leaving = 0;   // of `used`, what moves will free
+  std::uint64_t largest = 0;   // replica
+  DiskVitals vitals;
+  bool room_promised = false;  // a planned move needs what `leaving` frees
+  bool lost = false;           // its copies must be replaced
+  bool live = false;           // it works, and its node reports
+  bool draining = false;
+  bool on_probation = false;   // was above the high mark lately, or its node is unsteady
   bool good = false;           // its node names it, and it works
   bool awaited = false;        // missing, but not for long
   bool counted = false;        // takes part in the mean
   bool open = false;           // may receive copies
   double count = 0;            // copies of numbered shards, each by CountOfCopy
   std::uint64_t bytes = 0;
-  std::set<ShardId> shards;
+  std::vector<ShardLayout*> shards;  // the numbered ones, in order
 
+  std::uint64_t UsedAfter(std::uint64_t more, Room room) const {
+    return used + more - (room == Room::kAfterDepartures ? std::min(used, leaving) : 0);
+  }
   double CountLevel(double more = 0) const { return (count + more) / weight; }
   double ByteLevel(std::uint64_t more = 0) const {
     return static_cast<double>(bytes + more) / weight;
@@ -47,6 +70,7 @@ struct Copy {
   Incarnation incarnation;
   DiskIndex disk = kNoDisk;  // kNoDisk: a disk that nobody knows any more
   bool voter = true;
+  bool stuck = false;
   bool arriving = false;               // by a move in flight
   std::optional<std::size_t> planned;  // by this entry of the plan
 };
@@ -57,7 +81,9 @@ struct ShardLayout {
   std::vector<Copy> copies;
   const FailedMoves* failed = nullptr;  // null: its last move was not rolled back
   bool busy = false;                    // a move is in flight: nothing new can start
-  std::uint64_t bytes = 0;
+  std::uint64_t data_bytes = 0;  // of keys and values
+  std::uint64_t bytes = 0;       // those as compressed: what balance goes by
+  std::uint64_t space = 0;       // with garbage: what a copy takes on a disk
   double ops = 0;          // a second
   double lasting_ops = 0;  // the same over the last half minute
   NodeId leader;
@@ -97,6 +123,7 @@ class Layout {
   std::vector<DiskLoad>& disks() { return disks_; }
   std::vector<ShardLayout>& shards() { return shards_; }  // the placement group last
   ShardLayout& Shard(ShardId id);
+  DiskIndex FirstDiskOf(NodeId node) const;  // kNoDisk: the node is unknown
   const std::vector<PlannedMove>& planned() const { return plan_.moves; }
 
   std::uint32_t Wanted(const ShardLayout& shard) const {  // copies
@@ -108,6 +135,9 @@ class Layout {
   // Its node reports and its disk works.
   bool IsLive(const Copy& copy) const;
   bool IsDraining(const Copy& copy) const;
+  std::string WhyDraining(const Copy& copy) const;
+  // A voter that could lead at once.
+  bool CouldLead(const ShardLayout& shard, const Copy& copy) const;
   bool AnyFailed() const { return !failed_.empty(); }
   // Its last moves were rolled back so recently that balance leaves it alone.
   bool RestsFromBalance(const ShardLayout& shard) const;
@@ -131,7 +161,8 @@ class Layout {
                             const DiskLoad& disk) const;
   // Empty if a copy of the shard may go to that disk while `leaving` goes away; else the rule.
   std::string_view Obstacle(const ShardLayout& shard, const Copy* leaving,
-                            const DiskLoad& disk) const;
+                            const DiskLoad& disk, Room room = Room::kNow) const;
+  bool WithinLimit(const DiskLoad& disk, std::uint64_t used, Room room) const;
   // That rule in words and figures: "disk 3 of node 2 would be 91 % full, the limit is 85 %".
   std::string WhyNot(std::string_view rule, const ShardLayout& shard, const DiskLoad& disk) const;
   // "node 2", or "disk 1 of node 2" if it has several.
@@ -148,9 +179,10 @@ class Layout {
   // is sent there instead, or stays where it is if that is the disk; and a copy that would take the
   // place of one that was to leave takes that one's way instead, which stays.
   void PlanMove(ShardLayout& shard, std::optional<std::size_t> index, DiskIndex to, MoveCause cause,
-                std::string reason);
+                std::string reason, Goal goal = Goal::kReplicas, Room room = Room::kNow);
   void PlanShedding(ShardLayout& shard, std::size_t index, MoveCause cause, std::string reason);
-  void PlanPromotion(const ShardLayout& shard, const Copy& learner, const std::string& why);
+  void PlanPromotion(const ShardLayout& shard, const Copy& learner, const std::string& why,
+                     Goal goal = Goal::kReplicas);
   // Asked before a reason is put into words: a shard is explained only a few times. False: it is
   // counted, and not said.
   bool MayReject(ShardId shard);
@@ -180,6 +212,7 @@ class Layout {
   Plan& plan_;
   std::vector<DiskLoad> disks_;
   std::map<Incarnation, DiskIndex> index_;
+  std::map<NodeId, DiskIndex> first_disks_;
   std::vector<ShardLayout> shards_;
   double mean_count_ = 0;  // of a copy of a numbered shard
   std::map<ShardId, std::size_t> rejections_;

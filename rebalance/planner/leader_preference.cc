@@ -5,12 +5,24 @@
 #include <vector>
 
 #include "kv/base/check.h"
+#include "rebalance/monitor/health_tracker.h"
 
 namespace decree::rebalance {
 namespace {
 
 // Differences below this are not worth a transfer, and a busy machine causes them by itself.
 constexpr Duration kRoundTripNoise = 10ms;
+
+const NodeHealth* HealthIfImpaired(const Layout& layout, NodeId node) {
+  const auto found = layout.view().health.find(node);
+  return found == layout.view().health.end() ? nullptr : &found->second;
+}
+
+// Other voters are measured against such ones.
+bool IsHealthyVoter(const Layout& layout, const Copy& copy) {
+  const NodeHealth* health = HealthIfImpaired(layout, copy.node);
+  return copy.voter && layout.IsLive(copy) && (health == nullptr || !health->unhealthy());
+}
 
 bool InLeaderZone(const Layout& layout, NodeId node) {
   const NodeRecord* record = layout.view().state->Node(node);
@@ -49,7 +61,7 @@ LeaderRating RateByDistance(const Layout& layout, const ShardLayout& shard, Node
   if (!own || *own <= kRoundTripNoise) return {};
   Duration best = *own;
   for (const Copy& copy : shard.copies) {
-    if (!copy.voter || !layout.IsLive(copy)) continue;
+    if (!IsHealthyVoter(layout, copy)) continue;
     best = std::min(best, QuorumRoundTrip(layout.view(), shard, copy.node).value_or(best));
   }
   LeaderRating rating{.round_trip = *own, .best_round_trip = best};
@@ -61,10 +73,14 @@ LeaderRating RateByDistance(const Layout& layout, const ShardLayout& shard, Node
 }  // namespace
 
 LeaderRating RateLeader(const Layout& layout, const ShardLayout& shard, NodeId node) {
+  if (const NodeHealth* health = HealthIfImpaired(layout, node)) {
+    return {.fit = health->unhealthy() ? LeaderFit::kAvoided : LeaderFit::kTolerated,
+            .health = health};
+  }
   if (layout.settings().leader_zones.empty()) return RateByDistance(layout, shard, node);
   if (InLeaderZone(layout, node)) return {.by_zone = true};
   const bool possible = std::ranges::any_of(shard.copies, [&](const Copy& copy) {
-    return copy.voter && layout.IsLive(copy) && InLeaderZone(layout, copy.node);
+    return IsHealthyVoter(layout, copy) && InLeaderZone(layout, copy.node);
   });
   if (!possible) return RateByDistance(layout, shard, node);
   return {.fit = LeaderFit::kAvoided, .by_zone = true};
@@ -72,6 +88,7 @@ LeaderRating RateLeader(const Layout& layout, const ShardLayout& shard, NodeId n
 
 std::string WhyAvoided(NodeId node, const LeaderRating& rating) {
   DECREE_CHECK(rating.fit == LeaderFit::kAvoided);
+  if (rating.health != nullptr) return Describe(node, *rating.health);
   const std::string name = "node " + ToString(node);
   if (rating.by_zone) return name + " is not in leader_zones";
   return name + " is " + std::to_string(rating.round_trip / 1ms) +

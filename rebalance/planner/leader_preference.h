@@ -1,4 +1,5 @@
-// Where a shard's leader should be, apart from load: in `leader_zones`, or else near a quorum.
+// Where a shard's leader should be, apart from load: on a healthy node, and there in
+// `leader_zones` or else near a quorum.
 #pragma once
 
 #include <string>
@@ -13,8 +14,9 @@ enum class LeaderFit : std::uint8_t { kPreferred, kTolerated, kAvoided };
 
 struct LeaderRating {
   LeaderFit fit = LeaderFit::kPreferred;
-  bool by_zone = false;  // `leader_zones` decided
-  // Unless by zone: the round trip to the nearest quorum, from this node and from the best voter.
+  bool by_zone = false;                // `leader_zones` decided
+  const NodeHealth* health = nullptr;  // set if that decided
+  // Otherwise: the round trip to the nearest quorum, from this node and from the best voter.
   Duration round_trip{};
   Duration best_round_trip{};
 };

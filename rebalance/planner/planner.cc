@@ -1,5 +1,6 @@
 #include "rebalance/planner/planner.h"
 
+#include <array>
 #include <xxhash.h>
 
 #include <algorithm>
@@ -8,6 +9,13 @@
 
 namespace decree::rebalance {
 
+std::string_view NameOf(Goal goal) {
+  constexpr std::array kNames = {"replicas", "zones", "space", "leaders", "load", "balance"};
+  return kNames.at(static_cast<std::size_t>(goal));
+}
+
+// A transfer costs almost nothing and cannot worsen the zones or the space. Transfers are therefore
+// planned before the moves for those goals, which may take hours.
 Plan MakePlan(const ClusterView& view, std::size_t limit) {
   Plan plan;
   if (!view.state || !view.state->bootstrapped()) return plan;
@@ -19,8 +27,7 @@ Plan MakePlan(const ClusterView& view, std::size_t limit) {
   PlanPreferredLeaders(layout, plan, limit);
   PlanTransfersByLoad(layout, plan, limit);
   PlanZones(layout, plan, limit);
-  PlanBalance(layout, plan, limit);
-  PlanLoads(layout, plan, limit);
+  PlanMovesForGoals(layout, plan, limit);
   layout.DropIdleMoves();
   if (plan.moves.empty() && !view.state->Moving()) PlanTransfersByCount(layout, plan, limit);
   plan.spread_after = layout.Spread();

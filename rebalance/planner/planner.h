@@ -1,6 +1,5 @@
 // The planner: a cluster view in; moves, each with its reason, and rejected candidates, each with
 // its reason, out. Pure. Its result is a fixed point: after its moves nothing more is planned.
-// Mean rule: a disk's fair load is the mean over disks, weighted by capacity.
 #pragma once
 
 #include <algorithm>
@@ -18,11 +17,25 @@
 
 namespace decree::rebalance {
 
+// What the planner wants, most important first. An action must improve one goal by more than the
+// noise and worsen no earlier one, which makes plans converge.
+enum class Goal : std::uint8_t {
+  kReplicas,  // every group has its replicas, and draining nodes and disks are empty
+  kZones,     // the replicas of a group are in different zones
+  kSpace,     // no disk is above the high mark while another has room
+  kLeaders,   // leaders are on healthy, preferred nodes
+  kLoad,      // no node is near saturation while another has time to spare
+  kBalance,   // replica counts, bytes and leaders are near their means
+};
+std::string_view NameOf(Goal goal);  // "space"
+
 struct PlannedMove {
   StartMove start;
   NodeId from;  // 0: fill-up
   Incarnation from_disk;
   std::uint64_t bytes = 0;
+  Goal goal = Goal::kReplicas;
+  bool awaits_room = false;  // it fits only once other replicas have left its target
 };
 struct RejectedMove {
   ShardId shard;
@@ -34,6 +47,7 @@ struct RejectedMove {
 enum class TransferCause : std::uint8_t {
   kLeaves,  // its node is drained, under maintenance or outside `leader_zones`: not to be put off
   kFar,     // another voter is much nearer to a quorum
+  kHealth,  // its node is slow or unsteady
   kLoad,    // operations are uneven: before any data moves for balance
   kCount,   // leaders are, in an idle cluster where nothing moves
 };
@@ -45,6 +59,10 @@ struct PlannedTransfer {
   ReplicaId to_replica;
   TransferCause cause = TransferCause::kCount;
   std::string reason;
+  Goal goal() const {
+    if (cause == TransferCause::kCount) return Goal::kBalance;
+    return cause == TransferCause::kLoad ? Goal::kLoad : Goal::kLeaders;
+  }
 };
 struct Plan {
   std::vector<PlannedMove> moves;          // in the order they should start
@@ -53,23 +71,21 @@ struct Plan {
   std::size_t unsaid = 0;  // reasons beyond those
   std::size_t more = 0;    // moves after those, of a plan that is shown
   std::uint64_t more_bytes = 0;
+  bool incomplete = false;      // the search has reached ClusterView::max_effort
   bool load_is_uneven = false;  // copies move for it, or would if it lasts
   double spread_before = 0;     // (max - min) / mean of replicas a disk, by capacity
   double spread_after = 0;
 };
 
-// A target disk is never filled above this share of its capacity, reservations counted.
-inline constexpr double kFullShare = 0.85;
-// Byte loads closer than this are even: shards' sizes change all the time.
-inline constexpr std::uint64_t kByteNoise = std::uint64_t{64} << 20;
 // A copy counts once per GiB, and at least once: small shards are balanced by number and large ones
 // by size, with no jump in between. Whole sixteenths keep sums exact.
 inline double CountOfCopy(std::uint64_t bytes) {
   const std::uint64_t sixteenths = bytes >> 26;
   return std::max(1.0, static_cast<double>(sixteenths) / 16);
 }
-// Nodes that lead so many operations a second more or less than their fair share are even.
-inline constexpr double kOpsNoise = 100;
+
+// A plan holds up a worker, so the placement leader's must take much less than an election timeout.
+inline constexpr std::size_t kLeaderEffort = 1'500'000;
 
 // Every move that the rules want, moves in flight counted as done. `limit` bounds the list.
 Plan MakePlan(const ClusterView& view, std::size_t limit);
@@ -81,7 +97,7 @@ struct WaitingMove {
 struct Startable {
   std::vector<PlannedMove> start;
   std::vector<WaitingMove> waiting;  // every other move that was planned or approved
-  bool urgent = false;               // a repair or drain starts or waits for its turn
+  bool urgent = false;               // a repair, a drain or a move for space is due
 };
 // The moves that may start now under the per-disk limits and the one-move-a-shard rule: repairs and
 // drains of `plan`, then those of an approved plan, then balance, as the settings allow.
@@ -97,7 +113,7 @@ double Spread(const ClusterView& view);
 // By what the plan does, not by its figures: the next placement leader gives the same plan the same
 // number. Below 2^40.
 std::uint64_t NumberOf(const Plan& plan);
-// Why not every copy on `view.also_draining` could go elsewhere; empty: all could.
+// Why not every copy on `view.also_draining` or `also_draining_disk` could go elsewhere, or empty.
 std::string DrainObstacle(const ClusterView& view);
 
 }  // namespace decree::rebalance

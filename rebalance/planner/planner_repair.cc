@@ -1,12 +1,18 @@
 #include <algorithm>
+#include <climits>
 #include <tuple>
 
 #include "kv/base/mark.h"
+#include "rebalance/monitor/quorum.h"
 #include "rebalance/move/move_members.h"
 #include "rebalance/planner/planner_passes.h"
 
 namespace decree::rebalance {
 namespace {
+
+bool IsAskedAbout(const ClusterView& view, const Copy& copy) {
+  return copy.node == view.also_draining || copy.incarnation == view.also_draining_disk;
+}
 
 std::size_t LiveVoters(const Layout& layout, const ShardLayout& shard) {
   return static_cast<std::size_t>(
@@ -20,13 +26,13 @@ bool HasQuorum(const Layout& layout, const ShardLayout& shard) {
   return 2 * LiveVoters(layout, shard) > voters;
 }
 
-// The placement group first, since everything hangs on it; then the shards with the fewest live
-// voters.
+// The placement group first, since everything hangs on it; then the shards that can lose the
+// fewest voters.
 std::vector<ShardLayout*> ByUrgency(Layout& layout) {
-  std::vector<std::pair<std::size_t, ShardLayout*>> ranked;
+  std::vector<std::pair<int, ShardLayout*>> ranked;
   for (ShardLayout& shard : layout.shards()) {
     if (shard.busy) continue;
-    ranked.emplace_back(shard.numbered() ? 1 + LiveVoters(layout, shard) : 0, &shard);
+    ranked.emplace_back(shard.numbered() ? MarginOf(layout.view(), shard.id) : INT_MIN, &shard);
   }
   std::sort(ranked.begin(), ranked.end(), [](const auto& a, const auto& b) {
     return std::pair(a.first, a.second->id) < std::pair(b.first, b.second->id);
@@ -38,7 +44,7 @@ std::vector<ShardLayout*> ByUrgency(Layout& layout) {
 
 // A lost copy without a vote is none. As long as the shard names it, its node cannot be removed.
 bool IsNoLossWithout(const Layout& layout, const ShardLayout& shard, const Copy& copy) {
-  return !copy.voter && layout.IsLost(copy) && layout.IsWholeWithout(shard, &copy);
+  return !copy.voter && !copy.stuck && layout.IsLost(copy) && layout.IsWholeWithout(shard, &copy);
 }
 
 // A shard that lacks a copy and is not repaired must say what it waits for.
@@ -66,7 +72,7 @@ void Relocate(Layout& layout, Plan& plan, std::size_t limit, ShardLayout& shard,
     const std::string reason = cause == MoveCause::kRepair
                                    ? layout.WhyLost(copy) + ", " + std::to_string(live) + " of " +
                                          std::to_string(shard.copies.size()) + " copies are left"
-                                   : "node " + ToString(copy.node) + " is being drained";
+                                   : layout.WhyDraining(copy);
     if (to == kNoDisk && IsNoLossWithout(layout, shard, copy)) {
       SOMETIMES(plan_lost_learner_shed);
       layout.PlanShedding(shard, i, cause,
@@ -133,7 +139,7 @@ void Shed(Layout& layout, Plan& plan, std::size_t limit, ShardLayout& shard) {
     const std::string reason =
         std::to_string(shard.copies.size()) + " copies, " + std::to_string(wanted) + " wanted";
     const Settings& settings = layout.settings();
-    const bool asked = copy.node == layout.view().also_draining;  // what a drain would come to
+    const bool asked = IsAskedAbout(layout.view(), copy);  // what a drain would come to
     if (!asked && (cause == MoveCause::kDrain ? !settings.drain : !settings.repair)) {
       layout.Reject(shard, copy.node, NodeId{}, "switched_off", reason);
       return;
@@ -187,7 +193,8 @@ void SpreadVotes(Layout& layout, const NodeZones& zones, const ShardLayout& shar
       return layout.Reject(shard, NodeId{}, copy.node, "switched_off",
                            "a zone has too many votes, and repair is switched off");
     }
-    return layout.PlanPromotion(shard, copy, "takes a vote from a zone that has too many");
+    return layout.PlanPromotion(shard, copy, "takes a vote from a zone that has too many",
+                                Goal::kZones);
   }
 }
 
@@ -195,7 +202,7 @@ void SpreadVotes(Layout& layout, const NodeZones& zones, const ShardLayout& shar
 void ExplainStuckDrain(Layout& layout, const ShardLayout& shard) {
   for (const Copy& copy : shard.copies) {
     if (!layout.IsDraining(copy) || layout.IsLost(copy) || copy.planned || copy.arriving) continue;
-    const std::string reason = "node " + ToString(copy.node) + " is being drained; ";
+    const std::string reason = layout.WhyDraining(copy) + "; ";
     if (!HasQuorum(layout, shard)) {
       layout.Reject(shard, copy.node, NodeId{}, "no_quorum",
                     reason + "too few of its voters are alive to change its members");
@@ -286,7 +293,7 @@ std::string DrainObstacle(const ClusterView& view) {
   for (const ShardLayout& shard : layout.shards()) {
     if (shard.busy || !HasQuorum(layout, shard)) continue;
     for (const Copy& copy : shard.copies) {
-      const bool stays = copy.node == view.also_draining && !copy.arriving &&
+      const bool stays = IsAskedAbout(view, copy) && !copy.arriving &&
                          (layout.IsLost(copy) || layout.IsWholeWithout(shard, &copy));
       if (!stays) continue;
       const auto& disks = layout.disks();
@@ -322,7 +329,8 @@ void PlanZones(Layout& layout, Plan& plan, std::size_t limit) {
       }
       if (WaitsInItsZone(layout, shard, copy, layout.disks()[to])) continue;
       const std::string zone = layout.disks()[copy.disk].zone;
-      layout.PlanMove(shard, i, to, MoveCause::kBalance, "two copies in zone " + zone);
+      layout.PlanMove(shard, i, to, MoveCause::kBalance, "two copies in zone " + zone,
+                      Goal::kZones);
       --i;
     }
   }

@@ -265,6 +265,10 @@ Startable StartableNow(const ClusterView& view, const Plan& plan) {
     if (move.start.cause != MoveCause::kBalance) continue;
     if (!settings.rebalance) {
       starter.Block(move, "switched_off", "rebalance is switched off");
+    } else if (move.awaits_room) {
+      starter.Block(move, "awaits_room", "other replicas must leave its target first");
+    } else if (move.goal == Goal::kSpace) {  // writes would fail if it waited
+      starter.Offer(move);
     } else if (urgent) {
       starter.Block(move, "urgent_first", "repairs, fill-ups and drains go before balance");
     } else if (!view.state->approved().empty()) {
@@ -276,7 +280,8 @@ Startable StartableNow(const ClusterView& view, const Plan& plan) {
     }
   }
   Startable startable = starter.Take();
-  startable.urgent = urgent;
+  startable.urgent =
+      urgent || std::ranges::count(startable.start, Goal::kSpace, &PlannedMove::goal) > 0;
   return startable;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cmath>
 #include <set>
 #include <utility>
 
@@ -25,7 +26,7 @@ constexpr Depth kMaxUncompactedSplits = 3;
 constexpr WallMs kInheritedWaitGraceMs = 60'000;
 
 WallMs HoldTimeOf(SplitCause cause) {
-  constexpr std::array<WallMs, 3> kTimesMs = {60'000, 10'000, 300'000};
+  constexpr std::array<WallMs, 4> kTimesMs = {60'000, 10'000, 300'000, 0};
   return kTimesMs.at(static_cast<std::size_t>(cause));
 }
 
@@ -46,7 +47,7 @@ DiskDemand DemandOfDisks(const PlacementState& state) {
   std::size_t nodes = 0;
   std::size_t disks = 0;
   for (const auto& [id, node] : state.nodes()) {
-    const auto working = std::ranges::count(node.disks, DiskState::kOk, &DiskRecord::state);
+    const auto working = std::ranges::count_if(node.disks, &DiskRecord::takes_replicas);
     if (node.state != NodeState::kUp || working == 0) continue;
     ++nodes;
     disks += static_cast<std::size_t>(working);
@@ -96,9 +97,10 @@ SplitWaits FindCauses(const ClusterView& view, const SplitWaits& earlier) {
 }
 
 std::string ReasonToSplit(SplitCause cause) {
-  constexpr std::array<const char*, 3> kReasons = {"the shard is larger than split_bytes",
-                                                   "there are too few shards for the disks",
-                                                   "the shard is busier than split_ops_per_s"};
+  constexpr std::array<const char*, 4> kReasons = {
+      "the shard is larger than split_bytes", "there are too few shards for the disks",
+      "the shard is busier than split_ops_per_s",
+      "the shard will soon be too large to split on its disk"};
   return kReasons.at(static_cast<std::size_t>(cause));
 }
 
@@ -137,13 +139,15 @@ std::optional<std::pair<std::string, std::string>> WhyLeftAlone(const ClusterVie
   const MoveRecord* last = LastSplitOf(*view.state, shard);
   if (last == nullptr) return std::nullopt;
   const bool done = last->stage == Stage::kDone;
-  const WallMs rest = !done                         ? kRestAfterRollbackMs
-                      : cause == SplitCause::kNodes ? 0
-                                                    : kRestAfterSplitMs;
+  const WallMs rest = !done ? kRestAfterRollbackMs
+                      : cause == SplitCause::kNodes || cause == SplitCause::kSpace
+                          ? 0
+                          : kRestAfterSplitMs;
   if (view.time_ms < last->finished_ms + rest) {
     return {{"resting", done ? "the shard has just split" : "its last split was rolled back"}};
   }
-  if (cause == SplitCause::kSize && done && IsLopsided(view, shard, *last)) {
+  if ((cause == SplitCause::kSize || cause == SplitCause::kSpace) && done &&
+      IsLopsided(view, shard, *last)) {
     return {{"lopsided", "the last split left it nearly whole; it splits once it has doubled"}};
   }
   return std::nullopt;
@@ -154,16 +158,35 @@ std::optional<SplitObstacle> FindFullDisk(const ClusterView& view, const Replica
   const auto& disks = view.state->Node(place.node)->disks;
   const auto disk = std::ranges::find(disks, place.disk, &DiskRecord::incarnation);
   const auto used = view.disk_used_bytes.find(place.disk);
+  const double limit = TargetLimit(view.state->settings());
   if (disk == disks.end() || disk->capacity_bytes == 0 || used == view.disk_used_bytes.end() ||
       static_cast<double>(used->second + bytes) <=
-          kFullShare * static_cast<double>(disk->capacity_bytes)) {
+          limit * static_cast<double>(disk->capacity_bytes)) {
     return std::nullopt;
   }
   return SplitObstacle{
       "disk_full",
-      {Errc::kImpossible, "disk " + disk->path + " of node " + ToString(place.node) +
-                              " would be more than 85 % full with a second copy "
-                              "of the shard; free space first"}};
+      {Errc::kImpossible,
+       "disk " + disk->path + " of node " + ToString(place.node) + " would be more than " +
+           std::to_string(std::lround(100 * limit)) +
+           " % full with a second copy of the shard; free space or add a larger disk"}};
+}
+
+// A split needs room for a second copy. A shard that has outgrown that could leave its disk only
+// for a larger one. Doubling takes four times its size: more data, more reserve, and the copy.
+bool OutgrowsItsDisk(const ClusterView& view, ShardId shard) {
+  constexpr std::uint64_t kLargePart = 10;  // of the capacity
+  const ShardLoad load = LoadOfShard(view, shard);
+  if (!view.state->settings().split.automatic || !load.disk_bytes || load.sweeping ||
+      load.uncompacted_splits > 0)
+    return false;
+  const auto live = static_cast<std::uint64_t>(static_cast<double>(load.bytes) * load.compression);
+  return std::ranges::any_of(view.state->Shard(shard)->entry.replicas,
+                             [&](const ReplicaPlace& place) {
+                               const DiskRecord* disk = view.state->Disk(place);
+                               return disk != nullptr && live > disk->capacity_bytes / kLargePart &&
+                                      FindFullDisk(view, place, 4 * live);
+                             });
 }
 
 // Collects the advice for one view. A disk runs one split at a time.
@@ -188,6 +211,9 @@ class SplitAdviser {
     for_disks == causes.end() ? ExplainTooFewShards() : SplitForDisks(shards, for_disks->second);
     for (const ShardId shard : shards) {
       if (IsBeingCompacted(shard)) advice_.shrinking.insert(shard);
+      if (!state_.IsSplitting(shard) && OutgrowsItsDisk(view_, shard)) {
+        advice_.pending.push_back(Consider(shard, SplitCause::kSpace, view_.time_ms));
+      }
       for (const SplitCause cause : {SplitCause::kSize, SplitCause::kLoad}) {
         const auto since = causes.find({shard, cause});
         if (since == causes.end() || state_.IsSplitting(shard)) continue;
@@ -297,7 +323,7 @@ std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId 
           {Errc::kImpossible, "the replica of " + name + " on node " + ToString(place.node) +
                                   " is not responding or is behind"}};
     }
-    if (auto full = FindFullDisk(view, place, load.bytes + answer_copies)) return full;
+    if (auto full = FindFullDisk(view, place, load.space() + answer_copies)) return full;
   }
   if (load.sweeping && (!during_sweep || view.state->format_level() < kFormatLevel4)) {
     return SplitObstacle{"sweeping",

@@ -40,6 +40,8 @@ bool Scheduler::IsDue(const PlacementState& state, Instant now) const {
 }
 
 void Scheduler::Annotate(ClusterView& view, Instant now) const {
+  view.max_effort = kLeaderEffort;
+  view.search_round = search_round_;
   for (const auto& [shard, at] : placed_) {
     if (IsPlaced(shard, now)) view.placed_leaders.insert(shard);
   }
@@ -52,10 +54,13 @@ Scheduler::Output Scheduler::Run(ClusterView view, Instant now) {
   const PlacementState& state = *view.state;
   planned_at_ = now;
   planned_for_ = VersionOf(state);
+  view.reasons_a_shard = 0;  // nobody would read them
   const Plan plan = MakePlan(view, kPlanLimit);
+  search_round_ = plan.incomplete ? search_round_ + 1 : 0;
   splits_.Observe(view);
   const auto unused = [](const auto& shard) { return shard.second.ops_per_s == 0; };
   const bool idle = plan.moves.empty() && plan.transfers.empty() && splits_.waits().empty() &&
+                    !plan.load_is_uneven && !plan.incomplete &&
                     std::ranges::all_of(view.loads, unused);
   idle_since_ = idle ? std::optional(state.decrees().rbegin()->first) : std::nullopt;
   load_moves_wanted_since_ = plan.load_is_uneven ? std::min(load_moves_wanted_since_, now) : kNever;
@@ -64,7 +69,7 @@ Scheduler::Output Scheduler::Run(ClusterView view, Instant now) {
   const SplitAdvice splits = splits_.Advise(view);
   view.shrinking = splits.shrinking;
   const Startable moves = StartableNow(view, plan);
-  // Splits come after repairs and drains, and before balancing.
+  // Splits come after repairs, drains and moves for space, and before balancing.
   if (moves.urgent || splits.start.empty()) {
     for (const PlannedMove& move : moves.start) {
       const bool keeps_evidence =

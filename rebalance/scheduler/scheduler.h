@@ -29,7 +29,7 @@ class Scheduler {
   void Annotate(ClusterView& view, Instant now) const;
   Output Run(ClusterView view, Instant now);
   void OnProposalEnded();
-  void OnReplicasChanged() { idle_since_.reset(); }
+  void OnViewChanged() { idle_since_.reset(); }
 
   // An operator chose the shard's leader. For some minutes, only a drain or maintenance moves it.
   void OnLeaderPlaced(ShardId shard, Instant now) { placed_[shard] = now; }
@@ -59,6 +59,7 @@ class Scheduler {
   std::size_t proposing_ = 0;
   Instant planned_at_;
   StateVersion planned_for_;
+  std::size_t search_round_ = 0;
   // The last audit record at a plan that had nothing to do. None once a replica has changed.
   std::optional<DecreeKey> idle_since_;
   SplitPlanner splits_;

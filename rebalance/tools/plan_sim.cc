@@ -79,6 +79,30 @@ consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& mo
   return config;
 }
 
+std::vector<AdvanceMove> RemainingStages(const PlacementState& state, MoveRecord move) {
+  const auto config_of = [&](const std::vector<ReplicaPlace>& places) {
+    consensus::Config config;
+    config.epoch = move.epoch.Next();
+    for (const ReplicaPlace& place : places) {
+      (place.voter ? config.voters : config.learners).push_back({place.replica, place.node});
+    }
+    return config;
+  };
+  std::vector<AdvanceMove> stages;
+  for (const Stage stage :
+       {Stage::kAddLearner, Stage::kSnapshot, Stage::kCatchUp, Stage::kVerify, Stage::kSeal,
+        Stage::kActivate, Stage::kPublish, Stage::kCleanUp, Stage::kDone}) {
+    if (!IsLegalSuccessor(move, stage)) continue;
+    move.stage = stage;
+    AdvanceMove& advance = stages.emplace_back(AdvanceMove{move.id, stage});
+    if (stage != Stage::kPublish) continue;
+    advance.members = move.splits() ? config_of(state.Shard(move.shard)->entry.replicas)
+                                    : MembersAfter(state, move);
+    if (move.splits()) *advance.child = config_of(move.split->twins);
+  }
+  return stages;
+}
+
 Result<PlanSim> PlanSim::Make(std::uint32_t replicas, const NodeShape& first,
                               const std::vector<ShardShape>& shards) {
   return Found(replicas, {first}, shards, 1);
@@ -255,16 +279,7 @@ Status PlanSim::Carry(const PlannedMove& planned) {
   start.epoch = state_.Shard(start.shard)->entry.epoch;
   const CommandResult started = Do(start);
   if (started.code != Errc::kOk) return Error(started.code, started.detail);
-  const MoveRecord move = *state_.Move(MoveId{started.version});
-  AdvanceMove advance;
-  advance.move = move.id;
-  for (const Stage stage :
-       {Stage::kAddLearner, Stage::kSnapshot, Stage::kCatchUp, Stage::kVerify, Stage::kSeal,
-        Stage::kActivate, Stage::kPublish, Stage::kCleanUp, Stage::kDone}) {
-    if (!IsLegalSuccessor(*state_.Move(move.id), stage)) continue;
-    advance.stage = stage;
-    advance.members = std::nullopt;
-    if (stage == Stage::kPublish) advance.members = MembersAfter(state_, move);
+  for (const AdvanceMove& advance : RemainingStages(state_, *state_.Move({started.version}))) {
     if (Status done = ToStatus(Do(advance)); !done) return done;
   }
   return {};

@@ -38,6 +38,8 @@ struct SettleReport {
 // The shard's members once the move has ended, as its Seal would name them: fill-ups stay learners
 // until they make an odd number of voters.
 consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& move);
+// The commands that carry a move or split to its end.
+std::vector<AdvanceMove> RemainingStages(const PlacementState& state, MoveRecord move);
 
 class PlanSim {
  public:

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "rebalance/placement/display_text.h"
+#include "rebalance/tools/generated_cluster.h"
 #include "rebalance/tools/plan_script.h"
 
 namespace decree::rebalance {
@@ -30,6 +31,10 @@ Each disk is given as its capacity in bytes. "count" repeats an entry. Nodes are
 and shards from 0, in the order listed. All shards start on node 1; with "spread" they start fully
 replicated and evenly distributed. At the start and after each event, the simulator applies the
 planned moves until the plan is empty.
+
+With --generate, it instead runs the monitor, the planner and the scheduler on random clusters with
+growth, faults and noisy reports. Each must settle, pass an independent check, and then move no data
+for a day.
 
 Exit status: 0 on success, 1 if the planner did not converge or an event was refused, 2 for invalid
 input.)";
@@ -160,6 +165,30 @@ Result<std::string> ReadAll(const std::string& path) {
   return std::string(std::istreambuf_iterator<char>(file), {});
 }
 
+int Generate(std::uint64_t first, std::uint64_t count, Duration interval, bool each) {
+  std::size_t failed = 0, moves = 0, splits = 0, transfers = 0, searched = 0, optimal = 0;
+  for (std::uint64_t seed = first; seed - first < count; ++seed) {
+    const TrialResult trial = RunGeneratedCluster(seed, interval);
+    for (const DecreeRecord& decree : trial.decrees) {
+      if (!each || (decree.move && decree.kind != "move_intent")) continue;
+      std::cout << "  " << decree.time_ms / 1000 << " s " << decree.kind
+                << (decree.shard ? " shard " + ToString(*decree.shard) : "") << ": "
+                << DisplayText(decree.reason) << "\n";
+    }
+    if (trial.fault) std::cout << "seed " << seed << ": " << *trial.fault << std::endl;
+    failed += trial.fault.has_value();
+    moves += trial.counts.moves - trial.counts.splits;
+    splits += trial.counts.splits;
+    transfers += trial.transfers_at_rest;
+    searched += trial.optimal.has_value();
+    optimal += trial.optimal.value_or(false);
+  }
+  std::cout << count << " clusters, " << failed << " failed; " << moves << " moves, " << splits
+            << " splits, " << transfers << " leader transfers at rest; " << optimal << " of "
+            << searched << " tiny ones have as few high disks as an exhaustive search\n";
+  return failed == 0 ? 0 : 1;
+}
+
 int Main(int argc, char** argv) {
   CLI::App app(kHelp, "decree-plan-sim");
   std::string file;
@@ -168,11 +197,19 @@ int Main(int argc, char** argv) {
   app.add_option("FILE", file, "Cluster description. Reads standard input if omitted or -.");
   app.add_flag("--json", as_json, "Print all statistics, moves and disks as JSON.");
   app.add_flag("--moves", each, "Print each planned and rejected move with its reason.");
+  std::uint32_t clusters = 0, seed = 1, interval_s = 300;
+  CLI::Option* generate = app.add_option("--generate", clusters, "Number of random clusters.");
+  generate->check(CLI::Range(1, 100'000'000))->excludes("FILE")->excludes("--json");
+  app.add_option("--seed", seed, "Seed of the first cluster. Default: 1.")->needs(generate);
+  app.add_option("--interval", interval_s, "Seconds between plans during the day. Default: 300.")
+      ->check(CLI::Range(1, 3600))
+      ->needs(generate);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
+  if (clusters > 0) return Generate(seed, clusters, std::chrono::seconds(interval_s), each);
   const Result<std::string> text = ReadAll(file);
   if (!text) return Bad(text.error());
   const Result<PlanScript> script = ReadPlanScript(*text);

@@ -1,5 +1,6 @@
 #include "server/net/worker.h"
 
+#include <fstream>
 #include <pthread.h>
 #include <sys/eventfd.h>
 #include <time.h>
@@ -146,6 +147,17 @@ bool Worker::UseSpareTime(bool free) {
 
 // CLOCK_BOOTTIME counts suspend: a paused machine must notice how much time went by.
 Instant Worker::Now() { return Instant{ReadClock(CLOCK_BOOTTIME)}; }
+
+// The wait includes throttling by a cgroup. Without /proc, only the CPU time counts.
+std::optional<Duration> Worker::BusyTime() {
+  std::ifstream statistics("/proc/thread-self/schedstat");
+  statistics.imbue(std::locale::classic());
+  std::int64_t ran_ns = 0;
+  if (std::int64_t waited_ns = 0; statistics >> ran_ns >> waited_ns) {
+    cpu_wait_ = Duration(waited_ns);
+  }
+  return Duration(ReadClock(CLOCK_THREAD_CPUTIME_ID)) + cpu_wait_;
+}
 
 WallMs Worker::WallNow() { return static_cast<WallMs>(ReadClock(CLOCK_REALTIME) / 1'000'000); }
 

@@ -28,6 +28,7 @@ class Worker final : public Executor {
   void Cancel(TimerId timer) override { timers_.Cancel(timer); }
   Instant Now() override;
   WallMs WallNow() override;
+  std::optional<Duration> BusyTime() override;
   std::uint64_t RandomWord() override { return random_.Next(); }
 
   // For a task that writes out a buffer. On this worker it waits until nothing else is ready, or
@@ -69,6 +70,7 @@ class Worker final : public Executor {
   std::uint64_t wake_up_count_ = 0;  // only a buffer to read into
   TimerQueue timers_;
   Random random_;
+  Duration cpu_wait_{};  // as last read
 
   std::mutex mutex_;
   std::vector<Task> mailbox_;

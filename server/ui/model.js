@@ -133,7 +133,7 @@ export function troubled({shards, nodes, cluster}) {
 // of disks that are to hold something.
 export function disksOf({shards, nodes}) {
   const disks = nodes.filter((node) => node.state !== 'removed').flatMap((node) =>
-    node.disks.map((disk) => ({
+    node.disks.filter((disk) => disk.state !== 'removed').map((disk) => ({
       ...disk, node, copies: 0, bytes: 0, key: `${node.id}:${disk.id}`,
       counted: disk.state === 'ok' && !['dead', 'draining', 'drained'].includes(node.state),
     })));

@@ -30,9 +30,10 @@ function updateUsage({element}, disk) {
   const full = isKnown ? Math.round(100 * disk.used_bytes / disk.capacity_bytes) : null;
   const used = isKnown ? `${bytes(disk.used_bytes)} of ${bytes(disk.capacity_bytes)} used` :
     'usage unknown';
-  say(element, disk.state === 'failed' ? 'failed' : isKnown ? `${full} %` : '–');
+  say(element, disk.state !== 'ok' ? disk.state : isKnown ? `${full} %` : '–');
   mark(element, 'title', `${disk.path}: ${used}`);
-  mark(element, 'data-state', disk.state === 'failed' || full > 85 ? 'bad' : null);
+  const isBad = disk.state === 'failed' || (disk.high ?? full > 85);
+  mark(element, 'data-state', isBad ? 'bad' : null);
 }
 
 const isLeaving = (node) => ['draining', 'drained'].includes(node.state);
@@ -55,12 +56,12 @@ function create(node) {
   const number = (...children) => make('td', {class: 'number'}, ...children);
   const row = {node, name: make('b'), state: make('span', {class: 'state'}), link: make('a'),
                copies: make('td', {class: 'replicas'}), bytes: make('td'), usage: number(),
-               leads: number(), operations: number(), cpu: make('span'), memory: make('small'),
-               version: make('span'), uptime: make('small')};
+               leads: number(), operations: make('span'), busy: make('small'), cpu: make('span'),
+               memory: make('small'), version: make('span'), uptime: make('small')};
   row.drain = make('button', {onclick: () => switchDrain(row)});
   row.element = make('tr', {'data-node': node.id},
     make('th', {class: 'who', scope: 'row'}, row.name, row.state, row.link), row.copies, row.bytes,
-    row.usage, row.leads, row.operations, number(row.cpu, row.memory),
+    row.usage, row.leads, number(row.operations, row.busy), number(row.cpu, row.memory),
     number(row.version, row.uptime), number(row.drain));
   return row;
 }
@@ -88,8 +89,10 @@ function updateProcess(row, process) {
 function update(row, {node, disks, isLinked}) {
   row.node = node;
   say(row.name, `Node ${node.id}`);
-  say(row.state, node.state);
-  mark(row.state, 'data-state', {up: 'good', dead: 'bad', suspect: 'bad'}[node.state] ?? 'warn');
+  const isUnhealthy = node.state === 'up' && (node.health ?? 'healthy') !== 'healthy';
+  const state = isUnhealthy ? node.health : node.state;
+  say(row.state, state);
+  mark(row.state, 'data-state', {up: 'good', dead: 'bad', suspect: 'bad'}[state] ?? 'warn');
   const zone = node.zone && `zone ${node.zone}`;
   const name = node.name === `node-${node.id}` ? '' : node.name;
   say(row.link, [name, zone, hostOf(node)].filter(Boolean).join(', '));
@@ -101,6 +104,7 @@ function update(row, {node, disks, isLinked}) {
        updateUsage);
   say(row.leads, count(node.leaders));
   say(row.operations, answers(node) ? rate(node.ops_per_s) : '–');
+  say(row.busy, typeof node.load === 'number' ? `load ${Math.round(100 * node.load)} %` : '');
   updateProcess(row, answers(node) ? processOf(node.id) : null);
   say(row.drain, isLeaving(node) ? 'Undrain' : 'Drain');
   mark(row.drain, 'aria-label', `${isLeaving(node) ? 'Undrain' : 'Drain'} node ${node.id}`);

@@ -56,7 +56,7 @@ function paint() {
   if (!plan) return find('#plan-view').replaceChildren();
   say(runButton, `Run ${workOf(plan.moves.length, plan.transfers.length)}`);
   const name = (item) => shardName(item.shard);
-  const why = (item) => displayText(item, 'reason');
+  const why = (item) => (item.goal ? `${item.goal}: ` : '') + displayText(item, 'reason');
   return find('#plan-view').replaceChildren(
     make('p', {}, sumOf(plan)),
     ...partOf('Moves', plan.moves, (move) => [name(move), wayOf(move), why(move)], true),

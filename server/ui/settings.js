@@ -12,6 +12,7 @@ const DESCRIPTIONS = {
   split_ops_per_s: 'Requests per second above which a shard splits',
   replicas: 'Replicas per shard',
   threshold_percent: 'Deviation from the mean at which balancing starts, in percent',
+  disk_high_percent: 'Disk use above which replicas leave a disk, in percent',
   move_rate_bytes_per_s: 'Copy rate limit per disk, in bytes per second',
   moves_per_disk: 'Concurrent moves per disk, in each direction',
   dead_node_delay_s: 'Delay before the replicas of a dead node are replaced, in seconds',

@@ -25,7 +25,9 @@ TEST(FoundingTest, AShardHasAnOddNumberOfVotersOnDifferentNodes) {
   for (std::uint32_t nodes = 1; nodes <= 7; ++nodes) {
     for (std::uint32_t replicas = 1; replicas <= 5; ++replicas) {
       const ShardMap map = FirstMap(FoundingIn(std::string(nodes, 'a'), replicas, 2)).value();
-      EXPECT_EQ(map.placement.replicas.size(), nodes < 3 ? 1U : 3U);
+      EXPECT_EQ(map.placement.replicas.size(), nodes < 3                       ? 1U
+                                               : std::min(nodes, replicas) < 5 ? 3U
+                                                                               : 5U);
       std::map<Incarnation, int> on_disk;
       for (const ShardEntry& shard : map.shards) {
         std::set<NodeId> homes;

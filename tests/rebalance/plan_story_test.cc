@@ -253,7 +253,7 @@ class Telling {
   void CheckRoom(const SettleReport& report,
                  const std::map<Incarnation, std::uint64_t>& before) const {
     const auto after = BytesOfDisks();
-    const auto most = kFullShare * static_cast<double>(story_.disk_bytes);
+    const auto most = 0.85 * static_cast<double>(story_.disk_bytes);
     for (const PlannedMove& move : report.moves) {
       if (move.from_disk == move.start.to_disk || move.bytes == 0) continue;
       const std::uint64_t now = after.at(move.start.to_disk);

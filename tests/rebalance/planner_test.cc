@@ -213,7 +213,7 @@ TEST(PlannerTest, ADiskIsNeverFilledAbove85Percent) {
   cluster.Join(2);
   const std::uint64_t capacity = cluster.state.Node(NodeId{2})->disks[0].capacity_bytes;
   cluster.view.disk_used_bytes[Incarnation{200}] =
-      static_cast<std::uint64_t>(static_cast<double>(capacity) * kFullShare) - 5 * kMiB;
+      static_cast<std::uint64_t>(static_cast<double>(capacity) * 0.85) - 5 * kMiB;
   const Plan plan = cluster.MakeIt();
   EXPECT_EQ(plan.moves.size(), 6u) << "five shards of a MiB and the empty placement group";
   ASSERT_FALSE(plan.rejected.empty());

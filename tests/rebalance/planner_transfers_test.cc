@@ -183,16 +183,12 @@ TEST_F(LoadTest, AnIdleClusterDoesNotFlap) {
   EXPECT_TRUE(cluster_.MakeIt().transfers.empty());
 }
 
-TEST_F(LoadTest, LoadFollowsCapacity) {
+TEST_F(LoadTest, ALargerDiskAttractsNoRequests) {
   NodeRecord big = MakeNode(3);
-  big.disks[0].capacity_bytes *= 2;
+  big.disks[0].capacity_bytes *= 4;
   cluster_.Do(RegisterNode{big});
   for (auto& [shard, load] : cluster_.view.loads) load.ops_per_s = 100;
-  for (const PlannedTransfer& transfer : cluster_.MakeIt().transfers) {
-    EXPECT_EQ(transfer.to, NodeId{3});
-    cluster_.HandOver(transfer);
-  }
-  EXPECT_NEAR(cluster_.OpsOf(3), 1600, 1600 * 0.2);
+  EXPECT_TRUE(cluster_.MakeIt().transfers.empty());
 }
 
 TEST_F(LoadTest, LoadIsEvenedOutBeforeDataMoves) {

@@ -99,11 +99,12 @@ class LintCacheTest(InDirectory):
 
 
 class CiTest(InDirectory):
-    def run_ci(self, test_script):
+    def run_ci(self, test_script, lint_script="true"):
         (self.root / ".ci").mkdir()
         shutil.copy(SCRIPTS.parent / ".ci/run", self.root / ".ci")
         write_program(self.root / "scripts/test.sh", test_script)
-        write_program(self.root / "scripts/lint.sh", "true")
+        write_program(self.root / "scripts/lint.sh", lint_script)
+        write_program(self.root / "scripts/install-deps.sh", "true")
         return subprocess.run([self.root / ".ci/run"], text=True, capture_output=True, check=False)
 
     def test_the_last_lines_name_each_failed_stage_and_test(self):
@@ -117,6 +118,11 @@ class CiTest(InDirectory):
         self.assertEqual(done.stdout.splitlines()[-5:], [
             "FAILED stage: tests", "  LogTest.Syncs", "  store_test (Failed)",
             "FAILED stage: tsan", "  10_moves.drain (2.0 s): too late"])
+
+    def test_it_waits_for_the_linters(self):
+        done = self.run_ci("true", "sleep 0.3; echo 'FAILED: mypy'; exit 1")
+        self.assertEqual((done.returncode, done.stdout.splitlines()[-2:]),
+                         (1, ["FAILED stage: lint", "  mypy"]))
 
     def test_it_passes_if_every_stage_does(self):
         done = self.run_ci("true")

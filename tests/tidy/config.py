@@ -255,13 +255,32 @@ COVERED_BY = {
         ("tests/rebalance/display_text_test.cc", "the translation table"),
     "rebalance/planner/layout.cc":
         ("tests/rebalance/planner_test.cc", "the planner's view of things"),
-    "rebalance/planner/leading.cc":
-        ("tests/rebalance/planner_transfers_test.cc", "who leads how much"),
     "rebalance/move/move.cc":
         ("tests/rebalance/move_stages_test.cc", "a test a stage and error edge"),
     "rebalance/placement/placement.cc":
         ("tests/rebalance/placement_rows_test.cc", "apply, rows, audit log"),
-    "rebalance/planner/planner_balance.cc": ("tests/rebalance/planner_test.cc", "the mean rule"),
+    "rebalance/planner/planner_moves.cc":
+        ("tests/rebalance/goals_test.cc", "moves and swaps for each goal"),
+    "rebalance/planner/move_rules.cc":
+        ("tests/rebalance/planner_rejects_test.cc", "each rule explains itself"),
+    "rebalance/move/move_tracker.cc":
+        ("tests/node/placement/move_driver_test.cc", "stalls and progress of whole moves"),
+    "rebalance/scheduler/scheduler.cc":
+        ("tests/node/placement/placement_leader_test.cc", "what starts when"),
+    "server/node/admin/admin_alarms.cc":
+        ("tests/sim/scenarios/scenario_placement_test.cc", "alarms of whole nodes"),
+    "server/node/admin/stop_check.cc":
+        ("tests/sim/scenarios/scenario_placement_test.cc", "it waits for real reports"),
+    "rebalance/monitor/health_tracker.cc":
+        ("tests/rebalance/cluster_monitor_test.cc", "part of the view"),
+    "rebalance/monitor/quorum.cc":
+        ("tests/rebalance/cluster_monitor_test.cc", "part of the view"),
+    "rebalance/monitor/shard_estimates.cc":
+        ("tests/rebalance/cluster_monitor_test.cc", "part of the view"),
+    "rebalance/tools/cluster_model.cc":
+        ("tests/rebalance/generated_cluster_test.cc", "part of a trial"),
+    "rebalance/tools/layout_checker.cc":
+        ("tests/rebalance/generated_cluster_test.cc", "part of a trial"),
     "rebalance/planner/planner_repair.cc":
         ("tests/rebalance/planner_test.cc", "fill-up, repair, drain"),
     "server/node/admin/admin_changes.cc":

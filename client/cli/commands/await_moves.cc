@@ -51,7 +51,8 @@ class MoveProgressPrinter {
   bool line_open_ = false;
 };
 
-Status PollDrain(Context& context, const std::string& id) {
+Status PollDrain(Context& context, const std::string& id, std::optional<std::uint32_t> disk,
+                 const std::string& name) {
   MoveProgressPrinter printer(context.err, context.err_is_terminal, false, "drain");
   for (;;) {
     const auto began = PollClock::now();
@@ -63,10 +64,11 @@ Status PollDrain(Context& context, const std::string& id) {
     const auto is_wanted = [&id](const json::value& node) { return Field(node, "id") == id; };
     const auto* const node = std::find_if(list.begin(), list.end(), is_wanted);
     if (node == list.end()) return Error(Errc::kNotFound, "node " + id + " does not exist");
-    if (Field(*node, "state") == "up") {
-      return Error(Errc::kConflict, "the drain of node " + id + " was cancelled");
-    }
-    const RemainingMoves remaining = RemainingOnNode(*moves, *node);
+    const json::value* part = disk ? List(*node, "disks").if_contains(*disk) : nullptr;
+    const std::string state = Field(part != nullptr ? *part : *node, "state");
+    if (state == "up" || state == "ok" || state == "failed")
+      return Error(Errc::kConflict, "the drain of " + name + " was cancelled");
+    const RemainingMoves remaining = RemainingOnNode(*moves, *node, part);
     printer.Show(remaining);
     if (remaining.moves == 0) return {};
     PauseAfterPoll(began);
@@ -140,16 +142,19 @@ Status PollRebalance(Context& context) {
 
 }  // namespace
 
-int AwaitDrain(Context& context, std::uint32_t node) {
+int AwaitDrain(Context& context, std::uint32_t node, std::optional<std::uint32_t> disk) {
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   const std::string id = std::to_string(node);
-  const Status drained = PollDrain(context, id);
+  const std::string name = (disk ? "disk " + std::to_string(*disk) + " of node " : "node ") + id;
+  const std::string undo =
+      disk ? "disk undrain " + id + " " + std::to_string(*disk) : "node undrain " + id;
+  const Status drained = PollDrain(context, id, disk, name);
   if (!drained && Interrupted()) {
     return context.FailWith(kExitInterrupted, "interrupted; the drain continues",
-                            "to cancel it, run `decree node undrain " + id + "`");
+                            "to cancel it, run `decree " + undo + "`");
   }
   if (!drained) return context.Fail(drained.error());
-  if (!context.json_wanted()) context.out << "node " << id << " is drained\n";
+  if (!context.json_wanted()) context.out << name << " is drained\n";
   return kExitOk;
 }
 

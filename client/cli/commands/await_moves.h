@@ -9,8 +9,8 @@ namespace decree::cli {
 
 // Each returns the exit status.
 
-// Until the node is drained. Progress goes to standard error.
-int AwaitDrain(Context& context, std::uint32_t node);
+// Until the node, or that disk of it, is drained. Progress goes to standard error.
+int AwaitDrain(Context& context, std::uint32_t node, std::optional<std::uint32_t> disk = {});
 // Until a node under maintenance leads no shard and is the only voter of none.
 int AwaitMaintenance(Context& context, std::uint32_t node);
 // Until no move is active or about to start. Progress goes to standard output.

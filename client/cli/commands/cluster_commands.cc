@@ -1,4 +1,4 @@
-// status, node list|drain|undrain|remove
+// status, node list|check-stop|drain|undrain|remove
 #include <iostream>
 
 #include "client/cli/commands/await_moves.h"
@@ -41,6 +41,10 @@ std::vector<std::string> ReplicationWarnings(const json::value& cluster) {
     warnings.push_back(FormatCount(shards) + " of " + FormatCount(Number(cluster, "shards")) +
                        " shards have fewer live replicas than configured; see `decree node list`");
   }
+  if (std::min(nodes, configured) >= 5 && Number(cluster, "placement_replicas") < 5) {
+    warnings.emplace_back(
+        "the placement group tolerates only one failure until the cluster is at format level 5");
+  }
   return warnings;
 }
 
@@ -64,6 +68,10 @@ int ShowStatus(Context& context) {
     add(plain ? "lacking a copy" : "missing a replica", Field(*cluster, "shards_missing_copies"));
   }
   add("without leader", Field(*cluster, "shards_leaderless"));
+  if (!plain && At(*cluster, "failures_tolerated").is_number()) {
+    const double margin = Number(*cluster, "failures_tolerated");
+    add("failures tolerated", margin < 0 ? "none; a shard cannot write" : FormatCount(margin));
+  }
   add("moves active", Field(*cluster, "moves_active"));
   add("rebalance", Field(*cluster, "rebalance"));
   for (const char* other : {"repair", "drain"}) {
@@ -153,6 +161,7 @@ struct NodeArgs {
   std::string node;  // ID or name
   std::string time;  // drain: maintenance for so long; empty: for good
   bool wait = false;
+  bool safe = false;
 };
 
 int DrainNode(Context& context, const NodeArgs& args) {
@@ -171,7 +180,9 @@ int DrainNode(Context& context, const NodeArgs& args) {
   if (!time) return context.Fail(time.error());
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
   const char* const state = context.format() == Format::kPlain ? "" : " is in maintenance and";
-  exit = context.AdminDo("POST", target, json::object{{"for_s", seconds}},
+  json::object body{{"for_s", seconds}};
+  if (args.safe) body["safe"] = true;  // releases before 0.5.0 refuse the field
+  exit = context.AdminDo("POST", target, body,
                          "node " + number + state + " gives up its leaderships for " + args.time);
   if (exit != kExitOk || !args.wait) return exit;
   context.out.flush();
@@ -190,8 +201,10 @@ void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
       const auto node = ResolveNode(c, args->node, &exit);
       if (!node) return exit;
       const std::string number = std::to_string(*node);
-      return c.AdminDo("POST", "/v1/admin/nodes/" + number + ":" + action, json::value(),
-                       "node " + number + " " + done);
+      const auto answer = c.Admin("POST", "/v1/admin/nodes/" + number + ":" + action, {}, &exit);
+      if (!answer) return exit;
+      const bool draining = At(*answer, "draining") == true;
+      return c.ShowDone(*answer, "node " + number + " " + (draining ? "is still draining" : done));
     };
   });
 }
@@ -209,8 +222,34 @@ void AddDrain(CLI::App* group, Context& context) {
   drain->add_flag("--wait", args->wait,
                   "Show progress and an ETA until the node is drained. With --for, wait until it "
                   "leads no shard.");
+  drain->add_flag("--safe", args->safe,
+                  "Refuse if a shard could not write without this node and those in maintenance.")
+      ->needs("--for");
   drain->callback(
       [&context, args] { context.run = [args](Context& c) { return DrainNode(c, *args); }; });
+}
+
+int CheckStop(Context& context, const std::vector<std::string>& nodes) {
+  int exit = kExitOk;
+  std::string ids;
+  for (const std::string& name : nodes) {
+    const auto node = ResolveNode(context, name, &exit);
+    if (!node) return exit;
+    ids += (ids.empty() ? "" : ",") + std::to_string(*node);
+  }
+  const auto verdict = context.AdminGet("/v1/admin/nodes:check-stop?nodes=" + ids, &exit);
+  if (!verdict) return exit;
+  context.ShowDone(*verdict, Field(*verdict, "reason"));
+  return At(*verdict, "safe") == true ? kExitOk : kExitError;
+}
+
+void AddCheckStop(CLI::App* group, Context& context) {
+  auto nodes = std::make_shared<std::vector<std::string>>();
+  auto* command = group->add_subcommand(
+      "check-stop", "Exit with 1 unless the cluster can write without these nodes.");
+  command->add_option("NODE", *nodes, "Node IDs or names.")->required();
+  command->callback(
+      [&context, nodes] { context.run = [nodes](Context& c) { return CheckStop(c, *nodes); }; });
 }
 
 }  // namespace
@@ -222,6 +261,7 @@ void AddClusterCommands(CLI::App& app, Context& context) {
   auto* node = app.add_subcommand("node", "List, drain and remove nodes.");
   node->require_subcommand(1);
   node->add_subcommand("list", "List all nodes.")->callback([&context] { context.run = NodeList; });
+  AddCheckStop(node, context);
   AddDrain(node, context);
   AddNodeAction(node, context, "undrain", "Allow a node to receive replicas again.",
                 "takes replicas again");

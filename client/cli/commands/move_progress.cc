@@ -51,18 +51,22 @@ RemainingMoves RemainingInCluster(const json::value& active_moves, const json::v
   return remaining;
 }
 
-RemainingMoves RemainingOnNode(const json::value& active_moves, const json::value& node) {
+RemainingMoves RemainingOnNode(const json::value& active_moves, const json::value& node,
+                               const json::value* disk) {
+  const json::value& part = disk != nullptr ? *disk : node;
   RemainingMoves remaining;
   double copied = 0;
   for (const json::value& move : List(active_moves, "moves")) {
     if (Field(move, "from") != Field(node, "id")) continue;
+    if (disk != nullptr && Field(move, "from_disk") != Field(*disk, "id")) continue;
     AddActiveMove(move, &remaining);
     copied += Number(move, "bytes_done");
   }
-  if (Field(node, "state") == "drained" || Field(node, "state") == "removed") return {};
+  if (Field(part, "state") == "drained" || Field(part, "state") == "removed") return {};
   // The placement group's replica is not among the node's `replicas`, and may be the last to go.
-  remaining.moves = std::max({Number(node, "replicas"), remaining.active, 1.0});
-  remaining.bytes = std::max(0.0, Number(node, "bytes") - copied);
+  remaining.moves = std::max({Number(part, "replicas"), remaining.active, 1.0});
+  remaining.bytes =
+      std::max(0.0, Number(part, disk != nullptr ? "replica_bytes" : "bytes") - copied);
   return remaining;
 }
 

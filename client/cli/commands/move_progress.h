@@ -20,7 +20,8 @@ struct RemainingMoves {
 // The arguments are responses of /v1/admin/moves?ended=0, /v1/admin/plan (null if unknown) and one
 // element of /v1/admin/nodes. Planned moves of a kind that is switched off do not count.
 RemainingMoves RemainingInCluster(const json::value& active_moves, const json::value& plan);
-RemainingMoves RemainingOnNode(const json::value& active_moves, const json::value& node);
+RemainingMoves RemainingOnNode(const json::value& active_moves, const json::value& node,
+                               const json::value* disk = nullptr);
 
 // Progress is relative to the most work that was seen, as the cluster records no start of a
 // rebalance.

@@ -18,6 +18,39 @@ std::string Seconds(const json::value& predicted) {
   return seconds.is_number() ? FormatSeconds(seconds.to_number<double>()) : "-";
 }
 
+// Scripts select plain columns by position, so only tables get this one.
+void AddGoals(const Context& context, Table& table, const json::array& actions) {
+  if (context.format() != Format::kTable) return;
+  table.columns.insert(table.columns.end() - 1, "GOAL");
+  for (std::size_t i = 0; i < actions.size(); ++i) {
+    table.rows[i].insert(table.rows[i].end() - 1, Field(actions[i], "goal"));
+  }
+}
+
+// What the planner goes by. Scripts take each plain line for an action, so they get it as a note.
+void ShowNodeStates(Context& context, const json::value& plan) {
+  Table table{{"NODE", "STATE", "HEALTH", "LOAD", "REPLICAS", "LEADERS", "DISK USE"}, {}};
+  const auto percent = [](double share) { return FormatCount(100 * share) + " %"; };
+  for (const json::value& node : List(plan, "nodes")) {
+    if (Field(node, "state") == "removed") continue;
+    std::string disks;
+    for (const json::value& disk : List(node, "disks")) {
+      const double capacity = Number(disk, "capacity_bytes");
+      const bool known = Field(disk, "state") == "ok" && capacity > 0;
+      disks += disks.empty() ? "" : ", ";
+      disks += known ? percent(Number(disk, "used_bytes") / capacity) : Field(disk, "state");
+      if (known && At(disk, "high") == true) disks += " (high)";
+    }
+    table.rows.push_back({Field(node, "id"), Field(node, "state"), Field(node, "health"),
+                          At(node, "load").is_null() ? "-" : percent(Number(node, "load")),
+                          Field(node, "replicas"), Field(node, "leaders"), disks});
+  }
+  if (table.rows.empty() || context.json_wanted()) return;
+  std::ostream& out = context.format() == Format::kTable ? context.out : context.err;
+  PrintTable(out, Format::kTable, table);
+  out << '\n';
+}
+
 void ShowTransfers(Context& context, const json::value& plan, bool first) {
   Table transfers{{"SHARD", "FROM", "TO", "REASON FOR LEADER TRANSFER"}, {}};
   for (const json::value& one : List(plan, "transfers")) {
@@ -25,6 +58,7 @@ void ShowTransfers(Context& context, const json::value& plan, bool first) {
                               DisplayField(one, "reason", context.format())});
   }
   if (transfers.rows.empty()) return;
+  AddGoals(context, transfers, List(plan, "transfers"));
   if (!first) context.out << '\n';
   context.Show(plan, transfers);
 }
@@ -41,11 +75,14 @@ int Plan(Context& context, bool explain) {
                           FormatBytes(Number(move, "bytes")), Seconds(move),
                           DisplayField(move, "reason", context.format())});
   }
+  AddGoals(context, moves, List(*plan, "moves"));
+  if (explain) ShowNodeStates(context, *plan);
   context.Show(*plan, moves);
   if (context.json_wanted()) return kExitOk;
   if (context.format() == Format::kTable) {
     const std::uint64_t more = Number(*plan, "more");
     if (more > 0) context.out << "... and " << more << " more moves\n";
+    if (At(*plan, "incomplete") == true) context.out << "Later plans may find further moves.\n";
     if (!moves.rows.empty()) {
       context.out << moves.rows.size() + more << " moves, " << FormatBytes(Number(*plan, "bytes"))
                   << " in " << Seconds(*plan) << " if run one at a time; replica imbalance "
@@ -208,7 +245,7 @@ void AddPlanCommands(CLI::App& app, Context& context) {
   auto execute = std::make_shared<std::string>();
   auto* plan = app.add_subcommand("plan", "Show, run or stop the balancer's plan.");
   auto* explains =
-      plan->add_flag("--explain", *explain, "Also show rejected moves and the reasons.");
+      plan->add_flag("--explain", *explain, "Also show the nodes' state and the rejected moves.");
   plan->add_option("--execute", *execute, "Run the plan with this ID exactly as it was shown.")
       ->type_name("ID")
       ->excludes(explains);

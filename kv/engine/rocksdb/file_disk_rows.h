@@ -39,7 +39,10 @@ class FileDiskRows {
   // Opens the files of a staging directory as a database and closes them again. Those whose
   // checksums are given are not read.
   Status CheckStaged(const std::string& staged, const FileChecksums& sums);
-  void Count(DiskCounts& counts) const { shared_->Count(counts); }
+  void Count(DiskCounts& counts) const {
+    shared_->Count(counts);
+    counts.max_replicas = open_files_ / 2;
+  }
   const EnginePools& pools() const { return pools_; }
   void AllowBlobFiles() { shared_->AllowBlobFiles(); }
   void CloseIdleDatabases() { databases_->CloseIdle(shared_->Now()); }

@@ -45,6 +45,10 @@ class LazyEngine : public Engine {
     return layers.changes->bytes() >= kStallAtBytes && !DiskFull();  // then only deletes arrive
   }
   bool DiskFull() const override { return options().shared->disk_full(); }
+  std::optional<double> GarbageLimit() const override {
+    const Layers layers = database_->layers();
+    return layers.writable ? layers.writable->GarbageLimit() : std::nullopt;
+  }
   StoredRow Get(std::string_view key) const override {
     return GetFrom(database_->layers(), key, ReadMode::kBlocking);
   }
@@ -57,7 +61,8 @@ class LazyEngine : public Engine {
     const Layers layers = database_->layers();
     if (layers.writable) return layers.writable->GetInBackground(std::move(key), std::move(done));
     SubmitRead(layers, [layers, key = std::move(key), done = std::move(done)] {
-      done(GetFrom(layers, key, ReadMode::kBlocking));
+      const auto read = [&] { return GetFrom(layers, key, ReadMode::kBlocking); };
+      done(layers.read_only ? layers.read_only->shared().TimeRowRead(read) : read());
     });
   }
   void ReadInBackground(std::function<void(const RowView&)> job) override {

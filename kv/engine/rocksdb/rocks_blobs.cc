@@ -67,12 +67,13 @@ std::size_t CountBlobFilesToCollect(rocksdb::DB& db) {
 }
 
 std::vector<std::uint64_t> GroupBlobFiles(const std::vector<rocksdb::BlobMetaData>& files,
-                                          std::size_t count) {
+                                          std::size_t count, std::uint64_t spare_bytes) {
+  const std::uint64_t most = std::min(spare_bytes / 2, kMaxBlobGroupBytes);
   std::vector<std::uint64_t> last_files{0};
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i < std::min(count, files.size()); ++i) {
     const std::uint64_t live = files[i].total_blob_bytes - files[i].garbage_blob_bytes;
-    if (bytes > 0 && bytes + live > kMaxBlobGroupBytes) {
+    if (bytes > 0 && bytes + live > most) {
       last_files.emplace_back();
       bytes = 0;
     }

@@ -27,10 +27,12 @@ std::size_t CountBlobFilesToCollect(const std::vector<BlobFileUsage>& files,
 std::size_t CountBlobFilesToCollect(rocksdb::DB& db);
 
 // A compaction frees no blob file before it has copied all of them, and the disk's reserve is
-// bounded. So the oldest `count` files are rewritten in groups. Returns the number of each group's
-// last file; 0 for the only group if there are no files.
+// bounded. So the oldest `count` files are rewritten in groups, which take at most half of
+// `spare_bytes` if they can. Returns the number of each group's last file; 0 for the only group if
+// there are no files.
 std::vector<std::uint64_t> GroupBlobFiles(const std::vector<rocksdb::BlobMetaData>& files,
-                                          std::size_t count);
+                                          std::size_t count,
+                                          std::uint64_t spare_bytes = UINT64_MAX);
 
 // The blob_garbage_collection_age_cutoff that covers the files up to `last_file`.
 double BlobAgeCutoff(const std::vector<rocksdb::BlobMetaData>& files, std::uint64_t last_file);

@@ -63,11 +63,18 @@ class RocksCounts : public rocksdb::EventListener {
   }
   void CountStall() { ++stalls_; }
   void CountBackgroundRead() { ++background_reads_; }
+  void CountRowRead(std::chrono::nanoseconds took) {
+    row_read_ns_ += took.count();
+    ++row_reads_;
+  }
 
   std::uint64_t flushed_bytes() const { return flushed_; }
   std::uint64_t compacted_bytes() const { return compacted_; }
   std::uint64_t stalls() const { return stalls_; }
   std::uint64_t background_reads() const { return background_reads_; }
+  std::uint64_t row_reads() const { return row_reads_; }
+  std::chrono::nanoseconds row_read_time() const { return std::chrono::nanoseconds(row_read_ns_); }
+  std::uint64_t total_bytes() const { return total_; }  // of all databases
   std::uint64_t pending_bytes() const { return pending_; }
   std::uint64_t largest_database_bytes() const { return largest_; }
   std::uint64_t most_level0_tables() const { return most_level0_; }  // of any one database
@@ -96,14 +103,17 @@ class RocksCounts : public rocksdb::EventListener {
 
   void FindLargest() {
     std::uint64_t largest = 0;
+    std::uint64_t total = 0;
     std::uint64_t most_level0 = 0;
     std::uint64_t most_large_level0 = 0;
     for (const auto& [db, tables] : tables_) {
+      total += tables.bytes;
       largest = std::max(largest, tables.bytes);
       most_level0 = std::max(most_level0, tables.level0);
       most_large_level0 = std::max(most_large_level0, tables.large_level0);
     }
     most_large_level0_ = most_large_level0;
+    total_ = total;
     largest_ = largest;
     most_level0_ = most_level0;
   }
@@ -112,6 +122,9 @@ class RocksCounts : public rocksdb::EventListener {
   std::atomic<std::uint64_t> compacted_{0};
   std::atomic<std::uint64_t> stalls_{0};
   std::atomic<std::uint64_t> background_reads_{0};
+  std::atomic<std::uint64_t> row_reads_{0};
+  std::atomic<std::int64_t> row_read_ns_{0};
+  std::atomic<std::uint64_t> total_{0};
   std::atomic<std::uint64_t> largest_{0};
   std::atomic<std::uint64_t> most_level0_{0};
   std::atomic<std::uint64_t> most_large_level0_{0};

@@ -229,7 +229,10 @@ Status RocksDatabase::CollectBlobs() {
 Status RocksDatabase::Rewrite(std::size_t blob_files) {
   if (closing_) return EngineClosed(*this);
   if (Status flushed = Flush(); !flushed) return flushed;
-  for (const std::uint64_t last_file : GroupBlobFiles(BlobFilesOf(*db_), blob_files)) {
+  // Drawing on the reserve stops writes. But each group rewrites the tables, so it cannot be tiny.
+  const std::uint64_t tables = Property(*db_, rocksdb::DB::Properties::kLiveSstFilesSize);
+  const std::uint64_t spare = std::max({shared_->spare_bytes(), 4 * tables, bytes() / 16});
+  for (const std::uint64_t last_file : GroupBlobFiles(BlobFilesOf(*db_), blob_files, spare)) {
     if (Status rewritten = RewriteUpTo(last_file); !rewritten) return rewritten;
   }
   return {};
@@ -328,7 +331,8 @@ std::unique_ptr<RowView> RocksEngine::View() const { return NewRocksView(databas
 
 void RocksEngine::GetInBackground(std::string key, std::function<void(StoredRow)> done) {
   SubmitRead([database = database_, key = std::move(key), done = std::move(done)] {
-    done(GetRocksRow(*database, key, ReadMode::kBlocking));
+    const auto read = [&] { return GetRocksRow(*database, key, ReadMode::kBlocking); };
+    done(database->shared().TimeRowRead(read));
   });
 }
 
@@ -394,6 +398,17 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
 
 void RocksEngine::RunInBackground(std::function<void()> job) {
   pools_.paced->Submit(database_->use(), std::move(job));
+}
+
+std::optional<double> RocksEngine::GarbageLimit() const {
+  RocksShared& shared = database_->shared();
+  const std::uint64_t spare = shared.spare_bytes();
+  const std::uint64_t all = shared.counts().total_bytes();
+  if (spare >= all / 2) return std::nullopt;
+  // A compaction must not itself fill the disk. Only blob files can be rewritten in parts.
+  const auto tables = Property(database_->db(), rocksdb::DB::Properties::kLiveSstFilesSize);
+  if (tables > spare && !DiskFull()) return std::nullopt;
+  return static_cast<double>(spare) / 2 / static_cast<double>(all);
 }
 
 std::uint64_t RocksEngine::ApproximateBytes() const { return database_->bytes(); }

@@ -46,6 +46,7 @@ class RocksDatabase {
   std::shared_ptr<FilterPass> NewFilterPass();
   Status FilterStep(FilterPass& pass);
   bool disk_full() const { return shared_->disk_full(); }
+  RocksShared& shared() const { return *shared_; }
   bool opens_blob_file() const { return shared_->blob_openings().AnyIn(path_); }
   bool NeedsCompaction() const;  // or one is running
   bool HadBackgroundError() const;
@@ -113,6 +114,7 @@ class RocksEngine : public Engine {
   Status Write(RowBatch&& batch) override;
   bool Stalled() const override;
   bool DiskFull() const override { return database_->disk_full(); }
+  std::optional<double> GarbageLimit() const override;
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;

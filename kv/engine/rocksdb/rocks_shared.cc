@@ -279,12 +279,20 @@ void RocksShared::Count(DiskCounts& counts) const {
   counts.pending_bytes = counts_->pending_bytes();
   counts.stalls = counts_->stalls();
   counts.background_reads = counts_->background_reads();
+  counts.row_reads = counts_->row_reads();
+  counts.row_read_time = counts_->row_read_time();
   options_.scheduler->Count(counts);
 }
 
 SpaceDemand RocksShared::Demand() const {
   return {write_buffers_->memory_usage(), counts_->largest_database_bytes(),
           counts_->flush_lacks_space()};
+}
+
+void RocksShared::CountRowRead(std::chrono::nanoseconds took) { counts_->CountRowRead(took); }
+
+std::uint64_t RocksShared::spare_bytes() const {
+  return options_.reserve ? options_.reserve->spare_bytes() : UINT64_MAX;
 }
 
 bool RocksShared::disk_full() const {

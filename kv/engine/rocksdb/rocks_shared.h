@@ -71,6 +71,15 @@ class RocksShared {
   void Count(DiskCounts& counts) const;
   SpaceDemand Demand() const;
   bool disk_full() const;
+  std::uint64_t spare_bytes() const;  // until the disk is full
+  template <class Read>
+  auto TimeRowRead(const Read& read) {
+    const auto began = Now();
+    auto row = read();
+    CountRowRead(Now() - began);
+    return row;
+  }
+  void CountRowRead(std::chrono::nanoseconds took);
   // kBusy if a write of that size to the facts would have to wait for space.
   Status CheckRoom(std::uint64_t bytes, const std::string& path) const;
   IoPriority FlushPriority() const;

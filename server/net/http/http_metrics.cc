@@ -281,6 +281,11 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
   text.Gauge("decree_shards_zone_majority",
              "Shards, with the placement group, in which one zone holds most voters needlessly.",
              cluster.shards_zone_majority);
+  text.Gauge("decree_nodes_unhealthy", "Nodes that are slow, unsteady or on probation.",
+             cluster.nodes_unhealthy);
+  text.Family("decree_failures_tolerated", "gauge",
+              "Further voters that every group can lose, or -1 if one cannot write.");
+  text.Sample("decree_failures_tolerated", std::to_string(cluster.failures_tolerated));
   text.Gauge("decree_replicas_stale",
              "Replicas on restored disks that do not vote until they are replaced.",
              cluster.replicas_stale);

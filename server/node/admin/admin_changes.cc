@@ -1,10 +1,12 @@
 // The requests that change something: each is a decree, or a call to a shard's leader.
 #include <algorithm>
 #include <cmath>
+#include <sstream>
 
 #include "rebalance/placement/display_text.h"
 #include "rebalance/planner/split_planner.h"
 #include "server/node/admin/admin_impl.h"
+#include "server/node/admin/stop_check.h"
 #include "server/node/common/node_rpc.h"
 
 namespace decree::node {
@@ -15,6 +17,8 @@ using Impl = AdminService::Impl;
 
 constexpr std::uint64_t kTransferMs = 2000;
 constexpr Duration kCancelPoll = 10ms;
+constexpr char kDrainOff[] =
+    "the drain setting is off; no replicas will move until it is turned on";
 
 // A field that may be missing; another kind of value than a small number is an error.
 Result<std::optional<std::uint32_t>> ReadSmall(const json::object& fields, const char* name) {
@@ -51,6 +55,7 @@ Result<Incarnation> FindDisk(const rebalance::PlacementState& state, NodeId node
 std::string Percent(double share) { return std::to_string(std::lround(100 * share)) + " %"; }
 
 Error Impossible(std::string detail) { return Error(Errc::kImpossible, std::move(detail)); }
+Error NoPlacementLeader() { return {Errc::kUnavailable, "the placement group has no leader"}; }
 
 // What stopping a node under maintenance would do to the shards that have no other voter.
 std::string SoleVoterNote(const rebalance::PlacementState& state, NodeId node, WallMs now) {
@@ -172,7 +177,7 @@ Result<rebalance::StartMove> Impl::Placed(rebalance::StartMove start) const {
   if (!node || (held_here && held->replica != start.source)) return start;
   const rebalance::ClusterView view = leader.View();
   const auto load = view.loads.find(start.shard);
-  const std::uint64_t bytes = load == view.loads.end() ? 0 : load->second.bytes;
+  const std::uint64_t bytes = load == view.loads.end() ? 0 : load->second.space();
   const auto coming = [&](Incarnation disk) {  // by moves whose rows are not there yet
     std::uint64_t sum = 0;
     for (const rebalance::MoveRecord* move : state.ActiveMoves()) {
@@ -181,7 +186,7 @@ Result<rebalance::StartMove> Impl::Placed(rebalance::StartMove start) const {
       if (!on_its_way || size == view.loads.end()) continue;
       const auto progress = mover.Progress(move->id);  // what has come is in use already
       const std::uint64_t here = progress ? progress->bytes_done : 0;
-      sum += size->second.bytes - std::min(size->second.bytes, here);
+      sum += size->second.space() - std::min(size->second.space(), here);
     }
     return sum;
   };
@@ -192,16 +197,17 @@ Result<rebalance::StartMove> Impl::Placed(rebalance::StartMove start) const {
     const bool same = held_here && held->disk == disk.incarnation;
     const auto used = view.disk_used_bytes.find(disk.incarnation);
     const bool known = used != view.disk_used_bytes.end() && disk.capacity_bytes > 0;
-    if (other || same || !known || disk.state != rebalance::DiskState::kOk) continue;
+    if (other || same || !known || !disk.takes_replicas()) continue;
     const double full = static_cast<double>(used->second + bytes + coming(disk.incarnation)) /
                         static_cast<double>(disk.capacity_bytes);
     if (least && full >= *least) continue;
     least = full;
     start.to_disk = disk.incarnation;
   }
-  if (!least || *least <= rebalance::kFullShare) return start;
+  const double limit = TargetLimit(state.settings());
+  if (!least || *least <= limit) return start;
   return Impossible("the disk of node " + ToString(start.to) + " would be " + Percent(*least) +
-                    " full after the move, above the limit of " + Percent(rebalance::kFullShare) +
+                    " full after the move, above the limit of " + Percent(limit) +
                     "; free space or choose another target");
 }
 
@@ -299,13 +305,20 @@ void Impl::AwaitCancel(AdminCall&& call, MoveId move, Instant deadline) {
                         });
 }
 
+Result<NodeId> Impl::FindNode(const std::string& id) const {
+  const auto number = ParseNumber(id);
+  const NodeId node{number && *number <= UINT32_MAX ? static_cast<std::uint32_t>(*number) : 0};
+  if (!port.state()->Node(node)) return Error(Errc::kNotFound, "node " + id + " does not exist");
+  return node;
+}
+
 void Impl::ChangeNode(AdminCall&& call) {
   using rebalance::NodeState;
-  const auto number = ParseNumber(call.target.item);
-  const NodeId id{number && *number <= UINT32_MAX ? static_cast<std::uint32_t>(*number) : 0};
+  const Result<NodeId> found = FindNode(call.target.item);
+  if (!found) return call.Fail(found.error());
+  const NodeId id = *found;
   const rebalance::NodeRecord* node = port.state()->Node(id);
-  if (!node) return call.Fail({Errc::kNotFound, "node " + call.target.item + " does not exist"});
-  const bool drains = node->state == NodeState::kDraining || node->state == NodeState::kDrained;
+  const bool drains = node->drains();
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
   if (call.target.action == "drain" && !fields->empty()) return Maintain(std::move(call), id);
@@ -314,6 +327,14 @@ void Impl::ChangeNode(AdminCall&& call) {
   if (call.target.action == "remove") change.state = NodeState::kRemoved;
   if (change.state == NodeState::kUp && !drains && !node->maintained(port.Time())) {
     return call.Fail({Errc::kConflict, "node " + call.target.item + " is not being drained"});
+  }
+  // The steps of a rolling restart must not cancel a drain, even if the maintenance has run out.
+  if (change.state == NodeState::kUp && drains && node->maintained_until_ms != 0 &&
+      port.state()->format_level() >= kFormatLevel5) {
+    return Propose(std::move(call), rebalance::Maintain{id, 0, change.reason}, [id](const auto&) {
+      const char* const note = "its maintenance has ended; undrain it again to end its drain too";
+      return AdminOk(json::object{{"id", id.value}, {"draining", true}, {"note", note}}, 202);
+    });
   }
   if (change.state == NodeState::kDraining && !drains) {
     return Drain(std::move(call), std::move(change));
@@ -331,9 +352,7 @@ void Impl::Drain(AdminCall&& call, rebalance::SetNodeState change) {
     Propose(std::move(asked), change, [this, id = change.node](const CommandResult&) {
       json::object answer{{"id", id.value}};
       const rebalance::PlacementState* state = port.state();
-      if (state && !state->settings().drain) {
-        answer["note"] = "the drain setting is off; no replicas will move until it is turned on";
-      }
+      if (state && !state->settings().drain) answer["note"] = kDrainOff;
       return AdminOk(answer, 202);
     });
   });
@@ -348,23 +367,103 @@ void Impl::Maintain(AdminCall&& call, NodeId node) {
   if (!*seconds || **seconds == 0) {
     return call.Fail({Errc::kInvalidArgument, "maintenance requires 'for_s' greater than 0"});
   }
-  ProposeMaintenance(std::move(call), node, std::uint64_t{1000} * **seconds);
+  const json::value* safe = fields->if_contains("safe");
+  if (safe && !safe->is_bool()) {
+    return call.Fail(
+        {Errc::kInvalidArgument, "'safe' must be true or false, found " + JsonExcerpt(*safe)});
+  }
+  const Duration patience = call.patience * 2 / 3;
+  auto then = [this, call = std::move(call), node, for_ms = std::uint64_t{1000} * **seconds,
+               safe = safe && *safe == true]() mutable {
+    ProposeMaintenance(std::move(call), node, for_ms, safe);
+  };
+  AwaitFreshReports(port, leader, patience, std::move(then));
 }
 
-void Impl::ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms) {
-  rebalance::Maintain change{node, for_ms, "asked for by an operator"};
-  Propose(std::move(call), std::move(change), [this, node](const CommandResult&) {
+// Nodes that are in maintenance may stop at any moment.
+void Impl::ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms, bool safe) {
+  if (!leader.running() || !port.state()) return call.FailHere(NoPlacementLeader());
+  std::set<NodeId> stopped(entering_maintenance.begin(), entering_maintenance.end());
+  for (const auto& [id, other] : port.state()->nodes()) {
+    if (id == node || other.maintained(port.Time())) stopped.insert(id);
+  }
+  StopVerdict verdict = JudgeStop(port, leader, stopped);
+  if (stopped.size() > 1) verdict.reason += ", counting those in maintenance";
+  if (safe && !verdict.groups.empty()) return call.Fail({Errc::kConflict, verdict.reason});
+  const auto entering = entering_maintenance.insert(node);
+  auto then = [this, call = std::move(call), node, entering, verdict](const CommandResult& result) {
+    entering_maintenance.erase(entering);
+    if (result.code != Errc::kOk) return call.FailAfter(result, false);
     json::object answer{{"id", node.value}};
     const std::string note = port.state() ? SoleVoterNote(*port.state(), node, port.Time()) : "";
     if (!note.empty()) answer["note"] = note;
-    return AdminOk(answer, 202);
+    if (!verdict.groups.empty()) answer["warning"] = verdict.reason;
+    call.done(AdminOk(answer, 202));
+  };
+  port.Propose(rebalance::Maintain{node, for_ms, "asked for by an operator"}, std::move(then));
+}
+
+void Impl::CheckStop(AdminCall&& call) {
+  std::set<NodeId> stopped;
+  for (const auto& [name, list] : call.target.query) {
+    std::istringstream ids(list);
+    for (std::string id; std::getline(ids, id, ',');) {
+      const Result<NodeId> node = FindNode(id);
+      if (!node) return call.Fail(node.error());
+      stopped.insert(*node);
+    }
+  }
+  if (stopped.empty()) {
+    return call.Fail({Errc::kInvalidArgument, "'nodes' must list node IDs, such as nodes=1,2"});
+  }
+  const Duration patience = call.patience;
+  AwaitFreshReports(port, leader, patience, [this, call = std::move(call), stopped] {
+    if (!leader.running() || !port.state()) return call.FailHere(NoPlacementLeader());
+    const StopVerdict verdict = JudgeStop(port, leader, stopped);
+    json::array groups;
+    for (const ShardId group : verdict.groups) groups.push_back(ShardNumber(group));
+    call.done(AdminOk({{"safe", groups.empty()}, {"groups", groups}, {"reason", verdict.reason}}));
+  });
+}
+
+void Impl::ChangeDisk(AdminCall&& call) {
+  using rebalance::DiskUse;
+  const Result<NodeId> node = FindNode(call.target.item);
+  if (!node) return call.Fail(node.error());
+  const auto index = ReadSmall(*call.Json(), "disk");
+  if (!index) return call.Fail(index.error());
+  if (!*index) return call.Fail({Errc::kInvalidArgument, "this request requires 'disk'"});
+  const Result<Incarnation> disk = FindDisk(*port.state(), *node, **index);
+  if (!disk) return call.Fail({Errc::kNotFound, disk.error().detail()});
+  const Status supported = RequireLevel5(*port.state(), "draining or removing a disk");
+  if (!supported) return call.Fail(supported.error());
+  const DiskUse present = port.state()->Node(*node)->disks[**index].use;
+  rebalance::SetDiskUse change{*node, **index, DiskUse::kInUse};
+  if (call.target.action == "drain-disk") change.use = DiskUse::kDraining;
+  if (call.target.action == "remove-disk") change.use = DiskUse::kRemoved;
+  if (change.use == DiskUse::kInUse && present == DiskUse::kInUse) {
+    return call.Fail({Errc::kConflict, "that disk is not being drained"});
+  }
+  json::object body{{"id", node->value}, {"disk", change.disk}};
+  if (change.use == DiskUse::kDraining && !port.state()->settings().drain) body["note"] = kDrainOff;
+  const auto answer = [body](const CommandResult&) { return AdminOk(body, 202); };
+  if (change.use != DiskUse::kDraining || present != DiskUse::kInUse) {
+    return Propose(std::move(call), change, answer);
+  }
+  const Instant deadline = port.executor().Now() + call.patience;
+  OnceHeard(std::move(call), deadline, [this, change, answer, disk = *disk](AdminCall&& asked) {
+    rebalance::ClusterView view = leader.View();
+    view.also_draining_disk = disk;
+    const std::string obstacle = DrainObstacle(view);
+    if (!obstacle.empty()) return asked.Fail(Impossible(rebalance::DisplayText(obstacle)));
+    Propose(std::move(asked), change, answer);
   });
 }
 
 void Impl::PatchSettings(AdminCall&& call) {
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
-  if (!port.state()) return call.Fail({Errc::kUnavailable, "the placement group has no leader"});
+  if (!port.state()) return call.Fail(NoPlacementLeader());
   const auto change = ReadSettings(*fields, *port.state());
   if (!change) return call.Fail(change.error());
   const auto answer = [this](const CommandResult&) {
@@ -380,7 +479,7 @@ void Impl::TransferLeader(AdminCall&& call) {
 }
 
 void Impl::TransferBy(AdminCall&& call, Instant deadline) {
-  if (!port.state()) return call.Fail({Errc::kUnavailable, "the placement group has no leader"});
+  if (!port.state()) return call.Fail(NoPlacementLeader());
   const Result<ShardId> shard = FindShard(call.target);
   if (!shard) return call.Fail(shard.error());
   const Result<json::object> fields = call.Json();

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -54,6 +55,7 @@ struct AdminService::Impl {
                        return WhyGone(port, leader, place);
                      }};
   std::deque<std::shared_ptr<ClusterCompaction>> compactions = {};  // the last ones
+  std::multiset<NodeId> entering_maintenance = {};  // proposed, and not applied yet
 
   // One that tells what nodes have reported waits until a new leader has heard them.
   void Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& call);
@@ -81,7 +83,9 @@ struct AdminService::Impl {
   void ChangeNode(AdminCall&& call);
   void Drain(AdminCall&& call, rebalance::SetNodeState change);
   void Maintain(AdminCall&& call, NodeId node);
-  void ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms);
+  void ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms, bool safe);
+  void ChangeDisk(AdminCall&& call);
+  void CheckStop(AdminCall&& call);
   void FinalizeUpgrade(AdminCall&& call);
   void PatchSettings(AdminCall&& call);
   void GetTokens(AdminCall&& call);
@@ -109,6 +113,7 @@ struct AdminService::Impl {
   NodeId LeaderOf(ShardId shard) const;
   // Why the shard could not switch to other members without `source`; empty: it could.
   std::string WhyNotWhole(const ShardEntry& entry, ReplicaId source) const;
+  Result<NodeId> FindNode(const std::string& id) const;
   Result<ShardId> FindShard(const AdminTarget& target) const;
   Result<MoveId> FindMove(const AdminTarget& target) const;
   Result<rebalance::StartMove> ReadMove(const boost::json::object& fields) const;

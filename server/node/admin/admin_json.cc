@@ -8,11 +8,10 @@
 #include <vector>
 
 #include "kv/base/json_numbers.h"
-#include "kv/state/shard_quotas.h"
+#include "rebalance/monitor/quorum.h"
 #include "rebalance/placement/display_text.h"
 #include "rebalance/placement/pending_repairs.h"
 #include "rebalance/placement/zones.h"
-#include "server/node/clock/clock_alarms.h"
 
 namespace decree::node {
 namespace {
@@ -56,17 +55,6 @@ json::value DiskIndex(const rebalance::PlacementState& state, const ReplicaPlace
   return nullptr;
 }
 
-const ReplicaReport* FindReport(const AdminView& view, ShardId shard, const ReplicaPlace& place) {
-  const auto heard = view.leader.heard().find(place.node);
-  if (heard == view.leader.heard().end()) return nullptr;
-  const auto& reports = heard->second.report.replicas;  // in the order of their keys
-  const ReplicaKey key{shard, place.replica};
-  const auto found =
-      std::lower_bound(reports.begin(), reports.end(), key,
-                       [](const ReplicaReport& report, ReplicaKey k) { return report.key < k; });
-  return found != reports.end() && found->key == key ? &*found : nullptr;
-}
-
 struct ShardHealth {
   NodeId leader;
   std::size_t live_voters = 0;
@@ -89,10 +77,11 @@ ShardHealth HealthOf(const AdminView& view, ShardId shard, const ShardEntry& ent
   health.wanted = health.copies_wanted - even;
   Epoch led;  // of two that say they lead, one is in the former epoch
   for (const ReplicaPlace& place : entry.replicas) {
-    const ReplicaReport* report = FindReport(view, shard, place);
+    const ReplicaReport* report = view.leader.monitor().ReportOf(shard, place);
     const bool live = report && view.leader.Alive(place.node);
-    health.live_voters += place.voter && live;
-    health.live_copies += live;
+    const bool usable = UsabilityOf(view.cluster(), shard, place) == rebalance::Usability::kUsable;
+    health.live_voters += place.voter && usable;
+    health.live_copies += usable;
     if (!live || !report->leader || report->epoch < led) continue;
     led = report->epoch;
     health.leader = place.node;
@@ -137,27 +126,77 @@ NodeTotals TotalsOf(const AdminView& view, NodeId node) {
   return totals;
 }
 
-json::array DisksJson(const AdminView& view, const rebalance::NodeRecord& node) {
+struct DiskContents {
+  std::size_t replicas = 0;
+  std::uint64_t bytes = 0;
+};
+
+std::map<Incarnation, DiskContents> ContentsOfDisks(const AdminView& view) {
+  std::map<Incarnation, DiskContents> contents;
+  for (const auto& [id, load] : view.cluster().loads) {
+    if (id == kPlacementShard) continue;
+    for (const ReplicaPlace& place : view.state.Shard(id)->entry.replicas) {
+      ++contents[place.disk].replicas;
+      contents[place.disk].bytes += load.space();
+    }
+  }
+  return contents;
+}
+
+// For each node that shares a group with a voter that is full or behind, one such voter. Strict
+// readiness finds those that do not answer by itself, and sooner.
+json::object DegradedNodesJson(const AdminView& view) {
+  json::object nodes;
+  const auto examine = [&](const rebalance::ShardRecord& shard) {
+    for (const ReplicaPlace& place : shard.entry.replicas) {
+      const rebalance::Usability usability = UsabilityOf(view.cluster(), shard.id, place);
+      const bool full = usability == rebalance::Usability::kDiskFull;
+      if (!place.voter || (!full && usability != rebalance::Usability::kBehind)) continue;
+      const std::string reason = "the voter of " + rebalance::NameGroups({shard.id}) + " on node " +
+                                 ToString(place.node) + (full ? " has a full disk" : " is behind");
+      for (const ReplicaPlace& peer : shard.entry.replicas) {
+        nodes.emplace(ToString(peer.node), reason);
+      }
+    }
+  };
+  examine(view.state.placement());
+  std::ranges::for_each(view.state.shards(), examine);
+  return nodes;
+}
+
+json::array DisksJson(const AdminView& view, const rebalance::NodeRecord& node,
+                      std::map<Incarnation, DiskContents>& contents) {
   json::array disks;
   const auto heard = view.leader.heard().find(node.id);
   for (std::size_t i = 0; i < node.disks.size(); ++i) {
     const rebalance::DiskRecord& disk = node.disks[i];
     std::uint64_t used = 0;
+    bool high = false;
     std::uint64_t capacity = disk.capacity_bytes;
     bool failed = disk.state == rebalance::DiskState::kFailed;
     if (heard != view.leader.heard().end()) {
       for (const DiskReport& report : heard->second.report.disks) {
         if (report.incarnation != disk.incarnation) continue;
         used = report.used_bytes;
+        high = IsAboveHighMark(view.state.settings(), heard->second.report, report);
         capacity = report.capacity_bytes;
         failed = failed || report.failed;
       }
+    }
+    const DiskContents& held = contents[disk.incarnation];
+    const char* state = failed ? "failed" : "ok";
+    if (disk.use == rebalance::DiskUse::kRemoved) state = "removed";
+    if (disk.use == rebalance::DiskUse::kDraining) {
+      state = view.state.HoldsReplicas(node.id, disk.incarnation) ? "draining" : "drained";
     }
     disks.push_back({{"id", i},
                      {"path", disk.path},
                      {"capacity_bytes", capacity},
                      {"used_bytes", used},
-                     {"state", failed ? "failed" : "ok"}});
+                     {"state", state},
+                     {"replicas", held.replicas},
+                     {"replica_bytes", held.bytes},
+                     {"high", high}});
   }
   return disks;
 }
@@ -173,15 +212,6 @@ json::value MomentOrNull(const AdminView& view, WallMs moment) {
 }
 
 std::string_view OnOff(bool on) { return on ? "on" : "off"; }
-
-std::string ZoneMajorityReason(const std::string& zone, const std::vector<ShardId>& shards) {
-  const bool placement = shards.back() == kPlacementShard;
-  const std::size_t numbered = shards.size() - placement;
-  std::string what = std::to_string(numbered) + (numbered == 1 ? " shard" : " shards");
-  if (placement) what = (numbered > 0 ? what + " and " : "") + "the placement group";
-  return "zone " + zone + " holds most voters of " + what +
-         ", which would stop if it were lost; see `decree plan --explain`";
-}
 
 json::array PendingRepairsJson(const AdminView& view) {
   json::array repairs;
@@ -213,33 +243,6 @@ json::array PendingSplitsJson(std::vector<rebalance::PendingSplit> pending) {
   return splits;
 }
 
-// For each limit, of the shard that is closest to it.
-void AddLimitAlarms(const AdminView& view, json::array& alarms) {
-  for (std::size_t i = 0; i < kShardLimits.size(); ++i) {
-    LimitUsage highest;
-    NodeId at;
-    for (const auto& [node, heard] : view.leader.heard()) {
-      const std::vector<LimitUsage>& limits = heard.report.limits;
-      if (i >= limits.size() || limits[i].percent <= highest.percent || !view.leader.Alive(node))
-        continue;
-      highest = limits[i];
-      at = node;
-    }
-    if (highest.percent < store::kQuotaAlarmPercent) continue;
-    const ShardLimit& limit = kShardLimits.at(i);
-    const std::string reason = "shard " + ToString(highest.shard) + " uses " +
-                               std::to_string(highest.percent) + " % of its limit on " +
-                               limit.name + "; at the limit, " + limit.consequence;
-    alarms.push_back({{"shard", highest.shard.value},
-                      {"move", 0},
-                      {"kind", "shard_limit"},
-                      {"node", at.value},
-                      {"limit", limit.name},
-                      {"reason", reason},
-                      {"reason_text", reason}});
-  }
-}
-
 }  // namespace
 
 std::string JsonExcerpt(const json::value& value) {
@@ -253,67 +256,6 @@ json::value ShardNumber(ShardId shard) {
   return shard.value;
 }
 
-json::array AlarmsJson(const AdminView& view) {
-  json::array alarms;
-  const auto add = [&](const rebalance::MoveRecord& move, const std::string& reason) {
-    alarms.push_back({{"shard", ShardNumber(move.shard)},
-                      {"move", move.id.value},
-                      {"reason", reason},
-                      {"reason_text", DisplayText(reason)}});
-  };
-  for (const rebalance::MoveRecord* move : view.state.ActiveMoves()) {
-    const auto progress = view.mover.Progress(move->id);
-    if (progress && progress->stalled) add(*move, progress->problem);
-    if (progress && !progress->warning.empty()) add(*move, progress->warning);
-  }
-  std::set<ShardId> since;  // copies of theirs were compared later, and equal
-  for (auto it = view.state.moves().rbegin(); it != view.state.moves().rend(); ++it) {
-    const rebalance::MoveRecord& move = it->second;
-    const bool differed = move.keep_rows || !move.alarm.empty();
-    const bool compared = move.stage == rebalance::Stage::kDone && !move.digest.empty();
-    if (compared && !differed) since.insert(move.shard);
-    if (!differed || since.contains(move.shard)) continue;
-    add(move, move.alarm.empty() ? move.error : move.alarm);
-  }
-  for (const auto& [shard, reason] : view.findings.alarms) {
-    alarms.push_back(
-        {{"shard", ShardNumber(shard)}, {"move", 0}, {"reason", reason}, {"reason_text", reason}});
-  }
-  // Programs written against 0.1.0 expect a shard and a move in every alarm.
-  const auto add_of_node = [&](const char* kind, NodeId node, const std::string& reason) {
-    alarms.push_back({{"shard", ShardNumber(kPlacementShard)},
-                      {"move", 0},
-                      {"kind", kind},
-                      {"node", OrNull(node)},
-                      {"reason", reason},
-                      {"reason_text", reason}});
-  };
-  const bool stored = view.state.format_level() >= kFormatLevel2;
-  for (const ClockAlarm& alarm : FindClockAlarms(view.clocks, stored ? 0 : view.now)) {
-    add_of_node("clock_skew", alarm.node, alarm.reason);
-  }
-  for (const FullDisk& full : FindFullDisks(view.leader)) {
-    add_of_node("disk_full", full.node,
-                "disk " + full.path + " of node " + ToString(full.node) +
-                    " is full; delete keys or free space on it");
-  }
-  for (const auto& [node, heard] : view.leader.heard()) {
-    for (const SlowDisk& slow : heard.report.latencies.slow_disks) {
-      const auto& disks = heard.report.node.disks;
-      const auto disk = std::ranges::find(disks, slow.disk, &rebalance::DiskRecord::incarnation);
-      if (disk == disks.end() || !view.leader.Alive(node)) continue;
-      add_of_node("disk_slow", node,
-                  "disk " + disk->path + " of node " + ToString(node) + " is slow: a sync takes " +
-                      std::to_string(slow.sync_ms) + " ms; check the disk, or drain the node");
-    }
-  }
-  for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
-    add_of_node("zone_majority", {}, ZoneMajorityReason(zone, shards));
-  }
-  AddLimitAlarms(view, alarms);
-  return alarms;
-}
-
 ClusterCounts CountCluster(const AdminView& view) {
   ClusterCounts counts;
   counts.shards_diverged = view.findings.differing.size();
@@ -325,7 +267,9 @@ ClusterCounts CountCluster(const AdminView& view) {
     if (node.state == NodeState::kRemoved) continue;
     ++counts.nodes_total;
     counts.nodes_up += view.leader.Alive(id);
+    counts.nodes_unhealthy += view.cluster().HealthOf(id).unhealthy();
   }
+  int margin = MarginOf(view.cluster(), kPlacementShard);
   const std::map<ShardId, ShardId> parents = ParentsOfNewShards(view);
   for (const rebalance::ShardRecord& shard : view.state.shards()) {
     ShardId reported = shard.id;
@@ -339,13 +283,15 @@ ClusterCounts CountCluster(const AdminView& view) {
     counts.shards_under_replicated += !health.full();
     counts.shards_missing_copies += health.live_copies < health.copies_wanted;
     counts.shards_leaderless += !led;
+    margin = std::min(margin, MarginOf(view.cluster(), shard.id));
   }
+  counts.failures_tolerated = std::max(margin, -1);
   return counts;
 }
 
 json::object ClusterJson(const AdminView& view) {
   const ClusterCounts counts = CountCluster(view);
-  const rebalance::ClusterView planned = view.leader.View();
+  const rebalance::ClusterView& planned = view.cluster();
   return {{"cluster_id", Hex(view.state.cluster().value)},
           {"leader", view.self.value},
           {"nodes_up", counts.nodes_up},
@@ -355,6 +301,9 @@ json::object ClusterJson(const AdminView& view) {
           {"shards_sweeping", counts.shards_sweeping},
           {"shards_compacting", counts.shards_compacting},
           {"replicas", view.state.settings().replicas},
+          {"placement_replicas", view.state.PlacementCopies()},
+          {"failures_tolerated", counts.failures_tolerated},
+          {"nodes_degraded", DegradedNodesJson(view)},
           {"shards_healthy", counts.shards_healthy},
           {"shards_under_replicated", counts.shards_under_replicated},
           {"shards_leaderless", counts.shards_leaderless},
@@ -376,6 +325,7 @@ json::object ClusterJson(const AdminView& view) {
 
 json::object NodesJson(const AdminView& view) {
   json::array nodes;
+  auto contents = ContentsOfDisks(view);
   for (const auto& [id, node] : view.state.nodes()) {
     const NodeTotals totals = TotalsOf(view, id);
     json::object told{
@@ -387,7 +337,7 @@ json::object NodesJson(const AdminView& view) {
         {"state", StateName(view, node)},
         {"maintained_until",
          MomentOrNull(view, node.maintained(view.now) ? node.maintained_until_ms : WallMs())},
-        {"disks", DisksJson(view, node)},
+        {"disks", DisksJson(view, node, contents)},
         {"replicas", totals.replicas},
         {"leaders", totals.leaders},
         {"bytes", totals.bytes},
@@ -396,6 +346,9 @@ json::object NodesJson(const AdminView& view) {
     if (heard != view.leader.heard().end() && !heard->second.report.admin_http.empty()) {
       told["admin_http"] = heard->second.report.admin_http;
     }
+    const auto load = view.leader.Alive(id) ? heard->second.report.vitals.load() : std::nullopt;
+    told["load"] = load ? json::value(*load) : json::value();
+    told["health"] = NameOf(view.cluster().HealthOf(id).state);
     nodes.push_back(std::move(told));
   }
   return {{"nodes", std::move(nodes)}};
@@ -408,11 +361,12 @@ json::object ShardJson(const AdminView& view, ShardId shard) {
   std::uint64_t bytes = 0;
   double ops = 0;
   for (const ReplicaPlace& place : entry.replicas) {
-    const ReplicaReport* report = FindReport(view, shard, place);
+    const ReplicaReport* report = view.leader.monitor().ReportOf(shard, place);
     replicas.push_back({{"replica", place.replica.value},
                         {"node", place.node.value},
                         {"disk", DiskIndex(view.state, place)},
                         {"role", place.voter ? "voter" : "learner"},
+                        {"state", NameOf(UsabilityOf(view.cluster(), shard, place))},
                         {"applied", report ? json::value(report->applied.value) : json::value()}});
     if (!report) continue;
     keys = std::max(keys, report->keys);
@@ -537,6 +491,7 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
                      {"to", OrNull(move.start.to)},
                      {"from_disk", DiskIndex(view.state, from)},
                      {"to_disk", DiskIndex(view.state, to)},
+                     {"goal", NameOf(move.goal)},
                      {"reason", move.start.reason},
                      {"reason_text", DisplayText(move.start.reason)},
                      {"bytes", move.bytes},
@@ -547,6 +502,7 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
     transfers.push_back({{"shard", ShardNumber(transfer.shard)},
                          {"from", transfer.from.value},
                          {"to", transfer.to.value},
+                         {"goal", NameOf(transfer.goal())},
                          {"reason", transfer.reason},
                          {"reason_text", DisplayText(transfer.reason)}});
   }
@@ -561,9 +517,11 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
   }
   return {{"id", id},
           {"moves", std::move(moves)},
+          {"nodes", NodesJson(view).at("nodes")},
+          {"incomplete", plan.incomplete},
           {"more", plan.more},
           {"transfers", std::move(transfers)},
-          {"splits_pending", PendingSplitsJson(view.leader.PendingSplits(view.leader.View()))},
+          {"splits_pending", PendingSplitsJson(view.leader.PendingSplits(view.cluster()))},
           {"rejected", std::move(rejected)},
           {"rejected_more", plan.unsaid},
           {"bytes", bytes},

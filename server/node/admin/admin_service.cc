@@ -43,12 +43,16 @@ struct Route {
   bool also_in_query = false;   // the fields may be query parameters instead
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 30> kRoutes = {{
+constexpr std::array<Route, 34> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
-    {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s"},
+    {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s safe"},
     {"nodes", true, "undrain", "POST", &Impl::ChangeNode},
     {"nodes", true, "remove", "POST", &Impl::ChangeNode},
+    {"nodes", true, "drain-disk", "POST", &Impl::ChangeDisk, false, "disk"},
+    {"nodes", true, "undrain-disk", "POST", &Impl::ChangeDisk, false, "disk"},
+    {"nodes", true, "remove-disk", "POST", &Impl::ChangeDisk, false, "disk"},
+    {"nodes", false, "check-stop", "GET", &Impl::CheckStop, true, "nodes"},
     {"shards", false, "", "GET", &Impl::GetShards, true},
     {"shards", true, "", "GET", &Impl::GetShard, true},
     {"shards", true, "transfer-leader", "POST", &Impl::TransferLeader, false, "to"},

@@ -156,6 +156,12 @@ Status PatchOne(const std::string& name, const json::value& value, rebalance::Ch
 
 }  // namespace
 
+Status RequireLevel5(const rebalance::PlacementState& state, const std::string& feature) {
+  if (state.format_level() >= kFormatLevel5) return {};
+  return Error(Errc::kImpossible, feature + " needs format level 5: upgrade all nodes, then run "
+                                            "`decree upgrade finalize`");
+}
+
 json::object SettingsJson(const rebalance::PlacementState& state) {
   const rebalance::Settings& settings = state.settings();
   json::object all{{"rebalance", Switch(settings.rebalance)},
@@ -175,17 +181,24 @@ json::object SettingsJson(const rebalance::PlacementState& state) {
     all["split_bytes"] = settings.split.bytes;
     all["split_ops_per_s"] = settings.split.ops_per_s;
   }
+  if (state.format_level() >= kFormatLevel5) all["disk_high_percent"] = settings.disk_high_percent;
   return all;
 }
 
 Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
                                                 const rebalance::PlacementState& state) {
   rebalance::ChangeLevel3Settings change;
+  std::optional<std::uint32_t> high;
   for (const auto& [name, value] : patch) {
     if (name == "move_verify") {
       const Result<rebalance::MoveVerify> verify = ReadMoveVerify(value, state.format_level());
       if (!verify) return verify.error();
       change.move_verify = *verify;
+    } else if (name == "disk_high_percent") {
+      Status read = ReadNumber<std::uint32_t>(name, value, rebalance::kMinDiskHighPercent, 100,
+                                              &high);
+      if (read) read = RequireLevel5(state, "disk_high_percent");
+      if (!read) return read.error();
     } else if (name == "leader_zones") {
       Result<std::vector<std::string>> zones = ReadLeaderZones(value, state);
       if (!zones) return zones.error();
@@ -198,6 +211,7 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
       return read.error();
     }
   }
+  if (high) return rebalance::PlacementChange(rebalance::ChangeLevel5Settings{high, change});
   if (change.move_verify || change.leader_zones ||
       *change.split != rebalance::ChangeSplitSettings{}) {
     return rebalance::PlacementChange(change);

@@ -66,6 +66,7 @@ struct DiskFigures {
   bool failed = false;
   store::DiskCounts counts;
   bool full = false;
+  std::uint64_t reserved_bytes = 0;  // as in DiskSpace
 };
 
 struct PeerFigures {  // of the links to another node
@@ -91,6 +92,8 @@ struct ClusterCounts {
   std::size_t shards_diverged = 0;        // their replicas differed at the last comparison
   std::size_t shards_zone_majority = 0;   // see AvoidableZoneMajorities
   std::size_t replicas_stale = 0;         // on disks that were restored from old snapshots
+  std::size_t nodes_unhealthy = 0;        // slow or unsteady
+  int failures_tolerated = 0;             // the least margin of any group; -1: one cannot write
 };
 
 struct MoveCounts {

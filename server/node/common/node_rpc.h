@@ -130,11 +130,18 @@ struct ReportChanges {
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
 };
+struct Level5Report {
+  rebalance::NodeVitals node;
+  std::vector<std::optional<rebalance::ReplicaVitals>> replicas;  // of those in `changes`
+  bool operator==(const Level5Report&) const = default;
+  DECREE_FIELDS(node, replicas)
+};
 struct Level4Report {
   std::vector<LimitUsage> limits;
   std::vector<StorageReport> storage;  // of the replicas in `changes`
+  Trailing<Level5Report> level5 = {};
   bool operator==(const Level4Report&) const = default;
-  DECREE_FIELDS(limits, storage)
+  DECREE_FIELDS(limits, storage, level5)
 };
 struct Level3Report {
   ReportChanges changes;

@@ -64,6 +64,16 @@ class PlacementDesk : public PlacementPort {
   bool IsStale(ShardId shard, const ReplicaPlace& place) override {
     return restores_.IsStale(place.node, {shard, place.replica});
   }
+  bool IsStuck(ShardId shard, const ReplicaPlace& place) override {
+    const ReplicaReport* report = leader_.monitor().ReportOf(shard, place);
+    // A move's target is no member yet. It has the move's stall timeout.
+    const rebalance::ShardRecord* record = state()->Shard(shard);
+    return report && report->stuck() && record &&
+           std::ranges::count(record->entry.replicas, place.replica, &ReplicaPlace::replica) > 0;
+  }
+  std::optional<std::uint64_t> DiskBytes(ShardId shard) override {
+    return leader_.monitor().DiskBytes(*state(), shard);
+  }
   void OnChecked(const CheckedShard& checked) override { check_.OnChecked(checked); }
   void OnHandedOver(ShardId shard, NodeId from, const RpcResponse& answer) override {
     mover_.OnHandedOver(shard, from, answer);

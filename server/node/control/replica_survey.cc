@@ -12,21 +12,50 @@ ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker) {
   std::vector<ReplicaKey> keys = worker.TakeChanged();
   keys.insert(keys.end(), unsettled_.begin(), unsettled_.end());
   unsettled_.clear();
+  AddNextInTurn(keys);
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   Changes changes;
   for (const ReplicaKey& key : keys) {
     const auto host = worker.Find(key);
     if (!host) {
-      operations_.erase(key);
+      known_.erase(key);
       changes.removed.push_back(key);
       continue;
     }
     const ReplicaReport& report = changes.changed.emplace_back(Describe(*host, elapsed));
     const bool alarms = std::ranges::max(report.limits) >= store::kQuotaAlarmPercent;
-    if (report.ops_per_s > 0 || report.behind || alarms) unsettled_.push_back(key);
+    if (report.ops_per_s > 0 || report.behind || report.vitals->unconfirmed || alarms)
+      unsettled_.push_back(key);
   }
   return changes;
+}
+
+// Flushes and compactions change the size of a replica without an event.
+void ReplicaSurvey::AddNextInTurn(std::vector<ReplicaKey>& keys) {
+  constexpr std::size_t kPerReport = 32;
+  auto next = known_.upper_bound(last_in_turn_);
+  for (std::size_t left = std::min(kPerReport, known_.size()); left > 0; --left, ++next) {
+    if (next == known_.end()) next = known_.begin();
+    next->second.measured_bytes.reset();
+    keys.push_back(last_in_turn_ = next->first);
+  }
+}
+
+void ReplicaSurvey::MeasureVitals(const ShardHost& host, Known& known) {
+  rebalance::ReplicaVitals& vitals = known.vitals;
+  vitals.unconfirmed = vitals.unconfirmed && !host.replica().leader();
+  vitals.fetch_error = host.receiver().LastingFailure();
+  // Measuring takes the database's mutex, so a busy replica does it only after a notable change.
+  const std::uint64_t bytes = host.facts().data_bytes;
+  const std::uint64_t before = known.measured_bytes.value_or(0);
+  if (host.closed() ||
+      (known.measured_bytes && std::max(bytes, before) - std::min(bytes, before) <= before / 16))
+    return;
+  known.measured_bytes = bytes;
+  const std::uint64_t total = host.engine().ApproximateBytes();
+  vitals.unflushed_bytes = std::min(total, host.engine().UnflushedBytes());
+  vitals.file_bytes = total - vitals.unflushed_bytes;
 }
 
 ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
@@ -35,7 +64,7 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   report.disk = host.disk().incarnation();
   report.leader = host.leading();
   report.voter = host.replica().config().IsVoter(host.key().replica);
-  report.behind = host.fetching();
+  report.behind = host.receiver().NeedsSnapshot();
   report.epoch = host.replica().config().epoch;
   report.applied = host.facts().applied;
   report.keys = host.facts().keys;
@@ -49,9 +78,11 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   report.limits = host.MeasureLimits();
   report.remembered = {host.facts().sessions, host.facts().session_bytes, host.answer_bytes()};
   const std::uint64_t operations = host.operations();
-  const auto known = operations_.try_emplace(host.key(), operations).first;
+  Known& known = known_.try_emplace(host.key(), Known{operations}).first->second;
+  MeasureVitals(host, known);
+  report.vitals = known.vitals;
   // The count starts again when a replica is reopened.
-  const std::uint64_t before = std::min(std::exchange(known->second, operations), operations);
+  const std::uint64_t before = std::min(std::exchange(known.operations, operations), operations);
   if (elapsed > Duration::zero()) {
     report.ops_per_s =
         static_cast<double>(operations - before) / std::chrono::duration<double>(elapsed).count();

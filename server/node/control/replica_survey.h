@@ -1,11 +1,13 @@
 // Describes the replicas of one worker for the node's reports. It looks only at those that were
-// active, so that idle shards cost nothing. Use on that worker only.
+// active, and at a few others in turn, so that idle shards cost almost nothing. Use on that worker
+// only.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <vector>
 
-#include "kv/base/flat_map.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/worker/worker.h"
 
@@ -22,10 +24,20 @@ class ReplicaSurvey {
   Changes Take(Worker& worker);
 
  private:
-  ReplicaReport Describe(const ShardHost& host, Duration elapsed);
+  struct Known {  // as of the replica's last description
+    std::uint64_t operations = 0;
+    std::optional<std::uint64_t>
+        measured_bytes;  // of its keys and values, when its files were measured
+    rebalance::ReplicaVitals vitals{.unconfirmed = true};
+  };
 
-  FlatMap<ReplicaKey, std::uint64_t> operations_;  // of each replica, at its last description
-  std::vector<ReplicaKey> unsettled_;              // their reports can change without an event
+  void AddNextInTurn(std::vector<ReplicaKey>& keys);
+  ReplicaReport Describe(const ShardHost& host, Duration elapsed);
+  static void MeasureVitals(const ShardHost& host, Known& known);
+
+  std::map<ReplicaKey, Known> known_;
+  ReplicaKey last_in_turn_;
+  std::vector<ReplicaKey> unsettled_;  // their reports can change without an event
   Instant taken_at_;
 };
 

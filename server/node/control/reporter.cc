@@ -25,6 +25,7 @@ std::vector<LimitUsage> HighestUsage(const std::vector<ReplicaReport>& replicas)
 struct Reporter::Collection {
   NodeReport report;
   HostTimes times;
+  std::vector<VitalsMeter::WorkerSample> workers;
   std::size_t missing = 0;
   std::function<void(NodeReport&&)> submit;
 };
@@ -32,21 +33,23 @@ struct Reporter::Collection {
 void Reporter::Start() {
   for (const auto& worker : node_->workers) surveys_[worker.get()];
   old_clients_.Load();
-  Tick();
+  Tick(node_->control_executor().Now());
 }
 
-void Reporter::Tick() {
+void Reporter::Tick(Instant due) {
   if (node_->stopping) return;
-  Collect();
+  Collect(due);
   Executor& executor = node_->control_executor();
   const Duration every = node_->config.report_every;
   // Rates measured over much less than a period would be mostly noise.
-  executor.RunAt(NextPeriod(executor.Now() + every / 2, every), scope_.Guard([this] { Tick(); }));
+  const Instant next = NextPeriod(executor.Now() + every / 2, every);
+  executor.RunAt(next, scope_.Guard([this, next] { Tick(next); }));
 }
 
-void Reporter::Collect() {
+void Reporter::Collect(Instant due) {
   auto collection = std::make_shared<Collection>();
   collection->missing = node_->workers.size();
+  collection->workers.resize(node_->workers.size());
   collection->submit = scope_.Guard([this](NodeReport&& report) { Submit(std::move(report)); });
   collection->report.node = DescribeNode(*node_, catalogs_, node_->node());
   collection->report.admin_http = node_->config.advertise_admin_http;
@@ -60,7 +63,11 @@ void Reporter::Collect() {
     collection->report.disks.push_back(
         {disk->incarnation(), space.capacity_bytes, used, catalogs_.Failed(*disk)});
   }
-  node_->PostToWorkers([this, collection](Worker& worker) {
+  node_->PostToWorkers([this, collection, due](Worker& worker) {
+    const Instant now = worker.executor().Now();
+    const auto is_it = [&](const auto& other) { return other.get() == &worker; };
+    const auto index = std::ranges::find_if(node_->workers, is_it) - node_->workers.begin();
+    collection->workers[index] = {now, now - due, worker.executor().BusyTime()};
     auto replicas = std::make_shared<ReplicaSurvey::Changes>(surveys_.at(&worker).Take(worker));
     auto times = std::make_shared<HostTimes>(worker.TakeTimes());
     node_->control_executor().Post([this, collection, replicas, times] {
@@ -72,6 +79,7 @@ void Reporter::Collect() {
       times_.Merge(collection->times);
       figures_ = Sum(collection->report);
       collection->report.latencies = MeasureLatencies();
+      collection->report.vitals = MeasureVitals(*collection);
       collection->submit(std::move(collection->report));
     });
   });
@@ -94,7 +102,7 @@ NodeFigures Reporter::Sum(const NodeReport& report) const {
     const store::DiskSpace space = known->space();
     sum.disks.push_back({known->path(), space.capacity_bytes, space.used_bytes,
                          node_->move_gates.at(known).taken(), disk.failed, known->counts(),
-                         space.pressure >= store::SpacePressure::kFull});
+                         space.pressure >= store::SpacePressure::kFull, space.reserved_bytes});
     sum.move_share = std::min(sum.move_share, sum.disks.back().counts.background_share);
   }
   sum.limits = report.limits;
@@ -122,6 +130,15 @@ NodeLatencies Reporter::MeasureLatencies() {
                                     std::to_string(sync / 1ms) + " ms");
   }
   return latencies;
+}
+
+rebalance::NodeVitals Reporter::MeasureVitals(const Collection& collection) {
+  auto vitals = vitals_.Measure(figures_, collection.workers, node_->control_executor().Now());
+  for (std::size_t i = 0; i < figures_.disks.size(); ++i) {
+    const DiskFigures& disk = figures_.disks[i];
+    vitals.disks[node_->disks[i]->incarnation()] = {disk.counts.max_replicas, disk.reserved_bytes};
+  }
+  return vitals;
 }
 
 void Reporter::Submit(NodeReport&& report) {

@@ -22,6 +22,7 @@
 #include "server/node/control/restore_guard.h"
 #include "server/node/control/slow_disk_detector.h"
 #include "server/node/control/token_keeper.h"
+#include "server/node/control/vitals_meter.h"
 #include "server/node/placement/report_changes.h"
 
 namespace decree::node {
@@ -50,8 +51,8 @@ class Reporter {
 
  private:
   struct Collection;
-  void Tick();
-  void Collect();
+  void Tick(Instant due);
+  void Collect(Instant due);
   void Submit(NodeReport&& report);
   void SendChanges(const ReportChanges& changes);
   void Send(Method method, std::string body, RpcReply reply);
@@ -60,6 +61,7 @@ class Reporter {
   void OnRemoved();
   NodeFigures Sum(const NodeReport& report) const;
   NodeLatencies MeasureLatencies();  // after figures_ were set
+  rebalance::NodeVitals MeasureVitals(const Collection& collection);  // likewise
 
   ControlContext* node_;
   const Catalogs& catalogs_;
@@ -79,6 +81,7 @@ class Reporter {
   HostTimes times_;  // of all workers since the start
   NodeFigures figures_;
   std::map<Incarnation, SlowDiskDetector> slow_disks_;
+  VitalsMeter vitals_;
   std::set<Incarnation> warned_disks_;
   unsigned unanswered_ = 0;  // reports in a row
   bool heard_ = false;  // a placement leader has answered, and knew this node for a member

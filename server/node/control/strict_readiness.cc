@@ -14,7 +14,6 @@
 namespace decree::node {
 namespace {
 
-constexpr std::size_t kMaxPlacementVoters = 3;  // whatever the replica target is
 constexpr std::uint64_t kReadinessCallTimeoutMs = 800;
 // A healthy follower hears of a chosen slot and applies it well within this time.
 constexpr Duration kReadinessCatchUpTime = 400ms;
@@ -22,8 +21,14 @@ constexpr Duration kReadinessPollInterval = 50ms;
 // The route needs no credentials, so rounds are spaced in proportion to their cost.
 constexpr Duration kReadinessPausePerCall = std::chrono::microseconds(100);
 
-// The largest odd number that exceeds neither the replica target nor the number of nodes.
-std::optional<std::size_t> ParseVoterTarget(const RpcResponse& response) {
+// What the placement leader says.
+struct ClusterDemands {
+  std::size_t voters = 1;  // the largest odd number that exceeds neither `replicas` nor the nodes
+  std::size_t placement_voters = rebalance::kPlacementCopies;  // at most
+  std::optional<std::string> unusable_voter;                   // in one of this node's groups
+};
+
+std::optional<ClusterDemands> ParseDemands(const RpcResponse& response, NodeId self) {
   const Result<AdminResponse> admin = Decode<AdminResponse>(response.body);
   if (response.code != Errc::kOk || !admin || admin->status != 200) return std::nullopt;
   boost::system::error_code error;
@@ -32,7 +37,16 @@ std::optional<std::size_t> ParseVoterTarget(const RpcResponse& response) {
   const auto* nodes = cluster.find_pointer("/nodes_total", error);
   if (!replicas || !nodes || !replicas->is_int64() || !nodes->is_int64()) return std::nullopt;
   const std::int64_t copies = std::min(replicas->get_int64(), nodes->get_int64());
-  return static_cast<std::size_t>(std::max<std::int64_t>(1, copies % 2 == 1 ? copies : copies - 1));
+  ClusterDemands demands{
+      static_cast<std::size_t>(std::max<std::int64_t>(1, copies % 2 == 1 ? copies : copies - 1))};
+  // Releases before 0.5.0 send neither.
+  const auto* placement = cluster.find_pointer("/placement_replicas", error);
+  const auto* degraded = cluster.find_pointer("/nodes_degraded/" + ToString(self), error);
+  if (placement && placement->is_int64())
+    demands.placement_voters = static_cast<std::size_t>(placement->get_int64());
+  if (degraded && degraded->is_string())
+    demands.unusable_voter = std::string(degraded->get_string());
+  return demands;
 }
 
 std::string ReadinessSubject(ShardId shard) {
@@ -67,11 +81,12 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
   };
 
   void OnCluster(const RpcResponse& response) {
-    const std::optional<std::size_t> voters = ParseVoterTarget(response);
-    if (!voters) return Fail("no response from the placement group leader");
+    const std::optional<ClusterDemands> demands = ParseDemands(response, node_->node());
+    if (!demands) return Fail("no response from the placement group leader");
     const std::shared_ptr<const ShardMap> map = owner_->maps_.map();
-    AddShard(*map, kPlacementShard, std::min(*voters, kMaxPlacementVoters));
-    for (const ShardId id : map->Ids()) AddShard(*map, id, *voters);
+    AddShard(*map, kPlacementShard, std::min(demands->voters, demands->placement_voters));
+    for (const ShardId id : map->Ids()) AddShard(*map, id, demands->voters);
+    if (owner_->scope_ == ReadinessScope::kAllVoters) unusable_voter_ = demands->unusable_voter;
     if (!ended_) AskReplicas();
   }
 
@@ -143,7 +158,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
       if (!shard.has_leader) return Fail(ReadinessSubject(id) + " has no leader");
     }
     const std::optional<std::string> lag = FindLag();
-    if (!lag) return End({});
+    if (!lag) return unusable_voter_ ? Fail(*unusable_voter_) : End({});
     if (executor.Now() >= *catch_up_by_) return Fail(*lag);
     node_->RunAfter(kReadinessPollInterval, [self = shared_from_this()] { self->AskReplicas(); });
   }
@@ -166,7 +181,8 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
   StrictReadiness* owner_;
   ControlContext* node_;
   std::map<ShardId, Shard> shards_;
-  std::optional<Instant> catch_up_by_;  // set once the targets are fixed
+  std::optional<Instant> catch_up_by_;         // set once the targets are fixed
+  std::optional<std::string> unusable_voter_;  // such as one on a full disk, which answers well
   std::size_t calls_ = 0;
   std::size_t unanswered_ = 0;
   bool ended_ = false;

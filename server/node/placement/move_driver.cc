@@ -105,6 +105,7 @@ std::optional<rebalance::Gone> MoveDriver::WhyGone(
   if (port_->IsStale(key.shard, place)) return {{GoneCause::kDiskRestored, place.node}};
   if (auto why = port_->state()->WhyGone(place)) return why;
   if (gone_ && gone_(place.node)) return {{GoneCause::kNodeSilent, place.node}};
+  if (port_->IsStuck(key.shard, place)) return {{GoneCause::kStuck, place.node}};
   return std::nullopt;
 }
 
@@ -120,6 +121,7 @@ void MoveDriver::Poll(const TaskPtr& task) {
   for (const rebalance::Participant& participant : ParticipantsOf(state, *move)) {
     if (auto why = WhyGone(participant)) conditions.gone[participant.key.replica] = *why;
   }
+  conditions.disk_bytes = port_->DiskBytes(move->shard);
   const auto pause = drain_pauses_.find({move->shard, move->source.node});
   task->SetDrainPause(pause == drain_pauses_.end() ? Duration() : pause->second);
   Dispatch(task, task->Poll(state, std::move(conditions), port_->executor().Now()));
@@ -131,14 +133,14 @@ void MoveDriver::Dispatch(const TaskPtr& task, rebalance::MoveController::Output
   for (std::size_t i = 0; i < output.calls.size(); ++i) {
     auto& [to, request] = output.calls[i];
     port_->CallNode(to, std::move(request), [=, this, &executor](const RpcResponse& response) {
-      const auto* state = Record(task) ? port_->state() : nullptr;
-      Dispatch(task, task->OnResponse(state, i, response, executor.Now()));
+      if (!Record(task)) return;
+      Dispatch(task, task->OnResponse(*port_->state(), i, response, executor.Now()));
     });
   }
   if (output.proposal) {
     port_->Propose(*std::move(output.proposal), [=, this, &executor](const CommandResult& result) {
-      const auto* state = Record(task) ? port_->state() : nullptr;
-      Dispatch(task, task->OnResult(state, result, executor.Now()));
+      if (!Record(task)) return;
+      Dispatch(task, task->OnResult(*port_->state(), result, executor.Now()));
     });
   }
   if (!output.poll_at) return;

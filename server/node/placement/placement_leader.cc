@@ -26,21 +26,14 @@ void PlacementLeader::Stop() {
   running_ = false;
   scope_.Cancel();
   reconciler_.Reset();
-  monitor_.Restart({port_->config().report_every, port_->config().suspect_after}, Now());
+  monitor_ = {{port_->config().report_every, port_->config().suspect_after}, Now()};
   scheduler_ = {};
 }
 
 void PlacementLeader::Tick() {
   Task next = scope_.Guard([this] { Tick(); });  // first, because the work may call Stop
   if (const rebalance::PlacementState* state = port_->state()) {
-    // Reading the replicated time adjusts its clock, so it is read only when a drain ends.
-    const bool drain_ends = std::ranges::any_of(state->nodes(), [&](const auto& node) {
-      return node.second.state == rebalance::NodeState::kDraining &&
-             state->DrainBegan(node.first) && !state->HoldsReplicas(node.first) &&
-             !monitor_.proposes(node.first);
-    });
-    const WallMs time_ms = drain_ends ? port_->Time() : 0;
-    for (auto& proposal : monitor_.Tick(*state, Now(), time_ms)) Propose(std::move(proposal));
+    for (auto& proposal : monitor_.Tick(*state, Now(), port_->Time())) Propose(std::move(proposal));
     Schedule();
   }
   port_->executor().RunAt(NextPeriod(Now(), kTick), std::move(next));
@@ -50,7 +43,6 @@ void PlacementLeader::OnReport(NodeReport report) {
   if (!running_ || !port_->state()) return;
   auto receipt = monitor_.OnReport(*port_->state(), std::move(report), Now());
   auto reconcile = scope_.Guard([&] {  // a proposal may end the leadership
-    if (receipt.replicas_changed) scheduler_.OnReplicasChanged();
     reconciler_.OnReport(*receipt.report, receipt.replicas_changed);
   });
   if (receipt.registration) Propose(*std::move(receipt.registration));
@@ -58,14 +50,14 @@ void PlacementLeader::OnReport(NodeReport report) {
 }
 
 void PlacementLeader::Propose(rebalance::ClusterMonitor::Proposal proposal) {
-  port_->Propose(std::move(proposal.change), [this, node = proposal.node](const CommandResult&) {
-    monitor_.OnProposalEnded(node);
-  });
+  const auto ended = [this, node = proposal.node](const auto&) { monitor_.OnProposalEnded(node); };
+  port_->Propose(std::move(proposal.change), scope_.Guard(ended));
 }
 
 void PlacementLeader::Schedule() {
   const Instant now = Now();
   if (!running_ || !port_->state() || reconciler_.updates_map()) return;
+  if (monitor_.TakeChanged()) scheduler_.OnViewChanged();
   if (!AllHeard() || !scheduler_.IsDue(*port_->state(), now)) return;
   rebalance::ClusterView view = View();
   monitor_.SmoothLoads(view, now);
@@ -152,8 +144,7 @@ std::vector<FullDisk> FindFullDisks(const PlacementLeader& leader) {
   std::vector<FullDisk> full;
   for (const auto& [node, heard] : leader.heard()) {
     for (const DiskReport& disk : heard.report.disks) {
-      const bool is_full = disk.capacity_bytes != 0 && disk.used_bytes >= disk.capacity_bytes;
-      if (!is_full || disk.failed || !leader.Alive(node)) continue;
+      if (!disk.full() || disk.failed || !leader.Alive(node)) continue;
       const auto& records = heard.report.node.disks;
       const auto record =
           std::ranges::find(records, disk.incarnation, &rebalance::DiskRecord::incarnation);

@@ -24,6 +24,7 @@ class PlacementLeader {
   void Stop();
   void OnReport(NodeReport report);
   bool running() const { return running_; }
+  const rebalance::ClusterMonitor& monitor() const { return monitor_; }
 
   // ---- as in ClusterMonitor, at the present time ----
   const std::map<NodeId, ReceivedReport>& heard() const { return monitor_.reports(); }

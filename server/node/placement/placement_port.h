@@ -58,6 +58,9 @@ class PlacementPort {
 
   // The replica is closed because its disk was restored from an old snapshot.
   virtual bool IsStale(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }
+  // As in ClusterMonitor.
+  virtual bool IsStuck(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }
+  virtual std::optional<std::uint64_t> DiskBytes(ShardId /*shard*/) { return std::nullopt; }
   virtual void OnChecked(const CheckedShard& /*checked*/) {}  // a comparison has ended
   // A leadership transfer of the planner has succeeded.
   virtual void OnHandedOver(ShardId /*shard*/, NodeId /*from*/, const RpcResponse& /*answer*/) {}

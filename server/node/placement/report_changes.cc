@@ -69,8 +69,10 @@ Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level) {
   for (const ReplicaReport& replica : changes.report.replicas) {
     report.replica_splits.push_back(replica.split);
     if (level >= kFormatLevel4) report.level4->storage.push_back(replica.storage);
+    if (level >= kFormatLevel5) report.level4->level5->replicas.push_back(replica.vitals);
   }
   if (level >= kFormatLevel4) report.level4->limits = changes.report.limits;
+  if (level >= kFormatLevel5) report.level4->level5->node = changes.report.vitals;
   return report;
 }
 
@@ -80,10 +82,14 @@ ReportChanges FromLevel3(Level3Report report) {
   node.split = std::move(report.split);
   node.limits = std::move(report.level4->limits);
   report.level4->storage.resize(node.replicas.size());
+  Level5Report& level5 = *report.level4->level5;
+  node.vitals = std::move(level5.node);
+  level5.replicas.resize(node.replicas.size());
   report.replica_splits.resize(node.replicas.size());
   for (std::size_t i = 0; i < node.replicas.size(); ++i) {
     node.replicas[i].split = report.replica_splits[i];
     node.replicas[i].storage = report.level4->storage[i];
+    node.replicas[i].vitals = level5.replicas[i];
   }
   return std::move(report.changes);
 }

@@ -158,6 +158,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   const store::MachineFacts& facts() const { return machine_->facts(); }
   store::StateMachine& machine() { return *machine_; }
   bool fetching() const { return receiver_.fetch() != nullptr; }  // it waits for a snapshot
+  const SnapshotReceiver& receiver() const { return receiver_; }
   bool fenced() { return kv_ != nullptr && kv_->transactions().participant.IsFenced(Time()); }
   bool leading() const { return !closed() && replica_->ReadyLeader(); }
   WallMs Time() { return writes_.clock().Time(); }  // replicated; leading only

@@ -41,6 +41,7 @@ SnapshotReceiver::SnapshotReceiver(const ReplicaContext& context, Listener& list
       reservation_(std::make_shared<SpacePromise>(context.env().space_ledger(disk))) {}
 
 void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need, std::uint64_t own_bytes) {
+  if (std::exchange(needed_after_, replica_.chosen()) != replica_.chosen()) failing_since_ = kNever;
   shard_bytes_ = std::max({shard_bytes_, own_bytes, reservation_->bytes()});
   ExpireHold();
   if (fetch_ && FetchIsStuck(need)) {
@@ -134,7 +135,18 @@ void SnapshotReceiver::NoteProblem(const Error& error) {
                                                " failed to fetch a snapshot and will retry: " +
                                                rebalance::DisplayText(error.ToString()));
   }
+  failed_at_ = context_.Now();
+  failing_since_ = std::min(failing_since_, failed_at_);
   problem_ = error;
+}
+
+// Other errors than a lack of space usually lie with the source or the network, and pass.
+Errc SnapshotReceiver::LastingFailure() const {
+  // Damage shows only at the end of a copy. Any other failure is over once bytes arrive.
+  const bool recovers = fetch_ && fetch_->bytes_done() > 0 && problem_ != Errc::kCorruption;
+  if (!NeedsSnapshot() || failing_since_ == kNever || recovers) return Errc::kOk;
+  const Duration tolerated = problem_ == Errc::kNoSpace ? 3s : 30s;
+  return failed_at_ - failing_since_ >= tolerated ? problem_.code() : Errc::kOk;
 }
 
 void SnapshotReceiver::Close() {

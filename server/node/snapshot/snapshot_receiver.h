@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "consensus/replica.h"
@@ -42,7 +43,10 @@ class SnapshotReceiver {
   void Close();
 
   const SnapshotFetch* fetch() const { return fetch_.get(); }  // null: none is running
-  const Error& problem() const { return problem_; }            // why the last fetch failed, or kOk
+  // Also between two fetches. It ends when the replica gets on by itself.
+  bool NeedsSnapshot() const { return fetch_ || needed_after_ == replica_.chosen(); }
+  Errc LastingFailure() const;  // of the fetches; kOk unless they have kept failing
+  const Error& problem() const { return problem_; }  // why the last fetch failed, or kOk
 
  private:
   void ExpireHold();
@@ -68,6 +72,9 @@ class SnapshotReceiver {
   Instant next_fetch_;
   FetchPace pace_ = FetchPace::kUsual;
   Instant hold_ends_;
+  std::optional<Slot> needed_after_;
+  Instant failing_since_ = kNever;
+  Instant failed_at_;
   Error problem_{Errc::kOk};
 };
 

@@ -137,6 +137,7 @@ class WatchedEngine : public store::Engine {
   Status Write(store::RowBatch&& batch) override { return engine_->Write(std::move(batch)); }
   bool Stalled() const override { return *watch_.stalled || engine_->Stalled(); }
   bool DiskFull() const override { return engine_->DiskFull(); }
+  std::optional<double> GarbageLimit() const override { return engine_->GarbageLimit(); }
   Result<std::optional<std::string>> Get(std::string_view key) const override {
     return engine_->Get(key);
   }

@@ -47,6 +47,8 @@ std::string StateOf(const json::value& nodes, std::uint64_t id) {
   return "unknown";
 }
 
+std::string DiskBody(std::uint64_t disk) { return json::serialize(json::object{{"disk", disk}}); }
+
 std::size_t CountUp(const json::value& nodes) {
   const json::array& list = nodes.at("nodes").as_array();
   return static_cast<std::size_t>(
@@ -247,14 +249,23 @@ void Operator::ChangeSettings(MachineId door, Random random) {
   }
 }
 
-void Operator::AskNode(MachineId door, std::uint64_t node, const std::string& action) {
-  Ask(door, action, {"POST", "/v1/admin/nodes/" + std::to_string(node) + ":" + action, ""});
+void Operator::AskNode(MachineId door, std::uint64_t node, const std::string& action,
+                       const std::string& body) {
+  Ask(door, action, {"POST", "/v1/admin/nodes/" + std::to_string(node) + ":" + action, body});
 }
 
 void Operator::Drain(MachineId door, MachineId machine, Random random, Nanos patience) {
   const bool remove = random.Chance(0.5);
   if (!cluster_.node(machine).started()) return;
   const std::uint64_t node = cluster_.node(machine).core().id().value;
+  Random apart(random.state() ^ 0x6469736b);
+  if (cluster_.options().disks > 1 && apart.Chance(0.5)) {
+    const std::string disk = DiskBody(apart.Below(cluster_.options().disks));
+    AskNode(door, node, "drain-disk", disk);
+    world_.After(patience, [this, node, disk] {
+      if (const auto other = cluster_.AnyUp()) AskNode(*other, node, "undrain-disk", disk);
+    });
+  }
   if (random.Chance(0.25)) {  // of its leaderships, and for a while
     const json::object body{{"for_s", random.Between(1, 10)}};
     const std::string target = "/v1/admin/nodes/" + std::to_string(node) + ":drain";
@@ -352,8 +363,15 @@ void Operator::SettleDown(Nanos at_most) {
   // First the living come back, so that there is room for what the dead held.
   for (const json::value& node : nodes->at("nodes").as_array()) {
     const NodeId id{static_cast<std::uint32_t>(Number(node, "id"))};
+    const std::string undrain = "/v1/admin/nodes/" + ToString(id) + ":undrain";
+    for (const json::value& disk : node.at("disks").as_array()) {
+      if (to_bury_.contains(id) || Text(node, "state") == "removed") break;
+      if (!Text(disk, "state").starts_with("drain")) continue;
+      Insist("POST", undrain + "-disk", DiskBody(Number(disk, "id")), deadline);
+    }
     if (to_bury_.contains(id) || !Text(node, "state").starts_with("drain")) continue;
-    Insist("POST", "/v1/admin/nodes/" + ToString(id) + ":undrain", "", deadline);
+    const auto answer = Insist("POST", undrain, "", deadline);
+    if (answer && answer->as_object().contains("draining")) Insist("POST", undrain, "", deadline);
   }
   if (!world_.RunUntil([this] { return resting_.empty(); }, at_most)) {
     world_.Fail("a paused move cannot be resumed");

@@ -64,7 +64,8 @@ class Operator {
   void Split(MachineId door, Random random, unsigned retries);
   void WithSomeMove(MachineId door, Random random, std::function<void(const std::string&)> then);
   void Resume(const std::string& move);
-  void AskNode(MachineId door, std::uint64_t node, const std::string& action);
+  void AskNode(MachineId door, std::uint64_t node, const std::string& action,
+               const std::string& body = "");
   void RemoveWhenDrained(std::uint64_t node, Nanos deadline);
   void BuryStep(NodeId node, const boost::json::value& nodes);
   bool BuryAll(Nanos at_most);

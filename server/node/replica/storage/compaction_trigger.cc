@@ -25,11 +25,22 @@ void CompactionTrigger::OnApplied(const store::Removals& total, Instant now) {
   const store::Removals before = std::exchange(total_, total);
   if (total.overwritten_bytes != before.overwritten_bytes) {
     overwrites_idle_at_ = now + kOverwritesIdleAfter;
+    if (GarbageThreatensSpace()) overwrites_idle_at_ = now;
   }
   if (total.keys == before.keys) return;
   idle_at_ = now + kIdleAfter;
   const Duration interval = engine_.DiskFull() ? kFullDiskCheckInterval : kCheckInterval;
   next_check_ = std::min(next_check_, now + interval);
+}
+
+// Left to RocksDB, garbage can grow as large as the live data.
+bool CompactionTrigger::GarbageThreatensSpace() const {
+  constexpr double kMinShare = 1.0 / 16;  // bounds the write amplification
+  const std::uint64_t garbage = total_.overwritten_bytes - compacted_.overwritten_bytes;
+  const std::optional<double> limit =
+      garbage < kMinGarbageBytes ? std::nullopt : engine_.GarbageLimit();
+  return limit && static_cast<double>(garbage) >=
+                      std::max(*limit, kMinShare) * static_cast<double>(engine_.ApproximateBytes());
 }
 
 // A compaction rewrites the whole replica. Under a steady stream of removals it therefore needs
@@ -41,7 +52,8 @@ void CompactionTrigger::CompactIfDue(Instant now) {
     overwrites_idle_at_ = kNever;
     const std::uint64_t overwritten = total_.overwritten_bytes - compacted_.overwritten_bytes;
     const bool worthwhile =
-        overwritten >= std::max(kMinGarbageBytes, engine_.ApproximateBytes() / 4);
+        overwritten >= std::max(kMinGarbageBytes, engine_.ApproximateBytes() / 4) ||
+        GarbageThreatensSpace();
     if (worthwhile && !AwaitsAttempt(now)) Compact(now);
   }
   if (now < deadline()) return;

@@ -25,6 +25,7 @@ class CompactionTrigger {
  private:
   enum class Outcome : std::uint8_t { kRunning, kDone, kFailed };
 
+  bool GarbageThreatensSpace() const;
   bool AwaitsAttempt(Instant now);
   void Compact(Instant now);
 

@@ -1,0 +1,48 @@
+// Finds nodes that are much slower than their peers, or that go silent again and again. Everything
+// is relative, so a cluster that is slow everywhere has no slow node.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "rebalance/monitor/cluster_view.h"
+#include "rebalance/monitor/hysteresis.h"
+
+namespace decree::rebalance {
+
+std::string_view NameOf(NodeHealth::State state);  // "slow"; a doubtful node is "healthy"
+// Of an unhealthy node: "node 3 is slow: a sync takes 100 ms, against 1.20 ms on its peers".
+std::string Describe(NodeId node, const NodeHealth& health);
+
+class HealthTracker {
+ public:
+  using Reports = std::map<NodeId, ReceivedReport>;
+
+  HealthTracker(Duration report_every, Instant now)
+      : report_every_(report_every), ticked_at_(now) {}
+
+  void OnReport(NodeId node) { nodes_[node].missed = {}; }
+  // Call at least once per report interval. Returns whether some node's state has changed.
+  bool Tick(const PlacementState& state, const Reports& reports, Instant now, WallMs time_ms);
+  void AddTo(ClusterView& view) const;
+
+ private:
+  struct Node {
+    NodeHealth health;
+    Probation probation;
+    Instant slow_since = kNever;
+    Duration missed{};  // since its last report, counting only time in which this tracker ran
+    bool silence_counted = false;
+    Instant silence_began;  // the last one
+  };
+
+  bool IsSilent(const Node& node) const { return node.missed >= 4 * report_every_; }
+  std::map<NodeId, NodeHealth> FindSlowNodes(const Reports& reports) const;
+  static bool CountSilence(Node& node, Instant now);
+
+  Duration report_every_;
+  Instant ticked_at_;
+  std::map<NodeId, Node> nodes_;
+};
+
+}  // namespace decree::rebalance

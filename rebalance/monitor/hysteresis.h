@@ -1,0 +1,66 @@
+// Keeps fluctuating measurements from causing one action after another.
+#pragma once
+
+#include <algorithm>
+#include <cmath>
+#include <optional>
+
+#include "kv/base/time.h"
+
+namespace decree::rebalance {
+
+// A fault counts until it has been absent for a while, and twice as long after each relapse.
+class Probation {
+ public:
+  static constexpr Duration kShortest = 30s;
+  static constexpr Duration kLongest = 16min;
+  static constexpr Duration kForgivenAfter = 60min;
+
+  void OnFault(Instant now) {
+    if (!Active(now)) length_ = Remembered(now) ? std::min(2 * length_, kLongest) : kShortest;
+    ends_ = now + length_;
+  }
+  bool Active(Instant now) const { return Left(now) > Duration::zero(); }
+  Duration Left(Instant now) const {
+    return ends_ ? std::max(*ends_ - now, Duration()) : Duration();
+  }
+  bool Remembered(Instant now) const { return ends_ && now - *ends_ < kForgivenAfter; }
+
+ private:
+  std::optional<Instant> ends_;
+  Duration length_{};
+};
+
+// An average over about half a minute, and a steady copy of it. The copy stays constant until the
+// average leaves a band around it. It then follows until the average has converged, so that it
+// stops in the middle of the new fluctuations.
+class SteadyAverage {
+ public:
+  // Differences up to `noise` never count.
+  void Add(double sample, Duration elapsed, Instant now, double noise) {
+    const double weight = std::min(1.0, std::chrono::duration<double>(elapsed) / kWindow);
+    average_ += (sample - average_) * (follows_until_ ? weight : 1);
+    if (!follows_until_ || std::abs(average_ - anchor_) > kBand * anchor_ + noise) {
+      follows_until_ = now + 5 * kWindow;
+      anchor_ = average_;
+    }
+    if (now < *follows_until_) {
+      steady_ = average_;
+    } else {
+      anchor_ = steady_;
+    }
+  }
+  double average() const { return average_; }
+  double steady() const { return steady_; }
+
+ private:
+  static constexpr Duration kWindow = 30s;
+  static constexpr double kBand = 0.2;
+
+  double average_ = 0;
+  double steady_ = 0;
+  double anchor_ = 0;  // the middle of the band
+  std::optional<Instant> follows_until_;
+};
+
+}  // namespace decree::rebalance

@@ -1,0 +1,216 @@
+#include "rebalance/tools/layout_checker.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+namespace decree::rebalance {
+namespace {
+
+// The monitor may overestimate a size by this factor, and underestimate it by the next.
+constexpr double kOverestimate = 1.2;
+constexpr double kUnderestimate = 0.95;
+constexpr std::size_t kNowhere = SIZE_MAX;
+
+class LayoutChecker {
+ public:
+  explicit LayoutChecker(const ClusterTruth& truth)
+      : truth_(truth), mark_(truth.state.settings().disk_high_percent / 100.0) {
+    std::map<Incarnation, std::size_t> index;
+    std::map<Incarnation, double> foreign = truth.foreign_bytes;
+    for (const auto& [id, node] : truth.state.nodes()) {
+      const bool up = !truth.nodes.at(id).down;
+      for (const DiskRecord& disk : node.disks) {
+        index[disk.incarnation] = disks_.size();
+        const bool stays = up && node.state == NodeState::kUp && disk.use == DiskUse::kInUse;
+        disks_.push_back({&node, static_cast<double>(disk.capacity_bytes),
+                          foreign[disk.incarnation], up, stays});
+      }
+    }
+    for (const ShardRecord& shard : truth.state.shards()) {
+      sizes_.push_back(truth.shards.at(shard.id).disk_bytes());
+      std::set<std::size_t>& places = places_.emplace_back();
+      for (const ReplicaPlace& place : shard.entry.replicas) places.insert(index.at(place.disk));
+    }
+    Measure();
+  }
+
+  std::optional<std::string> FindFault() const {
+    for (std::size_t shard = 0; shard < places_.size(); ++shard) {
+      const std::string name = "shard " + ToString(truth_.state.shards()[shard].id) + ": ";
+      if (HasAvoidablySlowLeader(shard)) return name + "a slow node leads";
+      for (const std::size_t from : places_[shard]) {
+        for (std::size_t to = 0; to < disks_.size(); ++to) {
+          const char* fault = FaultOf(shard, from, to);
+          if (fault == nullptr) continue;
+          return name + fault + ", from node " + ToString(disks_[from].node->id) + " to node " +
+                 ToString(disks_[to].node->id);
+        }
+      }
+    }
+    return std::nullopt;
+  }
+
+  std::optional<bool> HasFewestHighDisks() {
+    if (disks_.size() > 5 || places_.size() > 4) return std::nullopt;
+    const auto high = [&] {
+      return std::ranges::count_if(disks_, [&](const Disk& disk) { return IsHigh(disk); });
+    };
+    const auto present = high();
+    std::set<Places> seen{places_};
+    for (std::vector<Places> open{places_}; present > 0 && !open.empty();) {
+      places_ = std::move(open.back());
+      open.pop_back();
+      Measure();
+      if (high() < present) return false;
+      for (Places& next : Successors()) {
+        if (seen.insert(next).second) open.push_back(std::move(next));
+      }
+    }
+    return true;
+  }
+
+ private:
+  using Places = std::vector<std::set<std::size_t>>;  // the disks of each shard
+  struct Disk {
+    const NodeRecord* node = nullptr;
+    double capacity = 0;
+    double foreign = 0;
+    bool up = false;
+    bool stays = false;
+    double data = 0;
+    double reserve = 0;
+    double replicas = 0;
+    double used() const { return foreign + data + reserve; }
+  };
+
+  void Measure() {
+    for (Disk& disk : disks_) disk.data = disk.reserve = disk.replicas = 0;
+    for (std::size_t shard = 0; shard < places_.size(); ++shard) {
+      for (const std::size_t i : places_[shard]) {
+        disks_[i].data += sizes_[shard];
+        disks_[i].reserve = std::max(disks_[i].reserve, std::min(sizes_[shard], 0x1p30));
+        ++disks_[i].replicas;
+      }
+    }
+  }
+
+  bool IsHigh(const Disk& disk) const {
+    return disk.stays && disk.used() > mark_ * disk.capacity + 1;
+  }
+
+  bool Fits(std::size_t shard, std::size_t to, double freed = 0) const {
+    const Disk& disk = disks_[to];
+    const double size = kOverestimate * sizes_[shard];
+    const double after = disk.used() + size - kUnderestimate * freed;
+    const double more_reserve =
+        std::max(0.0, std::min(size, 0x1p30) - kUnderestimate * disk.reserve);
+    return after < (mark_ - 0.05) * disk.capacity && after + more_reserve < mark_ * disk.capacity;
+  }
+
+  std::ptrdiff_t OthersInZone(std::size_t shard, std::size_t without, std::size_t disk) const {
+    const std::string& zone = disks_[disk].node->zone;
+    return std::ranges::count_if(places_[shard], [&](std::size_t i) {
+      return i != without && !zone.empty() && disks_[i].node->zone == zone;
+    });
+  }
+
+  bool MayGo(std::size_t shard, std::size_t from, std::size_t to) const {
+    const auto allows = [&](std::size_t i) {
+      return i == from || (disks_[i].up && disks_[i].node != disks_[to].node);
+    };
+    return from != to && disks_[to].stays && std::ranges::all_of(places_[shard], allows);
+  }
+
+  bool MayGoOptionally(std::size_t shard, std::size_t from, std::size_t to) const {
+    return disks_[from].up && MayGo(shard, from, to) &&
+           OthersInZone(shard, from, to) <= OthersInZone(shard, from, from);
+  }
+
+  const char* FaultOf(std::size_t shard, std::size_t from, std::size_t to) const {
+    const Disk& source = disks_[from];
+    const bool has_quorum = source.up || places_[shard].size() >= 3;
+    if (!has_quorum || !MayGo(shard, from, to)) return nullptr;
+    const bool relieves = IsHigh(source) && MayGoOptionally(shard, from, to);
+    if (!Fits(shard, to))
+      return relieves && CanSwap(shard, from, to) ? "a swap would relieve a disk" : nullptr;
+    if (!source.stays) return "a dead or draining replica could move";
+    if (places_[shard].size() < truth_.state.settings().replicas && MayGo(shard, kNowhere, to))
+      return "a replica could be added";
+    if (OthersInZone(shard, from, to) < OthersInZone(shard, from, from))
+      return "a move would separate zones";
+    if (relieves) return "a move would relieve a disk";
+    return MayGoOptionally(shard, from, to) && IsFarFromEven(shard, from, to)
+               ? "a move would balance"
+               : nullptr;
+  }
+
+  // A disk cannot take a snapshot beyond 94 %, and replicas of about equal size gain nothing.
+  bool CanSwap(std::size_t large, std::size_t from, std::size_t to) const {
+    for (std::size_t small = 0; small < places_.size(); ++small) {
+      if (!places_[small].contains(to) || sizes_[large] < 1.6 * sizes_[small] || IsHigh(disks_[to]))
+        continue;
+      const bool fits_first =
+          disks_[from].used() + kOverestimate * sizes_[small] < 0.94 * disks_[from].capacity;
+      if (fits_first && MayGoOptionally(small, to, from) && Fits(large, to, sizes_[small]))
+        return true;
+    }
+    return false;
+  }
+
+  // Even after receiving it four times over, the target would have less than half of the source's
+  // replicas and bytes. A leader may have to stay for its load.
+  bool IsFarFromEven(std::size_t shard, std::size_t from, std::size_t to) const {
+    const Disk& source = disks_[from];
+    const Disk& target = disks_[to];
+    const double half = target.capacity / source.capacity / 2;
+    return truth_.shards.at(truth_.state.shards()[shard].id).leader != source.node->id &&
+           source.replicas > 4 && target.replicas + 4 < half * source.replicas &&
+           target.data + 4 * sizes_[shard] < half * source.data;
+  }
+
+  bool HasAvoidablySlowLeader(std::size_t shard) const {
+    const ShardRecord& record = truth_.state.shards()[shard];
+    const NodeId leader = truth_.shards.at(record.id).leader;
+    if (!leader) return false;
+    return std::ranges::any_of(places_[shard], [&](std::size_t i) {
+      const NodeId node = disks_[i].node->id;
+      return disks_[i].stays && disks_[i].used() < disks_[i].capacity &&
+             std::ranges::find(record.entry.replicas, node, &ReplicaPlace::node)->voter &&
+             truth_.nodes.at(leader).sync > 20 * truth_.nodes.at(node).sync;
+    });
+  }
+
+  std::vector<Places> Successors() const {
+    std::vector<Places> successors;
+    for (std::size_t shard = 0; shard < places_.size(); ++shard) {
+      for (const std::size_t from : places_[shard]) {
+        for (std::size_t to = 0; to < disks_.size(); ++to) {
+          if (!MayGoOptionally(shard, from, to) || !Fits(shard, to)) continue;
+          std::set<std::size_t>& changed = successors.emplace_back(places_)[shard];
+          changed.erase(from);
+          changed.insert(to);
+        }
+      }
+    }
+    return successors;
+  }
+
+  const ClusterTruth& truth_;
+  const double mark_;
+  std::vector<Disk> disks_;
+  std::vector<double> sizes_;
+  Places places_;
+};
+
+}  // namespace
+
+std::optional<std::string> FindLayoutFault(const ClusterTruth& truth) {
+  return LayoutChecker(truth).FindFault();
+}
+
+std::optional<bool> HasFewestHighDisks(const ClusterTruth& truth) {
+  return LayoutChecker(truth).HasFewestHighDisks();
+}
+
+}  // namespace decree::rebalance

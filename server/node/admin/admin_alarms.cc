@@ -1,0 +1,159 @@
+// The alarms of `decree status`.
+#include <algorithm>
+#include <boost/json.hpp>
+#include <map>
+#include <set>
+
+#include "kv/state/shard_quotas.h"
+#include "rebalance/monitor/quorum.h"
+#include "rebalance/placement/display_text.h"
+#include "rebalance/placement/zones.h"
+#include "server/node/admin/admin_json.h"
+#include "server/node/clock/clock_alarms.h"
+
+namespace decree::node {
+namespace {
+
+namespace json = boost::json;
+using rebalance::DisplayText;
+
+// Programs written against 0.1.0 expect a shard and a move in every alarm.
+void AddNodeAlarm(json::array& alarms, const char* kind, NodeId node, const std::string& reason,
+                  ShardId shard = kPlacementShard) {
+  alarms.push_back({{"shard", ShardNumber(shard)},
+                    {"move", 0},
+                    {"kind", kind},
+                    {"node", node ? json::value(node.value) : json::value()},
+                    {"reason", reason},
+                    {"reason_text", reason}});
+}
+
+std::string ZoneMajorityReason(const std::string& zone, const std::vector<ShardId>& shards) {
+  const bool placement = shards.back() == kPlacementShard;
+  const std::size_t numbered = shards.size() - placement;
+  std::string what = std::to_string(numbered) + (numbered == 1 ? " shard" : " shards");
+  if (placement) what = (numbered > 0 ? what + " and " : "") + "the placement group";
+  return "zone " + zone + " holds most voters of " + what +
+         ", which would stop if it were lost; see `decree plan --explain`";
+}
+
+// For each limit, of the shard that is closest to it.
+void AddLimitAlarms(const AdminView& view, json::array& alarms) {
+  for (std::size_t i = 0; i < kShardLimits.size(); ++i) {
+    LimitUsage highest;
+    NodeId at;
+    for (const auto& [node, heard] : view.leader.heard()) {
+      const std::vector<LimitUsage>& limits = heard.report.limits;
+      if (i >= limits.size() || limits[i].percent <= highest.percent || !view.leader.Alive(node))
+        continue;
+      highest = limits[i];
+      at = node;
+    }
+    if (highest.percent < store::kQuotaAlarmPercent) continue;
+    const ShardLimit& limit = kShardLimits.at(i);
+    const std::string reason = "shard " + ToString(highest.shard) + " uses " +
+                               std::to_string(highest.percent) + " % of its limit on " +
+                               limit.name + "; at the limit, " + limit.consequence;
+    AddNodeAlarm(alarms, "shard_limit", at, reason, highest.shard);
+    alarms.back().as_object()["limit"] = limit.name;
+  }
+}
+
+void AddMoveAlarms(const AdminView& view, json::array& alarms) {
+  const auto add = [&](const rebalance::MoveRecord& move, const std::string& reason) {
+    alarms.push_back({{"shard", ShardNumber(move.shard)},
+                      {"move", move.id.value},
+                      {"reason", reason},
+                      {"reason_text", DisplayText(reason)}});
+  };
+  for (const rebalance::MoveRecord* move : view.state.ActiveMoves()) {
+    const auto progress = view.mover.Progress(move->id);
+    if (progress && progress->stalled) add(*move, progress->problem);
+    if (progress && !progress->warning.empty()) add(*move, progress->warning);
+  }
+  std::set<ShardId> since;  // copies of theirs were compared later, and equal
+  for (auto it = view.state.moves().rbegin(); it != view.state.moves().rend(); ++it) {
+    const rebalance::MoveRecord& move = it->second;
+    const bool differed = move.keep_rows || !move.alarm.empty();
+    const bool compared = move.stage == rebalance::Stage::kDone && !move.digest.empty();
+    if (compared && !differed) since.insert(move.shard);
+    if (!differed || since.contains(move.shard)) continue;
+    add(move, move.alarm.empty() ? move.error : move.alarm);
+  }
+}
+
+void AddDiskAlarms(const AdminView& view, json::array& alarms) {
+  for (const FullDisk& full : FindFullDisks(view.leader)) {
+    AddNodeAlarm(alarms, "disk_full", full.node,
+                 "disk " + full.path + " of node " + ToString(full.node) +
+                     " is full; delete keys or free space on it");
+  }
+  for (const auto& [node, heard] : view.leader.heard()) {
+    for (const SlowDisk& slow : heard.report.latencies.slow_disks) {
+      const auto& disks = heard.report.node.disks;
+      const auto disk = std::ranges::find(disks, slow.disk, &rebalance::DiskRecord::incarnation);
+      if (disk == disks.end() || !view.leader.Alive(node)) continue;
+      AddNodeAlarm(alarms, "disk_slow", node,
+                   "disk " + disk->path + " of node " + ToString(node) + " is slow: a sync takes " +
+                       std::to_string(slow.sync_ms) + " ms; check the disk, or drain the node");
+    }
+  }
+}
+
+void AddHealthAlarms(const AdminView& view, json::array& alarms) {
+  for (const auto& [node, health] : view.cluster().health) {
+    if (!health.unhealthy() || view.state.Node(node)->state != rebalance::NodeState::kUp) continue;
+    std::string reason = Describe(node, health);
+    const auto left = std::chrono::ceil<std::chrono::seconds>(health.probation).count();
+    if (left > 0) reason += "; its probation ends in " + std::to_string(left) + " s";
+    if (!view.state.settings().rebalance)
+      reason += "; it keeps its leaders because rebalance is off";
+    const bool slow = health.state == rebalance::NodeHealth::State::kSlow;
+    AddNodeAlarm(alarms, slow ? "node_slow" : "node_unsteady", node, reason);
+  }
+}
+
+void AddStuckAlarms(const AdminView& view, json::array& alarms) {
+  std::map<std::pair<NodeId, Errc>, std::vector<ShardId>> stuck;
+  for (const auto& [key, error] : view.cluster().stuck) {
+    const auto& places = view.state.Shard(key.shard)->entry.replicas;
+    stuck[{std::ranges::find(places, key.replica, &ReplicaPlace::replica)->node, error}].push_back(
+        key.shard);
+  }
+  for (const auto& [where, shards] : stuck) {
+    const auto [node, error] = where;
+    const std::string cause =
+        error == Errc::kNoSpace
+            ? "its disk has no room for the snapshot; free space, or add a disk or a node"
+            : "fetching the snapshot keeps failing (" + Error(error).ToString() + "); see its log";
+    AddNodeAlarm(alarms, "replica_stuck", node,
+                 "node " + ToString(node) + " cannot catch up with " +
+                     rebalance::NameGroups(shards) + ": " + cause,
+                 shards.front());
+  }
+}
+
+}  // namespace
+
+json::array AlarmsJson(const AdminView& view) {
+  json::array alarms;
+  AddMoveAlarms(view, alarms);
+  for (const auto& [shard, reason] : view.findings.alarms) {
+    alarms.push_back(
+        {{"shard", ShardNumber(shard)}, {"move", 0}, {"reason", reason}, {"reason_text", reason}});
+  }
+  const bool stored = view.state.format_level() >= kFormatLevel2;
+  for (const ClockAlarm& alarm : FindClockAlarms(view.clocks, stored ? 0 : view.now)) {
+    AddNodeAlarm(alarms, "clock_skew", alarm.node, alarm.reason);
+  }
+  AddDiskAlarms(view, alarms);
+  AddHealthAlarms(view, alarms);
+  AddStuckAlarms(view, alarms);
+  for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
+    AddNodeAlarm(alarms, "zone_majority", {}, ZoneMajorityReason(zone, shards));
+  }
+  AddLimitAlarms(view, alarms);
+  return alarms;
+}
+
+}  // namespace decree::node

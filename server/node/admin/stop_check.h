@@ -1,0 +1,26 @@
+// Whether every group could still write if some nodes stopped now.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/node/placement/placement_leader.h"
+
+namespace decree::node {
+
+// A node that has just died counts as alive for some seconds. So this first waits until all nodes
+// have reported again, for at most `patience`.
+void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Duration patience,
+                       Task then);
+
+struct StopVerdict {
+  std::vector<ShardId> groups;  // that could not write
+  std::string reason;
+};
+// Only while `leader` runs. A node that has missed two reports counts as down.
+StopVerdict JudgeStop(PlacementPort& port, const PlacementLeader& leader,
+                      const std::set<NodeId>& stopped);
+
+}  // namespace decree::node

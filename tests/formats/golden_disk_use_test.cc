@@ -1,0 +1,44 @@
+// What format level 5 stores and reports about space, health and the use of disks.
+#include "server/node/placement/report_changes.h"
+#include "tests/formats/golden_file.h"
+
+namespace decree::formats {
+namespace {
+
+TEST(GoldenDiskUseTest, CommandsRowsAndReportsStayTheSame) {
+  GoldenFile file("disk_use.txt", kFifthRelease);
+  const auto expect = [&](const std::string& name, const std::string& bytes) {
+    EXPECT_EQ(file.Bytes(name, bytes), bytes) << name << kAdvice;
+  };
+  const rebalance::PlacementChange mark = rebalance::ChangeLevel5Settings{80, {{.repair = false}}};
+  const rebalance::PlacementChange drain =
+      rebalance::SetDiskUse{NodeId{1}, 1, rebalance::DiskUse::kDraining};
+  expect("ChangeLevel5Settings", Encode(mark));
+  expect("SetDiskUse", Encode(drain));
+
+  rebalance::PlacementState state;
+  const rebalance::NodeRecord founder{.disks = {{Incarnation{7}}, {Incarnation{8}}}};
+  state.Apply(Slot{1}, 1, {{}, rebalance::Founding{{1}, 1, 1, kFormatLevel5, {founder}}});
+  for (const auto& change : {mark, drain}) state.Apply(Slot{2}, 1, {{}, change});
+  std::vector<std::pair<std::string, std::string>> rows;
+  for (const auto& [key, value] : state.TakeChangedRows()) {
+    expect("Row" + std::to_string(rows.size()), key + *value);
+    rows.emplace_back(key, *value);
+  }
+  const auto opened = rebalance::PlacementState::FromRows(rows).value();
+  EXPECT_EQ(opened.settings().disk_high_percent, 80U);
+  EXPECT_TRUE(opened.IsDraining({.node = {1}, .disk = {8}}));
+
+  node::ReportChanges changes;
+  changes.report.vitals = {
+      {{rebalance::LatencyKind::kRead, 900}}, {40, 50}, {{Incarnation{7}, {512, 3}}}};
+  changes.report.replicas.emplace_back().vitals = {1000, 20, true, Errc::kNoSpace};
+  const std::string bytes = Encode(ToLevel3(changes, kFormatLevel5));
+  expect("Report", bytes);
+  const node::NodeReport received = FromLevel3(Decode<node::Level3Report>(bytes).value()).report;
+  EXPECT_TRUE(received.vitals == changes.report.vitals &&
+              received.replicas == changes.report.replicas);
+}
+
+}  // namespace
+}  // namespace decree::formats

@@ -1,0 +1,139 @@
+// What the monitor makes of reports: usable voters, health and steady estimates.
+#include "rebalance/monitor/cluster_monitor.h"
+
+#include <gmock/gmock.h>
+
+#include "rebalance/monitor/quorum.h"
+#include "tests/rebalance/placement_fixture.h"
+
+namespace decree::rebalance {
+namespace {
+
+using Health = NodeHealth::State;
+
+// Three nodes, each with a voter of the one shard.
+class ClusterMonitorTest : public testing::Test {
+ protected:
+  ClusterMonitorTest() {
+    state_.Apply(
+        Slot{1}, 1,
+        {NodeId{1}, Founding{{1}, 1, 3, kFormatLevel5, {MakeNode(1), MakeNode(2), MakeNode(3)}}});
+    for (const ReplicaPlace& place : state_.shards()[0].entry.replicas) {
+      NodeReport& report = reports_[place.node.value];
+      report.node = *state_.Node(place.node);
+      report.disks = {{place.disk, 1000, 100}};
+      report.replicas = {{.key = {{0}, place.replica},
+                          .disk = place.disk,
+                          .voter = true,
+                          .vitals = ReplicaVitals()}};
+      Set(place.node.value, 1ms);
+    }
+  }
+  void Set(std::uint32_t node, Duration latency, LatencyKind kind = LatencyKind::kSync) {
+    reports_[node].vitals.latencies_us[kind] = latency / 1us;
+  }
+  ReplicaReport& Replica(std::uint32_t node) { return reports_[node].replicas[0]; }
+  ClusterView Run(Duration time, const std::set<std::uint32_t>& silent = {}) {
+    for (const Instant end = now_ + time; now_ < end;) {
+      now_ = now_ + 500ms;
+      monitor_.Tick(state_, now_, 1);
+      for (const auto& [id, report] : reports_) {
+        if (!silent.contains(id)) monitor_.OnReport(state_, report, now_);
+      }
+      monitor_.SmoothLoads(monitor_.View(state_, now_, 1), now_);
+    }
+    return monitor_.View(state_, now_, 1);
+  }
+  Health ThirdAfter(Duration time) { return Run(time).HealthOf({3}).state; }
+  int Margin() { return MarginOf(Run(1s), {0}); }
+
+  PlacementState state_;
+  std::map<std::uint32_t, NodeReport> reports_;
+  Instant now_;
+  ClusterMonitor monitor_{{}, now_};
+};
+
+TEST_F(ClusterMonitorTest, AVoterIsUsableOnlyIfItCanVoteNow) {
+  const NodeReport healthy = reports_[3];
+  EXPECT_EQ(Margin(), 1);
+  EXPECT_EQ(MarginOf(Run(4s, {3}), {0}, {{2}}), -1);
+  Replica(3).behind = true;
+  EXPECT_EQ(Margin(), 0);
+  (reports_[3] = healthy).disks[0].used_bytes = 1000;
+  EXPECT_EQ(Margin(), 0);
+  (reports_[3] = healthy).replicas.clear();
+  EXPECT_EQ(Margin(), 0);
+  (reports_[3] = healthy).replicas[0].vitals->unconfirmed = true;
+  EXPECT_EQ(Margin(), 1);
+  Replica(1).applied = Slot{9};
+  EXPECT_EQ(Margin(), 0) << "it has just started, and has missed writes";
+}
+
+TEST_F(ClusterMonitorTest, TheProbationOfASlowNodeDoublesAfterARelapse) {
+  for (const Duration probation : {30s, 60s, 120s}) {
+    Set(3, 100ms);
+    EXPECT_EQ(ThirdAfter(3s), Health::kDoubtful);
+    EXPECT_EQ(Describe({3}, Run(4s).HealthOf({3})),
+              "node 3 is slow: a sync took 100 ms, against 1.00 ms on its peers");
+    Set(3, 1ms);
+    EXPECT_EQ(ThirdAfter(probation - 2s), Health::kSlow);
+    EXPECT_EQ(ThirdAfter(4s), Health::kHealthy);
+  }
+}
+
+TEST_F(ClusterMonitorTest, SlownessIsRelativeAndNotTiny) {
+  Set(3, 15ms);
+  EXPECT_TRUE(Run(20s).health.empty());
+  for (const std::uint32_t node : {1, 2, 3}) Set(node, node * 100ms);
+  EXPECT_TRUE(Run(20s).health.empty());
+}
+
+TEST_F(ClusterMonitorTest, TheOnlyBusyNodeIsNotSlowForItsEventLoop) {
+  for (const std::uint32_t node : {1, 2, 3})
+    Set(node, node == 3 ? 50ms : 1ms, LatencyKind::kEventLoop);
+  Replica(3).ops_per_s = 9000;
+  EXPECT_EQ(ThirdAfter(20s), Health::kHealthy);
+  Replica(1).ops_per_s = 9000;
+  EXPECT_EQ(ThirdAfter(20s), Health::kSlow);
+}
+
+TEST_F(ClusterMonitorTest, OnlyItsOwnUnplannedSilencesMakeANodeUnsteady) {
+  for (int i = 0; i < 3; ++i) {
+    now_ = now_ + 5s;  // the monitor's own node was paused
+    Run(1s, {3});
+    Run(2s);
+    Run(5s, {2, 3});
+    EXPECT_EQ(ThirdAfter(2s), Health::kHealthy);
+  }
+  state_.Apply(Slot{2}, 1, {NodeId{1}, Maintain{{2}, 1000}});
+  for (const std::uint32_t node : {2, 3, 2, 3}) {
+    EXPECT_TRUE(Run(2s).health.empty());
+    Run(4s, {node});
+  }
+  EXPECT_EQ(ThirdAfter(2s), Health::kUnsteady);
+}
+
+TEST_F(ClusterMonitorTest, SizesAreThoseOnDiskAndIgnoreFluctuations) {
+  const auto load_at = [&](std::uint64_t file_mib) {
+    for (const std::uint32_t node : {1, 2, 3}) {
+      Replica(node).bytes = 1000 << 20;
+      Replica(node).vitals->file_bytes = file_mib << 20;
+    }
+    return Run(2s).loads.at({0});
+  };
+  EXPECT_EQ(load_at(100).space(), 100U << 20);
+  EXPECT_EQ(load_at(90).space(), 100U << 20);
+  EXPECT_EQ(load_at(110).space(), 110U << 20);
+  EXPECT_DOUBLE_EQ(load_at(110).compression, 0.1);
+  EXPECT_DOUBLE_EQ(load_at(50).compression, 0.05);
+  EXPECT_DOUBLE_EQ(load_at(1900).compression, 1) << "garbage is no reason to balance";
+}
+
+TEST_F(ClusterMonitorTest, TheReserveCountsTowardsTheHighMark) {
+  EXPECT_TRUE(Run(1s).recently_high_disks.empty());
+  reports_[3].vitals.disks[{300}].reserved_bytes = 801;
+  EXPECT_THAT(Run(1s).recently_high_disks, testing::ElementsAre(Incarnation{300}));
+}
+
+}  // namespace
+}  // namespace decree::rebalance

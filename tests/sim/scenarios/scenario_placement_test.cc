@@ -1,0 +1,155 @@
+// The placement manager's view of health and space, with whole nodes.
+#include <gmock/gmock.h>
+
+#include "tests/sim/scenarios/scenario_fixture.h"
+
+namespace decree::sim {
+namespace {
+
+class PlacementScenarioTest : public ScenarioTest {
+ protected:
+  AdminResponse Post(const std::string& target, const std::string& body = "") {
+    return cluster_->Admin(via_, "POST", "/v1/admin/" + target, body).value_or(AdminResponse{504});
+  }
+  // Null if there is no answer, or no such field.
+  boost::json::value Get(const std::string& target, const std::string& pointer) {
+    const auto answer = cluster_->Admin(via_, "GET", "/v1/admin/" + target);
+    if (!answer || answer->status != 200) return nullptr;
+    boost::system::error_code missing;
+    const boost::json::value body = boost::json::parse(answer->body);
+    const boost::json::value* found = body.find_pointer(pointer, missing);
+    return found != nullptr ? *found : nullptr;
+  }
+  bool Becomes(const std::string& target, const std::string& pointer,
+               const boost::json::value& value, int seconds = 60) {
+    return WaitUntil([&] { return Get(target, pointer) == value; }, seconds * kSeconds);
+  }
+  bool MayStop(const std::string& nodes) {
+    return Get("nodes:check-stop?nodes=" + nodes, "/safe").as_bool();
+  }
+  bool ThirdNodeLeads() { return Get("nodes", "/nodes/2/leaders") != 0; }
+
+  MachineId via_ = 1;
+};
+
+TEST_F(PlacementScenarioTest, FiveReplicasSurviveAnyTwoLossesAfterAnUpgrade) {
+  Form(5, {.shards = 1, .replicas = 5, .format_level = kFormatLevel4});
+  EXPECT_TRUE(Becomes("cluster", "/failures_tolerated", 1));
+  EXPECT_EQ(Get("nodes:check-stop?nodes=1,2", "/groups/0"), "placement");
+  ASSERT_EQ(Post("upgrade:finalize").status, 200U);
+  ASSERT_TRUE(Becomes("cluster", "/failures_tolerated", 2));
+  EXPECT_TRUE(MayStop("1,2"));
+  world_.RunFor(2 * kSeconds);
+  via_ = 5;
+  for (const MachineId id : {1U, 2U}) cluster_->node(id).Crash();
+  EXPECT_TRUE(Becomes("cluster", "/failures_tolerated", 0));
+}
+
+TEST_F(PlacementScenarioTest, TheStopCheckSeesANodeThatHasJustDied) {
+  Form(3);
+  EXPECT_TRUE(MayStop("2"));
+  EXPECT_FALSE(MayStop("2,3"));
+  cluster_->node(3).Crash();
+  EXPECT_FALSE(MayStop("2"));
+  EXPECT_TRUE(MayStop("3"));
+  EXPECT_EQ(Post("nodes/2:drain", R"({"for_s":60,"safe":true})").status, 409U);
+  EXPECT_EQ(StateOf(2), "up");
+  EXPECT_THAT(Post("nodes/2:drain", R"({"for_s":60})").body,
+              testing::HasSubstr(
+                  "the placement group and shards 0, 1, 2, 3 could not write without node 2"));
+  EXPECT_EQ(StateOf(2), "draining");
+}
+
+TEST_F(PlacementScenarioTest, OfTwoSafeMaintenancesAtOnceOneIsRefused) {
+  Form(3);
+  std::multiset<std::uint32_t> statuses;
+  for (const std::string node : {"2", "3"}) {
+    cluster_->StartAdmin(
+        1, {"POST", "/v1/admin/nodes/" + node + ":drain", R"({"for_s":60,"safe":true})"},
+        [&](const AdminResponse& answer) { statuses.insert(answer.status); });
+  }
+  world_.RunFor(3 * kSeconds);
+  EXPECT_THAT(statuses, testing::ElementsAre(202, 409));
+}
+
+TEST_F(PlacementScenarioTest, MaintenanceDoesNotCancelADrain) {
+  Form(4);
+  Patch(R"({"drain":"off"})");
+  for (const char* body : {"", R"({"for_s":1})"})
+    ASSERT_EQ(Post("nodes/2:drain", body).status, 202U);
+  world_.RunFor(2 * kSeconds);
+  Post("nodes/2:undrain");
+  EXPECT_EQ(StateOf(2), "draining");
+  Post("nodes/2:undrain");
+  EXPECT_EQ(StateOf(2), "up");
+  for (const char* body : {R"({"for_s":60})", ""}) Post("nodes/2:drain", body);
+  Post("nodes/2:undrain");
+  EXPECT_EQ(StateOf(2), "up") << "in this order, one undrain has always ended both";
+}
+
+TEST_F(PlacementScenarioTest, ADiskIsDrainedAcrossARestartAndRemoved) {
+  Form(3, {.disks = 2});
+  Patch(R"({"drain":"off"})");
+  StartLoad();
+  via_ = 2;
+  const std::string first = R"({"disk":0})";
+  ASSERT_EQ(Post("nodes/1:drain-disk", first).status, 202U);
+  EXPECT_EQ(Post("nodes/1:remove-disk", first).status, 422U);
+  EXPECT_EQ(Post("nodes/1:drain-disk", R"({"disk":1})").status, 422U) << "no place is left";
+  cluster_->node(1).Crash();
+  ASSERT_TRUE(Becomes("nodes", "/nodes/0/state", "dead"));
+  cluster_->BootAll();
+  ASSERT_TRUE(Becomes("nodes", "/nodes/0/state", "up"));
+  Patch(R"({"drain":"on"})");
+  ASSERT_TRUE(Becomes("nodes", "/nodes/0/disks/0/state", "drained"));
+  EXPECT_EQ(Post("nodes/1:remove-disk", first).status, 202U);
+  EXPECT_EQ(Post("nodes/1:undrain-disk", first).status, 422U);
+  EXPECT_EQ(Post("moves", R"({"shard":0,"from":1,"to":1,"to_disk":0})").status, 422U);
+  StopLoad();
+  ExpectAllIsWell();
+}
+
+TEST_F(PlacementScenarioTest, ReplicasLeaveAFullDiskAndReturnAfterItsProbation) {
+  Form(4, {.shards = 8});
+  world_.RunFor(5 * kSeconds);
+  Patch(R"({"rebalance":"off"})");
+  cluster_->node(3).disk(0).SetPressure(store::SpacePressure::kFull);
+  EXPECT_TRUE(Becomes("cluster", "/failures_tolerated", 0));
+  EXPECT_EQ(Get("cluster", "/shards_under_replicated"), Get("nodes", "/nodes/2/replicas"));
+  EXPECT_FALSE(MayStop("2"));
+  Patch(R"({"rebalance":"on"})");
+  ASSERT_TRUE(Becomes("nodes", "/nodes/2/replicas", 0));
+  EXPECT_TRUE(MayStop("2"));
+  cluster_->node(3).disk(0).SetPressure(store::SpacePressure::kNone);
+  world_.RunFor(20 * kSeconds);
+  EXPECT_EQ(Get("nodes", "/nodes/2/replicas"), 0);
+  world_.RunFor(20 * kSeconds);
+  EXPECT_GE(Get("nodes", "/nodes/2/replicas").as_int64(), 5);
+  ExpectAllIsWell();
+}
+
+TEST_F(PlacementScenarioTest, AFlappingNodeLeadsAgainOnlyAfterItsProbation) {
+  Form(3, {.shards = 16});
+  for (int freezes = 1; freezes <= 4; ++freezes) {
+    cluster_->node(3).Pause(4 * kSeconds);
+    world_.RunFor(10 * kSeconds);
+    EXPECT_EQ(ThirdNodeLeads(), freezes == 1) << freezes;
+  }
+  EXPECT_EQ(Get("cluster", "/alarms/0/kind"), "node_unsteady");
+  EXPECT_TRUE(WaitUntil([&] { return ThirdNodeLeads(); }, 40 * kSeconds));
+  EXPECT_EQ(Get("cluster", "/alarms/0"), nullptr);
+}
+
+TEST_F(PlacementScenarioTest, ANodeThatRarelyRunsLosesItsLeaders) {
+  Form(3, {.shards = 16});
+  ASSERT_TRUE(WaitUntil([&] { return ThirdNodeLeads(); }, 20 * kSeconds));
+  for (int i = 0; i < 150; ++i) {
+    cluster_->node(3).Pause(111 * kMillis);
+    world_.RunFor(131 * kMillis);
+  }
+  EXPECT_FALSE(ThirdNodeLeads());
+  EXPECT_EQ(Get("cluster", "/alarms/0/kind"), "node_slow");
+}
+
+}  // namespace
+}  // namespace decree::sim
