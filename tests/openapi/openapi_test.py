@@ -141,8 +141,9 @@ class OpenApiTest(unittest.TestCase):
                 for parameter in resolved:
                     self.assertIn("schema", parameter)
                     deletes_prefix = method == "delete" and parameter["name"] == "prefix"
+                    stops = path.endswith(":check-stop") and parameter["name"] == "nodes"
                     self.assertEqual(parameter.get("required", False),
-                                     parameter["in"] == "path" or deletes_prefix)
+                                     parameter["in"] == "path" or deletes_prefix or stops)
 
 
 if __name__ == "__main__":

@@ -54,12 +54,12 @@ TEST(GeneratedClusterTest, AJoinOrDrainMovesLittleMoreThanItMust) {
 }
 
 TEST(GeneratedClusterTest, ASlowNodeWhoseDiskCannotBeDrainedLeadsNothing) {
-  ClusterModel model = EvenCluster(6, 3);
+  ClusterModel model = EvenCluster(8, 3);
   ReplicasMovedUntilRest(model);
   model.Apply(SetDiskUse{{2}, 0, DiskUse::kDraining});
   model.truth.nodes[{2}].sync = 100ms;
   EXPECT_EQ(ReplicasMovedUntilRest(model), 0);
-  for (std::uint32_t i = 0; i < 6; ++i) EXPECT_NE(model.truth.shards[{i}].leader, NodeId{2});
+  for (std::uint32_t i = 0; i < 8; ++i) EXPECT_NE(model.truth.shards[{i}].leader, NodeId{2});
 }
 
 TEST(GeneratedClusterTest, TheCheckerFindsWhatIsLeftUndone) {

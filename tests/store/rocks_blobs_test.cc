@@ -46,6 +46,7 @@ TEST(BlobCollectionTest, RewritesAtMost512MibOfLiveRowsAtOnce) {
   }
   EXPECT_EQ(GroupBlobFiles(files, SIZE_MAX), (Numbers{115, 131, 139}));
   EXPECT_EQ(GroupBlobFiles(files, 17), (Numbers{115, 116}));
+  EXPECT_EQ(GroupBlobFiles(files, 5, 130 * kBlobMib), (Numbers{101, 103, 104}));
   EXPECT_EQ(GroupBlobFiles({}, SIZE_MAX), Numbers{0});
   EXPECT_EQ(static_cast<int>(40 * BlobAgeCutoff(files, 115)), 16);
   EXPECT_EQ(BlobAgeCutoff(files, 139), 1.0);

@@ -254,6 +254,7 @@ class ThreeNodesTest : public BootTest {
   bool Settled() {
     const std::string facts = world_.Admin(*founder_, "GET", "cluster").body;
     return facts.find(R"("shards_under_replicated":0)") != std::string::npos &&
+           facts.find(R"("failures_tolerated":1)") != std::string::npos &&  // the placement group
            facts.find(R"("moves_active":0)") != std::string::npos;
   }
   // Neither the map nor a message brings a replica of these ids back.
