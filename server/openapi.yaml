@@ -517,6 +517,7 @@ paths:
         content: {application/json: {schema: {type: object, required: [disk], properties: {disk: {$ref: '#/components/schemas/Id'}}}}}
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/nodes/{id}:undrain-disk:
     parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
@@ -530,6 +531,7 @@ paths:
         content: {application/json: {schema: {type: object, required: [disk], properties: {disk: {$ref: '#/components/schemas/Id'}}}}}
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/nodes/{id}:remove-disk:
     parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
@@ -543,6 +545,7 @@ paths:
         content: {application/json: {schema: {type: object, required: [disk], properties: {disk: {$ref: '#/components/schemas/Id'}}}}}
       responses:
         '202': {$ref: '#/components/responses/Accepted'}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/nodes:check-stop:
     get:
@@ -564,6 +567,7 @@ paths:
                   safe: {type: boolean}
                   groups: {type: array, description: Those that could not write, items: {$ref: '#/components/schemas/ShardId'}}
                   reason: {type: string}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/shards:
     get:

@@ -92,13 +92,14 @@ def slow_node(subject: Subject) -> Iterator[Figure]:
             cluster.cli("node", "drain", "1", "--for", "10m", "--wait").check_returncode()
             rounds.append((automatic, automatic / _p99_ms(others, keys, 6)))
             cluster.cli("node", "undrain", "1").check_returncode()
-    p99_ms, ratio = map(statistics.median, zip(*rounds))
+    p99_ms, ratio = (statistics.median(column) for column in zip(*rounds))
     yield Figure("slow node: p99 after 30 s, ms", p99_ms)
     yield Figure("slow node: p99 after 30 s / in maintenance", ratio, at_most(2))
 
 
 def steady(subject: Subject) -> Iterator[Figure]:
-    keys, unhealthy = subject.sizes.keys // 5, set()
+    keys = subject.sizes.keys // 5
+    unhealthy: set[int] = set()
     with subject.temporary_cluster(subject.sizes.shards) as cluster:
         subject.fill(cluster, records.tsv(range(keys), 256))
         cluster.grow_to_three()

@@ -114,7 +114,7 @@ void PlanOf200Nodes(benchmark::State& state) {
   const PlacementState placement = MakeState(kMachines + (kind == kNewNode), node_of, 4096);
   ClusterView view;
   view.state = &placement;
-  view.max_effort = kLeaderEffort;
+  view.max_effort = state.range(1) != 0 ? kShownEffort : kLeaderEffort;
   Random random(1);
   for (const auto& [id, node] : placement.nodes()) {
     const bool dead = kind == kDeadZone ? node.zone == "a" : kind == kDeadNode && id.value == 7;

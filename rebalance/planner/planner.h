@@ -85,7 +85,8 @@ inline double CountOfCopy(std::uint64_t bytes) {
 }
 
 // A plan holds up a worker, so the placement leader's must take much less than an election timeout.
-inline constexpr std::size_t kLeaderEffort = 1'500'000;
+inline constexpr std::size_t kLeaderEffort = 500'000;
+inline constexpr std::size_t kShownEffort = 4'000'000;  // an operator's plan runs on another thread
 
 // Every move that the rules want, moves in flight counted as done. `limit` bounds the list.
 Plan MakePlan(const ClusterView& view, std::size_t limit);

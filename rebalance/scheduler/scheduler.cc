@@ -54,7 +54,7 @@ Scheduler::Output Scheduler::Run(ClusterView view, Instant now) {
   const PlacementState& state = *view.state;
   planned_at_ = now;
   planned_for_ = VersionOf(state);
-  view.reasons_a_shard = 0;  // nobody would read them
+  view.reasons_a_shard = 0;  // only an operator's plan shows them
   const Plan plan = MakePlan(view, kPlanLimit);
   search_round_ = plan.incomplete ? search_round_ + 1 : 0;
   splits_.Observe(view);
@@ -137,6 +137,8 @@ void Scheduler::UpdateTurns(const ClusterView& view, Instant now) {
 }
 
 Plan Scheduler::Explain(ClusterView view) const {
+  view.max_effort = kShownEffort;
+  view.search_round = 0;  // the same view gives the same plan
   const std::size_t shards = view.state->shards().size();
   view.reasons_a_shard = std::clamp<std::size_t>(kShownReasons / shards, 3, 50);
   const SplitAdvice splits = splits_.Advise(view);

@@ -66,7 +66,7 @@ int ChangeDisk(Context& context, const DiskArgs& args, const std::string& action
                          "disk " + std::to_string(*disk) + " of node " + id + " " + done);
   if (exit != kExitOk || !args.wait) return exit;
   context.out.flush();
-  return AwaitDrain(context, *node, *disk);
+  return AwaitDrain(context, *node, disk);
 }
 
 }  // namespace

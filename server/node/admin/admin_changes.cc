@@ -55,8 +55,6 @@ Result<Incarnation> FindDisk(const rebalance::PlacementState& state, NodeId node
 std::string Percent(double share) { return std::to_string(std::lround(100 * share)) + " %"; }
 
 Error Impossible(std::string detail) { return Error(Errc::kImpossible, std::move(detail)); }
-Error NoPlacementLeader() { return {Errc::kUnavailable, "the placement group has no leader"}; }
-
 // What stopping a node under maintenance would do to the shards that have no other voter.
 std::string SoleVoterNote(const rebalance::PlacementState& state, NodeId node, WallMs now) {
   const auto can_take_vote = [&](const ReplicaPlace& place) {
@@ -372,12 +370,12 @@ void Impl::Maintain(AdminCall&& call, NodeId node) {
     return call.Fail(
         {Errc::kInvalidArgument, "'safe' must be true or false, found " + JsonExcerpt(*safe)});
   }
-  const Duration patience = call.patience * 2 / 3;
+  const Duration max_wait = call.patience * 2 / 3;
   auto then = [this, call = std::move(call), node, for_ms = std::uint64_t{1000} * **seconds,
                safe = safe && *safe == true]() mutable {
     ProposeMaintenance(std::move(call), node, for_ms, safe);
   };
-  AwaitFreshReports(port, leader, patience, std::move(then));
+  AwaitFreshReports(port, leader, max_wait, std::move(then));
 }
 
 // Nodes that are in maintenance may stop at any moment.
@@ -416,8 +414,8 @@ void Impl::CheckStop(AdminCall&& call) {
   if (stopped.empty()) {
     return call.Fail({Errc::kInvalidArgument, "'nodes' must list node IDs, such as nodes=1,2"});
   }
-  const Duration patience = call.patience;
-  AwaitFreshReports(port, leader, patience, [this, call = std::move(call), stopped] {
+  const Duration max_wait = call.patience;
+  AwaitFreshReports(port, leader, max_wait, [this, call = std::move(call), stopped] {
     if (!leader.running() || !port.state()) return call.FailHere(NoPlacementLeader());
     const StopVerdict verdict = JudgeStop(port, leader, stopped);
     json::array groups;

@@ -22,6 +22,9 @@ namespace decree::node {
 inline constexpr Duration kReportPoll = 50ms;  // whether a report has come that is waited for
 
 AdminResponse AdminOk(const boost::json::value& body, std::uint32_t status = 200);
+inline Error NoPlacementLeader() {
+  return {Errc::kUnavailable, "the placement group has no leader"};
+}
 
 // One request on its way to its answer.
 struct AdminCall {
@@ -74,6 +77,8 @@ struct AdminService::Impl {
   void StopPlan(AdminCall&& call);
   static ShownPlan Remember(const rebalance::Plan& plan);
   void Execute(AdminCall&& call, const ShownPlan& plan);
+  using Planned = std::function<void(AdminCall&&, ShownPlan, boost::json::object)>;
+  void PlanInBackground(AdminCall&& call, Planned then);
   void OnceHeard(AdminCall&& call, Instant deadline, std::function<void(AdminCall&&)> then);
 
   void PostMove(AdminCall&& call);

@@ -478,10 +478,11 @@ json::object DecreesJson(const rebalance::PlacementState& state, std::uint64_t f
   return {{"decrees", std::move(decrees)}};
 }
 
-json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::Plan& plan) {
+json::object PlanJson(const rebalance::PlacementState& state, std::uint64_t id,
+                      const rebalance::Plan& plan) {
   json::array moves;
   std::uint64_t bytes = plan.more_bytes;
-  const rebalance::Settings& settings = view.state.settings();
+  const rebalance::Settings& settings = state.settings();
   for (const rebalance::PlannedMove& move : plan.moves) {
     bytes += move.bytes;
     const ReplicaPlace from{move.start.source, move.from, move.from_disk, true};
@@ -489,8 +490,8 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
     moves.push_back({{"shard", ShardNumber(move.start.shard)},
                      {"from", OrNull(move.from)},
                      {"to", OrNull(move.start.to)},
-                     {"from_disk", DiskIndex(view.state, from)},
-                     {"to_disk", DiskIndex(view.state, to)},
+                     {"from_disk", DiskIndex(state, from)},
+                     {"to_disk", DiskIndex(state, to)},
                      {"goal", NameOf(move.goal)},
                      {"reason", move.start.reason},
                      {"reason_text", DisplayText(move.start.reason)},
@@ -517,17 +518,20 @@ json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::
   }
   return {{"id", id},
           {"moves", std::move(moves)},
-          {"nodes", NodesJson(view).at("nodes")},
           {"incomplete", plan.incomplete},
           {"more", plan.more},
           {"transfers", std::move(transfers)},
-          {"splits_pending", PendingSplitsJson(view.leader.PendingSplits(view.cluster()))},
           {"rejected", std::move(rejected)},
           {"rejected_more", plan.unsaid},
           {"bytes", bytes},
           {"seconds", rebalance::SecondsFor(bytes, settings)},
           {"spread_before", plan.spread_before},
           {"spread_after", plan.spread_after}};
+}
+
+void AddClusterToPlanJson(const AdminView& view, json::object& plan) {
+  plan["nodes"] = NodesJson(view).at("nodes");
+  plan["splits_pending"] = PendingSplitsJson(view.leader.PendingSplits(view.cluster()));
 }
 
 }  // namespace decree::node

@@ -53,7 +53,9 @@ Status RequireLevel5(const rebalance::PlacementState& state, const std::string& 
 // The change that a PATCH body asks for; the reason if a field is unknown or malformed.
 Result<rebalance::PlacementChange> ReadSettings(const boost::json::object& patch,
                                                 const rebalance::PlacementState& state);
-boost::json::object PlanJson(const AdminView& view, std::uint64_t id, const rebalance::Plan& plan);
+boost::json::object PlanJson(const rebalance::PlacementState& state, std::uint64_t id,
+                             const rebalance::Plan& plan);  // any thread
+void AddClusterToPlanJson(const AdminView& view, boost::json::object& plan);
 
 // As AdminProblem(code, detail) of admin_service.h, for what no Errc stands for.
 struct Problem {

@@ -16,8 +16,7 @@ constexpr std::size_t kKeptPlans = 16;
 // What has room and who leads is known when all nodes have reported that should be up: soon, or
 // those that do not are declared dead.
 void Impl::OnceHeard(AdminCall&& call, Instant deadline, std::function<void(AdminCall&&)> then) {
-  if (!leader.running() || !port.state())
-    return call.FailHere({Errc::kUnavailable, "the placement group has no leader"});
+  if (!leader.running() || !port.state()) return call.FailHere(NoPlacementLeader());
   const std::vector<NodeId> unheard = leader.Unheard();
   const Instant now = port.executor().Now();
   if (unheard.empty()) return then(std::move(call));
@@ -34,15 +33,36 @@ void Impl::OnceHeard(AdminCall&& call, Instant deadline, std::function<void(Admi
                                      "; retry once every node responds or is declared dead"});
 }
 
-void Impl::PostPlan(AdminCall&& call) {
+// The whole plan of a large cluster takes longer than an election timeout, so it is made from
+// copies on another thread.
+void Impl::PlanInBackground(AdminCall&& call, Planned then) {
   const Instant deadline = port.executor().Now() + call.patience;
-  OnceHeard(std::move(call), deadline, [this](AdminCall&& asked) {
-    const rebalance::Plan plan = leader.Plan();
-    const std::uint64_t number = rebalance::NumberOf(plan);
-    std::erase_if(plans, [number](const ShownPlan& shown) { return shown.number == number; });
+  OnceHeard(std::move(call), deadline, [this, then = std::move(then)](AdminCall&& asked) {
+    auto finish = [this, then, ask = std::move(asked)](ShownPlan plan, json::object body) mutable {
+      if (!leader.running() || !port.state()) return ask.FailHere(NoPlacementLeader());
+      then(std::move(ask), std::move(plan), std::move(body));
+    };
+    port.RunInBackground([&worker = port.executor(), state = *port.state(), view = leader.View(),
+                          scheduler = leader.scheduler(), finish = std::move(finish)]() mutable {
+      view.state = &state;
+      const rebalance::Plan plan = scheduler.Explain(std::move(view));
+      ShownPlan shown = Remember(plan);
+      json::object body = PlanJson(state, shown.number, plan);
+      worker.Post([finish = std::move(finish), shown = std::move(shown),
+                   body = std::move(body)]() mutable {
+        finish(std::move(shown), std::move(body));
+      });
+    });
+  });
+}
+
+void Impl::PostPlan(AdminCall&& call) {
+  PlanInBackground(std::move(call), [this](AdminCall&& asked, ShownPlan plan, json::object body) {
+    std::erase_if(plans, [&](const ShownPlan& shown) { return shown.number == plan.number; });
     if (plans.size() >= kKeptPlans) plans.pop_front();
-    plans.push_back(Remember(plan));
-    asked.done(AdminOk(PlanJson(View(), number, plan)));
+    plans.push_back(std::move(plan));
+    AddClusterToPlanJson(View(), body);
+    asked.done(AdminOk(std::move(body)));
   });
 }
 
@@ -67,9 +87,7 @@ void Impl::ExecutePlan(AdminCall&& call) {
     return number && shown.number == *number;
   });
   if (known != plans.end()) return Execute(std::move(call), *known);
-  const Instant deadline = port.executor().Now() + call.patience;
-  OnceHeard(std::move(call), deadline, [this, number](AdminCall&& asked) {
-    const ShownPlan now = Remember(leader.Plan());
+  PlanInBackground(std::move(call), [this, number](AdminCall&& asked, ShownPlan now, json::object) {
     if (number && now.number == *number) return Execute(std::move(asked), now);
     asked.Fail(
         {Errc::kNotFound, "plan " + asked.target.item + " is unknown or out of date; plan again"});

@@ -29,10 +29,10 @@ void PollReports(PlacementPort& port, const PlacementLeader& leader, Instant sin
 
 }  // namespace
 
-void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Duration patience,
+void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Duration max_wait,
                        Task then) {
   const Instant now = port.executor().Now();
-  PollReports(port, leader, now, now + patience, std::move(then));
+  PollReports(port, leader, now, now + max_wait, std::move(then));
 }
 
 StopVerdict JudgeStop(PlacementPort& port, const PlacementLeader& leader,

@@ -11,8 +11,8 @@
 namespace decree::node {
 
 // A node that has just died counts as alive for some seconds. So this first waits until all nodes
-// have reported again, for at most `patience`.
-void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Duration patience,
+// have reported again, for at most `max_wait`.
+void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Duration max_wait,
                        Task then);
 
 struct StopVerdict {

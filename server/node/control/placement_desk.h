@@ -61,6 +61,9 @@ class PlacementDesk : public PlacementPort {
     relay_.Call(to, std::move(request), std::move(reply));
   }
   void Log(LogLevel level, std::string_view line) override { node_->Log(level, line); }
+  void RunInBackground(Task job) override {
+    node_->FindPlacementHost()->disk().RunInBackground(std::move(job));
+  }
   bool IsStale(ShardId shard, const ReplicaPlace& place) override {
     return restores_.IsStale(place.node, {shard, place.replica});
   }

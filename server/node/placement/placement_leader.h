@@ -49,7 +49,7 @@ class PlacementLeader {
   std::vector<rebalance::PendingSplit> PendingSplits(const rebalance::ClusterView& view) const {
     return scheduler_.PendingSplits(view);
   }
-  rebalance::Plan Plan() const { return scheduler_.Explain(View()); }
+  const rebalance::Scheduler& scheduler() const { return scheduler_; }
 
   // Hands the leaders of a plan over that an operator approved; for a while each is tried again.
   void HandOver(const std::vector<rebalance::PlannedTransfer>& transfers);

@@ -55,6 +55,8 @@ class PlacementPort {
   // the node of the shard's leader; its CommandResult.version is the slot.
   virtual void CallNode(NodeId to, RpcRequest request, RpcReply reply) = 0;
   virtual void Log(LogLevel level, std::string_view line) = 0;
+  // Runs the job on a thread that is no worker. Only while there is a state.
+  virtual void RunInBackground(Task job) { executor().Post(std::move(job)); }
 
   // The replica is closed because its disk was restored from an old snapshot.
   virtual bool IsStale(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }

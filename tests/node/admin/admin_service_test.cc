@@ -407,6 +407,17 @@ TEST_F(AdminServiceTest, ThePlanIsShownAndNotRun) {
   EXPECT_TRUE(world_.state()->moves().empty());
 }
 
+TEST_F(AdminServiceTest, APlanIsMadeOffTheWorkerAndFailsIfTheLeadershipEndsMeanwhile) {
+  Report();
+  std::optional<AdminResponse> answer;
+  service_.Handle({"POST", "/v1/admin/plan", ""},
+                  [&](AdminResponse response) { answer = std::move(response); });
+  EXPECT_FALSE(answer);
+  leader_.Stop();
+  ASSERT_TRUE(world_.clock().RunUntil([&] { return answer.has_value(); }));
+  ExpectProblem(*answer, 503, "unavailable");
+}
+
 TEST_F(AdminServiceTest, APlanWaitsForReportsThatAreDue) {
   world_.Join(2);
   std::optional<AdminResponse> answer;

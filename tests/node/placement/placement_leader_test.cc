@@ -10,6 +10,7 @@ using rebalance::NodeState;
 
 class PlacementLeaderTest : public ::testing::Test {
  protected:
+  rebalance::Plan ShownPlan() const { return leader_.scheduler().Explain(leader_.View()); }
   explicit PlacementLeaderTest(std::uint32_t replicas = 3, std::uint32_t shards = 2)
       : world_(shards, replicas) {
     leader_.Start();
@@ -32,7 +33,7 @@ class PlacementLeaderTest : public ::testing::Test {
     for (std::uint32_t node = 2; node <= nodes; ++node) world_.Join(node);
     Live(20s);
     ASSERT_TRUE(world_.state()->ActiveMoves().empty());
-    ASSERT_EQ(leader_.Plan().moves.size(), 0u);
+    ASSERT_EQ(ShownPlan().moves.size(), 0u);
   }
   void SetDelay(std::uint64_t seconds) {
     world_.Apply(rebalance::ChangeSettings{.dead_node_delay_s = seconds});
@@ -334,7 +335,7 @@ TEST_F(PlacementLeaderTest, NothingStartsWithRebalanceAndRepairOff) {
   world_.Join(2);
   Live(3s);
   EXPECT_EQ(Moves(), 0u);
-  EXPECT_FALSE(leader_.Plan().moves.empty()) << "but the plan shows what would be done";
+  EXPECT_FALSE(ShownPlan().moves.empty()) << "but the plan shows what would be done";
 }
 
 // A missing or emptied disk is failed, never silently fresh.
@@ -407,7 +408,7 @@ TEST_F(PlacementLeaderTest, AVoterThatWaitsForASnapshotIsToLeadNothing) {
       })->key.replica;
   EXPECT_EQ(leader_.View().behind, (std::set<std::pair<ShardId, ReplicaId>>{{ShardId{1}, waits}}));
   world_.Apply(rebalance::Maintain{NodeId{1}, 60'000, ""});
-  for (const rebalance::PlannedTransfer& transfer : leader_.Plan().transfers) {
+  for (const rebalance::PlannedTransfer& transfer : ShownPlan().transfers) {
     EXPECT_FALSE(transfer.shard == ShardId{1} && transfer.to == NodeId{3});
   }
 }
