@@ -125,6 +125,7 @@ TEST_ANTIPATTERNS = [
 
 # (path pattern, rule, reason): the only exceptions.
 EXCEPTIONS = [
+    ("bench/cluster/cpu_groups.cc", "include-edges", "it finds its cgroup as a node does"),
     ("tests/cluster/faults.cc", "honest-tests",
      "it is the slow disk of the chaos run, and no test waits in it"),
     ("tests/client/pause_free_clock.cc", "honest-tests", "it is a clock, and no test waits in it"),
