@@ -17,9 +17,9 @@ constexpr std::chrono::seconds kBulkTimeout{30};  // --timeout applies to what i
 Dataset::Dataset(const Options& options)
     : options_(options), records_(options.keys), history_(options.value_bytes) {}
 
-Status Dataset::Fill(const Client& db) {
-  return bulk::ForEach(records_.loaded(), kBulkInFlight, [&](std::uint64_t record, Done done) {
-    Put(NativeTransport(db, kBulkTimeout), options_.key_of(record), std::move(done));
+Status Dataset::Fill(const Client& db, std::uint64_t first, std::uint64_t count) {
+  return bulk::ForEach(count, kBulkInFlight, [&](std::uint64_t i, Done done) {
+    Put(NativeTransport(db, kBulkTimeout), options_.key_of(first + i), std::move(done));
   });
 }
 

@@ -27,7 +27,8 @@ class Dataset {
 
   explicit Dataset(const Options& options);
 
-  Status Fill(const Client& db);
+  Status Fill(const Client& db) { return Fill(db, 0, options_.keys); }
+  Status Fill(const Client& db, std::uint64_t first, std::uint64_t count);
   RequestSource Requests(const Mix& mix, KeyTransport transport, std::uint64_t seed);
   // Reads every key, so that a lost write shows, and closes the history.
   Status ReadBack(const Client& db);

@@ -41,8 +41,7 @@ Result<Value> ToKeyReply(http::response<http::string_body>& response) {
 // Only its thread uses the connections and the queues.
 class HttpPool::Impl {
  public:
-  explicit Impl(const Options& options) : options_(options), slots_(options.connections) {
-    for (Slot& slot : slots_) idle_.push_back(&slot);
+  explicit Impl(const Options& options) : options_(options) {
     CheckTimeouts();
     thread_ = std::jthread([this] { io_.run(); });
   }
@@ -52,7 +51,16 @@ class HttpPool::Impl {
     DECREE_CHECK(!addresses.empty());
     asio::post(io_, [this, addresses] {
       if (std::exchange(addresses_, addresses) == addresses) return;
-      for (std::size_t i = 0; i < slots_.size(); ++i) slots_[i].node = i;
+      const std::size_t wanted = options_.connections * (options_.per_node ? addresses.size() : 1);
+      while (slots_.size() < wanted) slots_.emplace_back();
+      idle_.clear();
+      for (std::size_t i = 0; i < slots_.size(); ++i) {
+        Slot& slot = slots_[i];
+        slot.node = i;
+        slot.wanted = i < wanted;
+        if (slot.wanted && !slot.exchange) idle_.push_back(&slot);
+      }
+      StartWaiting();
     });
   }
 
@@ -93,6 +101,7 @@ class HttpPool::Impl {
   };
   struct Slot {
     std::size_t node = 0;  // modulo the number of addresses
+    bool wanted = true;    // false once there are too few addresses for it
     std::shared_ptr<Connection> connection;
     std::optional<Exchange> exchange;
   };
@@ -189,7 +198,7 @@ class HttpPool::Impl {
 
   void Finish(Slot& slot, const Result<Value>& result) {
     std::exchange(slot.exchange, std::nullopt)->reply(result);
-    idle_.push_back(&slot);
+    if (slot.wanted) idle_.push_back(&slot);
     StartWaiting();
   }
 
@@ -210,7 +219,7 @@ class HttpPool::Impl {
   asio::steady_timer timer_{io_};
   asio::ip::tcp::resolver resolver_{io_};
   std::vector<std::string> addresses_;
-  std::vector<Slot> slots_;
+  std::deque<Slot> slots_;  // handlers refer to them, so they never move
   std::deque<Slot*> idle_;
   std::deque<Exchange> waiting_;
   std::jthread thread_;

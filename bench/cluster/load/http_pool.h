@@ -17,6 +17,7 @@ class HttpPool {
     std::size_t connections = 240;  // further requests wait
     client::Keys keys;
     bool idempotent = false;  // puts carry an Idempotency-Key, so they can be repeated too
+    bool per_node = false;    // each address gets that many connections
   };
 
   HttpPool(const std::vector<std::string>& addresses, const Options& options);

@@ -39,6 +39,7 @@ void Interval::Append(const Interval& next) {
   for (const auto count : {&Interval::failed, &Interval::unknown, &Interval::completed,
                            &Interval::put_bytes, &Interval::retries, &Interval::redirects})
     this->*count += next.*count;
+  served.resize(std::max(served.size(), next.served.size()));
   std::ranges::transform(served, next.served, served.begin(), std::plus());
   std::ranges::transform(gaps_s, next.gaps_s, gaps_s.begin(), std::ranges::max);
 }

@@ -23,8 +23,23 @@ void Load::Start() {
     thread_ = std::thread([this] { RunOpenLoop(); });
     return;
   }
-  in_flight_ = options_.in_flight;
-  for (std::size_t client = 0; client < options_.in_flight; ++client) Send(Now(), client);
+  SetInFlight(options_.in_flight);
+}
+
+void Load::SetInFlight(std::size_t clients) {
+  DECREE_CHECK(options_.rate <= 0 && clients > 0);
+  std::unique_lock lock(mutex_);
+  if (stopped_s_) return;
+  clients_ = clients;
+  running_.resize(std::max(running_.size(), clients));
+  std::vector<std::size_t> starting;
+  for (std::size_t client = 0; client < clients; ++client) {
+    if (!running_[client]) starting.push_back(client);
+    running_[client] = true;
+  }
+  in_flight_ += starting.size();
+  lock.unlock();
+  for (const std::size_t client : starting) Send(Now(), client);
 }
 
 // After Stop it still sends what was due. Otherwise an overload would hide its worst latencies.
@@ -61,6 +76,7 @@ void Load::OnOutcome(double due_s, std::size_t client, const RequestOutcome& out
   } else if (!stopped_s_) {
     Interval& present = IntervalAt(now_s);
     ++present.completed;
+    if (client >= present.served.size()) present.served.resize(running_.size());
     ++present.served[client];
     present.put_bytes += outcome.put_bytes;
     if (options_.counts != nullptr) {
@@ -69,10 +85,11 @@ void Load::OnOutcome(double due_s, std::size_t client, const RequestOutcome& out
     }
     if (options_.shards > 0) EndGap(outcome.shard, now_s);
   }
-  if (options_.rate <= 0 && !stopped_s_) {
+  if (client < clients_ && !stopped_s_) {
     lock.unlock();
     return Send(now_s, client);
   }
+  if (options_.rate <= 0) running_[client] = false;
   if (in_flight_-- == options_.in_flight || stopped_s_) changed_.notify_all();
 }
 

@@ -46,6 +46,8 @@ class Load {
   ~Load() { Stop(); }
 
   void Start();
+  // Changes the number of clients of a closed loop that has started. Does nothing after Stop.
+  void SetInFlight(std::size_t clients);
   // Begins an interval now or at a future time, and returns that time. Times must not decrease.
   double Enter(const std::string& name, double at_s = 0);
   // Waits for the requests that are in flight or due. A further call returns the same.
@@ -75,6 +77,8 @@ class Load {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::size_t in_flight_ = 0;
+  std::size_t clients_ = 0;    // of a closed loop; those beyond it end with their next response
+  std::vector<bool> running_;  // by client
   std::optional<double> stopped_s_;
   Timeline timeline_;
   std::vector<double> last_success_s_;  // by shard

@@ -56,6 +56,19 @@ TEST_F(LoadTest, LatencyCountsWhereARequestWasDueAndSuccessWhereItEnded) {
   EXPECT_EQ(load.failed() + 1, load.requests());
 }
 
+TEST_F(LoadTest, AClosedLoopGrowsAndShrinks) {
+  Load load(Source(), {.in_flight = 1}, "first");
+  load.Start();
+  load.Enter("second");
+  load.SetInFlight(3);
+  load.SetInFlight(1);
+  load.SetInFlight(2);
+  EXPECT_EQ(load.requests(), 3U) << "a client that still waits is not started again";
+  for (int i = 0; i < 3; ++i) Answer({});
+  EXPECT_EQ(load.requests(), 5U);
+  EXPECT_EQ(Stop(load).at(1).served, (std::vector<std::uint64_t>{1, 1, 1}));
+}
+
 TEST_F(LoadTest, AnOpenLoopKeepsItsScheduleWithoutResponses) {
   Load load(Source(), {.rate = 1000}, "first");
   const double first_s = load.Enter("second", 0.0205);
