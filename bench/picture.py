@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws a live rebalance into bench/rebalance.svg: picture.py [REPORT.json]
+"""Draws a live rebalance into bench/rebalance.svg: picture.py [REPORT.json [OTHER.svg]]
 Without a report, which `decree bench rebalance --json` writes, it runs that command."""
 import json
 import math
@@ -13,10 +13,12 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PICTURE = os.path.join(ROOT, "bench/rebalance.svg")
 COMMAND = ["bench", "rebalance", "--nodes", "3", "--grow", "1", "--keys", "60000", "--shards", "64",
            "--phase-seconds", "10", "--no-control"]
-SHOWN = {"baseline": "three nodes", "add_node": "a fourth node joins and fills",
-         "moves": "manual shard moves", "drain": "a node is drained", "after": "no moves",
+SHOWN = {"baseline": "before", "add_node": "nodes join", "settle": "settling",
+         "moves": "manual shard moves", "drain": "a node is drained", "after": "after",
          "split": "shards split", "calm": "no moves"}
 WIDTH, LEFT, RIGHT = 860, 62, 846
+DEFAULTS = {"grow": 1, "moves": 20, "keys": 20000, "value_bytes": 1024, "protocol": "native",
+            "in_flight": 64, "share": 0.5, "rate": 0, "warm_up": 0, "phase_seconds": 10}
 STYLE = """
 :root{--ground:#fff;--line:#dfe3e9;--ink:#18202b;--soft:#5a6676;--main:#0b4f8a;--thin:#5f9fd0;
 --shade:#0b4f8a12;--move:#009e73;--back:#b8400e}
@@ -27,6 +29,7 @@ text{font:13px system-ui,-apple-system,"Segoe UI",Roboto,"Noto Sans",sans-serif;
 .title{font-size:19px;font-weight:600}.title,.ink{fill:var(--ink)}.end{text-anchor:end}
 .middle{text-anchor:middle}path{fill:none;stroke:var(--main);stroke-width:2;stroke-linejoin:round}
 .thin{stroke:var(--thin);stroke-width:1.3}.grid{stroke:var(--line)}.shade{fill:var(--shade)}
+.ideal{stroke:var(--soft);stroke-width:1.3;stroke-dasharray:5 4}
 .move{fill:var(--move)}.back{fill:var(--back)}.ground{fill:var(--ground);stroke:var(--line)}
 """
 
@@ -36,6 +39,9 @@ class Drawing:
 
     def __init__(self, report):
         self.report, self.parts, self.phases = report, [], []
+        # Without CPU limits, or at a fixed rate, a join cannot raise the throughput.
+        capacity = report.get("capacity", {})
+        self.capacity = capacity.get("ideal") and report["settings"]["closed_loop"] and capacity
         at = 0
         for phase in report.get("intervals", report["phases"]):
             if phase["phase"] == "most":  # before the load that is drawn
@@ -43,6 +49,9 @@ class Drawing:
             if phase["phase"] in SHOWN:
                 self.phases.append((phase["phase"], at, at + phase["seconds"]))
             at += phase["seconds"]
+        if self.capacity:  # The last windows of the warm-up show that the rate was steady.
+            name, begin, end = self.phases[0]
+            self.phases[0] = (name, max(0, begin - 2 * (end - begin)), end)
         self.begin, self.end = self.phases[0][1], self.phases[-1][2]
 
     def x(self, second):
@@ -71,8 +80,12 @@ def draw_head(drawing, bottom):
     moved = sum(move["done"] for move in report["moved"])
     failed = report.get("failed", sum(phase["failed"] for phase in report["phases"]))
     requests = sum(phase["ops"] for phase in report.get("intervals", report["phases"]))
-    drawing.add("text", f"{moved} live moves under load: {failed or 'none'} of {requests:,} "
-                "requests failed", x=20, y=36, kind="title")
+    title = f"{moved} live moves under load:"
+    if capacity := drawing.capacity:
+        title = (f"{capacity['before']['nodes']} nodes to {capacity['after']['nodes']}: "
+                 f"{capacity['ratio']:.2f} × the throughput;")
+    drawing.add("text", f"{title} {failed or 'none'} of {requests:,} requests failed", x=20, y=36,
+                kind="title")
     for name, begin, end in drawing.phases:
         if name in ("moves", "add_node", "drain", "split"):
             drawing.add("rect", x=drawing.x(begin), y=74, height=bottom - 74, kind="shade",
@@ -82,19 +95,38 @@ def draw_head(drawing, bottom):
                         x=(drawing.x(begin) + drawing.x(end)) / 2)
 
 
+def draw_levels(drawing, y, ideal):
+    """The mean throughput before and after the join, and the ideal."""
+    before, after = drawing.capacity["before"], drawing.capacity["after"]
+    for side, rate, kind in ((before, before["ops_per_s"], "thin"),
+                             (after, after["ops_per_s"], "thin"), (after, ideal, "ideal")):
+        drawing.add("path", kind=kind,
+                    d=f"M{drawing.x(side['from_s'])} {y(rate):.1f}H{drawing.x(side['to_s'])}")
+    for side, x, kind in ((before, drawing.x(before["to_s"]) - 6, "end ink"),
+                          (after, drawing.x(after["to_s"]), "end ink")):
+        drawing.add("text", f"{side['nodes']} nodes: {side['ops_per_s']:,.0f}", x=x, y=y(0) - 7,
+                    kind=kind)
+    drawing.add("text", "ideal", x=drawing.x(after["to_s"]), y=round(y(ideal) - 6, 1), kind="end")
+
+
 def draw_load(drawing):
     seconds = drawing.report["each_second"]
-    step = 10 ** math.floor(math.log10(max(seconds["ops"])))
-    top = math.ceil(max(seconds["ops"]) / step) * step
+    capacity = drawing.capacity
+    ideal = capacity["ideal"] * capacity["before"]["ops_per_s"] if capacity else 0
+    most = max(ideal, 1, *seconds["ops"][int(drawing.begin):])
+    step = 10 ** math.floor(math.log10(most)) / 5
+    top = math.ceil(most / step) * step
     drawing.add("text", "operations per second", x=LEFT, y=92, kind="ink")
-    throughput = lambda value: 180 - 78 * value / top
+    throughput = lambda value: 280 - 178 * value / top
     drawing.grid([0, top / 2, top], throughput, "{:,.0f}".format)
     drawing.line(seconds["ops"], throughput, "")
+    if capacity:
+        draw_levels(drawing, throughput, ideal)
     lowest = math.floor(math.log10(max(min(seconds["p50_ms"]), 0.1)))
     highest = math.ceil(math.log10(max(seconds["p99_ms"])))
-    drawing.add("text", "latency: p99 (thick) and median (thin)", x=LEFT, y=210, kind="ink")
+    drawing.add("text", "latency: p99 (thick) and median (thin)", x=LEFT, y=310, kind="ink")
     latency = lambda value: (
-        320 - 100 * (math.log10(max(value, 10 ** lowest)) - lowest) / (highest - lowest))
+        400 - 80 * (math.log10(max(value, 10 ** lowest)) - lowest) / (highest - lowest))
     drawing.grid([10 ** power for power in range(lowest, highest + 1)], latency,
                  lambda ms: f"{ms:g} ms" if ms < 1000 else f"{ms / 1000:g} s")
     drawing.line(seconds["p50_ms"], latency, "thin")
@@ -103,16 +135,61 @@ def draw_load(drawing):
 
 def draw_moves(drawing):
     """Bars in as few rows as keep them apart; returns what is below them."""
-    drawing.add("text", "active moves", x=LEFT, y=348, kind="ink")
-    rows = []
+    drawing.add("text", "active moves", x=LEFT, y=428, kind="ink")
+    rows, bars = [], []
     for move in sorted(drawing.report["moved"], key=lambda one: one["from_s"]):
+        if move["to_s"] < drawing.begin:
+            continue
         row = next((i for i, end in enumerate(rows) if end <= move["from_s"]), len(rows))
         rows[row:row + 1] = [move["to_s"]]
-        begin = drawing.x(move["from_s"])
-        drawing.add("rect", x=begin, y=356 + 7 * row, height=5,
+        bars.append((move, row))
+    pitch = min(7, 70 / max(1, len(rows)))
+    for move, row in bars:
+        begin = drawing.x(max(move["from_s"], drawing.begin))
+        drawing.add("rect", x=begin, y=round(436 + pitch * row, 1), height=round(pitch / 1.4, 1),
                     kind="move" if move["done"] else "back",
                     width=round(max(1.5, drawing.x(move["to_s"]) - begin - 0.7), 1))
-    return 362 + 7 * len(rows)
+    return 442 + round(pitch * len(rows))
+
+
+def options_of(settings):
+    """Those that repeat the run."""
+    yield f"--nodes {settings['nodes']}"
+    yield f"--shards {'auto' if settings.get('auto_shards') else settings['shards']}"
+    limits = list(settings.get("node_cpu", []))
+    while len(limits) > 1 and limits[-1] == limits[-2]:
+        limits.pop()
+    if limits:
+        yield "--node-cpu " + ",".join(f"{cores:g}" for cores in limits)
+    for name, default in DEFAULTS.items():
+        if settings.get(name, default) != default:
+            yield f"--{name.replace('_', '-')} {settings[name]}"
+    workload, keys = settings.get("workload", "a"), settings.get("distribution", "uniform")
+    if (workload, keys) != ("a", "uniform"):
+        yield f"--workload {workload}" + ("" if keys == "latest" else f" --distribution {keys}")
+    for name in ("together", "per_node" if settings.get("per_node") else "closed_loop", "split"):
+        if settings.get(name):
+            yield f"--{name.replace('_', '-')}"
+    yield from (f"--no-{name}" for name in ("drain", "control") if settings.get(name) is False)
+
+
+def caption_of(drawing):
+    machine = drawing.report["machine"]
+    lines = [f"Nodes, disks and load on one machine: {machine['cpus']} cores of "
+             f"{machine['processor']}."]
+    if capacity := drawing.capacity:
+        lines.append("A CPU limit on each node stands in for separate machines.")
+        if "not_judged" in capacity:
+            lines[-1] += " This run is too noisy to judge."
+        elif capacity["gain_90_s"] is not None:
+            lines[-1] += f" 90% of the gain took {capacity['gain_90_s']:.0f} s."
+    lines.append("decree bench rebalance")
+    for option in options_of(drawing.report["settings"]):
+        if len(lines[-1]) + len(option) > 110:
+            lines.append(option)
+        else:
+            lines[-1] += " " + option
+    return lines
 
 
 def picture_of(report):
@@ -126,13 +203,10 @@ def picture_of(report):
     for second in range(0, int(length) + 1, step):
         drawing.add("text", f"{second} s", x=drawing.x(drawing.begin + second), y=bottom + 18,
                     kind="middle")
-    machine, settings = report["machine"], report["settings"]
-    drawing.add("text", f"Nodes, disks and load on one machine: {machine['cpus']} cores of "
-                f"{machine['processor']}.", x=20, y=bottom + 48)
-    drawing.add("text", "decree bench rebalance " + " ".join(
-        f"--{name.replace('_', '-')} {settings[name]}"
-        for name in ("nodes", "grow", "shards", "keys", "phase_seconds")), x=20, y=bottom + 67)
-    height = bottom + 84
+    height = bottom + 48
+    for line in caption_of(drawing):
+        drawing.add("text", line, x=20, y=height)
+        height += 19
     return (f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img">'
             f'<style>{STYLE}</style><rect x=".5" y=".5" width="{WIDTH - 1}" height="{height - 1}" '
             f'rx="8" class="ground"/>\n' + "\n".join(drawing.parts + front) + "\n</svg>\n")
@@ -152,7 +226,7 @@ def main(paths):
             report = json.load(file)
     else:
         report = measure()
-    with open(PICTURE, "w", encoding="utf-8") as file:
+    with open(paths[1] if len(paths) > 1 else PICTURE, "w", encoding="utf-8") as file:
         file.write(picture_of(report))
 
 

@@ -1,10 +1,14 @@
 #include "bench/cluster/bench_cluster.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <cstdlib>
+#include <future>
 #include <ostream>
 #include <thread>
 
+#include "bench/cluster/load/load.h"
 #include "client/cli/bench_machine.h"
 #include "client/cli/commands/move_view.h"
 #include "client/cli/interrupt.h"
@@ -12,14 +16,17 @@
 namespace decree::cli {
 
 BenchCluster::BenchCluster(Context& context, const BenchArgs& args,
-                           std::chrono::milliseconds timeout)
-    : context_(context) {
+                           std::chrono::milliseconds timeout, const CpuGroups* cpu)
+    : context_(context), cpu_(cpu) {
   if (!args.running) {
     // The daily comparison of replicas waits for moves, so it would slow only calm intervals. Not a
     // flag, which an old --decreed would refuse.
     ::setenv("DECREE_COMPARE_EVERY_S", "0", /*replace=*/0);  // NOLINT(concurrency-mt-unsafe)
     OrThrow(DemoCluster::Make(args.decreed, "decree-bench", args.shards, local_));
-    for (std::uint32_t i = 0; i < args.nodes; ++i) OrThrow(local_->AddNode());
+    for (std::uint32_t i = 0; i < args.nodes; ++i) {
+      AddNode();
+      LimitCpu(false);
+    }
     sync_us_ = MeasureSync(local_->directory());
     daemon_ = DaemonConfig(local_->nodes().front().command, local_->directory() + "/print-config");
   }
@@ -47,6 +54,36 @@ void BenchCluster::Say(const std::string& progress) const {
   if (!context_.json_wanted()) context_.out << progress << std::endl;
 }
 
+void BenchCluster::AddNode() {
+  if (cpu_ == nullptr) return OrThrow(local_->AddNode());
+  const std::size_t node = local_->nodes().size();
+  OrThrow(cpu_->SetLimited(node, true));
+  OrThrow(local_->AddNode(cpu_->Launcher(node)));
+}
+
+void BenchCluster::LimitCpu(bool limited) {
+  for (std::size_t node = 0; cpu_ != nullptr && node < local_->nodes().size(); ++node)
+    OrThrow(cpu_->SetLimited(node, limited));
+}
+
+std::unique_ptr<HttpPool> BenchCluster::ConnectHttp(HttpPool::Options options) {
+  // Each request in flight has a socket, and the usual soft limit is 1,024 files.
+  if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {
+    files.rlim_cur = files.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &files);
+  }
+  if (!local_) options.keys = OrThrow(client::LoadKeys(OrThrow(context_.ConnectOptions())));
+  const std::vector<std::string> addresses = HttpAddresses(Get("nodes"));
+  if (addresses.empty())
+    throw BenchFailure({Errc::kUnavailable, "--protocol http: no node serves HTTP"});
+  auto pool = std::make_unique<HttpPool>(addresses, options);
+  const auto probe = std::make_shared<std::promise<Status>>();
+  pool->transport()({kBenchPrefix, {}, 1},
+                    [probe](const auto& page) { probe->set_value(StatusOf(page)); });
+  OrThrow(probe->get_future().get());
+  return pool;
+}
+
 json::value BenchCluster::Call(const char* method, const std::string& path,
                                const json::object& body) {
   const AdminReply reply = OrThrow(db_->Admin(method, "/v1/admin/" + path, json::serialize(body)));
@@ -69,10 +106,11 @@ json::value BenchCluster::Move(const json::object& move) {
   return record;
 }
 
-void BenchCluster::Await(const std::string& what, const std::function<bool()>& done) {
+void BenchCluster::Await(const std::string& what, const std::function<bool()>& done,
+                         double poll_s) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(15);
   std::string cause;
-  for (; std::chrono::steady_clock::now() < deadline; SleepSeconds(0.1)) {
+  for (; std::chrono::steady_clock::now() < deadline; SleepSeconds(poll_s)) {
     try {
       if (done()) return;
     } catch (const BenchFailure& failure) {
@@ -94,8 +132,21 @@ void BenchCluster::AwaitIdle(const std::vector<std::string>& plan_lists) {
 
 void BenchCluster::Stop() {
   db_.reset();
+  LimitCpu(false);
   if (local_ && !local_->Stop())
     throw BenchFailure({Errc::kIo, "a node did not shut down cleanly"});
+}
+
+bool ServesRequests(const json::value& node) {
+  return At(node, "state") == "up" || At(node, "state") == "draining";
+}
+
+std::vector<std::string> HttpAddresses(const json::value& nodes) {
+  std::vector<std::string> addresses;
+  for (const json::value& node : List(nodes, "nodes")) {
+    if (ServesRequests(node) && At(node, "http") != "") addresses.push_back(Field(node, "http"));
+  }
+  return addresses;
 }
 
 void SleepSeconds(double seconds) {

@@ -6,7 +6,9 @@
 #include <functional>
 #include <stdexcept>
 
+#include "bench/cluster/cpu_groups.h"
 #include "bench/cluster/load/bench_client.h"
+#include "bench/cluster/load/http_pool.h"
 #include "bench/demo/demo_cluster.h"
 #include "client/cli/context.h"
 
@@ -26,7 +28,7 @@ T OrThrow(Result<T>&& result) {
 // The options that all benchmarks have.
 struct BenchArgs {
   std::uint32_t nodes = 3;  // of a local cluster
-  std::uint32_t shards = 64;
+  std::uint32_t shards = 64;  // or kAutoShards
   std::uint64_t keys = 50'000;
   std::size_t value_bytes = 256;
   bool running = false;  // --endpoints names the cluster
@@ -34,6 +36,7 @@ struct BenchArgs {
   std::string decreed;   // empty: beside this program
   std::string json;      // files for the report; empty: none
   std::string html;
+  std::string protocol = "native";
 };
 
 struct BenchResult {
@@ -43,7 +46,9 @@ struct BenchResult {
 
 class BenchCluster {
  public:
-  BenchCluster(Context& context, const BenchArgs& args, std::chrono::milliseconds timeout);
+  // Local nodes run in the groups of `cpu`, if any. The first ones have no limit until LimitCpu.
+  BenchCluster(Context& context, const BenchArgs& args, std::chrono::milliseconds timeout,
+               const CpuGroups* cpu = nullptr);
 
   Client& db() { return *db_; }
   DemoCluster* local() { return local_ ? &*local_ : nullptr; }
@@ -54,6 +59,11 @@ class BenchCluster {
   void Say(const std::string& progress) const;
   void Warn(const std::string& text) const { context_.err << text << std::endl; }
 
+  void AddNode();
+  void LimitCpu(bool limited);
+  // Connects to the nodes that serve requests, with the command's credentials, and tries one.
+  std::unique_ptr<HttpPool> ConnectHttp(HttpPool::Options options);
+
   // `path` follows /v1/admin/.
   json::value Call(const char* method, const std::string& path, const json::object& body);
   json::value Get(const std::string& path) { return OrThrow(GetJson(*db_, "/v1/admin/" + path)); }
@@ -62,19 +72,25 @@ class BenchCluster {
   // Runs a move to its end, and returns its record.
   json::value Move(const json::object& move);
   // Repeats `done` while it is false or fails.
-  static void Await(const std::string& what, const std::function<bool()>& done);
+  static void Await(const std::string& what, const std::function<bool()>& done,
+                    double poll_s = 0.1);
   // Until the cluster is healthy, and these lists of its plan are empty.
   void AwaitIdle(const std::vector<std::string>& plan_lists);
   void Stop();
 
  private:
   Context& context_;
+  const CpuGroups* const cpu_;
   std::optional<DemoCluster> local_;
   std::shared_ptr<RequestCounts> counts_ = std::make_shared<RequestCounts>();
   std::optional<Client> db_;
   double sync_us_ = 0;
   json::object daemon_;
 };
+
+// Of /v1/admin/nodes: whether a node takes requests, and the HTTP addresses of those that do.
+bool ServesRequests(const json::value& node);
+std::vector<std::string> HttpAddresses(const json::value& nodes);
 
 void SleepSeconds(double seconds);
 

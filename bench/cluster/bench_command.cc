@@ -32,6 +32,9 @@ int RunAndReport(Context& context, const Args& args) try {
   return problems.empty() ? kExitOk : kExitError;
 } catch (const BenchFailure& failure) {
   return Interrupted() ? kExitInterrupted : context.Fail(failure.error);
+} catch (const std::exception& failure) {
+  // Uncaught, it would skip the destructors that remove the nodes' files and cgroups.
+  return context.FailWith(kExitError, std::string("the benchmark failed: ") + failure.what());
 }
 
 void AddCommonOptions(CLI::App* command, BenchArgs& args, std::size_t min_value_bytes) {
@@ -58,7 +61,18 @@ void AddSizeOptions(CLI::App* command, BenchArgs& args, int min_nodes) {
       ->capture_default_str();
   command
       ->add_option("--shards", args.shards,
-                   "Number of shards in the local cluster; a power of two.")
+                   "Number of shards in the local cluster; a power of two, or auto to start with "
+                   "one and let the cluster split it.")
+      ->transform([](const std::string& text) {
+        return text == "auto" ? std::to_string(kAutoShards) : text;
+      })
+      ->type_name("N|auto")
+      ->capture_default_str();
+}
+
+void AddProtocolOption(CLI::App* command, BenchArgs& args) {
+  command->add_option("--protocol", args.protocol, "How the load reaches the nodes.")
+      ->check(CLI::IsMember({"native", "http"}))
       ->capture_default_str();
 }
 
@@ -83,6 +97,7 @@ void AddMoveBench(CLI::App* bench, Context& context) {
 void AddServeOptions(CLI::App* command, ServeBenchArgs& args) {
   AddCommonOptions(command, args, 0);
   AddSizeOptions(command, args, 1);
+  if (args.accounts == 0) AddProtocolOption(command, args);
   command
       ->add_option(
           "--in-flight", args.in_flight,
@@ -165,9 +180,7 @@ void AddLoadOptions(CLI::App* command, RebalanceArgs& args) {
       ->add_option("--distribution", args.distribution,
                    "How keys are chosen. By default, a --workload is skewed as in YCSB.")
       ->check(CLI::IsMember({"uniform", "zipfian"}));
-  command->add_option("--protocol", args.protocol, "How the load reaches the nodes.")
-      ->check(CLI::IsMember({"native", "http"}))
-      ->capture_default_str();
+  AddProtocolOption(command, args);
   command
       ->add_option("--in-flight", args.in_flight,
                    "Concurrent requests with --closed-loop, and while measuring peak throughput.")
@@ -185,6 +198,74 @@ void AddLoadOptions(CLI::App* command, RebalanceArgs& args) {
                  "Keep --in-flight requests running, to show the capacity that moves take. By "
                  "default, a fixed rate shows the latency.")
       ->excludes("--rate", "--share");
+  command
+      ->add_flag("--per-node", args.per_node,
+                 "Keep --in-flight requests running for each node, so that the load grows with the "
+                 "cluster. Implies --closed-loop.")
+      ->excludes("--rate", "--share");
+  command
+      ->add_option("--warm-up", args.warm_up_s,
+                   "Minimum warm-up, in seconds. A closed loop goes on until its rate is steady.")
+      ->check(CLI::Range(0, 3600));
+}
+
+std::vector<double> ParseNodeCpu(const std::string& list) {
+  std::vector<double> limits;
+  for (const std::string& text : CLI::detail::split(list + ",", ',')) {
+    double cores = 0;
+    const char* const end = text.data() + text.size();
+    const bool valid = std::from_chars(text.data(), end, cores).ptr == end &&
+                       cores >= CpuGroups::kMinCores && cores <= CpuGroups::kMaxCores;
+    if (!valid) {
+      throw CLI::ValidationError(
+          "--node-cpu",
+          "expected cores from 0.05 to 1024, such as 0.2 or 1,1,1,0.5; found '" + list + "'");
+    }
+    limits.push_back(cores);
+  }
+  return limits;
+}
+
+void AddNodeOptions(CLI::App* command, RebalanceArgs& args) {
+  command
+      ->add_option("--grow", args.grow,
+                   "Number of nodes to add, one at a time. 0 shows how much the throughput changes "
+                   "without a join.")
+      ->check(CLI::Range(0, 8))
+      ->capture_default_str();
+  command->add_flag("--together", args.together, "Add the nodes of --grow at once.");
+  command->add_flag("--drain,!--no-drain", args.drain,
+                    "Drain a node after the join. Enabled by default.");
+  command
+      ->add_option_function<std::string>(
+          "--node-cpu", [&args](const std::string& list) { args.node_cpu = ParseNodeCpu(list); },
+          "Limit the CPU of each temporary node; the last value holds for further nodes. The "
+          "report compares the throughput after a join with that before. Needs permission to "
+          "create cgroups. Implies --closed-loop, unless --rate or --share is given.")
+      ->type_name("CORES[,CORES...]");
+}
+
+void CheckNodeOptions(const CLI::App& command, Context& context, RebalanceArgs& args) {
+  const std::size_t nodes = args.nodes + args.grow;
+  if (!args.running && nodes == 3) {
+    if ((command.count("--moves") > 0 && args.moves > 0) ||
+        (command.count("--drain") > 0 && args.drain))
+      throw CLI::ValidationError("--grow 0", "moves and drains need a fourth node; raise --nodes");
+    args.moves = 0;
+    args.drain = false;
+  }
+  args.closed_loop |= args.per_node;
+  if (args.node_cpu.empty()) return;
+  if (args.running) {
+    throw CLI::ValidationError(
+        "--node-cpu",
+        "only a temporary cluster can be limited; omit --endpoints and unset DECREE_ENDPOINTS");
+  }
+  if (args.node_cpu.size() > nodes)
+    context.err << "warning: --node-cpu has more values than the " << nodes << " nodes\n";
+  const double last = args.node_cpu.back();
+  args.node_cpu.resize(nodes, last);
+  args.closed_loop |= command.count("--rate") + command.count("--share") == 0;
 }
 
 void CheckRebalanceOptions(const CLI::App& command, Context& context, RebalanceArgs& args) {
@@ -202,7 +283,8 @@ void CheckRebalanceOptions(const CLI::App& command, Context& context, RebalanceA
     throw CLI::ValidationError("--moves 0", "nothing would move; add --split, or use --observe");
   }
   // This is no error, because released scripts may pass them.
-  for (const char* option : {"--nodes", "--grow", "--shards", "--decreed"}) {
+  for (const char* option :
+       {"--nodes", "--grow", "--together", "--drain", "--shards", "--decreed"}) {
     if (args.running && command.count(option) > 0)
       context.err << "warning: " << option << " has no effect with --endpoints\n";
   }
@@ -214,13 +296,12 @@ void AddRebalanceBench(CLI::App& app, CLI::App* bench, Context& context) {
       "rebalance",
       "Measure throughput and latency while shards move.\n"
       "Uses the cluster given by --endpoints or DECREE_ENDPOINTS, or else starts a local cluster "
-      "and also adds and drains nodes. Writes keys under bench/.");
+      "and also adds and drains nodes. Writes keys under bench/. In a pipe, -o table keeps the "
+      "tables readable.");
   AddLoadOptions(command, *args);
   AddCommonOptions(command, *args, VersionJudge::kLeastValue);
   AddSizeOptions(command, *args, 3);
-  command->add_option("--grow", args->grow, "Number of nodes to add, one at a time.")
-      ->check(CLI::Range(1, 8))
-      ->capture_default_str();
+  AddNodeOptions(command, *args);
   command->add_option("--moves", args->moves, "Number of manual moves, run one at a time.")
       ->check(CLI::Range(0, 10'000))
       ->capture_default_str();
@@ -238,11 +319,12 @@ void AddRebalanceBench(CLI::App& app, CLI::App* bench, Context& context) {
   command->add_option("--observe")
       ->description(
           "Apply the load for this long, and record what you or the planner do. Starts no move and "
-          "changes no setting.")
+          "changes no setting. Without --rate, it saturates the cluster.")
       ->type_name("DURATION")
-      ->excludes("--moves", "--split", "--nodes", "--grow", "--shards", "--decreed");
+      ->excludes("--moves", "--split", "--nodes", "--grow", "--shards", "--decreed", "--warm-up");
   command->callback([&context, args, command, endpoints = app.get_option("--endpoints")] {
     args->running = endpoints->count() != 0;
+    CheckNodeOptions(*command, context, *args);
     CheckRebalanceOptions(*command, context, *args);
     context.run = [args](Context& c) { return RunAndReport(c, *args); };
   });

@@ -56,11 +56,9 @@ class ServeBench {
     size["started_for_it"] = !args_.running;
     result_.report = cluster_.Header(args_.name);
     result_.report["cluster"] = size;
-    result_.report["settings"] = {{"keys", args_.keys},
-                                  {"value_bytes", args_.value_bytes},
-                                  {"seconds", args_.seconds},
-                                  {"warm_up", args_.warm_up},
-                                  {"runs", args_.runs}};
+    result_.report["settings"] = {{"keys", args_.keys},         {"value_bytes", args_.value_bytes},
+                                  {"seconds", args_.seconds},   {"warm_up", args_.warm_up},
+                                  {"protocol", args_.protocol}, {"runs", args_.runs}};
     if (args_.accounts > 0) {
       const std::uint32_t roots = OrThrow(cluster_.db().ShardCount());
       if (!bank_.emplace("bench/account/", args_.accounts, roots).spans_shards()) {
@@ -109,9 +107,14 @@ class ServeBench {
     const Mix* mix = FindMix(one.workload);
     LoadOptions options{.rate = args_.rate, .counts = cluster_.counts()};
     if (one.in_flight > 0) options.in_flight = one.in_flight;
-    Load load(mix != nullptr ? data_.Requests(*mix, NativeTransport(cluster_.db()), ++seed_)
-                             : bank_->Transfers(cluster_.db()),
-              options, "warm_up");
+    std::unique_ptr<HttpPool> http;
+    if (args_.protocol == "http")
+      http = cluster_.ConnectHttp(one.in_flight > 0 ? HttpPool::Options{one.in_flight}
+                                                    : HttpPool::Options{});
+    const KeyTransport transport = http ? http->transport() : NativeTransport(cluster_.db());
+    Load load(
+        mix != nullptr ? data_.Requests(*mix, transport, ++seed_) : bank_->Transfers(cluster_.db()),
+        options, "warm_up");
     const double from_s = load.Enter(one.workload, args_.warm_up);
     const double to_s = load.Enter("after", from_s + args_.seconds);
     load.Start();

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "client/cli/interrupt.h"
+#include "decree/node.h"
 
 namespace decree::cli {
 namespace {
@@ -43,7 +44,7 @@ Result<Client> DemoCluster::Connect(std::chrono::milliseconds timeout) const {
   return Client::Connect(options);
 }
 
-Status DemoCluster::AddNode() {
+Status DemoCluster::AddNode(const std::vector<std::string>& launcher) {
   const std::string name = "node-" + std::to_string(nodes_.size() + 1);
   std::vector<std::string> command{decreed_,
                                    "--data",
@@ -55,7 +56,8 @@ Status DemoCluster::AddNode() {
                                    "--name",
                                    name,
                                    "--shards",
-                                   std::to_string(shards_)};
+                                   shards_ == kAutoShards ? "auto" : std::to_string(shards_)};
+  command.insert(command.begin(), launcher.begin(), launcher.end());
   std::string join;
   for (const std::string& endpoint : Endpoints()) join += (join.empty() ? "" : ",") + endpoint;
   if (!join.empty()) command.insert(command.end(), {"--join", join});

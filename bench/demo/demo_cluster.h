@@ -24,7 +24,7 @@ struct DemoNode {
 
 class DemoCluster {
  public:
-  // `decreed`: path of the daemon; `shards` of the new cluster.
+  // `decreed`: path of the daemon; `shards` of the new cluster, or kAutoShards.
   DemoCluster(std::string decreed, TempDir directory, std::uint32_t shards)
       : decreed_(std::move(decreed)), directory_(std::move(directory)), shards_(shards) {}
   ~DemoCluster() { Stop(); }
@@ -35,8 +35,8 @@ class DemoCluster {
   Result<Client> Connect(std::chrono::milliseconds timeout) const;
 
   // Starts one more node and waits until it is registered. The error quotes the daemon's last
-  // words.
-  Status AddNode();
+  // words. `launcher` precedes the command, and must replace itself with it.
+  Status AddNode(const std::vector<std::string>& launcher = {});
   Status Restart(std::size_t index);  // the same data, other ports
   void Kill(std::size_t index) { nodes_[index].process.Kill(); }
   // Ends all nodes in good order; false if one did not end by itself with status 0.

@@ -32,6 +32,9 @@ const FIGURES = {
               [group, 'p99 vs calm', one.to_calm?.p99],
               ...ratiosOf(report, one.phase, group), ...movesOf(report, one.phase, group)];
     }),
+    ['scale-out', 'throughput after vs before', report.capacity?.ratio],
+    ['scale-out', 'seconds until 90% of the gain', report.capacity?.gain_90_s],
+    ['scale-out', 'seconds until the moves end', report.capacity?.moves_end_s],
     ['scale-out', 'bytes moved vs minimum', report.filling?.bytes_of_least],
     ['scale-out', 'replicas from the mean', report.filling?.furthest_from_mean],
     ['all phases', 'failed requests', failuresOf(report)]],
@@ -84,7 +87,7 @@ function summaryTable(reports) {
 
 const settingsThatDiffer = (a, b) =>
   Object.keys({...a.settings, ...b.settings})
-    .filter((name) => a.settings[name] !== b.settings[name])
+    .filter((name) => String(a.settings[name]) !== String(b.settings[name]))
     .map((name) => `${spaced(name)} ${a.settings[name] ?? '–'} and ${b.settings[name] ?? '–'}`);
 
 function pairTable(a, b) {

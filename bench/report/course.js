@@ -3,7 +3,7 @@
 const PHASES = {
   warm_up: 'warm-up', baseline: 'baseline', moves: 'manual moves', add_node: 'nodes join',
   drain: 'a node drains', after: 'after', calm: 'calm', balance: 'balancing',
-  split: 'shards split',
+  split: 'shards split', settle: 'settling',
 };
 const NARROW = {...PHASES, moves: 'moves', add_node: 'joins', drain: 'drain'};
 const MOVING = ['moves', 'add_node', 'drain', 'balance', 'split'];
@@ -33,12 +33,15 @@ function rowsOf(moves) {
 const pathOf = (values, x, y) =>
   `M${values.map((value, i) => `${x(i + 0.5).toFixed(1)} ${y(value).toFixed(1)}`).join('L')}`;
 
+const idealRate = ({capacity}) =>
+  (capacity?.ideal ? capacity.ideal * capacity.before.ops_per_s : 0);
+
 // What two runs side by side have in common.
 function scaleOf(runs) {
   const seconds = runs.flatMap((run) => [run, run.control_run ?? run])
     .map((run) => run.each_second);
   const pauses = runs.flatMap((run) => run.moved.map((move) => move.switch_pause_ms ?? 0));
-  return {ops: Math.max(...seconds.flatMap((one) => one.ops), 1),
+  return {ops: Math.max(...seconds.flatMap((one) => one.ops), ...runs.map(idealRate), 1),
           latency: seconds.flatMap((one) => [...one.p50_ms, ...one.p999_ms]),
           pause: Math.max(...pauses, 2),
           end: Math.max(...runs.map((run) => phasesOf(run).at(-1).to))};
@@ -78,13 +81,29 @@ class Course {
   }
 
   operations() {
-    const [top, bottom] = this.part('Operations per second', 96);
+    const [top, bottom] = this.part('Operations per second', this.run.capacity?.ideal ? 190 : 96);
     const ticks = steps(this.scale.ops, 3);
     const y = linear(0, ticks.at(-1), bottom, top);
     grid(this.svg, ticks, y, this.left, this.right, count);
     this.names = [];
     if (this.run.control_run) this.line('control', this.run.control_run.each_second.ops, y);
     this.line('main', this.run.each_second.ops, y);
+    if (this.run.capacity?.ideal) this.levels(y);
+  }
+
+  // The mean throughput before and after the join, and the ideal.
+  levels(y) {
+    const {before, after, ideal} = this.run.capacity;
+    const level = (kind, side, rate) => this.svg.append(
+      draw('path', {class: kind, d: `M${this.x(side.from_s)} ${y(rate)}H${this.x(side.to_s)}`}));
+    for (const side of [before, after]) {
+      level('thin level', side, side.ops_per_s);
+      this.svg.append(write(this.x(side.to_s) - 4, y(0) - 6,
+                            `${side.nodes} nodes: ${count(side.ops_per_s)}`, 'end ink'));
+    }
+    if (ideal === 1) return;
+    level('control', after, idealRate(this.run));
+    this.svg.append(write(this.x(after.to_s) + 5, y(idealRate(this.run)) + 4, 'ideal'));
   }
 
   latency() {

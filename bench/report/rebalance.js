@@ -13,21 +13,49 @@ function verdict(name, value, about, good) {
               make('dd', {}, make('b', {}, value), make('small', {}, about)));
 }
 
-function headline(report) {
+function worstCost(report) {
   const closed = report.settings.closed_loop;
   const figure = closed ? 'throughput' : 'p99';
   const ratio = (phase) => costOf(report, phase)[figure];
   const worst = phasesOf(report).filter((one) => MOVING.includes(one.phase) && ratio(one) >= 0)
     .sort((a, b) => ratio(a) - ratio(b)).at(closed ? 0 : -1);
+  if (worst === undefined) return 'No phase could be judged';
+  const noisy = costOf(report, worst).noise?.[figure] ? ', but too noisy to judge' : '';
+  return `${times(ratio(worst))} the usual ${figure} in the worst phase (${nameOf(worst.phase)})`
+    + noisy;
+}
+
+function gain({before, after, ratio, not_judged: doubt}) {
+  const change = after.nodes > before.nodes ?
+    `with ${after.nodes} nodes instead of ${before.nodes}` : 'without a join';
+  return `${times(ratio)} the throughput ${change}${doubt ? ', but too noisy to judge' : ''}`;
+}
+
+function capacitySection({capacity, settings}) {
+  if (!capacity) return undefined;
+  const [head, ...details] = capacity.text;
+  const limits = capacity.ideal ?
+    `CPU limits of ${settings.node_cpu.join(', ')} cores stand in for separate machines.` :
+    'The nodes share their cores, so a join adds no CPU time. See --node-cpu.';
+  return section('Capacity', make('p', {}, `${head} ${limits}`),
+                 make('ul', {}, ...details.map((line) => make('li', {}, line))));
+}
+
+function headline(report) {
   const failed = failuresOf(report);
-  const cost = worst === undefined ? 'No phase could be judged' :
-    `${times(ratio(worst))} the usual ${figure} in the worst phase (${nameOf(worst.phase)})`;
+  const cost = report.capacity?.ideal && report.settings.closed_loop ? gain(report.capacity) :
+    worstCost(report);
   return `${cost}; ${failed ? count(failed) : 'no'} request${failed > 1 ? 's' : ''} failed`;
 }
 
+// Reports of releases before 0.5.0 have no `met_text`.
+const outcomeOf = ({met, met_text: text}) => text ?? (met ? 'yes' : 'no');
+
 function verdicts(report) {
   const {history, digests, targets, moved} = report;
-  const reached = targets.filter(({met}) => met).length;
+  const [reached, missed] = ['yes', 'no'].map((outcome) =>
+    targets.filter((target) => outcomeOf(target) === outcome).length);
+  const open = targets.length - reached - missed;
   const pause = Math.max(0, ...moved.map((move) => move.switch_pause_ms));
   return make(
     'dl', {class: 'verdicts'},
@@ -38,8 +66,9 @@ function verdicts(report) {
     digests && verdict(
       'Replicas', digests.unequal ? `${digests.unequal} shards differ` : 'all equal',
       `${digests.shards} shards, compared before and after`, digests.unequal === 0),
-    verdict('Targets', `${reached} of ${targets.length} met`, 'listed below',
-            reached === targets.length),
+    verdict('Targets', `${reached} of ${reached + missed} met`,
+            open ? `${open} more could not be judged` : 'listed below',
+            open && !missed ? undefined : !missed),
     verdict('Moves and splits', count(moved.filter((move) => move.done).length),
             `a shard paused its writes for at most ${ms(pause)}`));
 }
@@ -47,10 +76,11 @@ function verdicts(report) {
 function phaseTable(report) {
   const row = (phase) => {
     const cost = costOf(report, phase);
+    const ratio = (figure) => times(cost[figure]) + (cost.noise?.[figure] ? ' (noisy)' : '');
     return [
       nameOf(phase.phase), clock(phase.seconds), count(phase.ops_per_s),
       ms(phase.all.p50_ms), ms(phase.all.p99_ms), ms(phase.all.p999_ms), count(phase.failed),
-      cost.not_judged ?? times(cost.throughput), times(cost.worst_second), times(cost.p99)];
+      cost.not_judged ?? ratio('throughput'), times(cost.worst_second), ratio('p99')];
   };
   const phases = [...report.phases.filter(({phase}) => phase === 'most'), ...phasesOf(report)];
   return section('Phase by phase',
@@ -89,12 +119,15 @@ function diskLoad(report, figure, title, format) {
 }
 
 function targetTable(targets) {
-  const mark = (met) => make('span', {'data-state': met ? 'good' : 'bad'}, met ? '✓ yes' : '✗ no');
-  return section('Targets', table(
-    ['', 'target', 'measured', 'met'],
-    targets.map(({target, target_text: label, wanted, reached, met}) =>
-      [label ?? target, wanted.replace('>=', '≥').replace('<=', '≤'),
-       reached === null ? '–' : short(reached), mark(met)])));
+  const marks = {yes: ['good', '✓ yes'], no: ['bad', '✗ no']};
+  const row = (one) => {
+    const [state, text = outcomeOf(one)] = marks[outcomeOf(one)] ?? [];
+    return [one.target_text ?? one.target,
+            (one.wanted_text ?? one.wanted).replace('>=', '≥').replace('<=', '≤'),
+            one.reached_text ?? (one.reached === null ? '–' : short(one.reached)),
+            make('span', {'data-state': state}, text)];
+  };
+  return section('Targets', table(['', 'target', 'measured', 'met'], targets.map(row)));
 }
 
 const problemsOf = (report) => [...(report.problems ?? []), ...(report.complaints ?? []),
@@ -112,19 +145,23 @@ function rebalancePage(report) {
   if (report.system) return peerPage(report);
   document.title = 'Decree: a live rebalance';
   const {workload = 'a', distribution = 'uniform', protocol = 'native'} = report.settings;
-  const pace = report.settings.closed_loop ? `with ${report.settings.in_flight} in flight` :
+  const each = report.settings.per_node ? ' per node' : '';
+  const pace = report.settings.closed_loop ? `with ${report.settings.in_flight} in flight${each}` :
     `at ${count(report.offered_ops_per_s)} operations per second`;
   const joined = plural(report.nodes_joined_s.length, 'node');
+  const drained = report.settings.drain === false ? '' : ', and one was drained';
+  const shards = report.settings.auto_shards ? 'automatic' : report.settings.shards;
   const where = report.settings.running ? 'on an existing cluster' :
-    `all on one machine; ${joined} joined, and one was drained`;
+    `all on one machine; ${joined} joined${drained}`;
   return [
     make('h1', {}, headline(report)),
     make('p', {class: 'lead'},
-         `${report.settings.nodes} nodes with ${report.settings.shards} shards, ${where}. `
+         `${report.settings.nodes} nodes with ${shards} shards, ${where}. `
          + `YCSB workload ${workload.toUpperCase()} with ${distribution} keys, `
          + `${protocol === 'http' ? 'over HTTP' : 'through the C++ client'}, ${pace}.`),
     verdicts(report),
     section('Second by second', courseOf(report)),
+    capacitySection(report),
     phaseTable(report),
     section('Shards and disks', make(
       'div', {class: 'plots'}, silence(report),

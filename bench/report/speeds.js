@@ -35,6 +35,7 @@ function servePage(report) {
          `${plural(cluster.nodes, 'node')} with ${plural(cluster.shards, 'shard')}; values of `
          + `${count(settings.value_bytes)} bytes, ${count(settings.keys)} keys, `
          + `${plural(settings.runs, 'run')} of ${settings.seconds} s each.`
+         + (settings.protocol === 'http' ? ' Requests use HTTP.' : '')
          + (settings.runs > 1 ? ' Medians; the thin line shows the range.' : '')),
     section('Throughput and latency', table(
       ['', 'operations/s', 'p50', 'p99', 'p99.9', 'failed', 'server CPU/operation',

@@ -30,6 +30,16 @@ def test_a_running_cluster_is_measured(cluster):
         expect(asked and asked <= kinds[one["workload"]], f"{one}")
 
 
+def test_ycsb_runs_over_http(cluster):
+    cluster.first()
+    done = cluster.cli("-o", "json", "bench", "ycsb", "a", "e", *BRIEF, "--in-flight", "4",
+                       "--protocol", "http")
+    expect(done.returncode == 0, f"{done}")
+    report = json.loads(done.stdout)
+    expect(report["settings"]["protocol"] == "http", f"{report['settings']}")
+    expect([one["failed"]["most"] for one in report["results"]] == [0, 0], f"{report['results']}")
+
+
 def test_transfers_are_measured_in_turns_with_puts(cluster):
     cluster.first()
     done = cluster.cli("-o", "json", "bench", "txn", *BRIEF, "--in-flight", "1,4", "--runs", "2",

@@ -78,6 +78,15 @@ def test_every_workload_is_observed_over_https_without_a_change(cluster):
     expect(cluster.nodes[0].get_json("/v1/admin/settings") == settings, "a setting has changed")
 
 
+def test_an_observation_fills_at_its_rate_and_is_readable_in_a_pipe(cluster):
+    cluster.first(2)
+    began = time.monotonic()
+    done = cluster.cli("bench", "rebalance", "--keys", "100", "--observe", "100ms", "--rate", "50",
+                       "-o", "table")
+    expect(done.returncode == 0 and time.monotonic() - began >= 2, f"too early: {done}")
+    expect(done.stdout.count(b"not measured") == 3 and b"<= 0.00" not in done.stdout, f"{done}")
+
+
 def test_signals_restore_the_balancer(cluster):
     node = cluster.first(2, "--data", cluster.path("second"))
     for number in (signal.SIGHUP, signal.SIGQUIT, signal.SIGALRM, signal.SIGRTMIN, signal.SIGINT):

@@ -56,20 +56,22 @@ double LeastBytes(std::vector<double> sizes, const std::vector<std::uint64_t>& c
 }
 
 json::object FillingJson(const std::vector<Spread>& spreads, const json::array& moved,
-                         const json::value& shards) {
+                         const json::value& shards, std::size_t newcomers) {
   json::object filling{{"replicas", json::array()}};
   std::vector<std::uint64_t> fewest;
   for (const Spread& spread : spreads) {
     filling["replicas"].as_array().emplace_back(spread.ToString());
     filling.insert_or_assign("furthest_from_mean",
                              std::max(spread.furthest, Number(filling, "furthest_from_mean")));
-    fewest.push_back(FewestMoves(spread, spread.replicas.back().first));
+    const std::size_t nodes = spread.replicas.size();
+    for (std::size_t i = nodes - std::min(newcomers, nodes); i < nodes; ++i)
+      fewest.push_back(FewestMoves(spread, spread.replicas[i].first));
   }
   std::map<std::string, double> smallest_move;  // by shard
   std::uint64_t moves = 0;
   double bytes = 0;
   for (const json::value& move : moved) {
-    if (At(move, "phase") != "add_node") continue;
+    if (At(move, "phase") != "add_node" || At(move, "kind") == "split") continue;
     const double size = Number(move, "bytes_done");
     bytes += size;
     if (At(move, "done") == false) continue;

@@ -17,8 +17,8 @@ std::uint64_t FewestMoves(const Spread& spread, std::uint32_t newcomer);
 // The bytes if each new node gets that many of the smallest shards.
 double LeastBytes(std::vector<double> sizes, const std::vector<std::uint64_t>& counts);
 // Compares the moves of the phase add_node with that minimum. `spreads` has one entry after each
-// new node, which is the last in it.
+// join, whose `newcomers` are the last nodes in it.
 json::object FillingJson(const std::vector<Spread>& spreads, const json::array& moved,
-                         const json::value& shards);
+                         const json::value& shards, std::size_t newcomers = 1);
 
 }  // namespace decree::cli

@@ -1,6 +1,7 @@
 #include "bench/cluster/rebalance/recorder.h"
 
-#include <future>
+#include <algorithm>
+#include <cmath>
 
 #include "bench/cluster/results/bench_timeline.h"
 #include "client/cli/commands/move_view.h"
@@ -8,25 +9,18 @@
 
 namespace decree::cli {
 
-Recorder::Recorder(Context& context, const RebalanceArgs& args, BenchCluster& cluster,
-                   Recording& run)
+Recorder::Recorder(const RebalanceArgs& args, BenchCluster& cluster, Recording& run)
     : args_(args),
       cluster_(cluster),
       run_(run),
       roots_(OrThrow(cluster.db().ShardCount())),
       data_({args.keys, args.value_bytes, Dataset::Numbered(kBenchPrefix), /*checked=*/true,
              roots_}) {
-  if (args.running)
-    http_options_.keys = OrThrow(client::LoadKeys(OrThrow(context.ConnectOptions())));
-  http_options_.connections =
-      std::max(args.in_flight, args.closed_loop ? 1 : http_options_.connections);
   PollNodes();
   if (args.protocol != "http") return;
-  if (!http_) throw BenchFailure({Errc::kUnavailable, "--protocol http: no node serves HTTP"});
-  const auto probe = std::make_shared<std::promise<Status>>();
-  http_->transport()({kBenchPrefix, {}, 1},
-                     [probe](const auto& page) { probe->set_value(StatusOf(page)); });
-  OrThrow(probe->get_future().get());
+  HttpPool::Options options{.per_node = args.per_node};
+  options.connections = std::max(args.in_flight, args.closed_loop ? 1 : options.connections);
+  http_ = cluster.ConnectHttp(options);
 }
 
 void Recorder::Close() {
@@ -47,12 +41,23 @@ void Recorder::Close() {
 void Recorder::Fill() {
   cluster_.Say("fill: " + std::to_string(args_.keys) + " keys of " +
                FormatBytes(static_cast<double>(args_.value_bytes)));
-  OrThrow(data_.Fill(cluster_.db()));
+  if (args_.observe_s <= 0 || args_.rate <= 0) return OrThrow(data_.Fill(cluster_.db()));
+  // An observed cluster has other clients, so the fill keeps to the rate too.
+  const auto keys = static_cast<double>(args_.keys);
+  cluster_.Warn("filling at --rate takes at least " + FormatSeconds(keys / args_.rate) +
+                "; fewer --keys shorten it");
+  const auto step = static_cast<std::uint64_t>(std::min(keys, std::ceil(args_.rate / 10)));
+  for (std::uint64_t first = 0; first < args_.keys; first += step) {
+    const auto began = std::chrono::steady_clock::now();
+    OrThrow(data_.Fill(cluster_.db(), first, std::min(step, args_.keys - first)));
+    const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
+    SleepSeconds(static_cast<double>(step) / args_.rate - took.count());
+  }
 }
 
 void Recorder::Start(double rate) {
   const KeyTransport transport = http_ ? http_->transport() : NativeTransport(cluster_.db());
-  LoadOptions options{0, args_.in_flight, roots_, cluster_.counts()};
+  LoadOptions options{0, in_flight_, roots_, cluster_.counts()};
   // A control run measures the peak as well, so that it has served as much.
   if (!args_.closed_loop && args_.rate <= 0) {
     cluster_.Warn("measuring the peak throughput, which saturates the cluster; --rate skips this");
@@ -78,6 +83,14 @@ void Recorder::Start(double rate) {
   run_.report["offered_ops_per_s"] = options.rate;
 }
 
+double Recorder::MeasureRate(double seconds) {
+  const auto served = [this] { return static_cast<double>(load_->requests() - load_->failed()); };
+  const double from_s = Now();
+  const double before = served();
+  SleepSeconds(seconds);
+  return (served() - before) / (Now() - from_s);
+}
+
 void Recorder::Enter(const std::string& name) {
   if (name == interval_) return;
   EndInterval();
@@ -87,13 +100,12 @@ void Recorder::Enter(const std::string& name) {
 void Recorder::EndInterval() {
   NoteMoves(false);
   const json::value nodes = PollNodes();
-  if (interval_ == "calm" || interval_ == "balance") return;
+  if (interval_ == "calm" || interval_ == "balance" || interval_ == "settle") return;
   run_.disks.push_back({{"phase", interval_}, {"disks", DisksJson(nodes, cluster_.Get("shards"))}});
 }
 
 json::value Recorder::PollNodes() {
   json::value nodes = cluster_.Get("nodes");
-  std::vector<std::string> addresses;
   for (const json::value& node : List(nodes, "nodes")) {
     const std::string state = Field(node, "state");
     const std::string before = std::exchange(node_states_[Field(node, "id")], state);
@@ -102,12 +114,14 @@ json::value Recorder::PollNodes() {
                              {"node", At(node, "id")},
                              {"state", load_ && before.empty() ? "joined" : state}});
     }
-    if ((state == "up" || state == "draining") && At(node, "http") != "")
-      addresses.push_back(Field(node, "http"));
   }
-  if (args_.protocol != "http" || addresses.empty()) return nodes;
-  if (!http_) http_.emplace(addresses, http_options_);
-  http_->SetAddresses(addresses);
+  if (const auto addresses = HttpAddresses(nodes); http_ && !addresses.empty())
+    http_->SetAddresses(addresses);
+  const auto serving = std::ranges::count_if(List(nodes, "nodes"), ServesRequests);
+  if (args_.per_node && serving > 0) {
+    in_flight_ = args_.in_flight * static_cast<std::size_t>(serving);
+    if (load_) load_->SetInFlight(in_flight_);
+  }
   return nodes;
 }
 
@@ -125,6 +139,7 @@ void Recorder::NoteMoves(bool also_running, const char* query) {
 
 void Recorder::Finish() {
   load_->Stop();
+  cluster_.LimitCpu(false);
   NoteMoves(true);
   interval_ = "after";
   EndInterval();

@@ -15,18 +15,19 @@ namespace decree::cli {
 // Call Fill, Start, Enter for each further interval, and Finish.
 class Recorder {
  public:
-  Recorder(Context& context, const RebalanceArgs& args, BenchCluster& cluster, Recording& run);
+  Recorder(const RebalanceArgs& args, BenchCluster& cluster, Recording& run);
 
   void Fill();
   // `rate`: of an open loop; 0 means the share of the peak that the options name.
   void Start(double rate);
   double Now() const { return load_->Now(); }
+  double MeasureRate(double seconds);  // sleeps, and returns the rate of a closed loop meanwhile
   void Enter(const std::string& name);
-  // Notes the nodes' changes, and sends HTTP requests to those that are up. Returns the nodes.
+  // Notes the nodes' changes, and directs the load to those that are up. Returns the nodes.
   json::value PollNodes();
   // Notes the last moves, in case the cluster cannot list them at the end.
   void FollowMoves() { NoteMoves(false, "?ended=32"); }
-  // Stops the load and reads every key back.
+  // Stops the load, lifts the CPU limits and reads every key back.
   void Finish();
   // Completes the recording. Call it last, also after a failure.
   void Close();
@@ -40,8 +41,8 @@ class Recorder {
   Recording& run_;
   const std::uint32_t roots_;
   Dataset data_;
-  HttpPool::Options http_options_;
-  std::optional<HttpPool> http_;
+  std::unique_ptr<HttpPool> http_;
+  std::size_t in_flight_ = args_.in_flight;  // for all nodes
   double began_ms_ = 0;  // since 1970
   std::string interval_ = "warm_up";
   std::set<std::string> noted_moves_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bench/cluster/rebalance/capacity.h"
 #include "bench/cluster/results/bench_figures.h"
 #include "bench/cluster/results/bench_targets.h"
 #include "bench/cluster/results/bench_timeline.h"
@@ -15,7 +16,9 @@ constexpr int kMinObservedCalmS = 3;  // a shorter pause between moves belongs t
 bool IsCalm(const Interval& one) {
   return one.name == "baseline" || one.name == "calm" || one.name == "after";
 }
-bool IsJudged(const Interval& one) { return !IsCalm(one) && one.name != "warm_up"; }
+bool IsJudged(const Interval& one) {
+  return !IsCalm(one) && one.name != "warm_up" && one.name != "settle";
+}
 
 // The phase of a move, and when it began. A drain counts from its request, because a stall may hold
 // up the moves too.
@@ -73,18 +76,31 @@ json::object MovesJson(const json::array& moved, const std::string& phase) {
           {"switch_pause_max_ms", pauses.empty() ? 0 : pauses.back()}};
 }
 
+// Empty if the calm intervals agree on the figure.
+std::string NoiseText(const json::value& cost, const std::string& figure) {
+  const json::value noise = Lookup(cost, "/noise/" + figure);
+  if (noise.is_null()) return {};
+  return "too noisy to judge: the calm intervals differ " + Digits(noise) + " times";
+}
+
 std::string CostText(const std::string& phase, const json::value& cost) {
   std::string text = phase + ": ";
   text += At(cost, "p99").is_null()
               ? Field(cost, "not_judged")
               : "throughput " + Digits(At(cost, "throughput")) + ", p99 " + Digits(At(cost, "p99"));
   const json::value& worst = At(cost, "worst_second");
-  return worst.is_null() ? text : text + ", worst second " + Digits(worst);
+  if (!worst.is_null()) text += ", worst second " + Digits(worst);
+  for (const char* figure : {"throughput", "p99"}) {
+    if (const std::string noise = NoiseText(cost, figure); !noise.empty())
+      text.append("\n    its ").append(figure).append(" is ").append(noise);
+  }
+  return text;
 }
 
 json::array IntervalsJson(const Recording& run, const std::vector<Interval>& seconds) {
   const std::vector<Interval> all = ByName(run.timeline);
   json::array records;
+  const bool limited = !Lookup(run.report, "/settings/node_cpu/0").is_null();
   for (auto one = all.begin(); one != all.end(); ++one) {
     json::object& record = records.emplace_back(IntervalJson(*one)).as_object();
     if (!IsJudged(*one)) continue;
@@ -94,6 +110,9 @@ json::array IntervalsJson(const Recording& run, const std::vector<Interval>& sec
     const auto after = std::find_if(one, all.end(), usable);
     if (before != all.rend()) calm.push_back(&*before);
     if (after != all.end()) calm.push_back(&*after);
+    // With CPU limits, the sides of a join or drain differ by design. That with fewer nodes counts.
+    if (limited && calm.size() == 2 && one->name == "add_node") calm.pop_back();
+    if (limited && calm.size() == 2 && one->name == "drain") calm.erase(calm.begin());
     json::object cost = CompareWithCalm(*one, calm, seconds);
     const json::object moves = MovesJson(run.moved, one->name);
     if (moves.at("done") != 0) cost["pause_ms"] = moves.at("switch_pause_waited_median_ms");
@@ -133,6 +152,8 @@ std::string Headline(const json::value& report) {
       skipped += (skipped.empty() ? " Not judged: " : ", ") + Field(phase, "phase");
   }
   if (worst.is_null()) return skipped.empty() ? "Nothing moved." : "No phase could be judged.";
+  if (const std::string noise = NoiseText(At(worst, "to_calm"), figure); !noise.empty())
+    skipped.insert(0, " This figure is " + noise + ".");
   return "Worst phase: " + Field(worst, "phase") + ", with " +
          Digits(Lookup(worst, "/to_calm/" + figure)) + " times the calm " + figure + "." + skipped;
 }
@@ -170,8 +191,9 @@ json::object RebalanceReport(const Recording& run, const json::value& control) {
   std::uint64_t failed = run.peak ? run.peak->failed : 0;
   for (const json::value& one : intervals) {
     failed += one.at("failed").to_number<std::uint64_t>();
-    if (At(one, "phase") != "calm" && At(one, "phase") != "balance") phases.push_back(one);
-    if (At(one, "phase") == "split") report["split"] = MovesJson(run.moved, "split");
+    const std::string name = Field(one, "phase");
+    if (name != "calm" && name != "balance" && name != "settle") phases.push_back(one);
+    if (name == "split") report["split"] = MovesJson(run.moved, "split");
   }
   for (const char* name : {"moves", "add_node", "drain"}) report[name] = MovesJson(run.moved, name);
   report["ratios_to_baseline"] = AddRatios(phases, "ratios_to_baseline", phases, "baseline");
@@ -192,6 +214,8 @@ json::object RebalanceReport(const Recording& run, const json::value& control) {
                  {"problems", json::value_from(run.problems)}});
   report["summary"] = "Completed moves and splits: " + Field(MovesJson(run.moved, ""), "done") +
                       ". Failed requests: " + std::to_string(failed) + ".";
+  if (const json::value capacity = CapacityJson(run); !capacity.is_null())
+    report["capacity"] = capacity;
   report.emplace("headline", Headline(report));
   report.emplace("targets", RebalanceTargets(report));
   return report;

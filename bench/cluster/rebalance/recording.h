@@ -10,6 +10,14 @@
 
 namespace decree::cli {
 
+// What is known about a calm interval besides its requests.
+struct CalmSample {
+  double at_s = 0;                 // a time within it
+  bool steady = true;              // false: the wait for a steady rate before it was given up
+  std::vector<double> node_cores;  // CPU time per second, of each local node
+  double load_cores = 0;
+};
+
 struct Recording {
   json::object report;  // the fields that need no analysis
   std::optional<Interval> peak;
@@ -19,6 +27,8 @@ struct Recording {
   json::array disks;
   std::vector<double> joins_s;  // since the beginning of add_node
   std::vector<std::string> problems;
+  std::vector<CalmSample> calms;
+  std::optional<double> join_s;  // if the throughput is compared across that time
 };
 
 // Names the seconds of an observed run after the moves that ran in them.

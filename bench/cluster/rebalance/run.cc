@@ -4,6 +4,8 @@
 
 #include "bench/cluster/rebalance/placement.h"
 #include "bench/cluster/rebalance/recorder.h"
+#include "bench/cluster/rebalance/settling.h"
+#include "bench/cluster/results/calm.h"
 #include "client/cli/commands/checker.h"
 #include "client/cli/commands/split_to.h"
 #include "client/cli/interrupt.h"
@@ -14,11 +16,21 @@ namespace {
 
 constexpr std::chrono::seconds kRunTimeout{10};
 constexpr int kRestoreTries = 3;
+constexpr std::size_t kMaxSteadyWindows = 12;
+// The planner needs new reports before it can tell that more is to do.
+constexpr double kBalancedHoldS = 1;
+// A new node may rightly stay empty, for example if the store is too small to split.
+constexpr double kEmptyNodeHoldS = 15;
 
 json::object SettingsJson(const RebalanceArgs& args, json::object size) {
   constexpr const char* kDistributions[] = {"uniform", "zipfian", "latest"};
   size.insert({{"running", args.running},
                {"grow", args.running ? 0 : args.grow},
+               {"together", args.together},
+               {"drain", args.drain && !args.running},
+               {"node_cpu", json::value_from(args.node_cpu)},
+               {"auto_shards", args.auto_shards()},
+               {"balancer_on", args.balancer_on()},
                {"keys", args.keys},
                {"value_bytes", args.value_bytes},
                {"workload", args.mix().name},
@@ -26,6 +38,8 @@ json::object SettingsJson(const RebalanceArgs& args, json::object size) {
                {"protocol", args.protocol},
                {"closed_loop", args.closed_loop},
                {"in_flight", args.in_flight},
+               {"per_node", args.per_node},
+               {"warm_up", args.warm_up_s},
                {"share", args.share},
                {"rate", args.rate},
                {"moves", args.moves},
@@ -38,11 +52,11 @@ json::object SettingsJson(const RebalanceArgs& args, json::object size) {
 
 class RebalanceRun {
  public:
-  RebalanceRun(Context& context, const RebalanceArgs& args)
+  RebalanceRun(Context& context, const RebalanceArgs& args, const CpuGroups* cpu)
       : context_(context),
         args_(args),
-        cluster_(context, args, kRunTimeout),
-        recorder_(context, args, cluster_, run_) {}
+        cluster_(context, args, kRunTimeout, cpu),
+        recorder_(args, cluster_, run_) {}
 
   // `original`: the run that this one is the control of, or null.
   Recording Run(const Recording* original) {
@@ -82,9 +96,7 @@ class RebalanceRun {
         recorder_.PollNodes();
         const json::value cluster = cluster_.Get("cluster");
         recorder_.FollowMoves();
-        const bool cleans_up =
-            Number(cluster, "shards_sweeping") + Number(cluster, "shards_compacting") > 0;
-        recorder_.Enter(cleans_up ? "split" : "calm");
+        recorder_.Enter(CleansUpSplit(cluster) ? "split" : "calm");
       } catch (const BenchFailure&) {
         continue;  // An outage is part of what is observed.
       }
@@ -98,16 +110,28 @@ class RebalanceRun {
       throw BenchFailure({Errc::kInvalidArgument, "--split: a store has at most 4096 shards"});
     recorder_.Fill();
     AwaitIdle();
-    PauseBalancer(original != nullptr);
-    const json::object before = CompareReplicas();
+    if (original != nullptr || !args_.balancer_on()) PauseBalancer(original != nullptr);
+    run_.report["cluster_settings"] = cluster_.Get("settings");
+    json::object before, after;
+    const auto compare = [&](json::object& digests) {
+      const auto step = [&] { digests = CompareReplicas(); };
+      original != nullptr ? step() : WithoutBalancer(step);
+    };
+    compare(before);
+    if (!args_.node_cpu.empty()) AwaitQuietNodes(cluster_);
+    cluster_.LimitCpu(true);
     recorder_.Start(original != nullptr ? Number(original->report, "offered_ops_per_s")
                                         : args_.rate);
     original != nullptr ? Repeat(*original) : RunPhases();
     recorder_.Finish();
-    const json::object after = CompareReplicas();
+    compare(after);
     run_.report["digests"] = {
         {"shards", ShardCount()}, {"unequal", unequal_}, {"before", before}, {"after", after}};
-    if (original != nullptr && !run_.moved.empty()) run_.problems.emplace_back("shards moved");
+    const auto unwanted = [this](const json::value& move) {
+      return !args_.auto_shards() || At(move, "phase") != "warm_up";
+    };
+    if (original != nullptr && std::ranges::any_of(run_.moved, unwanted))
+      run_.problems.emplace_back("shards moved");
   }
 
   void PauseBalancer(bool control) {
@@ -120,7 +144,6 @@ class RebalanceRun {
     cluster_.Set({{"rebalance", "off"}});
     if (control && !args_.running) cluster_.Set({{"repair", "off"}, {"drain", "off"}});
     AwaitIdle();
-    run_.report["cluster_settings"] = cluster_.Get("settings");
   }
 
   void RestoreBalancer() {
@@ -135,21 +158,74 @@ class RebalanceRun {
   }
 
   void RunPhases() {
-    Calm("warm_up");
+    WarmUp();
     const bool moves_first = args_.running || NextMove(0).has_value();
     if (moves_first) MoveShards();
-    if (!args_.running) AddNodes();
+    if (!args_.running) args_.grow > 0 ? AddNodes() : AddNoNode();
     if (!moves_first) MoveShards();
-    if (!args_.running) DrainNode();
+    if (!args_.running && args_.drain) DrainNode();
     if (args_.split) DoubleShards();
     Calm("after");
+  }
+
+  void WarmUp() {
+    AwaitIdle();
+    const std::uint32_t seconds = std::max(args_.warm_up_s, args_.phase_seconds);
+    cluster_.Say("warm_up: " + std::to_string(seconds) + " s");
+    SleepSeconds(seconds - args_.phase_seconds);
+    AwaitSteadyRate();
+  }
+
+  // Takes at least one window of --phase-seconds. Splits and moves make it start again.
+  void AwaitSteadyRate() {
+    if (args_.closed_loop) cluster_.Warn("waiting until the rate is steady");
+    std::vector<double> rates;
+    steady_ = false;
+    for (std::size_t i = 0; i < kMaxSteadyWindows && !steady_; ++i) {
+      rates.push_back(recorder_.MeasureRate(args_.phase_seconds));
+      if (args_.balancer_on() && AwaitOwnWork()) rates.clear();
+      steady_ = !args_.closed_loop || IsSteady(rates);
+    }
+    if (!steady_) cluster_.Warn("warning: the rate did not become steady; measuring anyway");
+  }
+
+  // Returns whether the cluster had anything to split, move or clean up.
+  bool AwaitOwnWork() {
+    int polls = 0;
+    const auto done = [&] {
+      ++polls;
+      return !CleansUpSplit(cluster_.Get("cluster")) && IsBalanced(cluster_);
+    };
+    BenchCluster::Await("the end of all splits and moves", done, /*poll_s=*/1);
+    return polls > 1;
+  }
+
+  // After the moves, leaders follow the load and the caches of new replicas fill.
+  void Settle() {
+    recorder_.Enter("settle");
+    AwaitSteadyRate();
+  }
+
+  // The cluster's own moves and splits would conflict with `step`.
+  void WithoutBalancer(const std::function<void()>& step) {
+    if (!args_.balancer_on()) return step();
+    const auto turn = [this](const char* state) {
+      cluster_.Set({{"rebalance", state}});
+      if (args_.auto_shards()) cluster_.Set({{"split", state}});
+    };
+    turn("off");
+    AwaitIdle();
+    step();
+    turn("on");
   }
 
   void Calm(const std::string& name) {
     AwaitIdle();
     recorder_.Enter(name);
     cluster_.Say(name + ": " + std::to_string(args_.phase_seconds) + " s");
-    SleepSeconds(args_.phase_seconds);
+    const double at_s = recorder_.Now();
+    const std::vector<double> cores = MeasureCores(cluster_, args_.phase_seconds);
+    run_.calms.push_back({at_s, steady_, {cores.begin(), cores.end() - 1}, cores.back()});
   }
 
   void BeginPhase(const std::string& name, const std::string& about) {
@@ -161,35 +237,72 @@ class RebalanceRun {
   void MoveShards() {
     if (args_.moves == 0) return;
     BeginPhase("moves", std::to_string(args_.moves) + " shards, one at a time");
-    for (std::uint32_t i = 0; i < args_.moves; ++i) cluster_.Move(OrThrow(NextMove(i)));
+    WithoutBalancer([this] {
+      for (std::uint32_t i = 0; i < args_.moves; ++i) cluster_.Move(OrThrow(NextMove(i)));
+    });
+    if (!args_.balancer_on()) return;
+    recorder_.Enter("balance");
+    AwaitOwnWork();
+    Settle();
   }
 
   void AddNodes() {
-    // What the manual moves have left uneven must not count against the new node.
-    if (phases_ > 0) recorder_.Enter("balance");
-    cluster_.Set({{"rebalance", "on"}, {"threshold_percent", 1}});
-    cluster_.AwaitIdle({"moves"});
-    cluster_.Set({{"rebalance", "off"}});
-    BeginPhase("add_node", "adding a node and waiting for the balancer");
-    const double began_s = recorder_.Now();
-    cluster_.Set({{"rebalance", "on"}});
-    std::vector<Spread> spreads;
-    for (std::uint32_t i = 0; i < args_.grow; ++i) {
-      StartNode(began_s);
-      AwaitNode(cluster_.local()->nodes().back(),
-                [](const auto& node) { return At(node, "replicas") != 0; });
+    if (!args_.balancer_on()) {
+      // What the manual moves have left uneven must not count against the new node.
+      if (phases_ > 0) recorder_.Enter("balance");
+      cluster_.Set({{"rebalance", "on"}, {"threshold_percent", 1}});
       cluster_.AwaitIdle({"moves"});
+      cluster_.Set({{"rebalance", "off"}});
+    }
+    const std::uint32_t at_once = args_.together ? args_.grow : 1;
+    BeginPhase("add_node", "adding " +
+                               (at_once > 1 ? std::to_string(at_once) + " nodes" : "a node") +
+                               " and waiting for the balancer");
+    const double began_s = recorder_.Now();
+    if (args_.closed_loop || !args_.node_cpu.empty()) run_.join_s = began_s;
+    std::vector<Spread> spreads;
+    // Otherwise the first new node would get replicas that it must pass on to the next.
+    if (at_once > 1 && args_.balancer_on()) cluster_.Set({{"rebalance", "off"}});
+    for (std::uint32_t started = 1; started <= args_.grow; ++started) {
+      StartNode(began_s);
+      if (started < at_once) continue;
+      if (started == at_once) cluster_.Set({{"rebalance", "on"}});
+      AwaitFilled();
       spreads.push_back(SpreadOf(recorder_.PollNodes()));
     }
-    cluster_.Set({{"rebalance", "off"}});
-    AwaitIdle();
-    recorder_.Enter("calm");
-    run_.report["filling"] = FillingJson(spreads, run_.moved, cluster_.Get("shards"));
+    if (args_.balancer_on()) {
+      Settle();
+    } else {
+      cluster_.Set({{"rebalance", "off"}});
+      AwaitIdle();
+      recorder_.Enter("calm");
+    }
+    run_.report["filling"] = FillingJson(spreads, run_.moved, cluster_.Get("shards"), at_once);
+  }
+
+  // Shows how much the throughput changes without a join.
+  void AddNoNode() {
+    BeginPhase("settle", "no node joins");
+    run_.join_s = recorder_.Now();
+    Settle();
+  }
+
+  void AwaitFilled() {
+    const std::uint32_t newest = cluster_.local()->nodes().back().id;
+    const auto filled = [newest](const json::value& node) {
+      return At(node, "id") == newest && At(node, "replicas") != 0;
+    };
+    const double poll_s = args_.balancer_on() ? 0.5 : 0.1;  // Polls use the nodes' CPU time.
+    AwaitBalanced(cluster_, poll_s, [&] {
+      if (std::ranges::none_of(List(recorder_.PollNodes(), "nodes"), filled))
+        return kEmptyNodeHoldS;
+      return args_.balancer_on() ? kBalancedHoldS : 0;
+    });
   }
 
   void StartNode(double phase_began_s) {
     run_.joins_s.push_back(recorder_.Now() - phase_began_s);
-    OrThrow(cluster_.local()->AddNode());
+    cluster_.AddNode();
     recorder_.PollNodes();
   }
 
@@ -198,6 +311,7 @@ class RebalanceRun {
     BeginPhase("drain", "node " + std::to_string(node.id));
     cluster_.Call("POST", "nodes/" + std::to_string(node.id) + ":drain", {});
     AwaitNode(node, [](const json::value& listed) { return At(listed, "state") == "drained"; });
+    if (args_.balancer_on()) Settle();
   }
 
   void DoubleShards() {
@@ -205,7 +319,10 @@ class RebalanceRun {
     BeginPhase("split", "to " + std::to_string(target) + " shards");
     Context local(context_.in, context_.out, context_.err);
     if (!args_.running) local.endpoints = cluster_.local()->Endpoints().front();
-    OrThrow(SplitShards(args_.running ? context_ : local, {.target = target, .watch = true}));
+    WithoutBalancer([&] {
+      OrThrow(SplitShards(args_.running ? context_ : local, {.target = target, .watch = true}));
+    });
+    if (args_.balancer_on()) Settle();
   }
 
   void Repeat(const Recording& original) {
@@ -218,6 +335,10 @@ class RebalanceRun {
         StartNode(began_s);
       }
       SleepSeconds(began_s + interval.seconds() - recorder_.Now());
+      // Until here, the original run may have split too.
+      if (interval.name != "warm_up" || !args_.auto_shards()) continue;
+      cluster_.Set({{"split", "off"}});
+      AwaitIdle();
     }
   }
 
@@ -260,13 +381,15 @@ class RebalanceRun {
   Recording run_;
   Recorder recorder_;
   int phases_ = 0;
+  bool steady_ = true;       // the result of the last wait for a steady rate
   std::size_t unequal_ = 0;  // shards, in the worse comparison
   bool must_restore_ = false;
 };
 
 // A cluster that does not start also gets a report. One that cannot be reached is an error.
-Recording RecordRun(Context& context, const RebalanceArgs& args, const Recording* original) try {
-  return RebalanceRun(context, args).Run(original);
+Recording RecordRun(Context& context, const RebalanceArgs& args, const CpuGroups* cpu,
+                    const Recording* original) try {
+  return RebalanceRun(context, args, cpu).Run(original);
 } catch (const BenchFailure& failure) {
   if (args.running && original == nullptr) throw;
   return {.report = {{"benchmark", "rebalance"}, {"version", DECREE_VERSION}},
@@ -284,11 +407,19 @@ Mix RebalanceArgs::mix() const {
 
 BenchResult RunBench(Context& context, const RebalanceArgs& args) {
   const SignalGuard guard;
-  const Recording run = RecordRun(context, args, nullptr);
+  const std::unique_ptr<CpuGroups> cpu =
+      args.node_cpu.empty() ? nullptr : OrThrow(CpuGroups::Create(args.node_cpu));
+  if (const std::string shortage = CpuShortage(args.node_cpu); !shortage.empty())
+    context.err << "warning: " << shortage << std::endl;
+  if (args.running && args.rate <= 0)
+    context.err << "warning: without --rate, this benchmark saturates the cluster" << std::endl;
+  if (context.format() == Format::kPlain && context.format_text.empty())
+    context.err << "note: a pipe gets tables without headers; add `-o table` for readable ones\n";
+  const Recording run = RecordRun(context, args, cpu.get(), nullptr);
   if (!args.control || !run.problems.empty() || Interrupted())
     return {RebalanceReport(run, nullptr), run.problems};
   if (!context.json_wanted()) context.out << "control run: the same load without moves\n";
-  Recording control = RecordRun(context, args, &run);
+  Recording control = RecordRun(context, args, cpu.get(), &run);
   BenchResult result{RebalanceReport(run, RebalanceReport(control, nullptr)),
                      std::move(control.problems)};
   for (std::string& problem : result.problems) problem.insert(0, "control run: ");

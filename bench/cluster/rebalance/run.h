@@ -7,22 +7,30 @@
 
 #include "bench/cluster/bench_cluster.h"
 #include "bench/cluster/load/bench_workload.h"
+#include "decree/node.h"
 
 namespace decree::cli {
 
 struct RebalanceArgs : BenchArgs {
   RebalanceArgs() : BenchArgs{.nodes = 4, .shards = 16, .keys = 20'000, .value_bytes = 1024} {}
   Mix mix() const;
+  bool auto_shards() const { return !running && shards == kAutoShards; }
+  // What the cluster does by itself is then being measured, so it keeps its default settings.
+  bool balancer_on() const { return auto_shards() || !node_cpu.empty(); }
 
   std::string workload;      // empty: a, but uniform
   std::string distribution;  // empty: that of the workload
-  std::string protocol = "native";
   bool closed_loop = false;
   std::size_t in_flight = 64;
+  bool per_node = false;  // `in_flight` counts for each node that serves requests
   double share = 0.5;  // of the peak throughput, for an open loop
   double rate = 0;     // instead of a share
   std::uint32_t moves = 20;
   std::uint32_t grow = 1;
+  bool together = false;  // the new nodes join at once
+  bool drain = true;
+  std::vector<double> node_cpu;  // cores of each node, also of those that join; empty: no limits
+  std::uint32_t warm_up_s = 0;   // at least
   bool split = false;
   double observe_s = 0;  // above zero: it only records, for that long
   std::uint32_t phase_seconds = 10;

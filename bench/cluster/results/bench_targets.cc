@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "bench/cluster/results/bench_figures.h"
+#include "bench/cluster/results/calm.h"
 #include "client/cli/bench_machine.h"
 
 namespace decree::cli {
@@ -11,21 +12,38 @@ namespace {
 
 constexpr double kMinJudgedSeconds = 2;
 constexpr std::uint64_t kMinJudgedRequests = 100;  // fewer have no p99
-constexpr double kMinJudgedRate = 10;  // below it, one request more or less decides a second
 
 json::object AtLeast(double limit) { return {{"min", limit}}; }
 json::object AtMost(double limit) { return {{"max", limit}}; }
 
+// `noise`: the factor by which `reached` may be wrong, or 0. A larger miss is still a miss.
 json::object Compare(const std::string& name, const std::string& label, const json::value& reached,
-                     const json::value& limit) {
+                     const json::value& limit, double noise = 0) {
   const bool minimum = limit.as_object().contains("min");
   const double bound = Number(limit, minimum ? "min" : "max");
   const double value = reached.is_null() ? 0 : reached.to_number<double>();
+  const bool met = !reached.is_null() && (minimum ? value >= bound : value <= bound);
+  const bool noisy = noise > 0 && (minimum ? value * noise >= bound : value / noise <= bound);
+  const char* const verdict = noisy ? "too noisy to judge" : met ? "yes" : "no";
+  const std::string wanted = (minimum ? ">= " : "<= ") + Digits(bound);
+  const bool count = bound == 0;
   return {{"target", name},
           {"target_text", label},
-          {"wanted", (minimum ? ">= " : "<= ") + Digits(bound)},
+          {"wanted", wanted},
+          {"wanted_text", count ? "0" : wanted},
           {"reached", reached},
-          {"met", !reached.is_null() && (minimum ? value >= bound : value <= bound)}};
+          {"reached_text", reached.is_null() ? "-" : Digits(value, count ? 0 : 2)},
+          {"met", met},
+          {"met_text", reached.is_null() ? "not measured" : verdict}};
+}
+
+// More CPU time must not lower the throughput.
+void AddCapacityTarget(const json::value& report, json::array& targets) {
+  const json::value& capacity = At(report, "capacity");
+  if (Number(capacity, "ideal") <= 1 || Lookup(report, "/settings/closed_loop") != true) return;
+  const std::string name = "throughput after the join / before";
+  const double noise = At(capacity, "not_judged").is_null() ? 0 : kMaxRateNoise;
+  targets.push_back(Compare(name, name, At(capacity, "ratio"), AtLeast(1), noise));
 }
 
 }  // namespace
@@ -44,12 +62,23 @@ json::object CompareWithCalm(const Interval& phase, const std::vector<const Inte
   double rate = 0;
   double p99_ms = 0;
   std::uint64_t requests = 0;
+  std::vector<CalmFigures> sides;
   for (const Interval* side : calm) {
-    rate += side->rate() / static_cast<double>(calm.size());
-    p99_ms += Ms(side->Latency().Percentile(99)) / static_cast<double>(calm.size());
+    sides.push_back(WithoutStalls(*side, seconds));
+    rate += sides.back().rate / static_cast<double>(calm.size());
+    p99_ms += sides.back().p99_ms / static_cast<double>(calm.size());
     requests += side->completed;
   }
   if (requests == 0) return {{"not_judged", "no calm interval beside it"}};
+  json::object noise;
+  if (const double factor = Disagreement(sides.front().rate, sides.back().rate);
+      factor > kMaxRateNoise)
+    noise["throughput"] = factor;
+  const auto [low_ms, high_ms] = std::minmax(sides.front().p99_ms, sides.back().p99_ms);
+  if (low_ms > 0 && high_ms > kMaxP99Noise * low_ms) {
+    noise["p99"] = high_ms / low_ms;
+    p99_ms = low_ms;  // A disturbance only ever raises it.
+  }
   json::object ratios{{"calm_ops_per_s", rate}, {"calm_p99_ms", p99_ms}};
   // This also covers a short phase, so that no stall goes unjudged.
   std::optional<double> worst;
@@ -63,6 +92,7 @@ json::object CompareWithCalm(const Interval& phase, const std::vector<const Inte
     ratios["not_judged"] = "too short to judge";
     return ratios;
   }
+  if (!noise.empty()) ratios["noise"] = noise;
   ratios["throughput"] = phase.rate() / rate;
   ratios["p99"] = Share(Ms(phase.Latency().Percentile(99)), p99_ms);
   return ratios;
@@ -97,10 +127,12 @@ json::array RebalanceTargets(const json::value& report) {
       reached = Lookup(
           report,
           (joins_first ? "/ratios_to_control/moves/" : "/ratios_to_baseline/moves/") + figure);
-      label += " (too short to be reliable)";
+      if (!reached.is_null()) label += " (too short to be reliable)";
     }
+    const double noise =
+        Number(Lookup(worst, "/to_calm/noise"), figure == "worst_second" ? "throughput" : figure);
     if (limits.contains(figure))
-      targets.push_back(Compare(name, label, reached, limits.at(figure)));
+      targets.push_back(Compare(name, label, reached, limits.at(figure), noise));
   };
   const auto add = [&](const char* name, const char* label, const char* pointer, double limit) {
     targets.push_back(Compare(name, label, Lookup(report, pointer), AtMost(limit)));
@@ -111,7 +143,8 @@ json::array RebalanceTargets(const json::value& report) {
   add("failed requests, unknown outcomes too", "failed requests, including unknown outcomes",
       "/failed", 0);
   add_worst("median pause of a switch, ms", "highest median write pause, ms", "pause_ms");
-  if (Lookup(report, "/settings/grow") != 0) {  // else no node was to be filled
+  // A balancer that is left to itself follows the load, and does not aim at equal counts.
+  if (Lookup(report, "/settings/grow") != 0 && Lookup(report, "/settings/balancer_on") != true) {
     add("replicas from the mean after filling", "max deviation from mean replicas per node",
         "/filling/furthest_from_mean", 1);
     add("bytes moved to fill, of the least", "bytes moved to new nodes / minimum",
@@ -122,6 +155,7 @@ json::array RebalanceTargets(const json::value& report) {
     add("shards with unequal replicas", "shards whose replicas differ", "/digests/unequal", 0);
   if (!WorstPhase(report, "worst_second").is_null())
     add_worst("worst second", "worst second / calm", "worst_second");
+  AddCapacityTarget(report, targets);
   return targets;
 }
 

@@ -155,6 +155,12 @@ void PrintCosts(std::ostream& out, const json::value& report) {
   out << Field(report, "headline") << '\n' << Field(report, "summary") << '\n';
 }
 
+void PrintCapacity(std::ostream& out, const json::value& report) {
+  const json::array& lines = List(At(report, "capacity"), "text");
+  if (!lines.empty()) out << '\n';
+  for (const json::value& line : lines) out << line.as_string().c_str() << '\n';
+}
+
 }  // namespace
 
 Table IntervalTable(const json::array& intervals) { return PhaseTable(intervals, Format::kTable); }
@@ -167,11 +173,13 @@ void PrintReport(Context& context, const json::value& report) {
   (rebalance ? PrintRebalance : PrintMoveSpeeds)(context, report);
   const Format format = context.format();
   context.out << '\n';
+  const bool plain = format == Format::kPlain;
   context.Show(report, TableOf(List(report, "targets"), format,
-                               {{"METRIC", format == Format::kPlain ? "/target" : "/target_text"},
-                                {"TARGET", "/wanted"},
-                                {"MEASURED", "/reached", 2},
-                                {"MET", "/met"}}));
+                               {{"METRIC", plain ? "/target" : "/target_text"},
+                                {"TARGET", plain ? "/wanted" : "/wanted_text"},
+                                {"MEASURED", plain ? "/reached" : "/reached_text", 2},
+                                {"MET", plain ? "/met" : "/met_text"}}));
+  PrintCapacity(context.out, report);
   if (rebalance) PrintCosts(context.out, report);
 }
 

@@ -69,6 +69,34 @@ TEST(BenchTargetsTest, AStallIsFoundInALongPhaseAndInAShortOne) {
   }
 }
 
+TEST(BenchTargetsTest, AStallInCalmTimeDoesNotExcuseASlowDrain) {
+  Recording run;
+  for (const char* side : {"baseline", "after"}) {
+    if (!run.timeline.empty()) AddSeconds(run, "drain", 5, 900, 310);
+    AddSeconds(run, side, 8, 1000, 30);
+    AddSeconds(run, side, 2, 10, 1443);
+  }
+  const json::value cost = Lookup(RebalanceReport(run, nullptr), "/intervals/1/to_calm");
+  EXPECT_NEAR(Number(cost, "p99"), 310.0 / 30, 0.4);
+  EXPECT_EQ(Number(cost, "throughput"), 0.9);
+}
+
+TEST(BenchTargetsTest, CalmIntervalsThatDisagreeAreTooNoisyToJudge) {
+  const auto report_of = [](std::int64_t drain_ms) -> json::value {
+    Recording run;
+    AddSeconds(run, "baseline", 5, 1300, 20);
+    AddSeconds(run, "drain", 5, 1100, drain_ms);
+    AddSeconds(run, "after", 5, 1000, 60);
+    return RebalanceReport(run, nullptr);
+  };
+  const json::value report = report_of(40);
+  EXPECT_NE(Field(report, "headline").find("too noisy to judge"), std::string::npos);
+  EXPECT_EQ(Lookup(report, "/targets/0/met_text"), "too noisy to judge");
+  EXPECT_EQ(Lookup(report, "/targets/1/met_text"), "too noisy to judge");
+  EXPECT_EQ(Lookup(report, "/targets/1/met"), false) << "the lower p99 is the reference";
+  EXPECT_EQ(Lookup(report_of(300), "/targets/1/met_text"), "no") << "missed against either side";
+}
+
 TEST(BenchTargetsTest, EachFigureBeyondItsLimitOrNotMeasuredIsMissed) {
   const auto set = [](const char* part, const char* figure, const json::value& value) {
     Recording run = RunWithDrain(2, 1000);
