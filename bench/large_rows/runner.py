@@ -4,8 +4,8 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from . import (bulk, busy_watch, contention, distance, embedded, expiry, failover, floor, harness,
-               http_rates, idle, large_shard, memory, move, native, overload, placement,
+from . import (bulk, busy_watch, capacity, contention, distance, embedded, expiry, failover, floor,
+               harness, http_rates, idle, large_shard, memory, move, native, overload, placement,
                python_writes, range_commit, ranges, rates, rebalance, request_cpu, restart,
                scale_out, small, space, split, tail, tenfold, tombstones, watch)
 from .rebalance import Scenario
@@ -97,6 +97,12 @@ ROWS = {
     "rebalance-http": _moves(Scenario("HTTP rebalance", True, in_flight=8, small_value_bytes=1024)),
     "tail-small": _moves(Scenario("tail with few keys", True, rate=1000, small_value_bytes=256)),
     "nodes": Row((scale_out.measure,), max_rounds=None, default=False),
+    "capacity": Row((capacity.HTTP.measure, PeerStep("valkey", capacity.VALKEY.measure_valkey)),
+                    max_rounds=None, default=False),
+    "capacity-native": Row((capacity.NATIVE.measure,), max_rounds=None, default=False),
+    "capacity-weak": Row((capacity.WEAK.measure,), max_rounds=None, default=False),
+    "capacity-auto": Row((capacity.AUTO.measure,), max_rounds=None, default=False),
+    "auto-saturated": Row((capacity.auto_saturated,), max_rounds=None, default=False),
     "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
     "queue": Row((tombstones.busy_queue,)),

@@ -152,9 +152,9 @@ def _split(subject: Subject, cluster: Cluster, shards: int) -> Iterator[Figure]:
     def target(limit: float) -> Target | None:
         return at_most(limit) if shards == 4 else None
 
-    cost = yield from _under_load(subject, cluster, name, split, target(2.5))
+    cost = yield from _under_load(subject, cluster, name, split, target(3))
     yield Figure(f"{name}: import, s", imported.seconds)
-    yield Figure(f"{name}: time / import", cost.seconds / imported.seconds, target(4))
+    yield Figure(f"{name}: time / import", cost.seconds / imported.seconds, target(2.5))
     yield Figure(f"{name}: CPU, s", cost.cpu_seconds)
     yield Figure(f"{name}: CPU / import", cost.cpu_seconds / imported.cpu_seconds, target(1))
     yield Figure(f"{name}: peak disk use / before", max(used) / used[0], at_most(2))

@@ -60,6 +60,7 @@ class Sizes:
     far_settle_s: int = 32  # Old round trips count for 12 s, and an idle planner looks every 10 s.
     far_phase_s: int = 5
     watchers: int = 10_000
+    capacity_period_s: float = 5
 
 
 TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000, memory_phase_s=1,
@@ -69,7 +70,7 @@ TINY = Sizes(keys=20_000, rounds=1, seconds=1, overload_s=1, imported_keys=2000,
              sustained_s=2, bulk_keys=4000, overwritten_mib=1, overwrite_wait_s=1, calm_s=1,
              kills=1, tenfold_s=2, idle_connections=(50,), far_settle_s=1, far_phase_s=1,
              large_shard_mib=4, large_import_keys=5000, restarts=1, queue_jobs=2000, watchers=100,
-             range_mb=1)
+             range_mb=1, capacity_period_s=0.2)
 
 
 class Build(NamedTuple):

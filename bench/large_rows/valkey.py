@@ -21,9 +21,9 @@ def owned_slots(primary: int) -> range:
     return range(primary * SLOTS // _PRIMARIES, (primary + 1) * SLOTS // _PRIMARIES)
 
 
-def migrated_slots(primary: int) -> range:
-    """What it gives to a fourth primary, so that all have a quarter."""
-    return owned_slots(primary)[SLOTS // (_PRIMARIES + 1):]
+def migrated_slots(primary: int, spares: int = 1) -> range:
+    """What it gives to a spare primary, so that all have equal shares."""
+    return owned_slots(primary)[SLOTS // (_PRIMARIES + spares):]
 
 
 def put_rate(output: str) -> float:
@@ -69,15 +69,15 @@ class Pair(_Servers):
 
 
 class Cluster(_Servers):
-    """Three primaries with all slots and a spare one without, each with a replica."""
+    """Three primaries with all slots and one or three spare ones without, each with a replica."""
 
-    def start(self) -> None:
-        buses = [self.reserve() for _ in range(2 * (_PRIMARIES + 1))]
+    def start(self, spares: int) -> None:
+        buses = [self.reserve() for _ in range(2 * (_PRIMARIES + spares))]
         # By default, a primary that loses its last slot becomes a replica.
         ports = [self.start_server("--cluster-enabled", "yes", "--cluster-port", str(bus),
                                    "--cluster-allow-replica-migration", "no") for bus in buses]
         self._ids = {port: _cli(port, "CLUSTER", "MYID") for port in ports}
-        *self.primaries, self._spare = ports[:_PRIMARIES + 1]
+        self.primaries, self.spares = ports[:_PRIMARIES], ports[_PRIMARIES:][:spares]
         for number, port in enumerate(ports):
             _cli(port, "CLUSTER", "SET-CONFIG-EPOCH", number + 1)
         for number, port in enumerate(self.primaries):
@@ -86,10 +86,10 @@ class Cluster(_Servers):
         for number, port in enumerate(ports):  # Meeting every node is quicker than gossip.
             for other, bus in zip(ports[:number], buses):
                 _cli(port, "CLUSTER", "MEET", "127.0.0.1", other, bus)
-        for primary, replica in zip(ports, ports[_PRIMARIES + 1:]):
+        for primary, replica in zip(ports, ports[_PRIMARIES + spares:]):
             self.wait_until("a Valkey replica knows its primary",
                             lambda: _cli(replica, "CLUSTER", "REPLICATE", self._ids[primary]))
-        for primary in ports[:_PRIMARIES + 1]:
+        for primary in ports[:_PRIMARIES + spares]:
             self.wait_for_replica(primary)
         self.wait_until("the Valkey cluster is ready", lambda: all(
             "cluster_state:ok" in _cli(port, "CLUSTER", "INFO") for port in ports))
@@ -103,15 +103,16 @@ class Cluster(_Servers):
                 for name in names if binascii.crc_hqx(name, 0) % SLOTS in slots))
 
     def fill_spare(self) -> None:
-        self._migrate({port: self._clause(number, self._spare)
+        self._migrate({port: self._clause(number, self.spares[number % len(self.spares)])
                        for number, port in enumerate(self.primaries)})
 
     def drain_spare(self) -> None:
-        self._migrate({self._spare: [word for number, port in enumerate(self.primaries)
-                                     for word in self._clause(number, port)]})
+        spare, = self.spares
+        self._migrate({spare: [word for number, port in enumerate(self.primaries)
+                               for word in self._clause(number, port)]})
 
     def _clause(self, primary: int, target: int) -> list[object]:
-        slots = migrated_slots(primary)
+        slots = migrated_slots(primary, len(self.spares))
         return ["SLOTSRANGE", slots[0], slots[-1], "NODE", self._ids[target]]
 
     def _migrate(self, clauses_by_source: dict[int, list[object]]) -> None:
@@ -138,8 +139,8 @@ def pair(directory: Path) -> Iterator[Pair]:
 
 
 @contextlib.contextmanager
-def cluster(directory: Path, keys: int, value_bytes: int) -> Iterator[Cluster]:
+def cluster(directory: Path, keys: int, value_bytes: int, spares: int = 1) -> Iterator[Cluster]:
     with contextlib.closing(Cluster(directory)) as servers:
-        servers.start()
+        servers.start(spares)
         servers.fill(keys, value_bytes)
         yield servers

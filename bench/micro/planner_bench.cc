@@ -88,13 +88,17 @@ ClusterView ViewOf(const PlacementState& state, std::int64_t kind) {
   return view;
 }
 
-void PlanOf(benchmark::State& state) {
-  const PlacementState placement = StateOf(state.range(0));
-  const ClusterView view = ViewOf(placement, state.range(0));
+void TimePlans(benchmark::State& state, const ClusterView& view) {
   const std::size_t limit = state.range(1) != 0 ? kWhole : kOfTheLeader;
   std::size_t moves = 0;
   for (auto _ : state) moves = MakePlan(view, limit).moves.size();
   state.counters["moves"] = static_cast<double>(moves);
+}
+
+void PlanOf(benchmark::State& state) {
+  const PlacementState placement = StateOf(state.range(0));
+  const ClusterView view = ViewOf(placement, state.range(0));
+  TimePlans(state, view);
 }
 BENCHMARK(PlanOf)
     ->ArgNames({"case", "whole"})
@@ -130,10 +134,7 @@ void PlanOf200Nodes(benchmark::State& state) {
     const NodeId leader = shard.entry.replicas[shard.id.value % kCopies].node;
     view.loads[shard.id] = {skew() << 26, 10 * static_cast<double>(skew()), leader};
   }
-  const std::size_t limit = state.range(1) != 0 ? kWhole : kOfTheLeader;
-  std::size_t moves = 0;
-  for (auto _ : state) moves = MakePlan(view, limit).moves.size();
-  state.counters["moves"] = static_cast<double>(moves);
+  TimePlans(state, view);
 }
 BENCHMARK(PlanOf200Nodes)
     ->ArgNames({"case", "whole"})

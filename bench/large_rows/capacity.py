@@ -1,0 +1,157 @@
+"""Whether more nodes make a saturated cluster faster. Each node has a CPU quota, which needs root.
+
+There are 64 requests in flight for each node, half of them puts, on a tenth of --keys.
+
+capacity, capacity-native: three nodes of 0.2 cores with 32 shards become six. Valkey runs a primary
+and another primary's replica under each quota.
+capacity-weak: a node of 0.14 cores joins three of 0.35.
+capacity-auto: as capacity, but the store has one shard until the nodes join.
+auto-saturated: three nodes with `--shards auto` after two minutes, beside three with four shards.
+"""
+import contextlib
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+
+from . import intervals, records, valkey
+from .cluster import Cluster
+from .cpu_limits import Limit, cpu_limits
+from .node import Node, wait_until
+from .page_cache import locked_tables
+from .report import Figure, Target, at_least, at_most
+from .subject import Subject
+
+_CORES = 0.2
+_IN_FLIGHT = 64
+
+
+def _keys(subject: Subject) -> int:
+    return subject.sizes.keys // 10
+
+
+def _start_load(subject: Subject, system: str, ports: Sequence[object]) -> intervals.Load:
+    workload = intervals.Workload(system, ",".join(map(str, ports)), _keys(subject),
+                                  subject.sizes.value_bytes, 50)
+    return intervals.Load(subject.tools.load, workload, in_flight=_IN_FLIGHT * len(ports))
+
+
+def _load_nodes(subject: Subject, nodes: list[Node], http: bool = True) -> intervals.Load:
+    ports = [(node.http if http else node.rpc).rpartition(":")[2] for node in nodes]
+    return _start_load(subject, "http" if http else "decree", ports)
+
+
+@contextlib.contextmanager
+def _three_nodes(subject: Subject, shards: int, limit: Limit, cores: float) -> Iterator[Cluster]:
+    with subject.temporary_cluster(shards) as cluster:
+        subject.fill(cluster, records.tsv(range(_keys(subject)), subject.sizes.value_bytes))
+        cluster.grow_to_three()
+        for node in cluster.nodes:
+            limit(cores, [node.pid])
+        with locked_tables(cluster):
+            yield cluster
+
+
+def _allow_splits(cluster: Cluster) -> None:
+    cluster.entry.admin("settings", "PATCH", {"split": "on"})
+
+
+def _moves_have_ended(cluster: Cluster) -> bool:
+    if not cluster.is_healthy():
+        return False
+    plan = cluster.entry.admin("plan", "POST", {})
+    return not plan["moves"] and cluster.is_healthy() and all(
+        split["rule"] != "split_pending" for split in plan["splits_pending"])
+
+
+@dataclass(frozen=True)
+class Join:
+    name: str
+    target: Target | None = None
+    shards: int = 32  # 1: as with `--shards auto`, from the join on
+    http: bool = True
+    cores: float = _CORES
+    new_cores: tuple[float, ...] = (_CORES,) * 3
+    settle_periods: int = 1
+
+    def _compare(self, subject: Subject, old: intervals.Load, join: Callable[[], intervals.Load],
+                 rebalance: Callable[[], object]) -> Iterator[Figure]:
+        period_s = subject.sizes.capacity_period_s
+        with contextlib.closing(old):
+            for periods in (3, 2):
+                time.sleep(periods * period_s)
+                old.next_interval()
+            began = time.monotonic()
+            with contextlib.closing(join()) as new:
+                rebalance()
+                seconds = time.monotonic() - began
+                for periods in (self.settle_periods, 2):
+                    time.sleep(periods * period_s)
+                    old.next_interval()
+                    new.next_interval()
+                of_old, of_new = old.finish(), new.finish()
+        before, after = of_old[1].rate, of_old[3].rate + of_new[1].rate
+        yield Figure(f"{self.name}: requests/s before", before)
+        yield Figure(f"{self.name}: requests/s after", after)
+        yield Figure(f"{self.name}: after / before", after / before, self.target)
+        yield Figure(f"{self.name}: s until balanced", seconds)
+        yield Figure(f"{self.name}: failed requests", sum(one.failed for one in of_old + of_new),
+                     at_most(0))
+
+    def measure(self, subject: Subject) -> Iterator[Figure]:
+        with cpu_limits() as limit, _three_nodes(subject, self.shards, limit,
+                                                 self.cores) as cluster:
+            joined = 0.0
+
+            def join() -> intervals.Load:
+                nonlocal joined
+                joined = time.time()
+                if self.shards == 1:
+                    _allow_splits(cluster)
+                for cores in self.new_cores:
+                    limit(cores, [cluster.add_node().pid])
+                return _load_nodes(subject, cluster.nodes[3:], self.http)
+
+            yield from self._compare(
+                subject, _load_nodes(subject, cluster.nodes, self.http), join,
+                lambda: wait_until("the moves end", lambda: _moves_have_ended(cluster), 900,
+                                   every=1))
+            ended_ms = max(move["finished"] or 0 for move in cluster.entry.admin("moves")["moves"]
+                           if move["kind"] != "split")
+            yield Figure(f"{self.name}: s until the last move", ended_ms / 1000 - joined)
+
+    def measure_valkey(self, subject: Subject) -> Iterator[Figure]:
+        with cpu_limits() as limit, subject.scratch() as directory, valkey.cluster(
+                directory, _keys(subject), subject.sizes.value_bytes, spares=3) as servers:
+            pids = servers.pids()
+            primaries, replicas = pids[:6], pids[6:]
+            for primary, replica in zip(primaries, (1, 2, 0, 4, 5, 3)):
+                limit(self.cores, [primary, replicas[replica]])
+            yield from self._compare(subject, _start_load(subject, "valkey", servers.primaries),
+                                     lambda: _start_load(subject, "valkey", servers.spares),
+                                     servers.fill_spare)
+
+
+HTTP = Join("three to six", at_least(1.6))
+NATIVE = Join("three to six, native", http=False)
+VALKEY = Join("three to six, Valkey")
+WEAK = Join("weak node", at_least(1), cores=0.35, new_cores=(0.14,), settle_periods=3)
+AUTO = Join("three to six, auto", shards=1)
+
+
+def auto_saturated(subject: Subject) -> Iterator[Figure]:
+    period_s = subject.sizes.capacity_period_s
+    with cpu_limits() as limit, _three_nodes(subject, 1, limit, _CORES) as auto, _three_nodes(
+            subject, 4, limit, _CORES) as fixed, contextlib.ExitStack() as stack:
+        _allow_splits(auto)
+        loads = [stack.enter_context(contextlib.closing(_load_nodes(subject, cluster.nodes)))
+                 for cluster in (auto, fixed)]
+        for periods in (24, 3):
+            time.sleep(periods * period_s)
+            for load in loads:
+                load.next_interval()
+        of_auto, of_fixed = (load.finish() for load in loads)
+        yield Figure("saturated auto: shards", len(auto.shards()))
+    yield Figure("saturated auto: requests/s", of_auto[1].rate)
+    yield Figure("saturated auto: rate / four fixed shards", of_auto[1].rate / of_fixed[1].rate,
+                 at_least(0.9))
+    yield Figure("saturated auto: failed requests", sum(one.failed for one in of_auto), at_most(0))
