@@ -1264,6 +1264,7 @@ components:
               high: {type: boolean, description: 'It is full or above disk_high_percent. Absent before release 0.5.0'}
         health: {type: string, enum: [healthy, slow, unsteady], description: Absent before release 0.5.0}
         load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU. Null below format level 5. Absent before release 0.5.0'}
+        speed: {type: number, description: 'Relative to the fastest node. It is 1 until the node has been a bottleneck. Absent before release 0.5.0'}
         replicas: {type: integer}
         leaders: {type: integer}
         bytes: {type: integer}

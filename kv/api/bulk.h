@@ -18,10 +18,10 @@ inline bool IsBulk(const CommandView& command) {
          command.condition.version == kBulkVersion;
 }
 
-// Whether bulk work yields to the command. Bulk work opens sessions too.
-inline bool IsForeground(const CommandView& command) {
+// Whether the command shows that a client is active. A session says nothing about the kind of work.
+inline bool IsClientWrite(const CommandView& command) {
   return command.kind != CommandKind::kOpenSession && command.kind != CommandKind::kSweep &&
-         command.kind != CommandKind::kRecount && !IsBulk(command);
+         command.kind != CommandKind::kRecount && command.kind != CommandKind::kMark;
 }
 
 }  // namespace decree

@@ -11,12 +11,13 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/client_activity.h"
+#include "kv/base/io_priority.h"
 #include "kv/base/executor.h"
 #include "kv/base/format_level.h"
 #include "kv/engine/engine.h"
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/files.h"
-#include "kv/fs/io_pace.h"
 #include "kv/fs/scratch_file.h"
 #include "kv/wal/log.h"
 
@@ -70,6 +71,10 @@ class Disk {
   virtual void RunInBackground(Task job) = 0;
   // The same for a job that moves much data. It yields to requests, and repairs yield less.
   virtual void RunPaced(IoPriority /*priority*/, Task job) { RunInBackground(std::move(job)); }
+  // Background work yields only while these are active.
+  virtual void SetClients(const std::shared_ptr<const ClientActivity>& /*clients*/) {}
+  // The share of the last moments in which the busiest worker ran or waited for a CPU. Any thread.
+  virtual void OnWorkerLoad(double /*load*/) {}
   // A worker that serves requests ran a due task this much too late. Any thread.
   virtual void OnWorkerDelay(Duration /*delay*/) {}
   // For a shutdown: from now on a write fails instead of waiting for space or a file descriptor,

@@ -1,16 +1,16 @@
 #include "kv/fs/io_pace.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "kv/base/check.h"
 
 namespace decree::store {
 namespace {
 
-// A window with this many samples, each within kIdleAfter of its start, shows client traffic.
-// Moves alone log fewer command batches than that.
+// The share changes once per window. One that does not get enough samples is dropped.
 constexpr std::uint32_t kWindowSamples = 16;
-constexpr Duration kIdleAfter = 1s;
+constexpr Duration kMaxWindow = 1s;
 constexpr Duration kMinWindow = 50ms;
 
 // A sync is delayed if it takes twice the median plus this. Timers are about 1 ms late anyway.
@@ -21,6 +21,11 @@ constexpr double kMedianStep = 1.0 / 256;
 // The share holds steady when one sample in a hundred is delayed, so that p99 is hardly affected.
 constexpr double kShrinkPerDelayed = 0.9;
 constexpr double kGrowthPerSample = 0.001;
+
+// Of awaited work that only computes. Even beside saturated workers it gets a larger share, because
+// they are slower until it has ended.
+constexpr double kWeightBesideIdle = 0.1;
+constexpr double kWeightBesideSaturated = 0.4;
 
 }  // namespace
 
@@ -35,12 +40,10 @@ void IoPace::OnSync(Instant now, Duration took) {
 void IoPace::OnWorkerDelay(Instant now, Duration delay) { AddSample(now, delay > kMaxWorkerDelay); }
 
 void IoPace::AddSample(Instant now, bool delayed) {
-  if (now - window_.began > kIdleAfter) window_ = {.began = now};
+  if (now - window_.began > kMaxWindow) window_ = {.began = now};
   ++window_.samples;
   window_.delayed += delayed ? 1 : 0;
-  if (window_.samples < kWindowSamples) return;
-  busy_until_ = now + kIdleAfter;
-  if (now - window_.began < kMinWindow) return;
+  if (window_.samples < kWindowSamples || now - window_.began < kMinWindow) return;
   // A share that was not used up has not been tested, so it does not grow.
   if (window_.limited) share_ *= 1 + kGrowthPerSample * window_.samples;
   for (std::uint32_t i = 0; i < window_.delayed; ++i) share_ *= kShrinkPerDelayed;
@@ -53,10 +56,12 @@ double IoPace::ShareOf(IoPriority priority, Instant now) const {
   return priority == IoPriority::kHigh ? std::max(share_, kMinHighShare) : share_;
 }
 
-Instant IoPace::EndSlice(Instant began, Instant now, IoPriority priority, double weight) {
+Instant IoPace::EndSlice(Instant began, Instant now, IoPriority priority, double weight,
+                         bool computed) {
   DECREE_CHECK(began <= now && weight >= 1);
   if (priority == IoPriority::kUrgent || IsIdle(now)) return now;
   const Duration charged = std::min(now - began, kMaxChargedSlice);
+  if (computed) weight *= std::lerp(kWeightBesideIdle, kWeightBesideSaturated, worker_load_);
   const auto cost = std::chrono::duration_cast<Duration>(weight * charged / ShareOf(priority, now));
   Instant& free_at = free_at_.at(static_cast<std::size_t>(priority));
   free_at = std::max(free_at, now - charged) + cost;

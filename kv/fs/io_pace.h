@@ -4,16 +4,14 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
+#include <utility>
 
+#include "kv/base/client_activity.h"
+#include "kv/base/io_priority.h"
 #include "kv/base/time.h"
 
 namespace decree::store {
-
-enum class IoPriority : std::uint8_t {
-  kNormal,
-  kHigh,    // repairs, flushes, and compactions that are falling behind
-  kUrgent,  // writes are about to stall: never paused
-};
 
 class IoPace {
  public:
@@ -24,15 +22,18 @@ class IoPace {
   // A longer slice has waited for something else, such as a hanging disk.
   static constexpr Duration kMaxChargedSlice = 5ms;
 
+  void SetClients(std::shared_ptr<const ClientActivity> clients) { clients_ = std::move(clients); }
+  void OnWorkerLoad(double load) { worker_load_ = load; }
   // A log sync that carried client writes.
   void OnSync(Instant now, Duration took);
   // A worker that serves requests ran a due task this much too late.
   void OnWorkerDelay(Instant now, Duration delay);
   // Background work has run from `began` until `now`, which counts `weight` times. Returns when it
-  // may continue.
-  Instant EndSlice(Instant began, Instant now, IoPriority priority, double weight = 1);
+  // may continue. `computed`: it is awaited and needed only a CPU, so it counts less.
+  Instant EndSlice(Instant began, Instant now, IoPriority priority, double weight = 1,
+                   bool computed = false);
 
-  bool IsIdle(Instant now) const { return now >= busy_until_; }
+  bool IsIdle(Instant now) const { return !clients_ || !clients_->IsActive(now); }
   double ShareOf(IoPriority priority, Instant now) const;
 
  private:
@@ -48,7 +49,8 @@ class IoPace {
   double share_ = 2 * kMinShare;
   double median_sync_ns_ = 0;
   Window window_;
-  Instant busy_until_;
+  std::shared_ptr<const ClientActivity> clients_;
+  double worker_load_ = 1;
   std::array<Instant, 2> free_at_{};  // for kNormal and kHigh
 };
 

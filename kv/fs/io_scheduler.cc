@@ -2,7 +2,10 @@
 // background work is not paced: reads of blob files, opening a database and taking a checkpoint.
 #include "kv/fs/io_scheduler.h"
 
+#include <sys/resource.h>
+
 #include <chrono>
+#include <ctime>
 #include <thread>
 #include <utility>
 
@@ -17,9 +20,30 @@ constexpr Duration kSlice = 250us;
 
 thread_local PacedScope* paced_scope = nullptr;
 
-Instant SteadyNow() { return Instant{} + std::chrono::steady_clock::now().time_since_epoch(); }
+Instant SteadyNow() {
+  timespec time{};
+  clock_gettime(CLOCK_BOOTTIME, &time);
+  return Instant{} + std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+// A wait for the disk counts, and one for a CPU does not.
+long TimesBlocked() {
+  rusage usage{};
+  getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_nvcsw;
+}
 
 }  // namespace
+
+void IoScheduler::SetClients(std::shared_ptr<const ClientActivity> clients) {
+  const std::lock_guard lock(mutex_);
+  pace_.SetClients(std::move(clients));
+}
+
+void IoScheduler::OnWorkerLoad(double load) {
+  const std::lock_guard lock(mutex_);
+  pace_.OnWorkerLoad(load);
+}
 
 void IoScheduler::OnSync(Duration took) {
   const std::lock_guard lock(mutex_);
@@ -38,9 +62,10 @@ void IoScheduler::Count(DiskCounts& counts) const {
   counts.background_paused = paused_;
 }
 
-Instant IoScheduler::EndSlice(Instant began, Instant now, IoPriority priority, double weight) {
+Instant IoScheduler::EndSlice(Instant began, Instant now, IoPriority priority, double weight,
+                              bool computed) {
   const std::lock_guard lock(mutex_);
-  const Instant resume_at = pace_.EndSlice(began, now, priority, weight);
+  const Instant resume_at = pace_.EndSlice(began, now, priority, weight, computed);
   running_ += now - began;
   paused_ += resume_at - now;
   return resume_at;
@@ -59,14 +84,20 @@ PacedScope::~PacedScope() {
 }
 
 void PacedScope::EndSlice(Instant now) {
-  const Instant resume_at = scheduler_.EndSlice(slice_began_, now, priority_(), weight_);
+  const bool computed = blocks_ && TimesBlocked() == *blocks_;
+  const Instant resume_at = scheduler_.EndSlice(slice_began_, now, priority_(), weight_, computed);
   if (resume_at > now) std::this_thread::sleep_for(resume_at - now);
   PauseIfExiting();
+  if (blocks_) blocks_ = TimesBlocked();
   slice_began_ = SteadyNow();
 }
 
 void SetPacedWeight(double weight) {
   if (paced_scope != nullptr) paced_scope->weight_ = weight;
+}
+
+void UseIdleCpu() {
+  if (paced_scope != nullptr) paced_scope->blocks_ = TimesBlocked();
 }
 
 bool IsPaced() { return paced_scope != nullptr; }

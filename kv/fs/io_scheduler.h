@@ -5,7 +5,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <mutex>
+#include <optional>
 
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/io_pace.h"
@@ -15,13 +17,16 @@ namespace decree::store {
 // Thread-safe. Its mutex is never held during I/O or a pause.
 class IoScheduler {
  public:
+  void SetClients(
+      std::shared_ptr<const ClientActivity> clients);  // on CLOCK_BOOTTIME, as workers are
+  void OnWorkerLoad(double load);
   void OnSync(Duration took);
   void OnWorkerDelay(Duration delay);
   void Count(DiskCounts& counts) const;
 
  private:
   friend class PacedScope;
-  Instant EndSlice(Instant began, Instant now, IoPriority priority, double weight);
+  Instant EndSlice(Instant began, Instant now, IoPriority priority, double weight, bool computed);
 
   mutable std::mutex mutex_;
   IoPace pace_;
@@ -41,12 +46,14 @@ class PacedScope {
  private:
   friend void YieldToRequests();
   friend void SetPacedWeight(double weight);
+  friend void UseIdleCpu();
   void EndSlice(Instant now);
 
   IoScheduler& scheduler_;
   const std::function<IoPriority()> priority_;
   Instant slice_began_;
   double weight_ = 1;
+  std::optional<long> blocks_;  // how often the thread had blocked before the slice; see UseIdleCpu
 };
 
 // Pauses if this thread is in a PacedScope and has used up its slice. The caller must hold no lock
@@ -55,6 +62,9 @@ void YieldToRequests();
 // For a job that also causes work on unpaced threads: the slices of this thread's PacedScope, if it
 // has one, count `weight` times against the share.
 void SetPacedWeight(double weight);
+// For long work that mostly computes, and whose end is awaited: this thread's PacedScope, if it has
+// one, may exceed the share, and more so the less the workers have to do.
+void UseIdleCpu();
 bool IsPaced();  // this thread is in a PacedScope
 
 }  // namespace decree::store

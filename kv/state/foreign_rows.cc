@@ -52,6 +52,7 @@ std::optional<std::string> ForeignRows::Rewrite(std::string_view value) const {
 Result<OwnCount> CountOwnKeys(const RowView& view, const ForeignRows& foreign, OwnCount count,
                               std::size_t max_bytes) {
   DECREE_CHECK(count.next.has_value() && max_bytes > 0);
+  UseIdleCpu();
   const std::string prefix = DataKey("");
   const std::unique_ptr<RowCursor> cursor = view.NewLongCursor();
   cursor->Seek(DataKey(count.next.value_or("")));

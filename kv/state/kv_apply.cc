@@ -138,7 +138,10 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
     Result<CommandResult> result = RunOnce(command, applied);
     if (!result) return result.error();
     applied->results.push_back(std::move(*result));
-    applied->has_foreground |= IsForeground(command);
+    if (IsClientWrite(command)) {
+      ++applied->client_writes;
+      applied->bulk_writes += IsBulk(command) ? 1 : 0;
+    }
     std::size_t keys = 0;
     VisitKeys(command, [&keys](const KeyAccess&) { ++keys; });
     hints_ = hints_.subspan(std::min(keys, hints_.size()));

@@ -44,7 +44,8 @@ struct AppliedSlot {
   Slot slot;
   std::vector<CommandResult> results;
   bool has_mark = false;  // a kMark command was in it: digest the rows as of this slot
-  bool has_foreground = false;  // see IsForeground (kv/api/bulk.h)
+  std::uint32_t client_writes = 0;  // see kv/api/bulk.h
+  std::uint32_t bulk_writes = 0;    // of those
 };
 
 // Whether the decree holds a kMark command. Rows are written once an Apply call: end the call

@@ -16,7 +16,7 @@ constexpr int kDeadAfterWindows = 4;
 constexpr int kReportsOfASwitch = 4;  // may pass until a shard's next leader has reported
 constexpr int kFirstReport = 2;       // times report_every: nodes first have to find the leader
 
-// A node that is there to serve: up, or not yet empty; and nobody has declared it dead.
+// A node that is there to serve: up, or not yet empty; and not declared dead.
 bool IsExpected(const NodeRecord& node) {
   const bool serves = node.state == NodeState::kUp || node.state == NodeState::kDraining;
   return serves && !node.dead();
@@ -80,6 +80,16 @@ std::span<const ReplicaReport> ReplicasOf(const ReceivedReport& received, ShardI
   return std::ranges::equal_range(received.report.replicas, shard, {}, shard_of);
 }
 
+// Beyond the usual lateness of a timer.
+std::uint64_t EventLoopLagUs(const std::map<NodeId, ReceivedReport>& reports, NodeId node) {
+  constexpr std::uint64_t kUsualUs = 2'000;
+  const auto received = reports.find(node);
+  if (received == reports.end()) return 0;
+  const auto& latencies = received->second.report.vitals.latencies_us;
+  const auto lag = latencies.find(LatencyKind::kEventLoop);
+  return lag == latencies.end() ? 0 : std::max(lag->second, kUsualUs) - kUsualUs;
+}
+
 }  // namespace
 
 ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, NodeReport report,
@@ -99,6 +109,7 @@ ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, No
   if (receipt.replicas_changed) RememberLeaders(received);
   changed_ = changed_ || receipt.replicas_changed;
   health_.OnReport(node);
+  loads_.OnReport(report, now);
   received = {std::move(report), now};
   receipt.report = &received.report;
   return receipt;
@@ -121,6 +132,7 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
     return removed;
   });
   if (health_.Tick(state, reports_, now, time_ms)) changed_ = true;
+  loads_.Tick(now);
   WatchDisks(state, now);
   std::vector<Proposal> proposals;
   const auto propose = [&](NodeId node, PlacementChange change) {
@@ -271,7 +283,11 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
     const auto& vitals = received->second.report.vitals.disks;
     view.disk_vitals.insert(vitals.begin(), vitals.end());
     for (const PeerRoundTrip& link : received->second.report.latencies.peers) {
-      view.round_trips[{id, link.peer}] = std::chrono::microseconds(link.round_trip_us);
+      // A saturated node must not look distant: its leaders would saturate the next one.
+      const std::uint64_t queued_us =
+          2 * (EventLoopLagUs(reports_, id) + EventLoopLagUs(reports_, link.peer));
+      view.round_trips[{id, link.peer}] =
+          std::chrono::microseconds(link.round_trip_us - std::min(link.round_trip_us, queued_us));
     }
   }
   AddLoads(view, now);
@@ -281,11 +297,11 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
   ShardEstimates::FillGaps(view);
   health_.AddTo(view);
   view.recently_high_disks = recently_high_;
-  for (const auto& [id, load] : node_loads_) view.node_loads[id] = load.steady();
+  loads_.AddTo(view);
   return view;
 }
 
-// What a node said that is silent now counts for sizes only, where nobody else knows them: who
+// What a node said that is silent now counts for sizes only, where no other knows them: who
 // leads is what the living say. Two of them may say that they do, one in the former epoch. The rows
 // of a learner may still be on their way.
 void ClusterMonitor::AddLoads(ClusterView& view, Instant now) const {
@@ -357,7 +373,6 @@ void ClusterMonitor::AddMembers(ClusterView& view, const ShardRecord& shard,
 }
 
 void ClusterMonitor::SmoothLoads(const ClusterView& view, Instant now) {
-  constexpr double kNegligibleLoad = 0.02;
   if (now - smoothed_at_ < 1s) return;
   Duration elapsed = now - std::exchange(smoothed_at_, now);
   // An idle cluster is looked at rarely, and the first requests do not stand for that whole time.
@@ -365,10 +380,6 @@ void ClusterMonitor::SmoothLoads(const ClusterView& view, Instant now) {
       view.loads, [](const auto& shard) { return shard.second.ops_per_s == 0; });
   if (std::exchange(was_idle_, idle) && !idle) elapsed = 1s;
   estimates_.Remember(view, elapsed, now);
-  for (const auto& [id, received] : reports_) {
-    if (const auto load = received.report.vitals.load())
-      node_loads_[id].Add(*load, elapsed, now, kNegligibleLoad);
-  }
 }
 
 }  // namespace decree::rebalance

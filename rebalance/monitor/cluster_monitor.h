@@ -14,6 +14,7 @@
 
 #include "rebalance/monitor/cluster_view.h"
 #include "rebalance/monitor/health_tracker.h"
+#include "rebalance/monitor/load_tracker.h"
 #include "rebalance/monitor/node_report.h"
 #include "rebalance/monitor/shard_estimates.h"
 #include "rebalance/monitor/split_cleanup.h"
@@ -87,7 +88,7 @@ class ClusterMonitor {
   std::map<Incarnation, Probation> high_disks_;
   std::set<Incarnation> recently_high_;  // those of them whose probation is running
   ShardEstimates estimates_;
-  std::map<NodeId, SteadyAverage> node_loads_;
+  LoadTracker loads_{started_};
   Instant smoothed_at_;
   bool was_idle_ = true;  // at that time
 };

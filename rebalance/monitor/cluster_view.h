@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "kv/base/time.h"
 #include "rebalance/monitor/node_report.h"
@@ -29,6 +30,8 @@ struct ShardLoad {
   std::optional<std::uint64_t> disk_bytes;  // of its largest replica; none below format level 5
   double compression = 1;                   // bytes on disk per byte, without garbage; at most 1
   bool compression_known = false;           // otherwise it is that of the other shards
+  double writes_per_s = 0;                  // that each replica applies; 0 below format level 5
+  double steady_writes_per_s = 0;
 
   std::uint64_t space() const { return disk_bytes.value_or(bytes); }  // that a new replica needs
 };
@@ -73,18 +76,36 @@ struct ClusterView {
   std::map<ReplicaKey, Errc> stuck;           // members that keep failing to fetch a snapshot
   std::map<NodeId, NodeHealth> health;        // missing: healthy
   std::map<NodeId, double> node_loads;        // from 0 to 1, steady; missing: unknown
+  std::map<NodeId, double> node_speeds;  // up to 1; empty until some node has been a bottleneck
+  // Over the last 20 seconds. Empty once no load has changed for a long time.
+  std::map<NodeId, std::vector<double>> worker_loads;
   std::map<std::pair<NodeId, NodeId>, Duration> round_trips;  // as the first one has measured it
-  WallMs time_ms = 0;           // replicated time; 0: unknown, and no shard rests
-  std::size_t workers = 0;      // of all nodes that are alive
-  std::string old_client;       // the address of a recent client that cannot follow a split
-  std::set<ShardId> differing;  // their replicas are evidence, which a split would rewrite
-  std::set<ShardId> shrinking;  // as in SplitAdvice
+  WallMs time_ms = 0;              // replicated time; 0: unknown, and no shard rests
+  std::size_t workers = 0;         // of all nodes that are alive
+  std::string old_client;          // the address of a recent client that cannot follow a split
+  std::set<ShardId> differing;     // their replicas are evidence, which a split would rewrite
+  std::set<ShardId> shrinking;     // as in SplitAdvice
+  std::size_t planned_shards = 0;  // likewise
 
+  double SpeedOf(NodeId node) const {
+    const auto found = node_speeds.find(node);
+    return found == node_speeds.end() ? 1 : found->second;
+  }
   NodeHealth HealthOf(NodeId node) const {
     const auto found = health.find(node);
     return found == health.end() ? NodeHealth() : found->second;
   }
 };
+
+// Whether the second load is near saturation, and the first leaves time to spare. Larger batches
+// absorb most additional work, so near the top a small difference means much.
+inline bool CouldRelieve(double load, double busy_load) {
+  constexpr double kNearSaturation = 0.7;
+  constexpr double kSpareTime = 0.2;
+  constexpr double kNoise = 0.04;
+  return busy_load >= kNearSaturation &&
+         busy_load - load >= std::clamp(1 - busy_load, kNoise, kSpareTime);
+}
 
 // Replicas leave a disk that uses more than this. A full disk always does.
 inline std::uint64_t HighMarkBytes(const Settings& settings, std::uint64_t capacity) {

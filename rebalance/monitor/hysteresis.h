@@ -41,7 +41,7 @@ class SteadyAverage {
     const double weight = std::min(1.0, std::chrono::duration<double>(elapsed) / kWindow);
     average_ += (sample - average_) * (follows_until_ ? weight : 1);
     if (!follows_until_ || std::abs(average_ - anchor_) > kBand * anchor_ + noise) {
-      follows_until_ = now + 5 * kWindow;
+      follows_until_ = now + kFollowsFor;
       anchor_ = average_;
     }
     if (now < *follows_until_) {
@@ -50,11 +50,21 @@ class SteadyAverage {
       anchor_ = steady_;
     }
   }
+  // For a known change, which may be too small to leave the band.
+  void Follow(Instant now) {
+    if (follows_until_) follows_until_ = now + kFollowsFor;
+  }
+  bool Follows(Instant now) const { return follows_until_ && now < *follows_until_; }
+  void Halve(Instant now) {
+    anchor_ = steady_ = average_ /= 2;
+    Follow(now);
+  }
   double average() const { return average_; }
   double steady() const { return steady_; }
 
  private:
   static constexpr Duration kWindow = 30s;
+  static constexpr Duration kFollowsFor = 5 * kWindow;
   static constexpr double kBand = 0.2;
 
   double average_ = 0;

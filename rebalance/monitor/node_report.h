@@ -35,8 +35,9 @@ struct ReplicaVitals {
   std::uint64_t unflushed_bytes = 0;  // not compressed yet
   bool unconfirmed = false;           // it has heard of no leader since its node started
   Errc fetch_error = Errc::kOk;       // why it keeps failing to get the snapshot that it needs
+  double writes_per_s = 0;            // that it applies
   bool operator==(const ReplicaVitals&) const = default;
-  DECREE_FIELDS(file_bytes, unflushed_bytes, unconfirmed, fetch_error)
+  DECREE_FIELDS(file_bytes, unflushed_bytes, unconfirmed, fetch_error, writes_per_s)
 };
 
 struct DiskVitals {

@@ -45,6 +45,7 @@ void ShardEstimates::Estimate(ShardId shard, std::span<const ReplicaReport* cons
   if (found != shards_.end()) {
     load.lasting_ops_per_s = known.ops.average();
     load.steady_ops_per_s = known.ops.steady();
+    load.steady_writes_per_s = known.writes.steady();
   }
   std::optional<double> compression = known.compression;
   const bool has_foreign_rows = load.sweeping || load.uncompacted_splits > 0;
@@ -59,6 +60,7 @@ void ShardEstimates::Estimate(ShardId shard, std::span<const ReplicaReport* cons
 
   for (const ReplicaReport* voter : voters) {
     if (!voter->vitals) continue;
+    load.writes_per_s = std::max(load.writes_per_s, voter->vitals->writes_per_s);
     const auto unflushed =
         static_cast<double>(std::min(voter->vitals->unflushed_bytes, voter->bytes));
     const std::uint64_t bytes =
@@ -74,8 +76,19 @@ void ShardEstimates::Estimate(ShardId shard, std::span<const ReplicaReport* cons
 
 void ShardEstimates::Remember(const ClusterView& view, Duration elapsed, Instant now) {
   constexpr double kNegligibleOps = 1;
+  // A new half takes half of its parent's averages, which would be wrong for a minute otherwise.
+  for (const auto& [id, load] : view.loads) {
+    if (id == kPlacementShard || id.value < view.state->ranges().roots() || shards_.contains(id))
+      continue;
+    const auto parent = shards_.find(ParentOf(id));
+    if (parent == shards_.end()) continue;
+    parent->second.ops.Halve(now);
+    parent->second.writes.Halve(now);
+    shards_[id] = parent->second;
+  }
   for (const auto& [id, load] : view.loads) {
     Shard& shard = shards_[id];
+    shard.writes.Add(load.writes_per_s, elapsed, now, kNegligibleOps);
     shard.ops.Add(load.ops_per_s, elapsed, now, kNegligibleOps);
     shard.disk_bytes = load.disk_bytes.value_or(0);
     if (load.compression_known) shard.compression = load.compression;

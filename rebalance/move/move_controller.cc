@@ -32,9 +32,9 @@ ReplicaKey KeyOf(const MoveRecord& move, const ReplicaPlace& place) {
 
 // Once its Seal is chosen the target has a vote, and may not know it yet.
 FetchPace PaceOf(const MoveRecord& move, bool boosted) {
-  if (move.stage > Stage::kSeal) return FetchPace::kUrgent;
-  if (move.paused) return FetchPace::kHeld;
-  return RestoresRedundancy(move) || boosted ? FetchPace::kUrgent : FetchPace::kUsual;
+  if (move.stage > Stage::kSeal) return FetchPace{IoPriority::kHigh};
+  if (move.paused) return FetchPace::Paused();
+  return {RestoresRedundancy(move) || boosted ? IoPriority::kHigh : IoPriority::kNormal};
 }
 
 ChangeKind ChangeKindOf(ActionKind action, const MoveRecord& move) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kv/api/rpc.h"
+#include "kv/base/io_priority.h"
 #include "rebalance/move/move.h"
 
 namespace decree::rebalance {
@@ -30,13 +31,18 @@ struct DestroyReplica {
   bool keep_rows = false;  // aside, as evidence
   DECREE_FIELDS(key, move, keep_rows)
 };
-// kReplicaStatus -> ReplicaStatus.
-enum class FetchPace : std::uint8_t {
-  kUsual,
-  kUrgent,  // it repairs: gives less way to other work
-  kHeld,    // its move is paused: no more rows for now
-  kMax = kHeld
+// How the target of a move fetches its snapshot: with a priority, or not at all. No move is urgent,
+// so that number stands for a pause.
+struct FetchPace {
+  IoPriority encoded = IoPriority::kNormal;
+
+  static FetchPace Paused() { return {IoPriority::kUrgent}; }
+  bool paused() const { return *this == Paused(); }
+  IoPriority priority() const { return paused() ? IoPriority::kNormal : encoded; }
+  bool operator==(const FetchPace&) const = default;
+  DECREE_FIELDS(encoded)
 };
+// kReplicaStatus -> ReplicaStatus.
 struct StatusRequest {
   // Replica 0: whatever replica of the shard this node has, the leader if there is one.
   ReplicaKey key;

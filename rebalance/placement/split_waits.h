@@ -12,8 +12,8 @@
 
 namespace decree::rebalance {
 
-// kSpace has no waiting time, so it is never stored.
-enum class SplitCause : std::uint8_t { kSize, kNodes, kLoad, kSpace, kMax = kLoad };
+// kSpace and kSaturation have no waiting time, so they are never stored.
+enum class SplitCause : std::uint8_t { kSize, kNodes, kLoad, kSpace, kSaturation, kMax = kLoad };
 
 // In replicated time. kNodes concerns the whole store, and is listed under shard 0.
 using SplitWaits = std::map<std::pair<ShardId, SplitCause>, WallMs>;

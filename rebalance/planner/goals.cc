@@ -12,8 +12,6 @@ namespace {
 constexpr double kByteNoise = 32 << 20;
 constexpr double kOpsNoise = 100;
 constexpr double kLoadThresholds = 4;  // rates fluctuate more than sizes
-constexpr double kNearSaturation = 0.7;
-constexpr double kSpareTime = 0.2;
 
 bool IsOfNodes(Metric metric) {
   return metric == Metric::kLoad || metric == Metric::kRate || metric == Metric::kLeaderCount;
@@ -63,7 +61,7 @@ double Goals::SizeOf(Metric metric, const ShardLayout& shard) const {
     case Metric::kLoad:
       return shard.lasting_ops * load_scale_;
     case Metric::kRate:
-      return mode_ == Mode::kTransfers ? shard.ops : 0;
+      return shard.ops;
     case Metric::kReplicas:
       return shard.count();
     case Metric::kBytes:
@@ -71,6 +69,20 @@ double Goals::SizeOf(Metric metric, const ShardLayout& shard) const {
     default:
       return 1;
   }
+}
+
+double Goals::ReplicaWork(const ShardLayout& shard) const {
+  return layout_.view().node_speeds.empty() ? 0 : shard.lasting_writes * load_scale_;
+}
+
+bool Goals::IsOverloadedByReplicas(DiskIndex node) const {
+  const Distribution::Bin& bin = Of(Metric::kLoad).bins[node];
+  return replica_work_[node] > bin.fair + bin.slack;
+}
+
+bool Goals::LeadsItsShare(DiskIndex node) const {
+  const Distribution::Bin& bin = Of(Metric::kLoad).bins[node];
+  return bin.value - replica_work_[node] >= led_per_speed_ * bin.weight;
 }
 
 // A disk's share of the data follows its capacity.
@@ -109,25 +121,42 @@ void Goals::MeasureDisks() {
 // The size of a node's disks says nothing about how much it can serve.
 void Goals::MeasureNodes() {
   const std::vector<bool> avoided = AvoidedEverywhere(layout_);  // the others share their part
+  replica_work_.resize(layout_.disks().size());
+  for (const DiskLoad& disk : layout_.disks()) {
+    for (const ShardLayout* shard : disk.shards) replica_work_[disk.first] += ReplicaWork(*shard);
+  }
   for (const Metric metric : {Metric::kLoad, Metric::kRate, Metric::kLeaderCount}) {
+    if (metric == Metric::kRate && mode_ == Mode::kMoves) continue;
+    const bool counts = metric == Metric::kLeaderCount;
     Distribution& nodes = Mutable(metric);
     double weights = 0;
+    double replicated = 0;
+    double noise = 0;
     for (const DiskLoad& disk : layout_.disks()) {
       if (!disk.open || nodes.Has(disk.first)) continue;
-      nodes.bins[disk.first].weight = 1;
-      weights += avoided[disk.first] ? 0 : 1;
+      Distribution::Bin& bin = nodes.bins[disk.first];
+      bin.weight = counts ? 1 : layout_.view().SpeedOf(disk.node);
+      bin.value = counts ? 0 : replica_work_[disk.first];
+      noise += kOpsNoise;
+      if (avoided[disk.first]) continue;
+      weights += bin.weight;
+      replicated += bin.value;
     }
-    double total = 0;
+    double led = 0;
     for (const ShardLayout& shard : layout_.shards()) {
       if (!nodes.Has(LeaderOf(shard))) continue;
       nodes.bins[LeaderOf(shard)].value += SizeOf(metric, shard);
-      total += SizeOf(metric, shard);
+      led += SizeOf(metric, shard);
+    }
+    if (weights == 0) weights = 1;
+    if (metric == Metric::kLoad) {
+      idle_ = led < noise;
+      led_per_speed_ = led / weights;
     }
     for (Distribution::Bin& bin : nodes.bins) {
-      bin.fair = total / std::max(weights, 1.0) * bin.weight;
-      bin.slack = metric == Metric::kLeaderCount
-                      ? layout_.Slack(bin.fair, 1)
-                      : layout_.Slack(bin.fair * kLoadThresholds, kOpsNoise);
+      bin.fair = (led + replicated) / weights * bin.weight;
+      bin.slack = counts ? layout_.Slack(bin.fair, 1)
+                         : layout_.Slack(led / weights * bin.weight * kLoadThresholds, kOpsNoise);
     }
   }
 }
@@ -149,13 +178,6 @@ void Goals::ExpectLeaders() {
   }
 }
 
-bool Goals::Idle() const {
-  double excess = 0;
-  for (const Distribution::Bin& node : Of(Metric::kLoad).bins)
-    excess += node.value - kOpsNoise * node.weight;
-  return excess < 0;
-}
-
 std::optional<double> Goals::BusyShare(DiskIndex node) const {
   if (node == kNoDisk) return std::nullopt;
   const auto& loads = layout_.view().node_loads;
@@ -165,8 +187,15 @@ std::optional<double> Goals::BusyShare(DiskIndex node) const {
 
 // Below format level 5, nodes do not report their load, and the request rates have to do.
 bool Goals::NeedsRelief(DiskIndex from, DiskIndex to) const {
-  const double busy = BusyShare(from).value_or(1);
-  return busy >= kNearSaturation && BusyShare(to).value_or(0) <= busy - kSpareTime;
+  return CouldRelieve(BusyShare(to).value_or(0), BusyShare(from).value_or(1));
+}
+
+// A node that was found to be weak gets no replicas back for a quiet hour.
+bool Goals::IsFarFromSaturation(const Shift& shift) const {
+  constexpr double kLightLoad = 0.5;  // of both nodes together
+  return BusyShare(shift.from).value_or(1) + BusyShare(shift.to).value_or(1) < kLightLoad &&
+         layout_.view().SpeedOf(layout_.disks()[shift.to].node) >=
+             layout_.view().SpeedOf(layout_.disks()[shift.from].node);
 }
 
 bool Goals::Improves(Metric metric, DiskIndex from, DiskIndex to, double amount) const {
@@ -182,7 +211,9 @@ bool Goals::Improves(Metric metric, DiskIndex from, DiskIndex to, double amount)
       // One hot shard puts all other nodes below the mean, which is no reason for them to trade.
       if (source.value <= source.fair) return false;
       margin = source.slack / 4;
-      if (mode_ == Mode::kMoves && (amount < margin || spread.Above(to, amount))) return false;
+      if (mode_ == Mode::kTransfers) break;
+      if ((amount < margin && !IsOverloadedByReplicas(from)) || spread.Above(to, amount))
+        return false;
       break;
     case Metric::kReplicas:
       margin = (amount - 1) / 2;  // a large replica must gain half of its size to be worth copying
@@ -200,14 +231,18 @@ bool Goals::Improves(Metric metric, DiskIndex from, DiskIndex to, double amount)
              -spread.CostChange(from, -amount) * (1 - kRounding);
 }
 
-std::pair<DiskIndex, DiskIndex> Goals::WayOf(Metric metric, const PlanStep& step) const {
-  return IsOfNodes(metric) ? std::pair(LeaderOf(*step.shard), step.leader)
-                           : std::pair(step.from, step.to);
+std::array<Goals::Shift, 2> Goals::ShiftsOf(Metric metric, const PlanStep& step) const {
+  const ShardLayout& shard = *step.shard;
+  if (!IsOfNodes(metric)) return {Shift{step.from, step.to, SizeOf(metric, shard)}};
+  const Shift leader{LeaderOf(shard), step.leader, SizeOf(metric, shard)};
+  if (metric == Metric::kLeaderCount || step.from == kNoDisk) return {leader};
+  return {leader,
+          {layout_.disks()[step.from].first, layout_.disks()[step.to].first, ReplicaWork(shard)}};
 }
 
 double Goals::Harm(Metric metric, PlanSteps steps) const {
   DECREE_CHECK(steps.size() <= 2);
-  std::array<std::pair<DiskIndex, double>, 4> changes{};
+  std::array<std::pair<DiskIndex, double>, 8> changes{};
   std::size_t bins = 0;
   const auto add = [&](DiskIndex bin, double amount) {
     std::size_t i = 0;
@@ -216,15 +251,12 @@ double Goals::Harm(Metric metric, PlanSteps steps) const {
     changes.at(i) = {bin, changes.at(i).second + amount};
   };
   for (const PlanStep& step : steps) {
-    const auto [from, to] = WayOf(metric, step);
-    if (from == to) continue;
-    // Even the load of both nodes together would be far from saturating one.
-    if (metric == Metric::kLoad && mode_ == Mode::kMoves &&
-        BusyShare(from).value_or(1) + BusyShare(to).value_or(1) < kNearSaturation - kSpareTime) {
-      continue;
+    for (const Shift& shift : ShiftsOf(metric, step)) {
+      if (shift.from == shift.to || shift.amount == 0) continue;
+      if (metric == Metric::kLoad && mode_ == Mode::kMoves && IsFarFromSaturation(shift)) continue;
+      add(shift.from, -shift.amount);
+      add(shift.to, shift.amount);
     }
-    add(from, -SizeOf(metric, *step.shard));
-    add(to, SizeOf(metric, *step.shard));
   }
   double total = 0;
   double rounding = 0;
@@ -247,10 +279,15 @@ void Goals::Apply(const PlanStep& step) {
   DECREE_CHECK((step.from == kNoDisk) == (step.to == kNoDisk));
   for (std::size_t i = 0; i < kMetrics; ++i) {
     const auto metric = static_cast<Metric>(i);
-    const auto [from, to] = WayOf(metric, step);
-    if (from == to) continue;
-    if (Of(metric).Has(from)) Mutable(metric).bins[from].value -= SizeOf(metric, *step.shard);
-    if (Of(metric).Has(to)) Mutable(metric).bins[to].value += SizeOf(metric, *step.shard);
+    for (const auto& [from, to, amount] : ShiftsOf(metric, step)) {
+      if (from == to) continue;
+      if (Of(metric).Has(from)) Mutable(metric).bins[from].value -= amount;
+      if (Of(metric).Has(to)) Mutable(metric).bins[to].value += amount;
+    }
+  }
+  if (const Shift replica = ShiftsOf(Metric::kLoad, step)[1]; replica.from != replica.to) {
+    replica_work_[replica.from] -= replica.amount;
+    replica_work_[replica.to] += replica.amount;
   }
   leaders_[IndexOf(*step.shard)] = step.leader;
 }
@@ -270,16 +307,26 @@ std::string Goals::Reason(Metric metric, DiskIndex from, DiskIndex to) const {
     return FormatDecimal(std::max(bin.value, 0.0) / unit, rates ? 0 : 1) + between +
            FormatDecimal(bin.fair / unit, rates ? 0 : 1);
   };
+  if (rates && !layout_.view().node_speeds.empty()) {
+    const auto work = [&](const DiskLoad& disk) {
+      return "node " + ToString(disk.node) + " does " +
+             figures(disk.first, " operations/s (target ") + " at speed " +
+             FormatDecimal(layout_.view().SpeedOf(disk.node), 2) + ")";
+    };
+    return work(source) + ", " + work(target);
+  }
   if (IsOfNodes(metric)) {
     return "node " + ToString(source.node) + " leads " + figures(from, " of a fair ") +
            (rates ? " operations/s" : " shards") + ", node " + ToString(target.node) + " " +
            figures(to, " of ");
   }
   const bool counts = metric == Metric::kReplicas;
+  const char* weighting = layout_.view().planned_shards > 0
+                              ? "; counted after the coming splits"
+                              : "; a large replica counts once per GiB";
   return layout_.NameOf(source) + " has " + figures(from, " of a fair ") +
          (counts ? " copies, " : " MiB, ") + layout_.NameOf(target) + " has " +
-         figures(to, " of a fair ") +
-         (counts && layout_.HasLargeShards() ? "; a large replica counts once per GiB" : "");
+         figures(to, " of a fair ") + (counts && layout_.HasLargeShards() ? weighting : "");
 }
 
 }  // namespace decree::rebalance

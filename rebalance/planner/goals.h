@@ -17,7 +17,7 @@ namespace decree::rebalance {
 // In the order of the goals.
 enum class Metric : std::uint8_t {
   kSpace,        // bytes used on each disk, by any program
-  kLoad,         // requests that each node leads, as a steady average
+  kLoad,         // the work of each node, as a steady average
   kRate,         // the same, as last reported
   kReplicas,     // on each disk, by CountOfCopy
   kBytes,        // of the replicas on each disk
@@ -44,8 +44,12 @@ class Goals {
     return metrics_.at(static_cast<std::size_t>(metric));
   }
   double SizeOf(Metric metric, const ShardLayout& shard) const;
+  // What each replica adds to its node's work. Until speeds are known, only leading counts.
+  double ReplicaWork(const ShardLayout& shard) const;
+  bool IsOverloadedByReplicas(DiskIndex node) const;  // even if it led nothing
+  bool LeadsItsShare(DiskIndex node) const;           // of the requests, whatever it follows
   DiskIndex LeaderOf(const ShardLayout& shard) const { return leaders_[IndexOf(shard)]; }
-  bool Idle() const;  // so few requests that their distribution says nothing
+  bool Idle() const { return idle_; }  // so few requests that their distribution says nothing
   bool NeedsRelief(DiskIndex from, DiskIndex to) const;  // one node is near saturation, one is not
 
   // Whether shifting this amount lowers the metric's cost by more than the noise.
@@ -60,11 +64,18 @@ class Goals {
  private:
   static constexpr std::size_t kMetrics = 6;
 
+  struct Shift {  // between two bins
+    DiskIndex from = kNoDisk;
+    DiskIndex to = kNoDisk;
+    double amount = 0;
+  };
+
   Distribution& Mutable(Metric metric) { return metrics_.at(static_cast<std::size_t>(metric)); }
   std::size_t IndexOf(const ShardLayout& shard) const {
     return static_cast<std::size_t>(&shard - layout_.shards().data());
   }
-  std::pair<DiskIndex, DiskIndex> WayOf(Metric metric, const PlanStep& step) const;
+  std::array<Shift, 2> ShiftsOf(Metric metric, const PlanStep& step) const;
+  bool IsFarFromSaturation(const Shift& shift) const;
   std::optional<double> BusyShare(DiskIndex node) const;
   void MeasureDisks();
   void MeasureNodes();
@@ -74,7 +85,10 @@ class Goals {
   const Mode mode_;
   double load_scale_ = 1;
   std::array<Distribution, kMetrics> metrics_;
-  std::vector<DiskIndex> leaders_;  // of each shard, once the plan has run
+  bool idle_ = true;
+  double led_per_speed_ = 0;
+  std::vector<double> replica_work_;  // of each node
+  std::vector<DiskIndex> leaders_;    // of each shard, once the plan has run
 };
 
 }  // namespace decree::rebalance

@@ -102,7 +102,14 @@ void Layout::AddShard(ShardId id, const ShardRecord& record) {
     shard.ops = load->second.ops_per_s;
     shard.lasting_ops =
         load->second.steady_ops_per_s.value_or(load->second.lasting_ops_per_s.value_or(shard.ops));
+    shard.lasting_writes = load->second.steady_writes_per_s;
     shard.leader = load->second.leader;
+    // Its counters still include the keys of the other halves.
+    if (load->second.sweeping) shard.bytes >>= load->second.uncompacted_splits;
+  }
+  if (shard.numbered() && view_.planned_shards > 0) {
+    shard.parts =
+        static_cast<double>(view_.planned_shards >> view_.state->ranges().RangeOf(id).depth);
   }
   for (const ReplicaPlace& place : record.entry.replicas) {
     Copy copy;

@@ -87,7 +87,9 @@ struct ShardLayout {
   double ops = 0;          // a second
   double lasting_ops = 0;  // the same over the last half minute
   NodeId leader;
-  double count() const { return CountOfCopy(bytes); }
+  double lasting_writes = 0;
+  double parts = 1;  // into which it is about to split
+  double count() const { return std::max(parts, CountOfCopy(bytes)); }
   bool numbered() const { return id != kPlacementShard; }
   std::size_t CopyOn(DiskIndex disk) const {  // which of `copies`; their number: none
     const auto found = std::find_if(copies.begin(), copies.end(),

@@ -29,7 +29,7 @@ Plan MakePlan(const ClusterView& view, std::size_t limit) {
   PlanZones(layout, plan, limit);
   PlanMovesForGoals(layout, plan, limit);
   layout.DropIdleMoves();
-  if (plan.moves.empty() && !view.state->Moving()) PlanTransfersByCount(layout, plan, limit);
+  PlanTransfersByCount(layout, plan, limit);
   plan.spread_after = layout.Spread();
   return plan;
 }

@@ -36,6 +36,7 @@ struct PlannedMove {
   std::uint64_t bytes = 0;
   Goal goal = Goal::kReplicas;
   bool awaits_room = false;  // it fits only once other replicas have left its target
+  bool fills_new_disk = false;  // so it does not wait for the splits and compactions of its shard
 };
 struct RejectedMove {
   ShardId shard;
@@ -49,7 +50,7 @@ enum class TransferCause : std::uint8_t {
   kFar,     // another voter is much nearer to a quorum
   kHealth,  // its node is slow or unsteady
   kLoad,    // operations are uneven: before any data moves for balance
-  kCount,   // leaders are, in an idle cluster where nothing moves
+  kCount,   // leaders are, in an idle cluster
 };
 // Leaders are evened out cheaply: by handing over, not by moving rows.
 struct PlannedTransfer {
@@ -99,6 +100,7 @@ struct Startable {
   std::vector<PlannedMove> start;
   std::vector<WaitingMove> waiting;  // every other move that was planned or approved
   bool urgent = false;               // a repair, a drain or a move for space is due
+  std::set<ShardId> for_new_disks;  // their moves start now or are queued, and go before splits
 };
 // The moves that may start now under the per-disk limits and the one-move-a-shard rule: repairs and
 // drains of `plan`, then those of an approved plan, then balance, as the settings allow.

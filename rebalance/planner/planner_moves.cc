@@ -148,13 +148,18 @@ class MoveSearch {
     return any;
   }
 
+  // A node with too much load loses leaders first, and replicas if that cannot be enough.
+  bool MovesLeaders(Metric metric, DiskIndex from) const {
+    return metric == Metric::kLoad && !goals_.IsOverloadedByReplicas(from);
+  }
+
   // Those that make up the bin's value.
   std::vector<ShardLayout*> ShardsOf(Metric metric, DiskIndex bin) const {
     std::vector<ShardLayout*> shards;
     for (DiskIndex disk = bin; disk < EndOf(metric, bin); ++disk) {
       shards.insert(shards.end(), Disk(disk).shards.begin(), Disk(disk).shards.end());
     }
-    if (metric == Metric::kLoad)
+    if (MovesLeaders(metric, bin))
       std::erase_if(shards,
                     [&](const ShardLayout* shard) { return goals_.LeaderOf(*shard) != bin; });
     ShardLayout& placement = layout_.shards().back();
@@ -202,14 +207,17 @@ class MoveSearch {
     if (metric == Metric::kLoad && held_back_) return false;
     std::optional<std::pair<std::array<double, 4>, PlanStep>> best;
     std::size_t candidates = 0;
+    const bool leaders = MovesLeaders(metric, from);
     const auto consider = [&](PlanStep step) {
       const bool failed = step.shard->FailedAt(Disk(step.to).id);
       if (room == Room::kNow && failed != (remedy == Remedy::kRetry)) return;
       if (!Allowed(metric, step, room)) return;
-      if (metric == Metric::kLoad) {
+      if (leaders) {
         if (Disk(step.from).first == to || !rules_.CouldLeadAfter(step)) return;
         step.leader = to;
       }
+      // The new replica is work too.
+      if (metric == Metric::kLoad && goals_.Harm(metric, {&step, 1}) > 0) return;
       const auto rank = RankOf(metric, step);
       if ((!best || rank < best->first) && !goals_.FirstWorsened(metric, {&step, 1}))
         best = {rank, step};
@@ -221,10 +229,13 @@ class MoveSearch {
     for (std::size_t i = 0; i < shards.size(); ++i, ++effort_) {
       if (samples && candidates >= kEnoughCandidates) break;
       ShardLayout* shard = shards[(first + i) % shards.size()];
-      if (!goals_.Improves(metric, from, to, goals_.SizeOf(metric, *shard))) continue;
+      double amount = goals_.SizeOf(metric, *shard);
+      if (metric == Metric::kLoad) amount = (leaders ? amount : 0) + goals_.ReplicaWork(*shard);
+      if (!goals_.Improves(metric, from, to, amount)) continue;
       for (const Copy& copy : shard->copies) {
         // To relieve a leader, any replica of its shard may go to the node that is to lead.
-        if (metric == Metric::kLoad ? copy.disk == kNoDisk : copy.disk != from) continue;
+        if (leaders ? copy.disk == kNoDisk : copy.disk < from || copy.disk >= EndOf(metric, from))
+          continue;
         for (DiskIndex disk = to; disk < EndOf(metric, to); ++disk)
           consider({shard, kNoDisk, copy.disk, disk});
       }
@@ -310,10 +321,22 @@ class MoveSearch {
     }
     SOMETIMES(plan_balance);
     effort_ += kEffortOfMove;
+    const bool to_new_disk = metric == Metric::kReplicas && IsFarBelowItsShare(step.to);
+    const std::size_t index = plan_.moves.size();
     goals_.Apply(step);
     layout_.PlanMove(*step.shard, step.shard->CopyOn(step.from), step.to, MoveCause::kBalance,
                      std::move(reason), GoalOf(metric), room);
+    // If it overshoots, a part would have to come back after the splits.
+    if (to_new_disk && index < plan_.moves.size()) {
+      plan_.moves[index].fills_new_disk =
+          !goals_.Of(metric).Below(step.from) && !goals_.Of(metric).Above(step.to);
+    }
     return true;
+  }
+
+  bool IsFarBelowItsShare(DiskIndex disk) const {
+    const Distribution::Bin& bin = goals_.Of(Metric::kReplicas).bins[disk];
+    return bin.value < 0.75 * bin.fair;
   }
 
   void ExplainDisk(Metric metric, DiskIndex from, const std::vector<DiskIndex>& order) {

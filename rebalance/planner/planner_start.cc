@@ -184,6 +184,7 @@ class Starter {
       SOMETIMES(placement_rests_after_failed_moves);
       return Block(move, "resting", rest);
     }
+    if (move.fills_new_disk) out_.for_new_disks.insert(move.start.shard);
     if (const auto full = limits_.Admit(move)) {
       waits_for_room_ = true;
       return Block(move, "in_flight_limit", Describe(*full));
@@ -273,7 +274,7 @@ Startable StartableNow(const ClusterView& view, const Plan& plan) {
       starter.Block(move, "urgent_first", "repairs, fill-ups and drains go before balance");
     } else if (!view.state->approved().empty()) {
       starter.Block(move, "approved_first", "an approved plan has not had all its turns");
-    } else if (view.shrinking.contains(move.start.shard)) {
+    } else if (view.shrinking.contains(move.start.shard) && !move.fills_new_disk) {
       starter.Block(move, "split_first", "the shard moves once it has split and is compacted");
     } else {
       starter.Offer(move);

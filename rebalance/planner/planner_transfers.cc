@@ -43,6 +43,17 @@ bool Changes(const ShardLayout& shard) {
                                    [](const Copy& copy) { return copy.planned || copy.arriving; });
 }
 
+// Also between two moves of a series.
+bool MovesRun(const ClusterView& view) {
+  constexpr WallMs kGapMs = 1'000;
+  return std::ranges::any_of(view.state->moves(), [&](const auto& item) {
+    const MoveRecord& move = item.second;
+    if (!IsFinal(move.stage)) return !move.paused;
+    return move.cause == MoveCause::kBalance && view.time_ms > 0 &&
+           view.time_ms < move.finished_ms + kGapMs;
+  });
+}
+
 // Searches for the transfers that improve Metric::kRate or kLeaderCount.
 class TransferSearch {
  public:
@@ -60,9 +71,9 @@ class TransferSearch {
   }
 
   // A node that takes a shard should not have too much by it; where it cannot be helped, less than
-  // the other had will do.
+  // the other had will do. That waits for the moves, which may bring a better choice.
   void Run(std::size_t limit) {
-    while (Sweep(limit, false) || Sweep(limit, true)) {
+    while (Sweep(limit, false) || (!moving() && Sweep(limit, true))) {
     }
   }
 
@@ -77,6 +88,7 @@ class TransferSearch {
 
  private:
   bool by_load() const { return metric_ == Metric::kRate; }
+  bool moving() const { return !plan_.moves.empty() || moves_run_; }
   const Distribution& spread() const { return goals_.Of(metric_); }
   double Size(const ShardLayout& shard) const { return goals_.SizeOf(metric_, shard); }
   DiskIndex NodeOf(const Copy& copy) const { return layout_.disks()[copy.disk].first; }
@@ -110,6 +122,10 @@ class TransferSearch {
       // under overload, uniform load therefore looks uneven in almost every report.
       if (by_load() && !Improves(Metric::kLoad, shard, copy)) continue;
       if (!also_too_much && spread().Above(NodeOf(copy), Size(shard))) continue;
+      // The remaining moves may bring it more to do, and it would have to give leaders back.
+      const bool has_share =
+          by_load() ? goals_.LeadsItsShare(NodeOf(copy)) : !spread().Below(NodeOf(copy));
+      if (has_share && moving()) continue;
       const PlanStep step{&shard, NodeOf(copy)};
       if (goals_.FirstWorsened(metric_, {&step, 1})) continue;
       if (!best || Level(copy) < Level(*best)) best = &copy;
@@ -143,6 +159,7 @@ class TransferSearch {
   Layout& layout_;
   Plan& plan_;
   const Metric metric_;
+  const bool moves_run_ = by_load() ? MovesRun(layout_.view()) : layout_.view().state->Moving();
   Goals goals_;
   std::vector<ShardLayout*> shards_;
 };

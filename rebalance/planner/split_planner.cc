@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "kv/base/bug.h"
+#include "rebalance/monitor/worker_index.h"
 
 namespace decree::rebalance {
 namespace {
@@ -25,9 +26,22 @@ constexpr Depth kMaxUncompactedSplits = 3;
 // A new leader's averages of the load need this long, and shards may have had elections too.
 constexpr WallMs kInheritedWaitGraceMs = 60'000;
 
-WallMs HoldTimeOf(SplitCause cause) {
-  constexpr std::array<WallMs, 4> kTimesMs = {60'000, 10'000, 300'000, 0};
-  return kTimesMs.at(static_cast<std::size_t>(cause));
+struct SplitRule {
+  WallMs hold_ms;  // for which the cause must last
+  WallMs rest_ms;  // after the shard's last split
+  const char* reason;
+};
+
+SplitRule RuleOf(SplitCause cause) {
+  constexpr std::array<SplitRule, 5> kRules = {{
+      {60'000, kRestAfterSplitMs, "the shard is larger than split_bytes"},
+      {10'000, 0, "there are too few shards for the disks"},
+      {300'000, kRestAfterSplitMs, "the shard is busier than split_ops_per_s"},
+      {0, 0, "the shard will soon be too large to split on its disk"},
+      // The workers' loads are averages over this rest.
+      {0, 20'000, "its worker is saturated, and others have time to spare"},
+  }};
+  return kRules.at(static_cast<std::size_t>(cause));
 }
 
 ShardLoad LoadOfShard(const ClusterView& view, ShardId shard) {
@@ -35,7 +49,16 @@ ShardLoad LoadOfShard(const ClusterView& view, ShardId shard) {
   return load == view.loads.end() ? ShardLoad{} : load->second;
 }
 
-double LastingOps(const ShardLoad& load) { return load.lasting_ops_per_s.value_or(load.ops_per_s); }
+double LastingOps(const ShardLoad& load) {
+  return load.steady_ops_per_s.value_or(load.lasting_ops_per_s.value_or(load.ops_per_s));
+}
+
+// A rate that only fluctuates around the limit would otherwise exceed it long enough some day.
+bool IsBusierThan(const ShardLoad& load, double limit) {
+  constexpr double kFluctuation = 1.1;
+  const double average = load.lasting_ops_per_s.value_or(load.ops_per_s);
+  return std::clamp(LastingOps(load), average / kFluctuation, average * kFluctuation) > limit;
+}
 
 struct DiskDemand {
   std::size_t min_shards = 1;  // below this, splitting begins
@@ -83,25 +106,17 @@ SplitWaits FindCauses(const ClusterView& view, const SplitWaits& earlier) {
   const DiskDemand demand = DemandOfDisks(state);
   const auto since = earlier.find({{}, SplitCause::kNodes});
   const bool begun =
-      since != earlier.end() && view.time_ms >= since->second + HoldTimeOf(SplitCause::kNodes);
+      since != earlier.end() && view.time_ms >= since->second + RuleOf(SplitCause::kNodes).hold_ms;
   if (begun ? shards < demand.shards : shards < demand.min_shards && !IsSmallAndIdle(view)) {
     add({}, SplitCause::kNodes);
   }
   for (const ShardRecord& shard : state.shards()) {
     const ShardLoad load = LoadOfShard(view, shard.id);
     if (load.bytes > settings.bytes && !load.sweeping) add(shard.id, SplitCause::kSize);
-    const bool busy = LastingOps(load) > static_cast<double>(settings.ops_per_s);
+    const bool busy = IsBusierThan(load, static_cast<double>(settings.ops_per_s));
     if (busy && shards < kShardsPerWorker * view.workers) add(shard.id, SplitCause::kLoad);
   }
   return causes;
-}
-
-std::string ReasonToSplit(SplitCause cause) {
-  constexpr std::array<const char*, 4> kReasons = {
-      "the shard is larger than split_bytes", "there are too few shards for the disks",
-      "the shard is busier than split_ops_per_s",
-      "the shard will soon be too large to split on its disk"};
-  return kReasons.at(static_cast<std::size_t>(cause));
 }
 
 // The last split that was tried on the shard, or that created it.
@@ -128,8 +143,8 @@ bool IsLopsided(const ClusterView& view, ShardId shard, const MoveRecord& split)
 // The rule and the reason for which the planner leaves alone a shard that could split.
 std::optional<std::pair<std::string, std::string>> WhyLeftAlone(const ClusterView& view,
                                                                 ShardId shard, SplitCause cause) {
-  if (cause == SplitCause::kLoad && LoadOfShard(view, shard).hot_tag &&
-      !DECREE_BUG_HOT_TAG_IGNORED) {
+  if ((cause == SplitCause::kLoad || cause == SplitCause::kSaturation) &&
+      LoadOfShard(view, shard).hot_tag && !DECREE_BUG_HOT_TAG_IGNORED) {
     return {{"hot_tag", "most requests are for one key or tag, which a split cannot divide"}};
   }
   if (view.differing.contains(shard)) return {{"unhealthy", "its replicas differ"}};
@@ -139,11 +154,11 @@ std::optional<std::pair<std::string, std::string>> WhyLeftAlone(const ClusterVie
   const MoveRecord* last = LastSplitOf(*view.state, shard);
   if (last == nullptr) return std::nullopt;
   const bool done = last->stage == Stage::kDone;
-  const WallMs rest = !done ? kRestAfterRollbackMs
-                      : cause == SplitCause::kNodes || cause == SplitCause::kSpace
-                          ? 0
-                          : kRestAfterSplitMs;
-  if (view.time_ms < last->finished_ms + rest) {
+  const WallMs rest = done ? RuleOf(cause).rest_ms : kRestAfterRollbackMs;
+  // Two splits in a row share one compaction, which a saturated node can hardly afford twice.
+  const bool shares_compaction =
+      done && cause == SplitCause::kSaturation && LoadOfShard(view, shard).uncompacted_splits == 1;
+  if (view.time_ms < last->finished_ms + rest && !shares_compaction) {
     return {{"resting", done ? "the shard has just split" : "its last split was rolled back"}};
   }
   if ((cause == SplitCause::kSize || cause == SplitCause::kSpace) && done &&
@@ -189,6 +204,41 @@ bool OutgrowsItsDisk(const ClusterView& view, ShardId shard) {
                              });
 }
 
+// Those with more than a worker's share of the requests. Transfers and moves can spread the others.
+std::vector<ShardId> FindSaturatingShards(const ClusterView& view) {
+  constexpr double kNoiseFactor = 1.2;
+  std::vector<ShardId> found;
+  const PlacementState& state = *view.state;
+  if (!state.settings().split.automatic) return found;
+  double least_load = 1;
+  std::size_t workers = 0;
+  for (const auto& [id, loads] : view.worker_loads) {
+    const NodeRecord* node = state.Node(id);
+    if (node == nullptr || node->state != NodeState::kUp || view.maintained.contains(id) ||
+        view.HealthOf(id).unhealthy())
+      continue;
+    least_load = std::min(least_load, std::ranges::min(loads));
+    workers += loads.size();
+  }
+  if (state.shards().size() >= kShardsPerWorker * workers) return found;
+  double total = 0;
+  for (const ShardRecord& shard : state.shards()) total += LastingOps(LoadOfShard(view, shard.id));
+  const double share =
+      std::max(kMinOpsToSpread, kNoiseFactor * total / static_cast<double>(workers));
+  for (const ShardRecord& shard : state.shards()) {
+    const ShardLoad load = LoadOfShard(view, shard.id);
+    const auto leader = view.worker_loads.find(load.leader);
+    // Below that rate, the leader no longer reports a hot tag.
+    if (leader == view.worker_loads.end() || LastingOps(load) <= share ||
+        load.ops_per_s < kMinOpsToSpread)
+      continue;
+    const std::vector<double>& loads = leader->second;
+    if (CouldRelieve(least_load, loads[WorkerIndexOf(shard.id, loads.size())]))
+      found.push_back(shard.id);
+  }
+  return found;
+}
+
 // Collects the advice for one view. A disk runs one split at a time.
 class SplitAdviser {
  public:
@@ -219,6 +269,10 @@ class SplitAdviser {
         if (since == causes.end() || state_.IsSplitting(shard)) continue;
         advice_.pending.push_back(Consider(shard, cause, since->second));
       }
+    }
+    for (const ShardId shard : FindSaturatingShards(view_)) {
+      if (state_.IsSplitting(shard)) continue;
+      advice_.pending.push_back(Consider(shard, SplitCause::kSaturation, view_.time_ms));
     }
     return std::move(advice_);
   }
@@ -264,9 +318,13 @@ class SplitAdviser {
       PendingSplit split = Consider(shard, SplitCause::kNodes, since_ms);
       if (!next || (!next->starts_in_s && split.starts_in_s)) next = std::move(split);
     }
-    if (!next) return;
     const bool paused = !splitting_ && advice_.start.empty() && !busy_disks_.empty();
-    if (next->starts_in_s && !paused) advice_.shrinking.insert(shards.begin(), shards.end());
+    const MoveRecord* move = next ? state_.Move(state_.Shard(next->shard)->active_move) : nullptr;
+    if (!paused && (!next || next->starts_in_s || (move != nullptr && !move->paused))) {
+      advice_.shrinking.insert(shards.begin(), shards.end());
+      advice_.planned_shards = demand_.shards;
+    }
+    if (!next) return;
     next->reason += "; the disks need " + std::to_string(demand_.shards) + " shards";
     advice_.pending.push_back(*std::move(next));
   }
@@ -278,19 +336,19 @@ class SplitAdviser {
       refusal = {obstacle->rule, obstacle->error.detail()};
     }
     if (refusal) return {shard, {}, refusal->first, "no split: " + refusal->second};
-    const WallMs due_ms = std::max(since_ms + HoldTimeOf(cause), view_.time_ms);
+    const WallMs due_ms = std::max(since_ms + RuleOf(cause).hold_ms, view_.time_ms);
     const std::uint64_t seconds = (due_ms - view_.time_ms + 999) / 1000;
     const ShardEntry& entry = state_.Shard(shard)->entry;
     const auto busy = [&](const ReplicaPlace& place) { return busy_disks_.contains(place.disk); };
     if (seconds == 0 && std::ranges::none_of(entry.replicas, busy)) {
       for (const ReplicaPlace& place : entry.replicas) busy_disks_.insert(place.disk);
       ++shards_;
-      advice_.start.push_back({shard, entry.epoch, MoveCause::kBalance, ReasonToSplit(cause)});
+      advice_.start.push_back({shard, entry.epoch, MoveCause::kBalance, RuleOf(cause).reason});
     }
     const std::string when = seconds > 0 ? "in " + std::to_string(seconds) + " s"
                                          : "now, after any repair, drain or other split";
     return {shard, seconds, "split_pending",
-            "shard " + ToString(shard) + " splits " + when + ": " + ReasonToSplit(cause)};
+            "shard " + ToString(shard) + " splits " + when + ": " + RuleOf(cause).reason};
   }
 
   const ClusterView& view_;

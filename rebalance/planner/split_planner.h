@@ -34,6 +34,7 @@ struct SplitAdvice {
   std::vector<PendingSplit> pending;  // those of `start` too
   // These are about to become much cheaper to copy, so balancing leaves them for now.
   std::set<ShardId> shrinking;
+  std::size_t planned_shards = 0;  // once the splits for the disks have ended; 0: none are coming
 };
 
 // Remembers since when each cause has held, so that a passing peak splits nothing. One object

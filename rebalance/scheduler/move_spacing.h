@@ -12,8 +12,6 @@ namespace decree::rebalance {
 class MoveSpacing {
  public:
   static constexpr Duration kInterval = 64ms;
-  // Fewer requests than this are not worth slowing a rebalance down for.
-  static constexpr double kMinRequestsPerSecond = 100;
 
   // When a move between these nodes may start: at most `max_wait` from now. Either may be none.
   Instant Reserve(Instant now, NodeId source, NodeId target, Duration max_wait);

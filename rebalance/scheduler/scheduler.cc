@@ -14,7 +14,8 @@ constexpr std::size_t kPlanLimit = 256;
 constexpr std::size_t kShownMoves = 5'000;
 constexpr std::size_t kShownReasons = 10'000;
 constexpr int kLoadTransfersATime = 16;
-constexpr Duration kLoadSettles = 15s;
+constexpr Duration kLoadSettles = 2s;
+constexpr Duration kLeaderStays = 15s;
 // Nodes report at different moments, so any change of the load looks uneven at first.
 constexpr Duration kLoadPersists = 3s;
 // Before copies move for it: far more than transfers take to even out what they can.
@@ -23,6 +24,14 @@ constexpr Duration kPlacedFor = 10min;
 
 // So that leaderships are spread in a quarter of a minute, however many shards there are.
 int TransfersATime(std::size_t shards) { return std::max(4, static_cast<int>(shards / 16)); }
+
+// Also tells the planner of them.
+SplitAdvice AdviseSplits(const SplitPlanner& splits, ClusterView& view) {
+  SplitAdvice advice = splits.Advise(view);
+  view.shrinking = advice.shrinking;
+  view.planned_shards = advice.planned_shards;
+  return advice;
+}
 
 }  // namespace
 
@@ -55,9 +64,10 @@ Scheduler::Output Scheduler::Run(ClusterView view, Instant now) {
   planned_at_ = now;
   planned_for_ = VersionOf(state);
   view.reasons_a_shard = 0;  // only an operator's plan shows them
+  splits_.Observe(view);
+  SplitAdvice splits = AdviseSplits(splits_, view);
   const Plan plan = MakePlan(view, kPlanLimit);
   search_round_ = plan.incomplete ? search_round_ + 1 : 0;
-  splits_.Observe(view);
   const auto unused = [](const auto& shard) { return shard.second.ops_per_s == 0; };
   const bool idle = plan.moves.empty() && plan.transfers.empty() && splits_.waits().empty() &&
                     !plan.load_is_uneven && !plan.incomplete &&
@@ -66,18 +76,18 @@ Scheduler::Output Scheduler::Run(ClusterView view, Instant now) {
   load_moves_wanted_since_ = plan.load_is_uneven ? std::min(load_moves_wanted_since_, now) : kNever;
 
   Output output{ChooseTransfers(state, plan, now)};
-  const SplitAdvice splits = splits_.Advise(view);
-  view.shrinking = splits.shrinking;
   const Startable moves = StartableNow(view, plan);
-  // Splits come after repairs, drains and moves for space, and before balancing.
-  if (moves.urgent || splits.start.empty()) {
-    for (const PlannedMove& move : moves.start) {
-      const bool keeps_evidence =
-          move.start.cause == MoveCause::kBalance && view.differing.contains(move.start.shard);
-      if (!keeps_evidence) output.proposals.emplace_back(move.start);
-    }
-  } else {
-    output.proposals.assign(splits.start.begin(), splits.start.end());
+  // Splits come after urgent moves and before balancing. A shard that can go to a new disk does
+  // that first: it relieves the old nodes, and the new ones do a part of the splitting.
+  std::erase_if(splits.start, [&](const StartSplit& split) {
+    return moves.urgent || moves.for_new_disks.contains(split.shard);
+  });
+  output.proposals.assign(splits.start.begin(), splits.start.end());
+  for (const PlannedMove& move : moves.start) {
+    const bool keeps_evidence =
+        move.start.cause == MoveCause::kBalance && view.differing.contains(move.start.shard);
+    if (!keeps_evidence && (splits.start.empty() || move.fills_new_disk))
+      output.proposals.emplace_back(move.start);
   }
   if (state.format_level() >= kFormatLevel4 && state.split_waits() != splits_.waits()) {
     output.proposals.emplace_back(SetSplitWaits{splits_.waits()});
@@ -91,8 +101,8 @@ void Scheduler::OnProposalEnded() {
   --proposing_;
 }
 
-// Reported rates lag behind a transfer. Those for load therefore pause until the reports have
-// followed, or they would go too far and have to come back.
+// Reports lag behind a transfer, so those for load pause until the reports have followed. A shard
+// then stays with its new leader for longer, which keeps a fluctuating load from passing it around.
 std::vector<PlannedTransfer> Scheduler::ChooseTransfers(const PlacementState& state,
                                                         const Plan& plan, Instant now) {
   const auto for_load = [](const auto& transfer) { return transfer.cause == TransferCause::kLoad; };
@@ -100,15 +110,17 @@ std::vector<PlannedTransfer> Scheduler::ChooseTransfers(const PlacementState& st
   load_transfers_wanted_since_ = wanted ? std::min(load_transfers_wanted_since_, now) : kNever;
   const bool settled = wanted && now - load_transfers_wanted_since_ >= kLoadPersists &&
                        (load_transfers_at_.ns == 0 || now - load_transfers_at_ >= kLoadSettles);
+  std::erase_if(transferred_,
+                [now](const auto& last) { return now - last.second >= kLeaderStays; });
   const int most = TransfersATime(state.shards().size());
   std::vector<PlannedTransfer> chosen;
   for (const PlannedTransfer& transfer : plan.transfers) {
     const bool load = transfer.cause == TransferCause::kLoad;
     const bool leaves = transfer.cause == TransferCause::kLeaves;
     if (!leaves && !state.settings().rebalance) continue;
-    if (load && !settled) continue;
-    if (std::ssize(chosen) >= (load ? kLoadTransfersATime : most)) continue;
-    if (load) load_transfers_at_ = now;
+    if (load && (!settled || transferred_.contains(transfer.shard))) continue;
+    if (std::ssize(chosen) >= (load ? std::max(most, kLoadTransfersATime) : most)) continue;
+    if (load) load_transfers_at_ = transferred_[transfer.shard] = now;
     chosen.push_back(transfer);
   }
   return chosen;
@@ -141,8 +153,7 @@ Plan Scheduler::Explain(ClusterView view) const {
   view.search_round = 0;  // the same view gives the same plan
   const std::size_t shards = view.state->shards().size();
   view.reasons_a_shard = std::clamp<std::size_t>(kShownReasons / shards, 3, 50);
-  const SplitAdvice splits = splits_.Advise(view);
-  view.shrinking = splits.shrinking;
+  const SplitAdvice splits = AdviseSplits(splits_, view);
   Plan plan = PlanToShow(view, kShownMoves);
   for (const PendingSplit& split : splits.pending) {
     plan.rejected.push_back({split.shard, {}, {}, split.rule, split.reason});

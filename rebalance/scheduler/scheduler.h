@@ -65,6 +65,7 @@ class Scheduler {
   SplitPlanner splits_;
 
   std::map<ShardId, Instant> placed_;
+  std::map<ShardId, Instant> transferred_;  // recently, for load
   Instant load_transfers_at_;
   Instant load_transfers_wanted_since_ = kNever;  // by every plan since then
   Instant load_moves_wanted_since_ = kNever;

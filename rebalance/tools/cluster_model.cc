@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "kv/base/check.h"
+#include "rebalance/monitor/worker_index.h"
 #include "rebalance/tools/plan_sim.h"
 
 namespace decree::rebalance {
@@ -20,6 +21,20 @@ std::map<Incarnation, double> ClusterTruth::UsedBytes() const {
   }
   for (const auto& [disk, reserve] : reserves) used[disk] += reserve;
   return used;
+}
+
+std::map<NodeId, std::vector<double>> ClusterTruth::WorkerLoads() const {
+  constexpr double kFollowerCost = 0.25;
+  std::map<NodeId, std::vector<double>> loads;
+  for (const auto& [id, node] : nodes) loads[id].resize(node.workers);
+  for (const auto& [id, shard] : shards) {
+    for (const ReplicaPlace& place : state.Shard(id)->entry.replicas) {
+      const ModelledNode& node = nodes.at(place.node);
+      loads[place.node][WorkerIndexOf(id, node.workers)] +=
+          shard.ops_per_s * (shard.leader == place.node ? 1 : kFollowerCost) / node.max_ops_per_s;
+    }
+  }
+  return loads;
 }
 
 ClusterModel::ClusterModel(const Founding& founding, std::uint64_t seed) : random_(seed) {
@@ -111,11 +126,9 @@ void ClusterModel::Elect() {
 // One report stands for all those of the elapsed time, so its rates are less noisy after a long
 // step.
 std::map<NodeId, NodeReport> ClusterModel::Reports(Duration elapsed) {
-  constexpr double kFollowerCost = 0.25;
   const double rate_noise =
       std::max(0.05, 0.3 / std::sqrt(std::chrono::duration<double>(elapsed).count()));
   std::map<NodeId, NodeReport> reports;
-  std::map<NodeId, double> work;
   for (const auto& [id, shard] : truth.shards) {
     const ShardEntry& entry = truth.state.Shard(id)->entry;
     for (const ReplicaPlace& place : entry.replicas) {
@@ -124,24 +137,28 @@ std::map<NodeId, NodeReport> ClusterModel::Reports(Duration elapsed) {
                             place.voter,         false,      entry.epoch};
       replica.bytes = static_cast<std::uint64_t>(shard.bytes);
       replica.ops_per_s = leads ? Noisy(shard.ops_per_s, rate_noise) : 0;
+      replica.split.hot_tag = leads && shard.hot_tag;
       replica.storage.compacted_depth = replica.split.depth = truth.state.ranges().DepthOf(id);
       replica.vitals = ReplicaVitals{static_cast<std::uint64_t>(Noisy(shard.disk_bytes(), 0.04))};
+      replica.vitals->writes_per_s = Noisy(shard.ops_per_s / 2, rate_noise);
       reports[place.node].replicas.push_back(replica);
-      work[place.node] += shard.ops_per_s * (leads ? 1 : kFollowerCost);
     }
   }
   std::map<Incarnation, double> used = truth.UsedBytes();
+  const auto loads = truth.WorkerLoads();
   for (const auto& [id, node] : truth.nodes) {
     NodeReport& report = reports[id];
     report.node = node.record;
-    report.split.workers = 1;
+    report.split.workers = node.workers;
     for (const DiskRecord& disk : node.record.disks) {
       const auto bytes = static_cast<std::uint64_t>(used[disk.incarnation]);
       report.disks.push_back(
           {disk.incarnation, disk.capacity_bytes, std::min(bytes, disk.capacity_bytes)});
     }
-    const double busy = std::min(1.0, Noisy(work[id] / node.max_ops_per_s, rate_noise));
-    report.vitals.busy_percents = {static_cast<std::uint32_t>(100 * busy)};
+    for (const double load : loads.at(id)) {
+      const double busy = std::min(1.0, Noisy(load, rate_noise));
+      report.vitals.busy_percents.push_back(static_cast<std::uint32_t>(100 * busy));
+    }
     report.vitals.latencies_us[LatencyKind::kSync] =
         static_cast<std::uint64_t>(Noisy(static_cast<double>(node.sync / 1us), 0.4));
     if (node.down) reports.erase(id);

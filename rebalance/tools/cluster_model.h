@@ -12,7 +12,8 @@ namespace decree::rebalance {
 
 struct ModelledNode {
   NodeRecord record;
-  double max_ops_per_s = 10'000;
+  double max_ops_per_s = 10'000;  // of each worker
+  std::uint32_t workers = 1;
   Duration sync = 1ms;
   bool down = false;
 };
@@ -22,6 +23,7 @@ struct ModelledShard {
   double compression = 1;
   double ops_per_s = 0;
   NodeId leader;
+  bool hot_tag = false;
 
   double disk_bytes() const { return bytes * compression; }
 };
@@ -34,6 +36,7 @@ struct ClusterTruth {
 
   // Foreign files, replicas, and a reserve of the size of the largest one, up to 1 GiB.
   std::map<Incarnation, double> UsedBytes() const;
+  std::map<NodeId, std::vector<double>> WorkerLoads() const;  // above 1 if overloaded
 };
 
 class ClusterModel {

@@ -10,6 +10,7 @@ namespace {
 // The monitor may overestimate a size by this factor, and underestimate it by the next.
 constexpr double kOverestimate = 1.2;
 constexpr double kUnderestimate = 0.95;
+constexpr double kBusyLoad = 0.5;
 constexpr std::size_t kNowhere = SIZE_MAX;
 
 class LayoutChecker {
@@ -38,7 +39,7 @@ class LayoutChecker {
   std::optional<std::string> FindFault() const {
     for (std::size_t shard = 0; shard < places_.size(); ++shard) {
       const std::string name = "shard " + ToString(truth_.state.shards()[shard].id) + ": ";
-      if (HasAvoidablySlowLeader(shard)) return name + "a slow node leads";
+      if (const char* fault = FaultOfLeader(shard)) return name + fault;
       for (const std::size_t from : places_[shard]) {
         for (std::size_t to = 0; to < disks_.size(); ++to) {
           const char* fault = FaultOf(shard, from, to);
@@ -159,26 +160,47 @@ class LayoutChecker {
   }
 
   // Even after receiving it four times over, the target would have less than half of the source's
-  // replicas and bytes. A leader may have to stay for its load.
+  // replicas and bytes. Load is the earlier goal, so a leader may have to stay, and a busy node
+  // takes no more.
   bool IsFarFromEven(std::size_t shard, std::size_t from, std::size_t to) const {
     const Disk& source = disks_[from];
     const Disk& target = disks_[to];
     const double half = target.capacity / source.capacity / 2;
     return truth_.shards.at(truth_.state.shards()[shard].id).leader != source.node->id &&
-           source.replicas > 4 && target.replicas + 4 < half * source.replicas &&
+           loads_.at(target.node->id).front() < kBusyLoad && source.replicas > 4 &&
+           target.replicas + 4 < half * source.replicas &&
            target.data + 4 * sizes_[shard] < half * source.data;
   }
 
-  bool HasAvoidablySlowLeader(std::size_t shard) const {
+  // The planner evens out work among the nodes that stay. That need not relieve a node while one
+  // shard alone is too much for its leader, which raises the mean.
+  bool CanShedLoad(NodeId node) const {
+    const auto fits = [&](const auto& shard) {
+      const NodeId leader = shard.second.leader;
+      return !leader || shard.second.ops_per_s < truth_.nodes.at(leader).max_ops_per_s;
+    };
+    const auto stays = [&](const Disk& disk) { return disk.node->id == node && disk.stays; };
+    return loads_.at(node).front() > 1 && std::ranges::all_of(truth_.shards, fits) &&
+           std::ranges::any_of(disks_, stays);
+  }
+
+  const char* FaultOfLeader(std::size_t shard) const {
     const ShardRecord& record = truth_.state.shards()[shard];
-    const NodeId leader = truth_.shards.at(record.id).leader;
-    if (!leader) return false;
-    return std::ranges::any_of(places_[shard], [&](std::size_t i) {
-      const NodeId node = disks_[i].node->id;
-      return disks_[i].stays && disks_[i].used() < disks_[i].capacity &&
-             std::ranges::find(record.entry.replicas, node, &ReplicaPlace::node)->voter &&
-             truth_.nodes.at(leader).sync > 20 * truth_.nodes.at(node).sync;
-    });
+    const ModelledShard& modelled = truth_.shards.at(record.id);
+    if (!modelled.leader) return nullptr;
+    const ModelledNode& leader = truth_.nodes.at(modelled.leader);
+    for (const std::size_t i : places_[shard]) {
+      const NodeId id = disks_[i].node->id;
+      const ModelledNode& node = truth_.nodes.at(id);
+      if (!disks_[i].stays || disks_[i].used() >= disks_[i].capacity ||
+          !std::ranges::find(record.entry.replicas, id, &ReplicaPlace::node)->voter)
+        continue;
+      if (leader.sync > 20 * node.sync) return "a slow node leads";
+      const double load_after = loads_.at(id).front() + modelled.ops_per_s / node.max_ops_per_s;
+      if (CanShedLoad(modelled.leader) && load_after < kBusyLoad && node.sync <= leader.sync)
+        return "an overloaded node leads";
+    }
+    return nullptr;
   }
 
   std::vector<Places> Successors() const {
@@ -197,6 +219,7 @@ class LayoutChecker {
   }
 
   const ClusterTruth& truth_;
+  const std::map<NodeId, std::vector<double>> loads_ = truth_.WorkerLoads();
   const double mark_;
   std::vector<Disk> disks_;
   std::vector<double> sizes_;

@@ -21,7 +21,10 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
   impl_->config = std::move(config);
   impl_->row_cache = std::make_shared<store::RowCache>(impl_->config.memory.row_cache_bytes);
   impl_->transport = &transport;
-  for (const store::Disk* disk : disks) impl_->move_gates[disk];
+  for (store::Disk* disk : disks) {
+    impl_->move_gates[disk];
+    disk->SetClients(impl_->clients);
+  }
   impl_->space_ledgers = MakeLedgers(disks);
   impl_->disks = std::move(disks);
   impl_->control = std::make_unique<Control>(*impl_);

@@ -116,7 +116,7 @@ TEST(GoldenCallsTest, ReplicasAreMadeMovedAndRemovedAsBefore) {
   GoldenFile file("move_calls.txt");
   file.Says("CreateReplica", node::CreateReplica{key, Incarnation{5}, MoveId{6}, 7000});
   file.Says("DestroyReplica", node::DestroyReplica{key, MoveId{6}, true});
-  file.Says("StatusRequest", node::StatusRequest{key, node::FetchPace::kUrgent});
+  file.Says("StatusRequest", node::StatusRequest{key, node::FetchPace{IoPriority::kHigh}});
   file.Says("ReplicaStatus", SomeStatus());
   file.Says("ChangeMembers", node::ChangeMembers{.kind = node::ChangeKind::kSeal,
                                                  .move = MoveId{6},
@@ -138,7 +138,7 @@ TEST(GoldenCallsTest, ReplicasAreMadeMovedAndRemovedAsBefore) {
                                                .instead = SomeMember(2),
                                                .directory = "/disk/staging/frozen-1",
                                                .contents = {"MANIFEST-000005\n"}});
-  file.Says("SnapshotRead", node::SnapshotRead{8, "000012.sst", 4096, 1024, node::Lane::kVoter});
+  file.Says("SnapshotRead", node::SnapshotRead{8, "000012.sst", 4096, 1024, IoPriority::kUrgent});
   file.Says("SnapshotClose", node::SnapshotClose{8});
 }
 

@@ -102,12 +102,13 @@ void NumbersOfCalls(GoldenFile& file) {
                                     kReplicaStatus, kChangeMembers, kSnapshotOpen,  kSnapshotRead,
                                     kSnapshotClose, kRelay});
   }
-  using node::ChangeKind, node::FetchPace, node::Lane;
+  using node::ChangeKind, node::FetchPace;
   file.Says("Consistency", std::vector{Consistency::kLinearizable, Consistency::kStale});
   file.Says("WatchFrom", std::vector{WatchFrom::kNow, WatchFrom::kTime, WatchFrom::kVersion});
   file.Says("KeyEventKind", std::vector{KeyEventKind::kPut, KeyEventKind::kDelete});
-  file.Says("FetchPace", std::vector{FetchPace::kUsual, FetchPace::kUrgent, FetchPace::kHeld});
-  file.Says("Lane", std::vector{Lane::kUsual, Lane::kUrgent, Lane::kVoter});
+  file.Says("FetchPace",
+            std::vector{FetchPace{}, FetchPace{IoPriority::kHigh}, FetchPace::Paused()});
+  file.Says("Lane", std::vector{IoPriority::kNormal, IoPriority::kHigh, IoPriority::kUrgent});
   file.Says("ChangeKind", std::vector{ChangeKind::kAddLearner, ChangeKind::kRemoveLearner,
                                       ChangeKind::kSeal, ChangeKind::kTransferLeader});
 }

@@ -69,6 +69,15 @@ TEST_F(ClusterMonitorTest, AVoterIsUsableOnlyIfItCanVoteNow) {
   EXPECT_EQ(Margin(), 0) << "it has just started, and has missed writes";
 }
 
+TEST_F(ClusterMonitorTest, AQueueAtASaturatedNodeIsNoDistance) {
+  reports_[1].latencies.peers = {{{2}, 36'000}, {{3}, 36'000}};
+  Set(2, 20ms, LatencyKind::kEventLoop);
+  Set(3, 1ms, LatencyKind::kEventLoop);
+  const ClusterView view = Run(1s);
+  EXPECT_EQ(view.round_trips.at({{1}, {2}}), 0ms);
+  EXPECT_EQ(view.round_trips.at({{1}, {3}}), 36ms);
+}
+
 TEST_F(ClusterMonitorTest, TheProbationOfASlowNodeDoublesAfterARelapse) {
   for (const Duration probation : {30s, 60s, 120s}) {
     Set(3, 100ms);

@@ -32,6 +32,12 @@ TEST(GeneratedClusterTest, ClustersSettleWellAndStaySo) {
   }
 }
 
+TEST(GeneratedClusterTest, LoadsNearAThresholdMoveNothingLateOrInCircles) {
+  for (const std::uint64_t seed : {89, 361, 1833, 3131}) {
+    EXPECT_EQ(RunGeneratedCluster(seed, 5min).fault.value_or(""), "") << seed;
+  }
+}
+
 TEST(GeneratedClusterTest, AJoinOrDrainMovesLittleMoreThanItMust) {
   for (const std::uint32_t nodes : {3, 4, 7, 12}) {
     ClusterModel model = EvenCluster(64, nodes);
@@ -73,6 +79,10 @@ TEST(GeneratedClusterTest, TheCheckerFindsWhatIsLeftUndone) {
   EXPECT_EQ(HasFewestHighDisks(model.truth), false);
   expect_fault_until_rest("a move would relieve");
   EXPECT_EQ(HasFewestHighDisks(model.truth), true);
+  const ClusterTruth calm = model.truth;
+  model.truth.nodes[model.truth.shards[{0}].leader].max_ops_per_s = 21;
+  EXPECT_THAT(FindLayoutFault(model.truth).value_or(""), testing::HasSubstr("overloaded"));
+  model.truth = calm;
   model.truth.nodes[model.truth.shards[{0}].leader].sync = 100ms;
   expect_fault_until_rest("a slow node leads");
   model.Apply(SetDiskUse{{1}, 0, DiskUse::kDraining});

@@ -1,5 +1,5 @@
 // Golden traces of what a MoveController sends, against replicas that do at once what they are
-// asked. DECREE_REWRITE_GOLDEN=1 writes them anew; review the change as a diff.
+// asked. DECREE_REWRITE_GOLDEN=1 rewrites them; review the change as a diff.
 #include "rebalance/move/move_controller.h"
 
 #include <cstdlib>

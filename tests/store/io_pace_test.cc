@@ -10,6 +10,8 @@ class IoPaceTest : public testing::Test {
   static constexpr Duration kSlice = 250us;
   static constexpr Duration kSync = 300us;
 
+  IoPaceTest() { pace_.SetClients(activity_); }
+
   // One sync per millisecond, of which every `delayed_every`th takes 20 ms, beside one thread of
   // background work. Returns the share of the time that the thread ran.
   double Run(Duration length, int delayed_every, IoPriority priority = IoPriority::kNormal) {
@@ -19,16 +21,19 @@ class IoPaceTest : public testing::Test {
       now_ = now_ + kSlice;
       if (runs) {
         ran += kSlice;
-        resume_at_ = pace_.EndSlice(now_ - kSlice, now_, priority);
+        resume_at_ = pace_.EndSlice(now_ - kSlice, now_, priority, 1, computes_);
       }
       if (!clients_ || ++steps_ % 4 != 0) continue;
       const bool delayed = delayed_every > 0 && steps_ / 4 % delayed_every == 0;
+      activity_->OnRequest(now_);
       pace_.OnSync(now_, delayed ? 20ms : sync_);
     }
     return static_cast<double>(ran.count()) / static_cast<double>(length.count());
   }
   double Share() const { return pace_.ShareOf(IoPriority::kNormal, now_); }
 
+  std::shared_ptr<ClientActivity> activity_ = std::make_shared<ClientActivity>();
+  bool computes_ = false;
   IoPace pace_;
   Instant now_ = Instant{} + 1h;
   Instant resume_at_;
@@ -80,9 +85,20 @@ TEST_F(IoPaceTest, ADiskThatIsAlwaysSlowIsNotDelayed) {
 TEST_F(IoPaceTest, LateWorkersSlowWorkDownWithoutAnyWrite) {
   for (int i = 0; i < 100; ++i) {
     now_ = now_ + 20ms;
+    activity_->OnRequest(now_);
     pace_.OnWorkerDelay(now_, 10ms);
   }
   EXPECT_EQ(Share(), IoPace::kMinShare);
+}
+
+TEST_F(IoPaceTest, OnlyComputingGainsFromIdleWorkers) {
+  Run(2s, 10);
+  pace_.OnWorkerLoad(0.1);
+  EXPECT_NEAR(Run(5s, 10), IoPace::kMinShare, 0.005);
+  computes_ = true;
+  EXPECT_GT(Run(5s, 10), 4 * IoPace::kMinShare);
+  pace_.OnWorkerLoad(1);
+  EXPECT_LT(Run(5s, 10), 3 * IoPace::kMinShare);
 }
 
 TEST_F(IoPaceTest, HigherPrioritiesKeepMoreOfTheTime) {

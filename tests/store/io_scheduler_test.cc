@@ -16,13 +16,15 @@ DiskCounts CountsOf(const IoScheduler& scheduler) {
   return counts;
 }
 
-// Until it has run for 5 ms. Late workers are reported all the while if `clients` is set.
+// Until it has run for 5 ms.
 DiskCounts RunPacedJob(IoPriority priority, bool clients) {
   const auto scheduler = std::make_shared<IoScheduler>();
+  const auto activity = std::make_shared<ClientActivity>();
+  if (clients) activity->OnRequest(Instant{INT64_MAX / 2});  // active until then
+  scheduler->SetClients(activity);
   BackgroundPool pool({1, "test", scheduler, [priority] { return priority; }});
   pool.Submit(nullptr, [&] {
     while (CountsOf(*scheduler).background_running < 5ms) {
-      for (int i = 0; clients && i < 32; ++i) scheduler->OnWorkerDelay(1s);
       YieldToRequests();
     }
   });

@@ -144,6 +144,19 @@ TEST_F(RocksSmallTablesTest, EarlyFlushesLeaveTheCompactionToTheNextRegularOne) 
   EXPECT_TRUE(MatchesModel());
 }
 
+TEST_F(RocksSmallTablesTest, TheFlushesOfSplitsStartNoCompactionOfALargeDatabase) {
+  for (std::uint64_t key = kKeys; key < 30 * kKeys; ++key) Put(key);
+  ASSERT_TRUE(database->Compact());
+  for (int split = 0; split < 4; ++split) {
+    FlushLargeTables(1, /*for_checkpoint=*/true);
+    FlushLargeTables(2, /*for_checkpoint=*/false);
+  }
+  EXPECT_GE(TablesOf(0).size(), 6U);
+  FlushLargeTables(1, /*for_checkpoint=*/false);
+  EXPECT_EQ(TablesOf(0).size(), 0U);
+  EXPECT_TRUE(MatchesModel());
+}
+
 TEST_F(RocksSmallTablesTest, SixTablesAreCompactedEvenIfAllFlushesWereEarly) {
   FlushLargeTables(5, /*for_checkpoint=*/true);
   EXPECT_EQ(TablesOf(0).size(), 5U);

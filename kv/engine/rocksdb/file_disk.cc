@@ -93,6 +93,10 @@ class FileDisk : public Disk {
       job();
     });
   }
+  void SetClients(const std::shared_ptr<const ClientActivity>& clients) override {
+    parts_.scheduler->SetClients(clients);
+  }
+  void OnWorkerLoad(double load) override { parts_.scheduler->OnWorkerLoad(load); }
   void OnWorkerDelay(Duration delay) override { parts_.scheduler->OnWorkerDelay(delay); }
   void StopWaiting() override {
     parts_.reserve->AllowWaiting(false);

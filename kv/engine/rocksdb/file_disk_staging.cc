@@ -158,6 +158,7 @@ class FileStaging : public Staging {
     constexpr std::size_t kReadBytes = std::size_t{256} << 10;
     const auto file = files_->Open(path, File::Mode::kRead);
     if (!file) return file.error();
+    UseIdleCpu();
     for (;; YieldToRequests()) {
       const Result<std::string> bytes = (*file)->ReadAt(received.size, kReadBytes);
       if (!bytes) return bytes.error();

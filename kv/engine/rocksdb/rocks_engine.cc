@@ -93,7 +93,7 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
                                                     std::shared_ptr<CurrentFilter> filter) {
   options.compaction_filter_factory = NewFilterFactory(filter);
   options.max_bytes_for_level_base = RocksSizing::Level1BytesAtOpen(*options.env, path);
-  options.level0_file_num_compaction_trigger = RocksSizing::kDeferredLevel0Tables;
+  options.level0_file_num_compaction_trigger = RocksSizing::kCopiedLevel0Tables;
   std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
     return RocksError(status, path);
@@ -155,19 +155,33 @@ RocksDatabase::~RocksDatabase() {
   use_->DatabaseClosed();
 }
 
+int RocksDatabase::Level0TriggerFor(bool checkpoint) {
+  constexpr std::uint64_t kFlushesOfASplit = 2;  // between its checkpoint and its filter
+  constexpr std::uint64_t kMaxLargeTables = 8;  // a few more would make all compactions urgent
+  // A smaller database is compacted in a moment.
+  const bool may_wait = bytes() > RocksSizing::kLevel1Bytes &&
+                        shared_->counts().most_large_level0_tables() < kMaxLargeTables;
+  if (checkpoint) flushes_since_copy_ = 0;
+  const bool copied =
+      checkpoint || (flushes_since_copy_++ < kFlushesOfASplit && unflushed_bytes() < bytes() / 16);
+  // The filter's own pass merges level 0.
+  if (may_wait && (copied || (filter_->Get() && unflushed_bytes() < bytes() / 4)))
+    return RocksSizing::kCopiedLevel0Tables;
+  // Flushes of a few rows follow moves too, such as when the idle database closes.
+  const bool early = checkpoint || unflushed_bytes() < std::min(bytes() / 64, kFewRowsBytes);
+  return early ? RocksSizing::kDeferredLevel0Tables : RocksSizing::kLevel0Tables;
+}
+
 Status RocksDatabase::Flush(bool for_checkpoint) {
   // RocksDB retries a flush that lacked a descriptor or space. In version 11 that retry waits
   // for all other flush requests, so repeating ours would postpone it forever.
   if (flush_refused_ && Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
     return Error(Errc::kBusy, path_ + ": a flush is waiting for descriptors or space");
   }
-  // Flushes of a few rows follow moves too, such as when the idle database closes.
-  const bool early = for_checkpoint || unflushed_bytes() < std::min(bytes() / 64, kFewRowsBytes);
+  const int trigger = Level0TriggerFor(for_checkpoint);
   if (unflushed_bytes() > 0 && !disk_full()) {
     MergeSmallTables(*db_, *shared_);
-    if (early) {
-      if (Status deferred = Written(sizing_.DeferCompaction()); !deferred) return deferred;
-    }
+    if (Status raised = Written(sizing_.RaiseTrigger(trigger)); !raised) return raised;
   }
   const std::uint64_t before = written_bytes_;
   Status flushed = Written(shared_->Flush(*db_));
@@ -176,7 +190,7 @@ Status RocksDatabase::Flush(bool for_checkpoint) {
   // RocksDB blocks writes while it stores new options, which a full disk could hold up.
   if (earlier < before && !disk_full()) {
     flushed = Written(sizing_.OnFlushed(before - earlier));
-    if (flushed && !early) flushed = Written(sizing_.ResumeCompaction());
+    if (flushed) flushed = Written(sizing_.LowerTrigger(trigger));
   }
   has_blobs_ = Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0;
   ++flushes_;

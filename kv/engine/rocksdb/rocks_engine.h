@@ -69,6 +69,7 @@ class RocksDatabase {
   void CountBackgroundRead() const { shared_->counts().CountBackgroundRead(); }
 
  private:
+  int Level0TriggerFor(bool checkpoint);  // of the flush that is about to run
   Status Rewrite(std::size_t blob_files);  // all tables, and so many of the oldest blob files
   Status RewriteUpTo(std::uint64_t last_blob_file);
   Status CompactionResult(const rocksdb::Status& status) const;
@@ -85,6 +86,7 @@ class RocksDatabase {
   std::atomic<std::uint64_t> written_bytes_{0};
   std::atomic<std::uint64_t> flushed_bytes_{0};
   std::atomic<std::uint64_t> flushes_{0};
+  std::atomic<std::uint64_t> flushes_since_copy_{0};  // its opening or last checkpoint
   std::atomic<bool> flush_refused_{false};  // the last one, for lack of descriptors or space
   std::atomic<bool> compaction_queued_{false};
   std::atomic<bool> has_blobs_{false};  // as of the opening or the last flush

@@ -44,6 +44,7 @@ class RocksFilter final : public rocksdb::CompactionFilter {
     if (const std::uint64_t version = current_->version(); version != version_) {
       version_ = version;
       filter_ = current_->Get();
+      if (filter_) UseIdleCpu();
     }
     using Ours = store::CompactionFilter::Decision;
     const Ours decision = filter_ ? filter_->Decide(key.ToStringView()) : Ours::kKeep;

@@ -79,10 +79,16 @@ rocksdb::Status FilterPass::Step(rocksdb::DB& db) {
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
   bool unfiltered = false;
-  // From the last level up, so that an automatic compaction of level 0 can do that part meanwhile.
   for (const rocksdb::LevelMetaData& level : std::views::reverse(tables.levels)) {
     for (const auto& table : level.files) unfiltered |= table.file_number <= last_file_;
-    const std::vector<std::string> names = NextTablesToFilter(level, last_file_);
+    std::vector<std::string> names = NextTablesToFilter(level, last_file_);
+    // Level 0 would soon be merged into level 1 anyway, which would rewrite both once more.
+    if (level.level == 1 && !NextTablesToFilter(tables.levels.at(0), last_file_).empty()) {
+      names.clear();
+      for (const auto& upper : tables.levels | std::views::take(2)) {
+        for (const auto& table : upper.files) names.push_back(table.name);
+      }
+    }
     if (names.empty()) continue;
     if (rocksdb::Status done = CompactTables(db, names, level.level); !done.IsAborted()) {
       return done;

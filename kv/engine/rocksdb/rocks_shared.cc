@@ -150,7 +150,7 @@ IoPriority RocksShared::FlushPriority() const {
   return waiting > all / 8 || disk_full() ? IoPriority::kUrgent : IoPriority::kHigh;
 }
 
-// Level 0 is compacted at 4 to 6 tables, and writes stall at 20. RocksDB compacts the level that is
+// Level 0 is compacted from 4 tables on, and writes stall at 20. RocksDB compacts the level that is
 // furthest over its size first, so debt at any level shows here. A series of splits adds many
 // small tables and then stops, so those do not mean that writes outrun the compactions.
 IoPriority RocksShared::CompactionPriority() const {
@@ -161,7 +161,9 @@ IoPriority RocksShared::CompactionPriority() const {
   if (counts_->most_large_level0_tables() >= kFarBehind || tables >= kNearStall || disk_full()) {
     return IoPriority::kUrgent;
   }
-  return tables >= kBehind ? IoPriority::kHigh : IoPriority::kNormal;
+  const bool behind =
+      counts_->most_large_level0_tables() >= kBehind || tables > RocksSizing::kCopiedLevel0Tables;
+  return behind ? IoPriority::kHigh : IoPriority::kNormal;
 }
 
 rocksdb::Options RocksShared::CommonOptions() const {

@@ -59,18 +59,20 @@ rocksdb::Status RocksSizing::OnFlushed(std::uint64_t bytes) {
   return changed;
 }
 
-rocksdb::Status RocksSizing::DeferCompaction() {
-  return ChangeTrigger(kLevel0Tables, kDeferredLevel0Tables, kLevel0Tables - 1);
+rocksdb::Status RocksSizing::RaiseTrigger(int level0_tables) {
+  const std::lock_guard lock(mutex_);
+  const int present = db_.GetOptions().level0_file_num_compaction_trigger;
+  return level0_tables > present ? ChangeTrigger(level0_tables, present - 1) : rocksdb::Status();
 }
 
-rocksdb::Status RocksSizing::ResumeCompaction() {
-  return ChangeTrigger(kDeferredLevel0Tables, kLevel0Tables, kLevel0Tables);
+rocksdb::Status RocksSizing::LowerTrigger(int level0_tables) {
+  const std::lock_guard lock(mutex_);
+  const int present = db_.GetOptions().level0_file_num_compaction_trigger;
+  return level0_tables < present ? ChangeTrigger(level0_tables, level0_tables) : rocksdb::Status();
 }
 
 // Storing options blocks writes, so it waits until level 0 has enough tables for it to matter.
-rocksdb::Status RocksSizing::ChangeTrigger(int from, int to, int min_tables) {
-  const std::lock_guard lock(mutex_);
-  if (db_.GetOptions().level0_file_num_compaction_trigger != from) return {};
+rocksdb::Status RocksSizing::ChangeTrigger(int to, int min_tables) {
   rocksdb::ColumnFamilyMetaData tables;
   db_.GetColumnFamilyMetaData(&tables);
   if (std::ssize(tables.levels.at(0).files) < min_tables) return {};

@@ -17,10 +17,12 @@ class RocksSizing {
   // For a small shard.
   static constexpr std::uint64_t kMemtableBytes = std::uint64_t{16} << 20;
   static constexpr std::uint64_t kLevel1Bytes = std::uint64_t{32} << 20;
-  // Level 0 is compacted at so many tables, or at the larger number while that is deferred. A
-  // database opens deferred, because it may be the copy of one that was.
+  // Level 0 is compacted at so many tables. An early flush should not bring that forward: after a
+  // move, both nodes would run the compaction, and after a split, every part would.
   static constexpr int kLevel0Tables = 4;
-  static constexpr int kDeferredLevel0Tables = 6;
+  static constexpr int kDeferredLevel0Tables = 6;  // after a flush of a few rows
+  // While it is being copied or split. A database opens with this, because it may be such a copy.
+  static constexpr int kCopiedLevel0Tables = 14;
 
   // The size of level 1 with which to open the database at `path`. It is the largest that the
   // database is likely to have had, because a smaller one would start compactions at every opening.
@@ -33,13 +35,13 @@ class RocksSizing {
   // database's manifest, so an error is a failed write.
   rocksdb::Status OnFlushed(std::uint64_t bytes);
 
-  // An early flush should not bring a compaction forward: after a move, both nodes would run it.
-  // Defer before such a flush, and resume after any other. Threads and errors are as for OnFlushed.
-  rocksdb::Status DeferCompaction();
-  rocksdb::Status ResumeCompaction();
+  // Call one before a flush and the other after it, with one of the numbers above. Threads and
+  // errors are as for OnFlushed.
+  rocksdb::Status RaiseTrigger(int level0_tables);
+  rocksdb::Status LowerTrigger(int level0_tables);
 
  private:
-  rocksdb::Status ChangeTrigger(int from, int to, int min_tables);
+  rocksdb::Status ChangeTrigger(int to, int min_tables);
 
   rocksdb::DB& db_;
   std::mutex mutex_;

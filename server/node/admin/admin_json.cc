@@ -348,6 +348,7 @@ json::object NodesJson(const AdminView& view) {
     }
     const auto load = view.leader.Alive(id) ? heard->second.report.vitals.load() : std::nullopt;
     told["load"] = load ? json::value(*load) : json::value();
+    told["speed"] = view.cluster().SpeedOf(id);
     told["health"] = NameOf(view.cluster().HealthOf(id).state);
     nodes.push_back(std::move(told));
   }

@@ -26,15 +26,16 @@ void MoveGate::SetRate(std::uint64_t rate) {
   if (before != 0 && (rate == 0 || rate >= 2 * before)) moves_free_at_ = 0;
 }
 
-std::uint64_t MoveGate::Rate(Lane lane) const {
+std::uint64_t MoveGate::Rate(IoPriority priority) const {
   const std::uint64_t rate = rate_;
-  return lane == Lane::kVoter && rate != 0 ? std::max(rate, kFirstRate) : rate;
+  return priority == IoPriority::kUrgent && rate != 0 ? std::max(rate, kFirstRate) : rate;
 }
 
-std::optional<Duration> MoveGate::Take(Instant now, std::uint64_t bytes, Lane lane,
+std::optional<Duration> MoveGate::Take(Instant now, std::uint64_t bytes, IoPriority priority,
                                        Duration patience) {
-  const std::int64_t cost = TimeFor(bytes, Rate(lane)).count();
-  std::atomic<std::int64_t>& next = lane == Lane::kVoter ? voters_free_at_ : moves_free_at_;
+  const std::int64_t cost = TimeFor(bytes, Rate(priority)).count();
+  std::atomic<std::int64_t>& next =
+      priority == IoPriority::kUrgent ? voters_free_at_ : moves_free_at_;
   std::int64_t free_at = next;
   std::int64_t turn = 0;
   do {
@@ -59,8 +60,8 @@ Instant MoveGate::NextReading(Instant now, std::uint64_t bytes) {
   return Instant{next};
 }
 
-std::uint32_t MoveGate::ChunkBytes(Lane lane) const {
-  const std::uint64_t rate = Rate(lane);
+std::uint32_t MoveGate::ChunkBytes(IoPriority priority) const {
+  const std::uint64_t rate = Rate(priority);
   if (rate == 0) return static_cast<std::uint32_t>(kLargestChunk);
   return static_cast<std::uint32_t>(std::clamp(rate / 4, kSmallestChunk, kLargestChunk));
 }

@@ -14,6 +14,7 @@
 #include "kv/base/token_entry.h"
 #include "kv/state/history.h"
 #include "kv/state/sessions.h"
+#include "rebalance/monitor/worker_index.h"
 #include "server/node/common/host_watch.h"
 #include "server/node/common/memory_budget.h"
 
@@ -82,11 +83,7 @@ struct NodeConfig {
 };
 
 // The first worker, because a node may have only one.
-inline constexpr std::size_t kControlWorker = 0;
-
-// The placement group shares a worker with the control plane, which reads its state directly.
-inline std::size_t WorkerIndexOf(ShardId shard, std::size_t workers) {
-  return shard == kPlacementShard ? kControlWorker : shard.value % workers;
-}
+using rebalance::kControlWorker;
+using rebalance::WorkerIndexOf;
 
 }  // namespace decree::node

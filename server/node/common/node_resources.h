@@ -7,8 +7,8 @@
 #include <map>
 #include <memory>
 
+#include "kv/base/client_activity.h"
 #include "kv/engine/row_cache.h"
-#include "server/node/common/foreground_activity.h"
 #include "server/node/common/move_gate.h"
 #include "server/node/common/node_config.h"
 #include "server/node/common/old_clients.h"
@@ -39,7 +39,9 @@ struct NodeResources {
 
   KeptLog kept_log;
   std::shared_ptr<store::RowCache> row_cache;  // may be null
-  ForegroundActivity foreground;
+  // Writes count on followers too, because they share the node's log and threads.
+  std::shared_ptr<ClientActivity> clients = std::make_shared<ClientActivity>();
+  ClientActivity non_bulk_clients;  // bulk work (kv/api/bulk.h) must not yield to itself
   std::map<const store::Disk*, MoveGate> move_gates;  // has all disks before any worker runs
   SpaceLedgers space_ledgers;                         // likewise
   ReadDoors read_doors;

@@ -194,8 +194,8 @@ struct SnapshotRead {
   std::string file;
   std::uint64_t offset = 0;
   std::uint32_t size = 0;
-  Lane lane = Lane::kUsual;
-  DECREE_FIELDS(id, file, offset, size, lane)
+  IoPriority priority = IoPriority::kNormal;
+  DECREE_FIELDS(id, file, offset, size, priority)
 };
 using decree::RelayedCall;  // the body of kRelay
 

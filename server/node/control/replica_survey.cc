@@ -25,8 +25,8 @@ ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker) {
     }
     const ReplicaReport& report = changes.changed.emplace_back(Describe(*host, elapsed));
     const bool alarms = std::ranges::max(report.limits) >= store::kQuotaAlarmPercent;
-    if (report.ops_per_s > 0 || report.behind || report.vitals->unconfirmed || alarms)
-      unsettled_.push_back(key);
+    const bool used = report.ops_per_s > 0 || report.vitals->writes_per_s > 0;
+    if (used || report.behind || report.vitals->unconfirmed || alarms) unsettled_.push_back(key);
   }
   return changes;
 }
@@ -78,18 +78,23 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   report.limits = host.MeasureLimits();
   report.remembered = {host.facts().sessions, host.facts().session_bytes, host.answer_bytes()};
   const std::uint64_t operations = host.operations();
-  Known& known = known_.try_emplace(host.key(), Known{operations}).first->second;
+  Known& known =
+      known_.try_emplace(host.key(), Known{operations, host.applied_writes()}).first->second;
   MeasureVitals(host, known);
+  const auto rate = [elapsed](std::uint64_t& last, std::uint64_t count) {
+    // The count starts again when a replica is reopened.
+    const auto added = static_cast<double>(count - std::min(std::exchange(last, count), count));
+    return elapsed > Duration::zero() ? added / std::chrono::duration<double>(elapsed).count() : 0;
+  };
+  report.ops_per_s = rate(known.operations, operations);
+  known.vitals.writes_per_s = rate(known.writes, host.applied_writes());
   report.vitals = known.vitals;
-  // The count starts again when a replica is reopened.
-  const std::uint64_t before = std::min(std::exchange(known.operations, operations), operations);
-  if (elapsed > Duration::zero()) {
-    report.ops_per_s =
-        static_cast<double>(operations - before) / std::chrono::duration<double>(elapsed).count();
-  }
   // Only a busy shard splits for its load, and only then is the sample worth a look.
   constexpr double kMinOpsForHotTag = 100;
-  report.split.hot_tag = report.leader && report.ops_per_s >= kMinOpsForHotTag && host.HasHotTag();
+  // A split cannot be undone, so a new leader assumes a hot tag until it could have found one.
+  constexpr std::uint64_t kOperationsToDetect = 4096;
+  report.split.hot_tag = report.leader && report.ops_per_s >= kMinOpsForHotTag &&
+                         (host.HasHotTag() || operations < kOperationsToDetect);
   return report;
 }
 

@@ -137,6 +137,8 @@ rebalance::NodeVitals Reporter::MeasureVitals(const Collection& collection) {
   for (std::size_t i = 0; i < figures_.disks.size(); ++i) {
     const DiskFigures& disk = figures_.disks[i];
     vitals.disks[node_->disks[i]->incarnation()] = {disk.counts.max_replicas, disk.reserved_bytes};
+    if (vitals.load())
+      node_->disks[i]->OnWorkerLoad(std::ranges::max(vitals.busy_percents) / 100.0);
   }
   return vitals;
 }

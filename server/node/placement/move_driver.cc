@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/client_activity.h"
 #include "kv/base/mark.h"
 #include "kv/base/period.h"
 
@@ -68,7 +69,7 @@ Instant MoveDriver::StartTime(const rebalance::MoveRecord& move) {
   }
   const double requests =
       port_->RequestsPerSecond(move.source.node) + port_->RequestsPerSecond(move.target.node);
-  if (requests < rebalance::MoveSpacing::kMinRequestsPerSecond) return now;
+  if (!ClientActivity::IsActiveAt(requests)) return now;
   return spacing_.Reserve(now, move.source.node, move.target.node, kMaxStartDelay);
 }
 

@@ -62,7 +62,7 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       log_search_(context_, *replica_),
       watches_(context_, *this, kv_, leadership_, writes_, reads_),
       sweeper_(context_, *this, *replica_, *engine_, *machine_, writes_),
-      split_compactor_(context_, *this, *engine_, kv_),
+      split_compactor_(context_, *this, *replica_, *engine_, kv_),
       recounter_(context_, *this, *replica_, *engine_, *machine_, writes_, split_compactor_) {
   if (kv_) kv_->DeferSummaryRows(*engine_);
 }
@@ -328,8 +328,10 @@ void ShardHost::OnSnapshotNeeded(const consensus::SnapshotNeed& need) {
 void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant ended) {
   truncator_.OnApplied(run.decrees);
   if (kv_) compactions_.OnApplied(kv_->removals(), ended);
-  if (std::ranges::any_of(run.results, &store::AppliedSlot::has_foreground)) {
-    env().OnForegroundWrite(ended);
+  for (const store::AppliedSlot& slot : run.results) {
+    applied_writes_ += slot.client_writes;
+    if (slot.client_writes > 0)
+      env().OnClientRequest(ended, slot.bulk_writes == slot.client_writes);
   }
   for (PendingWrite& conflict : writes_.OnApplied(run, started, ended)) {
     locks_.Retry(std::move(conflict));

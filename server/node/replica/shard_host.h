@@ -165,6 +165,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void OnClusterClockMoved();
   bool closed() const { return context_.closed(); }
   std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
+  std::uint64_t applied_writes() const { return applied_writes_; }
   rebalance::ReplicaStatus Describe() const;
   rebalance::LogStatus DescribeLog() { return truncator_.Describe(); }
   RpcResponse Refusal() const { return context_.Refusal(); }
@@ -222,6 +223,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   ReplicaContext context_;
   bool marked_ = false;
   bool driving_ = false;
+  std::uint64_t applied_writes_ = 0;
   bool state_changed_ = false;  // applied slot or leadership, since ScheduleDeadlines
   Requests requests_;
   std::vector<LoggedRecord> persisted_;

@@ -97,7 +97,7 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   bool spoiled = false;             // a write failed, so no later fetch may use the files
   Duration chunk_wait = kFirstChunkWait;
   std::optional<Instant> asked_at;  // or since the source last answered one of several questions
-  FetchPace pace = FetchPace::kUsual;
+  FetchPace pace;
   bool resting = false;
   bool keeping_alive = false;
 
@@ -113,9 +113,9 @@ struct SnapshotFetch::Pull : std::enable_shared_from_this<SnapshotFetch::Pull> {
   void Fill(const std::set<std::string>& kept);
   void LinkFrom(std::size_t index, const std::set<std::string>& kept);
   void StartChunks();
-  Lane lane() const;
+  IoPriority priority() const;
   bool ended() const { return phase == FetchPhase::kEnded; }
-  bool held() const { return pace == FetchPace::kHeld; }
+  bool held() const { return pace.paused(); }
   void Pump();
   void Ask(Chunk& chunk);
   void AskLater(Duration wait, Chunk& chunk);
@@ -358,7 +358,7 @@ void SnapshotFetch::Pull::InBackground(std::function<Status(store::Staging&)> wo
                                        std::function<void(Pull&, Status)> then) {
   DECREE_CHECK(phase.running() && staging && writing < kWriteStreams);
   ++writing;
-  disk->RunPaced(PriorityOf(lane()), [pull = shared_from_this(), executor = &env->executor(),
+  disk->RunPaced(priority(), [pull = shared_from_this(), executor = &env->executor(),
                                       work = std::move(work), then = std::move(then)] {
     const Status status = work(*pull->staging);
     executor->Post([pull, status, then] {
@@ -372,9 +372,9 @@ void SnapshotFetch::Pull::InBackground(std::function<Status(store::Staging&)> wo
   });
 }
 
-Lane SnapshotFetch::Pull::lane() const {
-  if (info.reader_votes) return Lane::kVoter;
-  return pace == FetchPace::kUrgent ? Lane::kUrgent : Lane::kUsual;
+IoPriority SnapshotFetch::Pull::priority() const {
+  if (info.reader_votes) return IoPriority::kUrgent;
+  return pace.priority();
 }
 
 // What has come is written; meanwhile as many chunks are asked for as the window holds and the gate
@@ -391,7 +391,7 @@ void SnapshotFetch::Pull::Pump() {
   }
   while (window.HasRoom() && !window.Any(State::kWaiting)) {
     const std::uint32_t bytes =
-        std::min(window.ChunkBytes(), env->move_gate(*disk).ChunkBytes(lane()));
+        std::min(window.ChunkBytes(), env->move_gate(*disk).ChunkBytes(priority()));
     Chunk* chunk = window.Extend(bytes);
     if (chunk == nullptr) break;
     if (chunk->state == State::kWanted) Ask(*chunk);
@@ -401,7 +401,7 @@ void SnapshotFetch::Pull::Pump() {
 
 void SnapshotFetch::Pull::Ask(Chunk& chunk) {
   const Instant now = env->executor().Now();
-  const auto wait = env->move_gate(*disk).Take(now, chunk.size, lane(), Duration::max());
+  const auto wait = env->move_gate(*disk).Take(now, chunk.size, priority(), Duration::max());
   if (*wait == Duration::zero()) return SendAsk(chunk);
   SOMETIMES(snapshot_fetch_waits_for_its_turn);
   AskLater(*wait, chunk);
@@ -450,7 +450,8 @@ void SnapshotFetch::Pull::SendAsk(Chunk& chunk) {
   chunk.state = State::kAsked;
   chunk.asked = env->executor().Now();
   if (!asked_at) asked_at = chunk.asked;
-  const SnapshotRead read{info.id, info.files[chunk.file].name, chunk.offset, chunk.size, lane()};
+  const SnapshotRead read{info.id, info.files[chunk.file].name, chunk.offset, chunk.size,
+                          priority()};
   const std::uint64_t timeout_ms = PatienceMs(chunk.size, chunk_wait);
   env->Call(from.node, Channel::kBulk, {Method::kSnapshotRead, group, timeout_ms, Encode(read)},
             [pull = shared_from_this(), number = chunk.number,

@@ -48,7 +48,7 @@ void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need, std::uint64
     SOMETIMES(snapshot_source_changed);
     DropFetch(false);
   }
-  if (fetch_ || pace_ == FetchPace::kHeld || context_.Now() < next_fetch_) return;
+  if (fetch_ || pace_.paused() || context_.Now() < next_fetch_) return;
   next_fetch_ = context_.Now() + kFetchRetry;
   fetch_ = std::make_unique<SnapshotFetch>(
       context_.env(), disk_, context_.key(),
@@ -68,10 +68,10 @@ void SnapshotReceiver::SetPace(FetchPace pace) {
 
 // A target is not told when its move ends, and a voter must always keep up.
 void SnapshotReceiver::ExpireHold() {
-  if (pace_ != FetchPace::kHeld) return;
+  if (!pace_.paused()) return;
   if (context_.Now() < hold_ends_ && !replica_.config().IsVoter(context_.key().replica)) return;
   SOMETIMES(snapshot_hold_ended_by_itself);
-  SetPace(FetchPace::kUsual);
+  SetPace(FetchPace{});
 }
 
 // An unresponsive source is abandoned as soon as another member offers to serve. Waiting for the

@@ -37,7 +37,7 @@ class SnapshotReceiver {
 
   // The replica repeats this for as long as it needs a snapshot, which drives the retries.
   void OnNeeded(const consensus::SnapshotNeed& need, std::uint64_t own_bytes);
-  // FetchPace::kHeld expires unless it is set again.
+  // A pause expires unless it is set again.
   void SetPace(FetchPace pace);
   void SetReservation(std::shared_ptr<SpacePromise> space) { reservation_ = std::move(space); }
   void Close();
@@ -70,7 +70,7 @@ class SnapshotReceiver {
   int referral_failures_ = 0;      // failed sources that another member referred to
   std::uint64_t shard_bytes_ = 0;  // the largest estimate so far
   Instant next_fetch_;
-  FetchPace pace_ = FetchPace::kUsual;
+  FetchPace pace_;
   Instant hold_ends_;
   std::optional<Slot> needed_after_;
   Instant failing_since_ = kNever;

@@ -141,7 +141,7 @@ std::optional<OperationResult> RequestDispatcher::TryRead(const std::string& key
 void RequestDispatcher::ReportOtherClients(RpcReply& reply) {
   reply = [this, inner = std::move(reply)](RpcResponse response) {
     const bool active =
-        response.code == Errc::kOk && node_.foreground.IsRecent(worker_.executor().Now());
+        response.code == Errc::kOk && node_.non_bulk_clients.IsActive(worker_.executor().Now());
     response.info->others_active = active;
     inner(std::move(response));
   };

@@ -18,10 +18,9 @@ bool RequestMetrics::CountRequest(Method method, Instant arrived) {
                      method == Method::kScan || method == Method::kScanShards ||
                      method == Method::kReadBatch;
   if (!reads && method != Method::kWrite) return false;
-  worker_.purge_budget().OnClientRequest(arrived);
   SampleDelay(arrived);
   const bool scans = method == Method::kScan || method == Method::kScanShards;  // as bulk work does
-  if (reads && !scans) node_.foreground.Note(arrived);
+  if (reads) worker_.OnClientRequest(arrived, /*bulk=*/scans);  // writes count when applied
   std::uint64_t& asked = reads ? worker_.times().reads_asked : worker_.times().writes_asked;
   ++asked;
   return asked <= kAllTimed || asked % kSampled == 0;

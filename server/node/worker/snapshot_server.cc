@@ -105,16 +105,16 @@ void SnapshotServer::OnFrozen(OpenSnapshot snapshot, SnapshotInfo info, bool chu
                               RpcReply reply) {
   std::uint64_t bytes = 0;
   for (const store::SnapshotFile& file : info.files) bytes += file.bytes;
-  const Lane lane = info.reader_votes ? Lane::kVoter : Lane::kUsual;
+  const IoPriority priority = info.reader_votes ? IoPriority::kUrgent : IoPriority::kNormal;
   MoveGate& gate = env.move_gate(*snapshot.disk);
   const bool small =
       !chunks && info.directory.empty() && bytes <= env.config().inline_snapshot_bytes;
-  if (!small || !gate.Take(env.executor().Now(), bytes, lane, Duration::zero())) {
+  if (!small || !gate.Take(env.executor().Now(), bytes, priority, Duration::zero())) {
     return Keep(std::move(snapshot), std::move(info), env, reply);
   }
   SOMETIMES(snapshot_went_with_the_answer);
   store::Disk* disk = snapshot.disk;
-  disk->RunPaced(PriorityOf(lane), [source = std::move(snapshot.source), executor = &env.executor(),
+  disk->RunPaced(priority, [source = std::move(snapshot.source), executor = &env.executor(),
                                     info = std::move(info), reply = std::move(reply)]() mutable {
     auto response = std::make_shared<RpcResponse>(ReadAll(*source, std::move(info)));
     source.reset();
@@ -158,8 +158,8 @@ void SnapshotServer::Read(const SnapshotRead& read, HostEnv& env, RpcReply reply
   if (read.size > kMaxChunk) return reply(Refuse(Errc::kTooLarge));
   Executor& executor = env.executor();
   open->second.last_used = executor.Now();
-  const auto wait =
-      env.move_gate(*open->second.disk).Take(executor.Now(), read.size, read.lane, kLongestWait);
+  const auto wait = env.move_gate(*open->second.disk)
+                        .Take(executor.Now(), read.size, read.priority, kLongestWait);
   if (!wait) {
     SOMETIMES(snapshot_source_is_busy);
     return reply(Refuse(Error(Errc::kBusy, "the source disk is at its transfer rate limit")));
@@ -177,7 +177,7 @@ void SnapshotServer::ReadNow(const SnapshotRead& read, Executor& executor, RpcRe
     auto response = std::make_shared<RpcResponse>(ReadChunk(*source, read));
     executor.Post([response, reply] { reply(std::move(*response)); });
   };
-  open->second.disk->RunPaced(PriorityOf(read.lane), std::move(job));
+  open->second.disk->RunPaced(read.priority, std::move(job));
 }
 
 // ---- for backups ----
@@ -193,7 +193,8 @@ bool SnapshotServer::MayLend(ShardHost& host, HostEnv& env) {
   if (fenced) return lent < kMostLent && lending_ < kMostFencedFreezes;
   MoveGate& gate = env.move_gate(host.disk());
   return lent + lending_ < kMostLent &&
-         gate.Take(env.executor().Now(), gate.ChunkBytes(Lane::kUsual), Lane::kUsual, kLongestWait);
+         gate.Take(env.executor().Now(), gate.ChunkBytes(IoPriority::kNormal), IoPriority::kNormal,
+                   kLongestWait);
 }
 
 void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env, RpcReply reply) {
@@ -259,8 +260,8 @@ void SnapshotServer::ReadLent(const BackupRead& read, HostEnv& env, RpcReply rep
     return reply({});
   }
   const std::uint32_t size =
-      open == open_.end() ? 0 : env.move_gate(*open->second.disk).ChunkBytes(Lane::kUsual);
-  Read({read.id, read.file, read.offset, size, Lane::kUsual}, env, std::move(reply));
+      open == open_.end() ? 0 : env.move_gate(*open->second.disk).ChunkBytes(IoPriority::kNormal);
+  Read({read.id, read.file, read.offset, size, IoPriority::kNormal}, env, std::move(reply));
 }
 
 void SnapshotServer::DropReplica(ReplicaKey key) {

@@ -165,16 +165,16 @@ TEST_F(MoveDriverTest, AMoveThatIsPausedHoldsItsTargetUntilTheSealIsChosen) {
   const ReplicaId target = world_.Move(id).target.replica;
   driver_.Start();
   world_.clock().RunUntil([&] { return world_.Move(id).stage == Stage::kCatchUp; });
-  EXPECT_EQ(world_.paces[target], FetchPace::kUsual);
+  EXPECT_EQ(world_.paces[target], FetchPace{});
   world_.Apply(rebalance::PauseMove{id, true, "a test"});
   world_.clock().RunFor(1s);
-  EXPECT_EQ(world_.paces[target], FetchPace::kHeld);
+  EXPECT_EQ(world_.paces[target], FetchPace::Paused());
   world_.Apply(rebalance::PauseMove{id, false, "a test"});
   world_.clock().RunUntil([&] { return world_.shard(kShard).config.epoch == Epoch{3}; });
   world_.Apply(rebalance::PauseMove{id, true, "a test"});
   Run(id);
   EXPECT_EQ(world_.Move(id).stage, Stage::kDone);
-  EXPECT_EQ(world_.paces[target], FetchPace::kUrgent);
+  EXPECT_EQ(world_.paces[target], FetchPace{IoPriority::kHigh});
 }
 
 TEST_F(MoveDriverTest, Scenario21_DifferentDigestsRollTheMoveBack) {

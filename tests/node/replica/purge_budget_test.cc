@@ -16,12 +16,13 @@ class PurgeBudgetTest : public ::testing::Test {
     std::vector<PurgePacer> pacers(shards, PurgePacer(budget_));
     std::vector<std::size_t> removed(shards);
     for (Instant now = Instant{} + 1h; now < Instant{} + 1h + 10s; now = now + 1ms) {
-      if (clients) budget_.OnClientRequest(now);
+      if (clients) clients_.OnRequest(now);
       for (std::size_t i = 0; i < shards; ++i) removed[i] += pacers[i].LimitFor(puts_with_ttl, now);
     }
     return removed;
   }
-  PurgeBudget budget_;
+  ClientActivity clients_;
+  PurgeBudget budget_{clients_};
 };
 
 TEST_F(PurgeBudgetTest, WithoutClientsEveryShardRemovesAtFullSpeed) {

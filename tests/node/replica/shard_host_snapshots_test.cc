@@ -272,23 +272,23 @@ TEST_F(ShardHostSnapshotsTest, ASourceThatWentSilentIsLeftForAnother) {
 // A paused move (Method::kReplicaStatus tells its target).
 TEST_F(ShardHostSnapshotsTest, WhileItIsHeldAReplicaTakesNoRows) {
   HostNode& target = LearnerTakesASnapshot();
-  target.host->SetFetchPace(FetchPace::kHeld);
+  target.host->SetFetchPace(FetchPace::Paused());
   cluster_.executor().RunFor(100ms);
   const std::uint64_t done = target.host->Describe().snapshot_bytes_done;
   for (int second = 0; second < 200; ++second) {
-    target.host->SetFetchPace(FetchPace::kHeld);
+    target.host->SetFetchPace(FetchPace::Paused());
     cluster_.executor().RunFor(1s);
   }
   EXPECT_EQ(target.host->Describe().snapshot_bytes_done, done);
   EXPECT_FALSE(target.host->Describe().has_snapshot);
-  target.host->SetFetchPace(FetchPace::kUsual);
+  target.host->SetFetchPace(FetchPace{});
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }));
   EXPECT_EQ(Source().snapshots_opened, 1) << "what had come did not come again";
 }
 
 TEST_F(ShardHostSnapshotsTest, AHoldThatNobodyRepeatsEnds) {
   HostNode& target = LearnerTakesASnapshot();
-  target.host->SetFetchPace(FetchPace::kHeld);
+  target.host->SetFetchPace(FetchPace::Paused());
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }, 60s));
 }
 
@@ -326,7 +326,7 @@ TEST_F(ShardHostSnapshotsTest, TheRowsOfAVoterWaitForNoMove) {
   Open(0);
   for (auto& [id, node] : cluster_.nodes()) {
     node->gate().SetRate(1);
-    node->gate().Take(cluster_.executor().Now(), 1000, Lane::kUsual, Duration::max());
+    node->gate().Take(cluster_.executor().Now(), 1000, IoPriority::kNormal, Duration::max());
   }
   HostNode& lagging = VoterTakesASnapshot();
   ASSERT_TRUE(
@@ -336,7 +336,7 @@ TEST_F(ShardHostSnapshotsTest, TheRowsOfAVoterWaitForNoMove) {
 TEST_F(ShardHostSnapshotsTest, AVoterThatTakesRowsIsNotHeld) {
   Open(0);
   HostNode& lagging = VoterTakesASnapshot();
-  lagging.host->SetFetchPace(FetchPace::kHeld);
+  lagging.host->SetFetchPace(FetchPace::Paused());
   ASSERT_TRUE(
       cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(lagging.node().value); }, 5s));
 }
@@ -347,7 +347,7 @@ TEST_F(ShardHostSnapshotsTest, ASourceWhoseDiskCarriesEnoughIsAskedAgain) {
   HostNode& source = Source();
   const std::uint64_t bytes = source.host->facts().data_bytes;
   source.gate().SetRate(bytes / 5);
-  source.gate().Take(cluster_.executor().Now(), bytes, Lane::kUsual,
+  source.gate().Take(cluster_.executor().Now(), bytes, IoPriority::kNormal,
                    Duration::max());  // five seconds
   cluster_.AddLearner(4);
   cluster_.executor().RunFor(3s);
@@ -489,7 +489,7 @@ TEST_F(ShardHostSnapshotsTest, SmallRowsWaitForTheirTurnLikeOthers) {
   Open(0);
   Put(300);
   Source().gate().SetRate(4096);
-  Source().gate().Take(cluster_.executor().Now(), 4096, Lane::kUsual, Duration::max());
+  Source().gate().Take(cluster_.executor().Now(), 4096, IoPriority::kNormal, Duration::max());
   cluster_.AddLearner(4);
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }, 600s));
   EXPECT_GT(Source().snapshots_read, 0) << "in chunks";

@@ -53,10 +53,9 @@ class HostEnv {
     return state_.space_ledgers.at(&disk);
   }
   ReadDoor* read_door(ShardId shard) { return state_.read_doors.Find(shard); }  // or null
-  // A replica has applied a write that bulk work yields to.
-  void OnForegroundWrite(Instant now) {
-    state_.foreground.Note(now);
-    purge_budget_.OnClientRequest(now);
+  void OnClientRequest(Instant now, bool bulk) {
+    state_.clients->OnRequest(now);
+    if (!bulk) state_.non_bulk_clients.OnRequest(now);
   }
 
   // ---- of the worker ----
@@ -72,7 +71,7 @@ class HostEnv {
   NodeResources& state_;
   Executor& executor_;
   ClusterClock cluster_clock_;
-  PurgeBudget purge_budget_;
+  PurgeBudget purge_budget_{*state_.clients};
   FlushScheduler flush_scheduler_;
   HostTimes times_;
   SlowLog slow_log_;

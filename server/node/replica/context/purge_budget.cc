@@ -20,7 +20,7 @@ constexpr double kMaxGrant = 256;
 }  // namespace
 
 PurgeBudget::Grant PurgeBudget::Take(Instant now) {
-  if (now >= busy_until_) return {store::kPurgedKeysPerSlot, kUsualPurgePause};
+  if (!clients_.IsActive(now)) return {store::kPurgedKeysPerSlot, kUsualPurgePause};
   const std::chrono::duration<double> elapsed = now - std::exchange(refilled_at_, now);
   keys_ = std::min(keys_ + elapsed.count() * kKeysPerSecond, kFullPurge);
   const double granted = std::clamp(keys_, kMinGrant, kMaxGrant);

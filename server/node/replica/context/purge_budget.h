@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "kv/base/client_activity.h"
 #include "kv/base/time.h"
 
 namespace decree::node {
@@ -20,11 +21,12 @@ class PurgeBudget {
     Duration pause{};  // before the shard asks again
   };
 
-  void OnClientRequest(Instant now) { busy_until_ = now + 100ms; }
+  explicit PurgeBudget(const ClientActivity& clients) : clients_(clients) {}
+
   Grant Take(Instant now);
 
  private:
-  Instant busy_until_;
+  const ClientActivity& clients_;
   Instant refilled_at_;
   double keys_ = 0;
 };

@@ -152,7 +152,7 @@ bool LogArchive::Answer(const consensus::Member& to, const consensus::Learned& r
     answers_.push_back({to, std::move(answer)});
     loop_.Mark();
   });
-  disk_.RunPaced(store::IoPriority::kHigh,
+  disk_.RunPaced(IoPriority::kHigh,
                  [page = *page, done = std::move(done)]() mutable { done(ReadPage(page)); });
   return true;
 }

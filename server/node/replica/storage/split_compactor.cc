@@ -28,7 +28,9 @@ void SplitCompactor::Advance() {
     const std::weak_ptr<const void> earlier_views = std::exchange(pin_, std::make_shared<char>());
     NarrowFilter(range, earlier_views);
   }
-  if (kv_->compacted_depth() < filter_depth_ && !std::exchange(compacting_, true)) Compact();
+  if (kv_->compacted_depth() < filter_depth_ && !std::exchange(compacting_, true)) {
+    CompactAfterMoves(context_.Now(), context_.Now());
+  }
 }
 
 // Without the flush, a restart would replay slots from before the Split over missing rows.
@@ -55,6 +57,21 @@ void SplitCompactor::SetFilter(const ShardRange& range) {
   Advance();
 }
 
+// A split is often followed by another, or by a move that takes this replica away, and either would
+// waste the compaction. The wait grows with the size, as the waste would.
+void SplitCompactor::CompactAfterMoves(Instant due, Instant moved) {
+  constexpr Duration kGracePerByte = 30ns;
+  constexpr std::uint64_t kMaxGraceBytes = 100'000'000;
+  constexpr int kMaxGraces = 60;  // a move may be paused for ever
+  const Duration grace = kGracePerByte * std::min(kv_->facts().data_bytes, kMaxGraceBytes);
+  const Instant now = context_.Now();
+  if (replica_.config().open_move) moved = now;
+  if (now >= std::min(moved + grace, due + kMaxGraces * grace)) return Compact();
+  context_.env().executor().RunAt(
+      now + std::min(grace, kPinPollInterval),
+      context_.Guard([this, due, moved] { CompactAfterMoves(due, moved); }));
+}
+
 void SplitCompactor::Compact() {
   engine_.RunCompactionFilter(context_.OnWorker(
       [this, depth = filter_depth_](const Status& status) { OnCompacted(depth, status); }));
@@ -63,7 +80,9 @@ void SplitCompactor::Compact() {
 void SplitCompactor::OnCompacted(Depth depth, const Status& status) {
   DECREE_CHECK(compacting_ && depth <= filter_depth_);
   if (DECREE_BUG_COMPACTION_COVERS_NEXT_SPLIT) depth = filter_depth_;
-  if (store::WouldBlock(status) && depth < filter_depth_) return Compact();
+  if (store::WouldBlock(status) && depth < filter_depth_) {
+    return CompactAfterMoves(context_.Now(), context_.Now());
+  }
   const Status noted = status ? kv_->SetCompactedDepth(depth) : status;
   if (!noted) return RetryOrFail(noted.error(), [this] { Compact(); });
   SOMETIMES(foreign_rows_compacted);

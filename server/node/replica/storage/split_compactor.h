@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "consensus/replica.h"
 #include "kv/engine/engine.h"
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/replica_context.h"
@@ -13,9 +14,9 @@ namespace decree::node {
 class SplitCompactor {
  public:
   // `kv` is null in the placement group.
-  SplitCompactor(const ReplicaContext& context, HostLoop& loop, store::Engine& engine,
-                 store::KvMachine* kv)
-      : context_(context), loop_(loop), engine_(engine), kv_(kv) {}
+  SplitCompactor(const ReplicaContext& context, HostLoop& loop, const consensus::Replica& replica,
+                 store::Engine& engine, store::KvMachine* kv)
+      : context_(context), loop_(loop), replica_(replica), engine_(engine), kv_(kv) {}
 
   // Call after the replica has opened and whenever it has applied slots.
   void Advance();
@@ -28,12 +29,14 @@ class SplitCompactor {
  private:
   void NarrowFilter(const ShardRange& range, const std::weak_ptr<const void>& earlier_views);
   void SetFilter(const ShardRange& range);
+  void CompactAfterMoves(Instant due, Instant moved);
   void Compact();
   void OnCompacted(Depth depth, const Status& status);
   void RetryOrFail(const Error& error, Task retry);
 
   const ReplicaContext& context_;
   HostLoop& loop_;
+  const consensus::Replica& replica_;
   store::Engine& engine_;
   store::KvMachine* const kv_;
 

@@ -1,5 +1,4 @@
-// What whole nodes tell a bulk writer about other clients.
-#include "server/node/common/foreground_activity.h"
+#include "kv/base/client_activity.h"
 
 #include "kv/api/bulk.h"
 #include "tests/node/node_world.h"
@@ -7,7 +6,19 @@
 namespace decree::node {
 namespace {
 
-TEST(ForegroundActivityTest, OnlyBulkWritesLearnOfOthersAndOnlyOfRecentForegroundRequests) {
+TEST(ClientActivityTest, OneRequestCountsBrieflyAndASteadyLoadThroughAStall) {
+  ClientActivity clients;
+  const Instant now = Instant() + 1h;
+  EXPECT_FALSE(clients.IsActive(now));
+  clients.OnRequest(now);
+  EXPECT_TRUE(clients.IsActive(now + 99ms));
+  EXPECT_FALSE(clients.IsActive(now + 100ms));
+  for (int i = 0; i < 1000; ++i) clients.OnRequest(now);
+  EXPECT_TRUE(clients.IsActive(now + 900ms));
+  EXPECT_FALSE(clients.IsActive(now + 1s));
+}
+
+TEST(ClientActivityTest, OnlyBulkWritesLearnOfOthersAndOnlyOfRecentForegroundRequests) {
   NodeWorld world;
   WorldNode& node = world.Add("a:1");
   node.config.shards = 1;
@@ -22,7 +33,7 @@ TEST(ForegroundActivityTest, OnlyBulkWritesLearnOfOthersAndOnlyOfRecentForegroun
   ASSERT_EQ(world.Put(node, "k", "v").code, Errc::kOk);
   EXPECT_TRUE(told());
   EXPECT_FALSE(told(0)) << "an ordinary write";
-  world.clock().RunFor(ForegroundActivity::kMemory);
+  world.clock().RunFor(ClientActivity::kMaxMemory);
   EXPECT_FALSE(told());
   EXPECT_FALSE(told()) << "bulk writes do not count";
   ASSERT_EQ(world.Get(node, "k").code, Errc::kOk);
