@@ -27,7 +27,7 @@ T OrThrow(Result<T>&& result) {
 
 // The options that all benchmarks have.
 struct BenchArgs {
-  std::uint32_t nodes = 3;  // of a local cluster
+  std::uint32_t nodes = 3;    // of a local cluster
   std::uint32_t shards = 64;  // or kAutoShards
   std::uint64_t keys = 50'000;
   std::size_t value_bytes = 256;

@@ -161,7 +161,7 @@ class RocksEngineTest : public testing::Test {
     shared_->tables().SetLimit(static_cast<std::size_t>(tables));
     database_ = *OpenRocksDatabase(dir_.Sub("rows"), true, shared_);
     EXPECT_TRUE(
-        database_->db().SetOptions({{"level0_file_num_compaction_trigger", "100000"}}).ok());
+        database_->db().SetOptions({{"disable_auto_compactions", "true"}}).ok());
     return std::make_unique<RocksEngine>(database_, EnginePools{pool_}, dir_.Sub("staging"));
   }
   static void AddTables(RocksEngine& engine, int tables) {

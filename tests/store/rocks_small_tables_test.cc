@@ -147,11 +147,12 @@ TEST_F(RocksSmallTablesTest, EarlyFlushesLeaveTheCompactionToTheNextRegularOne) 
 TEST_F(RocksSmallTablesTest, TheFlushesOfSplitsStartNoCompactionOfALargeDatabase) {
   for (std::uint64_t key = kKeys; key < 30 * kKeys; ++key) Put(key);
   ASSERT_TRUE(database->Compact());
-  for (int split = 0; split < 4; ++split) {
-    FlushLargeTables(1, /*for_checkpoint=*/true);
-    FlushLargeTables(2, /*for_checkpoint=*/false);
+  for (int flush = 0; flush < 6; ++flush) {  // of two splits, and too large to be merged
+    for (std::uint64_t key = 0; key < kKeys + kKeys / 10; ++key) Put(key);
+    ASSERT_TRUE(database->Flush(/*for_checkpoint=*/flush % 3 == 0));
   }
-  EXPECT_GE(TablesOf(0).size(), 6U);
+  FlushLargeTables(0, /*for_checkpoint=*/false);
+  EXPECT_EQ(TablesOf(0).size(), 6U);
   FlushLargeTables(1, /*for_checkpoint=*/false);
   EXPECT_EQ(TablesOf(0).size(), 0U);
   EXPECT_TRUE(MatchesModel());

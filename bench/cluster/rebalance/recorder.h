@@ -43,7 +43,7 @@ class Recorder {
   Dataset data_;
   std::unique_ptr<HttpPool> http_;
   std::size_t in_flight_ = args_.in_flight;  // for all nodes
-  double began_ms_ = 0;  // since 1970
+  double began_ms_ = 0;                      // since 1970
   std::string interval_ = "warm_up";
   std::set<std::string> noted_moves_;
   std::map<std::string, std::string> node_states_;

@@ -23,8 +23,8 @@ struct RebalanceArgs : BenchArgs {
   bool closed_loop = false;
   std::size_t in_flight = 64;
   bool per_node = false;  // `in_flight` counts for each node that serves requests
-  double share = 0.5;  // of the peak throughput, for an open loop
-  double rate = 0;     // instead of a share
+  double share = 0.5;     // of the peak throughput, for an open loop
+  double rate = 0;        // instead of a share
   std::uint32_t moves = 20;
   std::uint32_t grow = 1;
   bool together = false;  // the new nodes join at once

@@ -88,6 +88,7 @@ TEST_F(WatchScenarioTest, EachWatcherGetsOnlyItsLaterKeysFromMoreThan64Shards) {
 TEST_F(WatchScenarioTest, IdleWatchersCauseNoRequests) {
   Form(3, {.network = {.ordered = true}, .shards = 16});  // reordered calls restart a subscription
   const auto events_in_a_minute = [this] {
+    world_.RunFor(20 * kSeconds);  // a new watch wakes the shards, whose heartbeats would count
     const std::uint64_t before = world_.events();
     world_.RunFor(60 * kSeconds);
     return world_.events() - before;
