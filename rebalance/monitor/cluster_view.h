@@ -77,7 +77,7 @@ struct ClusterView {
   std::map<NodeId, NodeHealth> health;        // missing: healthy
   std::map<NodeId, double> node_loads;        // from 0 to 1, steady; missing: unknown
   std::map<NodeId, double> node_speeds;  // up to 1; empty until some node has been a bottleneck
-  // Over the last 20 seconds. Empty once no load has changed for a long time.
+  // Over the last 20 seconds. Less extreme once no load has changed for a long time.
   std::map<NodeId, std::vector<double>> worker_loads;
   std::map<std::pair<NodeId, NodeId>, Duration> round_trips;  // as the first one has measured it
   WallMs time_ms = 0;              // replicated time; 0: unknown, and no shard rests
