@@ -24,7 +24,7 @@ constexpr double kGrowthPerSample = 0.001;
 
 // Of awaited work that only computes. Even beside saturated workers it gets a larger share, because
 // they are slower until it has ended.
-constexpr double kWeightBesideIdle = 0.1;
+constexpr double kWeightBesideIdle = 0.3;
 constexpr double kWeightBesideSaturated = 0.4;
 
 }  // namespace

@@ -96,7 +96,7 @@ TEST_F(IoPaceTest, OnlyComputingGainsFromIdleWorkers) {
   pace_.OnWorkerLoad(0.1);
   EXPECT_NEAR(Run(5s, 10), IoPace::kMinShare, 0.005);
   computes_ = true;
-  EXPECT_GT(Run(5s, 10), 3.5 * IoPace::kMinShare);
+  EXPECT_GT(Run(5s, 10), 3 * IoPace::kMinShare);
   pace_.OnWorkerLoad(1);
   EXPECT_LT(Run(5s, 10), 3 * IoPace::kMinShare);
 }
