@@ -6,7 +6,9 @@
 namespace decree::rebalance {
 namespace {
 
-constexpr double kCompressionBand = 0.25;
+// A figure is kept within a wider band than it is adopted in, or noise would tip it hours later.
+constexpr double kAdoptionBand = 0.2;
+constexpr double kCompressionBand = 0.3;
 constexpr double kShrinkBand = 0.15;
 // The files of a smaller shard are mostly overhead.
 constexpr std::uint64_t kMinMeasuredBytes = std::uint64_t{256} << 10;
@@ -52,8 +54,8 @@ void ShardEstimates::Estimate(ShardId shard, std::span<const ReplicaReport* cons
   if (const auto measured = MeasureCompression(voters); measured && !has_foreign_rows) {
     // Shards with the same kind of data should get the same figure.
     const double expected = compression.value_or(mean_compression_);
-    compression =
-        std::abs(*measured - expected) > kCompressionBand * expected ? *measured : expected;
+    const double band = compression ? kCompressionBand : kAdoptionBand;
+    compression = std::abs(*measured - expected) > band * expected ? *measured : expected;
   }
   load.compression_known = compression.has_value();
   load.compression = compression.value_or(mean_compression_);

@@ -12,6 +12,7 @@ namespace {
 constexpr double kByteNoise = 32 << 20;
 constexpr double kOpsNoise = 100;
 constexpr double kLoadThresholds = 4;  // rates fluctuate more than sizes
+constexpr double kLightLoad = 0.5;
 
 bool IsOfNodes(Metric metric) {
   return metric == Metric::kLoad || metric == Metric::kRate || metric == Metric::kLeaderCount;
@@ -192,7 +193,6 @@ bool Goals::NeedsRelief(DiskIndex from, DiskIndex to) const {
 
 // A node that was found to be weak gets no replicas back for a quiet hour.
 bool Goals::IsFarFromSaturation(const Shift& shift) const {
-  constexpr double kLightLoad = 0.5;  // of both nodes together
   return BusyShare(shift.from).value_or(1) + BusyShare(shift.to).value_or(1) < kLightLoad &&
          layout_.view().SpeedOf(layout_.disks()[shift.to].node) >=
              layout_.view().SpeedOf(layout_.disks()[shift.from].node);
@@ -211,6 +211,10 @@ bool Goals::Improves(Metric metric, DiskIndex from, DiskIndex to, double amount)
       // One hot shard puts all other nodes below the mean, which is no reason for them to trade.
       if (source.value <= source.fair) return false;
       margin = source.slack / 4;
+      // Speeds may not be known yet, so the target could be the weaker node.
+      if (spread.Above(to, amount) &&
+          BusyShare(to) > std::max(kLightLoad, BusyShare(from).value_or(1)))
+        return false;
       if (mode_ == Mode::kTransfers) break;
       if ((amount < margin && !IsOverloadedByReplicas(from)) || spread.Above(to, amount))
         return false;
@@ -242,6 +246,7 @@ std::array<Goals::Shift, 2> Goals::ShiftsOf(Metric metric, const PlanStep& step)
 
 double Goals::Harm(Metric metric, PlanSteps steps) const {
   DECREE_CHECK(steps.size() <= 2);
+  const bool only_near_saturation = metric == Metric::kLoad && mode_ == Mode::kMoves;
   std::array<std::pair<DiskIndex, double>, 8> changes{};
   std::size_t bins = 0;
   const auto add = [&](DiskIndex bin, double amount) {
@@ -253,7 +258,7 @@ double Goals::Harm(Metric metric, PlanSteps steps) const {
   for (const PlanStep& step : steps) {
     for (const Shift& shift : ShiftsOf(metric, step)) {
       if (shift.from == shift.to || shift.amount == 0) continue;
-      if (metric == Metric::kLoad && mode_ == Mode::kMoves && IsFarFromSaturation(shift)) continue;
+      if (only_near_saturation && IsFarFromSaturation(shift)) continue;
       add(shift.from, -shift.amount);
       add(shift.to, shift.amount);
     }
@@ -262,6 +267,8 @@ double Goals::Harm(Metric metric, PlanSteps steps) const {
   double rounding = 0;
   for (const auto& [bin, amount] : std::span(changes).first(bins)) {
     const double change = Of(metric).CostChange(bin, amount);
+    // Such a node may have taken its excess at no cost, so losing it must not pay for any harm.
+    if (only_near_saturation && change < 0 && BusyShare(bin).value_or(1) < kLightLoad) continue;
     total += change;
     rounding += std::abs(change) * 1e-12;
   }

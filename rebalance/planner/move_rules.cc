@@ -85,13 +85,17 @@ bool MoveRules::ChooseLeader(PlanStep& step, const Copy& moving) const {
   return found || !Preferred(shard, moving.node);
 }
 
+bool MoveRules::UndoesRecentMove(const PlanStep& step) const {
+  const auto left = recently_left_.find(step.shard->id);
+  return left != recently_left_.end() && left->second == layout_.disks()[step.to].id;
+}
+
 bool MoveRules::CouldLeadAfter(const PlanStep& step) const {
   const ShardLayout& shard = *step.shard;
   const Copy& copy = shard.copies.at(shard.CopyOn(step.from));
   const DiskLoad& target = layout_.disks()[step.to];
   // Loads change faster than replicas can move, so none goes back soon for that reason.
-  const auto left = recently_left_.find(shard.id);
-  if (left != recently_left_.end() && left->second == target.id) return false;
+  if (UndoesRecentMove(step)) return false;
   // In another zone that has a replica, it could lose its vote to a learner.
   const bool may_lose_vote = target.zone_id != layout_.disks()[step.from].zone_id &&
                              layout_.Collisions(shard, &copy, target).all > 0 &&

@@ -34,6 +34,7 @@ class MoveRules {
   bool CouldLeadAfter(const PlanStep& step) const;
   // The rule's name as in RejectedMove, and a sentence.
   std::pair<std::string, std::string> Explain(MoveObstacle obstacle, const PlanStep& step) const;
+  bool UndoesRecentMove(const PlanStep& step) const;
 
  private:
   bool MustBeVacated(const ShardLayout& shard, const Copy& copy, NodeId node) const;

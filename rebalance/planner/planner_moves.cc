@@ -27,7 +27,7 @@ constexpr std::size_t kEnoughCandidates = 16;
 // The cheapest first.
 enum class Remedy : std::uint8_t {
   kMove,
-  kRetry,      // a move to a disk to which the shard's last moves were rolled back
+  kRetry,      // a move to a disk at which the shard's last moves failed, or that it just left
   kLaterMove,  // a move into room that other moves are about to free
   kSwap,
 };
@@ -79,7 +79,7 @@ class MoveSearch {
              std::ranges::count(plan_.transfers, TransferCause::kLoad, &PlannedTransfer::cause) ==
                  0;
     }
-    if (remedy == Remedy::kRetry) return layout_.AnyFailed();
+    if (remedy == Remedy::kRetry) return layout_.AnyFailed() || metric == Metric::kSpace;
     if (remedy == Remedy::kLaterMove) return metric == Metric::kSpace;
     return remedy == Remedy::kMove || metric != Metric::kReplicas;
   }
@@ -209,8 +209,10 @@ class MoveSearch {
     std::size_t candidates = 0;
     const bool leaders = MovesLeaders(metric, from);
     const auto consider = [&](PlanStep step) {
-      const bool failed = step.shard->FailedAt(Disk(step.to).id);
-      if (room == Room::kNow && failed != (remedy == Remedy::kRetry)) return;
+      // The first half of a swap must not take back the room that it made for the second.
+      const bool retries = step.shard->FailedAt(Disk(step.to).id) ||
+                           (metric == Metric::kSpace && rules_.UndoesRecentMove(step));
+      if (room == Room::kNow && retries != (remedy == Remedy::kRetry)) return;
       if (!Allowed(metric, step, room)) return;
       if (leaders) {
         if (Disk(step.from).first == to || !rules_.CouldLeadAfter(step)) return;

@@ -33,9 +33,17 @@ TEST(GeneratedClusterTest, ClustersSettleWellAndStaySo) {
 }
 
 TEST(GeneratedClusterTest, LoadsNearAThresholdMoveNothingLateOrInCircles) {
-  for (const std::uint64_t seed : {89, 361, 1833, 3131}) {
+  for (const std::uint64_t seed : {89, 361, 1833, 3131, 4387, 6450}) {
     EXPECT_EQ(RunGeneratedCluster(seed, 5min).fault.value_or(""), "") << seed;
   }
+}
+
+TEST(GeneratedClusterTest, ASwapEndsAlthoughItsSecondHalfOnceFailed) {
+  EXPECT_EQ(RunGeneratedCluster(6758, 5min).fault.value_or(""), "");
+}
+
+TEST(GeneratedClusterTest, NoisyFileSizesMoveNothingLate) {
+  EXPECT_EQ(RunGeneratedCluster(7804, 5min).fault.value_or(""), "");
 }
 
 TEST(GeneratedClusterTest, AJoinOrDrainMovesLittleMoreThanItMust) {
