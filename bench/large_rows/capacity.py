@@ -145,7 +145,7 @@ def auto_saturated(subject: Subject) -> Iterator[Figure]:
         _allow_splits(auto)
         loads = [stack.enter_context(contextlib.closing(_load_nodes(subject, cluster.nodes)))
                  for cluster in (auto, fixed)]
-        for periods in (24, 3):
+        for periods in (24, 6):
             time.sleep(periods * period_s)
             for load in loads:
                 load.next_interval()

@@ -1,7 +1,6 @@
 #include "kv/fs/io_pace.h"
 
 #include <algorithm>
-#include <cmath>
 
 #include "kv/base/check.h"
 
@@ -22,10 +21,9 @@ constexpr double kMedianStep = 1.0 / 256;
 constexpr double kShrinkPerDelayed = 0.9;
 constexpr double kGrowthPerSample = 0.001;
 
-// Of awaited work that only computes. Even beside saturated workers it gets a larger share, because
-// they are slower until it has ended.
-constexpr double kWeightBesideIdle = 0.3;
-constexpr double kWeightBesideSaturated = 0.4;
+// Of awaited work that only computes. With less, it would hardly pause even at the smallest share.
+constexpr double kComputingWeight = 1.0 / 3;
+constexpr double kSaturatedLoad = 0.7;
 
 }  // namespace
 
@@ -61,7 +59,10 @@ Instant IoPace::EndSlice(Instant began, Instant now, IoPriority priority, double
   DECREE_CHECK(began <= now && weight >= 1);
   if (priority == IoPriority::kUrgent || IsIdle(now)) return now;
   const Duration charged = std::min(now - began, kMaxChargedSlice);
-  if (computed) weight *= std::lerp(kWeightBesideIdle, kWeightBesideSaturated, worker_load_);
+  if (computed) weight *= kComputingWeight;
+  // Saturated workers lose this CPU time sooner or later, and are slower until the work has ended.
+  // It must not wait behind the flushes that they cause.
+  if (computed && worker_load_ >= kSaturatedLoad) priority = IoPriority::kHigh;
   const auto cost = std::chrono::duration_cast<Duration>(weight * charged / ShareOf(priority, now));
   Instant& free_at = free_at_.at(static_cast<std::size_t>(priority));
   free_at = std::max(free_at, now - charged) + cost;

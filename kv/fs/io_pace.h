@@ -50,7 +50,7 @@ class IoPace {
   double median_sync_ns_ = 0;
   Window window_;
   std::shared_ptr<const ClientActivity> clients_;
-  double worker_load_ = 1;
+  double worker_load_ = 0;
   std::array<Instant, 2> free_at_{};  // for kNormal and kHigh
 };
 

@@ -63,7 +63,7 @@ void YieldToRequests();
 // has one, count `weight` times against the share.
 void SetPacedWeight(double weight);
 // For long work that mostly computes, and whose end is awaited: this thread's PacedScope, if it has
-// one, may exceed the share, and more so the less the workers have to do.
+// one, may exceed the share while it only computes.
 void UseIdleCpu();
 bool IsPaced();  // this thread is in a PacedScope
 

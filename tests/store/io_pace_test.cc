@@ -96,9 +96,14 @@ TEST_F(IoPaceTest, OnlyComputingGainsFromIdleWorkers) {
   pace_.OnWorkerLoad(0.1);
   EXPECT_NEAR(Run(5s, 10), IoPace::kMinShare, 0.005);
   computes_ = true;
-  EXPECT_GT(Run(5s, 10), 3 * IoPace::kMinShare);
+  EXPECT_NEAR(Run(5s, 10), 3 * IoPace::kMinShare, 0.015);
+}
+
+TEST_F(IoPaceTest, BesideSaturatedWorkersComputingDoesNotWaitBehindOtherWork) {
+  Run(2s, 10);
   pace_.OnWorkerLoad(1);
-  EXPECT_LT(Run(5s, 10), 3 * IoPace::kMinShare);
+  EXPECT_GT(pace_.EndSlice(now_ - 5ms, now_, IoPriority::kNormal), now_ + 30ms);
+  EXPECT_EQ(pace_.EndSlice(now_ - kSlice, now_, IoPriority::kNormal, 1, true), now_);
 }
 
 TEST_F(IoPaceTest, HigherPrioritiesKeepMoreOfTheTime) {
