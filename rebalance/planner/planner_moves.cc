@@ -301,12 +301,14 @@ class MoveSearch {
     return false;
   }
 
-  // As Allowed, once a replica of `gone` has left the target.
+  // As Allowed, once a replica of `gone` has left the target. A shard's size is that of its
+  // largest replica, so this one may free less.
   bool AllowedAfter(Metric metric, PlanStep& step, Room room, const ShardLayout& gone) {
     std::uint64_t& leaving = layout_.disks()[step.to].leaving;
-    leaving += gone.space;
+    const std::uint64_t freed = gone.space - gone.space / 6;
+    leaving += freed;
     const bool allowed = Allowed(metric, step, room);
-    leaving -= gone.space;
+    leaving -= freed;
     return allowed;
   }
 

@@ -42,6 +42,10 @@ TEST(GeneratedClusterTest, ASwapEndsAlthoughItsSecondHalfOnceFailed) {
   EXPECT_EQ(RunGeneratedCluster(6758, 5min).fault.value_or(""), "");
 }
 
+TEST(GeneratedClusterTest, NoSwapBeginsWhoseSecondHalfWouldBarelyFit) {
+  EXPECT_EQ(RunGeneratedCluster(3873, 5min).fault.value_or(""), "");
+}
+
 TEST(GeneratedClusterTest, NoisyFileSizesMoveNothingLate) {
   EXPECT_EQ(RunGeneratedCluster(7804, 5min).fault.value_or(""), "");
 }
