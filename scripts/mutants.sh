@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Wakes the planted bugs (kv/base/bug_list.h) one after the other and shows that the simulator
 # notices each: a table of bug, area, what caught it, after how many seeds.
-#   scripts/mutants.sh            all, up to 2,000 seeds each: 400 of seconds, then of a minute
+#   scripts/mutants.sh            all but those of --tests, up to 2,000 seeds each, short ones first
 #   scripts/mutants.sh NAME...    some
 #   scripts/mutants.sh --quick    a handful that is caught fast: the machinery still works
 #   scripts/mutants.sh --tests    those that seeds rarely reach, each found by one test instead
@@ -116,7 +116,9 @@ done
 configure_and_build bugs build-bugs decree-sim >&2
 sim=build-bugs/decree-sim
 if ((${#bugs[@]} == 0)); then
-  mapfile -t bugs < <($sim --bugs | awk '$2 != "test" {print $1}')
+  while read -r bug its_area _; do
+    [[ $its_area == test || -v tests[$bug] ]] || bugs+=("$bug")
+  done < <($sim --bugs)
 fi
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
