@@ -96,7 +96,7 @@ TEST_F(IoPaceTest, OnlyComputingGainsFromIdleWorkers) {
   pace_.OnWorkerLoad(0.1);
   EXPECT_NEAR(Run(5s, 10), IoPace::kMinShare, 0.005);
   computes_ = true;
-  EXPECT_NEAR(Run(5s, 10), 3 * IoPace::kMinShare, 0.015);
+  EXPECT_NEAR(Run(5s, 10), 1.0 / 3, 0.005);  // 3/8, but Run rounds pauses up to whole slices
 }
 
 TEST_F(IoPaceTest, BesideSaturatedWorkersComputingDoesNotWaitBehindOtherWork) {
