@@ -1,6 +1,7 @@
 #include "bench/cluster/rebalance/run.h"
 
 #include <ostream>
+#include <utility>
 
 #include "bench/cluster/rebalance/placement.h"
 #include "bench/cluster/rebalance/recorder.h"
@@ -16,7 +17,9 @@ namespace {
 
 constexpr std::chrono::seconds kRunTimeout{10};
 constexpr int kRestoreTries = 3;
-constexpr std::size_t kMaxSteadyWindows = 12;
+constexpr std::size_t kMaxSteadyWindows = 8;
+// A rate that keeps swinging, as it does with waves of compactions, is averaged over this many.
+constexpr std::uint32_t kUnsteadyWindows = 6;
 // The planner needs new reports before it can tell that more is to do.
 constexpr double kBalancedHoldS = 1;
 // A new node may rightly stay empty, for example if the store is too small to split.
@@ -186,7 +189,7 @@ class RebalanceRun {
       if (args_.balancer_on() && AwaitOwnWork()) rates.clear();
       steady_ = !args_.closed_loop || IsSteady(rates);
     }
-    if (!steady_) cluster_.Warn("warning: the rate did not become steady; measuring anyway");
+    if (!steady_) cluster_.Warn("warning: the rate did not become steady; measuring for longer");
   }
 
   // Returns whether the cluster had anything to split, move or clean up.
@@ -222,10 +225,12 @@ class RebalanceRun {
   void Calm(const std::string& name) {
     AwaitIdle();
     recorder_.Enter(name);
-    cluster_.Say(name + ": " + std::to_string(args_.phase_seconds) + " s");
+    const bool steady = std::exchange(steady_, true);
+    const std::uint32_t seconds = args_.phase_seconds * (steady ? 1 : kUnsteadyWindows);
+    cluster_.Say(name + ": " + std::to_string(seconds) + " s");
     const double at_s = recorder_.Now();
-    const std::vector<double> cores = MeasureCores(cluster_, args_.phase_seconds);
-    run_.calms.push_back({at_s, steady_, {cores.begin(), cores.end() - 1}, cores.back()});
+    const std::vector<double> cores = MeasureCores(cluster_, seconds);
+    run_.calms.push_back({at_s, steady, {cores.begin(), cores.end() - 1}, cores.back()});
   }
 
   void BeginPhase(const std::string& name, const std::string& about) {
@@ -381,7 +386,7 @@ class RebalanceRun {
   Recording run_;
   Recorder recorder_;
   int phases_ = 0;
-  bool steady_ = true;       // the result of the last wait for a steady rate
+  bool steady_ = true;       // false: the wait before the next calm interval was given up
   std::size_t unequal_ = 0;  // shards, in the worse comparison
   bool must_restore_ = false;
 };
