@@ -36,11 +36,12 @@ class Probation {
 // stops in the middle of the new fluctuations.
 class SteadyAverage {
  public:
-  // Differences up to `noise` never count.
-  void Add(double sample, Duration elapsed, Instant now, double noise) {
+  // Differences up to `noise` never count. Returns whether the average has left the band.
+  bool Add(double sample, Duration elapsed, Instant now, double noise) {
     const double weight = std::min(1.0, std::chrono::duration<double>(elapsed) / kWindow);
     average_ += (sample - average_) * (follows_until_ ? weight : 1);
-    if (!follows_until_ || std::abs(average_ - anchor_) > kBand * anchor_ + noise) {
+    const bool left = !follows_until_ || std::abs(average_ - anchor_) > kBand * anchor_ + noise;
+    if (left) {
       follows_until_ = now + kFollowsFor;
       anchor_ = average_;
     }
@@ -49,12 +50,12 @@ class SteadyAverage {
     } else {
       anchor_ = steady_;
     }
+    return left;
   }
   // For a known change, which may be too small to leave the band.
   void Follow(Instant now) {
     if (follows_until_) follows_until_ = now + kFollowsFor;
   }
-  bool Follows(Instant now) const { return follows_until_ && now < *follows_until_; }
   void Halve(Instant now) {
     anchor_ = steady_ = average_ /= 2;
     Follow(now);

@@ -47,6 +47,9 @@ void LoadTracker::OnReport(const NodeReport& report, Instant now) {
     node.load.Follow(now);
     node.work.Follow(now);
   }
+  // Leaders do not count: they move after each revision, so learning would prolong itself.
+  if (std::exchange(node.replicas, report.replicas.size()) != report.replicas.size())
+    changed_at_ = now;
   Window& window = node.current;
   const std::vector<std::uint32_t>& percents = report.vitals.busy_percents;
   ++window.reports;
@@ -73,9 +76,8 @@ void LoadTracker::EndWindow(Node& node, Duration elapsed, Instant now) {
     node = {};  // It was away, and may have come back on another machine.
   }
   if (window.reports == 0) return;
-  node.load.Add(window.load, elapsed, now, kNegligibleLoad);
-  node.work.Add(window.work, elapsed, now, kNegligibleWork);
-  if (node.load.Follows(now) || node.work.Follows(now)) changed_at_ = now;
+  if (node.load.Add(window.load, elapsed, now, kNegligibleLoad)) changed_at_ = now;
+  if (node.work.Add(window.work, elapsed, now, kNegligibleWork)) changed_at_ = now;
   node.recent.push_front(std::move(window));
   if (node.recent.size() > kRecentWindows) node.recent.pop_back();
 }

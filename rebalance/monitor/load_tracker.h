@@ -35,6 +35,7 @@ class LoadTracker {
     std::deque<Window> recent;  // without a gap, the newest first
     std::uint64_t roles = 0;    // a hash of what it leads and follows
     Instant roles_changed_at;
+    std::size_t replicas = 0;
     SteadyAverage load;
     SteadyAverage work;
     Instant compacted_at;  // when it last reported the compaction after a split
@@ -51,7 +52,7 @@ class LoadTracker {
 
   std::map<NodeId, Node> nodes_;
   Instant window_began_;
-  Instant changed_at_;                 // some node's load, work or roles
+  Instant changed_at_;                 // some node's load, work or replicas
   std::optional<Instant> revised_at_;  // none: no node has been a bottleneck
 };
 

@@ -46,6 +46,10 @@ TEST(GeneratedClusterTest, NoSwapBeginsWhoseSecondHalfWouldBarelyFit) {
   EXPECT_EQ(RunGeneratedCluster(3873, 5min).fault.value_or(""), "");
 }
 
+TEST(GeneratedClusterTest, RevisionsOfSpeedsDoNotProlongTheLearning) {
+  EXPECT_EQ(RunGeneratedCluster(5135, 5min).fault.value_or(""), "");
+}
+
 TEST(GeneratedClusterTest, NoisyFileSizesMoveNothingLate) {
   EXPECT_EQ(RunGeneratedCluster(7804, 5min).fault.value_or(""), "");
 }
