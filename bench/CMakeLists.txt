@@ -1,9 +1,18 @@
 # Micro benchmarks of what every request passes through:
 #   build/decree-bench-micro --benchmark_filter=Frame
 find_package(benchmark REQUIRED)
-file(GLOB micro_sources CONFIGURE_DEPENDS micro/*.cc)
+file(GLOB_RECURSE micro_sources CONFIGURE_DEPENDS micro/*.cc)
 decree_program(decree-bench-micro SOURCES ${micro_sources}
   DEPS decree_node decree_rocks decree_plan_script benchmark::benchmark_main)
+# The comparison leaves out a store whose library is not installed.
+pkg_check_modules(LMDB QUIET IMPORTED_TARGET lmdb)
+pkg_check_modules(SQLITE QUIET IMPORTED_TARGET sqlite3)
+foreach(peer LMDB SQLITE)
+  if(${peer}_FOUND)
+    target_link_libraries(decree-bench-micro PRIVATE PkgConfig::${peer})
+    target_compile_definitions(decree-bench-micro PRIVATE DECREE_WITH_${peer})
+  endif()
+endforeach()
 # The load generator of large.py.
 decree_program(decree-bench-load SOURCES load/valkey_client.cc COLD load/main.cc DEPS decree_cli)
 decree_malloc(decree-bench-load)

@@ -24,7 +24,8 @@ Replica::Core::Core(ReplicaId self, Recovered recovered, const Options& options,
       random_(seed),
       now_(now),
       promised_(recovered.promised),
-      range_(recovered.range) {
+      range_(recovered.range),
+      read_lease_(seed) {
   config_ = std::move(recovered.config);
   chosen_ = applied_ = emitted_ = recovered.applied;
   log_.Trim(applied_);
@@ -79,12 +80,17 @@ void Replica::Core::Dispatch(const Member& from, Message& message) {
                  [&](Learned& m) { OnLearned(from, m); },
                  [&](Sealed& m) { OnSealed(from, m); },
                  [&](TransferNow& m) { OnTransferNow(from, m); },
+                 [&](ReadLeaseRequest& m) { OnReadLeaseRequest(from, m); },
+                 [&](ReadLeaseGrant& m) { OnReadLeaseGrant(from, m); },
+                 [&](ReadLeaseRevoke& m) { OnReadLeaseRevoke(from, m); },
+                 [&](ReadLeaseRelease& m) { OnReadLeaseRelease(from, m); },
              },
              message);
 }
 
 void Replica::Core::Tick(Instant now) {
   now_ = now;
+  if (lead_.holders.Expire(now)) CountVotes();
   switch (role_) {
     case Role::kLeader:
       LeaderTick();
@@ -127,7 +133,8 @@ Instant Replica::Core::NextWake() const {
   switch (role_) {
     case Role::kLeader: {
       const Instant transfer = lead_.transfer ? lead_.transfer->deadline : kNever;
-      return std::min({lead_.next_heartbeat, transfer, lead_.announce_at});
+      return std::min(
+          {lead_.next_heartbeat, transfer, lead_.announce_at, lead_.holders.NextExpiry()});
     }
     case Role::kCandidate:
       return std::min(campaign_.deadline, campaign_.resend_at);

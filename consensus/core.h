@@ -36,6 +36,10 @@ class Replica::Core {
   // ---- transfer.cc ----
   void TransferLeadership(Instant now, ReplicaId target);
 
+  // ---- lease.cc ----
+  void WantReadLease(Instant now, bool wanted);
+  std::optional<Instant> ReadLeaseUntil() const;
+
   // ---- sleep.cc ----
   void Wake(Instant now);
 
@@ -55,6 +59,9 @@ class Replica::Core {
   const ShardRange& range() const { return range_; }
   Slot chosen() const { return chosen_; }
   Slot durable_chosen() const { return durable_.chosen; }
+  Slot received() const { return voted_to_; }
+  const Decree& ReceivedAt(Slot slot) const;
+  Slot delayed_by_holders() const { return lead_.delayed; }
   Slot applied() const { return applied_; }
   const SlotLog& log() const { return log_; }
   std::size_t inflight() const;
@@ -195,6 +202,11 @@ class Replica::Core {
   std::uint64_t LeaseToAskFor() const;
   void StampLeaseRound();
   void RenewLease();
+  Duration ClockAllowance() const;
+  void OnReadLeaseRequest(const Member& from, const ReadLeaseRequest& m);
+  void OnReadLeaseRelease(const Member& from, const ReadLeaseRelease& m);
+  void OnReadLeaseGrant(const Member& from, const ReadLeaseGrant& m);
+  void OnReadLeaseRevoke(const Member& from, const ReadLeaseRevoke& m);
 
   // ---- sleep.cc ----
   Duration SleepDelay() const;
@@ -255,6 +267,10 @@ class Replica::Core {
   Leading lead_;
   ReadState reads_;
   std::uint64_t heartbeat_round_ = 0;
+
+  // Reading as a follower.
+  ReadLease read_lease_;
+  bool wants_read_lease_ = false;
 
   // Sleep.
   bool asleep_ = false;             // as the leader, or as a follower

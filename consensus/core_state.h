@@ -8,6 +8,8 @@
 
 #include "consensus/messages.h"
 #include "consensus/output.h"
+#include "consensus/read_lease.h"
+#include "consensus/vote_lag.h"
 
 namespace decree::consensus {
 
@@ -34,6 +36,7 @@ struct Peer {
   std::uint64_t slept_round = 0;    // the last round that it answered asleep
   Instant heard_at;                 // last answer in this ballot
   Instant progress_at;              // `voted` rose, or something was sent after nothing was open
+  VoteLag lag;                      // not hashed: the model checker grants to slow voters too
   DECREE_FIELDS(member, voter, added, voted, next, durable_chosen, reported, parked_learn,
                 acked_round, granted_round, slept_round, heard_at.ns, progress_at.ns)
 };
@@ -79,9 +82,11 @@ struct Leading {
   Instant woken_at;               // nobody can have been heard since before
   bool slept_long = false;        // before woken_at
   std::uint64_t sleep_round = 0;  // from this one on all heartbeats allowed sleep; 0: not now
+  ReadLeaseHolders holders;
+  Slot delayed;  // see Replica::delayed_by_holders
   DECREE_FIELDS(ballot, base, next, barrier, membership, announced, announce_at.ns, sealing,
                 holding, peers, next_heartbeat.ns, transfer, lease_rounds, lease_until.ns,
-                lease_over, active_at.ns, woken_at.ns, slept_long, sleep_round)
+                lease_over, active_at.ns, woken_at.ns, slept_long, sleep_round, holders)
 };
 
 // The pages of one acceptor's promise.

@@ -1,5 +1,6 @@
 // What others may ask of a replica without changing it.
 #include "consensus/core.h"
+#include "kv/base/check.h"
 #include "kv/base/frame.h"
 
 namespace decree::consensus {
@@ -33,6 +34,12 @@ std::optional<ChosenDecree> Replica::Core::ChosenAt(Slot slot) const {
   return ChosenDecree{slot, entry->vote.decree};
 }
 
+const Decree& Replica::Core::ReceivedAt(Slot slot) const {
+  const SlotLog::Entry* entry = log_.Find(slot);
+  DECREE_CHECK(entry != nullptr && slot <= voted_to_);
+  return entry->vote.decree;
+}
+
 const Vote* Replica::Core::VoteAt(Slot slot) const {
   const SlotLog::Entry* entry = log_.Find(slot);
   return entry != nullptr && entry->vote.ballot ? &entry->vote : nullptr;
@@ -46,7 +53,7 @@ std::uint64_t Replica::Core::StateHash() const {
   put(self_, random_.state(), promised_, voted_to_, grant_, config_, chosen_, applied_, emitted_);
   put(learn_, deferred_, pending_, last_persist_, durable_, role_, leader_, leader_heard_.ns);
   put(election_deadline_.ns, seen_round_, pre_vote_, campaign_, lead_, reads_, heartbeat_round_);
-  put(asleep_, leader_round_, range_);
+  put(asleep_, leader_round_, range_, read_lease_, wants_read_lease_);
   put(log_.trimmed());
   for (Slot slot = log_.trimmed().Next(); slot <= log_.last(); slot = slot.Next()) {
     const SlotLog::Entry* entry = log_.Find(slot);

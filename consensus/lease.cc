@@ -8,6 +8,7 @@
 // promises already: that ballot waited for them.
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "consensus/core.h"
 #include "kv/base/bug.h"
@@ -32,10 +33,12 @@ bool Replica::Core::BoundByGrant() const {
   return grant_.until > now_ && grant_.ballot == promised_;
 }
 
-// After a restart: what it promised to last may have got a grant that nobody remembers. Its own
-// ballot got none, as a restart ends leadership, nor did one of an epoch that is over.
+// After a restart: what it promised to last may have got a grant that nobody remembers. A ballot of
+// an epoch that is over got none. Its own counts only for the read leases that it may have granted.
 void Replica::Core::RememberGrant() {
-  const bool may_have = promised_ && promised_.epoch == config_.epoch && promised_.replica != self_;
+  const bool lends = options_.grants_read_leases && !Alone() && !DECREE_BUG_RESTART_FORGETS_HOLDERS;
+  const bool may_have =
+      promised_ && promised_.epoch == config_.epoch && (promised_.replica != self_ || lends);
   if (DECREE_BUG_GRANT_FORGOTTEN_AT_RESTART) return;
   if (may_have) grant_ = LeaseGrant{promised_, now_ + options_.lease};
 }
@@ -65,6 +68,11 @@ void Replica::Core::StampLeaseRound() {
   rounds.push_back(LeaseRound{heartbeat_round_, now_});
 }
 
+// By how much earlier a lease must end for its holder than for its grantor.
+Duration Replica::Core::ClockAllowance() const {
+  return options_.lease / 1'000'000 * options_.lease_drift_ppm + options_.lease_margin;
+}
+
 // A majority granted the lease of `round` or of a later one; this replica grants itself all.
 void Replica::Core::RenewLease() {
   std::vector<std::uint64_t>& granted = lease_scratch_;
@@ -75,10 +83,9 @@ void Replica::Core::RenewLease() {
   const auto nth = static_cast<std::ptrdiff_t>(config_.QuorumSize()) - 1;
   std::nth_element(granted.begin(), granted.begin() + nth, granted.end(), std::greater<>());
   const std::uint64_t round = granted[static_cast<std::size_t>(nth)];
-  const Duration drift = options_.lease / 1'000'000 * options_.lease_drift_ppm;
   for (const LeaseRound& sent : lead_.lease_rounds) {
     if (sent.round > round) break;
-    const Instant until = sent.sent_at + (options_.lease - drift - options_.lease_margin);
+    const Instant until = sent.sent_at + (options_.lease - ClockAllowance());
     lead_.lease_until = std::max(lead_.lease_until, until);
     if (DECREE_BUG_LEASE_FROM_ANSWER) lead_.lease_until = now_ + options_.lease;
   }
@@ -94,6 +101,63 @@ std::optional<Instant> Replica::Core::LeaseUntil() const {
 std::optional<Instant> Replica::Core::ReadsUntil() const {
   if (!Alone()) return LeaseUntil();
   return Ready() && !lead_.sealing ? std::optional(kNever) : std::nullopt;
+}
+
+// ---- read leases: the leader ----
+
+void Replica::Core::OnReadLeaseRequest(const Member& from, const ReadLeaseRequest& m) {
+  if (!options_.grants_read_leases || role_ != Role::kLeader || m.ballot != lead_.ballot) return;
+  Peer* peer = FindPeer(from.id);
+  if (peer == nullptr || !peer->voter) return;
+  NoteActivity();
+  if (options_.refuses_slow_holders && !peer->lag.AllowsLease(now_)) return;
+  std::optional<Instant> until = LeaseUntil();
+  if (!until || lead_.transfer) return;
+  if (DECREE_BUG_READ_LEASE_OUTLASTS_LEADERS) until = now_ + options_.lease;
+  const Duration lease =
+      *until - now_ - (DECREE_BUG_READ_LEASE_IGNORES_DRIFT ? Duration{} : ClockAllowance());
+  if (lease <= Duration{} || !lead_.holders.Add({from.id, m.asked, *until})) return;
+  // The leader is one of the quorum behind its lease. It could otherwise end that lease by stepping
+  // down, and help to elect a successor while the holder still reads.
+  if (!DECREE_BUG_STEP_DOWN_FORGETS_HOLDERS) grant_ = LeaseGrant{lead_.ballot, *until};
+  Send(from, ReadLeaseGrant{m.ballot, m.asked, lease.count(), chosen_});
+}
+
+void Replica::Core::OnReadLeaseRelease(const Member& from, const ReadLeaseRelease& m) {
+  if (role_ != Role::kLeader || m.ballot != lead_.ballot) return;
+  lead_.holders.Release(from.id, m.released);
+  CountVotes();
+}
+
+// ---- read leases: the follower ----
+
+void Replica::Core::WantReadLease(Instant now, bool wanted) {
+  now_ = now;
+  if (std::exchange(wants_read_lease_, wanted) == wanted) return;
+  if (wanted) return Wake(now);
+  const ReadLeaseRelease release = read_lease_.Release(promised_, now);
+  const Member* leader = config_.Find(promised_.replica);
+  if (leader != nullptr && leader->id != self_) Send(*leader, release);
+}
+
+// Accepts normally arrive before the grant. If one was lost, a later grant will do.
+void Replica::Core::OnReadLeaseGrant(const Member& from, const ReadLeaseGrant& m) {
+  if (m.ballot != promised_ || !FromLeaderOf(m.ballot, from)) return;
+  if (m.lease_ns <= 0 || Duration{m.lease_ns} > options_.lease) return;
+  if (voted_to_ >= m.fence || DECREE_BUG_READ_LEASE_IGNORES_FENCE) read_lease_.OnGrant(m, now_);
+}
+
+void Replica::Core::OnReadLeaseRevoke(const Member& from, const ReadLeaseRevoke& m) {
+  if (m.ballot != promised_ || !FromLeaderOf(m.ballot, from)) return;
+  Send(from, read_lease_.Release(m.ballot, now_));
+}
+
+// A Seal or Split needs no release: like any slot, it is chosen only once each holder has it.
+std::optional<Instant> Replica::Core::ReadLeaseUntil() const {
+  const Instant until = read_lease_.Until(promised_);
+  if (now_ >= until || promised_.epoch != config_.epoch) return std::nullopt;
+  const bool sealing = voted_to_ > chosen_ && EndsEpoch(log_.Find(voted_to_)->vote.decree.kind);
+  return sealing && !DECREE_BUG_READ_LEASE_KEPT_AT_SEAL ? std::nullopt : std::optional(until);
 }
 
 }  // namespace decree::consensus

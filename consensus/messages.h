@@ -122,8 +122,40 @@ struct TransferNow {
   DECREE_FIELDS(ballot)
 };
 
+// A reading of a follower's clock. Only those of one incarnation, from a start to the next stop,
+// can be compared.
+struct FollowerTime {
+  std::uint64_t incarnation = 0;
+  std::int64_t ns = 0;
+  DECREE_FIELDS(incarnation, ns)
+};
+// The messages of read leases (read_lease.h) need format level 5.
+struct ReadLeaseRequest {
+  Ballot ballot;
+  FollowerTime asked;
+  DECREE_FIELDS(ballot, asked)
+};
+struct ReadLeaseGrant {
+  Ballot ballot;
+  FollowerTime asked;
+  std::int64_t lease_ns = 0;  // from `asked` on
+  Slot fence;                 // the slots up to it were chosen without waiting for the follower
+  DECREE_FIELDS(ballot, asked, lease_ns, fence)
+};
+// The leader asks for a release.
+struct ReadLeaseRevoke {
+  Ballot ballot;
+  DECREE_FIELDS(ballot)
+};
+struct ReadLeaseRelease {
+  Ballot ballot;
+  FollowerTime released;
+  DECREE_FIELDS(ballot, released)
+};
+
 using Message = std::variant<PreVote, PreVoteReply, Prepare, Promise, Accept, Accepted, Heartbeat,
-                             HeartbeatReply, Learn, Learned, Sealed, TransferNow>;
+                             HeartbeatReply, Learn, Learned, Sealed, TransferNow, ReadLeaseRequest,
+                             ReadLeaseGrant, ReadLeaseRevoke, ReadLeaseRelease>;
 
 // A message with its addresses: what peers exchange (FrameType::kConsensus holds a sequence).
 struct Envelope {

@@ -89,7 +89,8 @@ void Replica::Core::AnnounceChosen() {
   }
   const SlotLog::Entry* last = log_.Find(chosen_);
   const bool command = last && last->vote.decree.kind == DecreeKind::kCommandBatch;
-  if (!command) lead_.announce_at = now_;
+  // The holder of a read lease cannot read a written key until it hears that the slot is chosen.
+  if (!command || !lead_.holders.all().empty()) lead_.announce_at = now_;
   if (lead_.announce_at == kNever) lead_.announce_at = now_ + options_.announce_after;
   if (now_ < lead_.announce_at) return;
   lead_.announce_at = kNever;
@@ -127,6 +128,7 @@ void Replica::Core::OnHeartbeat(const Member& from, const Heartbeat& m) {
   // What it says is durable already: it need not wait for the votes that are under way.
   if (durable_.promised == promised_ || DECREE_BUG_HEARTBEAT_ANSWERED_EARLY) {
     Send(from, reply);
+    if (wants_read_lease_ && reply.granted) Send(from, read_lease_.Request(m.ballot, now_));
   } else {
     Reply(from, reply);
   }

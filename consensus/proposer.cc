@@ -98,6 +98,7 @@ Slot Replica::Core::ProposeSlot(const Decree& decree) {
   const Slot slot = lead_.next;
   lead_.next = slot.Next();
   StoreVote(slot, decree);
+  for (Peer& peer : lead_.peers) peer.lag.OnProposed(slot, now_);
   return slot;
 }
 
@@ -129,7 +130,14 @@ void Replica::Core::CountVotes() {
   const std::size_t quorum = config_.QuorumSize();
   std::nth_element(voted.begin(), voted.begin() + static_cast<std::ptrdiff_t>(quorum) - 1,
                    voted.end(), std::greater<>());
-  const Slot upto = std::min(voted[quorum - 1], lead_.next.Prev());
+  const Slot by_quorum = std::min(voted[quorum - 1], lead_.next.Prev());
+  Slot upto = by_quorum;
+  for (Peer& peer : lead_.peers) {
+    const bool holds = lead_.holders.Contains(peer.member.id);
+    peer.lag.OnVotes(by_quorum, peer.voted, holds, now_);
+    if (holds && !DECREE_BUG_COMMIT_IGNORES_HOLDERS) upto = std::min(upto, peer.voted);
+  }
+  if (std::max(upto, chosen_) < by_quorum) lead_.delayed = by_quorum;
   while (role_ == Role::kLeader && chosen_ < upto) MarkChosen(chosen_.Next());
 }
 

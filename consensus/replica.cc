@@ -32,6 +32,7 @@ void Replica::RequestRead(Instant now, ReadId id) { core_->RequestRead(now, id);
 void Replica::TransferLeadership(Instant now, ReplicaId target) {
   core_->TransferLeadership(now, target);
 }
+void Replica::WantReadLease(Instant now, bool wanted) { core_->WantReadLease(now, wanted); }
 void Replica::Wake(Instant now) { core_->Wake(now); }
 void Replica::Persisted(Instant now, PersistId id) { core_->Persisted(now, id); }
 void Replica::Applied(Instant now, Slot slot) { core_->Applied(now, slot); }
@@ -60,6 +61,10 @@ std::optional<Instant> Replica::HeardAt(ReplicaId member) const { return core_->
 bool Replica::HandingOver() const { return core_->HandingOver(); }
 std::optional<Instant> Replica::LeaseUntil() const { return core_->LeaseUntil(); }
 std::optional<Instant> Replica::ReadsUntil() const { return core_->ReadsUntil(); }
+std::optional<Instant> Replica::ReadLeaseUntil() const { return core_->ReadLeaseUntil(); }
+Slot Replica::received() const { return core_->received(); }
+const Decree& Replica::ReceivedAt(Slot slot) const { return core_->ReceivedAt(slot); }
+Slot Replica::delayed_by_holders() const { return core_->delayed_by_holders(); }
 bool Replica::asleep() const { return core_->asleep(); }
 std::optional<ChosenDecree> Replica::ChosenAt(Slot slot) const { return core_->ChosenAt(slot); }
 const Vote* Replica::VoteAt(Slot slot) const { return core_->VoteAt(slot); }

@@ -34,6 +34,10 @@ struct Options {
   Duration announce_after = 10ms;
   std::size_t max_inflight = 64;          // slots proposed and not yet chosen
   std::size_t max_page_bytes = 1u << 20;  // of a Promise, Accept or Learned message
+  // Whether a leader grants read leases. If it was on before a restart, it must be on afterwards,
+  // because it also makes a restarted leader wait for the leases that it may have granted.
+  bool grants_read_leases = false;
+  bool refuses_slow_holders = true;  // see vote_lag.h
 };
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
@@ -57,7 +61,7 @@ struct ModelAccess;  // tests/model: takes clocks and counters out of a state, s
 class Replica {
  public:
   // A replica that was never a member of anything (a learner shell) has an empty Config: it only
-  // learns.
+  // learns. `seed` must differ at each start, because it tells read lease requests apart.
   Replica(ReplicaId self, Recovered recovered, Options options, std::uint64_t seed, Instant now);
 
   // ---- events ----
@@ -70,6 +74,8 @@ class Replica {
   void ResumeProposals();
   void RequestRead(Instant now, ReadId id);  // linearizable: answered in Output::reads
   void TransferLeadership(Instant now, ReplicaId target);
+  // While it is wanted, a voter requests a read lease at each heartbeat. False releases the lease.
+  void WantReadLease(Instant now, bool wanted);
   // Whoever is asleep has no timer and holds no lease; what concerns the shard wakes it: messages,
   // proposals, reads. A follower hears of neither a dead leader nor a client that looks for one, so
   // its host wakes it when a client asks here, or when the leader's node is lost. It calls the
@@ -108,6 +114,14 @@ class Replica {
   // The same, kNever for a leader that has no peers: until then its rows answer reads, once they
   // hold all that was chosen when it became ready.
   std::optional<Instant> ReadsUntil() const;
+  // Of a follower: until then, on its clock, no replica applies a slot above received(). Its rows
+  // may answer a read that no unapplied slot up to there affects. Readers must see both values
+  // before any output is sent.
+  std::optional<Instant> ReadLeaseUntil() const;
+  Slot received() const;
+  const Decree& ReceivedAt(Slot slot) const;  // above applied and <= received
+  // Of a leader: the last slot that had a quorum and still waited for the holder of a read lease.
+  Slot delayed_by_holders() const;
   bool asleep() const;
   std::optional<ChosenDecree> ChosenAt(Slot slot) const;  // above trimmed and <= chosen
   const Vote* VoteAt(Slot slot) const;                    // for checkers

@@ -18,6 +18,9 @@ void Replica::Core::TransferLeadership(Instant now, ReplicaId target) {
   if (peer == nullptr || !peer->voter) return;
   NoteActivity();
   lead_.transfer = Transfer{peer->member, now + options_.election_max, false};
+  for (const auto& holder : lead_.holders.all()) {
+    Send(FindPeer(holder.id)->member, ReadLeaseRevoke{lead_.ballot});
+  }
   ContinueTransfer();
 }
 
@@ -28,6 +31,8 @@ void Replica::Core::ContinueTransfer() {
   const Peer* peer = FindPeer(transfer.target.id);
   if (transfer.told || !Ready() || inflight() != 0) return;
   if (peer == nullptr || peer->voted < chosen_) return;
+  // The successor waits for no lease, and knows no holder.
+  if (!lead_.holders.all().empty() && !DECREE_BUG_TRANSFER_IGNORES_HOLDERS) return;
   transfer.told = true;
   lead_.lease_over = !DECREE_BUG_LEASE_KEPT_AT_TRANSFER;  // for good, and before the target hears
                                                           // of it: no read is served on it

@@ -29,7 +29,8 @@ packages=(
   librocksdb-dev libxxhash-dev zlib1g-dev libmimalloc-dev libssl-dev
   libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
 )
-development=(dpkg-dev file libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev)
+development=(dpkg-dev file libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev
+  liblmdb-dev libsqlite3-dev)
 options=("$@")
 (($#)) || options+=(--sanitizers)
 [[ " $* " != *" --tests "* ]] || options+=(--sanitizers --packaging)

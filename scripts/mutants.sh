@@ -29,10 +29,13 @@ foreign="build-bugs/tests/store/store_test --gtest_filter=ForeignRowsTest.*"
 compaction=${scenario/Split/Compaction}
 core="build-bugs/tests/consensus/consensus_test --gtest_filter="
 store="build-bugs/tests/store/store_test --gtest_filter="
+node="build-bugs/tests/node/node_test --gtest_filter="
 declare -A tests=(
   [ANY_VOTE]=${core}OwnVoteTest.*
   [VOID_VOTES_BELIEVED]=${core}AfterSealTest.*
   [PAGE_READ_PAST_SPLIT]=${core}SplitTest.*
+  [INTERRUPTED_READ_IS_ABSENT]=${node}ColdRowsTest.Closing*
+  [STAGING_KEPT]=${store}FileDiskTest.StagingIsEmptiedAtStart
   [SEGMENT_RECYCLED_EARLY]=${store}LogReopenTest.*
   [CORRUPT_IS_ABSENT]=${store}FileLogRecoveryTest.*Damage*
   [CHILD_WATCHED_FROM_NOW]=${scenario/Split/Watch}WritesDuringASplit*
@@ -59,7 +62,7 @@ declare -A tests=(
   [TWIN_IDS_REUSED]=${planner}NoReplicaIdIsUsedTwiceUnderOneRoot
   [TWIN_GETS_LATER_SNAPSHOT]=${scenario}AParentGivesNoLaterSnapshotToATwin
   [SURVIVOR_KEEPS_RANGE]="build-bugs/tests/consensus/consensus_test --gtest_filter=SplitTest.*"
-  [CACHE_SURVIVES_SPLIT]="build-bugs/tests/store/store_test --gtest_filter=RowCacheTest.*"
+  [CACHE_SURVIVES_SPLIT]=${node}PublishedRowsTest.ACached*
   [BACKUP_READS_FOREIGN_ROWS]="$splits a_backup_holds_each_key_once"
   [FINALIZE_TURNS_SPLIT_ON]="$splits a_split_that_cannot_start"
   [OLD_CLIENT_GETS_CHILDREN]="$old a_released_client_keeps"
@@ -75,7 +78,7 @@ declare -A tests=(
 # Each test must pass without its bug and fail with it.
 run_tests() {
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
-    consensus_test store_test cli_test embedding_test txn-check >&2
+    consensus_test store_test node_test cli_test embedding_test txn-check >&2
   DECREE_RELEASE_BUILD=$(scripts/build-release.sh 0.2.0)
   export DECREE_RELEASE=0.2.0 DECREE_RELEASE_BUILD
   local bug command status=0
@@ -117,7 +120,7 @@ configure_and_build bugs build-bugs decree-sim >&2
 sim=build-bugs/decree-sim
 if ((${#bugs[@]} == 0)); then
   while read -r bug its_area _; do
-    [[ $its_area == test || -v tests[$bug] ]] || bugs+=("$bug")
+    [[ $its_area == test || $its_area == model || -v tests[$bug] ]] || bugs+=("$bug")
   done < <($sim --bugs)
 fi
 results=$(mktemp -d)

@@ -5,9 +5,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from . import (bulk, busy_watch, capacity, contention, distance, embedded, expiry, failover, floor,
-               harness, http_rates, idle, large_shard, memory, move, native, overload, placement,
-               python_writes, range_commit, ranges, rates, rebalance, request_cpu, restart,
-               scale_out, small, space, split, tail, tenfold, tombstones, watch)
+               harness, http_rates, idle, large_shard, memory, move, native, overload, peers,
+               placement, python_writes, range_commit, ranges, rates, read_leases, rebalance,
+               request_cpu, restart, scale_out, small, space, split, tail, tenfold, tombstones,
+               watch)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -124,6 +125,8 @@ ROWS = {
     "shards": Row((idle.many_shards,)),
     "calm": Row((idle.calm,), default=False),
     "failover": Row((failover.measure,), default=False),
+    "read-leases": Row((read_leases.failed, read_leases.slow), max_rounds=None, default=False),
+    "peers": Row((peers.measure,), default=False),
     "micro": Row((small.micro,), max_rounds=None, default=False),
     "amplification": Row((functools.partial(small.measure, [small.KIB_PUTS]),), max_rounds=None,
                          default=False),

@@ -1,181 +1,169 @@
-// A node inside this process, one replica, all durable, beside RocksDB alone: puts of 256 bytes and
-// gets from memory. Decree has them in flight from one thread, RocksDB from as many threads.
+// An embedded node beside RocksDB, LMDB and SQLite. The cases Peers/WORKLOAD/STORE use blocking
+// calls; DECREE_BENCH_KEYS sets their size, and DECREE_BENCH_ROUNDS how often the stores take
+// turns. bench/large.py reads the cases by name.
 #include <benchmark/benchmark.h>
-#include <rocksdb/db.h>
 
+#include <algorithm>
 #include <atomic>
-#include <cstddef>
-#include <memory>
+#include <cstdlib>
+#include <map>
 #include <semaphore>
-#include <string>
+#include <utility>
 
-#include "bench/micro/fresh_folder.h"
-#include "decree/node.h"
-#include "kv/engine/rocksdb/rocks_shared.h"
+#include "bench/micro/stores/decree_store.h"
+#include "bench/micro/stores/loaded_store.h"
 
-namespace decree {
+namespace decree::bench {
 namespace {
 
-constexpr std::size_t kKeys = 10'000;
-constexpr std::ptrdiff_t kMostInFlight = 1024;
+constexpr std::size_t kHotKeys = 10'000;
+constexpr std::size_t kIteratedRows = 20'000;
 
-std::string KeyOf(std::size_t number) { return "key" + std::to_string(number * 7919 % kKeys); }
-const std::string& ValueOf256() {
-  static const std::string value(256, 'v');
-  return value;
+std::size_t FromEnvironment(const char* name, std::size_t least) {
+  const char* text = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): before main
+  return std::max<std::size_t>(least, text != nullptr ? std::strtoull(text, nullptr, 10) : 0);
+}
+const std::size_t kStoredKeys = FromEnvironment("DECREE_BENCH_KEYS", kHotKeys + kIteratedRows);
+
+std::string AnyKey() { return NumberedKey(RandomWord() % (kStoredKeys - kIteratedRows)); }
+std::string HotKey() { return NumberedKey(RandomWord() % kHotKeys * (kStoredKeys / kHotKeys)); }
+std::string EarlyKey() { return NumberedKey(RandomWord() % kHotKeys); }
+Keys SomeKeys(std::size_t count, std::string (*draw)()) {
+  Keys keys(count);
+  for (auto key = keys.begin(); key != keys.end();) {
+    *key = draw();
+    if (std::find(keys.begin(), key, *key) == key) ++key;  // a batch writes no key twice
+  }
+  return keys;
 }
 
-// So many requests at a time; answers come on a thread of the node.
-class Flight {
- public:
-  explicit Flight(std::int64_t places) : places_(places), free_(places) {}
-  void Begin() { free_.acquire(); }
-  void End(bool ok) {
-    if (!ok) ++failed_;
-    free_.release();
-  }
-  bool Land() {  // waits for all of them
-    for (std::int64_t i = 0; i < places_; ++i) free_.acquire();
-    return failed_ == 0;
-  }
-
- private:
-  const std::int64_t places_;
-  std::counting_semaphore<kMostInFlight> free_;
-  std::atomic<std::uint64_t> failed_{0};
+struct Workload {
+  const char* name;
+  int threads;
+  std::int64_t items;  // of one call
+  void (*run)(Store&);
 };
 
-std::unique_ptr<Node> OpenNode(const std::string& path) {
-  NodeOptions options;
-  options.dirs = {path};
-  auto node = Node::Open(options);
-  return node ? std::move(*node) : nullptr;
+template <std::string (*kDraw)()>
+void GetOne(Store& store) {
+  Require(store.Get(kDraw()), "find a key");
+}
+template <std::string (*kDraw)()>
+void PutOne(Store& store) {
+  store.Write({kDraw()});
+}
+template <std::string (*kDraw)(), std::size_t kRows>
+void ScanRows(Store& store) {
+  Require(store.Scan(kDraw(), kRows) == kRows, "scan all rows");
 }
 
-bool Fill(Client& db) {
-  std::vector<KeyWrite> writes;
-  for (std::size_t i = 0; i < kKeys; ++i) {
-    KeyWrite write;
-    write.key = KeyOf(i);
-    write.value = ValueOf256();
-    writes.push_back(std::move(write));
+// Reads come first, so that all stores are measured in the state that loading has left.
+const Workload kWorkloads[] = {
+    {"get-hot", 1, 1, GetOne<HotKey>},
+    {"get-hot-x2", 2, 1, GetOne<HotKey>},
+    {"multiget-hot", 1, 10, [](Store& s) { s.GetMany(SomeKeys(10, HotKey)); }},
+    {"scan-1-hot", 1, 1, ScanRows<EarlyKey, 1>},
+    {"get", 1, 1, GetOne<AnyKey>},
+    {"get-missing", 1, 1, [](Store& s) { Require(!s.Get(AnyKey() + "x"), "miss a key"); }},
+    {"scan-50", 1, 1, ScanRows<AnyKey, 50>},
+    {"iterate", 1, kIteratedRows, ScanRows<AnyKey, kIteratedRows>},
+    {"read-95-x4", 4, 1,
+     [](Store& s) { RandomWord() % 20 == 0 ? PutOne<HotKey>(s) : GetOne<HotKey>(s); }},
+    {"put", 1, 1, PutOne<AnyKey>},
+    {"put-x16", 16, 1, PutOne<AnyKey>},
+    {"transfer", 1, 1, [](Store& s) { s.Update(SomeKeys(2, AnyKey)); }},
+    {"batch-100", 1, 100, [](Store& s) { s.Write(SomeKeys(100, AnyKey)); }},
+};
+
+struct Contender {
+  const char* name;
+  std::unique_ptr<Store> (*open)(const std::string&);
+  std::size_t keys = kStoredKeys;
+};
+
+template <std::uint32_t kShards, std::size_t kNodes>
+std::unique_ptr<Store> OpenDecree(const std::string& directory) {
+  return std::make_unique<DecreeStore>(directory, kShards, kNodes);
+}
+
+const Contender kContenders[] = {
+    {"decree-1", OpenDecree<1, 1>}, {"rocksdb", OpenRocksStore},  {"decree-64", OpenDecree<64, 1>},
+    {"decree-4", OpenDecree<4, 1>}, {"trio-4", OpenDecree<4, 3>},
+#ifdef DECREE_WITH_LMDB
+    {"lmdb", OpenLmdbStore},
+#endif
+#ifdef DECREE_WITH_SQLITE
+    {"sqlite", OpenSqliteStore},
+#endif
+};
+const Contender kSmallDecree{"small-decree", OpenDecree<64, 1>, kHotKeys};
+const Contender kSmallRocks{"small-rocksdb", OpenRocksStore, kHotKeys};
+
+// A store is loaded at its first use and stays open until main ends, as a thread-local of the main
+// thread. That is destroyed before RocksDB's static objects.
+thread_local std::map<const Contender*, LoadedStore> open_stores;
+Store* current_store =
+    nullptr;  // the other threads wait at the start of their loop until it is set
+
+void SelectStore(const benchmark::State& state, const Contender& contender) {
+  if (state.thread_index() != 0) return;
+  auto& loaded = open_stores.try_emplace(&contender, contender.open, contender.keys).first->second;
+  if (std::exchange(current_store, &loaded.store()) != &loaded.store()) loaded.Settle();
+}
+
+void RunWorkload(benchmark::State& state, const Contender* contender, const Workload& workload) {
+  SelectStore(state, *contender);
+  for ([[maybe_unused]] auto iteration : state) workload.run(*current_store);
+  state.SetItemsProcessed(state.iterations() * workload.items);
+}
+
+// One thread keeps state.range(0) asynchronous calls in flight.
+void RunInFlight(benchmark::State& state, bool puts) {
+  SelectStore(state, kSmallDecree);
+  const Client& db = static_cast<DecreeStore*>(current_store)->client();
+  std::counting_semaphore<> free(state.range(0));
+  std::atomic<bool> failed{false};
+  const auto done = [&](const auto& result) {
+    if (!result) failed = true;
+    free.release();
+  };
+  for ([[maybe_unused]] auto iteration : state) {
+    free.acquire();
+    puts ? db.AsyncPut(EarlyKey(), RandomValue(), done) : db.AsyncGet(EarlyKey(), done);
   }
-  for (const auto& written : db.MultiWrite(std::move(writes))) {
-    if (!written) return false;
+  for (std::int64_t i = 0; i < state.range(0); ++i) free.acquire();
+  if (failed) state.SkipWithError("a request failed");
+  state.SetItemsProcessed(state.iterations());
+}
+
+template <class... Arguments>
+auto* AddCase(const std::string& name, Arguments... arguments) {
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the library owns it
+  return benchmark::RegisterBenchmark(name.c_str(), arguments...)
+      ->MeasureProcessCPUTime()
+      ->UseRealTime();
+}
+
+bool AddEmbeddedCases() {
+  const Workload get{"", 1, 1, GetOne<EarlyKey>};
+  const Workload put{"", 1, 1, PutOne<EarlyKey>};
+  AddCase("EmbeddedPut", RunInFlight, true)->ArgName("in_flight")->Arg(1)->Arg(64);
+  AddCase("EmbeddedGet", RunInFlight, false)->ArgName("in_flight")->Arg(1)->Arg(64);
+  AddCase("EmbeddedBlockingGet", RunWorkload, &kSmallDecree, get);
+  AddCase("RocksAlone/Get", RunWorkload, &kSmallRocks, get);
+  AddCase("RocksAlone/SyncedPut", RunWorkload, &kSmallRocks, put)->Threads(1)->Threads(64);
+  for (const Workload& workload : kWorkloads) {
+    for (std::size_t round = 0; round < FromEnvironment("DECREE_BENCH_ROUNDS", 1); ++round) {
+      for (const Contender& contender : kContenders) {
+        const std::string name = std::string("Peers/") + workload.name + "/" + contender.name;
+        AddCase(name + "/round:" + std::to_string(round), RunWorkload, &contender, workload)
+            ->Threads(workload.threads);
+      }
+    }
   }
   return true;
 }
-
-template <class Start>
-void InFlight(benchmark::State& state, Start start) {
-  const FreshFolder folder;
-  const auto node = OpenNode(folder.path());
-  if (!node) return state.SkipWithError("cannot open the node");
-  Client db = node->client();
-  if (!Fill(db)) return state.SkipWithError("cannot load the initial keys");
-  Flight flight(state.range(0));
-  std::size_t number = 0;
-  for (auto _ : state) {
-    flight.Begin();
-    start(db, KeyOf(++number), flight);
-  }
-  if (!flight.Land()) state.SkipWithError("a request failed");
-  state.SetItemsProcessed(state.iterations());
-}
-
-void EmbeddedPut(benchmark::State& state) {
-  InFlight(state, [](Client& db, const std::string& key, Flight& flight) {
-    db.AsyncPut(key, ValueOf256(), [&flight](const Result<Version>& put) { flight.End(!!put); });
-  });
-}
-BENCHMARK(EmbeddedPut)
-    ->ArgName("in_flight")
-    ->Arg(1)
-    ->Arg(64)
-    ->MeasureProcessCPUTime()
-    ->UseRealTime();
-
-void EmbeddedGet(benchmark::State& state) {
-  InFlight(state, [](Client& db, const std::string& key, Flight& flight) {
-    db.AsyncGet(key, [&flight](const Result<Value>& got) { flight.End(!!got); });
-  });
-}
-BENCHMARK(EmbeddedGet)
-    ->ArgName("in_flight")
-    ->Arg(1)
-    ->Arg(64)
-    ->MeasureProcessCPUTime()
-    ->UseRealTime();
-
-// The thread that asks does the read.
-void EmbeddedBlockingGet(benchmark::State& state) {
-  const FreshFolder folder;
-  const auto node = OpenNode(folder.path());
-  if (!node) return state.SkipWithError("cannot open the node");
-  Client db = node->client();
-  if (!Fill(db)) return state.SkipWithError("cannot load the initial keys");
-  std::size_t number = 0;
-  for (auto _ : state) {
-    if (!db.Get(KeyOf(++number))) return state.SkipWithError("a get failed");
-  }
-  state.SetItemsProcessed(state.iterations());
-}
-BENCHMARK(EmbeddedBlockingGet)->MeasureProcessCPUTime()->UseRealTime();
-
-// One database for all threads of a run.
-class RocksAlone : public benchmark::Fixture {
- public:
-  using Fixture::SetUp;
-  using Fixture::TearDown;
-  void SetUp(benchmark::State& state) override {
-    if (state.thread_index() != 0) return;
-    folder_ = std::make_unique<FreshFolder>();
-    rocksdb::Options options;
-    options.create_if_missing = true;
-    const auto opened =
-        store::OpenRocks(options, folder_->path(), store::RocksAccess::kReadWrite, &db_);
-    if (!opened.ok()) return;
-    for (std::size_t i = 0; i < kKeys; ++i) db_->Put({}, KeyOf(i), ValueOf256());
-  }
-  void TearDown(benchmark::State& state) override {
-    if (state.thread_index() != 0) return;
-    db_.reset();
-    folder_.reset();
-  }
-
- protected:
-  std::unique_ptr<FreshFolder> folder_;
-  std::unique_ptr<rocksdb::DB> db_;
-};
-
-BENCHMARK_DEFINE_F(RocksAlone, SyncedPut)(benchmark::State& state) {
-  rocksdb::WriteOptions synced;
-  synced.sync = true;
-  auto number = static_cast<std::size_t>(state.thread_index()) * 1000;
-  for (auto _ : state) {
-    if (!db_ || !db_->Put(synced, KeyOf(++number), ValueOf256()).ok()) {
-      return state.SkipWithError("a put failed");
-    }
-  }
-  state.SetItemsProcessed(state.iterations());
-}
-BENCHMARK_REGISTER_F(RocksAlone, SyncedPut)
-    ->Threads(1)
-    ->Threads(64)
-    ->MeasureProcessCPUTime()
-    ->UseRealTime();
-
-BENCHMARK_DEFINE_F(RocksAlone, Get)(benchmark::State& state) {
-  std::string value;
-  std::size_t number = 0;
-  for (auto _ : state) {
-    if (!db_ || !db_->Get({}, KeyOf(++number), &value).ok()) {
-      return state.SkipWithError("a get failed");
-    }
-  }
-  state.SetItemsProcessed(state.iterations());
-}
-BENCHMARK_REGISTER_F(RocksAlone, Get)->MeasureProcessCPUTime()->UseRealTime();
+[[maybe_unused]] const bool kEmbeddedCasesAdded = AddEmbeddedCases();
 
 }  // namespace
-}  // namespace decree
+}  // namespace decree::bench

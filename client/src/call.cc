@@ -117,12 +117,12 @@ Result<Operation> MakeRangeCall(OperationKind kind, ScanOptions options,
   return operation;
 }
 
+}  // namespace
+
 std::optional<std::chrono::system_clock::time_point> ExpiryOf(WallMs expires_at_ms) {
   if (expires_at_ms == 0) return std::nullopt;
   return std::chrono::system_clock::time_point(milliseconds(expires_at_ms));
 }
-
-}  // namespace
 
 Status CheckRetry(const RetryPolicy& retry) {
   static constexpr std::chrono::minutes kLongest{1};

@@ -26,6 +26,7 @@ Status CheckRetry(const RetryPolicy& retry);
 // Sets the detail of a kPreconditionFailed. The response does not repeat the kind of the condition.
 void ExplainCondition(std::optional<ConditionKind> kind, OperationResult& result);
 Error ToError(const OperationResult& result);
+std::optional<std::chrono::system_clock::time_point> ExpiryOf(WallMs expires_at_ms);
 Value ValueOf(ReadResult row);
 Result<Value> ToValue(OperationResult result);
 Result<Version> ToVersion(OperationResult result);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/src/call.h"
+#include "client/src/direct_reads.h"
 #include "client/src/fork_safe_backend.h"
 #include "client/src/many_jobs.h"
 #include "client/src/many_run.h"
@@ -16,7 +17,6 @@
 #include "client/src/transact_run.h"
 #include "client/src/watch_run.h"
 #include "decree/client_backend.h"
-#include "kv/api/limits.h"
 #include "kv/base/host_process.h"
 #include "kv/base/process_exit.h"
 #include "kv/routing/operation.h"
@@ -143,25 +143,17 @@ Result<T> Await(const StatePtr& state, const std::function<void(Done<T>)>& start
   return future.get();
 }
 
-// Without a word to another thread, where the backend can. What is wrong with the call is found by
-// the usual way.
-std::optional<Result<Value>> GetHere(const StatePtr& state, std::string_view key,
-                                     const ReadOptions& options) {
-  const bool usual = !key.empty() && key.size() <= kMaxKeyBytes && options.timeout.count() >= 0 &&
-                     options.retry == RetryPolicy{};
-  if (!usual || state->backend->OnOwnThread() || IsExiting()) return std::nullopt;
-  ReadResult row;
-  const std::optional<Errc> code = state->backend->ReadHere(key, row);
-  if (!code) return std::nullopt;
-  if (*code != Errc::kOk) return Result<Value>(*code);
-  return ValueOf(std::move(row));
-}
-
 template <class T, class Call>
 Result<T> LaunchAndWait(const StatePtr& state, Call call) {
   return Await<T>(state, [&state, &call](Done<T> done) {
     Launch(state, NewCall(state), std::move(call), std::move(done));
   });
+}
+
+Result<ScanPage> ScanAndWait(const StatePtr& state, const ScanOptions& options,
+                             std::vector<Row> spare = {}) {
+  if (auto page = ScanHere(*state->backend, options, std::move(spare))) return *std::move(page);
+  return LaunchAndWait<ScanPage>(state, ScanCall{options});
 }
 
 // Where there is no answer, each of the `count` keys has the reason.
@@ -370,7 +362,7 @@ Result<Client> Client::Connect(const ClientOptions& options) {
 }
 
 Result<Value> Client::Get(std::string_view key, ReadOptions options) const {
-  if (auto value = detail::GetHere(state_, key, options)) return *std::move(value);
+  if (auto value = detail::GetHere(*state_->backend, key, options)) return *std::move(value);
   return detail::LaunchAndWait<Value>(state_, detail::GetCall{std::string(key), options});
 }
 
@@ -429,14 +421,18 @@ Result<std::uint64_t> Client::DelPrefix(std::string_view prefix, DelPrefixOption
 }
 
 Result<std::uint64_t> Client::Count(ScanOptions options) const {
+  if (const auto count = detail::CountHere(*state_->backend, options)) return *count;
   return detail::LaunchAndWait<std::uint64_t>(state_, detail::CountCall{std::move(options)});
 }
 
 std::vector<Result<Value>> Client::MultiGet(std::vector<std::string> keys,
                                             ReadOptions options) const {
-  const std::size_t count = keys.size();
-  return detail::LaunchManyAndWait<Value>(state_, count,
-                                          detail::MultiGetCall{std::move(keys), options});
+  const auto request = [&](std::vector<std::string> others) {
+    const std::size_t count = others.size();
+    return detail::LaunchManyAndWait<Value>(state_, count,
+                                            detail::MultiGetCall{std::move(others), options});
+  };
+  return detail::MultiGetHereOr(*state_->backend, std::move(keys), options, request);
 }
 
 std::vector<Result<Version>> Client::MultiWrite(std::vector<KeyWrite> writes,
@@ -447,7 +443,7 @@ std::vector<Result<Version>> Client::MultiWrite(std::vector<KeyWrite> writes,
 }
 
 Result<ScanPage> Client::Scan(ScanOptions options) const {
-  return detail::LaunchAndWait<ScanPage>(state_, detail::ScanCall{std::move(options)});
+  return detail::ScanAndWait(state_, options);
 }
 
 RowRange Client::Rows(ScanOptions options) const { return {state_, std::move(options)}; }
@@ -466,11 +462,13 @@ RowRange::Iterator RowRange::begin() {
 }
 
 void RowRange::Advance() {
+  // The next page reuses the memory of a value that the caller has not taken.
+  if (current_ && *current_ && !page_.complete) page_.rows[next_ - 1] = **std::move(current_);
   current_.reset();
   while (next_ == page_.rows.size()) {
     if (page_.complete) return;
-    auto page = detail::LaunchAndWait<ScanPage>(state_, detail::ScanCall{options_});
     next_ = 0;
+    auto page = detail::ScanAndWait(state_, options_, std::exchange(page_.rows, {}));
     if (!page) {
       page_ = {.rows = {}, .complete = true};
       current_ = page.error();
@@ -479,7 +477,7 @@ void RowRange::Advance() {
     page_ = std::move(*page);
     if (!page_.rows.empty()) options_.after = page_.rows.back().key;
   }
-  current_ = std::move(page_.rows[next_++]);
+  current_.emplace(std::move(page_.rows[next_++]));
 }
 
 Result<ScanPage> Client::ScanShard(std::uint32_t shard, ScanOptions options) const {

@@ -4,6 +4,7 @@
 
 #include "decree/client.h"
 #include "kv/base/host_process.h"
+#include "kv/routing/key_scan.h"
 #include "kv/routing/operation.h"
 
 namespace decree::client {
@@ -28,6 +29,19 @@ class ForkSafeBackend final : public ClientBackend {
   }
   std::optional<Errc> ReadHere(std::string_view key, ReadResult& row) override {
     return Inherited() ? std::nullopt : inner_->ReadHere(key, row);
+  }
+  bool ReadStaleHere(std::string_view key, ReadResult& row) override {
+    return !Inherited() && inner_->ReadStaleHere(key, row);
+  }
+  void ReadManyHere(const std::vector<std::string>& keys, Consistency consistency,
+                    std::vector<std::optional<ReadResult>>& rows) override {
+    if (!Inherited()) inner_->ReadManyHere(keys, consistency, rows);
+  }
+  std::optional<bool> ScanHere(const KeyRange& range, const RowVisitor& visit) override {
+    return Inherited() ? std::nullopt : inner_->ScanHere(range, visit);
+  }
+  std::optional<std::uint64_t> CountHere(const KeyRange& range) override {
+    return Inherited() ? std::nullopt : inner_->CountHere(range);
   }
   void Cancel(std::uint64_t call) override {
     if (!Inherited()) inner_->Cancel(call);

@@ -17,7 +17,8 @@ namespace decree {
 struct PlantedBug {
   std::string_view name;  // DECREE_BUG_<name>
   // consensus, seal, reads, lease, log, snapshot, session, transaction, batch, watch, move,
-  // placement, split; or test: found by the test that scripts/mutants.sh names, not by seeds
+  // placement, split; or test: found by the test that scripts/mutants.sh names, not by seeds; or
+  // model: found by the model checker alone
   std::string_view area;
   std::string_view where;  // the files that hold it, separated by spaces
   std::string_view what;   // the rule it breaks

@@ -64,6 +64,30 @@
       "a shard's page continues after the rows that the merge dropped")                           \
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \
       "a leader that hands over keeps its lease")                                                 \
+  BUG(COMMIT_IGNORES_HOLDERS, "lease", "consensus/proposer.cc",                                   \
+      "a slot is chosen before the holders of read leases have it")                               \
+  BUG(READ_LEASE_IGNORES_FENCE, "lease", "consensus/lease.cc",                                    \
+      "a follower takes a read lease although it lacks chosen slots")                             \
+  BUG(READ_LEASE_FROM_GRANT, "lease", "consensus/read_lease.cc",                                  \
+      "a read lease counts from the grant's arrival")                                             \
+  BUG(READ_LEASE_OUTLASTS_LEADERS, "lease", "consensus/lease.cc",                                 \
+      "a read lease lasts longer than the leader's own")                                          \
+  BUG(READ_LEASE_IGNORES_DRIFT, "model", "consensus/lease.cc",                                    \
+      "a read lease allows for no clock drift")                                                   \
+  BUG(READ_LEASE_KEPT_AT_SEAL, "model", "consensus/lease.cc",                                     \
+      "a follower keeps its read lease after it has voted for a Seal")                            \
+  BUG(READ_REQUEST_SURVIVES_RELEASE, "model", "consensus/read_lease.cc",                          \
+      "a follower takes a read lease that it requested before a release")                         \
+  BUG(READ_REQUEST_SURVIVES_RESTART, "model", "consensus/read_lease.cc",                          \
+      "a follower takes a read lease that it requested before a restart")                         \
+  BUG(OLD_RELEASE_ENDS_READ_LEASE, "model", "consensus/read_lease.cc",                            \
+      "a delayed release makes the leader forget a later read lease")                             \
+  BUG(TRANSFER_IGNORES_HOLDERS, "lease", "consensus/transfer.cc",                                 \
+      "leadership is transferred while a read lease lasts")                                       \
+  BUG(STEP_DOWN_FORGETS_HOLDERS, "model", "consensus/lease.cc",                                   \
+      "a leader promises a higher ballot while a read lease lasts")                               \
+  BUG(RESTART_FORGETS_HOLDERS, "model", "consensus/lease.cc",                                     \
+      "a restarted leader promises a higher ballot while a read lease lasts")                     \
   BUG(LEASE_KEPT_AT_SEAL, "lease", "consensus/lease.cc",                                          \
       "a leader that proposed a Seal or Split keeps its lease (step 7, X6)")                      \
   BUG(CLOCK_CACHED_OVER_PAUSE, "lease", "consensus/reads.cc",                                     \
@@ -74,11 +98,19 @@
       "a grantor promises to others while its grant lasts")                                       \
   BUG(LEASE_FROM_ANSWER, "lease", "consensus/lease.cc",                                           \
       "a lease is counted from the answer that grants it, not from the question")                 \
-  BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/common/read_door.cc",                            \
+  BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/replica/read/read_publisher.cc",                 \
       "who reads past the worker goes on when the lease was given up")                            \
-  BUG(LEASED_READ_BEFORE_APPLY, "lease", "server/node/replica/read/read_queue.cc",                \
+  BUG(HOLDER_IGNORES_RECEIVED, "lease", "server/node/replica/read/read_publisher.cc",             \
+      "a follower reads a key that a received slot changes")                                      \
+  BUG(SCAN_IGNORES_UNAPPLIED, "lease", "server/node/local_reads/read_state.cc",                   \
+      "a scan ignores the unapplied writes within its range")                                     \
+  BUG(READ_IGNORES_UNAPPLIED_TIME, "lease", "server/node/local_reads/read_state.cc",              \
+      "a read returns a key that an unapplied slot expires")                                      \
+  BUG(READ_IGNORES_UNAPPLIED_PREPARE, "lease", "server/node/local_reads/write_set.cc",            \
+      "a read ignores the locks that an unapplied slot takes")                                    \
+  BUG(LEASED_READ_BEFORE_APPLY, "lease", "server/node/replica/read/read_publisher.cc",            \
       "a leader reads under its lease before it has applied all chosen slots")                    \
-  BUG(INLINE_READ_IGNORES_LOCKS, "transaction", "server/node/replica/read/read_queue.cc",         \
+  BUG(INLINE_READ_IGNORES_LOCKS, "transaction", "server/node/local_reads/read_state.cc",          \
       "a get that is answered inline does not wait for an exclusive lock (T6)")                   \
   BUG(LOCK_VALID_FROM_ANSWER, "lease", "kv/routing/lock_lease.cc",                                \
       "a lock's validity is counted from the answer to a renewal, not from the request")          \
@@ -211,7 +243,7 @@
       "a Split is proposed although the twins lack earlier slots (X5)")                           \
   BUG(LOCATE_STOPS_AT_FIRST_SPLIT, "split", "kv/api/shard_ranges.cc",                             \
       "a key's owner is sought only one split deep (X1)")                                         \
-  BUG(DIRECT_READ_IGNORES_RANGE, "split", "kv/state/state_machine.cc",                            \
+  BUG(DIRECT_READ_IGNORES_RANGE, "split", "server/node/local_reads/direct_reader.cc",             \
       "a direct read serves a key of the other half (X14)")                                       \
   BUG(CHILD_RESTARTS_VERSIONS, "split", "kv/state/kv_apply.cc",                                   \
       "a child counts its versions from 0 (X13)")                                                 \
@@ -291,7 +323,7 @@
       "a row that expiry has removed stays in the cache")                                         \
   BUG(CACHE_SURVIVES_SNAPSHOT, "reads", "server/node/replica/shard_host.cc",                      \
       "cached rows are served after a snapshot has replaced them")                                \
-  BUG(CACHE_SURVIVES_SPLIT, "test", "kv/state/state_machine.cc",                                  \
+  BUG(CACHE_SURVIVES_SPLIT, "test", "server/node/local_reads/direct_reader.cc",                   \
       "a cached row is served although a split gave its key to the other half")                   \
   BUG(PUT_LEAVES_RANGE_EMPTY, "reads", "kv/engine/empty_ranges.cc",                               \
       "scans skip a key that was put into a range of tombstones")                                 \

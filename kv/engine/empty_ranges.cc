@@ -78,6 +78,17 @@ const std::string* EmptyRanges::Skip(std::string_view key, bool reverse) const {
   return key < to ? &to : nullptr;
 }
 
+EmptyRanges EmptyRanges::Ahead(std::string_view key, bool reverse, std::size_t count) const {
+  EmptyRanges ahead;
+  auto next = ranges_.lower_bound(key);
+  if (!reverse && next != ranges_.begin() && std::prev(next)->second > key) --next;
+  for (; count > 0 && next != (reverse ? ranges_.begin() : ranges_.end()); --count) {
+    const auto range = reverse ? --next : next++;
+    ahead.Insert({range->first, range->second});
+  }
+  return ahead;
+}
+
 KeyRange MeasureRun(const RowView& view, const TombstoneRun& run) {
   const auto cursor = view.NewPrefixCursor({.prefix = run.prefix, .reverse = run.reverse});
   cursor->Seek(run.reverse ? run.range.to : run.range.from);

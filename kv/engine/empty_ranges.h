@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,6 +33,8 @@ class EmptyRanges {
 
   // Where a cursor that seeks `key` may seek instead. Null if no range is in its way.
   const std::string* Skip(std::string_view key, bool reverse) const;
+  // The first `count` ranges that a cursor meets after it seeks `key`.
+  EmptyRanges Ahead(std::string_view key, bool reverse, std::size_t count) const;
   bool empty() const { return ranges_.empty(); }
   std::size_t bytes() const { return bytes_; }
 
@@ -43,6 +46,27 @@ class EmptyRanges {
 
   Ranges ranges_;  // no two of them overlap or touch
   std::size_t bytes_ = 0;
+};
+
+// Ranges that one thread maintains and others copy from.
+class SharedEmptyRanges {
+ public:
+  // On that one thread.
+  const EmptyRanges& get() const { return ranges_; }
+  template <class Change>
+  void Update(const Change& change) {
+    const std::lock_guard lock(mutex_);
+    change(ranges_);
+  }
+
+  EmptyRanges CopyAhead(std::string_view key, bool reverse, std::size_t count) const {
+    const std::lock_guard lock(mutex_);
+    return ranges_.Ahead(key, reverse, count);
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  EmptyRanges ranges_;
 };
 
 // The part of a prefix that a non-blocking cursor had before it when tombstones made it give up.

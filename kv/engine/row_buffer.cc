@@ -6,10 +6,13 @@
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/engine/failed_view.h"
-#include "kv/engine/sorted_rows.h"
 
 namespace decree::store {
 namespace {
+
+// Beyond these, a view costs more than handing the rows on.
+constexpr std::size_t kMaxSearchedRows = 1024;
+constexpr std::uint64_t kMaxCopiedBytes = 16 << 10;
 
 std::uint64_t BufferedBytes(std::string_view key, const std::optional<std::string>& value) {
   constexpr std::uint64_t kAround = 100;
@@ -46,12 +49,14 @@ Status RowBuffer::Write(RowBatch&& batch) {
   });
   std::uint64_t bytes = bytes_;
   for (const RowWrite& row : batch) bytes += BufferedBytes(row.key, row.value);
-  if (bytes > limit_) {
+  if (bytes > limit_ || slows_scans_) {
     if (Status handed_on = HandOn(); !handed_on) return handed_on;
   }
   views_since_write_ = 0;
+  ++version_;
   if (observer_) observer_(batch);
   const std::lock_guard lock(mutex_);
+  ForgetSortedRows();
   if (cache_used_) Invalidate(batch);
   for (RowWrite& row : batch) Keep(std::move(row));
   return {};
@@ -121,6 +126,8 @@ Status RowBuffer::HandOn() const {
   if (deferred_) deferred_(batch);
   if (bytes_ == 0 && batch.empty()) return {};
   const std::lock_guard lock(mutex_);
+  ForgetSortedRows();
+  slows_scans_ = false;
   for (RowWrite& row : batch) Keep(std::move(row));
   batch.clear();
   batch.reserve(rows_.size());
@@ -185,8 +192,6 @@ std::unique_ptr<RowView> RowBuffer::View() const {
 
 // Handing on is paid once, whereas each of these views searches the whole buffer.
 std::unique_ptr<RowView> RowBuffer::PrefixView(std::string_view prefix) {
-  constexpr std::size_t kMaxSearchedRows = 1024;
-  constexpr std::uint64_t kMaxCopiedBytes = 16 << 10;
   constexpr unsigned kMaxViewsPerWrite = 64;
   if (rows_.size() > kMaxSearchedRows || ++views_since_write_ > kMaxViewsPerWrite) return View();
   RowBatch copied;
@@ -200,6 +205,40 @@ std::unique_ptr<RowView> RowBuffer::PrefixView(std::string_view prefix) {
   if (copied.empty()) return engine_->View();
   SortedRows changes = SortedRows(SortedRows::Deletes::kKeep).With(std::move(copied));
   return ViewOf(std::make_shared<const SortedRows>(std::move(changes)), engine_->View());
+}
+
+// Rows that are handed on meanwhile are in both the copy and the engine, with the same values.
+// While nothing is written, views share one copy of all rows instead of searching them each time.
+std::unique_ptr<RowView> RowBuffer::ConcurrentView(std::string_view prefix) const {
+  constexpr unsigned kViewsBeforeSharing = 4;
+  std::unique_lock lock(mutex_);
+  std::shared_ptr<const SortedRows> changes = sorted_;
+  const std::uint64_t generation = generation_;
+  const bool shares = !changes && ++concurrent_views_ > kViewsBeforeSharing;
+  RowBatch copied;
+  if (!changes) {
+    for (const auto& [key, row] : rows_) {
+      if (shares || key.starts_with(prefix)) copied.push_back({key, row.value});
+    }
+    if (rows_.size() > kMaxSearchedRows) slows_scans_ = true;
+  }
+  lock.unlock();
+  if (!changes) {
+    changes = std::make_shared<const SortedRows>(
+        SortedRows(SortedRows::Deletes::kKeep).With(std::move(copied)));
+    if (changes->bytes() > kMaxCopiedBytes) slows_scans_ = true;
+  }
+  if (shares) {
+    const std::lock_guard again(mutex_);
+    if (generation == generation_) sorted_ = changes;
+  }
+  return ViewOf(std::move(changes), engine_->View());
+}
+
+void RowBuffer::ForgetSortedRows() const {
+  sorted_.reset();
+  concurrent_views_ = 0;
+  ++generation_;
 }
 
 void RowBuffer::Flush(Done done) {

@@ -20,6 +20,7 @@
 #include "kv/engine/engine.h"
 #include "kv/engine/row_cache.h"
 #include "kv/engine/row_cut.h"
+#include "kv/engine/sorted_rows.h"
 
 namespace decree::store {
 
@@ -63,6 +64,9 @@ class RowBuffer : public Engine {
   // handing on all, because each version of a hot key in the engine slows later scans. From the
   // writer's thread.
   std::unique_ptr<RowView> PrefixView(std::string_view prefix);
+  // The same from any thread. It is valid only if version() was the same before and after the call.
+  std::unique_ptr<RowView> ConcurrentView(std::string_view prefix) const;
+  std::uint64_t version() const { return version_; }  // grows before a Write changes anything
   // These hand on first what is here.
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
@@ -82,6 +86,7 @@ class RowBuffer : public Engine {
 
   void Keep(RowWrite&& write) const;
   Status HandOn() const;
+  void ForgetSortedRows() const;
   void Invalidate(const RowBatch& batch) const;
   std::optional<Value> FindBuffered(std::string_view key) const;
 
@@ -99,6 +104,12 @@ class RowBuffer : public Engine {
   mutable std::mutex mutex_;
   mutable FlatMap<std::string, Row> rows_;
   mutable std::uint64_t bytes_ = 0;  // that rows_ takes in memory, roughly
+  std::atomic<std::uint64_t> version_{0};
+  // For ConcurrentView. The first three need the mutex.
+  mutable std::shared_ptr<const SortedRows> sorted_;  // all of rows_, or null
+  mutable std::uint64_t generation_ = 0;              // counts the changes of rows_
+  mutable unsigned concurrent_views_ = 0;             // since the last of them
+  mutable std::atomic<bool> slows_scans_{false};  // the next Write hands on
 };
 
 }  // namespace decree::store

@@ -21,15 +21,16 @@ class MergingCursor : public RowCursor {
     index_ = changes_->LowerBound(key);
     if (reverse_) StepChanges();
     if (stored_) stored_->Seek(key);
+    ReadStoredKey();
     SkipHiddenRows();
   }
   // After a failed read, the next change is not necessarily the next row.
   bool Valid() const override { return HasStored() || (HasChange() && status()); }
   void Next() override {
-    at_change_ ? StepChanges() : stored_->Next();
+    at_change_ ? StepChanges() : StepStored();
     SkipHiddenRows();
   }
-  std::string_view key() const override { return at_change_ ? change().key : stored_->key(); }
+  std::string_view key() const override { return at_change_ ? change().key : stored_key_; }
   std::string_view value() const override {
     return at_change_ ? change().value.value() : stored_->value();
   }
@@ -38,7 +39,16 @@ class MergingCursor : public RowCursor {
 
  private:
   bool HasChange() const { return index_ < changes_->size(); }
-  bool HasStored() const { return stored_ && stored_->Valid(); }
+  bool HasStored() const { return has_stored_; }
+  // Once per step, because each of these calls passes through several layers.
+  void ReadStoredKey() {
+    has_stored_ = stored_ && stored_->Valid();
+    if (has_stored_) stored_key_ = stored_->key();
+  }
+  void StepStored() {
+    stored_->Next();
+    ReadStoredKey();
+  }
   const SortedRows::Row& change() const { return (*changes_)[index_]; }
   void StepChanges() {
     if (reverse_) {
@@ -49,8 +59,11 @@ class MergingCursor : public RowCursor {
   }
   void SkipHiddenRows() {
     for (; HasChange(); StepChanges()) {
-      if (HasStored() && stored_->key() == change().key) stored_->Next();
-      if (HasStored() && (stored_->key() < change().key) != reverse_) break;
+      if (HasStored()) {
+        const int order = stored_key_.compare(change().key);
+        if (reverse_ ? order > 0 : order < 0) break;
+        if (order == 0) StepStored();
+      }
       at_change_ = true;
       if (change().value) return;
     }
@@ -62,6 +75,8 @@ class MergingCursor : public RowCursor {
   const bool reverse_;
   std::size_t index_;
   bool at_change_ = false;
+  bool has_stored_ = false;
+  std::string_view stored_key_;
 };
 
 class MergingView : public RowView {

@@ -120,8 +120,15 @@ bool Caller::Locate(Call& call) {
   return false;
 }
 
-// The leader if one is known, else one replica after the other.
-NodeId Caller::ChooseTarget(const Call& call) {
+// A local replica first. Then the leader if one is known, else one replica after the other.
+NodeId Caller::ChooseTarget(Call& call) {
+  if (call.attempts.sent == 0 && call.request->OnlyReadsRows()) {
+    const bool stale = call.Is(DeliveryMode::kStaleRead);
+    if (!stale) courier_.OnRead(call.destination.shard);
+    call.attempts.local = courier_.LocalReplica(
+        call.destination.shard, stale ? Consistency::kStale : Consistency::kLinearizable);
+    if (call.attempts.local) return call.attempts.local;
+  }
   const NodeId leader = table_.LeaderOf(call.destination.shard).node;
   if (leader && !call.Is(DeliveryMode::kStaleRead)) return leader;
   if (call.queued_at) return call.queued_at;
@@ -261,7 +268,7 @@ void Caller::OnResponse(std::uint64_t id, std::uint64_t attempt, NodeId target,
 
 void Caller::LearnFrom(const Call& call, NodeId target, const RpcResponse& response) {
   const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
-  if (served && !call.Is(DeliveryMode::kStaleRead)) {
+  if (served && !call.Is(DeliveryMode::kStaleRead) && target != call.attempts.local) {
     LeaderHint& leader = table_.LeaderOf(call.destination.shard);
     leader.node = response.served_by ? response.served_by : target;  // the target may have relayed
     (call.Writes() ? leader.wrote_at : leader.read_at) = executor_.Now();

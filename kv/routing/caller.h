@@ -42,6 +42,7 @@ class Caller : public std::enable_shared_from_this<Caller> {
   // Cancels all requests.
   void Close(const Error& reason);
   std::size_t under_way() const { return calls_.size() - polls_; }  // not counting polls
+  Courier& courier() const { return courier_; }
 
  private:
   //   kNeedsMap -> kQueued -> kNeedsSession -> kSent <-> kPaused
@@ -65,6 +66,7 @@ class Caller : public std::enable_shared_from_this<Caller> {
   struct Attempts {
     std::uint64_t sent = 0;   // only the response to the latest one decides what comes next
     NodeId target;            // of the latest one
+    NodeId local;             // was asked first because it is near, so it need not lead
     NodeId silent;            // did not respond in time, so redirects to it are not followed
     unsigned unanswered = 0;  // that may have been executed
     unsigned silences = 0;
@@ -116,7 +118,7 @@ class Caller : public std::enable_shared_from_this<Caller> {
   // These never end the call.
   void Advance(Call& call);
   bool Locate(Call& call);
-  NodeId ChooseTarget(const Call& call);
+  NodeId ChooseTarget(Call& call);
   std::vector<NodeId> Candidates(const Call& call) const;
   void SendAttempt(Call& call);
   Duration AttemptTimeout(const Call& call) const;

@@ -14,6 +14,11 @@ class Courier {
   // most once: whoever sends it again on the way answers kOutcomeUnknown, unless the log gave a
   // result.
   virtual void Call(NodeId node, RpcRequest request, RpcReply reply) = 0;
+  // The sender's own node, if a replica there can probably answer such a read instead of the
+  // leader. Otherwise 0.
+  virtual NodeId LocalReplica(ShardId /*shard*/, Consistency /*consistency*/) { return {}; }
+  // Called once for each linearizable read that a local replica could have answered.
+  virtual void OnRead(ShardId /*shard*/) {}
 };
 
 }  // namespace decree

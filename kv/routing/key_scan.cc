@@ -276,14 +276,19 @@ void NarrowToTag(KeyRange& range) {
   if (common.starts_with(range.prefix) && NamesOneShard(common)) range.prefix = std::move(common);
 }
 
+txn::ScanRange RemainingKeys(const KeyRange& range) {
+  txn::ScanRange keys{range.prefix, range.start, range.end};
+  (range.reverse ? keys.end : keys.start) = FirstPosition(range);
+  return keys;
+}
+
 txn::RangeCheck CoveredPart(KeyRange range, const std::string& last) {
   DECREE_CHECK(!range.shard);
   NarrowToTag(range);
-  txn::RangeCheck check{.range = {range.prefix, range.start, range.end}};
+  txn::RangeCheck check{.range = RemainingKeys(range)};
   if (NamesOneShard(range.prefix)) {
     check.span.first = check.span.last = txn::BucketOf(range.prefix);
   }
-  (range.reverse ? check.range.end : check.range.start) = FirstPosition(range);
   if (!last.empty() && range.reverse) check.range.start = last;
   if (!last.empty() && !range.reverse) check.range.end = KeyAbove(last);
   return check;

@@ -21,6 +21,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -52,6 +53,15 @@ struct KeyRange {
 };
 // kInvalidArgument or kTooLarge, naming the field.
 Status CheckLimits(const KeyRange& range);
+
+// A row that a scan has not copied. Its views are valid only during the call that receives it.
+struct ScanRowView {
+  std::string_view key;
+  std::string_view value;
+  std::uint64_t version = 0;
+  WallMs expires_at_ms = 0;
+};
+using RowVisitor = std::function<void(const ScanRowView&)>;
 
 class KeyScan {
  public:
@@ -129,6 +139,8 @@ std::string KeyBelow(std::string start);
 // Extends the prefix by what `start` and `end` have in common, if only that names one shard.
 void NarrowToTag(KeyRange& range);
 
+// The keys from where the scan begins to its end.
+txn::ScanRange RemainingKeys(const KeyRange& range);
 // A check without digests, from where the scan begins through the key `last`. Empty: to its end.
 txn::RangeCheck CoveredPart(KeyRange range, const std::string& last);
 // The check that the part of `range` which the page covers is unchanged. A full page covers nothing

@@ -89,6 +89,8 @@ void RangeScan::Continue() {
 std::optional<std::uint64_t> RangeScan::RouteOf(ShardId shard) const {
   const ShardEntry* entry = table().EntryOf(shard);
   if (per_shard_ || entry == nullptr) return std::nullopt;
+  const NodeId local = runner().caller().courier().LocalReplica(shard, range_->consistency);
+  if (local) return local.value;
   const NodeId leader = table().LeaderOf(shard).node;
   if (leader && range_->consistency != Consistency::kStale) return leader.value;
   return VotersKey(*entry);
@@ -135,6 +137,7 @@ void RangeScan::NoteServers(const ScanShardsRequest& request, const OperationRes
   const std::vector<ShardPage>& pages = result.scan_shards.pages;
   const bool by_leader = request.consistency != Consistency::kStale;
   const Instant now = runner().executor().Now();
+  Courier& courier = runner().caller().courier();
   for (std::size_t i = 0; i < std::min(pages.size(), request.shards.size()); ++i) {
     const ShardId id = request.shards[i].shard;
     LeaderHint& leader = table().LeaderOf(id);
@@ -142,8 +145,11 @@ void RangeScan::NoteServers(const ScanShardsRequest& request, const OperationRes
     if (pages[i].code == Errc::kNotLeader || pages[i].code == Errc::kStaleMap) {
       if (by_leader) leader.node = pages[i].leader;
     } else if (pages[i].code == Errc::kOk) {
-      if (by_leader) leader.node = result.node;
-      if (by_leader) leader.read_at = now;
+      if (by_leader && i > 0) courier.OnRead(id);
+      if (by_leader && result.node != courier.LocalReplica(id, request.consistency)) {
+        leader.node = result.node;
+        leader.read_at = now;
+      }
       served_.shard = std::min(served_.shard.value_or(id), id);
       served_.last_shard = std::max(served_.last_shard, id);
       served_.epoch = std::max(served_.epoch, pages[i].epoch);

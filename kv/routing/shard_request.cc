@@ -59,6 +59,7 @@ class GetRequest final : public ShardRequest {
   bool Decode(const std::string& body, OperationResult& result) const override {
     return DecodeBody(body, result.read);
   }
+  bool OnlyReadsRows() const override { return true; }
 
  private:
   const ReadRequest read_;
@@ -87,6 +88,7 @@ class GetManyRequest final : public ShardRequest {
   bool Decode(const std::string& body, OperationResult& result) const override {
     return DecodeBody(body, result.many);
   }
+  bool OnlyReadsRows() const override { return true; }
 
  private:
   const ShardId root_;
@@ -112,6 +114,9 @@ class EncodedRequest final : public ShardRequest {
   }
   bool Decode(const std::string& body, OperationResult& result) const override {
     return DecodeBody(body, result.*kField);
+  }
+  bool OnlyReadsRows() const override {
+    return method_ == Method::kScan || method_ == Method::kScanShards;
   }
 
  private:
@@ -198,6 +203,9 @@ class BatchRequest final : public CommandRequest {
     const bool crosses_shards = !txn::AreWithin(ops, ranges.RangeOf(home));
     set_kind(crosses_shards ? CommandKind::kCrossShardBatch : CommandKind::kBatch);
     return {home, crosses_shards};
+  }
+  bool OnlyReadsRows() const override {
+    return delivery().mode == DeliveryMode::kRead && command().kind == CommandKind::kBatch;
   }
 
  private:

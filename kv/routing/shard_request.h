@@ -53,6 +53,8 @@ class ShardRequest {
   virtual milliseconds HoldTime(const RpcRequest& /*attempt*/) const { return {}; }
   // The error to report for a refusal that no other attempt would change.
   virtual Error Explain(const Error& refusal) const { return refusal; }
+  // Whether it only reads rows of its shard, so that a follower may be able to answer it.
+  virtual bool OnlyReadsRows() const { return false; }
 
  private:
   const Delivery delivery_;

@@ -10,8 +10,6 @@
 namespace decree::store {
 namespace {
 
-// A short scan costs less than handing it to another thread. Expired rows count.
-constexpr std::size_t kShortScanRows = 128;
 constexpr std::size_t kShortScanBytes = std::size_t{256} << 10;
 
 class RowKeyReader final : public txn::KeyReader {
@@ -56,17 +54,6 @@ std::unique_ptr<RowCursor> SeekPage(const RowView& view, const std::string& pref
   return cursor;
 }
 
-// The stored keys of a range. `from` is not below `until` if the range is empty.
-struct StoredBounds {
-  explicit StoredBounds(const txn::ScanRange& range)
-      : prefix(DataKey(range.prefix)), from(DataKey(range.lowest())), until(PrefixEnd(prefix)) {
-    if (!range.end.empty()) until = std::min(until, DataKey(range.end));
-  }
-  std::string prefix;
-  std::string from;
-  std::string until;
-};
-
 bool IsForeign(std::string_view key, const PageBounds& bounds) {
   return ForeignRows(bounds.range).HasKey(key);
 }
@@ -76,6 +63,11 @@ bool IsPastPage(std::string_view key, const PageBounds& bounds) {
 }
 
 }  // namespace
+
+StoredBounds::StoredBounds(const txn::ScanRange& range)
+    : prefix(DataKey(range.prefix)), from(DataKey(range.lowest())), until(PrefixEnd(prefix)) {
+  if (!range.end.empty()) until = std::min(until, DataKey(range.end));
+}
 
 Result<txn::KeyState> ToKeyState(const StoredRow& row, const KeyAccess& access, WallMs now) {
   if (!row) return row.error();

@@ -19,6 +19,17 @@
 
 namespace decree::store {
 
+// A short scan costs less than handing it to another thread. Expired rows count.
+inline constexpr std::size_t kShortScanRows = 128;
+
+// The stored keys of a range. `from` is not below `until` if the range is empty.
+struct StoredBounds {
+  explicit StoredBounds(const txn::ScanRange& range);
+  std::string prefix;
+  std::string from;
+  std::string until;
+};
+
 // Interprets the row under DataKey(key). kNotFound if it is absent or has expired.
 Result<ReadResult> ToReadResult(const StoredRow& row, ShardTime time);
 

@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <utility>
 
 #include "kv/api/payload.h"
-#include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/unknown_format.h"
@@ -84,15 +82,7 @@ struct KvMachine::Impl {
   bool behind = false;  // a batch could not be written: what is in memory ran ahead of the rows
   ShardId shard{};
   Removals removals{};
-  // For reads on other threads: facts.time_ms, and a number that is odd while rows and time change.
-  std::atomic<WallMs> read_time_ms{0};
-  std::atomic<std::int64_t> read_offset_ms{0};
-  std::atomic<std::uint64_t> turn{0};
-  std::atomic<bool> has_locks{false};  // changes after the rows, and before any answer
-
   txn::ShardState transactions{};
-  std::atomic<std::uint64_t> read_first_hash{0};  // these change only while no read counts
-  std::atomic<std::uint64_t> read_last_hash{UINT64_MAX};
 
   // Copies as of the last write, because the buffer may hand on in the middle of an Apply.
   SessionHeaders unwritten_headers{};
@@ -106,10 +96,6 @@ struct KvMachine::Impl {
 
   Status Load();
   void UpdateNextExpiry();
-  void PublishRange() {
-    read_first_hash = facts.split.range.first();
-    read_last_hash = facts.split.range.last();
-  }
   void FindColdRanges(WallMs now, std::size_t purge_limit, std::vector<RowRange>& cold);
 };
 
@@ -127,15 +113,11 @@ Status KvMachine::Impl::Load() {
   Result<txn::ShardState> stored_transactions = LoadTransactions(*view);
   if (!stored_transactions) return stored_transactions.error();
   transactions = *std::move(stored_transactions);
-  has_locks = !transactions.locks().empty();
   facts = std::move(*stored).value_or(MachineFacts{.config = genesis});
   tables.UpdateQuotas(facts);
   if (DECREE_BUG_COMPACTION_FORGOTTEN) compacted_depth = facts.split.range.depth;
   heads.Reset(facts.applied);
   key_expiry.Set(*expiry);
-  read_time_ms = facts.time_ms;
-  read_offset_ms = facts.clock_offset_ms;
-  PublishRange();
   behind = false;
   UpdateNextExpiry();
   return {};
@@ -226,19 +208,10 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   const bool has_split = impl_->facts.split.range != apply.facts().split.range;
   // A backup's cut sees no deferred row, and must know that it has to restore the earlier range.
   if (has_split && !DECREE_BUG_CUT_MISSES_SPLIT) batch.push_back(FactsRow(apply.facts()));
-  ++impl_->turn;
   const Status written = impl_->engine.Write(std::move(batch));
-  if (written) {
-    impl_->read_time_ms = apply.facts().time_ms;
-    impl_->read_offset_ms = apply.facts().clock_offset_ms;
-    const bool has_locks = !impl_->transactions.locks().empty();
-    if (impl_->has_locks != has_locks) impl_->has_locks = has_locks;
-  }
-  ++impl_->turn;
   if (!written) return written.error();
   impl_->facts = apply.facts();
   impl_->compacted_depth = apply.compacted_depth().value_or(impl_->compacted_depth);
-  if (has_split) impl_->PublishRange();
   impl_->tables.sessions.TakeHeaders(impl_->unwritten_headers);
   impl_->summary_unwritten = impl_->buffer;
   if (const std::optional<WallMs> from = BeginExpirySearch()) {
@@ -346,30 +319,7 @@ Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) co
   return ToReadResult(impl_->GetForClient(DataKey(request.key), mode), impl_->facts.time());
 }
 
-// A row that never expires is the same at any time. Of one that does, time and row must be those of
-// one moment, or a key could be gone before what was written as it went.
-std::optional<Result<ReadResult>> KvMachine::ReadBeside(std::string_view key,
-                                                        WallMs* current_until) const {
-  const std::uint64_t turn = impl_->turn;
-  if (impl_->has_locks) return std::nullopt;
-  const std::uint64_t first = impl_->read_first_hash;
-  const std::uint64_t last = impl_->read_last_hash;
-  const bool unchecked =
-      DECREE_BUG_DIRECT_READ_IGNORES_RANGE ||
-      (DECREE_BUG_CACHE_SURVIVES_SPLIT && impl_->buffer->FindCached(DataKey(key)).row);
-  if ((first != 0 || last != UINT64_MAX) && !unchecked) {
-    if (const std::uint64_t hash = HashOfKey(key); hash < first || hash > last) return std::nullopt;
-  }
-  Result<ReadResult> row = ToReadResult(impl_->GetForClient(DataKey(key), ReadMode::kBlocking), {});
-  if (!row || row->expires_at_ms == 0) return row;
-  const WallMs now = impl_->read_time_ms;
-  // A store, so that nothing of the read happens after it.
-  if (turn % 2 != 0 || impl_->turn.fetch_add(0) != turn) return std::nullopt;
-  if (HasExpired(row->expires_at_ms, now)) return Result<ReadResult>(Errc::kNotFound);
-  if (current_until != nullptr) *current_until = std::max(row->expires_at_ms, now + kMaxTimeLagMs);
-  row->expires_at_ms = ToWallTime(row->expires_at_ms, impl_->read_offset_ms);
-  return row;
-}
+WallMs KvMachine::FirstExpiry() const { return impl_->key_expiry.value(); }
 
 WallMs KvMachine::CurrentUntil() const {
   return std::max(impl_->key_expiry.value(), impl_->facts.time_ms + kMaxTimeLagMs);

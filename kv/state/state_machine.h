@@ -159,11 +159,7 @@ class KvMachine : public StateMachine {
 
   // Reads see everything applied. kNotFound for absent and expired keys.
   Result<ReadResult> Read(const ReadRequest& request, ReadMode mode = ReadMode::kBlocking) const;
-  // The same on any thread, while the worker applies. Nothing: it cannot be told from here whether
-  // the key has expired, is locked, or belongs to this shard. For a key with a TTL it sets
-  // `current_until`, which is CurrentUntil for that key alone.
-  std::optional<Result<ReadResult>> ReadBeside(std::string_view key,
-                                               WallMs* current_until = nullptr) const;
+  WallMs FirstExpiry() const;  // at or before that of any key; kNoExpiry if none has a TTL
   // From this replicated time on, a read could find a key that should have expired, unless another
   // batch is applied first. kNoExpiry: no key has a TTL.
   WallMs CurrentUntil() const;

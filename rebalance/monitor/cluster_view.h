@@ -32,6 +32,8 @@ struct ShardLoad {
   bool compression_known = false;           // otherwise it is that of the other shards
   double writes_per_s = 0;                  // that each replica applies; 0 below format level 5
   double steady_writes_per_s = 0;
+  double local_reads_per_s = 0;  // the part of ops_per_s that does not move with the leader
+  std::optional<double> steady_led_per_s;  // the other part
 
   std::uint64_t space() const { return disk_bytes.value_or(bytes); }  // that a new replica needs
 };

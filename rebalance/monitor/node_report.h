@@ -36,8 +36,10 @@ struct ReplicaVitals {
   bool unconfirmed = false;           // it has heard of no leader since its node started
   Errc fetch_error = Errc::kOk;       // why it keeps failing to get the snapshot that it needs
   double writes_per_s = 0;            // that it applies
+  double local_reads_per_s = 0;       // of its operations: those that stay whichever replica leads
   bool operator==(const ReplicaVitals&) const = default;
-  DECREE_FIELDS(file_bytes, unflushed_bytes, unconfirmed, fetch_error, writes_per_s)
+  DECREE_FIELDS(file_bytes, unflushed_bytes, unconfirmed, fetch_error, writes_per_s,
+                local_reads_per_s)
 };
 
 struct DiskVitals {

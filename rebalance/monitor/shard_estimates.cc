@@ -47,6 +47,7 @@ void ShardEstimates::Estimate(ShardId shard, std::span<const ReplicaReport* cons
   if (found != shards_.end()) {
     load.lasting_ops_per_s = known.ops.average();
     load.steady_ops_per_s = known.ops.steady();
+    load.steady_led_per_s = known.led.steady();
     load.steady_writes_per_s = known.writes.steady();
   }
   std::optional<double> compression = known.compression;
@@ -85,6 +86,7 @@ void ShardEstimates::Remember(const ClusterView& view, Duration elapsed, Instant
     const auto parent = shards_.find(ParentOf(id));
     if (parent == shards_.end()) continue;
     parent->second.ops.Halve(now);
+    parent->second.led.Halve(now);
     parent->second.writes.Halve(now);
     shards_[id] = parent->second;
   }
@@ -92,6 +94,7 @@ void ShardEstimates::Remember(const ClusterView& view, Duration elapsed, Instant
     Shard& shard = shards_[id];
     shard.writes.Add(load.writes_per_s, elapsed, now, kNegligibleOps);
     shard.ops.Add(load.ops_per_s, elapsed, now, kNegligibleOps);
+    shard.led.Add(load.ops_per_s - load.local_reads_per_s, elapsed, now, kNegligibleOps);
     shard.disk_bytes = load.disk_bytes.value_or(0);
     if (load.compression_known) shard.compression = load.compression;
   }

@@ -24,6 +24,7 @@ class ShardEstimates {
  private:
   struct Shard {
     SteadyAverage ops;
+    SteadyAverage led;
     SteadyAverage writes;
     std::uint64_t disk_bytes = 0;
     std::optional<double> compression;

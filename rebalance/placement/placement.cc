@@ -104,9 +104,11 @@ void Describe(const ChangeLevel3Settings& change, DecreeRecord& record) {
 }
 void Describe(const ChangeLevel5Settings& change, DecreeRecord& record) {
   Describe(change.others, record);
-  if (!change.disk_high_percent) return;
-  if (!record.reason.empty()) record.reason += ", ";
-  record.reason += "disk_high_percent " + std::to_string(*change.disk_high_percent);
+  const auto add = [&](const std::string& text) {
+    record.reason += (record.reason.empty() ? "" : ", ") + text;
+  };
+  if (const auto mark = change.disk_high_percent) add("disk_high_percent " + std::to_string(*mark));
+  if (const auto on = change.follower_reads) add(*on ? "follower_reads on" : "follower_reads off");
 }
 void Describe(const SetDiskUse& change, DecreeRecord& record) {
   constexpr std::array<const char*, 3> kKinds = {"disk_undrain", "disk_drain", "disk_remove"};
@@ -321,6 +323,7 @@ CommandResult PlacementState::On(const ChangeLevel5Settings& change, const Momen
   if (result.code != Errc::kOk) return result;
   settings_.disk_high_percent = mark;
   TouchDiskHighMark();
+  if (change.follower_reads) SetFollowerReads(*change.follower_reads);
   return result;
 }
 

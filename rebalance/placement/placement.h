@@ -182,6 +182,7 @@ class PlacementState {
   void SetLeaderZones(std::vector<std::string> zones);
   void SetSplitSettings(const SplitSettings& split);
   void TouchDiskHighMark();
+  void SetFollowerReads(bool on);
   void TouchDiskUse(NodeId node, std::uint32_t disk);
   void TouchRoots();
   void TouchSplitWaits();

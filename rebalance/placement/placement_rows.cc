@@ -9,6 +9,7 @@
 //   pm + move (8 bytes)   MoveRecord
 //   pa + number (8 bytes) StartMove of an approved plan
 //   ph                    the setting disk_high_percent, once it was set; from level 5 on
+//   pe                    the setting follower_reads, likewise
 //   pq + node (4 bytes), disk index (4 bytes)   DiskUse, once it was set; from level 5 on
 //   pi + name             RememberAnswer
 //   pt                    slot of the last change of a token
@@ -35,6 +36,7 @@ constexpr char kRootsRow[] = "pr";
 constexpr char kSplitSettingsRow[] = "pl";
 constexpr char kSplitWaitsRow[] = "pw";
 constexpr char kDiskHighMarkRow[] = "ph";
+constexpr char kFollowerReadsRow[] = "pe";
 
 struct Head {
   ClusterId cluster;
@@ -102,6 +104,10 @@ void PlacementState::SetLeaderZones(std::vector<std::string> zones) {
 void PlacementState::SetSplitSettings(const SplitSettings& split) {
   if (std::exchange(settings_.split, split) != split) changed_.insert(kSplitSettingsRow);
 }
+void PlacementState::SetFollowerReads(bool on) {
+  settings_.follower_reads = on;
+  changed_.insert(kFollowerReadsRow);
+}
 
 void PlacementState::TouchDiskHighMark() { changed_.insert(kDiskHighMarkRow); }
 void PlacementState::TouchDiskUse(NodeId node, std::uint32_t disk) {
@@ -141,6 +147,8 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(settings_.split);
     case 'w':
       return Encode(split_waits_);
+    case 'e':
+      return Encode(settings_.follower_reads);
     case 'h':
       return Encode(settings_.disk_high_percent);
     case 'q': {
@@ -196,6 +204,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kSplitSettingsRow) return DecodeInto(settings_.split, value);
   if (key == kSplitWaitsRow) return DecodeInto(split_waits_, value);
   if (key == kDiskHighMarkRow) return DecodeInto(settings_.disk_high_percent, value);
+  if (key == kFollowerReadsRow) return DecodeInto(settings_.follower_reads, value);
   if (key.size() < 3 || key[0] != 'p') return false;
   const std::string_view id = std::string_view(key).substr(2);
   if (key[1] == 't') return DecodeInto(tokens_[std::string(id)], value);

@@ -99,9 +99,9 @@ void Layout::AddShard(ShardId id, const ShardRecord& record) {
     shard.bytes = static_cast<std::uint64_t>(static_cast<double>(shard.data_bytes) *
                                              load->second.compression);
     shard.space = load->second.space();
-    shard.ops = load->second.ops_per_s;
+    shard.ops = load->second.ops_per_s - load->second.local_reads_per_s;
     shard.lasting_ops =
-        load->second.steady_ops_per_s.value_or(load->second.lasting_ops_per_s.value_or(shard.ops));
+        load->second.steady_led_per_s.value_or(load->second.lasting_ops_per_s.value_or(shard.ops));
     shard.lasting_writes = load->second.steady_writes_per_s;
     shard.leader = load->second.leader;
     // Its counters still include the keys of the other halves.

@@ -25,6 +25,23 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   void Start(std::uint64_t call, Operation operation,
              std::function<void(OperationResult&&)> done) override;
   std::optional<Errc> ReadHere(std::string_view key, ReadResult& row) override;
+  bool ReadStaleHere(std::string_view key, ReadResult& row) override {
+    return GetHere(key, Consistency::kStale, row);
+  }
+  void ReadManyHere(const std::vector<std::string>& keys, Consistency consistency,
+                    std::vector<std::optional<ReadResult>>& rows) override {
+    WithReader([&](const node::DirectReader& reader) { rows = reader.GetMany(keys, consistency); });
+  }
+  std::optional<bool> ScanHere(const KeyRange& range, const RowVisitor& visit) override {
+    std::optional<bool> complete;
+    WithReader([&](const node::DirectReader& reader) { complete = reader.Scan(range, visit); });
+    return complete;
+  }
+  std::optional<std::uint64_t> CountHere(const KeyRange& range) override {
+    std::optional<std::uint64_t> count;
+    WithReader([&](const node::DirectReader& reader) { count = reader.Count(range); });
+    return count;
+  }
   void Cancel(std::uint64_t call) override;
   void Admin(AdminCall call, std::function<void(Result<AdminReply>)> done) override;
   void CountShards(std::chrono::milliseconds timeout,
@@ -42,6 +59,12 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   void AnswerElsewhere(Once once) {  // the last reference: the caller keeps none
     PostTo(0, [once = std::move(once)](const NodeGate::Access&) {});
   }
+  template <class Read>
+  void WithReader(const Read& read) {
+    if (closed_ || gate_->refusing()) return;
+    gate_->Enter([&read](const NodeGate::Access& access) { read(*access.reader); });
+  }
+  bool GetHere(std::string_view key, Consistency consistency, ReadResult& row);
   std::size_t WorkerOf(const Operation& operation) const;
   bool PostTo(std::size_t worker, std::function<void(const NodeGate::Access&)> task);
 
@@ -105,15 +128,16 @@ void LocalBackend::Start(std::uint64_t call, Operation operation,
          });
 }
 
-// What went wrong with the rows is told by the usual way, which may find others.
+bool LocalBackend::GetHere(std::string_view key, Consistency consistency, ReadResult& row) {
+  std::optional<ReadResult> read;
+  WithReader([&](const node::DirectReader& reader) { read = reader.Get(key, consistency); });
+  if (read) row = std::move(*read);
+  return read.has_value();
+}
+
 std::optional<Errc> LocalBackend::ReadHere(std::string_view key, ReadResult& row) {
-  if (closed_ || gate_->refusing()) return std::nullopt;
-  std::optional<Result<ReadResult>> read;
-  gate_->Enter([&](const NodeGate::Access& access) { read = access.read(key); });
-  if (!read || (!*read && read->error() != Errc::kNotFound)) return std::nullopt;
-  if (!*read) return Errc::kNotFound;
-  row = std::move(**read);
-  return Errc::kOk;
+  if (!GetHere(key, Consistency::kLinearizable, row)) return std::nullopt;
+  return row.version == 0 ? Errc::kNotFound : Errc::kOk;
 }
 
 void LocalBackend::Cancel(std::uint64_t call) {

@@ -1,6 +1,6 @@
 // A Client's calls inside an embedded node: posted to the worker that holds the shard, answered by
-// the Router there. No network and no copy of the retry policy. A blocking get is done by the
-// thread that asks, where that can be (server/node/common/read_door.h).
+// the Router there. No network and no copy of the retry policy. A blocking read runs on the
+// calling thread where it can (DirectReader).
 #pragma once
 
 #include <atomic>
@@ -17,6 +17,7 @@
 #include "kv/base/executor.h"
 #include "kv/base/host_process.h"
 #include "kv/base/newest_value.h"
+#include "server/node/local_reads/direct_reader.h"
 
 namespace decree {
 
@@ -34,8 +35,7 @@ class NodeGate {
     std::function<void(AdminRequest, Duration timeout, std::function<void(AdminResponse)>)> admin;
     // NodeCore::Call. From any thread.
     std::function<void(NodeId, RpcRequest, RpcReply)> call;
-    // NodeCore::ReadHere. From any thread.
-    std::function<std::optional<Result<ReadResult>>(std::string_view key)> read;
+    std::shared_ptr<const node::DirectReader> reader;
   };
 
   // Nobody comes in before Open.

@@ -118,7 +118,7 @@ struct Node::Impl {
     access.call = [raw](NodeId node, RpcRequest request, RpcReply reply) {
       raw->core().Call(node, std::move(request), std::move(reply));
     };
-    access.read = [raw](std::string_view key) { return raw->core().ReadHere(key); };
+    access.reader = std::make_shared<node::DirectReader>(raw->core().reader());
     gate->Open(std::move(access));
   }
 };

@@ -130,11 +130,7 @@ std::int64_t NodeCore::CertificateEnds() const {
   return impl_->config.certificate_ends ? impl_->config.certificate_ends() : 0;
 }
 
-std::optional<Result<ReadResult>> NodeCore::ReadHere(std::string_view key) const {
-  const ReadDoor* door = impl_->read_doors.Find(key);
-  if (door == nullptr) return std::nullopt;
-  return door->Read(key, impl_->control_executor());
-}
+DirectReader NodeCore::reader() const { return {impl_->local_shards, impl_->control_executor()}; }
 
 void NodeCore::Admin(AdminRequest request, Duration timeout,
                      std::function<void(AdminResponse)> done) {

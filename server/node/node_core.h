@@ -23,6 +23,7 @@
 #include "server/node/common/node_door.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/transport.h"
+#include "server/node/local_reads/direct_reader.h"
 
 namespace decree::node {
 
@@ -62,9 +63,7 @@ class NodeCore final : public NodeDoor {
   std::uint64_t Operate(std::size_t worker, Operation&& operation, OperationCallback done) override;
   std::optional<OperationResult> TryRead(std::size_t worker, const Operation& operation) override;
   void Cancel(std::size_t worker, std::uint64_t operation) override;
-  // Any thread, which does the read itself. Nothing: this node cannot answer it at once, or only
-  // its shard's worker can; ask that one's caller. It is linearizable.
-  std::optional<Result<ReadResult>> ReadHere(std::string_view key) const;
+  DirectReader reader() const;  // any thread
   // Calls a node, or this one for 0, as a Courier does. Any thread; the answer runs on worker 0.
   void Call(NodeId to, RpcRequest request, RpcReply reply);
   bool HasPeers() const;  // whether it knows of other nodes in its cluster. Any thread.

@@ -10,6 +10,7 @@ const DESCRIPTIONS = {
   split: 'Split shards automatically; a split cannot be undone',
   split_bytes: 'Size above which a shard splits, in bytes',
   split_ops_per_s: 'Requests per second above which a shard splits',
+  follower_reads: 'Followers answer linearizable reads of their own node',
   replicas: 'Replicas per shard',
   threshold_percent: 'Deviation from the mean at which balancing starts, in percent',
   disk_high_percent: 'Disk use above which replicas leave a disk, in percent',

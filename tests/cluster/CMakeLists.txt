@@ -42,8 +42,10 @@ if(TARGET decreed AND TARGET decree)
     decree_label(ci cluster_test_slow cluster_hurt_test_slow)
     decree_cluster_test(chaos_test chaos.py --minutes 0.3)
     decree_cluster_test(chaos_zone_test chaos.py --minutes 0.05 --only lose_a_zone)
-    set_tests_properties(chaos_test chaos_zone_test PROPERTIES SKIP_RETURN_CODE 77)
-    decree_label(slow chaos_test chaos_zone_test)
+    decree_cluster_test(embedded_chaos_test embedded_chaos.py --minutes 0.3)
+    set_tests_properties(chaos_test chaos_zone_test embedded_chaos_test
+      PROPERTIES SKIP_RETURN_CODE 77)
+    decree_label(slow chaos_test chaos_zone_test embedded_chaos_test)
     # These mostly wait, so unit tests run beside them.
     set_tests_properties(cluster_test cluster_test_slow cluster_hurt_test cluster_hurt_test_slow
       PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK cluster COST 2000)

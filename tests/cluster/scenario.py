@@ -38,17 +38,22 @@ def put(node, key, value):
     return int(answer.etag.strip('"'))
 
 
+def ask_leader(node, key="k"):
+    """A write that changes nothing, because a follower may answer a read."""
+    return node.call("DELETE", kv(key) + PATIENT, None, {"If-Match": f'"{2**62}"'}, timeout=25)
+
+
 def leader_of(cluster, asked, key="k"):
     """Who answers for this key, and the others."""
-    answer = asked.call("GET", kv(key) + PATIENT, timeout=25)
-    expect(answer.status in (200, 404), f"GET {key} at node {asked.number}: {answer}")
+    answer = ask_leader(asked, key)
+    expect(answer.status == 412, f"DELETE {key} at node {asked.number}: {answer}")
     leader = next(n for n in cluster.nodes if str(n.id) == answer.headers["Decree-Node"])
     return leader, [n for n in cluster.nodes if n is not leader]
 
 
 def takes_over(cluster, node, key="k"):
     """Whether this node leads the key's shard; else it is asked to."""
-    answer = cluster.nodes[0].call("GET", kv(key) + PATIENT, timeout=25)
+    answer = ask_leader(cluster.nodes[0], key)
     if answer.headers.get("Decree-Node") == str(node.id):
         return True
     cluster.nodes[0].call("POST", f"/v1/admin/shards/{answer.headers['Decree-Shard']}"

@@ -3,6 +3,7 @@ import json
 
 from harness import expect, wait_until
 from load import keys_of_every_shard, kv
+from scenario import ask_leader
 
 
 def _put(node, key, value, name, **more):
@@ -31,7 +32,7 @@ def test_scenario_45_46_a_repeat_gets_the_first_answer_after_a_failover_and_a_mo
     expect(node.call("PUT", kv("k"), b"two").status == 200, "somebody writes")
     _expect_first_answer(cluster.nodes[1], first, "through another node")
 
-    leader = int(node.call("GET", kv("k")).headers["Decree-Node"])
+    leader = int(ask_leader(node).headers["Decree-Node"])
     victim = next(n for n in cluster.nodes if n.id == leader)
     victim.kill()
     survivor = cluster.live()[0]
@@ -50,7 +51,7 @@ def test_scenario_45_46_a_repeat_gets_the_first_answer_after_a_failover_and_a_mo
     def leads():
         survivor.call("POST", f"/v1/admin/shards/{shard}:transfer-leader",
                       json.dumps({"to": fourth.id}))
-        answer = survivor.call("GET", kv("k"))
+        answer = ask_leader(survivor)
         return answer.headers.get("Decree-Node") == str(fourth.id)
     wait_until("the new replica leads", leads, 60, every=0.5)
     _expect_first_answer(survivor, first, "after a move")

@@ -7,6 +7,7 @@ from http.client import HTTPConnection
 
 from harness import expect, wait_until
 from load import keys_of_every_shard, kv
+from scenario import ask_leader
 from test_24_security import _bearer, _with_tokens
 from test_52_splits import await_sweeps, split
 
@@ -80,7 +81,7 @@ def test_a_session_repeats_its_responses_after_a_failover_a_move_and_a_split(clu
     def leads():
         node.call("POST", f"/v1/admin/shards/{shard}:transfer-leader",
                   json.dumps({"to": fourth.id}))
-        return node.call("GET", kv("k")).headers.get("Decree-Node") == str(fourth.id)
+        return ask_leader(node).headers.get("Decree-Node") == str(fourth.id)
     wait_until("the new replica leads", leads, every=0.5)
     expect_first_responses("after a move")
     split(cluster, 0)

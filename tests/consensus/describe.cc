@@ -74,6 +74,20 @@ std::string Of(const Sealed& m) {
          Ids(m.next_voters);
 }
 std::string Of(const TransferNow& m) { return "TransferNow " + ToString(m.ballot); }
+std::string Of(const FollowerTime& time) {
+  return " at " + std::to_string(time.ns) + " of incarnation " + std::to_string(time.incarnation);
+}
+std::string Of(const ReadLeaseRequest& m) {
+  return "ReadLeaseRequest " + ToString(m.ballot) + Of(m.asked);
+}
+std::string Of(const ReadLeaseGrant& m) {
+  return "ReadLeaseGrant " + ToString(m.ballot) + Of(m.asked) + " for " +
+         std::to_string(m.lease_ns) + " fence " + ToString(m.fence);
+}
+std::string Of(const ReadLeaseRevoke& m) { return "ReadLeaseRevoke " + ToString(m.ballot); }
+std::string Of(const ReadLeaseRelease& m) {
+  return "ReadLeaseRelease " + ToString(m.ballot) + Of(m.released);
+}
 
 }  // namespace
 

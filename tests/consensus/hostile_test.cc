@@ -87,7 +87,8 @@ class Garbage {
   }
   Message AMessage() {
     const Ballot ballot = ABallot();
-    switch (random_.Below(12)) {
+    const FollowerTime time{Number(), static_cast<std::int64_t>(Number())};
+    switch (random_.Below(16)) {
       case 0:
         return PreVote{ballot};
       case 1:
@@ -117,6 +118,14 @@ class Garbage {
         return Learned{ASlot(), ASlot(), ASlot(), Decrees()};
       case 10:
         return Sealed{Epoch{Number()}, ASlot(), {MemberOf(random_.Below(6))}, {}};
+      case 11:
+        return ReadLeaseRequest{ballot, time};
+      case 12:
+        return ReadLeaseGrant{ballot, time, static_cast<std::int64_t>(Number()), ASlot()};
+      case 13:
+        return ReadLeaseRevoke{ballot};
+      case 14:
+        return ReadLeaseRelease{ballot, time};
       default:
         return TransferNow{ballot};
     }

@@ -5,3 +5,6 @@ if(DECREE_SANITIZE)  # their runtimes do not support threads in the child of a t
 endif()
 decree_test(embedding_test SOURCES ${sources} DEPS decree_c_api)
 decree_threads(embedding_test)
+if(NOT DECREE_SANITIZE)
+  decree_program(decree-checked-node COLD checked_node.cc DEPS decree_node)
+endif()

@@ -42,10 +42,27 @@ std::vector<std::pair<std::string, Message>> SomeMessages() {
   };
 }
 
+std::vector<std::pair<std::string, Message>> ReadLeaseMessages() {
+  const consensus::Ballot ballot = SomeBallot();
+  const consensus::FollowerTime time{77, 5'000'000'000};
+  return {{"ReadLeaseRequest", consensus::ReadLeaseRequest{ballot, time}},
+          {"ReadLeaseGrant", consensus::ReadLeaseGrant{ballot, time, 190'000'000, Slot{9}}},
+          {"ReadLeaseRevoke", consensus::ReadLeaseRevoke{ballot}},
+          {"ReadLeaseRelease", consensus::ReadLeaseRelease{ballot, time}}};
+}
+
+TEST(GoldenConsensusTest, ReadLeasesKeepTheirEncoding) {
+  GoldenFile file("read_leases.txt", kFifthRelease);
+  for (const auto& [name, message] : ReadLeaseMessages()) {
+    file.Says(name, Envelope{ShardId{3}, SomeMember(1), SomeMember(2), message});
+  }
+}
+
 TEST(GoldenConsensusTest, ReplicasOfBothReleasesUnderstandEachOther) {
   GoldenFile file("consensus.txt");
   const auto messages = SomeMessages();
-  EXPECT_EQ(messages.size(), std::variant_size_v<Message>) << "a kind of message is not recorded";
+  EXPECT_EQ(messages.size() + ReadLeaseMessages().size(), std::variant_size_v<Message>)
+      << "a kind of message is not recorded";
   for (const auto& [name, message] : messages) {
     file.Says(name, Envelope{ShardId{3}, SomeMember(1), SomeMember(2), message});
   }

@@ -10,7 +10,8 @@ TEST(GoldenDiskUseTest, CommandsRowsAndReportsStayTheSame) {
   const auto expect = [&](const std::string& name, const std::string& bytes) {
     EXPECT_EQ(file.Bytes(name, bytes), bytes) << name << kAdvice;
   };
-  const rebalance::PlacementChange mark = rebalance::ChangeLevel5Settings{80, {{.repair = false}}};
+  const rebalance::PlacementChange mark =
+      rebalance::ChangeLevel5Settings{80, {{.repair = false}}, false};
   const rebalance::PlacementChange drain =
       rebalance::SetDiskUse{NodeId{1}, 1, rebalance::DiskUse::kDraining};
   expect("ChangeLevel5Settings", Encode(mark));
@@ -27,12 +28,13 @@ TEST(GoldenDiskUseTest, CommandsRowsAndReportsStayTheSame) {
   }
   const auto opened = rebalance::PlacementState::FromRows(rows).value();
   EXPECT_EQ(opened.settings().disk_high_percent, 80U);
+  EXPECT_FALSE(opened.settings().follower_reads);
   EXPECT_TRUE(opened.IsDraining({.node = {1}, .disk = {8}}));
 
   node::ReportChanges changes;
   changes.report.vitals = {
       {{rebalance::LatencyKind::kRead, 900}}, {40, 50}, {{Incarnation{7}, {512, 3}}}};
-  changes.report.replicas.emplace_back().vitals = {1000, 20, true, Errc::kNoSpace, 250};
+  changes.report.replicas.emplace_back().vitals = {1000, 20, true, Errc::kNoSpace, 250, 9};
   const std::string bytes = Encode(ToLevel3(changes, kFormatLevel5));
   expect("Report", bytes);
   const node::NodeReport received = FromLevel3(Decode<node::Level3Report>(bytes).value()).report;

@@ -54,6 +54,8 @@ std::string Model::Describe(std::size_t replica, Event event) const {
       return who + "forgets what its rows hold";
     case EventKind::kTransfer:
       return who + "is told to hand over to replica " + std::to_string(event.arg);
+    case EventKind::kRelease:
+      return who + "releases its read lease";
     case EventKind::kTime:
       break;
   }

@@ -42,10 +42,14 @@ World::World(const Scope& of) : scope(of), genesis(testing::GenesisOf(of.voters,
   options.lease = of.leases ? ModelAccess::kTick * of.lease_ticks : Duration{};
   options.lease_margin = Duration{1};
   options.lease_drift_ppm = of.drift_ppm;
+  options.grants_read_leases = !of.readers.empty();
+  options.refuses_slow_holders = false;
   if (!of.twins) return;
   genesis.learners = of.decrees.back().next_voters;
   genesis.open_move = of.decrees.back().move;
 }
+
+bool World::IsReader(ReplicaId id) const { return std::ranges::count(scope.readers, id.value) > 0; }
 
 Recovered World::Recover(ReplicaId id, const testing::BareDisk& disk) const {
   Recovered recovered = disk.Recover();
@@ -61,6 +65,7 @@ Local World::Fresh(ReplicaId id) const {
   const bool empty = scope.empty_learner && genesis.IsLearner(id);
   if (!empty) disk.rows_config = genesis;
   Local local{Replica(id, Recover(id, disk), options, 0, ModelAccess::kBegin), disk, {}};
+  local.replica.WantReadLease(local.Now(), IsReader(id));
   local.replica.TakeOutput();
   ModelAccess::Normalise(local.replica, local.Now());
   return local;
@@ -224,6 +229,10 @@ bool Step::Transfer(ReplicaId target) {
   return local.replica.HandingOver() || !violation.empty();
 }
 
+void Step::Release() {
+  for (const bool wanted : {false, true}) Guard([&] { local.replica.WantReadLease(now_, wanted); });
+}
+
 void Step::PassTime() {
   ++local.time;
   now_ = local.Now();
@@ -247,7 +256,9 @@ void Step::StartAgain() {
   local.writes.clear();
   local.proposed.clear();
   const ReplicaId self = local.replica.self();
-  local.replica = Replica(self, world_.Recover(self, disk), world_.options, 0, now_);
+  if (world_.IsReader(self)) ++local.restarts;
+  local.replica = Replica(self, world_.Recover(self, disk), world_.options, local.restarts, now_);
+  local.replica.WantReadLease(now_, world_.IsReader(self));
   if (local.replica.promised() < disk.promised) Violate("INV-3 a durable promise was forgotten");
   for (const auto& [slot, vote] : disk.votes) {
     if (slot <= local.replica.chosen()) continue;

@@ -20,6 +20,7 @@ struct Local {
   std::deque<testing::BareWrite> writes;             // under way
   std::vector<std::pair<Slot, ValueId>> proposed{};  // here, by clients that wait
   std::uint8_t time = 0;                             // ticks since the beginning
+  std::uint8_t restarts = 0;                         // of a replica that wants a read lease
 
   Instant Now() const;
 
@@ -37,6 +38,7 @@ enum class EventKind : std::uint8_t {
   kBeat,      // a leader sends its next heartbeat
   kTrim,      // what is applied becomes durable in the rows; the log forgets it
   kTransfer,  // arg: the member that a leader is told to hand over to
+  kRelease,   // a follower gives its read lease back, and then wants another
   kTime,      // passes, for all replicas at once; arg: but not for this one
 };
 
@@ -54,6 +56,7 @@ struct World {
   std::vector<Config> snapshots{};  // that were offered; an offer is a Learned without decrees
   explicit World(const Scope& of);
   bool IsTwin(ReplicaId id) const { return scope.twins && genesis.IsLearner(id); }
+  bool IsReader(ReplicaId id) const;
   Member MemberOf(ReplicaId id) const { return *genesis.Find(id); }
   // X7: once a twin has learned the Split, its host passes no message to or from the parent.
   bool Separates(const Replica& replica, ReplicaId other) const {
@@ -78,6 +81,7 @@ class Step {
   void Beat();
   void Trim();
   bool Transfer(ReplicaId target);
+  void Release();
   void PassTime();
 
   Local local;

@@ -72,6 +72,7 @@ State Model::Initial() {
   state.left.ticks = static_cast<std::uint8_t>(world_.scope.ticks);
   state.left.lags = static_cast<std::uint8_t>(world_.scope.lags);
   state.left.transfers = static_cast<std::uint8_t>(world_.scope.transfers);
+  state.left.releases = static_cast<std::uint8_t>(world_.scope.releases);
   state.left.trims = static_cast<std::uint8_t>(world_.scope.trims);
   state.left.beats = static_cast<std::uint8_t>(world_.scope.beats);
   state.left.reads = static_cast<std::uint8_t>(world_.scope.reads);
@@ -234,6 +235,9 @@ bool Model::Run(Step& step, Event event) {
       return true;
     case EventKind::kTransfer:
       return step.Transfer(ReplicaId{event.arg});
+    case EventKind::kRelease:
+      step.Release();
+      return true;
     case EventKind::kTime:
       step.PassTime();
       return true;
@@ -298,6 +302,9 @@ const std::vector<Model::Number>& Model::OwnSteps(Number local) {
     }
     if (scope.trims > 0 && here.replica.applied() > here.replica.trimmed()) {
       events.push_back({EventKind::kTrim, 0});
+    }
+    if (scope.releases > 0 && world_.IsReader(here.replica.self())) {
+      events.push_back({EventKind::kRelease, 0});
     }
     if (!here.writes.empty()) events.push_back({EventKind::kPersist, 0});
     if (scope.crashes > 0) events.push_back({EventKind::kCrash, 0});
@@ -410,6 +417,8 @@ bool Model::Allowed(const State& state, std::size_t replica, const KnownStep& st
       return left.trims > 0;
     case EventKind::kTransfer:
       return left.transfers > 0;
+    case EventKind::kRelease:
+      return left.releases > 0;
     default:
       return true;
   }
@@ -430,6 +439,7 @@ void Model::Spend(State& state, std::size_t replica, const KnownStep& step) cons
   if (step.event.kind == EventKind::kBeat) --left.beats;
   if (step.event.kind == EventKind::kTrim) --left.trims;
   if (step.event.kind == EventKind::kTransfer) --left.transfers;
+  if (step.event.kind == EventKind::kRelease) --left.releases;
   if (step.event.kind == EventKind::kRead) {
     --left.reads;
     left.read_floor = static_cast<std::uint8_t>(ghosts_[state.ghost].ghost.acked().value);
@@ -458,8 +468,9 @@ const std::string* Model::WhatIsWrong(const State& state, std::size_t acted) con
   for (std::size_t i = 0; i < ids_.size(); ++i) {
     others[i] = &locals_[nodes_[state.nodes[i]].local].standing;
   }
-  if (!others[acted]->leads) return nullptr;  // nothing that was well before is broken by it
   const Standings all(others.data(), ids_.size());
+  if (const std::string* stale = StaleHolder(all)) return stale;
+  if (!others[acted]->leads) return nullptr;  // nothing that was well before is broken by it
   const std::string* wrong = world_.scope.leases ? UnderALease(all, acted) : nullptr;
   if (wrong != nullptr || world_.scope.outcomes_only) return wrong;
   wrong = ReadsBesideItsSeal(*all[acted]);

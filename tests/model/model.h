@@ -33,7 +33,7 @@ struct Left {
   std::uint8_t lags = 0;
   std::uint8_t read_floor = 0;  // what was acknowledged when the read began
   std::uint8_t campaigned = 0;  // bit k: replica k did, ever
-  std::uint8_t without_gaps = 0;
+  std::uint8_t releases = 0;
   auto operator<=>(const Left&) const = default;
 
   std::size_t OwnerOf(const Ballot& ballot) const;  // index + 1; 0: nobody yet

@@ -127,6 +127,10 @@ bool IsDead(const Packet& packet, const Local& to, const Floor& floor) {
                    floor.chosen.value + 1;
           },
           [&](const TransferNow& m) { return PastBallot(m.ballot, floor); },
+          [&](const ReadLeaseRequest& m) { return OwnerIsThrough(m.ballot, to, floor); },
+          [&](const ReadLeaseRelease& m) { return OwnerIsThrough(m.ballot, to, floor); },
+          [&](const ReadLeaseGrant& m) { return PastBallot(m.ballot, floor); },
+          [&](const ReadLeaseRevoke& m) { return PastBallot(m.ballot, floor); },
           [](const auto&) { return false; },
       },
       packet.message);

@@ -3,9 +3,30 @@
 #include "kv/base/check.h"
 
 namespace decree::consensus::model {
+namespace {
+
+std::vector<PlantedCase> WithReadLeases(std::vector<PlantedCase> cases) {
+  const auto add = [&](const char* bug, const char* scope) {
+    cases.push_back({.bug = bug, .scope = scope, .bound = 60'000, .violation = "a stale holder:"});
+  };
+  add("COMMIT_IGNORES_HOLDERS", "holder");
+  add("READ_LEASE_IGNORES_FENCE", "holder-release");
+  add("READ_LEASE_FROM_GRANT", "holder");
+  add("READ_LEASE_IGNORES_DRIFT", "holder-clocks");
+  add("READ_LEASE_KEPT_AT_SEAL", "holder-seal");
+  add("READ_REQUEST_SURVIVES_RELEASE", "holder-release");
+  add("READ_REQUEST_SURVIVES_RESTART", "holder-release");
+  add("OLD_RELEASE_ENDS_READ_LEASE", "holder-release");
+  add("TRANSFER_IGNORES_HOLDERS", "holder-transfer");
+  add("STEP_DOWN_FORGETS_HOLDERS", "holder");
+  add("RESTART_FORGETS_HOLDERS", "holder-crash");
+  return cases;
+}
+
+}  // namespace
 
 const std::vector<PlantedCase>& PlantedCases() {
-  static const std::vector<PlantedCase> cases = {
+  static const std::vector<PlantedCase> cases = WithReadLeases({
       {.bug = "REPLY_BEFORE_FSYNC", .scope = "paxos-2", .bound = 1'000, .violation = "INV-16"},
       {.bug = "PROMISE_NOT_PERSISTED", .scope = "paxos-2", .bound = 1'000, .violation = "INV-16"},
       {.bug = "OWN_VOTE_BEFORE_FSYNC", .scope = "disk", .bound = 1'000, .violation = "INV-10"},
@@ -71,7 +92,7 @@ const std::vector<PlantedCase>& PlantedCases() {
       {.bug = "LEASE_FROM_ANSWER", .scope = "lease-late", .bound = 30'000, .violation = "INV-11"},
       {.bug = "LEASE_KEPT_AT_SEAL", .scope = "lease-seal", .bound = 1'000, .violation = "INV-17"},
       {.bug = "LEASE_KEPT_AT_TRANSFER", .scope = "transfer", .bound = 2'000, .violation = "INV-11"},
-  };
+  });
   return cases;
 }
 

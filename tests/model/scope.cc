@@ -377,10 +377,74 @@ std::vector<Scope> SplitScopes() {
   };
 }
 
+// X wants a read lease, unless the scope names others.
+Scope WithReader(Scope scope) {
+  if (scope.readers.empty()) scope.readers = {3};
+  scope.leases = scope.leader_at_start = scope.heartbeats = true;
+  return scope;
+}
+
+std::vector<Scope> ReadLeaseScopes() {
+  return {
+      WithReader({.name = "holder",
+                  .about = "a read lease, a second leader, a command",
+                  .rounds = {0, 2},
+                  .commands = 1,
+                  .ticks = 1,
+                  .beats = 1}),
+      WithReader({.name = "holder-crash",
+                  .about = "a read lease, a second leader; a crash",
+                  .rounds = {0, 2},
+                  .crashes = 1,
+                  .ticks = 1,
+                  .beats = 1}),
+      WithReader({.name = "holder-late",
+                  .about = "a read lease of two ticks is renewed; a second leader",
+                  .rounds = {0, 2},
+                  .ticks = 3,
+                  .lease_ticks = 2,
+                  .beats = 1}),
+      WithReader({.name = "holder-clocks",
+                  .about = "a read lease, a second leader, a command; one clock loses a tick",
+                  .rounds = {0, 2},
+                  .commands = 1,
+                  .ticks = 3,
+                  .lease_ticks = 3,
+                  .lags = 1,
+                  .drift_ppm = 333'334,
+                  .beats = 1}),
+      WithReader({.name = "holder-release",
+                  .about = "a read lease is released and requested again; a command, a crash",
+                  .rounds = {0, 1},
+                  .commands = 1,
+                  .crashes = 1,
+                  .ticks = 2,
+                  .lease_ticks = 2,
+                  .releases = 1}),
+      WithReader({.name = "holder-transfer",
+                  .about = "a transfer while both followers want read leases",
+                  .rounds = {0, 2},
+                  .ticks = 1,
+                  .beats = 1,
+                  .transfers = 1,
+                  .readers = {2, 3}}),
+      WithReader({.name = "holder-seal",
+                  .about = "a Seal removes the holder of a read lease",
+                  .learners = {4},
+                  .rounds = {0, 1, 1},
+                  .decrees = {SealForY()},
+                  .ticks = 1}),
+      WithReader(WithTwins({.name = "holder-split",
+                            .about = "a Split under a read lease",
+                            .rounds = {0, 1, 1}})),
+  };
+}
+
 std::vector<Scope> MakeScopes() {
   std::vector<Scope> scopes = PaxosScopes();
   for (const auto& more : {ReadScopes(), LeaseScopes(), SealScopes(), SnapshotScopes(),
-                           SealedReadScopes(), EpochScopes(), RivalScopes(), SplitScopes()}) {
+                           SealedReadScopes(), EpochScopes(), RivalScopes(), SplitScopes(),
+                           ReadLeaseScopes()}) {
     scopes.insert(scopes.end(), more.begin(), more.end());
   }
   return scopes;

@@ -36,6 +36,8 @@ struct Scope {
   std::uint32_t drift_ppm = 0;
   unsigned beats = 0;  // heartbeats after the first of a leader
   unsigned transfers = 0;
+  unsigned releases = 0;               // how often a follower gives its read lease back
+  std::vector<std::uint64_t> readers;  // replicas that want a read lease
   bool leases = false;
   bool writes_take_time = false;  // a record becomes durable in an event of its own
   bool leader_at_start = false;   // A leads and its barrier is chosen and known: round 1 is used

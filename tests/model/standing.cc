@@ -10,11 +10,13 @@ namespace {
 
 std::uint8_t BitOf(ReplicaId id) { return static_cast<std::uint8_t>(1u << id.value); }
 
+bool AreApart(const Standing& one, const Standing& other) {  // the halves of a split
+  return one.range.last() < other.range.first() || other.range.last() < one.range.first();
+}
+
 // One that leads a later ballot beside a lease, or reads by a lease of its own.
 bool Clash(const Standing& holder, const Standing& other) {
-  const bool apart = holder.range.last() < other.range.first() ||
-                     other.range.last() < holder.range.first();
-  return !apart && holder.lease && (other.leads > holder.lease || other.lease);
+  return !AreApart(holder, other) && holder.lease && (other.leads > holder.lease || other.lease);
 }
 
 }  // namespace
@@ -27,6 +29,9 @@ Standing StandingOf(const Local& local) {
   standing.range = replica.range();
   standing.durable = replica.durable_chosen();
   for (const Member& voter : replica.config().voters) standing.voters |= BitOf(voter.id);
+  standing.applied = replica.applied();
+  standing.received = replica.received();
+  if (replica.ReadLeaseUntil() > local.Now()) standing.read_lease = replica.promised();
   if (replica.role() != Role::kLeader) return standing;
   standing.leads = replica.promised();
   standing.sealing = ModelAccess::Sealing(replica);
@@ -45,6 +50,20 @@ const std::string* UnderALease(const Standings& all, std::size_t acted) {
     return other != &changed && (Clash(changed, *other) || Clash(*other, changed));
   });
   return clash ? &kTwo : nullptr;
+}
+
+const std::string* StaleHolder(const Standings& all) {
+  static const std::string kBehind = "a stale holder: it has not received an applied slot";
+  static const std::string kDeposed = "a stale holder: a later ballot has a leader";
+  for (const Standing* holder : all) {
+    if (!holder->read_lease) continue;
+    for (const Standing* other : all) {
+      if (AreApart(*holder, *other)) continue;
+      if (other->applied > holder->received) return &kBehind;
+      if (other->leads > holder->read_lease) return &kDeposed;
+    }
+  }
+  return nullptr;
 }
 
 const std::string* ReadsBesideItsSeal(const Standing& leader) {

@@ -20,6 +20,9 @@ struct Standing {
   ShardRange range = {};
   Slot durable = {};   // up to which it durably knows what is chosen
   Slot splits_at = {};  // of a Split that it leads with; 0: none
+  Slot applied = {};
+  Ballot read_lease = {};  // that it holds as a follower, on its own clock; 0: none
+  Slot received = {};
 };
 
 Standing StandingOf(const Local& local);
@@ -29,6 +32,10 @@ using Standings = std::span<const Standing* const>;
 // INV-11: a lease is held, and somebody leads a higher ballot or holds one too. `acted` is the
 // replica that changed.
 const std::string* UnderALease(const Standings& all, std::size_t acted);
+
+// A follower holds a read lease, although some replica has applied a slot that it has not received,
+// or leads a later ballot, which could give those that it has another value.
+const std::string* StaleHolder(const Standings& all);
 
 // INV-17: a leader that proposed a Seal would still read by its lease.
 const std::string* ReadsBesideItsSeal(const Standing& leader);

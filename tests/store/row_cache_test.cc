@@ -6,7 +6,6 @@
 #include <string>
 #include <thread>
 
-#include "consensus/split.h"
 #include "kv/engine/row_buffer.h"
 #include "tests/store/machine_fixture.h"
 #include "tests/support/mem_disk.h"
@@ -59,24 +58,6 @@ TEST_F(RowCacheTest, AHotRowOutlastsManyOthersWithinTheCapacity) {
   }
   EXPECT_LE(cache_.Count().bytes, kCapacity);
   EXPECT_GT(cache_.Count().bytes, kCapacity / 2);
-}
-
-TEST_F(RowCacheTest, ARowThatASplitGaveAwayIsNotServed) {
-  MemDisk disk({});
-  RowBuffer rows(disk.OpenRows({ShardId{0}, ReplicaId{1}}).value(), 0);
-  const auto cache = std::make_shared<RowCache>(kCapacity);
-  rows.UseCache(cache, cache->NewOwner(), false);
-  const auto machine = KvMachine::Open(rows, GenesisConfig()).value();
-  machine->DeferSummaryRows(rows);
-  std::string key = "k";
-  while (!ShardRange().Upper().Contains(HashOfKey(key))) key += 'k';
-  ASSERT_TRUE(machine->Apply({BatchDecree(Slot{1}, 1, {PutCommand(key, "v")})}));
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(machine->ReadBeside(key));
-  ASSERT_GT(cache->Count().hits, 0u);
-
-  const auto split = consensus::MakeSplit(MoveId{}, {}, {{ReplicaId{2}, NodeId{1}}}, {});
-  ASSERT_TRUE(machine->Apply({{Slot{2}, split}}));
-  EXPECT_FALSE(machine->ReadBeside(key));
 }
 
 TEST_F(RowCacheTest, AReaderOnAnotherThreadSeesEveryFinishedWrite) {

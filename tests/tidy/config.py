@@ -62,8 +62,9 @@ EDGES = {
 
 # The folders of server/node, lowest first. A file includes only its own folder and earlier ones.
 NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
-    "common", "clock", "replica/context", "replica/write", "snapshot", "txn", "replica/storage",
-    "replica/read", "replica/membership", "replica", "worker", "placement", "admin", "control", "")]
+    "local_reads", "common", "clock", "replica/context", "replica/write", "snapshot", "txn",
+    "replica/storage", "replica/read", "replica/membership", "replica", "worker", "placement",
+    "admin", "control", "")]
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
@@ -74,7 +75,7 @@ EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process
               "kv/base/per_thread*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
-              "kv/engine/row_cut*", "kv/engine/row_cache*", "server/node/common/read_door*"]
+              "kv/engine/row_cut*", "kv/engine/row_cache*", "kv/engine/empty_ranges.h"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).
 SYSTEM_INCLUDES = [
@@ -151,6 +152,17 @@ TESTED_FOLDERS = ("kv/base/", "kv/api/", "kv/routing/", "kv/engine/", "kv/fs/", 
                   "tests/support/")
 # source -> (the test file that covers it, why it has none of its own name)
 COVERED_BY = {
+    "consensus/vote_lag.cc": ("tests/consensus/read_lease_test.cc", "it serves only read leases"),
+    "server/node/local_reads/local_shards.cc":
+        ("tests/node/local_reads/direct_reader_test.cc", "reads find their shard"),
+    "server/node/local_reads/merged_cursor.cc":
+        ("tests/embedding/local_reads_test.cc", "compared with the scans of workers"),
+    "server/node/local_reads/read_state.cc":
+        ("tests/node/local_reads/read_lease_test.cc", "what a follower answers"),
+    "server/node/local_reads/write_set.cc":
+        ("tests/node/local_reads/read_lease_test.cc", "what a follower answers"),
+    "server/node/replica/read/read_publisher.cc":
+        ("tests/node/local_reads/read_lease_test.cc", "what a follower answers"),
     "kv/api/range_check.cc": ("tests/txn/range_test.cc", "checks against a shard"),
     "kv/state/range_cache.cc": ("tests/txn/range_test.cc", "beside the checks that use it"),
     "kv/state/range_heads.cc": ("tests/txn/range_test.cc", "checks against a shard"),

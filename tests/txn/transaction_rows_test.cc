@@ -77,17 +77,6 @@ TEST_F(TransactionRowsTest, AMalformedRecordIsReportedAsCorruption) {
   }
 }
 
-TEST_F(TransactionRowsTest, ReadBesideDeclinesWhileALockExists) {
-  Do(PutCommand("k", "old"));
-  EXPECT_EQ(machine().ReadBeside("k").value().value().value, "old");
-  const CommandResult prepared = Do(PrepareOf(1, {PutOp("k", "new")}));
-  EXPECT_FALSE(machine().ReadBeside("k").has_value());
-  Reopen();
-  EXPECT_FALSE(machine().ReadBeside("k").has_value());
-  Do(CommitOf(1, prepared));
-  EXPECT_EQ(machine().ReadBeside("k").value().value().value, "new");
-}
-
 TEST_F(TransactionRowsTest, ALockConflictIsNotRememberedAsAnAnswer) {
   Do(OpenCommand(9));
   Do(PrepareOf(1, {PutOp("n")}));

@@ -12,9 +12,12 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "decree/result.h"
+#include "decree/types.h"
 
 namespace decree {
 
@@ -23,6 +26,8 @@ struct OperationResult;  // kv/routing/operation.h
 struct ReadResult;       // kv/api/command.h
 struct AdminCall;        // decree/client.h
 struct AdminReply;       // decree/client.h
+struct KeyRange;         // kv/routing/key_scan.h
+struct ScanRowView;      // kv/routing/key_scan.h
 class ShardRanges;       // kv/api/shard_ranges.h
 
 class ClientBackend {
@@ -62,6 +67,17 @@ class ClientBackend {
   virtual void Close() = 0;
   // A hint for grouping keys, at least as new as the last CountShards. Null: no split is known.
   virtual std::shared_ptr<const ShardRanges> KnownRanges() const { return nullptr; }
+  // Like ReadHere, for the other reads. An absent key has version 0, and `rows` stays empty or gets
+  // an entry for each key. False or an empty entry: it takes a Start.
+  virtual bool ReadStaleHere(std::string_view /*key*/, ReadResult& /*row*/) { return false; }
+  virtual void ReadManyHere(const std::vector<std::string>& /*keys*/, Consistency /*consistency*/,
+                            std::vector<std::optional<ReadResult>>& /*rows*/) {}
+  // Visits a page and returns whether it is the last. Without a result, its rows are void.
+  virtual std::optional<bool> ScanHere(const KeyRange& /*range*/,
+                                       const std::function<void(const ScanRowView&)>& /*visit*/) {
+    return std::nullopt;
+  }
+  virtual std::optional<std::uint64_t> CountHere(const KeyRange& /*range*/) { return std::nullopt; }
 
  private:
   std::atomic<std::uint64_t> next_call_{1};

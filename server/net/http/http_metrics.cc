@@ -157,6 +157,12 @@ void Add(Text& text, const node::HostTimes& times) {
   text.Family("decree_elections_won_total", "counter",
               "Elections won by replicas on this node, including leadership transfers.");
   text.Sample("decree_elections_won_total", std::to_string(times.elections_won));
+  text.Family("decree_follower_reads_total", "counter",
+              "Linearizable reads that followers on this node answered under a read lease.");
+  text.Sample("decree_follower_reads_total", std::to_string(times.follower_reads));
+  text.Family("decree_read_lease_waits_total", "counter",
+              "Writes that had a quorum and still waited for the holder of a read lease.");
+  text.Sample("decree_read_lease_waits_total", std::to_string(times.writes_delayed_by_holders));
   text.Family("decree_transactions_total", "counter",
               "Batches across shards that this node coordinated.");
   text.Sample("decree_transactions_total", std::to_string(times.transactions));
@@ -453,6 +459,9 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
   text.Sample("decree_row_cache_hits_total", std::to_string(figures.row_cache.hits));
   text.Family("decree_row_cache_misses_total", "counter", "Lookups that missed the row cache.");
   text.Sample("decree_row_cache_misses_total", std::to_string(figures.row_cache.misses));
+  text.Family("decree_local_reads_total", "counter",
+              "Reads that ran on the calling thread of an embedding program.");
+  text.Sample("decree_local_reads_total", std::to_string(figures.direct_reads));
   Add(text, process);
   return text.Take();
 }

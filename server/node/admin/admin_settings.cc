@@ -181,7 +181,10 @@ json::object SettingsJson(const rebalance::PlacementState& state) {
     all["split_bytes"] = settings.split.bytes;
     all["split_ops_per_s"] = settings.split.ops_per_s;
   }
-  if (state.format_level() >= kFormatLevel5) all["disk_high_percent"] = settings.disk_high_percent;
+  if (state.format_level() >= kFormatLevel5) {
+    all["disk_high_percent"] = settings.disk_high_percent;
+    all["follower_reads"] = Switch(settings.follower_reads);
+  }
   return all;
 }
 
@@ -189,6 +192,7 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
                                                 const rebalance::PlacementState& state) {
   rebalance::ChangeLevel3Settings change;
   std::optional<std::uint32_t> high;
+  std::optional<bool> follower_reads;
   for (const auto& [name, value] : patch) {
     if (name == "move_verify") {
       const Result<rebalance::MoveVerify> verify = ReadMoveVerify(value, state.format_level());
@@ -198,6 +202,10 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
       Status read = ReadNumber<std::uint32_t>(name, value, rebalance::kMinDiskHighPercent, 100,
                                               &high);
       if (read) read = RequireLevel5(state, "disk_high_percent");
+      if (!read) return read.error();
+    } else if (name == "follower_reads") {
+      Status read = ReadSwitch(name, value, &follower_reads);
+      if (read) read = RequireLevel5(state, "follower_reads");
       if (!read) return read.error();
     } else if (name == "leader_zones") {
       Result<std::vector<std::string>> zones = ReadLeaderZones(value, state);
@@ -211,7 +219,8 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
       return read.error();
     }
   }
-  if (high) return rebalance::PlacementChange(rebalance::ChangeLevel5Settings{high, change});
+  const rebalance::ChangeLevel5Settings level5{high, change, follower_reads};
+  if (high || follower_reads) return rebalance::PlacementChange(level5);
   if (change.move_verify || change.leader_zones ||
       *change.split != rebalance::ChangeSplitSettings{}) {
     return rebalance::PlacementChange(change);

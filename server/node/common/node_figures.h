@@ -39,6 +39,8 @@ struct HostTimes {
   std::uint64_t swept_keys = 0;
   std::uint64_t archived_log_bytes = 0;
   std::uint64_t repeated_snapshots = 0;
+  std::uint64_t follower_reads = 0;  // linearizable ones, answered under a read lease
+  std::uint64_t writes_delayed_by_holders = 0;
 
   void Merge(const HostTimes& others) {
     reads.Merge(others.reads);
@@ -55,6 +57,8 @@ struct HostTimes {
     swept_keys += others.swept_keys;
     archived_log_bytes += others.archived_log_bytes;
     repeated_snapshots += others.repeated_snapshots;
+    follower_reads += others.follower_reads;
+    writes_delayed_by_holders += others.writes_delayed_by_holders;
   }
 };
 
@@ -129,6 +133,7 @@ struct NodeFigures {
   std::optional<Placement> placement;
   std::uint64_t memory_budget_bytes = 0;
   store::RowCache::Counts row_cache;
+  std::uint64_t direct_reads = 0;  // that ran on the threads of an embedding program
   std::int64_t clock_skew_ms = 0;  // of this node's wall clock from the majority's
 };
 

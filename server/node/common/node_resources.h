@@ -12,8 +12,8 @@
 #include "server/node/common/move_gate.h"
 #include "server/node/common/node_config.h"
 #include "server/node/common/old_clients.h"
-#include "server/node/common/read_door.h"
 #include "server/node/common/space_ledger.h"
+#include "server/node/local_reads/local_shards.h"
 
 namespace decree::node {
 
@@ -36,6 +36,7 @@ struct NodeResources {
   std::atomic<std::uint32_t> node_id{0};
   std::atomic<std::uint64_t> map_version{0};
   std::atomic<FormatLevel> format_level{kFirstFormatLevel};  // never above the cluster's
+  std::atomic<bool> follower_reads{false};  // the setting; false until it is known, and at a stop
 
   KeptLog kept_log;
   std::shared_ptr<store::RowCache> row_cache;  // may be null
@@ -44,7 +45,7 @@ struct NodeResources {
   ClientActivity non_bulk_clients;  // bulk work (kv/api/bulk.h) must not yield to itself
   std::map<const store::Disk*, MoveGate> move_gates;  // has all disks before any worker runs
   SpaceLedgers space_ledgers;                         // likewise
-  ReadDoors read_doors;
+  LocalShards local_shards;
   OldClients old_clients;
 
   NodeId node() const { return NodeId{node_id.load(std::memory_order_acquire)}; }

@@ -29,10 +29,12 @@ ClockMonitor::Hooks ClockHooks(ControlContext& node) {
   return {call, publish, [&node](LogLevel level, std::string_view line) { node.Log(level, line); }};
 }
 
-// Returns how many shards were asked. A shard with one voter has nobody to hand over to.
+// Returns how many leaderships and read leases are left, which writes would have to wait out. A
+// shard with one voter has nobody to hand over to.
 std::size_t GiveUpLeaderships(Worker& worker) {
   std::size_t leading = 0;
   worker.ForEach([&](ShardHost& host) {
+    if (host.ReleaseReadLease()) ++leading;
     if (host.replica().role() != consensus::Role::kLeader) return;
     if (host.replica().config().voters.size() < 2) return;
     ++leading;
@@ -72,6 +74,10 @@ NodeFigures Control::Figures() {
   figures.clock_skew_ms = clocks_.Report().skew_ms[identity_.node];
   figures.memory_budget_bytes = node_->config.memory.total_bytes;
   if (node_->row_cache) figures.row_cache = node_->row_cache->Count();
+  for (const LocalShard& shard : node_->local_shards.all()) {
+    figures.direct_reads += shard.direct_reads();
+    figures.times.follower_reads += shard.reads(ReadPath::kFollower);
+  }
   return figures;
 }
 
@@ -262,6 +268,7 @@ void Control::OnClaimed(ClusterId by) {
 
 void Control::HandOver(Duration grace, std::function<void()> done) {
   node_->stopping = true;
+  node_->follower_reads = false;
   node_->serving = false;
   reporter_.Stop();
   search_.Stop();

@@ -24,7 +24,7 @@ void MapCache::Offer(ShardMap map) {
                            Encode(map.placement) == Encode(map_->placement);
   map_ = std::make_shared<const ShardMap>(std::move(map));
   node_.map_version = map_->version;
-  node_.read_doors.Make(static_cast<std::uint32_t>(map_->shards.size()));
+  node_.local_shards.Make(static_cast<std::uint32_t>(map_->shards.size()));
   node_.old_clients.Follow(*map_);
   if (node_.config.watch) node_.config.watch->MapChanged(node_.node(), map_->version);
   on_changed_(*map_);

@@ -88,6 +88,8 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   };
   report.ops_per_s = rate(known.operations, operations);
   known.vitals.writes_per_s = rate(known.writes, host.applied_writes());
+  known.vitals.local_reads_per_s =
+      std::min(rate(known.local_reads, host.local_reads()), report.ops_per_s);
   report.vitals = known.vitals;
   // Only a busy shard splits for its load, and only then is the sample worth a look.
   constexpr double kMinOpsForHotTag = 100;

@@ -188,6 +188,7 @@ void Reporter::OnAnswer(const RpcResponse& response) {
   if (answer->removed) return OnRemoved();
   if (answer->tokens) tokens_.Offer(std::move(*answer->tokens));
   heard_ = true;
+  node_->follower_reads = *answer->follower_reads;
   for (auto& [disk, gate] : node_->move_gates) gate.SetRate(answer->move_rate_bytes_per_s);
   for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
   const Result<SpaceShortage> shortage = Decode<SpaceShortage>(response.detail);

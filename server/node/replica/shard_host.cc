@@ -51,7 +51,9 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       locks_(context_, *this, *replica_, kv_, writes_, recovery_),
       applier_(context_, *this, *this, *replica_, *engine_, *machine_, tombstones_, watchdog_),
       executor_(context_, *engine_, kv_, tombstones_, watchdog_),
-      reads_(context_, *this, *replica_, kv_, locks_, executor_, writes_.clock()),
+      publisher_(context_, *replica_, *engine_, kv_, tombstones_, writes_.clock()),
+      reads_(context_, *this, *replica_, kv_, locks_, executor_, writes_.clock(),
+             publisher_.state()),
       membership_(context_, *this, *replica_, *machine_, writes_),
       digests_(context_, disk, *engine_),
       sender_(context_, *replica_, *engine_, *machine_),
@@ -208,7 +210,9 @@ void ShardHost::Drive() {
     CarryOutAll();
     if (writes_.HasWaiting()) Mark();
   }
+  if (!closed() && publisher_.UpdateDemand(applied_writes_)) CarryOutAll();
   if (!closed()) ScheduleDeadlines(requests.tick);
+  publisher_.Publish();  // the driver sends this pass's messages only afterwards
   driving_ = false;
 }
 
@@ -270,7 +274,6 @@ void ShardHost::CarryOutAll() {
   for (bool busy = true; busy && !closed();) {
     consensus::Output output = replica_->TakeOutput();
     if (env().config().watch) env().config().watch->Stepped(key(), *replica_, output);
-    reads_.PublishLease();
     replica_wake_at_ = output.wake_at;
     busy = CarryOut(std::move(output));
     if (!busy) WakeAt(std::min(replica_wake_at_, leadership_.deadline()));
@@ -326,10 +329,13 @@ void ShardHost::OnSnapshotNeeded(const consensus::SnapshotNeed& need) {
 }
 
 void ShardHost::OnRunApplied(const AppliedRun& run, Instant started, Instant ended) {
+  publisher_.Publish();
   truncator_.OnApplied(run.decrees);
   if (kv_) compactions_.OnApplied(kv_->removals(), ended);
   for (const store::AppliedSlot& slot : run.results) {
     applied_writes_ += slot.client_writes;
+    if (slot.slot <= replica_->delayed_by_holders())
+      env().times().writes_delayed_by_holders += slot.client_writes;
     if (slot.client_writes > 0)
       env().OnClientRequest(ended, slot.bulk_writes == slot.client_writes);
   }
@@ -377,6 +383,11 @@ void ShardHost::OnClusterClockMoved() {
   writes_.clock().OnClusterClockMoved();
   state_changed_ = true;
   Mark();
+}
+
+bool ShardHost::ReleaseReadLease() {
+  if (publisher_.wants_lease()) Mark();
+  return publisher_.wants_lease();
 }
 
 void ShardHost::WakeUp() {
@@ -461,8 +472,8 @@ rebalance::ReplicaStatus ShardHost::Describe() const {
 }
 
 bool ShardHost::HasHotTag() const {
-  const ReadDoor* door = env().read_door(key().shard);
-  return door != nullptr && door->hot_tag().found();
+  const LocalShard* shard = env().local_shard(key().shard);
+  return shard != nullptr && shard->hot_tag().found();
 }
 
 LimitPercents ShardHost::MeasureLimits() const {
@@ -497,7 +508,7 @@ void ShardHost::Close() {
   if (closed()) return;
   context_.Close();
   timer_.Cancel();
-  reads_.StopDirectReads();
+  publisher_.Withdraw();
   applier_.Close();
   receiver_.Close();
   digests_.Close();

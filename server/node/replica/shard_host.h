@@ -24,6 +24,7 @@
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/membership/membership_changer.h"
 #include "server/node/replica/read/read_executor.h"
+#include "server/node/replica/read/read_publisher.h"
 #include "server/node/replica/read/read_queue.h"
 #include "server/node/replica/read/watch_service.h"
 #include "server/node/replica/replica_driver.h"
@@ -81,8 +82,12 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // Tells the best peer to take over, unless one was told and may still do so; see leading(). Ask
   // again: a peer that does not take over is followed by the next one.
   void GiveUpLeadership() { Request(&Requests::hand_over); }
+  // Call it after follower reads were turned off. True: the lease is not released yet.
+  bool ReleaseReadLease();
   // Fails all pending requests. Nothing is sent or persisted afterwards.
   void Close();
+  // Other threads still read the rows of this closed host, so it must not be destroyed yet.
+  bool HasReaders() const { return publisher_.HasReaders(); }
 
   // ---- for the ReplicaDriver ----
   void Drive();
@@ -166,6 +171,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   bool closed() const { return context_.closed(); }
   std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
   std::uint64_t applied_writes() const { return applied_writes_; }
+  std::uint64_t local_reads() const { return publisher_.local_reads(); }
   rebalance::ReplicaStatus Describe() const;
   rebalance::LogStatus DescribeLog() { return truncator_.Describe(); }
   RpcResponse Refusal() const { return context_.Refusal(); }
@@ -242,6 +248,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   LockQueue locks_;
   Applier applier_;
   ReadExecutor executor_;
+  ReadPublisher publisher_;
   ReadQueue reads_;
   MembershipChanger membership_;
   DigestRunner digests_;

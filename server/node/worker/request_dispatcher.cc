@@ -122,6 +122,7 @@ std::optional<OperationResult> RequestDispatcher::TryRead(const std::string& key
   const Instant arrived = worker_.executor().Now();
   std::optional<Result<ReadResult>> row = host->TryRead({key, Consistency::kLinearizable});
   if (!row) return std::nullopt;
+  if (const auto* local = worker_.local_shard(host->key().shard)) local->Count(ReadPath::kWorker);
   worker_.NoteChanged(*host);
   if (metrics_.CountRequest(Method::kRead, arrived))
     worker_.times().reads.Record(worker_.executor().Now() - arrived);

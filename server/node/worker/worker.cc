@@ -42,6 +42,16 @@ class Worker::NodeCourier : public Courier {
     }
     worker_->Call(to, Channel::kControl, std::move(request), std::move(reply));
   }
+  NodeId LocalReplica(ShardId shard, Consistency consistency) override {
+    const LocalShard* local = worker_->local_shard(shard);
+    const LocalShard::Pin state = local != nullptr ? local->Read() : nullptr;
+    const bool may = state && (consistency == Consistency::kStale ||
+                               (!state->leads && state->HoldsLease(worker_->executor().Now())));
+    return may ? worker_->node() : NodeId();
+  }
+  void OnRead(ShardId shard) override {
+    if (const LocalShard* local = worker_->local_shard(shard)) local->Count(ReadPath::kWorker);
+  }
 
  private:
   Worker* worker_;
@@ -115,6 +125,15 @@ void Worker::CloseReplica(ReplicaKey key) {
   hosts_.erase(found);
   host->Close();
   HostChanged(*host);
+  still_read_.push_back(host);
+  DestroyUnreadHosts();
+}
+
+// The worker never waits for a reader, and a reader never has to close a database.
+void Worker::DestroyUnreadHosts() {
+  std::erase_if(still_read_, [](const auto& host) { return !host->HasReaders(); });
+  if (still_read_.empty()) return;
+  still_read_timer_.Set(executor(), executor().Now() + 2ms, [this] { DestroyUnreadHosts(); });
 }
 
 void Worker::CloseAll() {
@@ -125,7 +144,9 @@ void Worker::CloseAll() {
   snapshots_.Clear();
   backups_.Clear();
   for (auto& [key, host] : hosts_) host->Close();
+  for (auto& [key, host] : hosts_) still_read_.push_back(host);
   hosts_.clear();
+  DestroyUnreadHosts();
 }
 
 void Worker::CloseDisk(const store::Disk& disk) {

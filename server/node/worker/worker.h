@@ -71,12 +71,15 @@ class Worker final : public HostEnv, private HostOwner {
 
   Status OnRowsOpened(store::Disk& disk, ReplicaKey key, const std::shared_ptr<SpacePromise>& room,
                       Result<ShardHost::Stored> stored);
+  void DestroyUnreadHosts();
   void CallHere(RpcRequest request, RpcReply reply);
 
   NodeShared* node_;
   WorkerListener* listener_;
   ReplicaDriver driver_;
   boost::container::flat_map<ReplicaKey, std::shared_ptr<ShardHost>> hosts_;
+  std::vector<std::shared_ptr<ShardHost>> still_read_;  // closed, but other threads read their rows
+  Timer still_read_timer_;
   bool closed_ = false;
   std::set<const store::Disk*> closed_disks_;
   std::map<const store::Disk*, ConcurrencyLimit> loads_;  // of replicas that are being opened

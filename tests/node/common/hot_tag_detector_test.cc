@@ -1,4 +1,4 @@
-#include "server/node/common/hot_tag_detector.h"
+#include "server/node/local_reads/hot_tag_detector.h"
 
 #include <gtest/gtest.h>
 

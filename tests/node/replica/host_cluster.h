@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/node/local_reads/direct_reader.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/worker/snapshot_server.h"
 #include "tests/support/mem_disk.h"
@@ -72,6 +73,12 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
   HostNode(HostCluster& cluster, NodeId id);
   using WithNodeResources::AddDisk;
   void SetFormatLevel(FormatLevel level) { state.format_level = level; }
+  void SetFollowerReads(bool on) { state.follower_reads = on; }
+  DirectReader reader() const { return {state.local_shards, executor()}; }
+  std::string GetDirectly(std::string_view key, Consistency consistency = {}) const {
+    const std::optional<ReadResult> row = reader().Get(key, consistency);
+    return !row ? "declined" : row->version == 0 ? "not_found" : row->value;
+  }
   MoveGate& gate() { return move_gate(*disk); }
   void Send(std::vector<consensus::Envelope> envelopes) override;
   void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) override;
@@ -127,6 +134,11 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
 class HostCluster {
  public:
   static constexpr ShardId kShard{3};
+  static std::string OwnKey(const std::string& name) {  // with a tag that hashes to that shard
+    std::string tag = "t";
+    while (ShardOf(tag, kShard.value + 1) != kShard) tag += 't';
+    return "{" + tag + "}" + name;
+  }
 
   explicit HostCluster(std::uint32_t nodes) {
     for (std::uint32_t i = 1; i <= nodes; ++i) {
@@ -251,7 +263,7 @@ inline HostNode::HostNode(HostCluster& cluster, NodeId id)
     : HostEnv(state, cluster.executor()), cluster_(&cluster), id_(id) {
   state.node_id = id.value;
   state.map_version = 1;
-  state.read_doors.Make(HostCluster::kShard.value + 1);
+  state.local_shards.Make(HostCluster::kShard.value + 1);
   disk = std::make_unique<store::MemDisk>(DiskOptions());
   AddDisk(*disk);
   config_.inline_snapshot_bytes = 0;

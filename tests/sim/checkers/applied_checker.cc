@@ -254,6 +254,7 @@ void AppliedChecker::NoteWrites(const LoggedCommand& logged) {
 
 void AppliedChecker::NoteValue(const LoggedCommand& logged, const BatchOp& op,
                                const BatchOpResult& result, const std::string& sum) {
+  written_keys_.push_back(op.key);
   Row& row = rows_[op.key];
   row.shard = logged.shard;
   if (op.kind == BatchOpKind::kAdd) {

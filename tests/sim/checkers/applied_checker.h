@@ -51,6 +51,7 @@ class AppliedChecker {
 
   // Is told of every write once, when the first replica has applied it.
   std::function<void(ShardId, const DoneWrite&)> on_write;
+  std::vector<std::string> TakeWrittenKeys() { return std::exchange(written_keys_, {}); }
 
   // The replicated time of the write that gave out this version; 0 if there was none.
   WallMs TimeOf(ShardId shard, std::uint64_t version) const {
@@ -116,6 +117,7 @@ class AppliedChecker {
   ShardRanges ranges_{kMaxShards};  // by the Splits that any replica has applied
   std::map<ShardId, Slot> born_at_;
   std::map<std::string, Row> rows_;  // by key
+  std::vector<std::string> written_keys_;
   std::uint64_t slots_compared_ = 0;
   std::uint64_t rows_compared_ = 0;
   std::map<ShardId, WallMs> times_;  // of the last batch

@@ -37,11 +37,7 @@ void CoreChecker::Opened(ReplicaKey key, const consensus::Replica& replica) {
 void CoreChecker::Stepped(ReplicaKey key, const consensus::Replica& replica,
                           const consensus::Output& output) {
   Of(key.shard).Stepped(replica, output);
-  Shard& shard = shards_[key.shard];
-  shard.chosen = std::max(shard.chosen, replica.chosen());
-  if (replica.role() == consensus::Role::kLeader) {
-    shard.leaders[replica.config().Find(key.replica)->node] = key.replica;
-  }
+  for (const auto& chosen : output.chosen) local_reads_.OnChosen(key.shard, chosen);
   Report(key.shard);
   if (on_step) on_step(key, replica, output);
 }
@@ -54,7 +50,7 @@ void CoreChecker::Lease(ReplicaKey key, const consensus::Replica& replica,
 
 void CoreChecker::Applied(ReplicaKey key, const node::AppliedRun& run) {
   applied_.Applied(key, run);
-  shards_[key.shard].machines[key.replica] = &run.machine;
+  local_reads_.OnApplied(key.shard, run, applied_.TakeWrittenKeys());
   const auto* machine = dynamic_cast<const node::PlacementMachine*>(&run.machine);
   if (machine == nullptr) return;
   placement_.Applied(key, run.machine.facts().applied, machine->state(),
@@ -114,24 +110,6 @@ void CoreChecker::Answered(const Operation& operation, const OperationResult& re
   if (!result.shard) return;
   applied_.Answered(operation, result,
                     [this](ShardId shard, Slot slot) { return Of(shard).ChosenHash(slot) != 0; });
-}
-
-void CoreChecker::AnsweredInline(const std::string& key, const OperationResult& result) {
-  const ShardId id = result.shard.value_or(kPlacementShard);
-  const Shard& shard = shards_.at(id);
-  const auto& machine =
-      dynamic_cast<const store::KvMachine&>(*shard.machines.at(shard.leaders.at(result.node)));
-  const auto fail = [&](const std::string& what) {
-    const std::string node = ToString(result.node);
-    world_.Fail("shard " + ToString(id) + ", an inline get on node " + node + what);
-  };
-  if (machine.facts().applied < shard.chosen) {
-    fail(" breaks INV-21: slot " + ToString(shard.chosen) + " was known to be chosen");
-  }
-  const txn::AccessSet read{.keys = {{key}}};
-  if (!machine.transactions().locks().Blockers(read, machine.facts().time_ms).empty()) {
-    fail(" breaks rule T6: its key is locked");
-  }
 }
 
 }  // namespace decree::sim

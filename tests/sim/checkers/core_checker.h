@@ -10,6 +10,7 @@
 
 #include "server/node/common/host_watch.h"
 #include "tests/sim/checkers/applied_checker.h"
+#include "tests/sim/checkers/local_read_checker.h"
 #include "tests/sim/checkers/placement_checker.h"
 #include "tests/sim/env/world.h"
 #include "tests/support/invariants.h"
@@ -42,8 +43,7 @@ class CoreChecker {
   void OnSend(const consensus::Envelope& envelope);
   void Called(const Operation& operation) { applied_.Called(operation); }
   void Answered(const Operation& operation, const OperationResult& result);
-  // INV-21 and T6 for a get that a worker has just answered without asking its replica.
-  void AnsweredInline(const std::string& key, const OperationResult& result);
+  LocalReadChecker& local_reads() { return local_reads_; }
 
   void TellOfWrites(std::function<void(ShardId, const DoneWrite&)> whom) {
     applied_.on_write = std::move(whom);
@@ -67,10 +67,6 @@ class CoreChecker {
   struct Shard {
     consensus::Invariants invariants{consensus::Config{}};
     std::size_t reported = 0;
-    Slot chosen;  // as far as any replica knows
-    std::map<NodeId, ReplicaId> leaders;  // the last replica that led on each node
-    // Valid for a replica that serves reads, because it has applied its barrier since it opened.
-    std::map<ReplicaId, const store::StateMachine*> machines;
   };
   ShardId GroupOf(ShardId shard) const;  // until its Split is chosen, a twin is in its parent's
   consensus::Invariants& Of(ShardId shard);
@@ -82,6 +78,7 @@ class CoreChecker {
   ShardRanges ranges_{kMaxShards};
   AppliedChecker applied_;
   PlacementChecker placement_;
+  LocalReadChecker local_reads_{world_, ranges_};
 };
 
 }  // namespace decree::sim

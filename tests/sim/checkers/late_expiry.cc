@@ -43,8 +43,10 @@ void ExpectExpired(Cluster& cluster, const std::vector<MachineId>& machines) {
   }
   const auto read_directly = [&] {
     for (const MachineId id : machines) {
-      const auto row = cluster.node(id).core().ReadHere(kExpiringKey);
-      if (row && *row) world.Fail("a direct read found a key whose TTL had run out");
+      const node::DirectReader reader = cluster.node(id).core().reader();
+      const auto row = reader.Get(kExpiringKey, Consistency::kLinearizable);
+      if ((row && row->version != 0) || reader.Count({.prefix = kExpiringKey}) > 0U)
+        world.Fail("a direct read found a key whose TTL had run out");
     }
     return *open == 0;
   };

@@ -132,7 +132,7 @@ void Cluster::Start(MachineId at, Operation operation, OperationCallback done) {
   machine.worker(worker).Post(
       [this, core, worker, operation = std::move(operation), done = std::move(done)] {
         if (auto leased = core->TryRead(worker, operation)) {
-          network_.core_checker().AnsweredInline(operation.key, *leased);
+          network_.core_checker().local_reads().CheckGet(operation.key, leased->read.version);
           return done(*std::move(leased));
         }
         core->router(worker).Start(operation, done);
@@ -144,16 +144,13 @@ std::optional<OperationResult> Cluster::ReadHere(MachineId at, const Operation& 
   if (operation.kind != OperationKind::kGet || machine.life()->paused_until > world_.now())
     return {};
   if (world_.random().Chance(0.5)) return {};
-  auto row = machine.core().ReadHere(operation.key);
+  auto row = machine.core().reader().Get(operation.key, operation.consistency);
   if (!row) return {};
   OperationResult result;
   result.shard = ranges().Locate(operation.key);
   result.attempts = 1;
-  if (*row) {
-    result.read = std::move(**row);
-  } else {
-    result.code = row->error().code();
-  }
+  result.read = *std::move(row);
+  if (result.read.version == 0) result.code = Errc::kNotFound;
   return result;
 }
 

@@ -22,6 +22,9 @@ void MachineWatch::Stepped(ReplicaKey key, const consensus::Replica& replica,
   checker_.Stepped(key, replica, output);
   const std::optional<Instant> until = replica.LeaseUntil();
   checker_.Lease(key, replica, until ? std::optional(clock_.WorldTime(*until)) : std::nullopt);
+  const std::optional<Instant> lent = replica.ReadLeaseUntil();
+  checker_.local_reads().OnLeases(key, replica, until ? clock_.WorldTime(*until) : 0,
+                                  lent ? clock_.WorldTime(*lent) : 0);
 }
 
 namespace {

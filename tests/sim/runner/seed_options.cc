@@ -104,10 +104,11 @@ LoadOptions WithKeyedWrites(LoadOptions load, std::uint64_t seed) {
   return load;
 }
 
-// Several keys read at once, in as many.
+// Several keys read at once, in as many. Readers at every replica, in most.
 LoadOptions WithManyReads(LoadOptions load, std::uint64_t seed) {
   Random random(seed ^ 0x6d616e79);
   if (random.Chance(0.35)) load.many = static_cast<double>(random.Between(20, 200)) / 1'000;
+  load.local_readers = random.Chance(0.85);
   return load;
 }
 

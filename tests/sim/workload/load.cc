@@ -156,6 +156,7 @@ void Load::Start() {
   on_ = true;
   for (const auto& client : clients_) NextTurn(*client);
   transactions_.Start();
+  if (options_.local_readers) readers_.Start();
   if (options_.ranges || options_.locks) ScheduleRangesAndLocks();
 }
 
@@ -171,11 +172,13 @@ void Load::ScheduleRangesAndLocks() {
 void Load::Stop() {
   on_ = false;
   transactions_.Stop();
+  readers_.Stop();
 }
 
 void Load::BeSilentUntil(Nanos when) {
   silent_until_ = when;
   transactions_.BeSilentUntil(when);
+  readers_.BeSilentUntil(when);
 }
 
 bool Load::Idle() const {

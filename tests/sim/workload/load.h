@@ -14,6 +14,7 @@
 #include "tests/sim/env/cluster.h"
 #include "tests/sim/workload/history.h"
 #include "tests/sim/workload/keyed_writes.h"
+#include "tests/sim/workload/local_readers.h"
 #include "tests/sim/workload/lock_load.h"
 #include "tests/sim/workload/range_load.h"
 #include "tests/sim/workload/transaction_load.h"
@@ -43,6 +44,7 @@ struct LoadOptions {
   TransactionOptions transactions;
   bool ranges = false;  // RangeLoad
   bool locks = false;   // LockLoad
+  bool local_readers = false;
 };
 
 class Load {
@@ -119,6 +121,7 @@ class Load {
   TransactionClient requests_;  // of the next two
   RangeLoad ranges_{requests_};
   LockLoad locks_{requests_};
+  LocalReaders readers_{cluster_};
   std::vector<std::unique_ptr<Outside>> outsides_;
   std::vector<std::unique_ptr<Client>> clients_;
 };

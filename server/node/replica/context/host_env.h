@@ -43,7 +43,7 @@ class HostEnv {
   std::uint64_t map_version() const { return state_.map_version.load(std::memory_order_relaxed); }
   FormatLevel format_level() const { return state_.format_level; }  // it never falls
   std::optional<Depth> root_depth() const {                         // none until the node has a map
-    const std::uint32_t roots = state_.read_doors.roots();
+    const std::uint32_t roots = state_.local_shards.roots();
     return roots == 0 ? std::nullopt : std::optional(static_cast<Depth>(std::countr_zero(roots)));
   }
   KeptLog& kept_log() { return state_.kept_log; }
@@ -52,7 +52,10 @@ class HostEnv {
   std::shared_ptr<SpaceLedger> space_ledger(const store::Disk& disk) {
     return state_.space_ledgers.at(&disk);
   }
-  ReadDoor* read_door(ShardId shard) { return state_.read_doors.Find(shard); }  // or null
+  LocalShard* local_shard(ShardId shard) { return state_.local_shards.Find(shard); }  // or null
+  bool follower_reads() const {
+    return state_.follower_reads && config().consensus.leases && format_level() >= kFormatLevel5;
+  }
   void OnClientRequest(Instant now, bool bulk) {
     state_.clients->OnRequest(now);
     if (!bulk) state_.non_bulk_clients.OnRequest(now);

@@ -43,11 +43,11 @@ class ReplicaContext {
   // Call for every request that counts as load. `for_each_key` passes its keys to a visitor.
   template <class ForEachKey>
   void SampleKeys(std::uint64_t request, const ForEachKey& for_each_key) const {
-    const ReadDoor* door = HotTagDetector::Samples(request) ? env_.read_door(key_.shard) : nullptr;
-    if (door == nullptr) return;
+    const auto* shard = HotTagDetector::Samples(request) ? env_.local_shard(key_.shard) : nullptr;
+    if (shard == nullptr) return;
     std::vector<std::uint64_t> hashes;
     for_each_key([&hashes](std::string_view key) { hashes.push_back(HashOfKey(key)); });
-    door->hot_tag().Add(request, hashes);
+    shard->hot_tag().Add(request, hashes);
   }
 
   // Wraps a callback that is called on this worker. `step` is skipped if the host is closed or

@@ -15,6 +15,7 @@ inline consensus::Options OptionsOfShard(ShardId shard, consensus::Options optio
     // The default heartbeat comes first. Otherwise most puts to a node with many shards would cost
     // two more messages.
     options.announce_after = std::max<Duration>(options.announce_after, 50ms);
+    options.grants_read_leases = true;  // the followers decide whether to ask
     return options;
   }
   options.sleep_after = {};

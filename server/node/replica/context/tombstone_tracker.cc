@@ -22,7 +22,7 @@ void TombstoneTracker::ScanNow(const ShardRange& own, std::string_view prefix, c
   const bool has_tag = HashedPart(prefix).size() < prefix.size();
   const auto view = has_tag ? rows_.PrefixView(store::DataKey(prefix)) : rows_.View();
   const store::OwnKeysView own_keys(*view, own, kMaxScanBytes);
-  const store::SkippingView skipping(own_keys, ranges_);
+  const store::SkippingView skipping(own_keys, ranges_.get());
   scan(skipping);
   if (const auto& run = skipping.tombstones()) Measure(*run, own);
 }
@@ -30,7 +30,7 @@ void TombstoneTracker::ScanNow(const ShardRange& own, std::string_view prefix, c
 void TombstoneTracker::ScanInBackground(const ShardRange& own, std::string_view prefix, Scan scan) {
   const std::string first = store::DataKey(prefix);
   store::EmptyRanges ranges;
-  ranges.Add(ranges_, {first, store::PrefixEnd(first)});
+  ranges.Add(ranges_.get(), {first, store::PrefixEnd(first)});
   rows_.ReadInBackground(
       [scan = std::move(scan), own, ranges = std::move(ranges)](const store::RowView& view) {
         const store::OwnKeysView own_keys(view, own, kMaxScanBytes);
@@ -45,7 +45,8 @@ void TombstoneTracker::Measure(const store::TombstoneRun& run, const ShardRange&
   measured_.emplace().Add(run.range);
   auto done = context_.OnWorker([this](const store::KeyRange& empty) {
     DECREE_CHECK(measured_.has_value());
-    ranges_.Add(*measured_, empty);
+    const store::EmptyRanges& found = *measured_;
+    ranges_.Update([&](store::EmptyRanges& ranges) { ranges.Add(found, empty); });
     measured_.reset();
   });
   rows_.ReadInBackground([run, own, done](const store::RowView& view) mutable {
@@ -54,10 +55,12 @@ void TombstoneTracker::Measure(const store::TombstoneRun& run, const ShardRange&
 }
 
 void TombstoneTracker::OnWrite(const store::RowBatch& batch) {
-  for (const store::RowWrite& write : batch) {
-    ranges_.OnWrite(write);
-    if (measured_ && !DECREE_BUG_LATE_RANGE_TRUSTED) measured_->OnWrite(write);
-  }
+  ranges_.Update([&](store::EmptyRanges& ranges) {
+    for (const store::RowWrite& write : batch) {
+      ranges.OnWrite(write);
+      if (measured_ && !DECREE_BUG_LATE_RANGE_TRUSTED) measured_->OnWrite(write);
+    }
+  });
 }
 
 }  // namespace decree::node

@@ -24,6 +24,7 @@ class TombstoneTracker {
   using Scan = std::function<void(const store::RowView&)>;
   void ScanNow(const ShardRange& own, std::string_view prefix, const Scan& scan);
   void ScanInBackground(const ShardRange& own, std::string_view prefix, Scan scan);
+  const store::SharedEmptyRanges& ranges() const { return ranges_; }
 
  private:
   // Finds the end of the run in the background, unless it is already measuring another one.
@@ -33,7 +34,7 @@ class TombstoneTracker {
 
   const ReplicaContext& context_;
   store::RowBuffer& rows_;
-  store::EmptyRanges ranges_;
+  store::SharedEmptyRanges ranges_;
   // The run that is being measured, without the keys that were put since its view was taken.
   std::optional<store::EmptyRanges> measured_;
 };

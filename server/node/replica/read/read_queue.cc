@@ -64,7 +64,11 @@ bool ReadQueue::IsCurrent(Instant arrived) {
 
 template <class Request>
 bool ReadQueue::IsCurrentFor(const Request& request, Instant arrived) {
-  if (IsCurrent(arrived)) return true;
+  return IsCurrent(arrived) || NeverExpires(request);
+}
+
+template <class Request>
+bool ReadQueue::NeverExpires(const Request& request) const {
   if constexpr (std::is_same_v<Request, ReadRequest>) {
     const Result<RowHead> head = kv_->TryHead(request.key);
     return head && head->expires_at_ms == 0;
@@ -121,18 +125,31 @@ void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& re
     return executor_.Execute(request, std::move(reply));
   }
   const Instant now = context_.Now();
-  if (HoldsLease(now)) return ExecuteWhenReady(request, std::move(reply), timeout, now);
+  if (MayAnswer(request, now)) {
+    CountLeasedRead();
+    return executor_.Execute(request, std::move(reply));
+  }
   auto query = [this, timeout, now, request = std::forward<Request>(request)](RpcReply&& to) {
     ExecuteWhenReady(request, std::move(to), timeout, now);
   };
   Enqueue(UnlessSplit(std::move(query)), std::move(reply));
 }
 
-// The rows change only on this thread, so it does not matter if the lease ends during the read.
-// A follower may already show what is chosen here, so that must be applied first.
-bool ReadQueue::HoldsLease(Instant now) const {
-  return now < std::min(lease_until_, next_round_at_) &&
-         (replica_.applied() == replica_.chosen() || DECREE_BUG_LEASED_READ_BEFORE_APPLY);
+template <class Request>
+bool ReadQueue::MayAnswer(const Request& request, Instant now) const {
+  if (!state_.HoldsLease(now) || (state_.leads && now >= next_round_at_)) return false;
+  if constexpr (std::is_same_v<Request, txn::ReadBatch>) {
+    // A part of a read across shards also returns the shard's last version, which any slot changes.
+    if (!request.positions.empty() && !state_.unapplied.empty()) return false;
+  }
+  if (!state_.MayJudgeAllExpiries(now) && !NeverExpires(request)) return false;
+  return (state_.unapplied.empty() && state_.locked.empty()) || state_.MayRead(ReadSetOf(request));
+}
+
+void ReadQueue::CountLeasedRead() const {
+  if (state_.leads) return;
+  SOMETIMES(read_at_a_follower);
+  ++context_.env().times().follower_reads;
 }
 
 // A scan counts with its prefix. Either that has a tag, or both halves would get the scan.
@@ -141,12 +158,11 @@ void ReadQueue::Count(std::string_view key) {
 }
 
 std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
-  const Instant now = context_.Now();
-  if (!HoldsLease(now) || !Owns(kv_->facts().split.range, request.key)) return std::nullopt;
-  if (!IsCurrent(now)) return std::nullopt;
-  if (!locks_.idle() && !DECREE_BUG_INLINE_READ_IGNORES_LOCKS) return std::nullopt;
+  if (!MayAnswer(request, context_.Now()) || !Owns(state_.range, request.key)) return std::nullopt;
   std::optional<Result<ReadResult>> result = executor_.TryRead(request);
-  if (result) Count(request.key);
+  if (!result) return result;
+  Count(request.key);
+  CountLeasedRead();
   return result;
 }
 
@@ -253,27 +269,6 @@ void ReadQueue::Execute(bool allowed, const Query& query, RpcReply&& reply) cons
   query(std::move(reply));
 }
 
-// Writes that earlier leaders acknowledged may be chosen here but not yet applied. In a new ballot,
-// direct reads start only once they are.
-void ReadQueue::PublishLease() {
-  if (!kv_) return;
-  std::optional<Instant> until = replica_.ReadsUntil();
-  const bool new_ballot = until && replica_.promised() != published_ballot_;
-  if (new_ballot && kv_->facts().applied != replica_.chosen()) until.reset();
-  if (!until && lease_until_ == Instant{}) return;
-  lease_until_ = until.value_or(Instant{});
-  if (until) published_ballot_ = replica_.promised();
-  ReadDoor* door = context_.env().read_door(context_.key().shard);
-  if (door && (new_ballot || !until)) door->Shut(*kv_);
-  if (door && until) door->Open(*kv_, *until, clock_.Base());
-}
-
-void ReadQueue::StopDirectReads() {
-  lease_until_ = {};
-  ReadDoor* door = kv_ ? context_.env().read_door(context_.key().shard) : nullptr;
-  if (door) door->Leave(*kv_);
-}
-
 void ReadQueue::Close(const RpcResponse& answer) {
   DECREE_CHECK(context_.closed());  // so a reply cannot add a read during these loops
   for (const PendingRead& read : waiting_) read.reply(answer);
@@ -287,8 +282,8 @@ void ReadQueue::Close(const RpcResponse& answer) {
 }
 
 std::uint64_t ReadQueue::operations() const {
-  const ReadDoor* door = context_.env().read_door(context_.key().shard);
-  return operations_ + (door ? door->reads() : 0);
+  const LocalShard* shard = context_.env().local_shard(context_.key().shard);
+  return operations_ + (shard != nullptr ? shard->direct_reads() : 0);
 }
 
 }  // namespace decree::node

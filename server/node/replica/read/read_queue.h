@@ -1,7 +1,7 @@
-// The read path of a shard. A linearizable read needs a lease, or waits for a round in which a
-// quorum confirms the leader, then for replicated time to be current, and then for the locks on its
-// keys; a stale read waits for nothing. Either then goes to the ReadExecutor. The queue also
-// publishes the lease to threads that read directly (read_door.h).
+// The read path of a shard on its worker. A linearizable read runs at once if the ReadState allows
+// it. Otherwise a follower redirects it. A leader has it wait for its lease or a round in which a
+// quorum confirms it, then for replicated time to be current, and then for the locks on its keys.
+// A stale read waits for nothing. Either then goes to the ReadExecutor.
 #pragma once
 
 #include <cstdint>
@@ -25,14 +25,15 @@ class ReadQueue {
   // `kv` is null in the placement group, which refuses these reads.
   ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
             const store::KvMachine* kv, LockQueue& locks, ReadExecutor& executor,
-            LeaderClock& clock)
+            LeaderClock& clock, const ReadState& state)
       : context_(context),
         loop_(loop),
         replica_(replica),
         kv_(kv),
         locks_(locks),
         executor_(executor),
-        clock_(clock) {}
+        clock_(clock),
+        state_(state) {}
   ReadQueue(const ReadQueue&) = delete;
   ReadQueue& operator=(const ReadQueue&) = delete;
 
@@ -53,10 +54,6 @@ class ReadQueue {
   // Runs the reads for which replicated time has become current. True: others need a new batch.
   bool ResumeCurrent();
 
-  // Call before sending any output: peers may rely on a lease having been given up.
-  void PublishLease();
-  // Waits for direct reads in progress; afterwards the rows may be closed.
-  void StopDirectReads();
   void Close(const RpcResponse& answer);
   std::uint64_t operations() const;  // direct reads included
 
@@ -82,7 +79,11 @@ class ReadQueue {
   // The query, refused if the shard splits before it runs.
   template <class Run>
   Query UnlessSplit(Run run) const;
-  bool HoldsLease(Instant now) const;
+  template <class Request>
+  bool MayAnswer(const Request& request, Instant now) const;
+  template <class Request>
+  bool NeverExpires(const Request& request) const;
+  void CountLeasedRead() const;
   void Count(std::string_view key);
   void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
 
@@ -93,15 +94,14 @@ class ReadQueue {
   LockQueue& locks_;
   ReadExecutor& executor_;
   LeaderClock& clock_;
+  const ReadState& state_;
 
   std::vector<PendingRead> waiting_;                              // for the next round
   std::map<consensus::ReadId, std::vector<PendingRead>> rounds_;  // requested, not yet decided
   std::vector<PendingRead> held_;                                 // while HostLoop::AwaitsLeader
   std::vector<PendingRead> awaiting_time_;
   consensus::ReadId last_round_ = 0;
-  consensus::Ballot published_ballot_;  // the last one in which direct reads were allowed
-  Instant lease_until_;                 // as published
-  Instant next_round_at_;               // even under a lease
+  Instant next_round_at_;  // even under a lease
   std::uint64_t operations_ = 0;
 };
 

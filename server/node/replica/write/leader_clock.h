@@ -29,9 +29,10 @@ class LeaderClock {
   // Before Start has succeeded, these are estimates that start nothing.
   WallMs Time();
   WallMs HeartbeatTime();  // 0: unknown
-  // Replicated time as a ClockBase, for other threads. None before Start has succeeded.
+  // Replicated time as a ClockBase, once Start has succeeded or a follower has heard of it.
   std::optional<std::int64_t> Base() const {
-    return started_ ? std::optional(clock_.base()) : std::nullopt;
+    const bool known = replica_.role() == consensus::Role::kLeader ? started_ : clock_.anchored();
+    return known ? std::optional(clock_.base()) : std::nullopt;
   }
 
   // Whether an idle leader should propose an empty batch to store the offset.

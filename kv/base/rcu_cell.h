@@ -1,0 +1,58 @@
+// A value that one thread replaces and any thread reads (read-copy-update). Neither side waits for
+// the other: a reader pins the version that it found, and the writer reuses only unpinned ones.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <forward_list>
+#include <memory>
+
+namespace decree {
+
+template <class T>
+class RcuCell {
+  struct Version : T {
+    mutable std::atomic<std::uint32_t> pins{0};
+  };
+  struct Unpin {
+    void operator()(const T* value) const { --static_cast<const Version*>(value)->pins; }
+  };
+
+ public:
+  using Pin = std::unique_ptr<const T, Unpin>;  // must not outlive the cell
+
+  // ---- any thread ----
+  bool empty() const { return current_ == nullptr; }
+  // Null if the cell is empty.
+  Pin Read() const {
+    while (const Version* version = current_) {
+      ++version->pins;
+      Pin pin(version);
+      if (current_ == version) return pin;  // otherwise the writer may be reusing it
+    }
+    return nullptr;
+  }
+
+  // ---- the writer ----
+  const T* current() const { return current_.load(); }
+  void Clear() { current_ = nullptr; }
+  void Publish(const T& value) {
+    const auto is_free = [this](const Version& old) { return &old != current_ && old.pins == 0; };
+    const auto found = std::ranges::find_if(versions_, is_free);
+    Version& next = found == versions_.end() ? versions_.emplace_front() : *found;
+    static_cast<T&>(next) = value;
+    current_ = &next;
+  }
+  template <class Predicate>
+  bool AnyPinned(const Predicate& matches) const {
+    return std::ranges::any_of(versions_,
+                               [&](const Version& old) { return old.pins != 0 && matches(old); });
+  }
+
+ private:
+  std::atomic<const Version*> current_{nullptr};
+  std::forward_list<Version> versions_;  // never freed, because a reader may be about to pin one
+};
+
+}  // namespace decree
