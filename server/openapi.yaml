@@ -1500,6 +1500,7 @@ components:
         switch_wait_ms: {type: integer, minimum: 1, maximum: 10000}
         move_stall_s: {type: integer, minimum: 1}
         leader_zones: {type: array, items: {type: string}, description: 'Zones that leaders prefer. If it is empty, leaders avoid nodes that are far from a quorum. Setting it returns 422 below format level 3, where it is absent, or if no node is in a zone'}
+        follower_reads: {type: string, enum: ['on', 'off'], description: 'Whether followers answer linearizable reads. Below format level 5 it is absent, and setting it returns 422'}
         split: {type: string, enum: ['on', 'off'], description: 'Whether shards split automatically. This and the next two are absent below format level 3, where setting them returns 422'}
         split_bytes: {type: integer, minimum: 1024, description: Size above which a shard splits}
         split_ops_per_s: {type: integer, minimum: 100, description: Request rate above which a shard splits}

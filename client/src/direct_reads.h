@@ -17,7 +17,8 @@ namespace decree::detail {
 std::optional<Result<Value>> GetHere(ClientBackend& backend, std::string_view key,
                                      const ReadOptions& options);
 // Reuses the memory of `spare`, the rows of an earlier page.
-std::optional<ScanPage> ScanHere(ClientBackend& backend, const ScanOptions& options, std::vector<Row> spare);
+std::optional<ScanPage> ScanHere(ClientBackend& backend, const ScanOptions& options,
+                                 std::vector<Row> spare);
 std::optional<std::uint64_t> CountHere(ClientBackend& backend, const ScanOptions& options);
 
 // Passes the keys that it cannot read to `request`, which returns one result for each.

@@ -307,6 +307,7 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
 void ClusterMonitor::AddLoads(ClusterView& view, Instant now) const {
   std::map<ShardId, Epoch> led;                // in which epoch the leader leads
   std::map<ShardId, std::uint64_t> otherwise;  // bytes, as the others say
+  std::map<ShardId, double> hot_ops;           // at replicas that see a hot tag
   for (const auto& [id, received] : reports_) {
     const bool alive = Alive(id, now);
     for (const ReplicaReport& replica : received.report.replicas) {
@@ -326,11 +327,16 @@ void ClusterMonitor::AddLoads(ClusterView& view, Instant now) const {
       load.answer_bytes = std::max(load.answer_bytes, replica.storage.answer_bytes);
       if (alive) load.ops_per_s += replica.ops_per_s;
       if (alive && replica.vitals) load.local_reads_per_s += replica.vitals->local_reads_per_s;
+      if (alive && replica.split.hot_tag) hot_ops[replica.key.shard] += replica.ops_per_s;
       if (!alive || !replica.leader || replica.epoch < led[replica.key.shard]) continue;
       led[replica.key.shard] = replica.epoch;
       load.leader = id;
       load.hot_tag = replica.split.hot_tag;
     }
+  }
+  // The leader does not see the reads that followers answer.
+  for (const auto& [shard, ops] : hot_ops) {
+    if (2 * ops > view.loads[shard].ops_per_s) view.loads[shard].hot_tag = true;
   }
   // A child that has not reported yet must not look like an empty shard that is ready to move.
   for (const ShardRecord& shard : view.state->shards()) {

@@ -59,6 +59,7 @@ class ClusterMonitor {
   bool Silent(NodeId node, Instant now) const;  // for so long that it is called dead
   // Members that have not reported within suspect_after.
   std::vector<NodeId> Suspects(const PlacementState& state, Instant now) const;
+  bool HasSlowDisk(NodeId node) const { return health_.HasSlowDisk(node); }
   // Nodes that should be up but are not alive. Nothing may be planned without them.
   std::vector<NodeId> Unheard(const PlacementState& state, Instant now) const;
   // Until this is false, the monitor would call nodes down that are not.

@@ -130,6 +130,12 @@ bool HealthTracker::Tick(const PlacementState& state, const Reports& reports, In
   return changed;
 }
 
+bool HealthTracker::HasSlowDisk(NodeId node) const {
+  const auto found = nodes_.find(node);
+  return found != nodes_.end() && found->second.health.state == NodeHealth::State::kSlow &&
+         found->second.health.kind != LatencyKind::kEventLoop;
+}
+
 void HealthTracker::AddTo(ClusterView& view) const {
   for (const auto& [id, node] : nodes_) {
     if (node.health.state != HealthState::kHealthy) view.health[id] = node.health;

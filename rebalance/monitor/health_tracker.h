@@ -25,6 +25,7 @@ class HealthTracker {
   // Call at least once per report interval. Returns whether some node's state has changed.
   bool Tick(const PlacementState& state, const Reports& reports, Instant now, WallMs time_ms);
   void AddTo(ClusterView& view) const;
+  bool HasSlowDisk(NodeId node) const;
 
  private:
   struct Node {

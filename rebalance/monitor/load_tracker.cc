@@ -38,7 +38,7 @@ void LoadTracker::OnReport(const NodeReport& report, Instant now) {
     if (replica.storage.compacted_depth.value_or(replica.split.depth) < replica.split.depth)
       nodes_[report.node.id].compacted_at = now;
     if (replica.key.shard == kPlacementShard) continue;
-    led += replica.ops_per_s;
+    led += replica.ops_per_s - (replica.vitals ? replica.vitals->direct_reads_per_s : 0);
     applied += replica.vitals ? replica.vitals->writes_per_s : 0;
   }
   Node& node = nodes_[report.node.id];

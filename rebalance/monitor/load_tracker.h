@@ -1,8 +1,9 @@
 // Tracks how busy the nodes are, and learns their speeds.
 //
-// A node's work is the requests that it leads plus the writes that it applies, and its speed is
-// work divided by load. That quotient is only rough, because a node with little to do makes smaller
-// batches. So all nodes count as equal until one is saturated while others have time to spare.
+// A node's work is the requests that its workers answer plus the writes that it applies, and its
+// speed is work divided by load. That quotient is only rough, because a node with little to do
+// makes smaller batches. So all nodes count as equal until one is saturated while others have time
+// to spare.
 #pragma once
 
 #include <deque>

@@ -37,9 +37,10 @@ struct ReplicaVitals {
   Errc fetch_error = Errc::kOk;       // why it keeps failing to get the snapshot that it needs
   double writes_per_s = 0;            // that it applies
   double local_reads_per_s = 0;       // of its operations: those that stay whichever replica leads
+  double direct_reads_per_s = 0;      // and those that cost its worker nothing
   bool operator==(const ReplicaVitals&) const = default;
   DECREE_FIELDS(file_bytes, unflushed_bytes, unconfirmed, fetch_error, writes_per_s,
-                local_reads_per_s)
+                local_reads_per_s, direct_reads_per_s)
 };
 
 struct DiskVitals {

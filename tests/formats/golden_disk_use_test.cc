@@ -34,7 +34,7 @@ TEST(GoldenDiskUseTest, CommandsRowsAndReportsStayTheSame) {
   node::ReportChanges changes;
   changes.report.vitals = {
       {{rebalance::LatencyKind::kRead, 900}}, {40, 50}, {{Incarnation{7}, {512, 3}}}};
-  changes.report.replicas.emplace_back().vitals = {1000, 20, true, Errc::kNoSpace, 250, 9};
+  changes.report.replicas.emplace_back().vitals = {1000, 20, true, Errc::kNoSpace, 250, 9, 8};
   const std::string bytes = Encode(ToLevel3(changes, kFormatLevel5));
   expect("Report", bytes);
   const node::NodeReport received = FromLevel3(Decode<node::Level3Report>(bytes).value()).report;

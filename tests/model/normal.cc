@@ -31,7 +31,6 @@ void NormaliseLeading(Leading& lead, const Config& config) {
   for (Peer& peer : lead.peers) {
     if (!config.open_move || !config.IsLearner(peer.member.id)) peer.durable_chosen = Slot{};
     peer.added = Slot{};
-    peer.due = Slot{};  // safety must not depend on refusing slow holders
     peer.parked_learn = Slot{};
     peer.heard_at = kLongAgo;                // a tick finds that no quorum was heard
     peer.progress_at = ModelAccess::kBegin;  // nothing is sent again: no message is ever gone

@@ -69,6 +69,32 @@ TEST_F(ClusterMonitorTest, AVoterIsUsableOnlyIfItCanVoteNow) {
   EXPECT_EQ(Margin(), 0) << "it has just started, and has missed writes";
 }
 
+TEST_F(ClusterMonitorTest, AFollowersReadsAreNotTheLeadersAndMayRevealAHotKey) {
+  Replica(1).leader = true;
+  Replica(1).ops_per_s = 500;
+  Replica(2).ops_per_s = Replica(2).vitals->local_reads_per_s = 50'000;
+  Replica(2).split.hot_tag = true;
+  const ShardLoad load = Run(5s).loads.at({0});
+  EXPECT_EQ(load.steady_led_per_s, 500);
+  EXPECT_TRUE(load.hot_tag);
+}
+
+TEST_F(ClusterMonitorTest, DirectReadsDoNotMakeANodeLookFast) {
+  reports_[1].vitals.busy_percents = {90};
+  reports_[2].vitals.busy_percents = {30};
+  Replica(1).ops_per_s = 30'000;
+  Replica(2).ops_per_s = 1'010'000;
+  Replica(2).vitals->direct_reads_per_s = 1'000'000;
+  EXPECT_EQ(Run(1min).SpeedOf({1}), 1);
+}
+
+TEST_F(ClusterMonitorTest, ASlowDiskCostsANodeItsReadLeases) {
+  Set(3, 100ms);
+  Run(10s);
+  EXPECT_TRUE(monitor_.HasSlowDisk({3}));
+  EXPECT_FALSE(monitor_.HasSlowDisk({2}));
+}
+
 TEST_F(ClusterMonitorTest, AQueueAtASaturatedNodeIsNoDistance) {
   reports_[1].latencies.peers = {{{2}, 36'000}, {{3}, 36'000}};
   Set(2, 20ms, LatencyKind::kEventLoop);

@@ -62,7 +62,7 @@ struct NodeOptions {  // only `dirs` is needed
   // promised, turn it off, on every node; reads then ask a majority each time.
   bool leases = true;
   // How soon a dead leader is replaced, and how long a lease is; the same on every node. The
-  // defaults are for one site; wide-area values are in docs/consensus.md. Wanted: 2 x heartbeat
+  // defaults are for one site; wide-area values are in docs/configuration.md. Wanted: 2 x heartbeat
   // <= election_min <= election_max, and lease < election_min. A shorter lease than the running
   // cluster's needs leases off first, on every node.
   std::chrono::milliseconds heartbeat{50};
@@ -151,8 +151,8 @@ class Node {
   Node& operator=(const Node&) = delete;
 
   // A client with no network between it and this node; other nodes' shards are reached all the
-  // same. It may outlive the node: its calls then answer kShuttingDown, at once. A blocking Get is
-  // done by the thread that asks, in about a microsecond, where this node leads the key's shard.
+  // same. It may outlive the node: its calls then answer kShuttingDown, at once. Blocking reads
+  // run on the calling thread where a replica on this node may answer them from memory.
   Client client();
 
   // Succeeds once every shard has a leader that answers. kUnavailable: the timeout has passed.

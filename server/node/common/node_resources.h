@@ -36,7 +36,7 @@ struct NodeResources {
   std::atomic<std::uint32_t> node_id{0};
   std::atomic<std::uint64_t> map_version{0};
   std::atomic<FormatLevel> format_level{kFirstFormatLevel};  // never above the cluster's
-  std::atomic<bool> follower_reads{false};  // the setting; false until it is known, and at a stop
+  std::atomic<bool> follower_reads{false};  // as the placement leader says; false at a stop
 
   KeptLog kept_log;
   std::shared_ptr<store::RowCache> row_cache;  // may be null

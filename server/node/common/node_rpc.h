@@ -161,7 +161,7 @@ struct ReportAnswer {
   double move_share = 1;
   bool removed = false;                        // the reporter was removed from the cluster
   std::optional<rebalance::TokenList> tokens;  // set if newer than the reporter's
-  Trailing<bool> follower_reads = {};          // the setting; false below format level 5
+  Trailing<bool> follower_reads = {};          // the reporter may hold read leases; from level 5
   DECREE_FIELDS(map, silent, move_rate_bytes_per_s, moving, move_share, removed, tokens,
                 follower_reads)
 };

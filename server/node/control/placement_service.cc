@@ -182,7 +182,8 @@ void PlacementService::AcceptReport(NodeReport report, FormatLevel used, const R
   const rebalance::NodeRecord* known = state->Node(reporter);
   answer.removed = known && known->state == rebalance::NodeState::kRemoved;
   answer.move_rate_bytes_per_s = state->settings().move_rate_bytes_per_s;
-  *answer.follower_reads = used >= kFormatLevel5 && state->settings().follower_reads;
+  *answer.follower_reads =
+      used >= kFormatLevel5 && state->settings().follower_reads && !desk_.HasSlowDisk(reporter);
   RpcResponse response = Success(Encode(answer), node_->node());
   response.detail = desk_.EncodeShortage(*state);
   reply(std::move(response));

@@ -78,8 +78,8 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   report.limits = host.MeasureLimits();
   report.remembered = {host.facts().sessions, host.facts().session_bytes, host.answer_bytes()};
   const std::uint64_t operations = host.operations();
-  Known& known =
-      known_.try_emplace(host.key(), Known{operations, host.applied_writes()}).first->second;
+  const Known first{operations, host.applied_writes(), host.local_reads(), host.direct_reads()};
+  Known& known = known_.try_emplace(host.key(), first).first->second;
   MeasureVitals(host, known);
   const auto rate = [elapsed](std::uint64_t& last, std::uint64_t count) {
     // The count starts again when a replica is reopened.
@@ -90,12 +90,14 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   known.vitals.writes_per_s = rate(known.writes, host.applied_writes());
   known.vitals.local_reads_per_s =
       std::min(rate(known.local_reads, host.local_reads()), report.ops_per_s);
+  known.vitals.direct_reads_per_s =
+      std::min(rate(known.direct_reads, host.direct_reads()), report.ops_per_s);
   report.vitals = known.vitals;
   // Only a busy shard splits for its load, and only then is the sample worth a look.
   constexpr double kMinOpsForHotTag = 100;
-  // A split cannot be undone, so a new leader assumes a hot tag until it could have found one.
+  // A split cannot be undone, so a replica assumes a hot tag until it could have found one.
   constexpr std::uint64_t kOperationsToDetect = 4096;
-  report.split.hot_tag = report.leader && report.ops_per_s >= kMinOpsForHotTag &&
+  report.split.hot_tag = report.ops_per_s >= kMinOpsForHotTag &&
                          (host.HasHotTag() || operations < kOperationsToDetect);
   return report;
 }

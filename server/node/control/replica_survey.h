@@ -28,6 +28,7 @@ class ReplicaSurvey {
     std::uint64_t operations = 0;
     std::uint64_t writes = 0;
     std::uint64_t local_reads = 0;
+    std::uint64_t direct_reads = 0;
     std::optional<std::uint64_t>
         measured_bytes;  // of its keys and values, when its files were measured
     rebalance::ReplicaVitals vitals{.unconfirmed = true};

@@ -210,7 +210,7 @@ void ShardHost::Drive() {
     CarryOutAll();
     if (writes_.HasWaiting()) Mark();
   }
-  if (!closed() && publisher_.UpdateDemand(applied_writes_)) CarryOutAll();
+  if (!closed() && publisher_.UpdateDemand(applied_writes_, watchdog_.stalled())) CarryOutAll();
   if (!closed()) ScheduleDeadlines(requests.tick);
   publisher_.Publish();  // the driver sends this pass's messages only afterwards
   driving_ = false;

@@ -169,9 +169,12 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   WallMs Time() { return writes_.clock().Time(); }  // replicated; leading only
   void OnClusterClockMoved();
   bool closed() const { return context_.closed(); }
-  std::uint64_t operations() const { return writes_.operations() + reads_.operations(); }
+  std::uint64_t operations() const {
+    return writes_.operations() + reads_.operations() + direct_reads();
+  }
   std::uint64_t applied_writes() const { return applied_writes_; }
   std::uint64_t local_reads() const { return publisher_.local_reads(); }
+  std::uint64_t direct_reads() const { return publisher_.direct_reads(); }
   rebalance::ReplicaStatus Describe() const;
   rebalance::LogStatus DescribeLog() { return truncator_.Describe(); }
   RpcResponse Refusal() const { return context_.Refusal(); }

@@ -1,5 +1,6 @@
 #include "server/node/worker/worker.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -13,6 +14,7 @@ namespace {
 // Per disk: one replica is read while the worker replays another. More would only delay the jobs of
 // those that are already open, which share the disk's threads.
 constexpr std::size_t kConcurrentLoads = 2;
+constexpr Duration kReaderPollInterval = 2ms;
 
 // It copies what it needs of the config, because a disk's jobs can outlive the node.
 MachineFactory FactoryOf(ShardId shard, const NodeConfig& config) {
@@ -80,6 +82,12 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
                          std::shared_ptr<store::Staging> received,
                          std::function<void(Status)> done) {
   if (hosts_.count(key)) return done({});
+  // The disk would refuse while the former rows are open, and a received snapshot would be lost.
+  if (std::ranges::find(still_read_, key, &ShardHost::key) != still_read_.end()) {
+    const auto again = [=, this, &disk] { OpenReplica(disk, key, genesis, room, received, done); };
+    executor().RunAt(executor().Now() + kReaderPollInterval, scope_.Guard(again));
+    return;
+  }
   auto opened = scope_.Guard([this, disk = &disk, key, room = std::move(room),
                               done = std::move(done)](Result<ShardHost::Stored>&& stored) {
     done(OnRowsOpened(*disk, key, room, std::move(stored)));
@@ -133,7 +141,7 @@ void Worker::CloseReplica(ReplicaKey key) {
 void Worker::DestroyUnreadHosts() {
   std::erase_if(still_read_, [](const auto& host) { return !host->HasReaders(); });
   if (still_read_.empty()) return;
-  still_read_timer_.Set(executor(), executor().Now() + 2ms, [this] { DestroyUnreadHosts(); });
+  still_read_timer_.Set(executor(), executor().Now() + kReaderPollInterval, [this] { DestroyUnreadHosts(); });
 }
 
 void Worker::CloseAll() {

@@ -115,6 +115,17 @@ TEST_F(FollowerReadTest, AStoppingNodeReleasesItsLease) {
   EXPECT_EQ(holder_.GetDirectly(Key("a")), "declined");
 }
 
+TEST_F(FollowerReadTest, AHolderWhoseReadsHangGivesUpItsLease) {
+  holder_.cold = true;
+  holder_.read_delay = 1min;
+  holder_.host->Read({Key("cold")}, ReplyTo(NewPending()));
+  for (int i = 0; i < 100; ++i) {
+    holder_.local_shard(HostCluster::kShard)->Count(ReadPath::kWorker);
+    Pass(100ms);
+  }
+  EXPECT_EQ(GetOnWorker(Key("a")), "not_leader");
+}
+
 TEST_F(FollowerReadTest, TheShardSleepsOnceNobodyReads) {
   EXPECT_GE(holder_.host->local_reads(), 100U);
   Pass(15s);

@@ -21,21 +21,24 @@ class ReadWatchdog {
   }
   void OnFinished(Instant now) {
     DECREE_CHECK(pending_ > 0);
+    stalled_ = false;
     deadline_ = --pending_ == 0 ? kNever : now + timeout_;
   }
   // True once per timeout while reads are pending and none completes.
   bool CheckStall(Instant now) {
     if (now < deadline_) return false;
     deadline_ = now + timeout_;
-    return true;
+    return stalled_ = true;
   }
   Instant deadline() const { return deadline_; }  // for CheckStall
+  bool stalled() const { return stalled_; }       // from then until a read completes
 
  private:
   HostLoop& loop_;
   const Duration timeout_;
   std::size_t pending_ = 0;
   Instant deadline_ = kNever;
+  bool stalled_ = false;
 };
 
 }  // namespace decree::node

@@ -95,19 +95,23 @@ bool ReadPublisher::HasReaders() const {
   return shard() != nullptr && shard()->HasReaders(*state_.rows);
 }
 
+std::uint64_t ReadPublisher::local_reads() const {
+  return reads_while_wanted_ + (shard() != nullptr ? shard()->reads(ReadPath::kStale) : 0);
+}
+
 // A leader keeps count too, so that it asks for a lease as soon as it follows.
-bool ReadPublisher::UpdateDemand(std::uint64_t writes) {
+bool ReadPublisher::UpdateDemand(std::uint64_t writes, bool disk_hangs) {
   const LocalShard* local = shard();
   if (local == nullptr) return false;
   const Totals now{local->reads(ReadPath::kLeader) + local->reads(ReadPath::kFollower) +
                        local->reads(ReadPath::kWorker),
-                   local->reads(ReadPath::kStale), writes};
+                   writes};
   const Totals before = std::exchange(counted_, now).value_or(now);
   const std::uint64_t reads = now.reads - before.reads;
   const bool replicated = replica_.config().voters.size() > 1;
   const bool wanted = demand_.Update(context_.Now(), reads, writes - before.writes) && replicated &&
-                      context_.env().follower_reads();
-  if (replicated) local_reads_ += now.stale_reads - before.stale_reads + (wanted ? reads : 0);
+                      !disk_hangs && context_.env().follower_reads();
+  if (wanted) reads_while_wanted_ += reads;
   if (std::exchange(wants_lease_, wanted) == wanted) return false;
   replica_.WantReadLease(context_.Now(), wanted);
   return true;

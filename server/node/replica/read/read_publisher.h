@@ -37,15 +37,15 @@ class ReadPublisher {
   bool HasReaders() const;  // after Withdraw, the rows must stay until this is false
 
   // `writes` is the number applied so far. True: the replica may have output.
-  bool UpdateDemand(std::uint64_t writes);
+  bool UpdateDemand(std::uint64_t writes, bool disk_hangs);
   bool wants_lease() const { return wants_lease_; }
   // So far: the reads of this node's clients that stay here whichever replica leads.
-  std::uint64_t local_reads() const { return local_reads_; }
+  std::uint64_t local_reads() const;
+  std::uint64_t direct_reads() const { return shard() != nullptr ? shard()->direct_reads() : 0; }
 
  private:
   struct Totals {
     std::uint64_t reads = 0;
-    std::uint64_t stale_reads = 0;
     std::uint64_t writes = 0;
   };
   struct Locks {
@@ -73,7 +73,7 @@ class ReadPublisher {
   ReadLeaseDemand demand_;
   std::optional<Totals> counted_;
   bool wants_lease_ = false;
-  std::uint64_t local_reads_ = 0;
+  std::uint64_t reads_while_wanted_ = 0;
 };
 
 }  // namespace decree::node

@@ -281,9 +281,4 @@ void ReadQueue::Close(const RpcResponse& answer) {
   rounds_.clear();
 }
 
-std::uint64_t ReadQueue::operations() const {
-  const LocalShard* shard = context_.env().local_shard(context_.key().shard);
-  return operations_ + (shard != nullptr ? shard->direct_reads() : 0);
-}
-
 }  // namespace decree::node

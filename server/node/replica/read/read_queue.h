@@ -55,7 +55,7 @@ class ReadQueue {
   bool ResumeCurrent();
 
   void Close(const RpcResponse& answer);
-  std::uint64_t operations() const;  // direct reads included
+  std::uint64_t operations() const { return operations_; }
 
  private:
   using Query = std::function<void(RpcReply&&)>;
