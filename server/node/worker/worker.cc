@@ -141,7 +141,8 @@ void Worker::CloseReplica(ReplicaKey key) {
 void Worker::DestroyUnreadHosts() {
   std::erase_if(still_read_, [](const auto& host) { return !host->HasReaders(); });
   if (still_read_.empty()) return;
-  still_read_timer_.Set(executor(), executor().Now() + kReaderPollInterval, [this] { DestroyUnreadHosts(); });
+  still_read_timer_.Set(executor(), executor().Now() + kReaderPollInterval,
+                        [this] { DestroyUnreadHosts(); });
 }
 
 void Worker::CloseAll() {
