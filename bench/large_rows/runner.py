@@ -60,7 +60,7 @@ ROWS = {
     "cpu-hot": Row((request_cpu.hot_get,), filled=True, max_rounds=None,
                    first=(request_cpu.warm_up,), default=False),
     "cpu": Row(tuple(functools.partial(request_cpu.uniform, kind)
-                     for kind in ("get", "scan", "put")),
+                     for kind in ("get", "scan", "put", "mixed")),
                filled=True, max_rounds=None, default=False),
     "http": Row(_beside_etcd(http_rates.FILLED), filled=True, max_rounds=None),
     "floor": Row(_beside("floor", [(case.measure_floor, case.measure) for case in floor.CASES]),

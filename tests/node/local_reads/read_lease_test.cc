@@ -140,12 +140,14 @@ TEST(ReadLeaseDemandTest, FollowsTheRatioOfReadsToWrites) {
     return demand.Update(now, 0, 0);
   };
   EXPECT_FALSE(demand.Update(now, 1, 0));
-  EXPECT_FALSE(after_three_seconds(15, 10));
+  EXPECT_FALSE(after_three_seconds(18, 10));
   EXPECT_TRUE(after_three_seconds(1'000'000, 10));
-  EXPECT_TRUE(after_three_seconds(15, 10));
-  EXPECT_FALSE(after_three_seconds(10, 10));
+  EXPECT_TRUE(after_three_seconds(18, 10));
+  EXPECT_FALSE(after_three_seconds(11, 10));
   EXPECT_TRUE(after_three_seconds(1, 0));
   EXPECT_FALSE(after_three_seconds(0, 0));
+  EXPECT_TRUE(demand.Update(now, 5, 0));
+  EXPECT_FALSE(demand.Update(now, 0, 5)) << "the reads of an even mix have only finished first";
 }
 
 }  // namespace

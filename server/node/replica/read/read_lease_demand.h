@@ -11,18 +11,18 @@ namespace decree::node {
 
 class ReadLeaseDemand {
  public:
-  // Takes the operations since the last call. It begins to want a lease at once, and stops only at
-  // the end of a window.
+  // Takes the operations since the last call. It begins at twice as many reads as writes, and ends
+  // at one and a half times as many.
   bool Update(Instant now, std::uint64_t reads, std::uint64_t writes) {
     current_.reads += reads;
     current_.writes += writes;
     if (now >= window_ends_) {
-      wanted_ = wanted_ && current_.reads > current_.writes;
+      wanted_ = wanted_ && StillPays(current_);
       previous_ = std::exchange(current_, {});
       window_ends_ = now + kWindow;
     }
-    const std::uint64_t needed = 2 * (previous_.writes + current_.writes) + kMinReads;
-    wanted_ = wanted_ || previous_.reads + current_.reads >= needed;
+    const Counts recent{previous_.reads + current_.reads, previous_.writes + current_.writes};
+    wanted_ = wanted_ ? StillPays(recent) : recent.reads >= 2 * recent.writes + kMinReads;
     return wanted_;
   }
 
@@ -34,6 +34,8 @@ class ReadLeaseDemand {
     std::uint64_t reads = 0;
     std::uint64_t writes = 0;
   };
+  static bool StillPays(const Counts& counts) { return 2 * counts.reads > 3 * counts.writes; }
+
   Counts previous_;
   Counts current_;
   Instant window_ends_;
