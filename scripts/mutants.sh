@@ -32,6 +32,7 @@ store="build-bugs/tests/store/store_test --gtest_filter="
 node="build-bugs/tests/node/node_test --gtest_filter="
 declare -A tests=(
   [ANY_VOTE]=${core}OwnVoteTest.*
+  [TRANSFER_IGNORES_HOLDERS]=${core}ReadLeaseTest.ATransferOutwaits*
   [VOID_VOTES_BELIEVED]=${core}AfterSealTest.*
   [PAGE_READ_PAST_SPLIT]=${core}SplitTest.*
   [INTERRUPTED_READ_IS_ABSENT]=${node}ColdRowsTest.Closing*
