@@ -45,8 +45,11 @@ WriteSet::WriteSet(const consensus::Decree& decree) : all_keys_(EndsEpoch(decree
   time_ms_ = payload.batch()->time_ms;
   for (const CommandView& command : payload.batch()->commands) {
     all_keys_ = all_keys_ || !ChangesOnlyNamedKeys(command.kind);
-    if (DECREE_BUG_READ_IGNORES_UNAPPLIED_PREPARE && command.kind == CommandKind::kTransactionStep)
-      continue;
+    if (command.kind == CommandKind::kTransactionStep) {
+      if (DECREE_BUG_READ_IGNORES_UNAPPLIED_PREPARE) continue;
+      // Only applying it shows when its lock on a range becomes overdue.
+      all_keys_ = all_keys_ || std::ranges::any_of(command.ops, IsRange, &BatchOpView::kind);
+    }
     VisitKeys(command, [this](const KeyAccess& access) {
       if (access.writes) keys_.emplace_back(access.key);
     });

@@ -94,6 +94,20 @@ TEST_F(FollowerReadTest, AKeyIsLockedFromItsReceivedPrepareToItsAppliedCommit) {
   EXPECT_EQ(holder_.GetDirectly(Key("a")), "2");
 }
 
+TEST_F(FollowerReadTest, AnOverdueLockOnARangeBlocksItsOtherKeys) {
+  cluster_.Write({.key = Key("b"), .ttl_ms = 50});
+  Pass(5ms);
+  const KeyRange range{.prefix = Key("")};
+  ScanResult page = DirectPage(holder_.reader(), range).value();
+  Lock(AttemptOf(1), CoverPage(range, page).ToOp());
+  Pass(5ms);
+  EXPECT_EQ(holder_.GetDirectly(Key("a")), "1");
+  Pass(50ms);
+  ReceiveOnly({.key = "elsewhere"});
+  EXPECT_EQ(holder_.GetDirectly(Key("a")), "declined");
+  EXPECT_EQ(cluster_.NodeOf(Leader()).GetDirectly(Key("a")), "declined");
+}
+
 TEST_F(FollowerReadTest, AWriteOutwaitsAHolderThatIsCutOffAndIsCounted) {
   const HostTimes& times = cluster_.NodeOf(Leader()).times();
   holder_.cut_off = true;

@@ -21,6 +21,10 @@ WallMs FirstExpiryOf(const txn::Intent& intent) {
   return first;
 }
 
+bool LocksARange(const txn::Intent& intent) {
+  return std::ranges::any_of(intent.ops, IsRange, &BatchOp::kind);
+}
+
 }  // namespace
 
 void ReadPublisher::Publish() {
@@ -55,6 +59,13 @@ void ReadPublisher::UpdateLease() {
   state_.lease_until = *until;
   if (applied != applied_) UpdateLocks();
   UpdateUnapplied(last);
+  // An overdue lock on a range blocks all reads within it. That is rare, and left to the LockQueue.
+  WallMs latest = state_.time.now;
+  for (const auto& slot : state_.unapplied) latest = std::max(latest, slot->time_ms());
+  for (const auto& [id, locks] : locks_) {
+    if (locks.first_expiry <= latest && LocksARange(*kv_->transactions().locks().Find(id)))
+      state_.lease_until = {};
+  }
 }
 
 // Within a ballot, the decree of a slot never changes.
