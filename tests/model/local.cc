@@ -301,6 +301,11 @@ void Step::TakeOnce() {
   if (out.persist) {
     local.writes.push_back({std::move(*out.persist), std::move(out.send_after_persist)});
   }
+  for (const Outgoing& message : out.send) {
+    const auto* grant = std::get_if<ReadLeaseGrant>(&message.message);
+    if (grant != nullptr && now_ + Duration{grant->lease_ns} > local.replica.LeaseUntil())
+      Violate("INV-23 lends more than is left of its lease");
+  }
   for (Outgoing& message : out.send) Leave(std::move(message));
   for (const ChosenDecree& chosen : out.chosen) HandOut(chosen);
   for (const ReadReady& read : out.reads) {

@@ -20,6 +20,9 @@ std::vector<PlantedCase> WithReadLeases(std::vector<PlantedCase> cases) {
   add("TRANSFER_IGNORES_HOLDERS", "holder-transfer");
   add("STEP_DOWN_FORGETS_HOLDERS", "holder");
   add("RESTART_FORGETS_HOLDERS", "holder-crash");
+  // With three voters the leader and the holder are a quorum, so no stale read follows.
+  add("READ_LEASE_OUTLASTS_LEADERS", "holder-late");
+  cases.back().violation = "INV-23";
   return cases;
 }
 
