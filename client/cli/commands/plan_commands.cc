@@ -215,12 +215,13 @@ void AddSet(CLI::App* group, Context& context) {
   command
       ->add_option("VALUE", *value,
                    "New value: a number, a size such as 10MB, or a duration such as 10m. "
-                   "For split: on or off. For move_verify: checksums or full. "
+                   "For split and follower_reads: on or off. For move_verify: checksums or full. "
                    "For leader_zones: zones separated by commas, or '' for none.")
       ->required()
       ->transform(CLI::Validator(
           [name, word](std::string& text) {
-            if (*name == "split" || *name == "move_verify" || *name == "leader_zones") {
+            if (*name == "split" || *name == "move_verify" || *name == "leader_zones" ||
+                *name == "follower_reads") {
               *word = std::exchange(text, "0");
             }
             return ConvertSettingValue(*name, text);
