@@ -217,7 +217,7 @@ struct ChangeLevel3Settings {
 struct ChangeLevel5Settings {
   std::optional<std::uint32_t> disk_high_percent;
   ChangeLevel3Settings others;  // encoded last, because it has a trailing field
-  std::optional<bool> follower_reads = {};
+  std::optional<bool> follower_reads;
   DECREE_FIELDS(disk_high_percent, follower_reads, others)
 };
 // Level 5: drains a disk, ends its drain, or removes it once it is empty. A removal is final.
