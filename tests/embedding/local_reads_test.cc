@@ -43,14 +43,15 @@ class LocalReadsTest : public testing::Test {
   // An asynchronous call always goes through the workers.
   static void ExpectSameAsWorkers(const Client& db, ScanOptions options) {
     options.read.timeout = kLocalReadTimeout;
-    std::promise<ScanPage> page;
-    std::promise<std::uint64_t> count;
+    const auto page = std::make_shared<std::promise<ScanPage>>();
+    const auto count = std::make_shared<std::promise<std::uint64_t>>();
     const ScanPage direct = db.Scan(options).value();
     const std::uint64_t counted = db.Count(options).value();
-    db.AsyncScan(options, [&](const Result<ScanPage>& got) { page.set_value(got.value()); });
-    db.AsyncCount(options, [&](const Result<std::uint64_t>& got) { count.set_value(got.value()); });
-    const ScanPage expected = page.get_future().get();
-    EXPECT_EQ(counted, count.get_future().get());
+    db.AsyncScan(options, [page](const Result<ScanPage>& got) { page->set_value(got.value()); });
+    db.AsyncCount(options,
+                  [count](const Result<std::uint64_t>& got) { count->set_value(got.value()); });
+    const ScanPage expected = page->get_future().get();
+    EXPECT_EQ(counted, count->get_future().get());
     EXPECT_EQ(direct.complete, expected.complete);
     const auto fields = [](const Row& r) {
       return std::tie(r.key, r.value, r.version, r.expires_at);
@@ -67,10 +68,10 @@ TEST_F(LocalReadsTest, NoReadNeedsTheWorker) {
   Write(db, {{"a", "1"}, {"b", "2"}, {"c", "3"}, {"{t}d", "4"}});
   std::promise<void> blocked;
   std::promise<void> finished;
-  std::promise<bool> in_time;
-  db.AsyncGet("a", [&, reads = finished.get_future().share()](const Result<Value>&) {
+  const auto in_time = std::make_shared<std::promise<bool>>();
+  db.AsyncGet("a", [&, in_time, reads = finished.get_future().share()](const Result<Value>&) {
     blocked.set_value();
-    in_time.set_value(reads.wait_for(kLocalReadTimeout) == std::future_status::ready);
+    in_time->set_value(reads.wait_for(kLocalReadTimeout) == std::future_status::ready);
   });
   blocked.get_future().wait();
   for (const Consistency consistency : {Consistency::kLinearizable, Consistency::kStale}) {
@@ -91,7 +92,7 @@ TEST_F(LocalReadsTest, NoReadNeedsTheWorker) {
     return {};
   };
   EXPECT_TRUE(db.Transact(reads, {.timeout = kLocalReadTimeout}));
-  EXPECT_TRUE(in_time.get_future().get());
+  EXPECT_TRUE(in_time->get_future().get());
 }
 
 TEST_F(LocalReadsTest, RandomScansEqualThoseOfTheWorkersAcrossSplits) {
