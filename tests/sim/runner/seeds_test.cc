@@ -97,6 +97,7 @@ constexpr FormerFailure kFormerFailures[] = {
     {2'211'888'738, "the last reader of a table removed it, and RocksDB read a clock to note when"},
     {1'226'201'390, "the liveness check stalled the node to which a shard's only replica moved"},
     {1'227'902'705, "the linearizability search tried every subset of equivalent open writes"},
+    {3'400'117, "a local read ignored an overdue lock on a range"},
 };
 
 TEST(SeedsTest, SeedsThatFailedOnceKeepEveryRule) {

@@ -6,9 +6,21 @@
 #include "tests/sim/storage/rocks_env.h"
 #include "tests/sim/storage/sim_files.h"
 
+// RocksDB installs no header for its generator, whose whole state is one 32-bit number.
+namespace rocksdb {
+class Random {
+ public:
+  static Random* GetTLSInstance();
+  std::uint32_t seed;
+};
+}  // namespace rocksdb
+
 namespace decree::sim {
 
 Result<std::unique_ptr<store::Disk>> OpenRocksDisk(RocksDiskOptions options) {
+  // It is seeded with the thread's address. It decides the heights in skip lists, and through the
+  // size of the memtables also the disk's reserve.
+  rocksdb::Random::GetTLSInstance()->seed = 301;
   store::FileDiskOptions disk;
   disk.path = options.path;
   disk.segment_bytes = std::uint64_t{64} << 10;
