@@ -33,7 +33,7 @@ bool Replica::Core::BoundByGrant() const {
   return grant_.until > now_ && grant_.ballot == promised_;
 }
 
-// After a restart: what it promised to last may have got a grant that nobody remembers. A ballot of
+// After a restart: the last promised ballot may hold a grant, which was not stored. A ballot of
 // an epoch that is over got none. Its own counts only for the read leases that it may have granted.
 void Replica::Core::RememberGrant() {
   const bool lends = options_.grants_read_leases && !Alone() && !DECREE_BUG_RESTART_FORGETS_HOLDERS;

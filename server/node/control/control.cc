@@ -30,7 +30,7 @@ ClockMonitor::Hooks ClockHooks(ControlContext& node) {
 }
 
 // Returns how many leaderships and read leases are left, which writes would have to wait out. A
-// shard with one voter has nobody to hand over to.
+// shard with one voter has no successor.
 std::size_t GiveUpLeaderships(Worker& worker) {
   std::size_t leading = 0;
   worker.ForEach([&](ShardHost& host) {
