@@ -72,7 +72,7 @@ Result<Barrier> AskLeader(client::NodeCaller& calls, ShardAtDepth shard,
     const NodeId node = hint ? hint : nodes[i % nodes.size()];
     const RpcResponse response =
         calls.Call(node, RpcRequest{Method::kBackupSlot, shard.id, kSlotMs, {}, {shard.depth}});
-    const auto slot = Decode<BackupSlot>(response.body);
+    const auto slot = DecodeResponse<Method::kBackupSlot>(response);
     if (response.code == Errc::kOk && slot) return Barrier{node, slot->slot};
     last = ToError(response);
     if (IsFinal(last)) return last;
@@ -88,7 +88,7 @@ RpcResponse CallWhileResponsive(client::NodeCaller& calls, NodeId node, const Rp
   while (answer.wait_for(kOpenProbeInterval) != std::future_status::ready) {
     if (Interrupted()) return {.code = Errc::kCancelled, .detail = "interrupted"};
     RpcResponse probe =
-        calls.Call(node, {Method::kBackupRead, request.shard, kOpenMs, Encode(BackupRead{})});
+        calls.Call(node, MakeCall<Method::kBackupRead>(request.shard, kOpenMs, BackupRead{}));
     if (probe.code == Errc::kUnavailable || probe.code == Errc::kOutcomeUnknown) return probe;
   }
   return answer.get();
@@ -98,7 +98,7 @@ RpcResponse CallWhileResponsive(client::NodeCaller& calls, NodeId node, const Rp
 RpcResponse OpenOn(client::NodeCaller& calls, ShardAtDepth shard, NodeId node,
                    const BackupOpen& open, std::uint64_t timeout_ms = kUnfencedOpenMs) {
   const bool short_wait = timeout_ms <= kOpenMs;
-  const RpcRequest request{Method::kBackupOpen, shard.id, timeout_ms, Encode(open), {shard.depth}};
+  const RpcRequest request = MakeCall<Method::kBackupOpen>(shard.id, timeout_ms, open, shard.depth);
   RpcResponse response;
   std::chrono::milliseconds pause{1};
   for (int tries = 0; tries < kBusyTries && !Interrupted(); ++tries) {
@@ -158,7 +158,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCaller& calls
     const RpcResponse response =
         OpenOn(calls, shard, node, open, short_wait ? kOpenMs : kUnfencedOpenMs);
     if (IsStalled(response)) choice.failed->Add(node);
-    auto frozen = Decode<FrozenShard>(response.body);
+    auto frozen = DecodeResponse<Method::kBackupOpen>(response);
     if (response.code == Errc::kOk && frozen) {
       return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));
     }
@@ -178,7 +178,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCaller& 
   } while (response.code == Errc::kBusy && !Interrupted() &&
            response.info->cause != RefusalCause::kReplicaBehind);
   if (response.code != Errc::kOk) return ToError(response);
-  Result<FrozenShard> frozen = Decode<FrozenShard>(response.body);
+  Result<FrozenShard> frozen = DecodeResponse<Method::kBackupOpen>(response);
   if (!frozen) return frozen.error();
   return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, *std::move(frozen)));
 }
@@ -193,7 +193,7 @@ void FrozenFiles::ProbeSources(client::NodeCaller& calls, const ShardMap& map, b
   if (samples.size() < 2) return;
   std::map<NodeId, std::future<RpcResponse>> pings;
   for (const auto& [node, shard] : samples) {
-    pings[node] = calls.Start(node, {Method::kBackupRead, shard.id, kSlotMs, Encode(BackupRead{})});
+    pings[node] = calls.Start(node, MakeCall<Method::kBackupRead>(shard.id, kSlotMs, BackupRead{}));
   }
   for (auto& [node, ping] : pings) {
     const Errc code = ping.get().code;
@@ -208,7 +208,7 @@ void FrozenFiles::ProbeSources(client::NodeCaller& calls, const ShardMap& map, b
         OpenOn(calls, shard, node, {barrier->slot}, incremental ? kOpenMs : kProbeOpenMs);
     if (IsStalled(response)) return stalled.Add(node);
     any_works = true;
-    Result<FrozenShard> frozen = Decode<FrozenShard>(response.body);
+    Result<FrozenShard> frozen = DecodeResponse<Method::kBackupOpen>(response);
     if (response.code != Errc::kOk || !frozen) return;
     const FrozenFiles closed_at_once(calls, shard, node, *std::move(frozen));
   };
@@ -236,7 +236,7 @@ Status FrozenFiles::OpenCut() {
   BackupOpen open;
   open.cut.push_back(frozen_.id);
   const RpcResponse response = OpenOn(calls_, shard_, node_, open);
-  Result<FrozenShard> frozen = Decode<FrozenShard>(response.body);
+  Result<FrozenShard> frozen = DecodeResponse<Method::kBackupOpen>(response);
   if (response.code != Errc::kOk || !frozen) {
     return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard_.id) +
                                          " on node " + ToString(node_) + ": " +
@@ -248,22 +248,21 @@ Status FrozenFiles::OpenCut() {
 
 // Should nobody hear it, the node lets go of them by itself.
 FrozenFiles::~FrozenFiles() {
-  calls_.Call(node_,
-              RpcRequest{Method::kBackupClose, shard_.id, 1000, Encode(BackupClose{frozen_.id})});
+  calls_.Call(node_, MakeCall<Method::kBackupClose>(shard_.id, 1000, BackupClose{frozen_.id}));
 }
 
 void FrozenFiles::KeepAlive() {
-  calls_.Call(node_, RpcRequest{Method::kBackupRead, shard_.id, kSlotMs,
-                                Encode(BackupRead{frozen_.id, {}, 0})});
+  calls_.Call(node_,
+              MakeCall<Method::kBackupRead>(shard_.id, kSlotMs, BackupRead{frozen_.id, {}, 0}));
 }
 
 Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t offset) {
   Error last;
   for (int tries = 0; tries < kReadTries;) {
     if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
-    RpcResponse response =
-        calls_.Call(node_, RpcRequest{Method::kBackupRead, shard_.id, kReadMs,
-                                      Encode(BackupRead{frozen_.id, file, offset})});
+    RpcResponse response = calls_.Call(
+        node_,
+        MakeCall<Method::kBackupRead>(shard_.id, kReadMs, BackupRead{frozen_.id, file, offset}));
     if (response.code == Errc::kBusy) {  // it carries moves; that ends, and it is alive
       std::this_thread::sleep_for(kFreezePause);
       continue;

@@ -14,7 +14,7 @@ Result<NodeCaller::Map> NodeCaller::FetchMap(std::chrono::milliseconds timeout) 
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (true) {
     const RpcResponse response = Call(NodeId{}, RpcRequest{Method::kGetMap, {}, kMapMs, {}});
-    auto map = Decode<ShardMap>(response.body);
+    auto map = DecodeResponse<Method::kGetMap>(response);
     if (response.code == Errc::kOk && map && !map->shards.empty()) {
       Map fetched = std::make_shared<const ShardMap>(std::move(*map));
       OnMap(fetched);

@@ -201,7 +201,7 @@ void RemoteBackend::OnAdmin(const std::shared_ptr<AdminTry>& admin, RpcResponse 
     response.code = Errc::kUnavailable;
   }
   if (response.code != Errc::kOk) return admin->done(Error(response.code, response.detail));
-  auto decoded = Decode<AdminResponse>(response.body);
+  auto decoded = DecodeResponse<Method::kAdmin>(response);
   if (!decoded) return admin->done(decoded.error());
   admin->done(AdminReply{decoded->status, std::move(decoded->location), std::move(decoded->body)});
 }

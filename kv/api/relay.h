@@ -18,26 +18,6 @@ struct RelayedCall {
 // Nodes that speak an older protocol relay calls only for other nodes.
 inline constexpr std::uint64_t kClientRelayProtocol = 2;
 
-// The client calls that only a node with a replica of the shard can answer.
-inline bool IsShardCall(Method method) {
-  switch (method) {
-    case Method::kWrite:
-    case Method::kRead:
-    case Method::kScan:
-    case Method::kWatch:
-    case Method::kSubscribe:
-    case Method::kReadMany:
-    case Method::kScanShards:
-    case Method::kBackupSlot:
-    case Method::kBackupOpen:
-    case Method::kBackupRead:
-    case Method::kBackupClose:
-      return true;
-    default:
-      return false;
-  }
-}
-
 // Returns the request unchanged if `to` is 0.
 inline RpcRequest RelayedTo(NodeId to, RpcRequest request) {
   if (!to) return request;

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "decree/result.h"
+#include "kv/api/methods.h"
 #include "kv/base/codec.h"
 #include "kv/base/format_level.h"
 #include "kv/base/ids.h"
@@ -15,48 +16,6 @@
 #include "kv/base/time.h"
 
 namespace decree {
-
-enum class Method : std::uint8_t {
-  // Anyone may call these.
-  kGetMap = 0,    // body: empty; of a node, SearchCall (server/node/common/node_rpc.h) -> ShardMap
-  kWrite = 1,     // body: Command -> CommandResult
-  kRead = 2,      // body: ReadRequest -> ReadResult
-  kScan = 3,      // body: ScanRequest -> ScanResult
-  kAdmin = 4,     // body: AdminRequest -> AdminResponse; answered by any node
-  kWatch = 5,     // body: WatchRequest -> WatchResult; waits, and costs little meanwhile
-  kReadMany = 6,  // body: ReadManyRequest -> ReadManyResult (kv/api/read_many.h)
-  kScanShards = 7,  // body: kv/api/scan_shards.h
-  // How whole shards are read; bodies: kv/api/backup.h.
-  kBackupSlot = 8,
-  kBackupOpen = 9,
-  kBackupRead = 10,
-  kBackupClose = 11,
-  // Nodes of the cluster only. Release 0.1.0 decodes these numbers and answers with an error.
-  kCompact = 12,
-  kRaiseFormat = 13,
-  kReportChanges = 14,
-  kReadClock = 15,  // body: empty -> WallMs
-  // For whoever wants to be a node; bodies of these and the next: server/node/common/node_rpc.h.
-  kJoin = 16,
-  kGather = 17,
-  // Nodes of the cluster only: refused (kUnauthorized) on a link whose Hello named none.
-  kReport = 18,
-  kCreateReplica = 19,
-  kDestroyReplica = 20,
-  kReplicaStatus = 21,
-  kChangeMembers = 22,
-  kSnapshotOpen = 23,
-  kSnapshotRead = 24,
-  kSnapshotClose = 25,
-  kRelay = 26,
-  kReadBatch = 27,  // format level 2; body: txn::ReadBatch -> CommandResult
-  kSubscribe = 28,  // for anyone; format level 4; body: kv/api/subscription.h
-  kMax = kSubscribe
-};
-inline bool IsBetweenNodes(Method method) {
-  if (method == Method::kSubscribe) return false;
-  return method >= Method::kReport || (method >= Method::kCompact && method < Method::kJoin);
-}
 
 struct RpcRequest {
   Method method = Method::kGetMap;
@@ -96,6 +55,21 @@ struct RpcResponse {
   DECREE_FIELDS(code, detail, leader, served_by, epoch, map_version, body, info)
 };
 using RpcReply = std::function<void(RpcResponse)>;
+
+template <Method kMethod>
+RpcRequest MakeCall(ShardId shard, std::uint64_t timeout_ms, const RequestOf<kMethod>& body,
+                    Depth depth = 0) {
+  return {kMethod, shard, timeout_ms, Encode(body), {depth}};
+}
+template <Method kMethod>
+Result<RequestOf<kMethod>> DecodeRequest(const RpcRequest& request) {
+  return Decode<RequestOf<kMethod>>(request.body);
+}
+// Reads only the body, so the caller checks the code.
+template <Method kMethod>
+Result<ResponseOf<kMethod>> DecodeResponse(const RpcResponse& response) {
+  return Decode<ResponseOf<kMethod>>(response.body);
+}
 
 // The administration interface, the same over HTTP and over the native protocol.
 struct AdminRequest {

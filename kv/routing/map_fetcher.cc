@@ -64,7 +64,7 @@ void MapFetcher::Attempt() {
 void MapFetcher::OnAnswer(std::uint64_t attempt, RpcResponse response) {
   if (!arrived_) return;
   if (response.code == Errc::kOk) {
-    Result<ShardMap> map = Decode<ShardMap>(response.body);
+    Result<ShardMap> map = DecodeResponse<Method::kGetMap>(response);
     // A late answer of an earlier attempt is as good as any.
     if (map && !map->shards.empty()) {
       OfferFormatLevel(response.info->format_level);

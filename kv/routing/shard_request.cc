@@ -116,7 +116,7 @@ class EncodedRequest final : public ShardRequest {
     return DecodeBody(body, result.*kField);
   }
   bool OnlyReadsRows() const override {
-    return method_ == Method::kScan || method_ == Method::kScanShards;
+    return TraitsOf(method_).load == MethodTraits::Load::kScan;
   }
 
  private:

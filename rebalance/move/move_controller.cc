@@ -70,7 +70,7 @@ bool ExpectsDigest(const MoveView& view) {
 Call CreateCall(const MoveRecord& move, const ReplicaPlace& place, std::uint64_t bytes) {
   DECREE_CHECK(move.stage == Stage::kIntent);
   const CreateReplica create{KeyOf(move, place), place.disk, move.id, bytes};
-  return {place.node, {Method::kCreateReplica, create.key.shard, kActionTimeoutMs, Encode(create)}};
+  return {place.node, MakeCall<Method::kCreateReplica>(create.key.shard, kActionTimeoutMs, create)};
 }
 
 // The rows of a replica that may differ from the others are kept as evidence.
@@ -80,7 +80,7 @@ Call DestroyCall(const MoveRecord& move, const ReplicaPlace& place) {
   const DestroyReplica destroy{KeyOf(move, place), move.id,
                                is_source ? !move.alarm.empty() : move.keep_rows};
   return {place.node,
-          {Method::kDestroyReplica, destroy.key.shard, kActionTimeoutMs, Encode(destroy)}};
+          MakeCall<Method::kDestroyReplica>(destroy.key.shard, kActionTimeoutMs, destroy)};
 }
 
 Call MarkCall(const PlacementState& state, const MoveRecord& move, const MoveView& view) {
@@ -93,7 +93,7 @@ Call MarkCall(const PlacementState& state, const MoveRecord& move, const MoveVie
     SOMETIMES(move_verified_in_full);
   }
   Call call{view.leader_member->node,
-            {Method::kWrite, move.shard, kActionTimeoutMs, Encode(command)}};
+            MakeCall<Method::kWrite>(move.shard, kActionTimeoutMs, command)};
   *call.request.depth = view.leader->range->depth;
   return call;
 }
@@ -112,8 +112,8 @@ Call ChangeCall(const PlacementState& state, const MoveRecord& move, const MoveV
                        state.settings().switch_wait_ms};
   if (move.splits()) *change.split = {move.split->range, action.slot};
   return {to_twin ? action.to.node : view.leader_member->node,
-          {Method::kChangeMembers, to_twin ? move.split->child() : move.shard, kActionTimeoutMs,
-           Encode(change)}};
+          MakeCall<Method::kChangeMembers>(to_twin ? move.split->child() : move.shard,
+                                           kActionTimeoutMs, change)};
 }
 
 Call CallFor(const PlacementState& state, const MoveRecord& move, const MoveView& view,
@@ -149,7 +149,7 @@ std::vector<Participant> ParticipantsOf(const PlacementState& state, const MoveR
 }
 
 Duration TransferPause(const RpcResponse& response) {
-  const auto answer = Decode<TransferAnswer>(response.body);
+  const auto answer = DecodeResponse<Method::kChangeMembers>(response);
   constexpr std::uint64_t kMaxPauseUs = 3'600'000'000;  // keeps sums from overflowing
   return std::chrono::microseconds(answer ? std::min(answer->pause_us, kMaxPauseUs) : 0);
 }
@@ -205,7 +205,7 @@ Call MoveController::StatusCall(const MoveRecord& move, const Participant& parti
   }
   // Every replica is told the limit, because any of them may lead next.
   if (asks_for_log_) *status.write_limit = tracker_.catch_up().write_limit();
-  return {place.node, {Method::kReplicaStatus, key.shard, kStatusTimeoutMs, Encode(status)}};
+  return {place.node, MakeCall<Method::kReplicaStatus>(key.shard, kStatusTimeoutMs, status)};
 }
 
 MoveController::Output MoveController::OnResponse(const PlacementState& state, std::size_t call,
@@ -325,7 +325,7 @@ MoveController::Output MoveController::OnResult(const PlacementState& state,
 void MoveController::OnStepDone(const RpcResponse& response, Instant now) {
   const bool ok = response.code == Errc::kOk;
   if (last_action_ == ActionKind::kMark) {
-    const auto result = Decode<CommandResult>(response.body);
+    const auto result = DecodeResponse<Method::kWrite>(response);
     if (!ok || !result || result->code != Errc::kOk) return PollAgain(false, now);
     view_.mark = Slot{result->version};
     digest_expected_at_ = now;

@@ -63,14 +63,14 @@ inline std::string EncodeStatus(const ReplicaStatus& status) {
 }
 inline Result<ReplicaStatus> DecodeStatus(const RpcResponse& response, bool with_log) {
   if (response.code != Errc::kOk) return response.code;
-  if (!with_log) return Decode<ReplicaStatus>(response.body);
+  if (!with_log) return DecodeResponse<Method::kReplicaStatus>(response);
   Result<StatusWithLog> answer = Decode<StatusWithLog>(response.body);
   if (!answer) return answer.error();
   answer->status.log = answer->log;
   return std::move(answer->status);
 }
 
-// kChangeMembers -> ChangeAnswer, at the shard's leader; answered when the decree is chosen.
+// kChangeMembers, at the shard's leader; answered when the decree is chosen.
 enum class ChangeKind : std::uint8_t {
   kAddLearner,
   kRemoveLearner,

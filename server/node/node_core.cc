@@ -135,8 +135,8 @@ DirectReader NodeCore::reader() const { return {impl_->local_shards, impl_->cont
 void NodeCore::Admin(AdminRequest request, Duration timeout,
                      std::function<void(AdminResponse)> done) {
   const auto wait = std::max(std::chrono::duration_cast<milliseconds>(timeout), milliseconds(1));
-  RpcRequest call{Method::kAdmin, kPlacementShard, static_cast<std::uint64_t>(wait.count()),
-                  Encode(request)};
+  RpcRequest call =
+      MakeCall<Method::kAdmin>(kPlacementShard, static_cast<std::uint64_t>(wait.count()), request);
   const bool reads = OnlyReads(request.method, request.target);
   OnRequest(NodeId{}, std::move(call),
             [impl = impl_.get(), reads, done = std::move(done)](RpcResponse response) {
@@ -145,7 +145,7 @@ void NodeCore::Admin(AdminRequest request, Duration timeout,
                 response.code = Errc::kUnavailable;
               }
               Result<AdminResponse> answer = Errc::kUnavailable;
-              if (response.code == Errc::kOk) answer = Decode<AdminResponse>(response.body);
+              if (response.code == Errc::kOk) answer = DecodeResponse<Method::kAdmin>(response);
               AdminResponse final =
                   answer
                       ? std::move(*answer)

@@ -66,7 +66,7 @@ void NodeSubscription::Send() {
   flushes_.clear();
   ++calls_;
   courier_.Call(node_,
-                {Method::kSubscribe, first_shard_, kSubscriptionTimeout.count(), Encode(request)},
+                MakeCall<Method::kSubscribe>(first_shard_, kSubscriptionTimeout.count(), request),
                 scope_.Guard([this](const RpcResponse& response) { OnResponse(response); }));
 }
 
@@ -76,7 +76,7 @@ void NodeSubscription::OnResponse(const RpcResponse& response) {
   SendSoon();
   const Callback callback = callback_;  // it may destroy this object
   if (response.code != Errc::kOk) return callback(Error(response.code, response.detail));
-  callback(Decode<SubscribeResult>(response.body));
+  callback(DecodeResponse<Method::kSubscribe>(response));
 }
 
 }  // namespace decree

@@ -63,7 +63,9 @@ class WatchHub final : private FeedListener, public std::enable_shared_from_this
     bool woken = false;
   };
 
-  bool HasFeeds() const { return runner_.table().format_level() >= kFormatLevel4; }
+  bool HasFeeds() const {
+    return runner_.table().format_level() >= TraitsOf(Method::kSubscribe).since_level;
+  }
   Watcher& Add(const std::shared_ptr<const WatchSpec>& spec, Duration timeout);
   void Begin(Watcher& watcher);
   void StartAt(Watcher& watcher, WatchScope scope, std::optional<WallMs> cursor);

@@ -90,7 +90,7 @@ std::string NarrowBody(std::string_view allowed, RpcRequest& request) {
 }
 
 std::string WhyNotWrite(std::string_view allowed, RpcRequest& request) {
-  auto command = Decode<Command>(request.body);
+  auto command = DecodeRequest<Method::kWrite>(request);
   if (!command) return {};
   bool changed = command->once.has_value();
   if (command->once) command->once = OfTenant(*command->once, allowed);
@@ -131,12 +131,14 @@ Role Needed(const RpcRequest& request) {
     CommandKind kind{};  // its first field
     Reader reader(request.body);
     Get(reader, kind);
-    const bool internal = kind == CommandKind::kSkip || kind == CommandKind::kTransactionStep;
-    return internal ? Role::kAdmin : Role::kWrite;
+    if (kind == CommandKind::kSkip || kind == CommandKind::kTransactionStep) return Role::kAdmin;
+  } else if (request.method == Method::kAdmin) {
+    const auto admin = DecodeRequest<Method::kAdmin>(request);
+    if (admin && admin->method == "GET") return NeededToAsk(admin->target);
   }
-  if (request.method != Method::kAdmin) return Role::kRead;
-  const auto admin = Decode<AdminRequest>(request.body);
-  return admin && admin->method == "GET" ? NeededToAsk(admin->target) : Role::kAdmin;
+  const MethodTraits::Callers callers = TraitsOf(request.method).callers;
+  if (callers == MethodTraits::Callers::kReaders) return Role::kRead;
+  return callers == MethodTraits::Callers::kWriters ? Role::kWrite : Role::kAdmin;
 }
 
 }  // namespace
@@ -229,12 +231,12 @@ std::string WhyNot(const Access& access, RpcRequest& request) {
     case Method::kGetMap:
       return {};
     case Method::kRead: {
-      const auto read = Decode<ReadRequest>(request.body);
+      const auto read = DecodeRequest<Method::kRead>(request);
       const bool inside = !read || read->key.starts_with(access.prefix);
       return inside ? std::string() : OutsideText(access.prefix);
     }
     case Method::kReadMany: {
-      const auto read = Decode<ReadManyRequest>(request.body);
+      const auto read = DecodeRequest<Method::kReadMany>(request);
       const auto inside = [&](const std::string& key) { return key.starts_with(access.prefix); };
       const bool all = !read || std::all_of(read->keys.begin(), read->keys.end(), inside);
       return all ? std::string() : OutsideText(access.prefix);

@@ -10,7 +10,7 @@ namespace decree::net {
 NodeId UnwrapClientRelay(RpcRequest& request) {
   constexpr std::uint64_t kMaxRelayTimeoutMs = 3'600'000;
   if (request.method != Method::kRelay) return {};
-  Result<RelayedCall> call = Decode<RelayedCall>(request.body);
+  Result<RelayedCall> call = DecodeRequest<Method::kRelay>(request);
   if (!call || !call->to) return {};
   // The destination sees this node as the sender. Only calls that mean the same from a node and
   // from a client may pass, which a kGetMap with a body does not.

@@ -35,7 +35,7 @@ constexpr std::size_t kSmallNativeWriteBytes = std::size_t{2} << 10;
 
 // Whether the response may hold large values. Only a batch is decoded to find out.
 bool ReadsValues(const RpcRequest& request) {
-  if (request.method == Method::kRead || request.method == Method::kReadMany) return true;
+  if (TraitsOf(request.method).load == MethodTraits::Load::kGet) return true;
   if (request.method != Method::kWrite) return false;
   CommandKind kind{};  // its first field
   Reader reader(request.body);
@@ -195,7 +195,7 @@ Status NativeSession::Admit(RpcRequest& request) {
     return unless("only nodes of this cluster may send this request");
   }
   if (guard_ == nullptr || !guard_->closed() || IsPeer()) return {};
-  if (request.method >= Method::kJoin && !IsShardCall(request.method)) {
+  if (!IsForClients(request.method)) {
     return unless(guard_->AdmitsNode(visitor_) ? "" : "a node certificate is required");
   }
   // What it may do ends when its token does, not when its connection does.
@@ -221,7 +221,7 @@ void NativeSession::OnRequest(const Frame& frame) {
     reported_old_at_ = worker_.Now();
     door_.OnOldClient(remote_);
   }
-  if ((request.method == Method::kWatch || request.method == Method::kSubscribe) && !draining_) {
+  if (TraitsOf(request.method).load == MethodTraits::Load::kPoll && !draining_) {
     return OnWatch(id, std::move(request), relay_to);
   }
   ++unanswered_;
@@ -246,14 +246,13 @@ void NativeSession::OnRequest(const Frame& frame) {
 std::shared_ptr<RequestMemory::Reservation> NativeSession::Reserve(const RpcRequest& request,
                                                                    bool reads_values) {
   if (!memory_ || IsPeer()) return nullptr;
-  const Method method = request.method;
   std::uint64_t bytes = 0;
   if (request.body.size() > kSmallNativeWriteBytes) bytes = MemoryForBody(request.body.size());
   auto kind = RequestMemory::Kind::kBody;
   if (reads_values) {
     kind = RequestMemory::Kind::kRead;
     bytes += read_size_.MemoryForRead();
-  } else if (method == Method::kScan || method == Method::kScanShards) {
+  } else if (TraitsOf(request.method).load == MethodTraits::Load::kScan) {
     kind = RequestMemory::Kind::kScan;
     bytes = kMemoryForScanBytes;
   }

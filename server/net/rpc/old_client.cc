@@ -18,7 +18,7 @@ RpcResponse RefuseOldClient(ShardId split) {
 std::optional<ShardId> ShardCheckedBy(const RpcRequest& request) {
   constexpr std::string_view kShards = "/v1/admin/shards/";
   if (request.method != Method::kAdmin) return std::nullopt;
-  const Result<AdminRequest> admin = Decode<AdminRequest>(request.body);
+  const Result<AdminRequest> admin = DecodeRequest<Method::kAdmin>(request);
   if (!admin || !admin->target.starts_with(kShards)) return std::nullopt;
   const std::string_view rest = std::string_view(admin->target).substr(kShards.size());
   ShardId shard;
@@ -31,7 +31,7 @@ std::optional<RpcResponse> TranslateForOldClient(Method method, const RpcRespons
   const auto range = RangeInRefusal(response);
   if (range && !DECREE_BUG_OLD_CLIENT_NOT_REFUSED) return RefuseOldClient(range->shard);
   if (method != Method::kGetMap || response.code != Errc::kOk) return std::nullopt;
-  Result<ShardMap> map = Decode<ShardMap>(response.body);
+  Result<ShardMap> map = DecodeResponse<Method::kGetMap>(response);
   if (!map || map->children.empty()) return std::nullopt;
   if (!DECREE_BUG_OLD_CLIENT_GETS_CHILDREN) map->children.clear();
   RpcResponse roots = response;

@@ -508,7 +508,7 @@ void Impl::TransferBy(AdminCall&& call, Instant deadline) {
   change.kind = ChangeKind::kTransferLeader;
   change.epoch = entry.epoch;
   change.member = {target->replica, target->node};
-  RpcRequest request{Method::kChangeMembers, *shard, kTransferMs, Encode(change)};
+  RpcRequest request = MakeCall<Method::kChangeMembers>(*shard, kTransferMs, change);
   port.CallNode(leads, std::move(request),
                 [this, call = std::move(call), deadline, accept](RpcResponse response) mutable {
                   if (response.code == Errc::kNotLeader)

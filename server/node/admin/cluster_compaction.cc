@@ -66,7 +66,7 @@ void ClusterCompaction::Send(Poll poll) {
   }
   const CompactRequest body{{replica.shard, replica.place.replica}, id_};
   port_.CallNode(replica.place.node,
-                 {Method::kCompact, replica.shard, kCompactCallTimeoutMs, Encode(body)},
+                 MakeCall<Method::kCompact>(replica.shard, kCompactCallTimeoutMs, body),
                  [self = shared_from_this(), poll](const RpcResponse& response) {
                    self->OnResponse(poll, response);
                  });
@@ -82,7 +82,7 @@ void ClusterCompaction::OnResponse(Poll poll, const RpcResponse& response) {
     return Finish(poll.index, kSkipped, node + " runs a release without compaction; upgrade it");
   }
   if (response.code == Errc::kOk) {
-    const auto progress = Decode<CompactProgress>(response.body);
+    const auto progress = DecodeResponse<Method::kCompact>(response);
     if (!progress) return Finish(poll.index, kFailed, node + " sent a malformed response");
     if (!progress->error.empty()) return Finish(poll.index, kFailed, progress->error);
     if (progress->finished) {

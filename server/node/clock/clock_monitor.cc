@@ -94,7 +94,7 @@ void ClockMonitor::OnAnswer(NodeId node, Instant sent, const RpcResponse& respon
   peer.asking = false;
   const Instant now = executor_.Now();
   RecordRoundTrip(node, now - sent, response.code == Errc::kOk);
-  const Result<WallMs> wall = Decode<WallMs>(response.body);
+  const Result<WallMs> wall = DecodeResponse<Method::kReadClock>(response);
   // Release 0.1.0 takes the call for one to the placement group, which it may not host.
   if (response.code == Errc::kInvalidArgument || response.code == Errc::kStaleMap) {
     peer = {.unsupported = true};

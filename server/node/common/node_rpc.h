@@ -1,4 +1,4 @@
-// Bodies of the calls between nodes (kv/api/rpc.h names the methods).
+// Bodies of the calls between nodes (kv/api/methods.h lists the methods).
 #pragma once
 
 #include <cstdint>

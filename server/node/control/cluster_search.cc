@@ -80,7 +80,7 @@ void ClusterSearch::AskNode(NodeId node) {
 // `address`: where the answer came from, if it is not known from the map.
 void ClusterSearch::OnAnswer(const std::string& address, const RpcResponse& response) {
   if (node_->stopping || response.code != Errc::kOk) return;
-  Result<ShardMap> map = Decode<ShardMap>(response.body);
+  Result<ShardMap> map = DecodeResponse<Method::kGetMap>(response);
   if (!map || map->cluster != node_->cluster()) return;
   const NodeId who = response.served_by;
   maps_.Offer(std::move(*map));

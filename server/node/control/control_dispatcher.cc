@@ -7,27 +7,8 @@
 
 namespace decree::node {
 
-bool ControlDispatcher::Handles(Method method) const {
-  switch (method) {
-    case Method::kGetMap:
-    case Method::kAdmin:
-    case Method::kJoin:
-    case Method::kReport:
-    case Method::kCreateReplica:
-    case Method::kDestroyReplica:
-    case Method::kGather:
-    case Method::kRelay:
-    case Method::kRaiseFormat:
-    case Method::kReportChanges:
-    case Method::kReadClock:
-      return true;
-    default:
-      return false;
-  }
-}
-
 void ControlDispatcher::OnRequest(NodeId from, RpcRequest request, RpcReply reply) {
-  DECREE_CHECK(Handles(request.method));
+  DECREE_CHECK(IsForControlPlane(request.method));
   node_->control_executor().Post(
       [this, from, request = std::move(request), reply = std::move(reply)]() mutable {
         Handle(from, std::move(request), std::move(reply));
@@ -58,48 +39,50 @@ void ControlDispatcher::OnReplicaFailed(store::Disk& disk, ReplicaKey key, const
       [this, &disk, key, error] { to_.replicas.OnReplicaFailed(disk, key, error); });
 }
 
+template <Method kMethod>
+void ControlDispatcher::HandleMethod(NodeId from, RpcRequest&& request, RpcReply&& reply) {
+  if constexpr (kMethod == Method::kGather) {
+    if (to_.duplicates.RefusesProbe(request)) return reply(Refusal(Errc::kConflict));
+    reply(AnswerGatherer(*node_, to_.catalogs, request));
+  } else if constexpr (kMethod == Method::kGetMap) {
+    HandleMap(from, request, reply);
+  } else if constexpr (kMethod == Method::kAdmin) {
+    to_.placement.HandleAdmin(from, std::move(request), std::move(reply));
+  } else if constexpr (kMethod == Method::kJoin) {
+    to_.placement.HandleJoin(from, std::move(request), std::move(reply));
+  } else if constexpr (kMethod == Method::kReport || kMethod == Method::kReportChanges) {
+    to_.placement.HandleReport(request, std::move(reply));
+  } else if constexpr (kMethod == Method::kReadClock) {
+    reply(to_.clocks.Answer(from));
+  } else if constexpr (kMethod == Method::kRaiseFormat) {
+    to_.format.Handle(request, [this, reply = std::move(reply)](RpcResponse response) {
+      reply(std::move(response));
+      to_.clocks.Announce();  // idle shards may be able to store their clock offset now
+    });
+  } else if constexpr (kMethod == Method::kCreateReplica) {
+    const auto create = DecodeRequest<kMethod>(request);
+    if (!create) return reply(Malformed());
+    to_.replicas.Create(*create, std::move(reply));
+  } else if constexpr (kMethod == Method::kDestroyReplica) {
+    const auto destroy = DecodeRequest<kMethod>(request);
+    if (!destroy) return reply(Malformed());
+    to_.replicas.Destroy(*destroy, std::move(reply));
+  } else {
+    static_assert(kMethod == Method::kRelay, "the method has no handler");
+    to_.relay.Forward(request, std::move(reply));
+  }
+}
+
 void ControlDispatcher::Handle(NodeId from, RpcRequest&& request, RpcReply&& reply) {
   if (node_->stopping) return reply(Refusal(Errc::kUnavailable, "this node is stopping"));
-  if (request.method == Method::kGather) {
-    if (to_.duplicates.RefusesProbe(request)) return reply(Refusal(Errc::kConflict));
-    return reply(AnswerGatherer(*node_, to_.catalogs, request));
-  }
-  if (!node_->cluster()) {
+  if (!node_->cluster() && request.method != Method::kGather) {
     return reply(Refusal(Errc::kBusy, "this node does not belong to a cluster yet"));
   }
-  switch (request.method) {
-    case Method::kGetMap:
-      return HandleMap(from, request, reply);
-    case Method::kAdmin:
-      return to_.placement.HandleAdmin(from, std::move(request), std::move(reply));
-    case Method::kJoin:
-      return to_.placement.HandleJoin(from, std::move(request), std::move(reply));
-    case Method::kReport:
-    case Method::kReportChanges:
-      return to_.placement.HandleReport(request, std::move(reply));
-    case Method::kReadClock:
-      return reply(to_.clocks.Answer(from));
-    case Method::kRaiseFormat:
-      return to_.format.Handle(request, [this, reply = std::move(reply)](RpcResponse response) {
-        reply(std::move(response));
-        to_.clocks.Announce();  // idle shards may be able to store their clock offset now
-      });
-    case Method::kCreateReplica: {
-      const Result<CreateReplica> create = Decode<CreateReplica>(request.body);
-      if (!create) return reply(Malformed());
-      return to_.replicas.Create(*create, std::move(reply));
+  VisitMethod(request.method, [&]<Method kMethod> {
+    if constexpr (IsForControlPlane(kMethod)) {
+      HandleMethod<kMethod>(from, std::move(request), std::move(reply));
     }
-    case Method::kDestroyReplica: {
-      const Result<DestroyReplica> destroy = Decode<DestroyReplica>(request.body);
-      if (!destroy) return reply(Malformed());
-      return to_.replicas.Destroy(*destroy, std::move(reply));
-    }
-    case Method::kRelay:
-      return to_.relay.Forward(request, std::move(reply));
-    default:
-      reply(Refusal(Errc::kInvalidArgument,
-                    "unknown method " + std::to_string(static_cast<unsigned>(request.method))));
-  }
+  });
 }
 
 // A node that finds nobody tells those it asks where it is, and who else there is

@@ -33,7 +33,6 @@ class ControlDispatcher final : public WorkerListener {
   ControlDispatcher(ControlContext& node, Handlers handlers)
       : node_(&node), to_(std::move(handlers)) {}
 
-  bool Handles(Method method) const override;
   void OnRequest(NodeId from, RpcRequest request, RpcReply reply) override;
   void OnStatusRequest(ReplicaKey key, rebalance::ReplicaStatus status, RpcReply reply) override;
   void OnPlacementChanged() override;
@@ -43,6 +42,8 @@ class ControlDispatcher final : public WorkerListener {
 
  private:
   void Handle(NodeId from, RpcRequest&& request, RpcReply&& reply);
+  template <Method kMethod>
+  void HandleMethod(NodeId from, RpcRequest&& request, RpcReply&& reply);
   void HandleMap(NodeId from, const RpcRequest& request, const RpcReply& reply);
 
   ControlContext* node_;

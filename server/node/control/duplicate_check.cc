@@ -47,7 +47,7 @@ void DuplicateCheck::CheckSelf(Done done) {
 void DuplicateCheck::OnMap(const RpcResponse& response) {
   DECREE_CHECK(pending_maps_ > 0);
   if (node_.stopping) return;
-  Result<ShardMap> map = Decode<ShardMap>(response.body);
+  Result<ShardMap> map = DecodeResponse<Method::kGetMap>(response);
   if (response.code == Errc::kOk && map && map->nodes.size() > 1) maps_.Offer(*std::move(map));
   if (--pending_maps_ == 0) ProbeRegisteredAddress();
 }

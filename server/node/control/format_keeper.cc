@@ -30,7 +30,7 @@ void FormatKeeper::Handle(const RpcRequest& request, RpcReply reply) {
   const auto answer = [this, reply = std::move(reply)](const Status& raised) {
     reply(raised ? Success(Encode(node_.config.newest_format_level)) : Refusal(raised.error()));
   };
-  const Result<RaiseFormat> raise = Decode<RaiseFormat>(request.body);
+  const Result<RaiseFormat> raise = DecodeRequest<Method::kRaiseFormat>(request);
   raise ? Raise(*raise, answer) : answer(Error(Errc::kInvalidArgument, "malformed request body"));
 }
 

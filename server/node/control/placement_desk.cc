@@ -56,11 +56,11 @@ void PlacementDesk::Stop() {
 Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request, FormatLevel* used) {
   if (request.method == Method::kReport) {
     *used = kFirstFormatLevel;
-    if (auto report = Decode<NodeReport>(request.body)) return report;
+    if (auto report = DecodeRequest<Method::kReport>(request)) return report;
   } else if (auto longer = Decode<Level3Report>(request.body)) {
     *used = std::max(longer->level, kFormatLevel2);
     return reports_.Expand(FromLevel3(*std::move(longer)));
-  } else if (auto changes = Decode<ReportChanges>(request.body)) {
+  } else if (auto changes = DecodeRequest<Method::kReportChanges>(request)) {
     *used = kFormatLevel2;
     return reports_.Expand(*std::move(changes));
   }
@@ -154,7 +154,7 @@ void PlacementDesk::Propose(rebalance::PlacementChange change,
   RpcReply reply = [executor = &executor(), done = std::move(done)](RpcResponse response) {
     CommandResult result{response.code, 0, false, 0, response.detail};
     if (response.code == Errc::kOk) {
-      const auto decoded = Decode<CommandResult>(response.body);
+      const auto decoded = DecodeResponse<Method::kWrite>(response);
       result = decoded ? *decoded : CommandResult{Errc::kCorruption, 0, false, 0, {}};
     }
     executor->Post([done, result] { done(result); });

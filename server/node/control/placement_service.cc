@@ -37,7 +37,7 @@ RpcResponse PlacementService::NotLeader() {
 // The first node asked carries the request to the placement leader; a node that was asked by
 // another node only answers for itself, so that requests do not run in circles.
 void PlacementService::HandleAdmin(NodeId from, RpcRequest&& request, RpcReply&& reply) {
-  Result<AdminRequest> admin = Decode<AdminRequest>(request.body);
+  Result<AdminRequest> admin = DecodeRequest<Method::kAdmin>(request);
   if (!admin) return reply(Malformed());
   if (const auto target = ParseAdminTarget(admin->target); target && AsksOneNode(*target)) {
     return Inspect(from, admin->method, *target, std::move(request), std::move(reply));
@@ -88,7 +88,7 @@ void PlacementService::Inspect(NodeId from, std::string_view method, const Admin
 void PlacementService::PassAdminOn(NodeId from, RpcRequest&& request, RpcReply&& reply,
                                    bool unsure) {
   if (from) return reply(unsure ? Refusal(Errc::kOutcomeUnknown) : NotLeader());
-  const Result<AdminRequest> admin = Decode<AdminRequest>(request.body);
+  const Result<AdminRequest> admin = DecodeRequest<Method::kAdmin>(request);
   Repeat repeat = Repeat::kNotDone;
   if (admin && (admin->method == "PATCH" || admin->method == "PUT")) repeat = Repeat::kBrokenOff;
   if (admin && OnlyReads(admin->method, admin->target)) repeat = Repeat::kBrokenOff;

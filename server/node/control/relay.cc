@@ -32,9 +32,9 @@ void Relay::Call(NodeId to, RpcRequest request, RpcReply reply) {
 }
 
 void Relay::Forward(const RpcRequest& request, RpcReply reply) {
-  Result<RelayedCall> call = Decode<RelayedCall>(request.body);
+  Result<RelayedCall> call = DecodeRequest<Method::kRelay>(request);
   const bool routed = call && !call->to && call->request.method == Method::kRelay;
-  if (routed) call = Decode<RelayedCall>(call->request.body);
+  if (routed) call = DecodeRequest<Method::kRelay>(call->request);
   if (!call || call->request.method == Method::kRelay) return reply(Malformed());
   if (routed) return Send(call->to, std::move(call->request), false, std::move(reply));
   node_->control_worker().Call(call->to, Channel::kControl, std::move(call->request),

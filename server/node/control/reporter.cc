@@ -150,7 +150,7 @@ void Reporter::Submit(NodeReport&& report) {
   restores_.Tick(applied);
   report.map_version = node_->map_version;
   report.tokens = tokens_.version();
-  if (node_->format_level < kFormatLevel2) {
+  if (node_->format_level < TraitsOf(Method::kReportChanges).since_level) {
     return Send(Method::kReport, Encode(report), [this](const auto& answer) { OnAnswer(answer); });
   }
   if (!encoder_) encoder_.emplace(node_->control_executor().RandomWord());
@@ -182,7 +182,7 @@ void Reporter::OnAnswer(const RpcResponse& response) {
     Publish({cluster_space_.shortage, cluster_space_.silent_nodes, /*outdated=*/true});
   }
   if (response.code != Errc::kOk) return;
-  Result<ReportAnswer> answer = Decode<ReportAnswer>(response.body);
+  Result<ReportAnswer> answer = DecodeResponse<Method::kReport>(response);
   if (answer && answer->map) maps_.Offer(std::move(*answer->map));
   if (!answer) return;
   if (answer->removed) return OnRemoved();

@@ -29,7 +29,7 @@ struct ClusterDemands {
 };
 
 std::optional<ClusterDemands> ParseDemands(const RpcResponse& response, NodeId self) {
-  const Result<AdminResponse> admin = Decode<AdminResponse>(response.body);
+  const Result<AdminResponse> admin = DecodeResponse<Method::kAdmin>(response);
   if (response.code != Errc::kOk || !admin || admin->status != 200) return std::nullopt;
   boost::system::error_code error;
   const boost::json::value cluster = boost::json::parse(admin->body, error);
@@ -66,7 +66,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
     const AdminRequest cluster{"GET", "/v1/admin/cluster", {}};
     ++calls_;
     owner_->link_.Call(
-        {Method::kAdmin, kPlacementShard, kReadinessCallTimeoutMs, Encode(cluster)},
+        MakeCall<Method::kAdmin>(kPlacementShard, kReadinessCallTimeoutMs, cluster),
         Repeat::kUnanswered,
         [self = shared_from_this()](const RpcResponse& response) { self->OnCluster(response); });
   }
@@ -124,8 +124,8 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
         ++unanswered_;
         node_->control_worker().Call(
             node, Channel::kControl,
-            {Method::kReplicaStatus, id, kReadinessCallTimeoutMs,
-             Encode(StatusRequest{{id, ReplicaId{}}})},
+            MakeCall<Method::kReplicaStatus>(id, kReadinessCallTimeoutMs,
+                                             StatusRequest{{id, ReplicaId{}}}),
             [self = shared_from_this(), id = id, node = node](const RpcResponse& response) {
               self->OnStatus(id, node, response);
             });
@@ -136,7 +136,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
 
   void OnStatus(ShardId id, NodeId node, const RpcResponse& response) {
     if (ended_) return;
-    const auto status = Decode<rebalance::ReplicaStatus>(response.body);
+    const auto status = DecodeResponse<Method::kReplicaStatus>(response);
     Shard& shard = shards_.at(id);
     if (response.code == Errc::kOk && status && status->exists) {
       shard.applied.at(node) = status->applied;

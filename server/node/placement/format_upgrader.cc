@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kSupportPoll = 1s;
 
 Result<FormatLevel> SupportedLevel(NodeId node, const RpcResponse& response) {
-  if (response.code == Errc::kOk) return Decode<FormatLevel>(response.body);
+  if (response.code == Errc::kOk) return DecodeResponse<Method::kRaiseFormat>(response);
   // Release 0.1.0 takes the call for a request to the placement group with an unknown method.
   const bool unknown = response.code == Errc::kInvalidArgument || response.code == Errc::kStaleMap;
   if (unknown) return kFirstFormatLevel;
@@ -106,7 +106,7 @@ void FormatUpgrader::AskAll(const Attempt& attempt, RaiseFormat raise, Step done
 
 void FormatUpgrader::Ask(NodeId node, RaiseFormat raise, Duration timeout, Done done) {
   const auto timeout_ms = static_cast<std::uint64_t>(std::max<Duration>(timeout, 1ms) / 1ms);
-  port_.CallNode(node, {Method::kRaiseFormat, kPlacementShard, timeout_ms, Encode(raise)},
+  port_.CallNode(node, MakeCall<Method::kRaiseFormat>(kPlacementShard, timeout_ms, raise),
                  [this, node, done = std::move(done)](const RpcResponse& response) {
                    const Result<FormatLevel> supported = SupportedLevel(node, response);
                    support_[node].newest = supported ? *supported : kFirstFormatLevel;

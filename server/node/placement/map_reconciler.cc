@@ -52,8 +52,8 @@ bool MapReconciler::RemoveOrphans(const NodeReport& report) {
     }
     SOMETIMES(orphan_replica_removed);
     agrees = false;
-    RpcRequest request{Method::kDestroyReplica, replica.key.shard, 3000,
-                       Encode(DestroyReplica{replica.key, MoveId{}})};
+    RpcRequest request = MakeCall<Method::kDestroyReplica>(replica.key.shard, 3000,
+                                                           DestroyReplica{replica.key, MoveId{}});
     port_.CallNode(report.node.id, std::move(request), [](const RpcResponse&) {});
   }
   return agrees;
@@ -93,7 +93,7 @@ bool MapReconciler::FollowLogs(const NodeReport& report) {
     }
     agrees = false;
     if (!updating_.insert(shard).second) continue;
-    RpcRequest request{Method::kReplicaStatus, shard, 1000, Encode(StatusRequest{replica.key})};
+    RpcRequest request = MakeCall<Method::kReplicaStatus>(shard, 1000, StatusRequest{replica.key});
     const auto follow = [this, shard](const RpcResponse& response) { FollowLog(shard, response); };
     port_.CallNode(report.node.id, std::move(request), scope_.Guard(follow));
   }
@@ -151,7 +151,7 @@ std::optional<ReplicaPlace> MapReconciler::FindPlace(ReplicaKey key, NodeId node
 }
 
 void MapReconciler::FollowLog(ShardId shard, const RpcResponse& response) {
-  const auto status = Decode<rebalance::ReplicaStatus>(response.body);
+  const auto status = DecodeResponse<Method::kReplicaStatus>(response);
   ShardEntry members;
   bool complete = response.code == Errc::kOk && status && status->leader;
   const auto add = [&](const consensus::Member& member, bool voter) {

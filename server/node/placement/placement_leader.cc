@@ -108,7 +108,7 @@ void PlacementLeader::Transfer(const rebalance::PlannedTransfer& transfer,
     if (handed) port_->OnHandedOver(transfer.shard, transfer.from, response);
     if (done) done(handed);
   };
-  port_->CallNode(transfer.from, {Method::kChangeMembers, transfer.shard, 1000, Encode(change)},
+  port_->CallNode(transfer.from, MakeCall<Method::kChangeMembers>(transfer.shard, 1000, change),
                   scope_.Guard(std::move(then)));
 }
 

@@ -91,7 +91,7 @@ NodeId ShardCheck::NextNode() {
 void ShardCheck::Mark(NodeId node) {
   Command command;
   command.kind = CommandKind::kMark;
-  RpcRequest request{Method::kWrite, checked_.shard, kAttemptMs, Encode(command)};
+  RpcRequest request = MakeCall<Method::kWrite>(checked_.shard, kAttemptMs, command);
   if (const auto* state = port_->state()) *request.depth = state->ranges().DepthOf(checked_.shard);
   port_->CallNode(node, std::move(request),
                   [self = shared_from_this()](RpcResponse response) { self->OnMarked(response); });
@@ -99,7 +99,7 @@ void ShardCheck::Mark(NodeId node) {
 
 // A mark changes nothing, so one whose outcome is unknown may be written again.
 void ShardCheck::OnMarked(const RpcResponse& response) {
-  const auto result = Decode<CommandResult>(response.body);
+  const auto result = DecodeResponse<Method::kWrite>(response);
   if (response.code == Errc::kOk && result && result->code == Errc::kOk) {
     checked_.slot = Slot{result->version};
     marked_at_ = Now();
@@ -124,7 +124,7 @@ void ShardCheck::Collect() {
 void ShardCheck::Ask(std::size_t index) {
   const ReplicaPlace& place = checked_.replicas[index].place;
   const StatusRequest status{{checked_.shard, place.replica}};
-  RpcRequest request{Method::kReplicaStatus, checked_.shard, kAttemptMs, Encode(status)};
+  RpcRequest request = MakeCall<Method::kReplicaStatus>(checked_.shard, kAttemptMs, status);
   port_->CallNode(place.node, std::move(request),
                   [self = shared_from_this(), index](const RpcResponse& response) {
                     self->OnStatus(index, response);
@@ -133,7 +133,7 @@ void ShardCheck::Ask(std::size_t index) {
 }
 
 void ShardCheck::OnStatus(std::size_t index, const RpcResponse& response) {
-  const auto status = Decode<rebalance::ReplicaStatus>(response.body);
+  const auto status = DecodeResponse<Method::kReplicaStatus>(response);
   if (response.code != Errc::kOk || !status) return;
   const auto& reading = status->comparing;
   if (std::find(reading.begin(), reading.end(), checked_.slot) != reading.end()) {

@@ -120,7 +120,7 @@ void StaleReplacer::Replace(ShardId shard, const ReplicaPlace& place) {
 // not know the shard's real members, so it keeps the data as evidence.
 void StaleReplacer::Destroy(NodeId node, ReplicaKey key) {
   const DestroyReplica destroy{key, MoveId{}, port_.state()->recovered()};
-  port_.CallNode(node, {Method::kDestroyReplica, key.shard, kDestroyStaleMs, Encode(destroy)},
+  port_.CallNode(node, MakeCall<Method::kDestroyReplica>(key.shard, kDestroyStaleMs, destroy),
                  [end = Begin(key.shard, {})](const RpcResponse&) { end(); });
 }
 

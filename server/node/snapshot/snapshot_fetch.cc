@@ -194,7 +194,7 @@ void SnapshotFetch::Pull::Open(bool here, Slot at_least) {
   asked_at = env->executor().Now();
   SnapshotOpen open{{group, from.id}, key.replica, here, avoid, chunks, at_least};
   if (group != key.shard) *open.child = key.shard;
-  RpcRequest request{Method::kSnapshotOpen, group, open_timeout_ms, Encode(open)};
+  RpcRequest request = MakeCall<Method::kSnapshotOpen>(group, open_timeout_ms, open);
   env->Call(from.node, Channel::kBulk, std::move(request),
             [pull = shared_from_this()](RpcResponse response) { pull->OnOpened(response); });
 }
@@ -202,7 +202,7 @@ void SnapshotFetch::Pull::Open(bool here, Slot at_least) {
 void SnapshotFetch::Pull::OnOpened(const RpcResponse& response) {
   asked_at.reset();
   Result<SnapshotInfo> decoded = Error(response.code, response.detail);
-  if (response.code == Errc::kOk) decoded = Decode<SnapshotInfo>(response.body);
+  if (response.code == Errc::kOk) decoded = DecodeResponse<Method::kSnapshotOpen>(response);
   if (decoded && !ended() && decoded->instead.id && !referrer) return GoTo(*decoded);
   if (decoded) info = std::move(*decoded);
   if (ended()) {  // dropped meanwhile
@@ -442,7 +442,7 @@ void SnapshotFetch::Pull::KeepAlive() {
 
 void SnapshotFetch::Pull::Touch(const consensus::Member& member, std::uint64_t id) {
   if (id == 0) return;
-  RpcRequest request{Method::kSnapshotRead, group, 1000, Encode(SnapshotRead{id, "", 0, 0})};
+  RpcRequest request = MakeCall<Method::kSnapshotRead>(group, 1000, SnapshotRead{id, "", 0, 0});
   env->Call(member.node, Channel::kBulk, std::move(request), [](RpcResponse) {});
 }
 
@@ -453,7 +453,7 @@ void SnapshotFetch::Pull::SendAsk(Chunk& chunk) {
   const SnapshotRead read{info.id, info.files[chunk.file].name, chunk.offset, chunk.size,
                           priority()};
   const std::uint64_t timeout_ms = PatienceMs(chunk.size, chunk_wait);
-  env->Call(from.node, Channel::kBulk, {Method::kSnapshotRead, group, timeout_ms, Encode(read)},
+  env->Call(from.node, Channel::kBulk, MakeCall<Method::kSnapshotRead>(group, timeout_ms, read),
             [pull = shared_from_this(), number = chunk.number,
              hurried = chunk_wait < kLongestChunkWait](RpcResponse response) {
               if (pull->phase.running()) pull->OnChunk(number, hurried, std::move(response));
@@ -555,7 +555,7 @@ void SnapshotFetch::Pull::Close() {
 
 void SnapshotFetch::Pull::CloseAt(const consensus::Member& member, std::uint64_t id) {
   if (id == 0) return;  // nothing was opened
-  RpcRequest request{Method::kSnapshotClose, group, 1000, Encode(SnapshotClose{id})};
+  RpcRequest request = MakeCall<Method::kSnapshotClose>(group, 1000, SnapshotClose{id});
   env->Call(member.node, Channel::kBulk, std::move(request), [](RpcResponse) {});
 }
 

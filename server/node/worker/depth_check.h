@@ -3,19 +3,11 @@
 
 #include <optional>
 
-#include "kv/api/relay.h"
 #include "kv/api/rpc.h"
 #include "kv/base/bug.h"
 #include "server/node/replica/shard_host.h"
 
 namespace decree::node {
-
-// Frozen files are named by a number, and stay what they were.
-inline bool NamesDepth(Method method) {
-  if (method == Method::kBackupRead || method == Method::kBackupClose) return false;
-  if (method == Method::kSubscribe) return false;  // each of its polls does
-  return IsShardCall(method) || method == Method::kReadBatch;
-}
 
 // None: the request may go on. kUnavailable: the replica has yet to apply a split.
 inline std::optional<RpcResponse> CheckDepth(const ShardHost& host, Depth depth) {

@@ -129,7 +129,7 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
 };
 
 Result<ScanShardsRequest> ParseScanShards(const RpcRequest& request) {
-  Result<ScanShardsRequest> scan = Decode<ScanShardsRequest>(request.body);
+  Result<ScanShardsRequest> scan = DecodeRequest<Method::kScanShards>(request);
   if (!scan) return Error(Errc::kInvalidArgument, "malformed request body");
   if (const Status limits = CheckLimits(*scan); !limits) return limits.error();
   if (scan->shards.front().shard == request.shard) return scan;

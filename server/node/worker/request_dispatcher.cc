@@ -36,56 +36,16 @@ RpcResponse Reject(Errc code, std::string detail = {}) {
   return response;
 }
 
-// Decodes a body and runs the handler, or refuses what does not decode.
-template <class Body, class Handler>
-void With(const RpcRequest& request, RpcReply& reply, Handler&& handler) {
-  Result<Body> body = Decode<Body>(request.body);
-  if (!body) return reply(Reject(Errc::kInvalidArgument, "malformed request body"));
-  handler(std::move(*body), std::move(reply));
-}
-
 // Answers the request if its check has failed.
 bool Passes(const Status& check, const RpcReply& reply) {
   if (!check) reply(Reject(check.error().code(), check.error().detail()));
   return static_cast<bool>(check);
 }
 
-// Calls that name frozen files by a number: those of peers and those of clients. False: another
-// one.
-bool ServeOpenFiles(const RpcRequest& request, RpcReply& reply, SnapshotServer& snapshots,
-                    SnapshotServer& backups, HostEnv& env) {
-  const auto close = [](SnapshotServer& server) {
-    return [&server](const auto& closed, const RpcReply& r) {
-      server.Close(closed.id);
-      r(RpcResponse{});
-    };
-  };
-  switch (request.method) {
-    case Method::kSnapshotRead:
-      With<SnapshotRead>(request, reply, [&](const SnapshotRead& read, RpcReply&& r) {
-        snapshots.Read(read, env, std::move(r));
-      });
-      return true;
-    case Method::kBackupRead:
-      With<BackupRead>(request, reply, [&](const BackupRead& read, RpcReply&& r) {
-        backups.ReadLent(read, env, std::move(r));
-      });
-      return true;
-    case Method::kSnapshotClose:
-      With<SnapshotClose>(request, reply, close(snapshots));
-      return true;
-    case Method::kBackupClose:
-      With<BackupClose>(request, reply, close(backups));
-      return true;
-    default:
-      return false;
-  }
-}
-
 }  // namespace
 
 void RequestDispatcher::Dispatch(NodeId from, RpcRequest request, RpcReply reply) {
-  if (listener_.Handles(request.method)) {
+  if (IsForControlPlane(request.method)) {
     return listener_.OnRequest(from, std::move(request), std::move(reply));
   }
   worker_.executor().Post([this, arrived = worker_.executor().Now(), request = std::move(request),
@@ -95,7 +55,8 @@ void RequestDispatcher::Dispatch(NodeId from, RpcRequest request, RpcReply reply
 }
 
 void RequestDispatcher::Serve(RpcRequest&& request, RpcReply&& reply, Instant arrived) {
-  const auto host = NamesDepth(request.method) ? worker_.FindShard(request.shard) : nullptr;
+  const bool names_range = TraitsOf(request.method).executor == MethodTraits::Executor::kRange;
+  const auto host = names_range ? worker_.FindShard(request.shard) : nullptr;
   if (const auto refusal = host ? CheckDepth(*host, *request.depth) : std::nullopt) {
     const Instant now = worker_.executor().Now();
     if (refusal->code != Errc::kUnavailable || now - arrived >= kMaxWaitForSplit) {
@@ -108,11 +69,14 @@ void RequestDispatcher::Serve(RpcRequest&& request, RpcReply&& reply, Instant ar
     return;
   }
   const bool timed = metrics_.CountRequest(request.method, arrived);
-  if (request.method == Method::kWrite) {
-    return HandleWrite(std::move(request), {std::move(reply), arrived, timed});
-  }
-  if (timed) metrics_.TimeRead(arrived, reply);
-  Handle(std::move(request), std::move(reply));
+  VisitMethod(request.method, [&]<Method kMethod> {
+    if constexpr (kMethod == Method::kWrite) {
+      HandleWrite(std::move(request), {std::move(reply), arrived, timed});
+    } else if constexpr (!IsForControlPlane(kMethod)) {
+      if (timed) metrics_.TimeRead(arrived, reply);
+      Handle<kMethod>(request, std::move(reply));
+    }
+  });
 }
 
 std::optional<OperationResult> RequestDispatcher::TryRead(const std::string& key) {
@@ -185,108 +149,93 @@ void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   services_.admission.Write(*host, timeout, std::move(write));
 }
 
-void RequestDispatcher::Handle(RpcRequest&& request, RpcReply&& reply) {
-  if (request.method == Method::kReplicaStatus) return HandleStatus(request, reply);
-  if (request.method == Method::kCompact) return HandleCompact(request, reply);
-  if (request.method == Method::kSubscribe) {
-    return With<SubscribeRequest>(request, reply, [&](const SubscribeRequest& call, RpcReply&& r) {
-      services_.subscriptions.Handle(call, std::move(r));
-    });
+template <Method kMethod>
+void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
+  if constexpr (kMethod == Method::kBackupSlot) {
+    if (const auto host = HostFor(request.shard, reply)) host->ReadSlot(std::move(reply));
+  } else if constexpr (kMethod == Method::kScanShards) {
+    if (HostFor(request.shard, reply)) ScanShards(node_, request, std::move(reply));
+  } else if (auto body = DecodeRequest<kMethod>(request); !body) {
+    reply(Reject(Errc::kInvalidArgument, "malformed request body"));
+  } else if constexpr (kMethod == Method::kReplicaStatus) {
+    HandleStatus(*body, reply);
+  } else if constexpr (kMethod == Method::kCompact) {
+    HandleCompact(*body, reply);
+  } else if constexpr (kMethod == Method::kSubscribe) {
+    services_.subscriptions.Handle(*body, std::move(reply));
+  } else if constexpr (kMethod == Method::kSnapshotRead) {
+    services_.snapshots.Read(*body, worker_, std::move(reply));
+  } else if constexpr (kMethod == Method::kBackupRead) {
+    services_.backups.ReadLent(*body, worker_, std::move(reply));
+  } else if constexpr (kMethod == Method::kSnapshotClose || kMethod == Method::kBackupClose) {
+    (kMethod == Method::kBackupClose ? services_.backups : services_.snapshots).Close(body->id);
+    reply(RpcResponse{});
+  } else {
+    HandleAtReplica<kMethod>(request, *std::move(body), std::move(reply));
   }
-  if (ServeOpenFiles(request, reply, services_.snapshots, services_.backups, worker_)) return;
+}
+
+template <Method kMethod>
+void RequestDispatcher::HandleAtReplica(const RpcRequest& request, RequestOf<kMethod> body,
+                                        RpcReply&& reply) {
   const auto host = HostFor(request.shard, reply);
   if (!host) return;
-  const auto check = [&](const auto& read) {
-    return CheckRequest(read, request.shard, worker_.router().map().get(), *request.depth);
-  };
-  switch (request.method) {
-    case Method::kRead:
-      return With<ReadRequest>(request, reply, [&](ReadRequest&& read, RpcReply&& r) {
-        if (!Passes(check(read), r)) return;
-        host->Read(std::move(read), std::move(r), TimeoutOf(request));
-      });
-    case Method::kReadMany:
-      return With<ReadManyRequest>(request, reply, [&](ReadManyRequest&& read, RpcReply&& r) {
-        if (!Passes(check(read), r)) return;
-        host->ReadMany(std::move(read), std::move(r), TimeoutOf(request));
-      });
-    case Method::kReadBatch:
-      return With<txn::ReadBatch>(request, reply, [&](txn::ReadBatch&& read, RpcReply&& r) {
-        if (!Passes(check(read), r)) return;
-        host->ReadBatch(std::move(read), std::move(r), TimeoutOf(request));
-      });
-    case Method::kScan:
-      return With<ScanRequest>(request, reply, [&](ScanRequest&& scan, RpcReply&& r) {
-        if (!Passes(CheckLimits(scan), r)) return;
-        host->Scan(std::move(scan), std::move(r));
-      });
-    case Method::kScanShards:
-      return ScanShards(node_, request, std::move(reply));
-    case Method::kWatch:
-      return With<WatchRequest>(request, reply, [&](WatchRequest&& watch, RpcReply&& r) {
-        if (!Passes(CheckLimits(watch), r)) return;
-        // A released client passes on a cursor that it got over HTTP as it is.
-        if (watch.from == WatchFrom::kTime) {
-          watch.position = TimeOfCursor(watch.position, node_.cluster());
-        }
-        host->Watch(std::move(watch), std::move(r));
-      });
-    case Method::kBackupSlot:
-      return host->ReadSlot(std::move(reply));
-    case Method::kBackupOpen:
-      return With<BackupOpen>(request, reply, [&](BackupOpen&& open, RpcReply&& r) {
-        if (request.shard == kPlacementShard) return r(Reject(Errc::kInvalidArgument));
-        services_.backups.Lend(*host, open, worker_, std::move(r));
-      });
-    case Method::kChangeMembers:
-      return HandleChange(request, reply, *host);
-    case Method::kSnapshotOpen:
-      return With<SnapshotOpen>(request, reply, [&](SnapshotOpen&& open, RpcReply&& r) {
-        const auto source = worker_.Find(open.key);
-        if (!source) return r(Reject(Errc::kNotFound, "no such replica on this node"));
-        services_.snapshots.Open(*source, open, worker_, std::move(r));
-      });
-    default:
-      reply(Reject(Errc::kInvalidArgument,
-                   "unknown method " + std::to_string(static_cast<unsigned>(request.method))));
+  if constexpr (TraitsOf(kMethod).load == MethodTraits::Load::kGet) {
+    const Status check =
+        CheckRequest(body, request.shard, worker_.router().map().get(), *request.depth);
+    if (!Passes(check, reply)) return;
+  }
+  if constexpr (kMethod == Method::kRead) {
+    host->Read(std::move(body), std::move(reply), TimeoutOf(request));
+  } else if constexpr (kMethod == Method::kReadMany) {
+    host->ReadMany(std::move(body), std::move(reply), TimeoutOf(request));
+  } else if constexpr (kMethod == Method::kReadBatch) {
+    host->ReadBatch(std::move(body), std::move(reply), TimeoutOf(request));
+  } else if constexpr (kMethod == Method::kScan) {
+    if (Passes(CheckLimits(body), reply)) host->Scan(std::move(body), std::move(reply));
+  } else if constexpr (kMethod == Method::kWatch) {
+    if (!Passes(CheckLimits(body), reply)) return;
+    // A released client passes on a cursor that it got over HTTP as it is.
+    if (body.from == WatchFrom::kTime) body.position = TimeOfCursor(body.position, node_.cluster());
+    host->Watch(std::move(body), std::move(reply));
+  } else if constexpr (kMethod == Method::kBackupOpen) {
+    if (request.shard == kPlacementShard) return reply(Reject(Errc::kInvalidArgument));
+    services_.backups.Lend(*host, body, worker_, std::move(reply));
+  } else if constexpr (kMethod == Method::kChangeMembers) {
+    if (body.kind != ChangeKind::kDeliverSplit) {
+      return host->Change(std::move(body), std::move(reply));
+    }
+    if (const auto twin = worker_.Find({request.shard, body.member.id})) twin->DeliverSplit(body);
+    reply(RpcResponse{});
+  } else {
+    static_assert(kMethod == Method::kSnapshotOpen, "the method has no handler");
+    const auto source = worker_.Find(body.key);
+    if (!source) return reply(Reject(Errc::kNotFound, "no such replica on this node"));
+    services_.snapshots.Open(*source, body, worker_, std::move(reply));
   }
 }
 
-void RequestDispatcher::HandleChange(const RpcRequest& request, RpcReply& reply, ShardHost& host) {
-  With<ChangeMembers>(request, reply, [&](ChangeMembers&& change, RpcReply&& r) {
-    if (change.kind != ChangeKind::kDeliverSplit)
-      return host.Change(std::move(change), std::move(r));
-    if (const auto twin = worker_.Find({request.shard, change.member.id}))
-      twin->DeliverSplit(change);
-    r(RpcResponse{});
-  });
-}
-
-void RequestDispatcher::HandleStatus(const RpcRequest& request, const RpcReply& reply) {
-  Result<StatusRequest> status = Decode<StatusRequest>(request.body);
-  if (!status) return reply(Reject(Errc::kInvalidArgument, "malformed request body"));
+void RequestDispatcher::HandleStatus(const StatusRequest& status, const RpcReply& reply) {
   const auto host =
-      status->key.replica ? worker_.Find(status->key) : worker_.FindShard(status->key.shard);
+      status.key.replica ? worker_.Find(status.key) : worker_.FindShard(status.key.shard);
   rebalance::ReplicaStatus answer;
   // Whoever asks for one replica has plans for the shard, and waits for word of a leader.
-  if (host && status->key.replica) host->WakeUp();
-  if (host && status->pace) host->SetFetchPace(*status->pace);
+  if (host && status.key.replica) host->WakeUp();
+  if (host && status.pace) host->SetFetchPace(*status.pace);
   if (host) answer = host->Describe();
-  if (const std::optional<std::uint64_t>& limit = *status->write_limit) {
+  if (const std::optional<std::uint64_t>& limit = *status.write_limit) {
     if (host) host->SetWriteLimit(*limit);
     answer.log = host ? host->DescribeLog() : rebalance::LogStatus();
   }
-  listener_.OnStatusRequest(status->key, std::move(answer), reply);
+  listener_.OnStatusRequest(status.key, std::move(answer), reply);
 }
 
-void RequestDispatcher::HandleCompact(const RpcRequest& request, RpcReply& reply) {
-  With<CompactRequest>(request, reply, [this](const CompactRequest& compact, const RpcReply& r) {
-    const auto host = worker_.Find(compact.key);
-    if (!host) return r(Reject(Errc::kStaleMap, "no such replica on this node"));
-    RpcResponse response;
-    response.body = Encode(host->Compact(compact.id));
-    r(std::move(response));
-  });
+void RequestDispatcher::HandleCompact(const CompactRequest& compact, const RpcReply& reply) {
+  const auto host = worker_.Find(compact.key);
+  if (!host) return reply(Reject(Errc::kStaleMap, "no such replica on this node"));
+  RpcResponse response;
+  response.body = Encode(host->Compact(compact.id));
+  reply(std::move(response));
 }
 
 }  // namespace decree::node

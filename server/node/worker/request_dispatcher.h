@@ -41,10 +41,12 @@ class RequestDispatcher {
   std::shared_ptr<ShardHost> HostFor(ShardId shard, const RpcReply& reply);
   void HandleWrite(RpcRequest&& request, WriteReply&& reply);
   void ReportOtherClients(RpcReply& reply);
-  void Handle(RpcRequest&& request, RpcReply&& reply);
-  void HandleChange(const RpcRequest& request, RpcReply& reply, ShardHost& host);
-  void HandleStatus(const RpcRequest& request, const RpcReply& reply);
-  void HandleCompact(const RpcRequest& request, RpcReply& reply);
+  template <Method kMethod>
+  void Handle(const RpcRequest& request, RpcReply&& reply);
+  template <Method kMethod>
+  void HandleAtReplica(const RpcRequest& request, RequestOf<kMethod> body, RpcReply&& reply);
+  void HandleStatus(const StatusRequest& status, const RpcReply& reply);
+  void HandleCompact(const CompactRequest& compact, const RpcReply& reply);
 
   NodeShared& node_;
   Worker& worker_;

@@ -14,12 +14,12 @@ constexpr std::uint64_t kSampled = 16;
 }  // namespace
 
 bool RequestMetrics::CountRequest(Method method, Instant arrived) {
-  const bool reads = method == Method::kRead || method == Method::kReadMany ||
-                     method == Method::kScan || method == Method::kScanShards ||
-                     method == Method::kReadBatch;
-  if (!reads && method != Method::kWrite) return false;
+  using Load = MethodTraits::Load;
+  const Load load = TraitsOf(method).load;
+  const bool scans = load == Load::kScan;  // as bulk work does
+  const bool reads = scans || load == Load::kGet;
+  if (!reads && load != Load::kWrite) return false;
   SampleDelay(arrived);
-  const bool scans = method == Method::kScan || method == Method::kScanShards;  // as bulk work does
   if (reads) worker_.OnClientRequest(arrived, /*bulk=*/scans);  // writes count when applied
   std::uint64_t& asked = reads ? worker_.times().reads_asked : worker_.times().writes_asked;
   ++asked;

@@ -16,8 +16,7 @@ class WorkerListener {
  public:
   virtual ~WorkerListener() = default;
 
-  // True for methods that address the node rather than a replica. These go to OnRequest.
-  virtual bool Handles(Method method) const = 0;
+  // Gets the methods whose executor is the control plane.
   virtual void OnRequest(NodeId from, RpcRequest request, RpcReply reply) = 0;
   // A worker knows only its open replicas. The listener completes `status` and sends the reply.
   virtual void OnStatusRequest(ReplicaKey key, rebalance::ReplicaStatus status, RpcReply reply) = 0;

@@ -14,7 +14,6 @@ namespace decree::node {
 namespace {
 
 struct RecordingWorkerListener : WorkerListener {
-  bool Handles(Method method) const override { return method == Method::kGetMap; }
   void OnRequest(NodeId from, RpcRequest, RpcReply) override { senders.push_back(from); }
   void OnStatusRequest(ReplicaKey key, rebalance::ReplicaStatus status, RpcReply) override {
     statuses.emplace_back(key, std::move(status));

@@ -33,13 +33,10 @@ bool CacheWarmer::Warm(NodeId successor, Task done) {
   read.keys.resize(
       std::clamp<std::uint64_t>(kWarmUpResponseBytes / row_bytes, 1, read.keys.size()));
   const auto timeout_ms = static_cast<std::uint64_t>(kTimeout / milliseconds(1));
-  context_.env().Call(successor, Channel::kBulk,
-                      {Method::kReadMany,
-                       context_.key().shard,
-                       timeout_ms,
-                       Encode(read),
-                       {facts.split.range.depth}},
-                      context_.Guard([done = std::move(done)](const RpcResponse&) { done(); }));
+  context_.env().Call(
+      successor, Channel::kBulk,
+      MakeCall<Method::kReadMany>(context_.key().shard, timeout_ms, read, facts.split.range.depth),
+      context_.Guard([done = std::move(done)](const RpcResponse&) { done(); }));
   return true;
 }
 

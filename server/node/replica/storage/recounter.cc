@@ -66,7 +66,7 @@ void Recounter::OnCounted(const Result<store::OwnCount>& count) {
 void Recounter::ProposeRecount() {
   const Command command{.kind = CommandKind::kRecount, .value = Encode(recount_)};
   RpcReply reply = context_.Guard([this](const RpcResponse& response) {
-    const Result<CommandResult> result = Decode<CommandResult>(response.body);
+    const Result<CommandResult> result = DecodeResponse<Method::kWrite>(response);
     if (response.code == Errc::kOk && result) context_.env().times().swept_keys += result->version;
     Pause();
   });
