@@ -35,7 +35,7 @@ endif()
 
 add_subdirectory(kv ${on_demand})
 if(DECREE_WITH_NODE)
-  foreach(part consensus kv/engine rebalance server)
+  foreach(part consensus kv/engine rebalance server client/bulk)
     add_subdirectory(${part} ${on_demand})
   endforeach()
 endif()

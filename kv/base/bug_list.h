@@ -235,7 +235,7 @@
       "the old replica is destroyed before EpochStart is chosen (step 10)")                       \
   BUG(ROLLBACK_DESTROYS_FIRST, "move", "rebalance/move/move.cc",                                  \
       "a rollback destroys the target before RemoveLearner is chosen (step 13)")                  \
-  BUG(TOMBSTONE_FORGOTTEN, "move", "server/node/control/catalogs.cc",                             \
+  BUG(TOMBSTONE_FORGOTTEN, "move", "server/node/control/state/catalogs.cc",                       \
       "a destroyed replica leaves no tombstone (step 12)")                                        \
   BUG(PAGE_READ_PAST_SPLIT, "split", "consensus/learner.cc",                                      \
       "a twin learns the parent's slots that follow the Split (X7)")                              \
@@ -276,7 +276,7 @@
       "a second attempt to split uses the replica ids of the first (X4)")                         \
   BUG(TWIN_GETS_LATER_SNAPSHOT, "test", "server/node/worker/snapshot_server.cc",                  \
       "a twin installs its parent's snapshot from after the Split (X8)")                          \
-  BUG(REBUILT_WITHOUT_LOG, "test", "server/node/control/last_resort_copy.cc",                     \
+  BUG(REBUILT_WITHOUT_LOG, "test", "server/node/control/recovery/last_resort_copy.cc",            \
       "a shard that is rebuilt from an older replica lacks its unflushed writes (X10)")           \
   BUG(SURVIVOR_KEEPS_RANGE, "test", "consensus/alone.cc",                                         \
       "a recovered replica that missed a Split keeps the whole range (X10)")                      \
@@ -292,10 +292,10 @@
       "a shard splits although an old client was served (X24)")                                   \
   BUG(HOT_TAG_IGNORED, "test", "rebalance/planner/split_planner.cc",                              \
       "a shard splits for the load of one tag (X25)")                                             \
-  BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/map_cache.cc",                     \
+  BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/state/map_cache.cc",               \
       "a node takes an older shard map for its own")                                              \
   BUG(OLD_NODE_JOINS, "placement",                                                                \
-      "rebalance/placement/placement_format.cc server/node/control/placement_service.cc",         \
+      "rebalance/placement/placement_format.cc server/node/control/placement/placement_service.cc",\
       "a node joins although it does not support the format level (F3)")                          \
   BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/placement/format_upgrader.cc",       \
       "the format level rises although a node did not respond (F3)")                              \
@@ -305,7 +305,7 @@
       "an emptied disk recreates the voters that the founding gave it (P9)")                      \
   BUG(PLACEMENT_FOUNDED_ALONE, "placement", "rebalance/placement/founding.cc",                    \
       "the placement group of three founders starts with one voter")                              \
-  BUG(STAMP_NOT_SAVED, "placement", "server/node/control/restore_guard.cc",                       \
+  BUG(STAMP_NOT_SAVED, "placement", "server/node/control/recovery/restore_guard.cc",              \
       "peers hear of a disk's stamp that is not durable")                                         \
   BUG(ARCHIVE_SKIPS_A_SLOT, "snapshot", "server/node/replica/storage/log_archive.cc",             \
       "the log is served from disk under the wrong slot numbers")                                 \

@@ -11,7 +11,8 @@ endif()
 
 # It takes the objects of the static libraries, because linking those would bring in static RocksDB.
 add_library(decree_c SHARED)
-foreach(part c_api node net node_core rebalance rocks store consensus client trust api base)
+foreach(part c_api node bulk backup net node_core rebalance rocks store consensus client trust api
+    base)
   target_sources(decree_c PRIVATE $<TARGET_OBJECTS:decree_${part}>)
 endforeach()
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)

@@ -9,7 +9,7 @@
 
 #include "kv/engine/rocksdb/file_disk.h"
 #include "server/daemon/orphaned_locks.h"
-#include "server/node/control/last_resort_copy.h"
+#include "server/node/control/recovery/last_resort_copy.h"
 
 namespace decree {
 namespace {

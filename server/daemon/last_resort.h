@@ -1,5 +1,5 @@
 // decreed --recover: the disks of a node that does not run, opened for
-// server/node/control/last_resort.h.
+// server/node/control/recovery/last_resort.h.
 #pragma once
 
 #include <optional>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/node/control/last_resort_locks.h"
+#include "server/node/control/recovery/last_resort_locks.h"
 
 namespace decree {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/embedded/server.h"
-#include "server/node/control/last_resort_locks.h"
+#include "server/node/control/recovery/last_resort_locks.h"
 
 namespace decree {
 

@@ -21,7 +21,7 @@
 #include "server/net/rpc/native_listener.h"
 #include "server/net/rpc/peers.h"
 #include "server/net/runtime.h"
-#include "server/node/control/catalog.h"
+#include "server/node/control/state/catalog.h"
 
 namespace decree::net {
 namespace {

@@ -12,7 +12,7 @@
 #include "kv/api/rpc.h"
 #include "kv/base/frame.h"
 #include "kv/wal/log_format.h"
-#include "server/node/control/catalog.h"
+#include "server/node/control/state/catalog.h"
 #include "tests/formats/examples.h"
 #include "tests/formats/golden_file.h"
 #include "tests/net/raw_socket.h"

@@ -1,7 +1,7 @@
 // What the nodes of a cluster that they found together store and send, from format level 5 on.
 #include "rebalance/placement/founding.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/control/catalog.h"
+#include "server/node/control/state/catalog.h"
 #include "tests/formats/golden_file.h"
 
 namespace decree::formats {

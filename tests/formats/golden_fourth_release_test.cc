@@ -4,8 +4,8 @@
 #include "kv/api/subscription.h"
 #include "kv/api/watch_cursor.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/control/catalog.h"
-#include "server/node/control/old_client_record.h"
+#include "server/node/control/state/catalog.h"
+#include "server/node/control/state/old_client_record.h"
 #include "tests/formats/golden_file.h"
 #include "tests/txn/shard_fixture.h"
 

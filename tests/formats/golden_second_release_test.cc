@@ -2,7 +2,7 @@
 // and rows of its format level.
 #include "kv/api/scan_shards.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/control/restore_guard.h"
+#include "server/node/control/recovery/restore_guard.h"
 #include "server/node/placement/disk_history.h"
 #include "server/node/worker/space_gate.h"
 #include "tests/formats/examples.h"

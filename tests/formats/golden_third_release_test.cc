@@ -3,7 +3,7 @@
 #include "kv/api/legacy_response.h"
 #include "kv/api/scan_shards.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/control/last_resort.h"
+#include "server/node/control/recovery/last_resort.h"
 #include "tests/formats/examples.h"
 #include "tests/formats/golden_file.h"
 

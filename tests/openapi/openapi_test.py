@@ -36,7 +36,8 @@ def admin_routes():
 
 def node_routes():
     """What the asked node answers, or another one for it."""
-    assert 'target.action == "inspect"' in source("server/node/control/placement_service.cc")
+    service = source("server/node/control/placement/placement_service.cc")
+    assert 'target.action == "inspect"' in service
     yield "GET", "/v1/admin/nodes/{id}:inspect"
 
 

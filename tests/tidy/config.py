@@ -64,7 +64,8 @@ EDGES = {
 NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
     "local_reads", "common", "clock", "replica/context", "replica/write", "snapshot", "txn",
     "replica/storage", "replica/read", "replica/membership", "replica", "worker", "placement",
-    "admin", "control", "")]
+    "admin", "control/state", "control/startup", "control/recovery", "control/placement",
+    "control/reporting", "control", "")]
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
@@ -172,9 +173,9 @@ COVERED_BY = {
         ("tests/cluster/test_44_clocks.py", "a restore from a machine with a wrong clock"),
     "server/node/worker/coordinator_service.cc":
         ("tests/sim/scenarios/scenario_transaction_test.cc", "transactions of whole nodes"),
-    "server/node/control/last_resort_copy.cc":
+    "server/node/control/recovery/last_resort_copy.cc":
         ("tests/node/control/last_resort_test.cc", "one step of a recovery"),
-    "server/node/control/last_resort_locks.cc":
+    "server/node/control/recovery/last_resort_locks.cc":
         ("tests/cluster/test_30_last_resort.py", "locks of a stopped node"),
     "server/node/replica/storage/sweeper.cc":
         ("tests/sim/scenarios/scenario_split_test.cc", "sweeps of whole nodes"),
@@ -186,7 +187,7 @@ COVERED_BY = {
         ("tests/sim/scenarios/scenario_split_test.cc", "the checkers look for foreign rows"),
     "rebalance/monitor/split_cleanup.cc":
         ("tests/sim/scenarios/scenario_split_test.cc", "it needs the reports of whole nodes"),
-    "server/node/control/old_client_record.cc":
+    "server/node/control/state/old_client_record.cc":
         ("tests/sim/scenarios/scenario_growth_test.cc", "it needs a node that restarts"),
     "rebalance/placement/placement_splits.cc":
         ("tests/rebalance/split_planner_test.cc", "shares its fixture"),
@@ -209,15 +210,17 @@ COVERED_BY = {
     "kv/fs/file_limit.cc": ("tests/store/rocks_engine_test.cc", "the disk's default share"),
     "rebalance/placement/placement_format.cc":
         ("tests/node/control/format_level_test.cc", "upgrades of whole nodes"),
-    "server/node/control/format_keeper.cc":
+    "server/node/control/state/format_keeper.cc":
         ("tests/node/control/format_level_test.cc", "upgrades of whole nodes"),
     "server/node/placement/format_upgrader.cc":
         ("tests/node/control/format_level_test.cc", "upgrades of whole nodes"),
-    "server/node/control/replica_survey.cc":
+    "server/node/control/reporting/replica_survey.cc":
         ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
     "kv/engine/rocksdb/rocks_checksum.cc": ("tests/store/file_disk_test.cc", "each damaged byte"),
     "kv/engine/rocksdb/rocks_files.cc": ("tests/store/rocks_engine_test.cc", "too many open files"),
     "kv/engine/rocksdb/rocks_reader.cc": ("tests/backup/backup_test.cc", "rows of a backup"),
+    "kv/engine/rocksdb/rocks_status.cc":
+        ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "kv/engine/rocksdb/rocks_shared.cc":
         ("tests/store/engine_test.cc", "conformance suite of Engine"),
     "kv/engine/rocksdb/rocks_snapshot.cc":
@@ -334,19 +337,21 @@ COVERED_BY = {
     "server/node/snapshot/snapshot_fetch.cc":
         ("tests/node/replica/shard_host_test.cc", "LearnerInstalls..."),
     # Start, join, restart, reports and placement are the work of whole nodes.
-    "server/node/control/cluster_search.cc": ("tests/node/control/boot_test.cc", "coming back"),
+    "server/node/control/placement/cluster_search.cc":
+        ("tests/node/control/boot_test.cc", "coming back"),
     "server/node/control/control_dispatcher.cc":
         ("tests/node/control/control_test.cc", "requests and failures of whole nodes"),
-    "server/node/control/placement_service.cc":
+    "server/node/control/placement/placement_service.cc":
         ("tests/node/control/control_test.cc", "joins, reports and administration"),
     "server/node/control/replica_manager.cc":
         ("tests/node/control/control_test.cc", "replicas come and go"),
     "server/node/node_core.cc": ("tests/node/control/control_test.cc", "whole nodes"),
-    "server/node/control/relay.cc":
+    "server/node/control/placement/relay.cc":
         ("tests/sim/scenarios/scenario_links_test.cc", "BrokenLinkTest"),
-    "server/node/control/placement_desk.cc":
+    "server/node/control/placement/placement_desk.cc":
         ("tests/node/control/control_test.cc", "the placement leader"),
-    "server/node/control/reporter.cc": ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
+    "server/node/control/reporting/reporter.cc":
+        ("tests/sim/scenarios/scenario_test.cc", "reports and maps"),
     "server/node/worker/write_admission.cc":
         ("tests/sim/scenarios/scenario_test.cc", "whole nodes"),
     **{f"server/node/worker/{name}.cc": ("tests/sim/scenarios/scenario_test.cc", "whole nodes")

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "kv/engine/rocksdb/rocks_blobs.h"
-#include "kv/engine/rocksdb/rocks_shared.h"
+#include "kv/engine/rocksdb/rocks_status.h"
 
 namespace decree::store {
 

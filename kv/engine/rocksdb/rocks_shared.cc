@@ -357,31 +357,4 @@ rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& pa
   return status;
 }
 
-namespace {
-
-// Without the two checksums of a damaged block: they help nobody, and depend on the random ids that
-// RocksDB puts into its files.
-std::string TextOf(const rocksdb::Status& status) {
-  std::string text = status.ToString();
-  const std::size_t checksums = text.find(": stored = ");
-  if (checksums == std::string::npos) return text;
-  return text.erase(checksums, text.find(" in ", checksums) - checksums);
-}
-
-}  // namespace
-
-Error RocksError(const rocksdb::Status& status, const std::string& path) {
-  const std::string detail = path + ": " + TextOf(status);
-  if (IsTooManyFiles(status) || IsTableWithoutSpace(status)) return Error(Errc::kBusy, detail);
-  if (status.IsNoSpace()) return Error(Errc::kNoSpace, detail);
-  if (status.IsIOError()) return Error(Errc::kIo, detail);
-  if (status.IsShutdownInProgress() || status.IsAborted()) return Error(Errc::kCancelled, detail);
-  return Error(Errc::kCorruption, detail);
-}
-
-Status ToStatus(const rocksdb::Status& status, const std::string& path) {
-  if (status.ok()) return {};
-  return RocksError(status, path);
-}
-
 }  // namespace decree::store

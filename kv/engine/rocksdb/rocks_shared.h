@@ -22,6 +22,7 @@
 #include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/rocks_counts.h"
 #include "kv/engine/rocksdb/rocks_scheduling.h"
+#include "kv/engine/rocksdb/rocks_status.h"
 #include "kv/fs/disk_counts.h"
 #include "kv/fs/file_cache.h"
 #include "kv/fs/file_reserve.h"
@@ -128,10 +129,5 @@ enum class RocksAccess : std::uint8_t { kReadWrite, kReadOnly };
 // Opens a database with any supported RocksDB version. `*db` must be empty, and is set on success.
 rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& path,
                           RocksAccess access, std::unique_ptr<rocksdb::DB>* db);
-
-// `path` is named in the detail. Whatever is not a full disk, a passing shortage (kBusy) or a
-// failed call means that stored bytes are not what they should be.
-Error RocksError(const rocksdb::Status& status, const std::string& path);
-Status ToStatus(const rocksdb::Status& status, const std::string& path);
 
 }  // namespace decree::store

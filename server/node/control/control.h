@@ -7,12 +7,12 @@
 #include <string>
 
 #include "server/node/clock/clock_monitor.h"
-#include "server/node/control/boot.h"
 #include "server/node/control/control_dispatcher.h"
-#include "server/node/control/founder_guard.h"
 #include "server/node/control/log_relief.h"
-#include "server/node/control/reporter.h"
-#include "server/node/control/strict_readiness.h"
+#include "server/node/control/reporting/reporter.h"
+#include "server/node/control/reporting/strict_readiness.h"
+#include "server/node/control/startup/boot.h"
+#include "server/node/control/startup/founder_guard.h"
 
 namespace decree::node {
 

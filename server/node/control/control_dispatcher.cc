@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "server/node/control/gathering.h"
+#include "server/node/control/startup/gathering.h"
 
 namespace decree::node {
 

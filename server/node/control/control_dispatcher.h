@@ -5,11 +5,11 @@
 #include <memory>
 #include <utility>
 
-#include "server/node/control/cluster_search.h"
-#include "server/node/control/format_keeper.h"
-#include "server/node/control/placement_service.h"
-#include "server/node/control/relay.h"
+#include "server/node/control/placement/cluster_search.h"
+#include "server/node/control/placement/placement_service.h"
+#include "server/node/control/placement/relay.h"
 #include "server/node/control/replica_manager.h"
+#include "server/node/control/state/format_keeper.h"
 #include "server/node/worker/worker_listener.h"
 
 namespace decree::node {

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <map>
 
-#include "server/node/control/catalogs.h"
-#include "server/node/control/control_context.h"
+#include "server/node/control/state/catalogs.h"
+#include "server/node/control/state/control_context.h"
 
 namespace decree::node {
 

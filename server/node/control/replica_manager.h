@@ -6,7 +6,7 @@
 #include <memory>
 #include <set>
 
-#include "server/node/control/restore_guard.h"
+#include "server/node/control/recovery/restore_guard.h"
 
 namespace decree::node {
 

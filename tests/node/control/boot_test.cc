@@ -1,4 +1,4 @@
-#include "server/node/control/boot.h"
+#include "server/node/control/startup/boot.h"
 
 #include <gmock/gmock.h>
 

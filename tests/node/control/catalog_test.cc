@@ -1,4 +1,4 @@
-#include "server/node/control/catalog.h"
+#include "server/node/control/state/catalog.h"
 
 #include <gtest/gtest.h>
 

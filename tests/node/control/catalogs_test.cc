@@ -1,4 +1,4 @@
-#include "server/node/control/catalogs.h"
+#include "server/node/control/state/catalogs.h"
 
 #include <gtest/gtest.h>
 

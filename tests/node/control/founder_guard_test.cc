@@ -1,4 +1,4 @@
-#include "server/node/control/founder_guard.h"
+#include "server/node/control/startup/founder_guard.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // Nodes that found a cluster together. How they find each other is in boot_test.cc.
 #include <gmock/gmock.h>
 
-#include "server/node/control/catalog.h"
+#include "server/node/control/state/catalog.h"
 #include "tests/node/node_world.h"
 
 namespace decree::node {

@@ -1,8 +1,8 @@
-#include "server/node/control/last_resort.h"
+#include "server/node/control/recovery/last_resort.h"
 
 #include <gtest/gtest.h>
 
-#include "server/node/control/last_resort_copy.h"
+#include "server/node/control/recovery/last_resort_copy.h"
 #include "tests/node/node_world.h"
 
 namespace decree::node {

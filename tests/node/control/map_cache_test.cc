@@ -1,7 +1,7 @@
 // When the shard map of a whole node reaches its disks.
-#include "server/node/control/map_cache.h"
+#include "server/node/control/state/map_cache.h"
 
-#include "server/node/control/cluster_search.h"
+#include "server/node/control/placement/cluster_search.h"
 #include "tests/node/node_world.h"
 
 namespace decree::node {

@@ -1,4 +1,4 @@
-#include "server/node/control/placement_link.h"
+#include "server/node/control/placement/placement_link.h"
 
 #include <gmock/gmock.h>
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "server/node/control/catalog.h"
+#include "server/node/control/state/catalog.h"
 #include "tests/node/node_world.h"
 
 namespace decree::node {

@@ -1,4 +1,4 @@
-#include "server/node/control/last_resort.h"
+#include "server/node/control/recovery/last_resort.h"
 #include "tests/node/control/restore_fixture.h"
 
 namespace decree::node {

@@ -1,4 +1,4 @@
-#include "server/node/control/slow_disk_detector.h"
+#include "server/node/control/reporting/slow_disk_detector.h"
 
 #include <gtest/gtest.h>
 

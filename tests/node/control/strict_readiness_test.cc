@@ -1,4 +1,4 @@
-#include "server/node/control/strict_readiness.h"
+#include "server/node/control/reporting/strict_readiness.h"
 
 #include <gmock/gmock.h>
 

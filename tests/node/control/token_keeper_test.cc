@@ -1,5 +1,5 @@
 // How the tokens of a cluster reach the doors of all its nodes.
-#include "server/node/control/token_keeper.h"
+#include "server/node/control/state/token_keeper.h"
 
 #include "tests/node/node_world.h"
 

@@ -1,5 +1,5 @@
 // The latencies and the load that a node reports.
-#include "server/node/control/vitals_meter.h"
+#include "server/node/control/reporting/vitals_meter.h"
 
 #include <gtest/gtest.h>
 

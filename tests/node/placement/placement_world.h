@@ -15,7 +15,7 @@
 
 #include "consensus/decree.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/control/catalogs.h"
+#include "server/node/control/state/catalogs.h"
 #include "server/node/placement/placement_port.h"
 #include "tests/node/replica/host_cluster.h"
 #include "tests/support/mem_disk.h"

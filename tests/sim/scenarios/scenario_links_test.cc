@@ -1,5 +1,5 @@
 // One link is broken for good, and everybody has a majority: leaders stay, and two of them that
-// need each other cannot speak. What they ask goes round (server/node/control/relay.h).
+// need each other cannot speak. What they ask goes round (server/node/control/placement/relay.h).
 #include <algorithm>
 
 #include "server/node/common/node_rpc.h"

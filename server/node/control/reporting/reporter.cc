@@ -1,0 +1,213 @@
+#include "server/node/control/reporting/reporter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/period.h"
+#include "server/node/control/startup/boot.h"
+
+namespace decree::node {
+namespace {
+
+std::vector<LimitUsage> HighestUsage(const std::vector<ReplicaReport>& replicas) {
+  std::vector<LimitUsage> highest(kShardLimits.size());
+  for (const ReplicaReport& replica : replicas) {
+    for (std::size_t i = 0; i < highest.size(); ++i) {
+      const std::uint32_t percent = replica.limits.at(i);
+      if (percent > highest[i].percent) highest[i] = {replica.key.shard, percent};
+    }
+  }
+  return highest;
+}
+
+}  // namespace
+
+struct Reporter::Collection {
+  NodeReport report;
+  HostTimes times;
+  std::vector<VitalsMeter::WorkerSample> workers;
+  std::size_t missing = 0;
+  std::function<void(NodeReport&&)> submit;
+};
+
+void Reporter::Start() {
+  for (const auto& worker : node_->workers) surveys_[worker.get()];
+  old_clients_.Load();
+  Tick(node_->control_executor().Now());
+}
+
+void Reporter::Tick(Instant due) {
+  if (node_->stopping) return;
+  Collect(due);
+  Executor& executor = node_->control_executor();
+  const Duration every = node_->config.report_every;
+  // Rates measured over much less than a period would be mostly noise.
+  const Instant next = NextPeriod(executor.Now() + every / 2, every);
+  executor.RunAt(next, scope_.Guard([this, next] { Tick(next); }));
+}
+
+void Reporter::Collect(Instant due) {
+  auto collection = std::make_shared<Collection>();
+  collection->missing = node_->workers.size();
+  collection->workers.resize(node_->workers.size());
+  collection->submit = scope_.Guard([this](NodeReport&& report) { Submit(std::move(report)); });
+  collection->report.node = DescribeNode(*node_, catalogs_, node_->node());
+  collection->report.admin_http = node_->config.advertise_admin_http;
+  collection->report.guarded = node_->config.guarded;
+  collection->report.split = {static_cast<std::uint32_t>(node_->workers.size()),
+                              old_clients_.Recent()};
+  for (const store::Disk* disk : node_->disks) {
+    const store::DiskSpace space = disk->space();
+    const bool full = space.pressure >= store::SpacePressure::kFull;  // see FindFullDisks
+    const std::uint64_t used = full ? space.capacity_bytes : space.used_bytes;
+    collection->report.disks.push_back(
+        {disk->incarnation(), space.capacity_bytes, used, catalogs_.Failed(*disk)});
+  }
+  node_->PostToWorkers([this, collection, due](Worker& worker) {
+    const Instant now = worker.executor().Now();
+    const auto is_it = [&](const auto& other) { return other.get() == &worker; };
+    const auto index = std::ranges::find_if(node_->workers, is_it) - node_->workers.begin();
+    collection->workers[index] = {now, now - due, worker.executor().BusyTime()};
+    auto replicas = std::make_shared<ReplicaSurvey::Changes>(surveys_.at(&worker).Take(worker));
+    auto times = std::make_shared<HostTimes>(worker.TakeTimes());
+    node_->control_executor().Post([this, collection, replicas, times] {
+      MergeReplicas(replicas_, replicas->changed, replicas->removed);
+      collection->times.Merge(*times);
+      if (--collection->missing > 0) return;
+      collection->report.replicas = replicas_;
+      collection->report.limits = HighestUsage(replicas_);
+      times_.Merge(collection->times);
+      figures_ = Sum(collection->report);
+      collection->report.latencies = MeasureLatencies();
+      collection->report.vitals = MeasureVitals(*collection);
+      collection->submit(std::move(collection->report));
+    });
+  });
+}
+
+NodeFigures Reporter::Sum(const NodeReport& report) const {
+  NodeFigures sum;
+  for (const ReplicaReport& replica : report.replicas) {
+    ++sum.replicas;
+    sum.leaders += replica.leader;
+    sum.behind += replica.behind;
+    sum.bytes += replica.bytes;
+    sum.remembered.sessions += replica.remembered.sessions;
+    sum.remembered.session_bytes += replica.remembered.session_bytes;
+    sum.remembered.idempotency_bytes += replica.remembered.idempotency_bytes;
+  }
+  for (std::size_t i = 0; i < report.disks.size(); ++i) {
+    const DiskReport& disk = report.disks[i];
+    const store::Disk* known = node_->disks[i];
+    const store::DiskSpace space = known->space();
+    sum.disks.push_back({known->path(), space.capacity_bytes, space.used_bytes,
+                         node_->move_gates.at(known).taken(), disk.failed, known->counts(),
+                         space.pressure >= store::SpacePressure::kFull, space.reserved_bytes});
+    sum.move_share = std::min(sum.move_share, sum.disks.back().counts.background_share);
+  }
+  sum.limits = report.limits;
+  sum.times = times_;
+  sum.peers = node_->transport->Figures();
+  return sum;
+}
+
+NodeLatencies Reporter::MeasureLatencies() {
+  NodeLatencies latencies;
+  for (const auto& [peer, round_trip] : clocks_.RoundTrips()) {
+    latencies.peers.push_back({peer, static_cast<std::uint64_t>(round_trip / 1us)});
+  }
+  for (std::size_t i = 0; i < figures_.disks.size(); ++i) {
+    const DiskFigures& disk = figures_.disks[i];
+    const Incarnation id = node_->disks[i]->incarnation();
+    const Duration sync = slow_disks_[id].Observe(node_->control_executor().Now(), disk.counts);
+    if (sync == Duration{} || disk.failed) {
+      warned_disks_.erase(id);
+      continue;
+    }
+    latencies.slow_disks.push_back({id, static_cast<std::uint64_t>(sync / 1ms)});
+    if (!warned_disks_.insert(id).second) continue;
+    node_->Log(LogLevel::kWarn, "disk " + disk.path + " is slow: a sync takes " +
+                                    std::to_string(sync / 1ms) + " ms");
+  }
+  return latencies;
+}
+
+rebalance::NodeVitals Reporter::MeasureVitals(const Collection& collection) {
+  auto vitals = vitals_.Measure(figures_, collection.workers, node_->control_executor().Now());
+  for (std::size_t i = 0; i < figures_.disks.size(); ++i) {
+    const DiskFigures& disk = figures_.disks[i];
+    vitals.disks[node_->disks[i]->incarnation()] = {disk.counts.max_replicas, disk.reserved_bytes};
+    if (vitals.load())
+      node_->disks[i]->OnWorkerLoad(std::ranges::max(vitals.busy_percents) / 100.0);
+  }
+  return vitals;
+}
+
+void Reporter::Submit(NodeReport&& report) {
+  if (node_->stopping) return;
+  std::uint64_t applied = 0;
+  for (const ReplicaReport& replica : report.replicas) applied += replica.applied.value;
+  restores_.Tick(applied);
+  report.map_version = node_->map_version;
+  report.tokens = tokens_.version();
+  if (node_->format_level < TraitsOf(Method::kReportChanges).since_level) {
+    return Send(Method::kReport, Encode(report), [this](const auto& answer) { OnAnswer(answer); });
+  }
+  if (!encoder_) encoder_.emplace(node_->control_executor().RandomWord());
+  SendChanges(encoder_->Next(std::move(report)));
+}
+
+void Reporter::SendChanges(const ReportChanges& changes) {
+  const FormatLevel level = node_->format_level;
+  std::string body = level >= kFormatLevel3 ? Encode(ToLevel3(changes, level)) : Encode(changes);
+  Send(Method::kReportChanges, std::move(body),
+       [this, whole = changes.base == 0](const RpcResponse& response) {
+         const bool missed = response.code == Errc::kConflict && !whole && !node_->stopping;
+         missed ? SendChanges(encoder_->Whole()) : OnAnswer(response);
+       });
+}
+
+void Reporter::Send(Method method, std::string body, RpcReply reply) {
+  const auto timeout = static_cast<std::uint64_t>(node_->config.report_every / milliseconds(1));
+  link_.Call({method, kPlacementShard, timeout, std::move(body)}, Repeat::kUnanswered,
+             std::move(reply));
+}
+
+void Reporter::OnAnswer(const RpcResponse& response) {
+  if (response.code == Errc::kLocked) return on_duplicate_(response.detail);
+  if (node_->stopping) return;
+  constexpr unsigned kUnansweredUntilOutdated = 3;  // more than an election takes
+  unanswered_ = response.code == Errc::kOk ? 0 : unanswered_ + 1;
+  if (unanswered_ == kUnansweredUntilOutdated && !cluster_space_.shortage.full_disks.empty()) {
+    Publish({cluster_space_.shortage, cluster_space_.silent_nodes, /*outdated=*/true});
+  }
+  if (response.code != Errc::kOk) return;
+  Result<ReportAnswer> answer = DecodeResponse<Method::kReport>(response);
+  if (answer && answer->map) maps_.Offer(std::move(*answer->map));
+  if (!answer) return;
+  if (answer->removed) return OnRemoved();
+  if (answer->tokens) tokens_.Offer(std::move(*answer->tokens));
+  heard_ = true;
+  node_->follower_reads = *answer->follower_reads;
+  for (auto& [disk, gate] : node_->move_gates) gate.SetRate(answer->move_rate_bytes_per_s);
+  for (const NodeId node : answer->silent) node_->WakeSleepersOf(node);
+  const Result<SpaceShortage> shortage = Decode<SpaceShortage>(response.detail);
+  Publish({shortage ? *shortage : SpaceShortage{}, answer->silent});
+}
+
+void Reporter::Publish(const ClusterSpace& space) {
+  if (std::exchange(cluster_space_, space) == space) return;
+  node_->PostToWorkers([space](Worker& worker) { worker.space_gate().SetClusterSpace(space); });
+}
+
+// Its copies live on elsewhere, and nobody counts on what it would still take.
+void Reporter::OnRemoved() {
+  if (node_->stopping || std::exchange(removed_, true) || !node_->config.on_removed) return;
+  node_->serving = false;
+  node_->config.on_removed("node " + ToString(node_->node()) +
+                               " was removed from its cluster; to join as a new node, start it "
+                               "with an empty data directory",
+                           /*before_start=*/!heard_);
+}
+
+}  // namespace decree::node
