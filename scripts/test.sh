@@ -115,7 +115,7 @@ case $mode in
       build release build quick_tests
       set -- -LE '^(ci|packaging|slow)$' "$@"
     fi
-    step "40 fresh simulator seeds" "10 s" run_seeds 40
+    step "40 fresh simulator seeds" "10 s" run_seeds 40 --summary
     step "tests" "4 min" run_tests build 15 "$@"
     ;;
   compat)
@@ -137,7 +137,7 @@ case $mode in
   release)  # debian_test needs the network and root.
     packages --quick --packaging
     build release build
-    step "300 fresh simulator seeds" "1 min" run_seeds 300
+    step "300 fresh simulator seeds" "1 min" run_seeds 300 --summary
     step "tests" "12 min" run_tests build 100 -E '^debian_test$' "$@"
     ;;
   asan | tsan | asan-share | tsan-share)

@@ -76,6 +76,11 @@ class CommandLineTest(unittest.TestCase):
         self.assertIn("fails with 1 of its", out)
         self.assertIn("crash of node", out)
 
+    def test_a_summary_has_no_counters(self):
+        code, out, _ = run("--seeds", "101-101", "--summary")
+        self.assertEqual((code, self.last_line(out)[0]), (0, 1), out)
+        self.assertNotIn("NEVER", out)
+
     def test_a_mark_that_is_never_reached_fails(self):
         code, out, _ = run("--seed", "101", "--faults", "none", "--require-marks")
         self.assertEqual(code, 1, out)

@@ -33,6 +33,7 @@ struct Arguments {
   bool splits = false;
   bool twice = false;
   bool verbose = false;
+  bool summary = false;
   bool small = false;
   bool until_failed = false;
   std::string bug;
@@ -64,6 +65,7 @@ void AddOptions(CLI::App& app, Arguments& arguments) {
   app.add_flag("--twice", arguments.twice, "run every seed twice and compare, not one in fifty");
   app.add_flag("--small", arguments.small, "seconds instead of a minute: such seeds do not count");
   app.add_flag("--verbose", arguments.verbose, "a line for every seed");
+  app.add_flag("--summary", arguments.summary, "print the counters only if a seed fails");
   app.add_flag("--until-failed", arguments.until_failed,
                "end with the first seed that fails; a line for every seed");
   app.add_option("--bug", arguments.bug, "wake this planted bug (a build with DECREE_BUGS=ON)");
@@ -186,7 +188,7 @@ int RunCampaign(const Arguments& arguments, const std::optional<FaultNumbers>& f
   Campaign campaign(std::move(options));
   campaign.Run(next);
   const Totals& totals = campaign.totals();
-  std::printf("\n%s", totals.Table().c_str());
+  if (!arguments.summary || totals.failed() > 0) std::printf("\n%s", totals.Table().c_str());
   const bool marks_missing = arguments.require_marks && !totals.AllMarksReached();
   if (marks_missing) std::printf("a mark was never reached\n");
   const std::string starved = totals.Starved();
