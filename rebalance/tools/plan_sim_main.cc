@@ -4,9 +4,9 @@
 #include <cstdio>
 #include <fstream>
 #include <iostream>
-#include <iterator>
 #include <string>
 
+#include "kv/text/whole_text.h"
 #include "rebalance/placement/display_text.h"
 #include "rebalance/tools/generated_cluster.h"
 #include "rebalance/tools/plan_script.h"
@@ -157,12 +157,13 @@ class Program {
 };
 
 Result<std::string> ReadAll(const std::string& path) {
-  if (path.empty() || path == "-") {
-    return std::string(std::istreambuf_iterator<char>(std::cin), {});
-  }
-  std::ifstream file(path, std::ios::binary);
+  constexpr std::size_t kMaxScriptBytes = std::size_t{256} << 20;
+  const bool piped = path.empty() || path == "-";
+  std::ifstream file;
+  if (!piped) file.open(path, std::ios::binary);
   if (!file) return Error(Errc::kNotFound, "cannot read " + path);
-  return std::string(std::istreambuf_iterator<char>(file), {});
+  text::StreamSource source(piped ? std::cin : file);
+  return text::ReadBytes(source, kMaxScriptBytes);
 }
 
 int Generate(std::uint64_t first, std::uint64_t count, Duration interval, bool each) {

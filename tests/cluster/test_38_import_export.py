@@ -196,3 +196,26 @@ def test_token_new_never_damages_the_auth_file(cluster):
     for token in (first, second):
         saved = _write(cluster, "token", token.decode().replace("\n", "\r\n").encode("utf-16"))
         _ok(cluster, "--token-file", saved, "put", "k", "v")
+
+
+def test_repeated_keys_are_reported_and_a_prefix_separates_tables(cluster):
+    cluster.first(shards=2)
+    table = b"city,year\nOslo,1\nLima,1\nOslo,2\nLima,2\n"
+    path = _write(cluster, "cities.csv", table)
+    columns = ("--key-column", "city", "--value-column", "year")
+    for arguments in ((path, "--dry-run"), (path, "--prefix", "a/"), ("-", "--prefix", "b/")):
+        said = _ok(cluster, "import", *arguments, *columns, stdin=table).stderr.decode()
+        expect(said.count("repeat an earlier key: 2") == 1 and "Oslo' in line 4" in said, said)
+    too_long = cluster.cli("import", path, *columns, "--prefix", "x" * 1021, "--dry-run")
+    expect(too_long.returncode == 1 and b"1025 bytes" in too_long.stderr, too_long)
+    rows = _ok(cluster, "scan").stdout
+    expect(rows == b"a/Lima\t2\na/Oslo\t2\nb/Lima\t2\nb/Oslo\t2\n", rows)
+    expect(b"repeat" not in _ok(cluster, "import", "-", stdin=rows).stderr, "distinct keys")
+
+
+def test_an_oversized_benchmark_report_is_refused(cluster):
+    cluster.first(shards=1)
+    path = _write(cluster, "report.json", b"")
+    os.truncate(path, 2 << 30)
+    done = cluster.cli("bench", "report", path, "--html", cluster.path("report.html"))
+    expect(done.returncode != 0 and b"256 MiB" in done.stderr, done)

@@ -4,8 +4,9 @@
 
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <vector>
+
+#include "kv/text/whole_text.h"
 
 namespace decree::cli {
 namespace {
@@ -34,12 +35,16 @@ std::string PageOf(const json::array& reports) {
 }
 
 Result<json::value> ReadReport(const std::string& file) {
+  constexpr std::size_t kMaxReportBytes = std::size_t{256} << 20;
   std::ifstream in(file, std::ios::binary);
-  std::ostringstream text;
-  text << in.rdbuf();
-  if (!in) return Error(Errc::kIo, "cannot read " + file);
+  text::StreamSource source(in);
+  const Result<std::string> bytes = text::ReadBytes(source, kMaxReportBytes);
+  if (!bytes && bytes.error() == Errc::kTooLarge) {
+    return Error(Errc::kInvalidArgument, file + " is " + bytes.error().detail());
+  }
+  if (!bytes) return Error(Errc::kIo, "cannot read " + file);
   boost::system::error_code bad;
-  json::value report = json::parse(text.str(), bad);
+  json::value report = json::parse(*bytes, bad);
   if (bad || Field(report, "benchmark") == "-") {
     return Error(Errc::kInvalidArgument, file + " is not a JSON report from `decree bench`");
   }

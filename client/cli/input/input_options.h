@@ -24,6 +24,7 @@ struct InputOptions {
   std::string file_name;   // its extension decides only between two valid readings
   std::optional<std::chrono::milliseconds> ttl_unit;  // of a "ttl" that is a bare number
   bool may_be_compressed = true;
+  std::string key_prefix;
 };
 
 }  // namespace decree::cli::input

@@ -10,6 +10,7 @@
 #include "client/cli/input/table_dialect.h"
 #include "client/cli/input/table_header.h"
 #include "client/cli/input/table_source.h"
+#include "kv/api/limits.h"
 
 namespace decree::cli::input {
 namespace {
@@ -94,7 +95,8 @@ bool MayBeExport(const text::Head& head, Encoding encoding, std::string_view con
 
 }  // namespace
 
-RecordReader::RecordReader(text::ByteSource& bytes, const InputOptions& options) {
+RecordReader::RecordReader(text::ByteSource& bytes, const InputOptions& options)
+    : key_prefix_(options.key_prefix) {
   state_.status = Open(bytes, options);
 }
 
@@ -133,7 +135,17 @@ Status RecordReader::Open(text::ByteSource& bytes, const InputOptions& options) 
 std::optional<Result<Record>> RecordReader::Next() {
   if (!source_) return std::nullopt;
   auto record = source_->Next();
-  if (!record) source_.reset();
+  if (!record) {
+    source_.reset();
+    if (const auto warning = repeats_.Warning()) state_.notes.Warn(*warning);
+  } else if (*record) {
+    const std::string& key = (*record)->key.insert(0, key_prefix_);
+    if (!key_prefix_.empty() && key.size() > kMaxKeyBytes) {
+      return Error(Errc::kTooLarge, "with --prefix, the key has " + std::to_string(key.size()) +
+                                        " bytes; the limit is " + std::to_string(kMaxKeyBytes));
+    }
+    repeats_.Add(key, unit(), position());
+  }
   return record;
 }
 

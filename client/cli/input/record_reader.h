@@ -10,6 +10,7 @@
 #include "client/cli/input/gzip_source.h"
 #include "client/cli/input/input_options.h"
 #include "client/cli/input/record_source.h"
+#include "client/cli/input/repeated_keys.h"
 #include "kv/text/text_reader.h"
 
 namespace decree::cli::input {
@@ -42,6 +43,8 @@ class RecordReader {
   Status Open(text::ByteSource& bytes, const InputOptions& options);
   std::uint64_t text_offset() const { return lines_ ? lines_->offset() : 0; }
 
+  const std::string key_prefix_;
+  RepeatedKeys repeats_;
   ReadState state_;
   std::optional<GzipSource> gzip_;
   std::optional<text::TextReader> lines_;
