@@ -21,6 +21,11 @@ constexpr int kTimeoutsPerRecord = 4;  // for all its tries
 
 std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * kVersionsPerMs; }
 
+Error AnotherWriter() {
+  return {Errc::kPreconditionFailed,
+          "cannot restore: another restore is running, or a client has written to the cluster"};
+}
+
 class RestoreRun {
  public:
   RestoreRun(const RestoreRequest& request, const Backup& backup, Client& db, std::uint32_t shards)
@@ -29,7 +34,8 @@ class RestoreRun {
         backup_(backup),
         shards_(shards),
         timeout_(request.timeout),
-        time_(ClusterTime::Ask(db, timeout_)) {
+        time_(ClusterTime::Ask(db, timeout_)),
+        claimed_(request.resume) {
     for (const BackupShard& shard : backup.manifest().shards) {
       lasting_.Add(shard.lasting);
       expiring_.Add(shard.expiring);
@@ -57,6 +63,7 @@ class RestoreRun {
     return static_cast<std::uint32_t>(backup_.manifest().shards.size());
   }
   Status Visited(bool expiring, const Visit& visit) const;
+  Status Claim(const Record& first);
   Status Write(const char* name, bool expiring);
   Result<RecordTotals> ReadShard(std::uint32_t shard) const;
   Result<RecordTotals> ReadCluster() const;
@@ -70,6 +77,7 @@ class RestoreRun {
   const std::uint32_t shards_;  // of the cluster
   const std::chrono::milliseconds timeout_;
   const ClusterTime time_;
+  bool claimed_;  // no other restore of this backup can begin to write
   RecordTotals lasting_;
   RecordTotals expiring_;
   std::uint64_t written_ = 0;
@@ -187,26 +195,47 @@ Status RestoreRun::RemoveExpiring() {
   return {};
 }
 
+// Restores that start together all find the cluster empty. Only the one that creates the first key
+// goes on, because a slower one would overwrite what the application writes after the restore.
+Status RestoreRun::Claim(const Record& first) {
+  WriteOptions options;
+  options.timeout = kTimeoutsPerRecord * timeout_;
+  if (first.expires_at_ms != 0) options.ttl = std::max(RemainingTtl(first, time_), milliseconds(1));
+  const auto put = db_.PutIfAbsent(first.key, first.value, options);
+  if (!put) return put.error() == Errc::kPreconditionFailed ? AnotherWriter() : put.error();
+  claimed_ = true;
+  ++written_;
+  return {};
+}
+
 Status RestoreRun::Write(const char* name, bool expiring) {
   const std::uint64_t total = (expiring ? expiring_ : lasting_).records;
   progress_({name, 0, total, false, 0});
   Importer importer(db_, shards_, kWritesAtOnce, kTimeoutsPerRecord * timeout_);
+  const std::uint64_t written_before = written_;
   std::uint64_t read = 0;
+  Status claim;
   Status visited = Visited(expiring, [&](const BackupRecord& record) {
-    if (importer.failed() > 0) return;
+    if (!claim || importer.failed() > 0) return;
     if (++read % 64 == 0) progress_({name, read, total, false, read});
     if (expiring && record.expires_at_ms <= time_.NowMs()) {
       ++expired_;
       return;
     }
     const auto expiry = static_cast<std::int64_t>(record.expires_at_ms);
-    importer.Put(read, {std::string(record.key), std::string(record.value), expiry}, time_);
+    Record copy{std::string(record.key), std::string(record.value), expiry};
+    if (claimed_) {
+      importer.Put(read, std::move(copy), time_);
+    } else {
+      claim = Claim(copy);
+    }
   });
   importer.Drain();
   if (!visited) return visited;
+  if (!claim) return claim;
   if (Status written = importer.first_failure(); !written) return written;
   written_ += importer.written();
-  progress_({name, total, total, true, importer.written()});
+  progress_({name, total, total, true, written_ - written_before});
   return {};
 }
 
@@ -245,6 +274,7 @@ Status RestoreRun::CompareLasting() {
   const auto found = ReadCluster();
   if (!found) return found.error();
   if (*found == lasting_) return {};
+  if (!claimed_) return AnotherWriter();
   return Error(Errc::kConflict,
                "the restored data differs from the backup: the cluster has " +
                    std::to_string(found->records) + " records with digest " + found->Digest() +
@@ -264,7 +294,6 @@ Status RestoreRun::CompareExpiring() {
 }
 
 Status RunAll(RestoreRun& run, bool resume) {
-  if (Status whole = run.Verify(); !whole) return whole;
   if (resume) {
     if (Status ours = run.ExpectOnlyItsRecords(); !ours) return ours;
     if (Status removed = run.RemoveExpiring(); !removed) return removed;
@@ -290,6 +319,11 @@ Result<RestoreReport> Restore(const RestoreRequest& request, const Backup& backu
   const auto shards = db.ShardCount({request.timeout});
   if (!shards) return shards.error();
   RestoreRun run(request, backup, db, *shards);
+  if (Status whole = run.Verify(); !whole) return whole.error();
+  // Verifying can take long enough for another restore to finish.
+  if (const Status empty = CheckRestoreTarget(request, db); !empty) {
+    return empty.error() == Errc::kPreconditionFailed ? AnotherWriter() : empty.error();
+  }
   if (const Status done = RunAll(run, request.resume); !done) return done.error();
   return run.Report();
 }

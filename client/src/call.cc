@@ -4,6 +4,7 @@
 
 #include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
+#include "kv/base/hex.h"
 
 namespace decree::detail {
 namespace {
@@ -296,7 +297,25 @@ Value ValueOf(ReadResult row) {
   return value;
 }
 
-Result<Value> ToValue(OperationResult result) {
+// Escaped and shortened, because errors end up in logs.
+Error KeyNotFound(std::string_view key) {
+  constexpr std::size_t kShownBytes = 100;
+  std::string detail;
+  detail.reserve(kShownBytes);
+  detail += "key '";
+  for (const char& c : key.substr(0, kShownBytes)) {
+    if (c >= ' ' && c <= '~') {
+      detail += c;
+    } else {
+      detail.append("\\x").append(ToHex(std::string_view(&c, 1)));
+    }
+  }
+  detail += key.size() > kShownBytes ? "...' does not exist" : "' does not exist";
+  return {Errc::kNotFound, std::move(detail)};
+}
+
+Result<Value> ToValue(std::string_view key, OperationResult result) {
+  if (result.code == Errc::kNotFound) return KeyNotFound(key);
   if (result.code != Errc::kOk) return ToError(result);
   return ValueOf(std::move(result.read));
 }

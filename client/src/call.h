@@ -28,7 +28,8 @@ void ExplainCondition(std::optional<ConditionKind> kind, OperationResult& result
 Error ToError(const OperationResult& result);
 std::optional<std::chrono::system_clock::time_point> ExpiryOf(WallMs expires_at_ms);
 Value ValueOf(ReadResult row);
-Result<Value> ToValue(OperationResult result);
+Error KeyNotFound(std::string_view key);
+Result<Value> ToValue(std::string_view key, OperationResult result);
 Result<Version> ToVersion(OperationResult result);
 Result<bool> ToRemoved(OperationResult result);
 Result<std::vector<Version>> ToVersions(OperationResult result);

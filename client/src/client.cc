@@ -105,7 +105,7 @@ void Start(const StatePtr& state, std::uint64_t call, Result<Operation> operatio
     return Refuse<T>(state, std::move(done), NoTimeLeft());
   }
   if (operation->timeout == Duration::zero()) operation->timeout = state->timeout;
-  auto answer = [done = std::move(done), convert,
+  auto answer = [done = std::move(done), convert = std::move(convert),
                  conditions = SentConditions(*operation)](OperationResult&& result) {
     if (result.code == Errc::kPreconditionFailed) {
       ExplainCondition(conditions.FailedIn(result), result);
@@ -178,7 +178,8 @@ void StartMany(const StatePtr& state, std::uint64_t call, std::chrono::milliseco
 }  // namespace
 
 void Launch(const StatePtr& state, std::uint64_t call, GetCall get, Done<Value> done) {
-  Start(state, call, MakeGet(std::move(get)), std::move(done), ToValue);
+  auto convert = [key = get.key](OperationResult&& got) { return ToValue(key, std::move(got)); };
+  Start(state, call, MakeGet(std::move(get)), std::move(done), std::move(convert));
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, PutCall put, Done<Version> done) {

@@ -18,8 +18,8 @@ bool MayReadHere(const ClientBackend& backend, const ReadOptions& options) {
 
 bool IsValidKey(std::string_view key) { return !key.empty() && key.size() <= kMaxKeyBytes; }
 
-Result<Value> ValueOrNotFound(ReadResult&& row) {
-  if (row.version == 0) return Errc::kNotFound;
+Result<Value> ValueOrNotFound(std::string_view key, ReadResult&& row) {
+  if (row.version == 0) return KeyNotFound(key);
   return ValueOf(std::move(row));
 }
 
@@ -31,7 +31,7 @@ std::optional<Result<Value>> GetHere(ClientBackend& backend, std::string_view ke
   ReadResult row;
   const bool stale = ConsistencyOf(options) == Consistency::kStale;
   if (stale ? !backend.ReadStaleHere(key, row) : !backend.ReadHere(key, row)) return std::nullopt;
-  return ValueOrNotFound(std::move(row));
+  return ValueOrNotFound(key, std::move(row));
 }
 
 std::optional<ScanPage> ScanHere(ClientBackend& backend, const ScanOptions& options,
@@ -81,8 +81,10 @@ std::vector<Result<Value>> MultiGetHereOr(ClientBackend& backend, std::vector<st
   std::vector<Result<Value>> values;
   values.reserve(rows.size());
   std::size_t next = 0;
-  for (std::optional<ReadResult>& row : rows) {
-    values.push_back(row ? ValueOrNotFound(*std::move(row)) : std::move(requested.at(next++)));
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    std::optional<ReadResult>& row = rows[i];
+    values.push_back(row ? ValueOrNotFound(keys[i], *std::move(row))
+                         : std::move(requested.at(next++)));
   }
   return values;
 }

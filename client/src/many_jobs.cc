@@ -70,7 +70,7 @@ std::vector<KeyGroup> MultiGetJob::Take(const KeyGroup& group, OperationResult r
   for (std::size_t i = 0; i < rows.size(); ++i) {
     Result<Value>& into = results_[group.places[i]];
     if (rows[i].version == 0) {
-      into = Errc::kNotFound;
+      into = KeyNotFound(keys_[group.places[i]]);
     } else {
       into = ValueOf(std::move(rows[i]));
     }

@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "client/src/call.h"
 #include "decree/client.h"
 #include "kv/api/limits.h"
 #include "kv/routing/key_scan.h"
@@ -58,7 +59,7 @@ txn::RangeCheck CheckOfRows(const KeyRange& range, const std::vector<Row>& store
 Result<Value> Transaction::Get(std::string_view key) {
   if (const auto written = writes_.find(key); written != writes_.end()) {
     const std::optional<std::string>& value = written->second.value;
-    if (!value) return Errc::kNotFound;
+    if (!value) return detail::KeyNotFound(key);
     return Value{*value, Version{}, std::nullopt};
   }
   if (!reads_.contains(key) && read_status_) {
@@ -66,7 +67,7 @@ Result<Value> Transaction::Get(std::string_view key) {
   }
   const auto read = reads_.find(key);
   if (read == reads_.end()) return read_status_.error();
-  if (read->second.version == Version{}) return Errc::kNotFound;
+  if (read->second.version == Version{}) return detail::KeyNotFound(key);
   return read->second;
 }
 
@@ -191,8 +192,8 @@ std::chrono::milliseconds Transaction::TimeLeft() const {
 // A request gives up shortly before its deadline if it expects no answer in time.
 bool Transaction::RanOutOfTime(const Error& error) const {
   constexpr std::chrono::milliseconds kMargin{100};
-  const bool transient = IsRetryable(error.code()) || MaybeApplied(error.code());
-  return error == Errc::kDeadlineExceeded || (transient && TimeLeft() < kMargin);
+  // More time helps a slow function or a wait for locks, but not a shard that does not answer.
+  return error == Errc::kDeadlineExceeded || (error == Errc::kBusy && TimeLeft() < kMargin);
 }
 
 // One operation per key: a write carries the condition of its own read.

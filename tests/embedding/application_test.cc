@@ -172,6 +172,36 @@ TEST_F(ApplicationTest, BacksUpASplitStoreAndRestoresItWithoutASocket) {
   EXPECT_TRUE(Get("b").expires_at);
 }
 
+TEST_F(ApplicationTest, OnlyOneOfSeveralRestoresWrites) {
+  for (int i = 0; i < 20; ++i) Put(std::to_string(i), std::chrono::hours(1));
+  for (const std::string name : {"expiring", "mixed"}) {
+    node_->Backup(dir_.Sub("backup-" + name)).value();
+    const auto target = Open(name);
+    const auto restore = [&] { return target->Restore(dir_.Sub("backup-" + name)); };
+    std::vector<std::future<Status>> restores(3);
+    for (auto& one : restores) one = std::async(std::launch::async, restore);
+    std::map<Errc, int> codes;
+    for (auto& one : restores) ++codes[one.get().error().code()];
+    EXPECT_EQ(codes, (std::map<Errc, int>{{Errc::kOk, 1}, {Errc::kPreconditionFailed, 2}}));
+    const ScanOptions all{.read = {kTimeout}};
+    EXPECT_EQ(target->client().Count(all).value(), db_.Count(all).value());
+    Put("lasting");
+  }
+}
+
+TEST_F(ApplicationTest, EveryKindOfGetNamesAnAbsentKey) {
+  const std::string expected = "key 'nope' does not exist";
+  EXPECT_EQ(db_.Get("nope", {kTimeout}).error().detail(), expected);
+  EXPECT_EQ(db_.MultiGet({"nope"}, {kTimeout}).at(0).error().detail(), expected);
+  const auto answer = std::make_shared<std::promise<Error>>();
+  auto error = answer->get_future();
+  db_.AsyncGet("nope", {kTimeout}, [answer](const auto& got) { answer->set_value(got.error()); });
+  EXPECT_EQ(error.get().detail(), expected);
+  const auto function = [](Transaction& txn) -> Status { return txn.Get("nope").error(); };
+  EXPECT_EQ(db_.Transact(function, {kTimeout}).error().detail(), expected);
+  EXPECT_EQ(db_.Get("a\n\xff", {kTimeout}).error().detail(), "key 'a\\x0a\\xff' does not exist");
+}
+
 TEST_F(ApplicationTest, AMemberOpensAloneButIsNotReady) {
   auto founder = Open("founder", {.listen = "127.0.0.1:0"});
   auto member = Open("member", {.listen = "127.0.0.1:0",
@@ -179,6 +209,10 @@ TEST_F(ApplicationTest, AMemberOpensAloneButIsNotReady) {
   member->WaitReady(kTimeout).value();
   founder.reset();
   EXPECT_EQ(member->WaitReady(std::chrono::milliseconds(200)).error(), Errc::kUnavailable);
+  const auto read = [](Transaction& txn) -> Status { return txn.Get("k").error(); };
+  const Error no_quorum = member->client().Transact(read).error();
+  EXPECT_EQ(no_quorum, Errc::kUnavailable);
+  EXPECT_THAT(no_quorum.detail(), testing::Not(testing::HasSubstr("raise")));
   member.reset();
   EXPECT_THAT(Open("member")->WaitReady(kTimeout).error().detail(), testing::HasSubstr("listen"));
 }

@@ -163,7 +163,7 @@ class Node {
   // or that of an interrupted backup to resume; otherwise kPreconditionFailed.
   Status Backup(const std::string& directory);
   // Verifies a backup and restores it, as `decree restore` does. Nothing else may write meanwhile.
-  // kPreconditionFailed: the cluster is not empty, or the backup is partial.
+  // kPreconditionFailed: the cluster is not empty, another restore runs, or the backup is partial.
   Status Restore(const std::string& directory, RestoreOptions options = {});
 
   // This node's number in its cluster, from 1.
