@@ -34,8 +34,8 @@ phase $total "packages" "1 min the first time"
 scripts/install-deps.sh --demo
 phase_done
 
-phase $total "release build of decreed and decree" "4 min on 2 cores the first time"
-configure_and_build release build -DDECREE_TESTS=OFF -DDECREE_BENCH=OFF decreed decree
+phase $total "release build" "4 min on 2 cores the first time"
+configure_and_build release build -DDECREE_TESTS=OFF -DDECREE_BENCH=OFF decree_installable
 phase_done
 
 phase $total "input" "5 s"

@@ -97,3 +97,11 @@ if(TARGET decree)
   install(FILES ${words}/_decree DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions
     COMPONENT decree_tools)
 endif()
+
+# Everything that `cmake --install` needs, without tests, benchmarks and examples.
+add_custom_target(decree_installable)
+foreach(target decree_client_shared decree_client decree_node decree_c decreed decree_words)
+  if(TARGET ${target})
+    add_dependencies(decree_installable ${target})
+  endif()
+endforeach()
