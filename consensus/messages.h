@@ -1,5 +1,4 @@
-// The messages of one shard's replicas. Plain structs; docs/consensus.md maps each to handler and
-// rule.
+// The messages of one shard's replicas. Plain structs; docs/internals/consensus.md has the rules.
 #pragma once
 
 #include <cstdint>

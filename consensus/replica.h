@@ -1,6 +1,7 @@
-// One replica of one shard: Multi-Paxos with epochs, learners and Seal (docs/consensus.md). Pure:
-// an event in, an Output out. No clock, no thread, no I/O; randomness from a seed. Copyable and
-// hashable, so that a model checker can branch on it. ShardHost is its only caller.
+// One replica of one shard: Multi-Paxos with epochs, learners and Seal
+// (docs/internals/consensus.md). Pure: an event in, an Output out. No clock, no thread, no I/O;
+// randomness from a seed. Copyable and hashable, so that a model checker can branch on it.
+// ShardHost is its only caller.
 //
 // The host calls one event function, then takes the output before the next event.
 #pragma once
@@ -19,10 +20,10 @@ struct Options {
   Duration heartbeat = 50ms;
   Duration election_min = 250ms;  // randomised per attempt in [min, max]
   Duration election_max = 500ms;
-  // Leases (docs/consensus.md says what they assume of clocks). Off: this replica asks for none and
-  // grants none. `lease` counts all the same: a restarted replica promises nothing before it is
-  // over, as it may have granted one in its life before. A lease not shorter than election_min is
-  // not used.
+  // Leases (docs/internals/consensus.md says what they assume of clocks). Off: this replica asks
+  // for none and grants none. `lease` counts all the same: a restarted replica promises nothing
+  // before it is over, as it may have granted one in its life before. A lease not shorter than
+  // election_min is not used.
   bool leases = true;
   Duration lease = 200ms;
   std::uint32_t lease_drift_ppm = 10'000;  // rho: by how much two clocks' rates may differ

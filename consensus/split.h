@@ -1,5 +1,5 @@
-// The decree that forks a shard's log (docs/splitting.md). Its twins, which were learners until
-// then, go on as the upper half. All other members go on as the lower half.
+// The decree that forks a shard's log (docs/internals/splits.md). Its twins, which were learners
+// until then, go on as the upper half. All other members go on as the lower half.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // A fence in every shard, which pauses batches across shards while a backup freezes the shards (T11
-// in docs/transactions.md). Blocking.
+// in docs/internals/transactions.md). Blocking.
 #pragma once
 
 #include <chrono>

@@ -117,7 +117,8 @@ struct BasicCommand {
 using Command = BasicCommand<std::string>;
 using CommandView = BasicCommand<std::string_view>;
 
-// What a CommandBatch decree carries. The replicated clock: never falls, see docs/consensus.md.
+// What a CommandBatch decree carries. The replicated clock: never falls, see
+// docs/internals/consensus.md.
 template <class Bytes>
 struct BasicCommandBatch {
   WallMs time_ms = 0;

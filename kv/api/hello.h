@@ -11,7 +11,7 @@
 namespace decree {
 
 // The versions of all other frames that this program speaks; when to raise which:
-// docs/storage-formats.md, "An upgrade node by node".
+// docs/internals/storage-formats.md, "An upgrade node by node".
 inline constexpr std::uint64_t kNewestProtocol = 5;
 inline constexpr std::uint64_t kOldestProtocol = 1;
 

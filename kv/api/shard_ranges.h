@@ -1,5 +1,5 @@
 // Which shard owns which hashes. The shards that a store began with are its roots. Every other id
-// stands for one split, so the set of ids says everything (docs/splitting.md).
+// stands for one split, so the set of ids says everything (docs/internals/splits.md).
 #pragma once
 
 #include <bitset>

@@ -1,5 +1,5 @@
-// The messages of transactions across shards (docs/transactions.md). Every one is answered with a
-// CommandResult. They are stored in logs and rows, and need format level 2.
+// The messages of transactions across shards (docs/internals/transactions.md). Every one is
+// answered with a CommandResult. They are stored in logs and rows, and need format level 2.
 #pragma once
 
 #include <algorithm>

@@ -7,7 +7,7 @@
 // Unsigned integers are LEB128 varints, signed ones zigzag varints; strings and sequences carry
 // their length, arrays of bytes do not; optionals and variants a tag. Decoding never reads outside
 // its input, never trusts a length before it is checked against what is left, and refuses trailing
-// bytes and enums out of range.
+// bytes and enums out of range. A double takes 8 bytes, and a map is a sequence of pairs.
 #pragma once
 
 #include <array>

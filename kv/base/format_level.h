@@ -1,5 +1,5 @@
 // A cluster's format level says which stored formats and messages its nodes may produce
-// (docs/storage-formats.md, "Format levels").
+// (docs/internals/storage-formats.md, "Format levels").
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ inline constexpr FormatLevel kFormatLevel3 = 3;
 // A move can limit the rate at which its shard is written. Compaction removes the keys that a split
 // gave away, and a shard's limits grow with its hash range.
 inline constexpr FormatLevel kFormatLevel4 = 4;
-// What release 0.5.0 adds; docs/storage-formats.md lists it.
+// What release 0.5.0 adds; docs/internals/storage-formats.md lists it.
 inline constexpr FormatLevel kFormatLevel5 = 5;
 inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel5;
 

@@ -1,4 +1,4 @@
-// The hashes that a shard owns, and how shard ids follow from splits (docs/splitting.md).
+// The hashes that a shard owns, and how shard ids follow from splits (docs/internals/splits.md).
 #pragma once
 
 #include <bit>

@@ -17,7 +17,7 @@ bool TakesKey(OperationKind kind) {
 }
 
 // Everything that decides what the write does, and nothing of how it gets there. Nodes of several
-// versions must agree on it (docs/storage-formats.md).
+// versions must agree on it (docs/internals/storage-formats.md).
 std::uint64_t Fingerprint(const Operation& operation) {
   std::string asked;
   Writer writer(asked);

@@ -1,6 +1,6 @@
 // The apply hash: a chain over the row writes of all slots since a shard reached format level 3.
 // Replicas with equal hashes at a slot have made the same writes, so a move can compare them
-// without reading a row. docs/storage-formats.md, "The apply hash", defines it.
+// without reading a row. docs/internals/storage-formats.md, "The apply hash", defines it.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // The forms of a shard's rows: one place that knows how keys and values of each kind are laid out
-// (docs/storage-formats.md). Numbers inside keys are big endian, so that bytewise order is numeric
-// order.
+// (docs/internals/storage-formats.md). Numbers inside keys are big endian, so that bytewise order
+// is numeric order.
 //
 //   "mclock"                   MachineFacts::clock_offset_ms, unless it is 0
 //   "mhash"                    MachineFacts::apply_hash, once it has begun

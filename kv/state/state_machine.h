@@ -2,10 +2,10 @@
 // that digests can be compared. The applied slot, the configuration, the session table and the data
 // change in one row batch.
 //
-// Row space (docs/storage-formats.md, kv_rows.h): "m" + name: the machine's own facts; "d" + key:
-// data; "e" + expiry + key: which data expires when; "s" + client: sessions; "r" + client +
-// sequence: their results; "i" + name and "x" + expiry + name: the answers of commands with an
-// idempotency key; "h"
+// Row space (docs/internals/storage-formats.md, kv_rows.h): "m" + name: the machine's own facts;
+// "d" + key: data; "e" + expiry + key: which data expires when; "s" + client: sessions; "r" +
+// client + sequence: their results; "i" + name and "x" + expiry + name: the answers of commands
+// with an idempotency key; "h"
 // + version: the history for watchers (history.h).
 #pragma once
 

@@ -1,6 +1,7 @@
 // The log of one disk, shared by every replica on it. One writer, one fdatasync for whatever all
 // shards queued meanwhile. Two implementations with one contract (tests/store conformance suite):
-// FileLog (shard_log.h) and MemLog (mem_disk.h). docs/storage-formats.md describes the files.
+// FileLog (shard_log.h) and MemLog (mem_disk.h). docs/internals/storage-formats.md describes the
+// files.
 #pragma once
 
 #include <functional>

@@ -1,7 +1,7 @@
-// The bytes of a log segment (docs/storage-formats.md, "Log segments"): a header, then records. A
-// record is valid only at its own place in its own life of the segment, because its checksum is
-// seeded with the segment's salt, its sequence and the record's offset: a recycled segment never
-// replays an old life.
+// The bytes of a log segment (docs/internals/storage-formats.md, "Log segments"): a header, then
+// records. A record is valid only at its own place in its own life of the segment, because its
+// checksum is seeded with the segment's salt, its sequence and the record's offset: a recycled
+// segment never replays an old life.
 #pragma once
 
 #include <cstdint>

@@ -20,8 +20,8 @@ struct RecoveredLog {
 
 // A torn tail is cut (only records whose write never finished), and the bytes behind it become
 // zeros. Everything else that is wrong is kCorruption, naming the file and the offset: see
-// docs/storage-formats.md, "Torn or corrupt". What is handed out is durable, whoever wrote it last.
-// An empty directory becomes a log only if `create` is set.
+// docs/internals/storage-formats.md, "Torn or corrupt". What is handed out is durable, whoever
+// wrote it last. An empty directory becomes a log only if `create` is set.
 Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create);
 
 }  // namespace decree::store

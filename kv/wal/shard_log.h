@@ -1,7 +1,8 @@
 // The log of a real disk: segments in one directory, one fdatasync for whatever all shards queued
 // meanwhile, by a writer thread or, while the disk is quick, by whoever appended and has nothing
-// else to do. Batches form from what is waiting, never by a timer. docs/storage-formats.md
-// describes the files and says what recovery accepts, cuts and refuses.
+// else to do. Batches form from what is waiting, never by a timer.
+// docs/internals/storage-formats.md describes the files and says what recovery accepts, cuts and
+// refuses.
 #pragma once
 
 #include <atomic>

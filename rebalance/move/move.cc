@@ -124,7 +124,7 @@ Action Situation::Advance(Stage stage, std::string why) const {
   return action;
 }
 
-// The thirteen steps of a Seal (docs/consensus.md), one stage after the other.
+// The thirteen steps of a Seal (docs/internals/consensus.md), one stage after the other.
 Action Situation::Next() const {
   switch (move_.stage) {
     case Stage::kActivate:

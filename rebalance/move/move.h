@@ -1,7 +1,7 @@
 // What to do next for a move, given its record and what its replicas say of themselves. Pure and
 // idempotent: asked again in the same situation it gives the same answer, so a new placement leader
-// resumes where the old one was. docs/rebalancing.md has the table of stages with precondition, end
-// and error edge.
+// resumes where the old one was. docs/internals/moves.md has the table of stages with precondition,
+// end and error edge.
 #pragma once
 
 #include <cstdint>

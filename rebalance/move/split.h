@@ -1,5 +1,5 @@
 // NextAction for a split. It has the stages of a move, with twins in place of the target, and no
-// source to clean up (docs/splitting.md).
+// source to clean up (docs/internals/splits.md).
 #pragma once
 
 #include "rebalance/move/move.h"

@@ -44,7 +44,7 @@ inline constexpr std::uint32_t kMinDiskHighPercent = 10;
 
 // What a move that has ended came to: "12.3 MiB in 4.1 s, writes waited 3 ms".
 std::string Account(const MoveRecord& move);
-// True if a move may go from its present stage to `next` (docs/rebalancing.md has the table).
+// True if a move may go from its present stage to `next` (docs/internals/moves.md has the table).
 bool IsLegalSuccessor(const MoveRecord& move, Stage next);
 // Where a decree stands in the audit log: a slot may hold several commands.
 using DecreeKey = std::pair<std::uint64_t, std::uint32_t>;  // slot, position among its commands

@@ -1,4 +1,4 @@
-// Moves: one a shard at a time, made for an epoch, through the stages of docs/rebalancing.md.
+// Moves: one a shard at a time, made for an epoch, through the stages of docs/internals/moves.md.
 #include <algorithm>
 
 #include "kv/base/bug.h"

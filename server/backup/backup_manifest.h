@@ -1,4 +1,4 @@
-// The manifest of a backup as text (docs/storage-formats.md), and where things lie in its
+// The manifest of a backup as text (docs/internals/storage-formats.md), and where things lie in its
 // directory.
 #pragma once
 

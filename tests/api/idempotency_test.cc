@@ -59,7 +59,8 @@ TEST(IdempotencyKeyTest, WhatIsAskedIsValueConditionAndTimeToLiveAndNotHowLongTo
   EXPECT_NE(asked(Keyed(BatchOfOne("1"))), asked(Keyed(BatchOfOne("2"))));
 }
 
-// Nodes of different versions compute the same (docs/storage-formats.md): this one must not change.
+// Nodes of different versions compute the same (docs/internals/storage-formats.md): this one must
+// not change.
 TEST(IdempotencyKeyTest, TheTokenIsWrittenInStone) {
   const OnceToken token = TokenOf(Keyed(PutOperation("a", "v"))).value();
   EXPECT_EQ(token.name_high, 0x2342c9f74212e124u);

@@ -1,5 +1,5 @@
 """Speaks to a node as another node of its cluster would, to say late what was said long ago. The
-formats are those of docs/storage-formats.md."""
+formats are those of docs/internals/storage-formats.md."""
 import contextlib
 import ctypes
 import socket

@@ -28,7 +28,8 @@ inline constexpr char kFifthRelease[] = DECREE_TESTDATA "/formats/v5";
 inline constexpr char kAdvice[] =
     "\nDisks hold these bytes, and nodes and clients of that release send them. Do not record them"
     "\nanew to make this pass: give the changed format a new version, keep a reader of the old one,"
-    "\nand record the new form in a folder of its own (docs/storage-formats.md, \"Versions\")."
+    "\nand record the new form in a folder of its own (docs/internals/storage-formats.md, "
+    "\"Versions\")."
     "\nOnly what no release has written yet may change: DECREE_REWRITE_GOLDEN=1 records it.\n";
 // Rows are more than a file.
 inline constexpr char kUpgradeAdvice[] =

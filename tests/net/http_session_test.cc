@@ -20,7 +20,7 @@ class HttpSessionTest : public HttpTest {
     return Ask("PUT", "/v1/kv/a?sequence=1&session=" + id, fields);
   }
 
-  // Computed from the description in docs/storage-formats.md.
+  // Computed from the description in docs/internals/storage-formats.md.
   const std::string id_ = "00000000000003840123456789abcdef01234567b54276b8";
   const std::uint64_t client_ = 0x5620c27ec2183355;
   const std::string batch_ = R"({"ops":[{"op":"put","key":"a","value":"1"}]})";

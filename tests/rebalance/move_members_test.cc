@@ -1,5 +1,5 @@
 // Who has a vote after a move, and moves that take a copy away and bring none
-// (docs/rebalancing.md).
+// (docs/internals/moves.md).
 #include <gtest/gtest.h>
 
 #include "move_fixture.h"

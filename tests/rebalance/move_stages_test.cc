@@ -1,4 +1,4 @@
-// NextAction, stage by stage: what is done in which situation (docs/rebalancing.md).
+// NextAction, stage by stage: what is done in which situation (docs/internals/moves.md).
 #include <gtest/gtest.h>
 
 #include "move_fixture.h"

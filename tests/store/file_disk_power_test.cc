@@ -1,6 +1,6 @@
 // A disk whose process is killed, or whose power goes, at any call to the system: while it is
-// furnished, and while rows are replaced (docs/storage-formats.md, "A data directory", "Replacing
-// rows").
+// furnished, and while rows are replaced (docs/internals/storage-formats.md, "A data directory",
+// "Replacing rows").
 #include <errno.h>
 #include <gtest/gtest.h>
 

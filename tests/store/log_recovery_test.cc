@@ -1,4 +1,4 @@
-// What FileLog accepts, cuts and refuses when it opens (docs/storage-formats.md, "Torn or
+// What FileLog accepts, cuts and refuses when it opens (docs/internals/storage-formats.md, "Torn or
 // corrupt").
 #include <gtest/gtest.h>
 

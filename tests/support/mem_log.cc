@@ -206,7 +206,7 @@ std::size_t MemLog::unsynced() const {
 }
 
 // Reading stops at the first record that is torn, and only the last write can be concerned: what
-// survives of it is a prefix (docs/storage-formats.md, "Torn or corrupt").
+// survives of it is a prefix (docs/internals/storage-formats.md, "Torn or corrupt").
 void MemLog::LosePower(std::size_t records) {
   std::vector<Queued> survivors;
   {

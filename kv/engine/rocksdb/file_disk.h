@@ -4,7 +4,7 @@
 //   DIR/LOCK            held while open
 //   DIR/IDENTITY        format version, incarnation
 //   DIR/RESERVE         allocated space for when the disk is full
-//   DIR/log/            segments (docs/storage-formats.md)
+//   DIR/log/            segments (docs/internals/storage-formats.md)
 //   DIR/meta/           facts (RocksDB, synced)
 //   DIR/rows/S-R/       rows of shard S, replica R (RocksDB, WAL off)
 //   DIR/staging/        emptied at start-up

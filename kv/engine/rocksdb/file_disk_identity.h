@@ -1,5 +1,5 @@
-// Who a data directory is, and that only one process has it (docs/storage-formats.md, "A data
-// directory").
+// Who a data directory is, and that only one process has it (docs/internals/storage-formats.md, "A
+// data directory").
 #pragma once
 
 #include <memory>

@@ -1,5 +1,6 @@
 // The directories of the replicas' rows: how they are opened, replaced and removed so that a crash
-// at any step leaves the old rows or the new ones (docs/storage-formats.md, "Replacing rows").
+// at any step leaves the old rows or the new ones (docs/internals/storage-formats.md, "Replacing
+// rows").
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
-// Large rows are stored in blob files, which compactions do not rewrite (docs/storage-formats.md,
-// "Blob files").
+// Large rows are stored in blob files, which compactions do not rewrite
+// (docs/internals/storage-formats.md, "Blob files").
 #pragma once
 
 #include <rocksdb/db.h>

@@ -1,6 +1,6 @@
 // Backups as directories of files: what `decree backup` writes and `decree restore` reads. No
 // cluster is needed to look into one, and nothing here talks to one. Their form stands in
-// docs/storage-formats.md.
+// docs/internals/storage-formats.md.
 //
 //   auto backup = decree::Backup::Open("/backups/monday");
 //   for (const decree::BackupShard& shard : backup->manifest().shards) {

@@ -1,5 +1,5 @@
-// The wall-clock time on which a majority of the nodes agrees (docs/consensus.md, "Time").
-// A value: ClockMonitor builds it from samples, and each worker reads its own copy.
+// The wall-clock time on which a majority of the nodes agrees (docs/internals/consensus.md,
+// "Time"). A value: ClockMonitor builds it from samples, and each worker reads its own copy.
 #pragma once
 
 #include <cstddef>

@@ -126,8 +126,8 @@ void ReplicaManager::Destroy(const DestroyReplica& destroy, RpcReply&& reply) {
 }
 
 void ReplicaManager::OnBuried(const DestroyReplica& destroy, Catalog* home, RpcReply reply) {
-  // A replica on a directory that is out counts as gone (docs/rebalancing.md, clean_up). Should a
-  // restart bring the directory back, the replica comes with it, sealed out, until it is reported
+  // A replica on a directory that is out counts as gone (docs/internals/moves.md, clean_up). Should
+  // a restart bring the directory back, the replica comes with it, sealed out, until it is reported
   // and destroyed.
   HostWatch* watch = home || catalogs_.AllWork() ? node_->config.watch : nullptr;
   if (watch) watch->Buried(destroy.key);

@@ -1,5 +1,5 @@
-// The evidence that a data directory was replaced by an older copy of itself (docs/consensus.md,
-// "Restored disks"). Pure.
+// The evidence that a data directory was replaced by an older copy of itself
+// (docs/internals/consensus.md, "Restored disks"). Pure.
 //
 // A disk stores a stamp that advances at every start and while its node applies slots. A stamp is
 // durable before a peer hears of it, so no crash can make a disk forget one that a peer knows.

@@ -1,6 +1,6 @@
-// A reference model of the transaction protocol (docs/transactions.md), built from the commands and
-// results in the logs of all shards. It finds a broken rule when the step is applied, whether or
-// not a client ever sees the effect.
+// A reference model of the transaction protocol (docs/internals/transactions.md), built from the
+// commands and results in the logs of all shards. It finds a broken rule when the step is applied,
+// whether or not a client ever sees the effect.
 #pragma once
 
 #include <cstdint>

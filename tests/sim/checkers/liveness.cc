@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::int64_t kElectionTimeouts = 20;
 // What a move may need: a stall is noticed, the rollback itself is found stuck and let go of, or a
-// node is found dead; each within that stall or a few suspect windows (docs/rebalancing.md). No
+// node is found dead; each within that stall or a few suspect windows (docs/internals/moves.md). No
 // operator leaves moves at a few KiB a second meanwhile.
 constexpr const char* kSettings = "{\"move_stall_s\":5,\"move_rate_bytes_per_s\":67108864}";
 constexpr Nanos kMovesEnd = 90 * kSeconds;

@@ -243,7 +243,7 @@ ClusterOptions WithAnnouncements(ClusterOptions options, std::uint64_t seed) {
 }
 
 // Leases may be on at some machines only, and change when one is started again, as they do while
-// an operator turns them on or off (docs/consensus.md, A5).
+// an operator turns them on or off (docs/internals/consensus.md, A5).
 ClusterOptions WithMixedLeases(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x6c6561736573);
   options.mixed_leases = options.consensus.leases && random.Chance(0.15);

@@ -44,8 +44,8 @@ std::size_t WeightOf(Fault fault) {
   return fault == Fault::kDiskMove || fault == Fault::kCrash ? 2 : 1;
 }
 
-// Jumps are beyond what leases assume (docs/consensus.md, A2); another speed, as far as it is
-// drawn, is not.
+// Jumps are beyond what leases assume (docs/internals/consensus.md, A2); another speed, as far as
+// it is drawn, is not.
 bool BreaksLeases(Fault fault) { return fault == Fault::kSuspend; }
 
 // Kinds that came later are drawn apart, so that a seed without them is what it was before.

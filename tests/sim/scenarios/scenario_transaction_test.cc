@@ -1,4 +1,4 @@
-// Transactions across shards (docs/transactions.md) with whole nodes.
+// Transactions across shards (docs/internals/transactions.md) with whole nodes.
 #include <algorithm>
 #include <array>
 #include <numeric>

@@ -356,7 +356,7 @@ class FileSimDisk : public SimDisk {
   }
   void FailLogForSpace() override {}
   // Not the last write: what a killed process wrote last cannot be told from a torn write, when
-  // it is damaged (docs/storage-formats.md).
+  // it is damaged (docs/internals/storage-formats.md).
   void DamageLog() override {
     works_ = false;
     fs_->Rot("/log/", SimFs::Where::kNotInLastWrite);

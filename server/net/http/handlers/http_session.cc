@@ -110,7 +110,7 @@ HttpResponse HttpSessions::Expired(const OperationResult& result) const {
   return response;
 }
 
-// Nodes of all releases must agree on it (docs/storage-formats.md).
+// Nodes of all releases must agree on it (docs/internals/storage-formats.md).
 TokenHash HttpSessions::HashOf(std::string_view unchecked_id) const {
   return HashToken(ClusterName(node_.cluster()).append(ToHex(token_)).append(unchecked_id));
 }

@@ -4,7 +4,7 @@
 // neither finish nor roll back until the link is mended.
 //
 // A call that was given up may still be carried out later, as on a slow connection: what goes
-// through here does no harm then (docs/rebalancing.md). Worker 0 only.
+// through here does no harm then (docs/internals/moves.md). Worker 0 only.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// The leader's side of replicated time (docs/consensus.md, "Time").
+// The leader's side of replicated time (docs/internals/consensus.md, "Time").
 //
 // Replicated time runs with the monotonic clock, so that no step of a wall clock changes how long
 // anything lives. Its distance from the cluster's wall-clock time is the clock offset, which the

@@ -1,4 +1,5 @@
-// The leader's side of watch time, by which a watch resumes (docs/consensus.md, "Watch time").
+// The leader's side of watch time, by which a watch resumes (docs/internals/consensus.md, "Watch
+// time").
 //
 // An idle leader tells watchers that no later event will be stamped before some time, and writes
 // nothing for that. It keeps this promise through the floor in its own batches. All other leaders
