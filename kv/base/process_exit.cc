@@ -1,6 +1,7 @@
 #include "kv/base/process_exit.h"
 
 #include <pthread.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -91,7 +92,7 @@ void ResumeThreads(ExitState& state) {
     ~Trigger() { PauseThreads(); }
   };
   ProcessExitState();
-  if (::gettid() != ::getpid()) return;
+  if (::syscall(SYS_gettid) != ::getpid()) return;  // gettid() needs glibc 2.30
   thread_local const Trigger trigger;
 }
 

@@ -161,6 +161,9 @@ void AddBackupCommand(CLI::App& app, Context& context) {
       "Back up a running cluster to a directory, or verify a backup.\n"
       "The backup holds each transaction whole or not at all. It includes TTLs.");
   backup->require_subcommand(0, 1);
+  // First, because CLI11 2.7 refuses a positional whose name the parent command already has.
+  auto* verify = backup->add_subcommand("verify", "Read a whole backup and verify its digests.");
+  verify->add_option("DIR", args->verified, "Backup directory.")->required();
   auto* directory =
       backup->add_option("DIR", args->options.directory,
                          "A new directory, or that of an interrupted backup to resume.");
@@ -176,8 +179,6 @@ void AddBackupCommand(CLI::App& app, Context& context) {
   backup->add_flag("--partial", args->partial,
                    "If shards have lost their quorum, save what their surviving replicas hold, "
                    "and list the shards that are missing or may be old.");
-  auto* verify = backup->add_subcommand("verify", "Read a whole backup and verify its digests.");
-  verify->add_option("DIR", args->verified, "Backup directory.")->required();
   backup->callback([&context, args, directory, verify] {
     if (!verify->parsed() && directory->count() == 0) throw CLI::RequiredError("DIR");
     context.run = [args, verifies = verify->parsed()](Context& c) {
