@@ -7,10 +7,9 @@ import re
 
 from certificates import Authority
 from harness import expect, http_call, wait_until
-from test_7_readme import (ROOT, Shell, commands_of, commands_within, follow_getting_started,
-                           manual, output_of, section_of)
+from manual_shell import (ROOT, Shell, commands_of, commands_within, follow_getting_started, manual,
+                          output_of, section_of)
 
-GUIDE = manual("cli")  # test_27_scripts checks its table of JSON fields.
 PAGES = ("getting-started", "http-api", "cli", "import-export", "configuration", "errors",
          "deployment", "operations", "upgrades", "backup-and-recovery", "monitoring", "security",
          "transactions", "cpp")

@@ -2,56 +2,14 @@
 import glob
 import json
 import os
-import random
 import re
 import signal
-import subprocess
 import time
 
-from harness import die_with_parent, expect, wait_until
+from backups import MIB, filled_cluster, records_in, restore_backup, start_backup, take_backup
+from harness import expect, wait_until
 from load import Load, kv
-from records import expect_all_read_back, write_json_lines
-
-MIB = 1 << 20
-
-
-def _records(count, size):
-    """What cannot be compressed, so that a backup takes its time."""
-    rng = random.Random(1)
-    return {f"kept/{i}": rng.randbytes(size // 2).hex() for i in range(count)}
-
-
-def _filled(cluster, records):
-    path = cluster.path("records.jsonl")
-    write_json_lines(records, path)
-    done = cluster.cli("--timeout", "60s", "import", path)
-    expect(done.returncode == 0, f"import: {done.stderr!r}")
-
-
-def _start_backup(cluster, directory, arrived="shard-*"):
-    """In the background; returns once files of these shards arrive, if any are named."""
-    endpoints = ",".join(f"127.0.0.1:{n.rpc}" for n in cluster.live())
-    process = subprocess.Popen(
-        [cluster.program("decree"), "--endpoints", endpoints, "-o", "json", "backup", directory],
-        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-        preexec_fn=die_with_parent)
-    if arrived:
-        wait_until("files arrive", lambda: glob.glob(f"{directory}/{arrived}/*.sst"), 60, 0.02)
-    return process
-
-
-def _backup(cluster, directory, *flags):
-    done = cluster.cli("-o", "json", "backup", directory, *flags)
-    expect(done.returncode == 0, f"backup: {done.returncode} {done.stderr!r}")
-    return json.loads(done.stdout)
-
-
-def _restore(cluster, directory, shards, *flags):
-    """Into a new cluster of one node, which is returned."""
-    node = cluster.new_node("--shards", str(shards)).start()
-    done = cluster.cli("restore", directory, *flags, node=node, seconds=120)
-    expect(done.returncode == 0, f"restore: {done.returncode} {done.stderr!r}")
-    return node
+from records import expect_all_read_back
 
 
 def _export(cluster, node):
@@ -64,9 +22,9 @@ def _export(cluster, node):
 
 
 def test_a_shard_may_move_and_a_node_die_meanwhile(cluster):
-    records = _records(400, 8 << 10)  # 0.4 MiB a shard
+    records = records_in(400, 8 << 10)  # 0.4 MiB a shard
     nodes = list(cluster.of(3, 8))
-    _filled(cluster, records)
+    filled_cluster(cluster, records)
     cluster.live()[0].set(rebalance="off", repair="off", move_rate_bytes_per_s=MIB // 4)
     cluster.join()
     time.sleep(1)  # every node asks for the settings twice a second, as in test_10_moves
@@ -74,7 +32,7 @@ def test_a_shard_may_move_and_a_node_die_meanwhile(cluster):
     with Load(cluster) as load:
         wait_until("some writes", lambda: load.acknowledged > 100, 20)
         before = {key: values for key, values in load.possible.items() if len(values) == 1}
-        backup = _start_backup(cluster, directory)
+        backup = start_backup(cluster, directory)
         body = json.dumps({"shard": 7, "from": nodes[0].id, "to": cluster.nodes[3].id}).encode()
         moved = nodes[0].call("POST", "/v1/admin/moves", body)
         expect(moved.status == 202, f"a move is accepted: {moved}")
@@ -88,7 +46,7 @@ def test_a_shard_may_move_and_a_node_die_meanwhile(cluster):
     load.expect_no_failures()
     expect(json.loads(out)["records"] >= len(records) + len(before), f"{out!r}")
     expect(cluster.cli("backup", "verify", directory).returncode == 0, "it is whole")
-    restored = _restore(cluster, directory, 2)
+    restored = restore_backup(cluster, directory, 2)
     expect_all_read_back(restored, records)
     for key in before:  # a later value may have got in, but the key was acknowledged before
         expect(restored.call("GET", kv(key)).status == 200, f"{key} is missing")
@@ -97,18 +55,18 @@ def test_a_shard_may_move_and_a_node_die_meanwhile(cluster):
 def test_the_next_one_shares_files_and_comes_back_as_it_was(cluster):
     cluster.of(3, 8)
     node = cluster.nodes[0]
-    _filled(cluster, _records(400, 8 << 10))
+    filled_cluster(cluster, records_in(400, 8 << 10))
     node.call("PUT", kv("lasts/an hour") + "?ttl=1h", b"ticking")
     node.call("PUT", "/v1/kv/bytes%2F%00%FF", b"\0\xff")
-    first = _backup(cluster, cluster.path("backups/first"))
-    second = _backup(cluster, cluster.path("backups/second"))
+    first = take_backup(cluster, cluster.path("backups/first"))
+    second = take_backup(cluster, cluster.path("backups/second"))
     expect(second["base"] == cluster.path("backups/first"), f"{second}")
     expect(second["records"] == first["records"] == 402, f"{first} {second}")
     expect(second["bytes_read"] < second["bytes"] / 10, f"nothing changed: {second}")
     again = cluster.cli("backup", cluster.path("backups/second"))
     expect(again.returncode == 4, f"nothing is written over: {again}")
 
-    restored = _restore(cluster, cluster.path("backups/second"), 32)
+    restored = restore_backup(cluster, cluster.path("backups/second"), 32)
     expect(_export(cluster, restored) == _export(cluster, node), "the same records")
     ends = [int(n.call("GET", kv("lasts/an hour")).headers["Decree-Expires-At"])
             for n in (node, restored)]
@@ -125,7 +83,7 @@ def test_the_next_one_shares_files_and_comes_back_as_it_was(cluster):
 def test_a_restore_sets_no_version_and_no_living_cluster_back(cluster):
     node, directory = cluster.first(shards=2), cluster.path("backup")
     tags = [node.call("PUT", kv("k"), value).headers["ETag"] for value in (b"old", b"kept")]
-    _backup(cluster, directory)
+    take_backup(cluster, directory)
     expect(os.stat(directory).st_mode & 0o077 == 0, "it is its owner's alone")
 
     def expect_refused(target, why):
@@ -134,7 +92,7 @@ def test_a_restore_sets_no_version_and_no_living_cluster_back(cluster):
         expect(done.returncode == 4 and _export(cluster, target) == before, f"{why}: {done}")
     expect_refused(node, "the cluster that it is of")
     for key in ("k", "another"):
-        restored = _restore(cluster, directory, 4)
+        restored = restore_backup(cluster, directory, 4)
         tags.append(restored.call("GET", kv("k")).headers["ETag"])
         restored.call("PUT", kv(key), b"newer")
         expect_refused(restored, f"{key} was written since")
@@ -162,13 +120,13 @@ def _expect_a_flipped_byte_is_found(cluster, directory):
 
 def test_one_that_is_broken_off_is_none_and_goes_on(cluster):
     cluster.first(shards=4)
-    _filled(cluster, _records(200, 32 << 10))
+    filled_cluster(cluster, records_in(200, 32 << 10))
     cluster.live()[0].set(move_rate_bytes_per_s=MIB)
     time.sleep(1)  # until the node has asked for it
     directory = cluster.path("backup")
     missing = cluster.cli("backup", "verify", directory)
     expect(missing.returncode == 3, f"there is none: {missing}")
-    backup = _start_backup(cluster, directory)
+    backup = start_backup(cluster, directory)
     backup.send_signal(signal.SIGINT)
     _, error = backup.communicate(timeout=30)
     expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
@@ -176,5 +134,5 @@ def test_one_that_is_broken_off_is_none_and_goes_on(cluster):
         refused = cluster.cli(*command, directory)
         expect(refused.returncode == 1 and b"is incomplete" in refused.stderr, f"{refused}")
     cluster.live()[0].set(move_rate_bytes_per_s=64 * MIB)
-    expect(_backup(cluster, directory)["records"] == 200, "the same command ends it")
+    expect(take_backup(cluster, directory)["records"] == 200, "the same command ends it")
     expect(cluster.cli("backup", "verify", directory).returncode == 0, "it is whole")

@@ -10,24 +10,13 @@ import ssl
 import subprocess
 
 from certificates import Authority
+from credentials import bearer, with_tls, with_tokens
 from harness import die_with_parent, expect, http_call, wait_until
-from test_7_readme import Shell, manual
+from manual_shell import Shell, manual
 
 ROUTES = [("GET", "/v1/kv/k"), ("PUT", "/v1/kv/k"), ("DELETE", "/v1/kv/k"), ("GET", "/v1/kv"),
           ("GET", "/v1/watch"), ("POST", "/v1/batch"), ("GET", "/v1/admin/cluster"),
           ("PATCH", "/v1/admin/settings"), ("GET", "/metrics"), ("GET", "/nowhere")]
-
-
-def with_tls(cluster, count=1):
-    """Nodes with certificates of one CA; harness and `decree` have a client's."""
-    ca = Authority(cluster.path("ca"))
-    ca.issue_to_client("client")
-    cluster.tls, cluster.cli_flags = ca.context("client"), ca.flags("client")
-    for number in range(1, count + 1):
-        ca.issue(f"node{number}")
-        flags = ca.flags(f"node{number}")
-        cluster.first(8, *flags) if number == 1 else cluster.join(*flags)
-    return ca
 
 
 def test_a_cluster_whose_doors_all_have_tls(cluster):
@@ -230,40 +219,19 @@ def test_the_recipe(cluster):
         shell.end()
 
 
-def _with_tokens(cluster):
-    """One node on loopback, and a token of each kind."""
-    tokens = {}
-    auth_file = cluster.path("tokens")
-    for name, flags in {"reader": ["--role", "read"], "writer": ["--role", "write"],
-                        "boss": ["--role", "admin"],
-                        "app": ["--role", "write", "--prefix", "app/"]}.items():
-        done = subprocess.run([cluster.program("decree"), "token", "new", name, *flags,
-                               "--auth-file", auth_file], stdout=subprocess.PIPE, check=True,
-                              stdin=subprocess.DEVNULL, timeout=20)
-        tokens[name] = done.stdout.decode().strip()
-        with open(cluster.path(name + ".token"), "wb") as f:
-            f.write(done.stdout)
-    cluster.first(8, "--auth-file", auth_file)
-    return tokens
-
-
-def _bearer(token):
-    return {"Authorization": f"Bearer {token}"}
-
-
 def test_tokens_at_the_http_door(cluster):
-    tokens = _with_tokens(cluster)
+    tokens = with_tokens(cluster)
     node = cluster.nodes[0]
     for method, target in ROUTES:
-        for headers in ({}, _bearer("guess"), {"Authorization": "Basic Zm9vOmJhcg=="}):
+        for headers in ({}, bearer("guess"), {"Authorization": "Basic Zm9vOmJhcg=="}):
             answer = node.call(method, target, b"{}", headers)
             expect(answer.status in (401, 429), f"{method} {target} {headers}: {answer}")
     expect(node.call("GET", "/livez").status == 200, "/livez stays open")
-    answer = node.call("GET", "/v1/kv/k", headers=_bearer("guess"))
+    answer = node.call("GET", "/v1/kv/k", headers=bearer("guess"))
     expect(answer.status == 429 and "Retry-After" in answer.headers, f"too many: {answer}")
 
     def status(name, method, target, body=b"{}"):
-        return node.call(method, target, body, _bearer(tokens[name])).status
+        return node.call(method, target, body, bearer(tokens[name])).status
 
     expect(status("writer", "PUT", "/v1/kv/other") == 201, "a writer writes")
     expect(status("app", "PUT", "/v1/kv/app%2F1") == 201, "one with a prefix, below it")
@@ -271,14 +239,14 @@ def test_tokens_at_the_http_door(cluster):
     expect(status("reader", "PUT", "/v1/kv/other") == 403, "a reader does not write")
     expect(status("writer", "PATCH", "/v1/admin/settings") == 403, "a writer sets nothing")
     expect(status("boss", "PATCH", "/v1/admin/settings") == 200, "an admin does")
-    page = node.call("GET", "/v1/kv", headers=_bearer(tokens["app"])).json()
+    page = node.call("GET", "/v1/kv", headers=bearer(tokens["app"])).json()
     expect([item["key"] for item in page["items"]] == ["app/1"], f"all that it sees: {page}")
     log = node.log(1 << 20)
     expect(not any(token in log for token in tokens.values()), "no token is in the log")
 
 
 def test_tokens_at_the_native_door(cluster):
-    tokens = _with_tokens(cluster)
+    tokens = with_tokens(cluster)
     refused = cluster.cli("get", "k").stderr
     expect(b"error: unauthorized" in refused and b"--token-file" in refused,
            f"without a token nothing is read, and it says what is missing: {refused}")
@@ -349,17 +317,17 @@ def test_a_debug_bundle_behind_tls_and_tokens(cluster):
 
 
 def test_a_token_is_taken_back(cluster):
-    tokens = _with_tokens(cluster)
+    tokens = with_tokens(cluster)
     node = cluster.nodes[0]
-    expect(node.call("GET", "/metrics", headers=_bearer(tokens["reader"])).status == 200, "known")
+    expect(node.call("GET", "/metrics", headers=bearer(tokens["reader"])).status == 200, "known")
     with open(cluster.path("tokens"), encoding="utf-8") as f:
         lines = [line for line in f if not line.startswith("reader ")]
     with open(cluster.path("tokens"), "w", encoding="utf-8") as f:
         f.writelines(lines)
     os.kill(node.process.pid, signal.SIGHUP)
     wait_until("it is unknown", lambda: node.call(
-        "GET", "/metrics", headers=_bearer(tokens["reader"])).status == 401, 10)
-    expect(node.call("GET", "/metrics", headers=_bearer(tokens["boss"])).status == 200, "others")
+        "GET", "/metrics", headers=bearer(tokens["reader"])).status == 401, 10)
+    expect(node.call("GET", "/metrics", headers=bearer(tokens["boss"])).status == 200, "others")
 
 
 class _User:
@@ -384,7 +352,7 @@ class _User:
         expect(b"is revoked" in self._make(flags), "it says what that does")
 
     def status(self, node, method, target, body=b"v"):
-        return http_call(node.http, method, target, body, _bearer(self.token),
+        return http_call(node.http, method, target, body, bearer(self.token),
                          tls=self.ca.context()).status
 
     def command(self, node, *arguments):
@@ -409,7 +377,7 @@ def test_tokens_by_decree(cluster):
     for target in ("/v1/kv/app%2F1", "/v1/admin/tokens"):
         bare = http_call(second.http, "GET", target, tls=ca.context())
         expect(bare.status == 401, f"{target} without a token: {bare}")
-    guess = http_call(second.http, "GET", "/v1/kv/app%2F1", headers=_bearer("guess"),
+    guess = http_call(second.http, "GET", "/v1/kv/app%2F1", headers=bearer("guess"),
                       tls=ca.context())
     expect(guess.status == 401, f"with a guess: {guess}")
 
@@ -433,7 +401,7 @@ def test_a_token_by_decree_is_taken_back(cluster):
                                            timeout=10)
 
     def ask():
-        standing.request("GET", "/v1/kv/none", headers=_bearer(old))
+        standing.request("GET", "/v1/kv/none", headers=bearer(old))
         answer = standing.getresponse()
         answer.read()
         return answer.status

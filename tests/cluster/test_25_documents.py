@@ -4,7 +4,7 @@ import os
 import re
 
 from harness import expect
-from test_7_readme import Shell, commands_of
+from manual_shell import Shell, commands_of
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 

@@ -6,12 +6,12 @@ import signal
 import subprocess
 
 from harness import die_with_parent, expect, http_call, wait_until
-from test_15_guide import GUIDE
+from manual_shell import manual
 
 
 def _documented():
     """The fields of each command, as the table in "Scripts" has them."""
-    with open(GUIDE, encoding="utf-8") as file:
+    with open(manual("cli"), encoding="utf-8") as file:
         section = file.read().partition("\n## Scripts\n")[2].partition("\n## ")[0]
     fields = {}
     for commands, text in re.findall(r"^\| (`.+?) \| (.+) \|$", section, re.MULTILINE):

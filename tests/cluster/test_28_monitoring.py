@@ -8,9 +8,9 @@ import subprocess
 
 import yaml
 
+from credentials import with_tls
 from harness import expect, wait_until
 from load import kv
-from test_24_security import with_tls
 
 PACKAGING = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "server",
                          "packaging")

@@ -1,24 +1,11 @@
 """Data that is on disk only: reads that wait for it, and space that deletes give back."""
 import json
-import os
 import random
-import struct
 from concurrent import futures
-from pathlib import Path
 
-from harness import Skipped, expect, wait_until
+from harness import expect, wait_until
 from load import kv
-
-
-def _table_bytes(node):
-    sizes = []
-    folder = Path(node.folder)
-    for table in [*folder.glob("**/rows/*/*.sst"), *folder.glob("**/rows/*/*.blob")]:
-        try:
-            sizes.append(table.stat().st_size)
-        except FileNotFoundError:  # compacted meanwhile
-            pass
-    return sum(sizes)
+from table_files import table_bytes, with_slow_reads
 
 
 def _call(node, method, key, body=None):
@@ -29,24 +16,7 @@ def _fill(node, keys):
     """Enough to be flushed to a table."""
     for key in keys:
         expect(_call(node, "PUT", key, random.randbytes(1 << 20)).status == 201, "a put failed")
-    wait_until("a table is written", lambda: _table_bytes(node) > 3 << 20, 60)
-
-
-def with_slow_reads(cluster):
-    """Returns the control file of slow_reads.cc, and a function that sets the delay."""
-    library = cluster.program("tests/cluster/libslow_reads.so")
-    if not os.path.exists(library):
-        raise Skipped("a sanitizer's build cannot preload the library that delays reads")
-    control = Path(cluster.path("slow-reads"))
-    control.write_bytes(bytes(16))
-
-    def set_delay(microseconds):
-        with control.open("r+b") as file:
-            file.write(struct.pack("q", microseconds))
-
-    environment = {"LD_PRELOAD": library, "DECREE_SLOW_READS": str(control)}
-    cluster.outfit = lambda node: setattr(node, "environment", environment)
-    return control, set_delay
+    wait_until("a table is written", lambda: table_bytes(node) > 3 << 20, 60)
 
 
 def test_a_hanging_table_read_delays_no_other_shard(cluster):
@@ -96,5 +66,5 @@ def test_deletes_give_their_space_back(cluster):
     _fill(node, keys)
     for key in keys:
         expect(_call(node, "DELETE", key).status == 204, "a delete failed")
-    wait_until("the tables shrink", lambda: _table_bytes(node) < 100_000, 60)
+    wait_until("the tables shrink", lambda: table_bytes(node) < 100_000, 60)
     expect(_call(node, "GET", "kept").body == b"value", "the compaction lost a key")

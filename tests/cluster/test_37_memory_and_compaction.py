@@ -7,8 +7,8 @@ from pathlib import Path
 
 from harness import Skipped, expect, wait_until
 from load import kv
-from test_13_openapi import Judge
-from test_36_large_data import _table_bytes
+from openapi_check import Judge
+from table_files import table_bytes
 
 
 def _call(node, method, target, body=None):
@@ -44,14 +44,14 @@ def test_compact_reclaims_space_on_every_replica(cluster):
     for key in keys:
         _call(first, "PUT", key, b"small")
     cluster.expect_equal_replicas()
-    expect(all(_table_bytes(node) > 1_000_000 for node in cluster.nodes), "nothing to reclaim")
+    expect(all(table_bytes(node) > 1_000_000 for node in cluster.nodes), "nothing to reclaim")
 
     done = cluster.cli("compact", "-o", "json", node=third)
     result = json.loads(done.stdout)
     expect(done.returncode == 0 and result["replicas_done"] == 6, f"{done}")
     expect(result["bytes_before"] > 3_000_000 and result["bytes_after"] < 300_000, f"{result}")
     wait_until("the old tables are deleted",
-               lambda: all(_table_bytes(node) < 100_000 for node in cluster.nodes), 20)
+               lambda: all(table_bytes(node) < 100_000 for node in cluster.nodes), 20)
     expect(_call(second, "GET", keys[0]).body == b"small", "the compaction lost a key")
 
     done = cluster.cli("compact", "--shard", "2")

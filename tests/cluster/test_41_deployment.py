@@ -7,8 +7,8 @@ import subprocess
 import time
 
 from certificates import Authority
+from credentials import with_tls
 from harness import Skipped, expect, wait_until
-from test_24_security import with_tls
 
 
 def _strict(node):

@@ -5,36 +5,13 @@ import json
 import random
 import threading
 
+from batches import KEYS, batch, op, puts, results, scan
+from credentials import bearer, with_tokens
 from harness import expect, wait_until
 from load import kv
-from test_23_watch import Watcher
-from test_24_security import _bearer, _with_tokens
+from watcher import Watcher
 
-KEYS = [f"k/{i:02}" for i in range(12)]
 INT64_MAX = 2**63 - 1
-
-
-def op(kind, key, **fields):
-    return {"op": kind, "key": key, **fields}
-
-
-def puts(value, keys=tuple(KEYS), **fields):
-    return [op("put", key, value=value, **fields) for key in keys]
-
-
-def batch(node, ops, headers=None):
-    body = json.dumps({"ops": ops}).encode()
-    return node.call("POST", "/v1/batch?timeout=20s", body, headers, timeout=30)
-
-
-def results(node, ops, headers=None):
-    answer = batch(node, ops, headers)
-    expect(answer.status == 200, f"{answer}")
-    return answer.json()["results"]
-
-
-def scan(node, query=""):
-    return node.get_json(f"/v1/kv?timeout=20s&{query}")
 
 
 def cli(cluster, *arguments, status=0, stdin=None):
@@ -260,7 +237,7 @@ def test_the_command_line(cluster):
 
 
 def test_tokens_limit_every_operation(cluster):
-    tokens = {name: _bearer(token) for name, token in _with_tokens(cluster).items()}
+    tokens = {name: bearer(token) for name, token in with_tokens(cluster).items()}
     node, own = cluster.nodes[0], ["app/" + key for key in KEYS]
 
     def as_user(name, *arguments, **options):

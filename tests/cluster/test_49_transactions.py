@@ -4,12 +4,12 @@ import os
 import random
 import signal
 
+from backups import MIB, filled_cluster, records_in, restore_backup, start_backup, take_backup
 from bank import Bank, Lists
 from bank_probe import expect_no_transaction_left, prepare
+from credentials import with_tokens
 from harness import expect, wait_until
 from load import keys_of_every_shard, kv
-from test_16_backup import MIB, _backup, _filled, _records, _restore, _start_backup
-from test_24_security import _with_tokens
 
 
 def _addresses(nodes):
@@ -27,7 +27,7 @@ def _await_transfers(bank, more):
 
 
 def _expect_restored_whole(cluster, bank, directory, least_transfers):
-    restored = _restore(cluster, directory, 2)
+    restored = restore_backup(cluster, directory, 2)
     balances, counts = bank.read(restored)
     restored.kill()
     expect(sum(balances) == bank.total, f"{directory} holds {sum(balances)} of {bank.total}")
@@ -69,7 +69,7 @@ def test_a_backup_during_transfers_restores_to_the_total(cluster):
             _await_transfers(bank, 30)
             directory = cluster.path(f"backups/{name}")
             acknowledged[directory] = bank.committed()
-            told = _backup(cluster, directory)
+            told = take_backup(cluster, directory)
             expect(told["whole_transactions"] and told["transactions_paused_ms"] > 0, f"{told}")
         _await_transfers(bank, 30)
     bank.close(node)
@@ -80,17 +80,17 @@ def test_a_backup_during_transfers_restores_to_the_total(cluster):
 
 def test_a_backup_takes_a_new_cut_when_it_resumes_or_a_node_dies(cluster):
     nodes = list(cluster.of(3, 8))
-    _filled(cluster, _records(400, 8 << 10))
+    filled_cluster(cluster, records_in(400, 8 << 10))
     nodes[0].set(rebalance="off", repair="off", move_rate_bytes_per_s=MIB // 4)
     directory = cluster.path("backup")
     with Bank(_addresses(nodes[1:]), threads=3).open(nodes[0]) as bank:
-        backup = _start_backup(cluster, directory)
+        backup = start_backup(cluster, directory)
         backup.send_signal(signal.SIGINT)
         _, error = backup.communicate(timeout=60)
         expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
         _await_transfers(bank, 20)
         acknowledged = bank.committed()
-        backup = _start_backup(cluster, directory, arrived="shard-4")
+        backup = start_backup(cluster, directory, arrived="shard-4")
         nodes[0].kill()  # as the lowest node, it serves every shard that it does not lead
         expect(backup.poll() is None, "the backup was still under way")
         nodes[1].set(move_rate_bytes_per_s=64 * MIB)
@@ -110,7 +110,7 @@ def _backup_waiting_for_a_lock(cluster, lifetime_ms):
 
     def status_of_a_transfer():
         return node.call("POST", "/v1/batch?timeout=1s", transfer.encode()).status
-    backup = _start_backup(cluster, cluster.path("backup"), arrived=None)
+    backup = start_backup(cluster, cluster.path("backup"), arrived=None)
     wait_until("transfers are paused", lambda: status_of_a_transfer() == 429, 30)
     expect(node.call("PUT", kv(keys[1]), b"5").status in (200, 201), "plain writes go on")
     return backup, status_of_a_transfer
@@ -143,7 +143,7 @@ def _backup_as(cluster, role, name):
 
 def test_only_a_backup_that_may_split_a_transaction_warns(cluster):
     cluster.outfit = lambda node: node.flags.extend(["--format-level", "1"])
-    _with_tokens(cluster)
+    with_tokens(cluster)
     for role in ("reader", "writer"):
         told = _backup_as(cluster, role, f"level-1-{role}")
         expect(told == (True, False, False), f"nothing to pause for the {role}: {told}")
@@ -167,7 +167,7 @@ def test_a_frozen_shard_outlives_the_move_of_its_replica(cluster):
             node.call("PUT", kv(f"{{{keys[shard]}}}{part}"), random.Random(part).randbytes(MIB))
     node.call("PUT", kv(keys[7]), b"before")
     directory = cluster.path("backup")
-    backup = _start_backup(cluster, directory)
+    backup = start_backup(cluster, directory)
     backup.send_signal(signal.SIGSTOP)
     node.set(move_rate_bytes_per_s=64 * MIB)
     node.call("PUT", kv(keys[7]), b"after")
@@ -178,5 +178,5 @@ def test_a_frozen_shard_outlives_the_move_of_its_replica(cluster):
     backup.send_signal(signal.SIGCONT)
     _, error = backup.communicate(timeout=120)
     expect(backup.returncode == 0, f"backup: {backup.returncode} {error!r}")
-    restored = _restore(cluster, directory, 2).call("GET", kv(keys[7]))
+    restored = restore_backup(cluster, directory, 2).call("GET", kv(keys[7]))
     expect(restored.body == b"before", f"{restored}")

@@ -6,10 +6,10 @@ import signal
 from concurrent import futures
 from pathlib import Path
 
+from batches import batch, op, results
 from harness import Skipped, expect, wait_until
 from load import kv
-from test_23_watch import Watcher
-from test_48_transactions import batch, op, results
+from watcher import Watcher
 
 
 def test_batches_of_large_gets_stay_within_the_memory_budget(cluster):

@@ -4,9 +4,9 @@ import socket
 import subprocess
 from pathlib import Path
 
+from credentials import with_tls
 from harness import expect, wait_until
 from peer import claim
-from test_24_security import with_tls
 
 
 def _wipe(node):

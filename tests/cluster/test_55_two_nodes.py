@@ -2,7 +2,7 @@
 import subprocess
 
 from harness import expect, wait_until
-from test_52_splits import RECORDS, expect_records, fill, run
+from splits import RECORDS, expect_records, fill, run
 
 
 def two_copies(cluster):

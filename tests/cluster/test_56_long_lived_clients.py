@@ -7,8 +7,8 @@ import subprocess
 from pathlib import Path
 
 from certificates import Authority
+from credentials import with_tls, with_tokens
 from harness import expect, wait_until
-from test_24_security import _with_tokens, with_tls
 
 
 @contextlib.contextmanager
@@ -44,7 +44,7 @@ def test_a_new_ca_and_certificate_are_read_for_the_next_connection(cluster):
 
 
 def test_a_new_token_is_used_on_an_open_connection_and_limits_its_watch(cluster):
-    tokens = _with_tokens(cluster)
+    tokens = with_tokens(cluster)
     node, auth_file = cluster.nodes[0], Path(cluster.path("tokens"))
     cluster.cli_flags = ["--token-file", cluster.path("boss.token")]
     with watching(cluster, "--token-file", cluster.path("reader.token")) as (_, output):

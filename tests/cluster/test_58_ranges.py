@@ -3,21 +3,12 @@ import json
 import time
 from concurrent import futures
 
+from batches import op, results, scan
+from credentials import with_tokens
 from harness import expect, wait_until
-from test_24_security import _with_tokens
-from test_36_large_data import with_slow_reads
-from test_48_transactions import batch, op, results, scan
-from test_52_splits import run, split
-
-
-def check_of(node, query):
-    return {"op": "check_range", "token": scan(node, query + "&range_token=true")["range_token"]}
-
-
-def expect_status(node, ops, status):
-    answer = batch(node, ops)
-    expect(answer.status == status, f"expected {status}: {answer}")
-    return answer.json()
+from range_checks import check_of, expect_status
+from splits import run, split
+from table_files import with_slow_reads
 
 
 def test_a_token_outlives_splits_and_sees_a_change_in_every_shard(cluster):
@@ -79,7 +70,7 @@ def test_a_count_with_a_token_has_a_limit(cluster):
 
 
 def test_a_range_token_grants_no_access(cluster):
-    tokens = _with_tokens(cluster)
+    tokens = with_tokens(cluster)
     node = cluster.nodes[0]
 
     def call(user, method, target, body=None):

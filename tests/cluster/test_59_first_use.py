@@ -5,7 +5,7 @@ import subprocess
 import urllib.request
 
 from harness import expect, http_call
-from test_52_splits import run
+from splits import run
 
 
 def preview(cluster, content, *flags, status=0):

@@ -6,8 +6,8 @@ import signal
 import subprocess
 import time
 
+from credentials import with_tls
 from harness import die_with_parent, expect, wait_until
-from test_24_security import with_tls
 
 BENCH = ("-o", "json", "bench", "rebalance", "--keys", "200")
 

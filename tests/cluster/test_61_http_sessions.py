@@ -5,11 +5,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from http.client import HTTPConnection
 
+from credentials import bearer, with_tokens
 from harness import expect, wait_until
 from load import keys_of_every_shard, kv
 from scenario import ask_leader
-from test_24_security import _bearer, _with_tokens
-from test_52_splits import await_sweeps, split
+from splits import await_sweeps, split
 
 
 def new_session(node, headers=None):
@@ -138,7 +138,7 @@ def test_a_session_needs_no_other_shard(cluster):
 
 
 def test_a_session_belongs_to_its_token(cluster):
-    tokens = {name: _bearer(token) for name, token in _with_tokens(cluster).items()}
+    tokens = {name: bearer(token) for name, token in with_tokens(cluster).items()}
     node = cluster.nodes[0]
     expect(node.call("POST", "/v1/sessions", headers=tokens["reader"]).status == 403, "a reader")
     add = adds(["app/n"])

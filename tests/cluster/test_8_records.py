@@ -6,7 +6,7 @@ from harness import expect, wait_until
 from load import Load, keys_of_every_shard
 from records import (expect_all_read_back, finish_import, sixty_thousand_records, start_import,
                      write_json_lines)
-from test_3_kill import _caught_up, _expect_every_shard_writes
+from recovery import expect_every_shard_writes, has_caught_up
 
 SHARDS = 64
 
@@ -34,9 +34,9 @@ def test_sixty_thousand_records_survive_kills_and_a_fourth_node(cluster):
 
 def _kill_and_return(cluster, victim, keys):
     victim.kill()
-    _expect_every_shard_writes(cluster, keys)
+    expect_every_shard_writes(cluster, keys)
     victim.start()
-    wait_until(f"node {victim.number} has caught up", lambda: _caught_up(cluster, victim), 60)
+    wait_until(f"node {victim.number} has caught up", lambda: has_caught_up(cluster, victim), 60)
 
 
 def _expect_a_fourth_node_fills_up(cluster):

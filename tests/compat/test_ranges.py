@@ -2,9 +2,9 @@
 from typing import Any
 
 import release
+from batches import op, results
 from harness import Skipped, wait_until
-from test_48_transactions import op, results
-from test_58_ranges import check_of, expect_status
+from range_checks import check_of, expect_status
 
 
 def _expect_checked(cluster: Any, check: dict[str, str]) -> None:

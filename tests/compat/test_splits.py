@@ -5,7 +5,7 @@ import release
 from harness import Skipped, expect, wait_until
 from load import Load, keys_of_every_shard, kv
 from release import run_cli
-from test_52_splits import RECORDS, await_sweeps, expect_records, fill, run, split
+from splits import RECORDS, await_sweeps, expect_records, fill, run, split
 
 
 def _old(cluster, *arguments):

@@ -4,9 +4,9 @@ import json
 import threading
 
 import release
+from batches import KEYS, batch, op, puts, results, scan
 from harness import expect, wait_until
 from release import run_cli
-from test_48_transactions import KEYS, batch, op, puts, results, scan
 
 
 def _expect_refused(cluster, old, new, leader):

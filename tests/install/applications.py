@@ -8,7 +8,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from harness import Cluster, expect  # noqa: E402
-from test_52_splits import split  # noqa: E402
+from splits import split  # noqa: E402
 
 
 def _expect_ok(member, command=""):

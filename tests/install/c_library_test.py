@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from install_test import Daemon
+from installed_daemon import Daemon
 
 SOURCE = Path(__file__).resolve().parents[2]
 EXAMPLES = SOURCE / "client/examples/c"

@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from clients import connect, decree, equal, open_sockets, raises
+from credentials import with_tls
 from harness import expect, wait_until
 from mock_proxy import proxy
-from test_24_security import with_tls
 
 
 async def cancelled_at(number, late, coroutine):

@@ -8,10 +8,10 @@ from types import SimpleNamespace
 
 from certificates import Authority
 from clients import connect, decree, equal, fill, keys, raises
+from credentials import with_tls
 from harness import expect, wait_until
 from mock_proxy import losing_answers, proxy
-from test_24_security import with_tls
-from test_52_splits import split
+from splits import split
 
 
 def test_writes_count_once_through_a_move_a_split_and_a_killed_node(cluster):

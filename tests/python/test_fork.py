@@ -11,8 +11,8 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 
 from clients import connect, decree, equal, open_sockets, raises
+from credentials import with_tls
 from harness import wait_until
-from test_24_security import with_tls
 
 inherited = {}
 

@@ -7,8 +7,8 @@ import warnings
 from unittest import mock
 
 from clients import connect, decree, equal, raises, says
+from credentials import with_tls
 from harness import expect
-from test_24_security import with_tls
 
 op = decree.op
 

@@ -162,6 +162,14 @@ def left_undone(tree):
             yield path, line, f"left undone: {text}"
 
 
+def test_imports(tree):
+    """Python tests share code through helper modules, and do not import each other."""
+    for path in tree.paths(".py", under="tests/"):
+        for number, line in enumerate(tree.files[path].splitlines(), 1):
+            if re.match(r"\s*(from (test_\w+|\w+_test) import|import test_)", line):
+                yield path, number, "imports a test module"
+
+
 def dead_files(tree):
     """Every source belongs to a target, every header is included somewhere."""
     lists = "\n".join(tree.files[p] for p in tree.paths("CMakeLists.txt", ".cmake"))
@@ -303,7 +311,7 @@ def planted_bugs(tree):
             yield path, line, f"DECREE_BUG_{name} is not in {source}"
 
 
-ALL = [include_edges, one_way_includes,
+ALL = [include_edges, one_way_includes, test_imports,
        include_form, system_includes, edge_calls, program_calls, function_length,
        file_size, white_space, left_undone, dead_files, tests_mirror, config_is_true, honest_tests,
        links, document_commands, scenarios_have_tests, cmake_options, planted_bugs]

@@ -88,6 +88,7 @@ CASES = [
     (rules.honest_tests, {"tests/a_test.cc": "EXPECT_TRUE(true);\n"}, "cannot fail"),
     (rules.honest_tests, {"tests/a_test.cc": "TEST(A, DISABLED_B) {}\n"}, "does not run"),
     (rules.honest_tests, {"tests/a_test.cc": "std::this_thread::sleep_for(1s);\n"}, "wall clock"),
+    (rules.test_imports, {"tests/a.py": "from test_b import c\n"}, "imports a test module"),
     (rules.links, {"README.md": "[a](gone.md)\n"}, "leads nowhere"),
     (rules.links, {"README.md": "[a](b.md#no)\n", "b.md": "# Yes\n"}, "no such heading"),
     (rules.links, {"README.md": "[a](b.md#yes-it-is)\n", "b.md": "# Yes, it is\n"}, None),

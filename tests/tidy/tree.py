@@ -6,7 +6,7 @@ from fnmatch import fnmatch
 
 import config
 
-_SKIPPED = {".git", ".cache", "__pycache__"}
+_SKIPPED = {".git", ".cache", ".venv", "dist", "__pycache__"}
 CXX = (".h", ".cc")
 TEXT = CXX + (".py", ".sh", ".cmake", ".md", ".txt", ".json", ".toml", ".yaml", ".js", ".css",
               ".html", ".ci/run")

@@ -1,0 +1,49 @@
+"""Fills, backs up and restores a cluster."""
+import glob
+import json
+import random
+import subprocess
+
+from harness import die_with_parent, expect, wait_until
+from records import write_json_lines
+
+MIB = 1 << 20
+
+
+def records_in(count, size):
+    """What cannot be compressed, so that a backup takes its time."""
+    rng = random.Random(1)
+    return {f"kept/{i}": rng.randbytes(size // 2).hex() for i in range(count)}
+
+
+def filled_cluster(cluster, records):
+    path = cluster.path("records.jsonl")
+    write_json_lines(records, path)
+    done = cluster.cli("--timeout", "60s", "import", path)
+    expect(done.returncode == 0, f"import: {done.stderr!r}")
+
+
+def start_backup(cluster, directory, arrived="shard-*"):
+    """In the background; returns once files of these shards arrive, if any are named."""
+    endpoints = ",".join(f"127.0.0.1:{n.rpc}" for n in cluster.live())
+    process = subprocess.Popen(
+        [cluster.program("decree"), "--endpoints", endpoints, "-o", "json", "backup", directory],
+        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+        preexec_fn=die_with_parent)
+    if arrived:
+        wait_until("files arrive", lambda: glob.glob(f"{directory}/{arrived}/*.sst"), 60, 0.02)
+    return process
+
+
+def take_backup(cluster, directory, *flags):
+    done = cluster.cli("-o", "json", "backup", directory, *flags)
+    expect(done.returncode == 0, f"backup: {done.returncode} {done.stderr!r}")
+    return json.loads(done.stdout)
+
+
+def restore_backup(cluster, directory, shards, *flags):
+    """Into a new cluster of one node, which is returned."""
+    node = cluster.new_node("--shards", str(shards)).start()
+    done = cluster.cli("restore", directory, *flags, node=node, seconds=120)
+    expect(done.returncode == 0, f"restore: {done.returncode} {done.stderr!r}")
+    return node
