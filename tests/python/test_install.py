@@ -1,4 +1,4 @@
-"""The package installs offline, and the installed copy runs the code of docs/python.md."""
+"""The package installs offline, and the installed copy runs the code of the manual."""
 import os
 import re
 import shutil
@@ -33,9 +33,15 @@ def install_and_use(cluster, requirement):
     version = re.search(r"project\(decree VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
     for name in ("decree/py.typed", f"decree-{version}.dist-info"):
         expect((site / name).exists(), f"{name} is not installed")
-    code = "".join(re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs/python.md").read_text()))
-    printed = run(site, sys.executable, "-c", re.sub(r":478\d", f":{cluster.first(1).http}", code))
-    equal(printed.splitlines(), re.findall(r"print\(.*  # (.*)", code))
+    [licence] = site.glob("*.dist-info/**/LICENSE")
+    equal(licence.read_text(), (ROOT / "LICENSE").read_text())
+    metadata = (site / f"decree-{version}.dist-info/METADATA").read_text()
+    expect("# Decree for Python" in metadata, metadata)
+    port = cluster.first(1).http
+    for page in ("docs/python.md", "docs/key-design.md", "client/python/README.md"):
+        code = "".join(re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / page).read_text()))
+        printed = run(site, sys.executable, "-c", re.sub(r":478\d", f":{port}", code))
+        equal(printed.splitlines(), re.findall(r"print\(.*  # (.*)", code))
 
 
 def test_from_a_wheel(cluster):

@@ -1,6 +1,11 @@
 """docs/recipes.md shows real code and real output."""
+import builtins
+import dis
+import inspect
 import re
 import shlex
+import subprocess
+import sys
 import textwrap
 
 from harness import expect
@@ -23,6 +28,23 @@ def test_each_snippet_is_in_a_program_that_its_section_links_to(_):
                    for link in re.findall(r"\]\((\S+\.(?:py|js))\)", section)]
         expect(any("\n" + textwrap.indent(snippet, " " * depth) in source
                    for source in sources for depth in range(0, 24, 4)), f"not found:\n{snippet}")
+
+
+def test_each_recipe_defines_every_name_that_it_uses(_):
+    def global_names(code):
+        yield from (step.argval for step in dis.get_instructions(code)
+                    if step.opname in ("LOAD_GLOBAL", "LOAD_NAME"))
+        for inner in filter(inspect.iscode, code.co_consts):
+            yield from global_names(inner)
+
+    preamble, *recipes = blocks(PAGE.read_text(), "python")
+    known = subprocess.check_output([sys.executable, "-Bc", preamble + "print(*globals())"],
+                                    cwd=ROOT / "client/python", text=True).split()
+    for recipe in recipes:
+        code = compile(recipe, "recipe", "exec")
+        own = {step.argval for step in dis.get_instructions(code) if step.opname == "STORE_NAME"}
+        missing = set(global_names(code)) - own - {*known, *dir(builtins)}
+        expect(not missing, f"{missing} in:\n{recipe}")
 
 
 def test_the_commands_print_what_is_shown(cluster):

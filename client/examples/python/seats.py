@@ -15,8 +15,12 @@ def sell(txn: Transaction, show: str, buyer: str) -> bool:
     return True
 
 
+def book(show: str, buyer: str) -> bool:
+    return db.transact(lambda txn: sell(txn, show, buyer))
+
+
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    sold = db.transact(lambda txn: sell(txn, sys.argv[1], sys.argv[2]))
+    sold = book(sys.argv[1], sys.argv[2])
     print("sold" if sold else "sold out")
