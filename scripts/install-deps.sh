@@ -4,6 +4,7 @@
 #   scripts/install-deps.sh [OPTION...]   without options: what every CMake preset needs
 #   --tests       also the programs that any test runs
 #   --demo        only what decreed and decree need
+#   --archive     the same, and what scripts/package.sh needs
 # These install what `cmake --preset release` needs, and:
 #   --release     nothing else
 #   --quick       the programs that scripts/test.sh runs without options
@@ -37,29 +38,37 @@ options=("$@")
 for option in "${options[@]}"; do
   case "$option" in
     --demo) development=() ;;
+    --archive) development=() && packages+=(patchelf) ;;
     --release) ;;
     --compat) packages+=(python3-httpx) ;;
     --quick | --tests)
       packages+=(wrk hey "${node[@]}" zsh iproute2 openssl git nginx etcd-server etcd-client)
       packages+=(chromium chromium-driver python3-selenium)
-      packages+=(python3-httpx python3-pip python3-setuptools python3-wheel)
+      packages+=(python3-httpx python3-pip python3-setuptools python3-wheel python3-venv)
       packages+=(gunicorn python3-uvicorn)
       ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
       packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy "${node[@]}" git)
       ;;
-    --packaging) packages+=(doxygen debootstrap git locales "$promtool") ;;
-    -h | --help) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --packaging) packages+=(doxygen debootstrap git locales patchelf "$promtool") ;;
+    -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "error: unknown option $option; see scripts/install-deps.sh --help" >&2; exit 2 ;;
   esac
 done
 mapfile -t packages < <(printf '%s\n' "${packages[@]}" "${development[@]}" | sort -u)
 
+conda_hint='To build without root, use environment.yml as docs/installation.md shows.'
+if [[ ${#development[@]} -eq 0 && -d ${CONDA_PREFIX:-/nonexistent}/lib/cmake/rocksdb ]]; then
+  echo "Using the packages of the conda environment $CONDA_PREFIX."
+  exit 0
+fi
+
 if [[ $system != "debian 12" && $system != "debian 13" ]]; then
   cat <<EOF
 Packages are installed automatically only on Debian 12 and 13. This system is $system.
-Install these yourself; the build names any that it cannot find:
+$conda_hint
+Or install these yourself; the build names any that it cannot find:
   g++ 12+ or clang 19+, CMake 3.25+, Ninja, pkg-config, Python 3.9+ with PyYAML
   Boost 1.81+ (headers, JSON, URL), RocksDB 7.8 to 11, OpenSSL 3, xxHash, zlib
   spdlog, fmt, CLI11, toml++; optionally ccache, mold and mimalloc
@@ -85,6 +94,7 @@ if [[ $(id -u) -ne 0 ]]; then
   if ! command -v sudo >/dev/null; then
     echo "error: missing packages: ${missing[*]}" >&2
     echo "Run as root: scripts/install-deps.sh $*" >&2
+    echo "$conda_hint" >&2
     exit 1
   fi
   root=(sudo)

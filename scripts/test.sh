@@ -134,11 +134,11 @@ case $mode in
     stage_asan-share "$@"
     stage_tsan-share "$@"
     ;;
-  release)  # debian_test needs the network and root.
+  release)  # debian_test and image_test need the network and root.
     packages --quick --packaging
     build release build
     step "300 fresh simulator seeds" "1 min" run_seeds 300 --summary
-    step "tests" "12 min" run_tests build 100 -E '^debian_test$' "$@"
+    step "tests" "12 min" run_tests build 100 -E '^(debian|image)_test$' "$@"
     ;;
   asan | tsan | asan-share | tsan-share)
     packages --quick --sanitizers

@@ -9,6 +9,7 @@ import unittest
 import yaml
 
 import dockerfile
+from archive_cluster import Cluster, check_compose_cluster, compose_services
 
 SOURCE = os.path.join(dockerfile.PACKAGING, "../..")
 BUILD = os.environ.get("DECREE_BUILD", os.path.join(SOURCE, "build"))
@@ -53,6 +54,22 @@ class DockerfileTest(unittest.TestCase):
     def test_makes_its_user_before_the_package_does(self):
         commands = " ".join(dockerfile.arguments("RUN"))
         self.assertLess(commands.index("useradd"), commands.index("apt-get install"))
+
+
+class ComposeTest(unittest.TestCase):
+    def test_both_images_run_in_the_same_way(self):
+        for word in ("USER", "VOLUME", "EXPOSE", "ENV", "HEALTHCHECK", "ENTRYPOINT"):
+            self.assertEqual(dockerfile.arguments(word, dockerfile.FROM_SOURCE),
+                             dockerfile.arguments(word))
+
+    def test_publishes_its_ports_on_loopback_only(self):
+        ports = [port for service in compose_services().values() for port in service["ports"]]
+        self.assertEqual(len(set(ports)), 8)
+        self.assertEqual({port.split(":")[0] for port in ports}, {"127.0.0.1"})
+
+    def test_three_services_form_a_cluster_that_takes_the_fourth(self):
+        with Cluster(BUILD) as cluster:
+            check_compose_cluster(cluster)
 
 
 class KubernetesTest(unittest.TestCase):

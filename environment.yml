@@ -1,0 +1,24 @@
+# Everything that Decree needs to build, on any Linux and without root (docs/installation.md).
+name: decree
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  - cxx-compiler
+  - gxx=14
+  - sysroot_linux-64=2.28  # the oldest glibc that the programs run on
+  - cmake>=3.25
+  - ninja
+  - pkg-config
+  - patchelf
+  - python>=3.10
+  - pyyaml
+  - libboost-devel=1.84
+  - rocksdb=9
+  - openssl=3
+  - xxhash
+  - zlib
+  - mimalloc
+  - spdlog
+  - cli11
+  - tomlplusplus

@@ -1,0 +1,133 @@
+"""Packs a finished build and the shared libraries that it loads: make_archive.py BUILD DIR"""
+import json
+import os
+import platform
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+SOURCE = Path(__file__).resolve().parents[1]
+COMPONENTS = ("decree_server", "decree_tools", "decree_c", "decree_c_dev")
+GLIBC = re.compile(r"(lib(c|m|mvec|dl|rt|pthread|resolv|util)\.so|ld-linux)")
+# A process must have only one copy of these, so they keep their names.
+RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
+# Compiled in from headers, so ldd does not find their licences.
+HEADERS = ("include/CLI/CLI.hpp", "include/toml++/toml.h")
+
+
+def run(*command: str | Path) -> str:
+    return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE).stdout
+
+
+def dependencies(binaries: list[Path]) -> dict[str, Path]:
+    """The shared libraries beyond glibc, by soname."""
+    listing = run("ldd", *binaries)
+    if missing := re.search(r"(\S+) => not found", listing):
+        sys.exit(f"error: the build needs {missing[1]}, which is not installed")
+    return {name: Path(path).resolve() for name, path in re.findall(r"(\S+) => (.+) \(0x", listing)
+            if not GLIBC.match(Path(name).name)}
+
+
+def bundle(root: Path, libraries: dict[str, Path]) -> list[Path]:
+    """Copies the libraries in, and points every binary to them. Returns all binaries."""
+    # Under its own name, our OpenSSL or zlib would replace the system's for everything that a
+    # program loads after libdecree.
+    names = {name: name if name in RUNTIME else name.replace(".so", "-decree.so", 1)
+             for name in libraries}
+    search_paths = {program: "$ORIGIN/../lib/decree" for program in (root / "bin").iterdir()}
+    # For the same reason, the newer C++ runtime goes first. A system with Debian's glibc has at
+    # least Debian's runtime, whereas conda's is usually newer than the system's.
+    system = "/usr/$LIB:" if libraries[RUNTIME[0]].is_relative_to("/usr/lib") else ""
+    search_paths[(root / "lib/libdecree.so").resolve()] = system + "$ORIGIN/decree"
+    run("strip", *search_paths)
+    (root / "lib/decree").mkdir()
+    for name, path in libraries.items():
+        copy = Path(shutil.copyfile(path, root / "lib/decree" / names[name]))
+        run("strip", copy)
+        run("patchelf", "--set-soname", names[name], copy)
+        search_paths[copy] = "$ORIGIN"
+    for binary, search_path in search_paths.items():
+        for needed in run("patchelf", "--print-needed", binary).split():
+            if names.get(needed, needed) != needed:
+                run("patchelf", "--replace-needed", needed, names[needed], binary)
+        run("patchelf", "--set-rpath", search_path, binary)
+    return list(search_paths)
+
+
+def copy_debian_licences(files: list[Path], target: Path) -> None:
+    for file in files:
+        # dpkg knows some files of /usr/lib as /lib.
+        package = run("dpkg-query", "--search", "*" + str(file).removeprefix("/usr")).split(":")[0]
+        shutil.copyfile(f"/usr/share/doc/{package}/copyright", target / package)
+    shutil.copytree("/usr/share/common-licenses", target / "common-licenses")
+
+
+def copy_conda_licences(prefix: Path, files: list[Path], target: Path) -> None:
+    wanted = {os.path.relpath(file, prefix) for file in files}
+    for record in (prefix / "conda-meta").glob("*.json"):
+        package = json.loads(record.read_text())
+        if wanted.isdisjoint(package["files"]):
+            continue
+        wanted.difference_update(package["files"])
+        folder = target / package["name"]
+        folder.mkdir()
+        (folder / "SPDX").write_text(package["license"] + "\n")
+        texts = Path(package["extracted_package_dir"]) / "info/licenses"
+        installed = [name for name in package["files"] if name.startswith("share/licenses/")]
+        for name in installed:
+            shutil.copy(prefix / name, folder)
+        if texts.is_dir() or not installed:
+            shutil.copytree(texts, folder, dirs_exist_ok=True)
+    if wanted:
+        sys.exit(f"error: no conda package holds {min(wanted)}; delete build/ and try again")
+
+
+def copy_licences(libraries: dict[str, Path], target: Path) -> None:
+    target.mkdir(parents=True)
+    prefix = libraries[RUNTIME[0]].parents[1]
+    if (prefix / "conda-meta").is_dir():
+        copy_conda_licences(prefix, [*libraries.values(), *(prefix / h for h in HEADERS)], target)
+    else:
+        copy_debian_licences([*libraries.values(), *(Path("/usr", h) for h in HEADERS)], target)
+
+
+def oldest_glibc(binaries: list[Path]) -> str:
+    minors = re.findall(r"\bGLIBC_2\.(\d+)", run("readelf", "--version-info", *binaries))
+    return f"2.{max(map(int, minors))}"
+
+
+def main(build: Path, output: Path) -> None:
+    library = build / "server/c_api/libdecree.so"
+    if not library.exists():
+        sys.exit(f"error: {library} is missing; it needs RocksDB as a shared library")
+    libraries = dependencies([build / "decreed", build / "decree", library])
+    cache = (build / "CMakeCache.txt").read_text()
+    [version] = re.findall(r"CMAKE_PROJECT_VERSION:STATIC=(.+)", cache)
+    name = f"decree-{version}-linux-{platform.machine()}"
+    with tempfile.TemporaryDirectory(dir=output) as work:
+        root = Path(work, name)
+        for component in COMPONENTS:
+            run("cmake", "--install", build, "--prefix", root, "--component", component)
+        for config in build.glob("decreeConfig*.cmake"):
+            shutil.copy(config, root / "lib/cmake/decree")
+        glibc = oldest_glibc(bundle(root, libraries))
+        shutil.copy(SOURCE / "LICENSE", root)
+        copy_licences(libraries, root / "share/licenses")
+        shutil.copytree(SOURCE / "client/python", root / "share/python",
+                        ignore=shutil.ignore_patterns("__pycache__", "build", "*.egg-info"))
+        archive = Path(work, f"{name}.tar.gz")
+        run("tar", "--owner=0", "--group=0", "--mode=u+w,go+rX,go-w", "-czf", archive,
+            "-C", work, name)
+        print(f"{archive.replace(output / archive.name)} needs glibc {glibc} or later")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    try:
+        main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve())
+    except (OSError, subprocess.CalledProcessError) as error:
+        sys.exit(f"error: {error}")
