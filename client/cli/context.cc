@@ -269,6 +269,27 @@ void DefineCli(CLI::App& app, Context& context) {
                    AddCompletionCommand, AddManualCommand, AddHelpCommands});
 }
 
+namespace {
+
+// CLI11 takes the arguments in reverse. From version 2.5, it also reads a value such as [[11]] as
+// [1] with every character doubled, so such values are doubled once more.
+std::vector<std::string> ForParser(std::vector<std::string> arguments) {
+  constexpr bool kHalvesValues = CLI11_VERSION_MAJOR * 100 + CLI11_VERSION_MINOR >= 205;
+  bool has_options = true;
+  for (std::string& argument : arguments) {
+    has_options = has_options && argument != "--";
+    const std::size_t start =
+        has_options && argument.starts_with("--") ? argument.find('=') + 1 : 0;
+    const std::string value = argument.substr(start);
+    if (!kHalvesValues || !value.starts_with("[[") || !value.ends_with("]]")) continue;
+    argument.resize(start);
+    for (const char c : value) argument.append(2, c);
+  }
+  return {arguments.rbegin(), arguments.rend()};
+}
+
+}  // namespace
+
 int RunCli(const std::vector<std::string>& arguments, Context& context) {
   CLI::App app;
   DefineCli(app, context);
@@ -276,7 +297,7 @@ int RunCli(const std::vector<std::string>& arguments, Context& context) {
     return UnknownOption(app, *mistaken, context);
   }
   try {
-    app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
+    app.parse(ForParser(arguments));
   } catch (const CLI::ParseError& error) {
     return UsageError(app, error, context);
   }

@@ -94,6 +94,13 @@ class Context {
 // The value of an option such as --ttl, which an error names.
 Result<std::chrono::milliseconds> DurationOf(const char* option, const std::string& text);
 
+// Newer versions of CLI11 would leave `target` unset if the value is empty.
+inline CLI::Option* AddOptionalText(CLI::App& command, const char* name,
+                                    std::optional<std::string>& target, const char* help) {
+  return command.add_option_function<std::string>(
+      name, [&target](const std::string& value) { target = value; }, help);
+}
+
 // Of numbers: CLI11 alone takes -1 and what is too large for another one.
 inline CLI::Validator WholeNumber() {
   return {[](const std::string& text) {

@@ -55,6 +55,14 @@ def test_numbers_and_times_that_are_none_are_usage_errors(cluster):
     expect(_run(cluster, "$D get k")[0] == 3, "nothing was written")
 
 
+def test_arguments_that_the_parser_could_interpret_stay_as_they_are(cluster):
+    cluster.first(shards=1)
+    for text in ("[[11]]", "[[]]", "[[1]]", "[1,2]", "{}", '"q"', "%%", "--a=[[11]]"):
+        expect(cluster.cli("put", "--", text, text).returncode == 0, text)
+        rows = cluster.cli("scan", f"--prefix={text}").stdout.decode()
+        expect(rows == f"{text}\t{text}\n", f"{text}: {rows}")
+
+
 def test_imports_of_what_editors_and_gzip_made(cluster):
     cluster.first(shards=4)
     with gzip.open(cluster.path("records.gz"), "wb") as file:

@@ -327,7 +327,7 @@ void AddPut(CLI::App& app, Context& context) {
   AddKey(put, args->key);
   put->add_option("VALUE", args->value, "The value. Use - to read it from standard input.")
       ->required();
-  put->add_option("--ttl", args->ttl,
+  AddOptionalText(*put, "--ttl", args->ttl,
                   "Expire the key after this time, such as 30s or 7d. keep leaves the expiry.")
       ->type_name("DURATION");
   auto* version =
@@ -374,7 +374,7 @@ void AddCounterCommand(CLI::App& app, Context& context) {
                                  "exist counts as 0.");
   AddKey(add, args->key);
   add->add_option("N", args->value, "The number to add; may be negative.")->required();
-  add->add_option("--ttl", args->ttl,
+  AddOptionalText(*add, "--ttl", args->ttl,
                   "Expire the key after this time. By default its expiry stays.")
       ->type_name("DURATION");
   auto* version =
@@ -392,7 +392,8 @@ void AddTouchCommand(CLI::App& app, Context& context) {
                                    "Set a new TTL and print the key's new version.\n"
                                    "The value stays. Exits with 4 if the key does not exist.");
   AddKey(touch, args->key);
-  touch->add_option("--ttl", args->ttl, "Expire the key after this time, such as 30s, or never.")
+  AddOptionalText(*touch, "--ttl", args->ttl,
+                  "Expire the key after this time, such as 30s, or never.")
       ->type_name("DURATION")
       ->required();
   touch->add_option("--if-version", args->if_version, "Touch only if the key has this version.")
@@ -407,7 +408,7 @@ void AddCas(CLI::App& app, Context& context) {
   AddKey(cas, args->key);
   cas->add_option("OLD", args->old_value, "Expected current value.")->required();
   cas->add_option("NEW", args->value, "New value.")->required();
-  cas->add_option("--ttl", args->ttl,
+  AddOptionalText(*cas, "--ttl", args->ttl,
                   "Expire the key after this time, such as 30s or 7d. keep leaves the expiry.")
       ->type_name("DURATION");
   cas->callback([&context, args] { context.run = [args](Context& c) { return Cas(c, *args); }; });

@@ -88,7 +88,7 @@ void AddWatchCommand(CLI::App& app, Context& context) {
   auto* watch = app.add_subcommand("watch", "Print changes to keys as they happen, until Ctrl-C.");
   watch->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
       ->type_name("PREFIX");
-  watch->add_option("--key", args->key, "Watch only this key.")
+  AddOptionalText(*watch, "--key", args->key, "Watch only this key.")
       ->type_name("KEY")
       ->excludes("--prefix");
   watch->add_flag("--initial", args->initial,
