@@ -213,6 +213,18 @@ def test_repeated_keys_are_reported_and_a_prefix_separates_tables(cluster):
     expect(b"repeat" not in _ok(cluster, "import", "-", stdin=rows).stderr, "distinct keys")
 
 
+def test_an_import_resumes_only_with_its_prefix(cluster):
+    cluster.first(shards=1)
+    first = b'{"key":"a","value":"1"}\n'
+    path = _write(cluster, "records.jsonl", first + b'{"key":"b"}\n')
+    expect(cluster.cli("import", path, "--prefix", "x/").returncode == 1, "line 2 has no value")
+    _write(cluster, "records.jsonl", first + b'{"key":"b","value":"2"}\n')
+    for other in (("--prefix", "y/"), ()):
+        expect(cluster.cli("import", path, "--resume", *other).returncode == 1, other)
+    _ok(cluster, "import", path, "--resume", "--prefix", "x/")
+    expect(_ok(cluster, "scan").stdout == b"x/a\t1\nx/b\t2\n", "the keys")
+
+
 def test_an_oversized_benchmark_report_is_refused(cluster):
     cluster.first(shards=1)
     path = _write(cluster, "report.json", b"")

@@ -170,10 +170,11 @@ class ImportRun {
   int Run(std::uint32_t shards) {
     const Place done = args_.resume ? ReadState(args_.file) : Place();
     if (!PassOver(done) && reader_.status()) {
-      return context_.FailWith(kExitError,
-                               args_.file + " differs from the file that was imported up to " +
-                                   reader_.unit() + " " + std::to_string(done.line),
-                               "run again without --resume to import the whole file");
+      return context_.FailWith(
+          kExitError,
+          args_.file + " differs from the file that was imported up to " + reader_.unit() + " " +
+              std::to_string(done.line),
+          "use the same options, or run again without --resume to import the whole file");
     }
     // A pipe cannot be read twice, so only its start is checked before the first write.
     std::vector<std::pair<Place, Result<Record>>> first;

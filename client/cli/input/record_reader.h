@@ -30,7 +30,9 @@ class RecordReader {
   // Of the last record; see ReadState.
   std::uint64_t position() const { return state_.position; }
   const char* unit() const { return state_.unit; }
-  std::uint64_t digest() const { return state_.digest; }
+  std::uint64_t digest() const {  // covers the prefix, so that an import resumes only with the same
+    return state_.digest + (key_prefix_.empty() || position() == 0 ? 0 : prefix_hash_);
+  }
 
   std::uint64_t offset() const {
     return gzip_ ? gzip_->offset() : text_offset();
@@ -44,6 +46,7 @@ class RecordReader {
   std::uint64_t text_offset() const { return lines_ ? lines_->offset() : 0; }
 
   const std::string key_prefix_;
+  const std::uint64_t prefix_hash_ = std::hash<std::string>()(key_prefix_);
   RepeatedKeys repeats_;
   ReadState state_;
   std::optional<GzipSource> gzip_;
